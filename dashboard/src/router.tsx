@@ -13,7 +13,7 @@ export const router = createRouter({
   scrollRestoration: true,
   defaultErrorComponent: ({ error }) => (
     <Panel>
-      <EmptyState icon={CircleX} tone="bad" title={words.broken}>
+      <EmptyState icon={CircleX} tone="bad" title={words.renderFailed}>
         <code>{error instanceof Error ? error.message : String(error)}</code>
       </EmptyState>
     </Panel>

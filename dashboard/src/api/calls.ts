@@ -30,7 +30,7 @@ export type RequestError = ApiError | Unreachable;
 
 interface QueryOptions {
   /** Polling interval in seconds, suspended while updates are paused. No polling if omitted. */
-  every?: number;
+  pollSeconds?: number;
   /** Whether to send the request, for example only once an ID is known. */
   enabled?: boolean;
 }
@@ -50,15 +50,15 @@ export type ItemOf<Name extends Operation> =
 /** Fetches an operation's response and keeps it up to date. Parameters are named as in the API client. */
 export function useApiQuery<Name extends Operation>(
   name: Name,
-  takes?: ParamsOf<Name>,
-  { every, enabled = true }: QueryOptions = {},
+  params?: ParamsOf<Name>,
+  { pollSeconds, enabled = true }: QueryOptions = {},
 ): UseQueryResult<ResponseOf<Name>, RequestError> {
   const isLive = useLive((live) => live.state !== "paused");
   return useQuery<ResponseOf<Name>, RequestError>({
-    queryKey: [name, takes ?? {}],
-    queryFn: ({ signal }) => request(name, takes, signal),
+    queryKey: [name, params ?? {}],
+    queryFn: ({ signal }) => request(name, params, signal),
     enabled,
-    refetchInterval: every && isLive ? every * 1_000 : false,
+    refetchInterval: pollSeconds && isLive ? pollSeconds * 1_000 : false,
     placeholderData: keepPreviousData,
   });
 }
@@ -66,20 +66,20 @@ export function useApiQuery<Name extends Operation>(
 /** Fetches a paginated list and merges the loaded pages. `fetchNextPage` loads the next one. */
 export function useApiList<Name extends ListOperation>(
   name: Name,
-  takes?: Omit<ParamsOf<Name>, "cursor">,
-  { every, enabled = true }: QueryOptions = {},
+  params?: Omit<ParamsOf<Name>, "cursor">,
+  { pollSeconds, enabled = true }: QueryOptions = {},
 ) {
   const isLive = useLive((live) => live.state !== "paused");
   const query = useInfiniteQuery({
-    queryKey: [name, takes ?? {}, "pages"],
+    queryKey: [name, params ?? {}, "pages"],
     queryFn: ({ pageParam, signal }) => {
-      const page = { ...takes, ...(pageParam && { cursor: pageParam }) } as ParamsOf<Name>;
+      const page = { ...params, ...(pageParam && { cursor: pageParam }) } as ParamsOf<Name>;
       return request(name, page, signal) as Promise<Page<ItemOf<Name>>>;
     },
     initialPageParam: "",
     getNextPageParam: ({ next }) => next,
     enabled,
-    refetchInterval: every && isLive ? every * 1_000 : false,
+    refetchInterval: pollSeconds && isLive ? pollSeconds * 1_000 : false,
     placeholderData: keepPreviousData,
   });
   const pages = query.data?.pages;
@@ -89,34 +89,34 @@ export function useApiList<Name extends ListOperation>(
 
 interface MutationOptions<Name extends Operation> {
   /** Operations whose cached responses the mutation invalidates. */
-  outdates?: Operation[];
+  invalidates?: Operation[];
   /** Builds the success toast's message. */
-  done?: (gives: ResponseOf<Name>, takes: ParamsOf<Name>) => string;
+  successMessage?: (response: ResponseOf<Name>, params: ParamsOf<Name>) => string;
   /** Message of the error toast, which appends the cause. */
-  failed?: string;
+  errorMessage?: string;
 }
 
 /** Returns a mutation for an operation: `const pin = useApiMutation("pin", …)`, then `pin.mutate({ id })`. */
 export function useApiMutation<Name extends Operation>(
   name: Name,
-  { outdates = [], done, failed }: MutationOptions<Name> = {},
+  { invalidates = [], successMessage, errorMessage }: MutationOptions<Name> = {},
 ): UseMutationResult<ResponseOf<Name>, RequestError, ParamsOf<Name>> {
   return useMutation<ResponseOf<Name>, RequestError, ParamsOf<Name>>({
-    mutationFn: (takes) => request(name, takes),
-    onSuccess: (gives, takes) => {
-      if (done) toast.done(done(gives, takes));
+    mutationFn: (params) => request(name, params),
+    onSuccess: (response, params) => {
+      if (successMessage) toast.success(successMessage(response, params));
     },
     onError: (error) => {
-      if (failed) toast.failed(failed, error);
+      if (errorMessage) toast.error(errorMessage, error);
     },
-    onSettled: () => invalidate(outdates),
+    onSettled: () => invalidate(invalidates),
   });
 }
 
 /** Calls the API. Throws a 403 error without sending the request if the key lacks the scope. */
 export async function request<Name extends Operation>(
   name: Name,
-  takes?: ParamsOf<Name>,
+  params?: ParamsOf<Name>,
   signal?: AbortSignal,
 ): Promise<ResponseOf<Name>> {
   if (!canCall(name)) {
@@ -131,19 +131,19 @@ export async function request<Name extends Operation>(
     );
   }
   const { client } = useSession.getState();
-  // `takes` is optional only for some operations, which TypeScript cannot infer from a type parameter.
-  const answer = await client.call(name, ...([takes, { signal }] as unknown as CallArgs<Name>));
+  // `params` is optional only for some operations, which TypeScript cannot infer from a type parameter.
+  const response = await client.call(name, ...([params, { signal }] as unknown as CallArgs<Name>));
   if (name === "listVaults") {
     // Vault pickers read one page, and its size limit must not hide vaults from them.
-    const { items, next } = answer as Page<unknown>;
-    const limit = ((takes as ParamsOf<"listVaults"> | undefined)?.limit ?? 0) - items.length;
-    if (limit <= 0 || !next) return answer;
-    const rest = await request("listVaults", { ...takes, cursor: next, limit }, signal);
+    const { items, next } = response as Page<unknown>;
+    const limit = ((params as ParamsOf<"listVaults"> | undefined)?.limit ?? 0) - items.length;
+    if (limit <= 0 || !next) return response;
+    const rest = await request("listVaults", { ...params, cursor: next, limit }, signal);
     return { ...rest, items: [...items, ...rest.items] } as ResponseOf<Name>;
   }
-  if (name !== "listFiles") return answer;
+  if (name !== "listFiles") return response;
   // A search reads a limited number of files per request, so an empty page need not be the last.
-  const { items, folders, next } = answer as Page<unknown>;
-  if (items.length > 0 || folders?.length || !next) return answer;
-  return request(name, { ...takes, cursor: next } as ParamsOf<Name>, signal);
+  const { items, folders, next } = response as Page<unknown>;
+  if (items.length > 0 || folders?.length || !next) return response;
+  return request(name, { ...params, cursor: next } as ParamsOf<Name>, signal);
 }

@@ -10,8 +10,8 @@ const STORAGE_KEY = "wcdn-key-of-link";
 
 /** Moves the API key from the URL fragment to session storage. Returns whether there was one. */
 export function takeLinkKey(): boolean {
-  const [address, behind] = window.location.href.split(/#(.*)/s);
-  const key = new URLSearchParams(behind).get("key")?.trim();
+  const [address, fragment] = window.location.href.split(/#(.*)/s);
+  const key = new URLSearchParams(fragment).get("key")?.trim();
   if (key === undefined) return false;
   window.history.replaceState(window.history.state, "", address);
   if (key) sessionStorage.setItem(STORAGE_KEY, key);

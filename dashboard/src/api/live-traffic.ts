@@ -11,7 +11,7 @@ const MAX_SAMPLES = 120;
 
 const useStore = create<{ seconds: readonly LiveTraffic[] }>(() => ({ seconds: [] }));
 
-let readers = 0;
+let subscriberCount = 0;
 let stream: AbortController | undefined;
 
 /** Returns the last two minutes of samples, oldest first. Empty while updates are paused or if the key lacks the scope. */
@@ -19,14 +19,14 @@ export function useLiveTraffic(): readonly LiveTraffic[] {
   const isPaused = useLive((live) => live.state === "paused");
   useEffect(() => {
     if (isPaused || !canCall("watchTraffic")) return;
-    readers += 1;
+    subscriberCount += 1;
     if (!stream) {
       stream = new AbortController();
       void watch(stream.signal);
     }
     return () => {
-      readers -= 1;
-      if (readers > 0) return;
+      subscriberCount -= 1;
+      if (subscriberCount > 0) return;
       stream?.abort();
       stream = undefined;
       useStore.setState({ seconds: [] });

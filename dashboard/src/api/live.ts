@@ -12,7 +12,7 @@ export interface LiveStatus {
   /** Time of the next attempt, while reconnecting. */
   retryAt: Date | undefined;
   /** Number of events received while paused. */
-  missed: number;
+  missedEvents: number;
 }
 
 /** Time without a connection after which the data counts as stale. */
@@ -38,21 +38,21 @@ export const useLive = create<LiveStatus>(() => ({
   state: "live",
   asOf: new Date(),
   retryAt: undefined,
-  missed: 0,
+  missedEvents: 0,
 }));
 
 /** Skips the rest of the reconnect backoff. */
 let skipBackoff = () => {};
 
 export function pause(): void {
-  useLive.setState({ state: "paused", missed: 0 });
+  useLive.setState({ state: "paused", missedEvents: 0 });
 }
 
 /** Resumes paused updates, or reconnects immediately. */
 export function resume(): void {
   const { state } = useLive.getState();
   if (state === "paused") {
-    useLive.setState({ state: "live", asOf: new Date(), missed: 0 });
+    useLive.setState({ state: "live", asOf: new Date(), missedEvents: 0 });
     void queryClient.invalidateQueries();
   } else skipBackoff();
 }
@@ -60,7 +60,7 @@ export function resume(): void {
 /** Follows the event log until aborted, and invalidates the queries that each event affects. */
 export async function followEvents(signal: AbortSignal): Promise<void> {
   if (!canCall("liveEvents")) return trackPollingState(signal);
-  const waiting = new Set<Operation>();
+  const pending = new Set<Operation>();
   let after = "";
   let failures = 0;
   while (!signal.aborted) {
@@ -73,7 +73,7 @@ export async function followEvents(signal: AbortSignal): Promise<void> {
         isConnected = true;
         if (message.event === "end") break;
         if (message.id) after = message.id;
-        handleEvent(JSON.parse(message.data), waiting);
+        handleEvent(JSON.parse(message.data), pending);
       }
     } catch (error) {
       if (error instanceof ApiError && error.status === 401) return signOut();
@@ -111,33 +111,33 @@ function markConnected(): void {
 }
 
 /** Queues the operations that an event invalidates, and refetches them as one batch after a short delay. */
-function handleEvent({ kind }: LogEvent, waiting: Set<Operation>): void {
-  const { state, missed } = useLive.getState();
-  const outdated = INVALIDATED_BY_EVENT[kind];
-  if (!outdated) return;
+function handleEvent({ kind }: LogEvent, pending: Set<Operation>): void {
+  const { state, missedEvents } = useLive.getState();
+  const staleOperations = INVALIDATED_BY_EVENT[kind];
+  if (!staleOperations) return;
   if (state === "paused") {
-    useLive.setState({ missed: missed + 1 });
+    useLive.setState({ missedEvents: missedEvents + 1 });
     return;
   }
-  if (waiting.size === 0) {
+  if (pending.size === 0) {
     setTimeout(() => {
-      void invalidate(waiting);
-      waiting.clear();
+      void invalidate(pending);
+      pending.clear();
     }, BATCH_WINDOW_MS);
   }
-  for (const name of outdated) waiting.add(name);
+  for (const name of staleOperations) pending.add(name);
 }
 
 /** Waits before reconnecting, with jittered exponential backoff from 1 s to 30 s. */
 async function waitToReconnect(failures: number, signal: AbortSignal): Promise<void> {
-  const wait = Math.min(30_000, 1_000 * 2 ** failures) * (0.75 + Math.random() / 2);
+  const delayMs = Math.min(30_000, 1_000 * 2 ** failures) * (0.75 + Math.random() / 2);
   const { state, asOf } = useLive.getState();
   const isStale = Date.now() - asOf.getTime() > STALE_MS;
-  const retryAt = new Date(Date.now() + wait);
+  const retryAt = new Date(Date.now() + delayMs);
   if (state === "paused") useLive.setState({ retryAt });
   else useLive.setState({ state: isStale ? "stale" : "reconnecting", retryAt });
   await new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, wait);
+    const timer = setTimeout(resolve, delayMs);
     skipBackoff = () => {
       clearTimeout(timer);
       resolve();

@@ -22,6 +22,6 @@ export const queryClient = new QueryClient({
 
 /** Invalidates the cached responses of these operations, and refetches those on screen. */
 export async function invalidate(names: Iterable<Operation>): Promise<void> {
-  const asked = [...names].map((name) => queryClient.invalidateQueries({ queryKey: [name] }));
-  await Promise.all(asked);
+  const refetches = [...names].map((name) => queryClient.invalidateQueries({ queryKey: [name] }));
+  await Promise.all(refetches);
 }

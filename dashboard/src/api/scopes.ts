@@ -16,5 +16,7 @@ export function impliedBy(scope: string): readonly string[] {
 
 /** Returns whether `scopes` grants `scope`, directly or by implication. */
 export function hasScope(scopes: readonly string[], scope: string): boolean {
-  return scopes.some((it) => it === "*" || it === scope || impliedBy(it).includes(scope));
+  return scopes.some(
+    (value) => value === "*" || value === scope || impliedBy(value).includes(scope),
+  );
 }

@@ -23,8 +23,8 @@ let fetchImpl = staggeredFetch;
 export const useSession = create<Session>(() => ({ client: new Client(), key: undefined }));
 
 /** Sets the `fetch` implementation for this tab's API calls. */
-export function setApiFetch(instead: typeof fetch): void {
-  fetchImpl = instead;
+export function setApiFetch(replacement: typeof fetch): void {
+  fetchImpl = replacement;
 }
 
 /**
@@ -32,13 +32,13 @@ export function setApiFetch(instead: typeof fetch): void {
  * audit log. A tab that restores its key, or receives a new secret for it, uses `getCaller`.
  */
 export async function signIn(
-  text: string,
-  by: "signIn" | "getCaller" = "getCaller",
+  secret: string,
+  operation: "signIn" | "getCaller" = "getCaller",
 ): Promise<void> {
-  const client = new Client({ key: text, fetch: fetchImpl });
-  const { key } = await client.call(by);
+  const client = new Client({ key: secret, fetch: fetchImpl });
+  const { key } = await client.call(operation);
   if (!key) throw new Error("the control plane did not recognize the API key");
-  storeKey(text);
+  storeKey(secret);
   clearLinkKey();
   useSession.setState({ client, key });
 }
@@ -58,8 +58,8 @@ export function signOutAllTabs(): void {
 
 /** Returns whether `scopes` grants at least one of the scopes that the operation accepts. */
 export function scopesAllow(scopes: readonly string[], operation: Operation): boolean {
-  const [, , needed] = OPERATIONS[operation];
-  return needed.length === 0 || needed.some((scope) => hasScope(scopes, scope));
+  const [, , requiredScopes] = OPERATIONS[operation];
+  return requiredScopes.length === 0 || requiredScopes.some((scope) => hasScope(scopes, scope));
 }
 
 /** Returns whether this tab's key may call an operation. The UI hides actions that it may not call. */

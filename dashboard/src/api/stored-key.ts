@@ -16,8 +16,8 @@ export function storedKey(): string | undefined {
   return sessionStorage.getItem(SECRET) ?? undefined;
 }
 
-export function storeKey(text: string): void {
-  sessionStorage.setItem(SECRET, text);
+export function storeKey(secret: string): void {
+  sessionStorage.setItem(SECRET, secret);
   sessionStorage.setItem(SIGN_OUT, lastSignOut());
 }
 

@@ -10,7 +10,7 @@ type Filter = Pick<ParamsOf<"getTraffic">, "region" | "node" | "vault" | "conten
 
 interface Options {
   /** Fetches the preceding period instead. */
-  past?: boolean;
+  previousPeriod?: boolean;
   enabled?: boolean;
 }
 
@@ -39,25 +39,26 @@ export function useTrafficData(filters: readonly Filter[], options: Options = {}
   return useQueries({ queries, combine: selectData });
 }
 
-const selectData = (each: readonly { data: Traffic | undefined }[]) => each.map(({ data }) => data);
+const selectData = (results: readonly { data: Traffic | undefined }[]) =>
+  results.map(({ data }) => data);
 
 function query(
   range: Range,
   isLive: boolean,
   filter: Filter,
-  { past = false, enabled = true }: Options,
+  { previousPeriod = false, enabled = true }: Options,
 ) {
   return queryOptions<Traffic, RequestError>({
-    queryKey: ["getTraffic", range, past, filter],
+    queryKey: ["getTraffic", range, previousPeriod, filter],
     queryFn: ({ signal }) => {
-      const until = Date.now() - (past ? RANGES[range] : 0);
+      const until = Date.now() - (previousPeriod ? RANGES[range] : 0);
       const from = until - RANGES[range];
       const times = { from: new Date(from).toISOString(), until: new Date(until).toISOString() };
       return request("getTraffic", { ...filter, ...times }, signal);
     },
     enabled,
     // Edges report every ten seconds.
-    refetchInterval: isLive && (past ? 60_000 : 10_000),
+    refetchInterval: isLive && (previousPeriod ? 60_000 : 10_000),
     placeholderData: keepPreviousData,
   });
 }

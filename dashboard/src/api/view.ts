@@ -35,7 +35,7 @@ export function parseView(search: Record<string, unknown>): View {
 export function useView() {
   const { region, range = "1h" }: View = useSearch({ strict: false });
   const navigate = useNavigate();
-  const show = (change: View) =>
+  const setView = (change: View) =>
     void navigate({ to: ".", search: (search) => ({ ...search, ...change }), replace: true });
-  return { region, range, show };
+  return { region, range, setView };
 }

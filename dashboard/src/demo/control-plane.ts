@@ -6,7 +6,7 @@ import type { Operation } from "@/api/session";
 
 /** Mock handlers by operation. Each maps the request parameters to a response. */
 export type MockHandlers = {
-  [Name in Operation]?: (takes: ParamsOf<Name>) => ResponseOf<Name> | string;
+  [Name in Operation]?: (params: ParamsOf<Name>) => ResponseOf<Name> | string;
 };
 
 /** Mock handlers for streaming operations. Each yields the stream's events. */
@@ -32,33 +32,40 @@ export class MockApiError extends Error {
 }
 
 /** Handler modules, one per page. */
-const files = import.meta.glob<{ answers: MockHandlers; streams?: MockStreams }>("./answers/*.ts", {
-  eager: true,
-});
+const files = import.meta.glob<{ handlers: MockHandlers; streams?: MockStreams }>(
+  "./handlers/*.ts",
+  {
+    eager: true,
+  },
+);
 const defaultHandlers: MockHandlers = Object.assign(
   {},
-  ...Object.values(files).map((file) => file.answers),
+  ...Object.values(files).map((file) => file.handlers),
 );
 const streams: MockStreams = Object.assign({}, ...Object.values(files).map((file) => file.streams));
 
 /** Returns a mock `fetch`. Handlers passed by a test override those of the demo. */
-export function mockControlPlane(own: MockHandlers = {}): typeof fetch {
-  const answers = { ...defaultHandlers, ...own };
+export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
+  const handlers = { ...defaultHandlers, ...overrides };
   return async (input, init) => {
     const url = new URL(String(input), "http://demo");
-    const asked = matchOperation(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
-    if (!asked) return errorResponse(new MockApiError(404, "NO_PATH", "path not found"));
-    const { name, taken } = asked;
+    const match = matchOperation(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
+    if (!match) return errorResponse(new MockApiError(404, "NO_PATH", "path not found"));
+    const { name, pathParams } = match;
     const stream = streams[name as keyof MockStreams];
     if (stream) return sseResponse(stream, init?.signal ?? new AbortController().signal);
-    const takes = { ...taken, ...Object.fromEntries(url.searchParams), ...bodyOf(init?.body) };
-    const answer = answers[name] as ((takes: object) => unknown) | undefined;
+    const params = {
+      ...pathParams,
+      ...Object.fromEntries(url.searchParams),
+      ...bodyOf(init?.body),
+    };
+    const handler = handlers[name] as ((params: object) => unknown) | undefined;
     try {
-      if (!answer) throw new MockApiError(501, "NO_DEMO", `the demo does not implement ${name}`);
-      const gives = answer(takes);
-      if (gives === undefined) return new Response(null, { status: 204 });
+      if (!handler) throw new MockApiError(501, "NO_DEMO", `the demo does not implement ${name}`);
+      const response = handler(params);
+      if (response === undefined) return new Response(null, { status: 204 });
       // Strings are file downloads, and are not JSON-encoded.
-      return typeof gives === "string" ? new Response(gives) : Response.json(gives);
+      return typeof response === "string" ? new Response(response) : Response.json(response);
     } catch (error) {
       if (error instanceof MockApiError) return errorResponse(error);
       throw error;
@@ -69,14 +76,18 @@ export function mockControlPlane(own: MockHandlers = {}): typeof fetch {
 /** Finds the operation for a method and path, and extracts the path parameters. */
 function matchOperation(method: string, path: string) {
   const parts = path.split("/");
-  for (const [name, [its, template]] of Object.entries(OPERATIONS)) {
-    const places = template.split("/");
-    const fits = (place: string, at: number) => place.startsWith("{") || place === parts[at];
-    if (its !== method || places.length !== parts.length || !places.every(fits)) continue;
-    const taken = places.flatMap((place, at) =>
-      place.startsWith("{") ? [[place.slice(1, -1), decodeURIComponent(parts[at] ?? "")]] : [],
+  for (const [name, [operationMethod, template]] of Object.entries(OPERATIONS)) {
+    const segments = template.split("/");
+    const matches = (segment: string, at: number) =>
+      segment.startsWith("{") || segment === parts[at];
+    if (operationMethod !== method || segments.length !== parts.length || !segments.every(matches))
+      continue;
+    const pathParams = segments.flatMap((segment, index) =>
+      segment.startsWith("{")
+        ? [[segment.slice(1, -1), decodeURIComponent(parts[index] ?? "")]]
+        : [],
     );
-    return { name: name as Operation, taken: Object.fromEntries(taken) as object };
+    return { name: name as Operation, pathParams: Object.fromEntries(pathParams) as object };
   }
   return undefined;
 }

@@ -9,7 +9,7 @@ export const vault = (
   name: string,
   files: number,
   bytes: number,
-  more: Partial<Vault> = {},
+  overrides: Partial<Vault> = {},
 ): Vault => ({
   id: `vlt_${name.replace(/\W/g, "").slice(0, 12)}`,
   name,
@@ -27,7 +27,7 @@ export const vault = (
   tags: [],
   createdAt: ago(90 * DAY),
   createdBy: "ops-oncall",
-  ...more,
+  ...overrides,
 });
 
 export const VAULTS: Vault[] = [
@@ -39,15 +39,20 @@ export const VAULTS: Vault[] = [
   vault(`<b onclick="alert('1')">O'Neill & "Söhne"</b> \u202etxt.exe ${"x".repeat(32)}`, 1, 310),
 ];
 
-/** Builds a file that every region serves. `more` overrides its fields. */
-export function mockFile(at: number, name: string, size: number, more: Partial<File> = {}): File {
-  const blobId = `${String(at).padStart(4, "0")}PZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8`;
+/** Builds a file that every region serves. `overrides` replaces its fields. */
+export function mockFile(
+  index: number,
+  name: string,
+  size: number,
+  overrides: Partial<File> = {},
+): File {
+  const blobId = `${String(index).padStart(4, "0")}PZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8`;
   const edges = REGIONS.map((region) => [region.name, `https://${region.name}.cdn.example.com`]);
-  const leading = (path: string) =>
+  const urlsFor = (path: string) =>
     Object.fromEntries(edges.map(([region, edge]) => [region, `${edge}${path}`]));
-  const vault = more.vault ?? "releases";
+  const vault = overrides.vault ?? "releases";
   return {
-    id: `fil_${String(at).padStart(24, "0")}`,
+    id: `fil_${String(index).padStart(24, "0")}`,
     vaultId: `vlt_${vault}`,
     vault,
     name,
@@ -61,18 +66,18 @@ export function mockFile(at: number, name: string, size: number, more: Partial<F
     size,
     contentType: "application/octet-stream",
     cid: null,
-    urls: leading(`/cdn/${blobId}`),
-    urlsByName: leading(`/cdn/n/${vault}/${encodeURI(name)}`),
+    urls: urlsFor(`/cdn/${blobId}`),
+    urlsByName: urlsFor(`/cdn/n/${vault}/${encodeURI(name)}`),
     served: REGIONS.map((region) => region.name),
     endEpoch: 55,
     endsAt: new Date(NOW + 83 * DAY).toISOString(),
     costFrost: 184_000_000,
     publisher: "main",
-    uploadedAt: ago(at * 9 * 60 * MINUTE),
+    uploadedAt: ago(index * 9 * 60 * MINUTE),
     uploadedBy: "ci-deploy",
-    createdAt: ago(at * 9 * 60 * MINUTE + 3 * DAY),
-    changedAt: ago(at * 9 * 60 * MINUTE),
+    createdAt: ago(index * 9 * 60 * MINUTE + 3 * DAY),
+    changedAt: ago(index * 9 * 60 * MINUTE),
     trashedAt: null,
-    ...more,
+    ...overrides,
   };
 }

@@ -12,7 +12,6 @@ import { CopyLine, Id } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { DescriptionList, Meter } from "@/ui/description-list";
 import { Checkbox, Field, Input, SearchField, Select } from "@/ui/field";
-import { Bytes, Time, Value } from "@/ui/figure";
 import { Menu, MenuItem } from "@/ui/menu";
 import { Notice } from "@/ui/notice";
 import { PageHeader } from "@/ui/page-header";
@@ -21,12 +20,15 @@ import { SegmentedControl } from "@/ui/segments";
 import { Stat, Stats } from "@/ui/stat";
 import { EmptyState, LoadError, RowsLoading } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
+import { Bytes, Time, Value } from "@/ui/value";
 import { MINUTE, NOW, noise } from "./scenario";
 
 const ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
-const TIMES = Array.from({ length: 60 }, (_, at) => NOW - (60 - at) * MINUTE);
-const P95 = TIMES.map((_, at) => (at > 35 && at < 41 ? null : 25_000 + 4_000 * noise(at / 6)));
-const P50 = TIMES.map((_, at) => 2_900 + 200 * noise(at / 3));
+const TIMES = Array.from({ length: 60 }, (_, index) => NOW - (60 - index) * MINUTE);
+const P95 = TIMES.map((_, index) =>
+  index > 35 && index < 41 ? null : 25_000 + 4_000 * noise(index / 6),
+);
+const P50 = TIMES.map((_, index) => 2_900 + 200 * noise(index / 3));
 const SERIES = [
   { name: "p95", values: P95 },
   { name: "p50", values: P50, kind: "other" as const },
@@ -38,27 +40,27 @@ interface Row {
   size: number;
   requests: number;
 }
-const ROWS: Row[] = Array.from({ length: 100_000 }, (_, at) => ({
-  id: `file-${at}.webm`,
-  size: Math.round(1e8 * (1 + noise(at))),
-  requests: Math.round(500 * (1 + noise(at, 3))),
+const ROWS: Row[] = Array.from({ length: 100_000 }, (_, index) => ({
+  id: `file-${index}.webm`,
+  size: Math.round(1e8 * (1 + noise(index))),
+  requests: Math.round(500 * (1 + noise(index, 3))),
 }));
 const COLUMNS: Column<Row>[] = [
-  { id: "name", head: "File", sort: ({ id }) => id, cell: ({ id }) => id },
+  { id: "name", header: "File", sortKey: ({ id }) => id, cell: ({ id }) => id },
   {
     id: "size",
-    head: "Size",
-    isFigure: true,
-    rank: 2,
-    sort: ({ size }) => size,
-    cell: ({ size }) => <Bytes of={size} />,
+    header: "Size",
+    isNumeric: true,
+    hidePriority: 2,
+    sortKey: ({ size }) => size,
+    cell: ({ size }) => <Bytes value={size} />,
   },
   {
     id: "requests",
-    head: "Requests",
-    isFigure: true,
-    sort: (row) => row.requests,
-    cell: (row) => <Value of={rate(row.requests)} />,
+    header: "Requests",
+    isNumeric: true,
+    sortKey: (row) => row.requests,
+    cell: (row) => <Value value={rate(row.requests)} />,
   },
 ];
 
@@ -69,9 +71,9 @@ export default function ComponentGallery() {
       <PageHeader
         name="Components"
         tone="warn"
-        sentence="Shared UI components in each of their states"
+        summary="Shared UI components in each of their states"
         detail="Reuse these components before you add a new one."
-        actions={<Button kind="main">Primary action</Button>}
+        actions={<Button kind="primary">Primary action</Button>}
       />
       <Notice tone="warn" action={<Button>Retry now</Button>}>
         <b>A notice.</b> Notices apply to the whole page.
@@ -81,7 +83,7 @@ export default function ComponentGallery() {
           name="Hit rate"
           value={percent(0.948)}
           change="−0.9 pt"
-          since="from 95.7 %"
+          baseline="from 95.7 %"
           warn
           points={P95}
         />
@@ -89,9 +91,9 @@ export default function ComponentGallery() {
           name="Requests"
           value={rate(18_400)}
           change="+7 %"
-          since="from 17.2 k/s"
+          baseline="from 17.2 k/s"
           points={P50}
-          past={P50.map((it) => it - 90)}
+          past={P50.map((item) => item - 90)}
         />
         <Stat name="TTFB (p95)" value={micros(31_000)} />
         <Stat name="Loading" value={undefined} />
@@ -108,32 +110,32 @@ export default function ComponentGallery() {
               <Tag>pinned</Tag>
             </Line>
             <Line>
-              <Id of={ID} /> <Bytes of={48_200_000} /> <Time at={new Date(NOW)} />{" "}
-              <Time at={new Date(NOW - 9e6)} ago />
+              <Id value={ID} /> <Bytes value={48_200_000} /> <Time at={new Date(NOW)} />{" "}
+              <Time at={new Date(NOW - 9e6)} relative />
             </Line>
             <CopyLine>{`wcdn purge ${ID} --wait`}</CopyLine>
             <Line>
-              <Button>Plain</Button> <Button kind="main">Main</Button>{" "}
-              <Button kind="bare">Bare</Button>
-              <Button kind="risk">Risk…</Button> <Button kind="harm">Harm</Button>{" "}
+              <Button>Plain</Button> <Button kind="primary">Main</Button>{" "}
+              <Button kind="ghost">Bare</Button>
+              <Button kind="danger">Risk…</Button> <Button kind="dangerSolid">Harm</Button>{" "}
               <Button disabled>Disabled</Button>
             </Line>
             <SegmentedControl
               label="Metric"
               value={measure}
-              change={setMeasure}
-              of={[
+              onChange={setMeasure}
+              options={[
                 ["hits", "Hit rate"],
                 ["errors", "Errors"],
               ]}
             />
             <DescriptionList
-              of={[
-                ["Size", <Bytes key="size" of={1e9} />],
+              items={[
+                ["Size", <Bytes key="size" value={1e9} />],
                 ["Region", "eu-west"],
               ]}
             />
-            <Meter label="Cache" value={61} most={100} />
+            <Meter label="Cache" value={61} max={100} />
             <ConfirmExamples />
           </PanelBody>
           <PanelFoot>The footer explains the panel.</PanelFoot>
@@ -163,9 +165,9 @@ export default function ComponentGallery() {
           <EmptyState
             icon={Webhook}
             title="No webhooks yet"
-            line="wcdn webhooks create"
+            command="wcdn webhooks create"
             actions={
-              <Button kind="main">
+              <Button kind="primary">
                 <Plus /> Create webhook
               </Button>
             }
@@ -175,7 +177,7 @@ export default function ComponentGallery() {
         </Panel>
         <Panel>
           <LoadError
-            what="the audit log"
+            resourceName="the audit log"
             retry={() => {}}
             error={
               new ApiError(
@@ -195,11 +197,11 @@ export default function ComponentGallery() {
           label="Files"
           items={ROWS}
           columns={COLUMNS}
-          idOf={({ id }) => id}
-          isUrgent={({ id }) => id === "file-77.webm"}
-          open={({ id }) => toast.done(`${id} opened`)}
-          bulk={(items, clear) => (
-            <Button kind="bare" onClick={clear}>
+          getId={({ id }) => id}
+          needsAttention={({ id }) => id === "file-77.webm"}
+          open={({ id }) => toast.success(`${id} opened`)}
+          bulkActions={(items, clear) => (
+            <Button kind="ghost" onClick={clear}>
               Clear {items.length}
             </Button>
           )}
@@ -222,12 +224,12 @@ function ToastMenu() {
         </Button>
       }
     >
-      <MenuItem run={() => toast.done("Link copied", { label: "Undo", run: () => {} })}>
+      <MenuItem onSelect={() => toast.success("Link copied", { label: "Undo", run: () => {} })}>
         Show success toast
       </MenuItem>
       <MenuItem
-        run={() =>
-          toast.failed("Could not pin hero.avif", new Error("us-west has reached its memory limit"))
+        onSelect={() =>
+          toast.error("Could not pin hero.avif", new Error("us-west has reached its memory limit"))
         }
       >
         Show error toast
@@ -242,18 +244,18 @@ function ConfirmExamples() {
   return (
     <Line>
       <Button onClick={() => setOpen("one")}>Eject…</Button>
-      <Button kind="risk" onClick={() => setOpen("some")}>
+      <Button kind="danger" onClick={() => setOpen("some")}>
         Purge 3 files…
       </Button>
-      <Button kind="risk" onClick={() => setOpen("all")}>
+      <Button kind="danger" onClick={() => setOpen("all")}>
         Purge everything…
       </Button>
       <ConfirmDialog
         isOpen={open === "one"}
         close={close}
         title="Eject sierra?"
-        action="Eject"
-        run={close}
+        confirmLabel="Eject"
+        onConfirm={close}
       >
         This origin handles 6 % of fetches, which will move to the other 7 origins.
       </ConfirmDialog>
@@ -261,15 +263,15 @@ function ConfirmExamples() {
         isOpen={open === "some"}
         close={close}
         title="Purge 3 files?"
-        action="Purge 3 files"
-        run={close}
-        harms
-        reach={[
+        confirmLabel="Purge 3 files"
+        onConfirm={close}
+        isDestructive
+        impact={[
           ["Copies", "31"],
-          ["Bytes", <Bytes key="b" of={1.02e9} />],
+          ["Bytes", <Bytes key="b" value={1.02e9} />],
           ["Nodes", "14"],
         ]}
-        line="wcdn purge --from-file - --wait"
+        command="wcdn purge --from-file - --wait"
       >
         One file is pinned and will be fetched again. A purge does not clear browser caches.
       </ConfirmDialog>
@@ -277,12 +279,12 @@ function ConfirmExamples() {
         isOpen={open === "all"}
         close={close}
         title="Purge everything?"
-        action="Purge everything"
-        run={close}
-        harms
-        typed="purge production"
-        reach={[
-          ["Bytes", <Value key="b" of={bytes(6.71e12)} />],
+        confirmLabel="Purge everything"
+        onConfirm={close}
+        isDestructive
+        confirmationPhrase="purge production"
+        impact={[
+          ["Bytes", <Value key="b" value={bytes(6.71e12)} />],
           ["Nodes", "14"],
         ]}
       >

@@ -3,7 +3,7 @@
 export const HOSTILE = {
   markup: `"><img src=x onerror=alert(1)><b>'bold'</b> & {{7*7}}`,
   /** Renders as "invoice_exe.pdf" if the right-to-left override is applied. */
-  turned: "invoice_\u202efdp.exe",
+  bidiOverride: "invoice_\u202efdp.exe",
   rightToLeft: "صورة الغلاف (النسخة ٢)",
   /** A name of the maximum length. */
   long: "w".repeat(255),

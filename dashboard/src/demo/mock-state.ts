@@ -2,15 +2,15 @@
 
 const resetters: (() => void)[] = [];
 
-/** Creates resettable state for mock handlers, which read and write it through `now`. */
-export function mockState<Value>(first: () => Value): { now: Value } {
-  const memory = { now: first() };
+/** Creates resettable state for mock handlers, which read and write it through `value`. */
+export function mockState<Value>(initial: () => Value): { value: Value } {
+  const state = { value: initial() };
   resetters.push(() => {
-    memory.now = first();
+    state.value = initial();
   });
-  return memory;
+  return state;
 }
 
 export function resetMockState(): void {
-  for (const again of resetters) again();
+  for (const reset of resetters) reset();
 }

@@ -27,38 +27,38 @@ export const REGIONS: readonly Region[] = [
 ];
 
 export const NODES: readonly Node[] = REGIONS.flatMap(({ name, nodes }) =>
-  Array.from({ length: nodes }, (_, at) => {
-    const node = `${name}-${at + 1}`;
-    const isSilent = node === "asia-pacific-3";
+  Array.from({ length: nodes }, (_, index) => {
+    const node = `${name}-${index + 1}`;
+    const isUnreachable = node === "asia-pacific-3";
     return {
       node,
       region: name,
-      state: isSilent ? "lost" : "live",
+      state: isUnreachable ? "lost" : "live",
       cordoned: false,
-      hasSession: !isSilent,
+      hasSession: !isUnreachable,
       strict: false,
       version: "0.1.0",
       edgeUrl: `https://${node}.cdn.example.com`,
-      applied: isSilent ? "1795733607446:8842" : "1795733607446:8851",
-      confirmedAgoMs: isSilent ? NOW - NODE_LOST_AT : 400 + at * 90,
+      applied: isUnreachable ? "1795733607446:8842" : "1795733607446:8851",
+      confirmedAgoMs: isUnreachable ? NOW - NODE_LOST_AT : 400 + index * 90,
     };
   }),
 );
 
 /** Returns deterministic noise between −1 and 1. */
-export function noise(...of: number[]): number {
-  const seed = of.reduce((sum, it, at) => sum + it * (12.9898 + at * 65.233), 0);
+export function noise(...values: number[]): number {
+  const seed = values.reduce((sum, item, at) => sum + item * (12.9898 + at * 65.233), 0);
   return Math.sin(seed) * 0.6 + Math.sin(seed * 2.3 + 1) * 0.4;
 }
 
 /** Generates a region's traffic metrics for the `seconds` that start at `at`. */
 export function trafficMetrics({ name, ...region }: Region, at: number, seconds: number): Figures {
   const wave = noise(at / (20 * MINUTE), region.rate);
-  const isHurt = name === "asia-pacific" && at > EJECTED_AT;
+  const isDegraded = name === "asia-pacific" && at > EJECTED_AT;
   const requests = Math.round(
     region.rate * seconds * (1 + 0.06 * wave + 0.02 * noise(at / MINUTE)),
   );
-  const hits = Math.round(requests * (region.hitRate + 0.004 * wave - (isHurt ? 0.046 : 0)));
+  const hits = Math.round(requests * (region.hitRate + 0.004 * wave - (isDegraded ? 0.046 : 0)));
   const memoryHits = Math.round(hits * 0.93);
   const bytes = requests * 85_000;
   return {
@@ -68,11 +68,11 @@ export function trafficMetrics({ name, ...region }: Region, at: number, seconds:
     misses: requests - hits,
     redirects: 0,
     clientErrors: Math.round(requests * 0.004),
-    serverErrors: Math.round(requests * (isHurt ? 0.0014 : 0.0001)),
+    serverErrors: Math.round(requests * (isDegraded ? 0.0014 : 0.0001)),
     bytes,
     originBytes: Math.round((bytes * (requests - hits)) / requests),
     p50Us: Math.round(region.p95Us / 9),
-    p95Us: Math.round(region.p95Us * (1 + 0.08 * wave) * (isHurt ? 1.7 : 1)),
+    p95Us: Math.round(region.p95Us * (1 + 0.08 * wave) * (isDegraded ? 1.7 : 1)),
     p99Us: Math.round(region.p95Us * 2.4),
     uploads: Math.round(seconds / 40),
     uploadBytes: seconds * 220_000,
@@ -82,11 +82,11 @@ export function trafficMetrics({ name, ...region }: Region, at: number, seconds:
 }
 
 /** Sums traffic metrics. Latency percentiles take the maximum. */
-export function sumMetrics(of: readonly Figures[]): Figures {
+export function sumMetrics(items: readonly Figures[]): Figures {
   const slowest = new Set(["p50Us", "p95Us", "p99Us"]);
   const total = { ...trafficMetrics({ name: "", nodes: 0, rate: 0, hitRate: 0, p95Us: 0 }, 0, 0) };
   for (const name of Object.keys(total) as (keyof Figures)[]) {
-    const values = of.map((it) => it[name]);
+    const values = items.map((figures) => figures[name]);
     total[name] = slowest.has(name) ? Math.max(0, ...values) : values.reduce((a, b) => a + b, 0);
   }
   return total;

@@ -18,12 +18,12 @@ import "@/ui/chart/plot";
 import "@/ui/picker/choices";
 import "@/ui/toast/viewport";
 
-/** Renders a page and waits for its heading. Operations without a handler in `answers` use the demo's. */
-export async function visit(path: string, answers: MockHandlers = {}) {
+/** Renders a page and waits for its heading. Operations without an entry in `handlers` use the demo's. */
+export async function visit(path: string, handlers: MockHandlers = {}) {
   resetMockState();
   queryClient.clear();
   useLive.setState(useLive.getInitialState());
-  setApiFetch(mockControlPlane(answers));
+  setApiFetch(mockControlPlane(handlers));
   await signIn("wcdn_demo");
   const router = createRouter({
     routeTree,

@@ -10,33 +10,33 @@ const sign = (value: number) => (value < 0 ? "−" : "+");
  * negligible.
  */
 export function formatChange(
-  now: number | null,
+  current: number | null,
   before: number | null,
-  kind: "points" | "share" | "figure",
+  kind: "points" | "relative" | "absolute",
   format: (value: number) => Quantity,
 ): string | undefined {
-  if (now === null || before === null) return undefined;
-  const by = now - before;
+  if (current === null || before === null) return undefined;
+  const delta = current - before;
   if (kind === "points") {
-    const told = formatQuantity(format(Math.abs(by)));
-    return /[1-9]/.test(told) ? `${sign(by)}${told.replace("%", "pt")}` : undefined;
+    const formatted = formatQuantity(format(Math.abs(delta)));
+    return /[1-9]/.test(formatted) ? `${sign(delta)}${formatted.replace("%", "pt")}` : undefined;
   }
   if (before === 0) return undefined;
-  const share = Math.round((Math.abs(by) / before) * 100);
-  if (share === 0) return undefined;
-  return `${sign(by)}${kind === "share" ? `${share} %` : formatQuantity(format(Math.abs(by)))}`;
+  const percentChange = Math.round((Math.abs(delta) / before) * 100);
+  if (percentChange === 0) return undefined;
+  return `${sign(delta)}${kind === "relative" ? `${percentChange} %` : formatQuantity(format(Math.abs(delta)))}`;
 }
 
 /** Returns a metric's time series, omitting trailing points that some edges have not reported yet. */
 export function timeSeries(
   traffic: Traffic | undefined,
-  of: (figures: Figures) => number | null,
+  getValue: (figures: Figures) => number | null,
 ): (number | null)[] {
   const until = traffic?.completeUntil
     ? Date.parse(traffic.completeUntil)
     : Number.POSITIVE_INFINITY;
-  const told = traffic?.points.filter(
+  const completePoints = traffic?.points.filter(
     ({ at }) => !at || Date.parse(at) + traffic.stepS * 1_000 <= until,
   );
-  return (told ?? []).map(({ figures }) => of(figures));
+  return (completePoints ?? []).map(({ figures }) => getValue(figures));
 }

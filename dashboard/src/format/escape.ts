@@ -15,9 +15,9 @@ const INVISIBLE_CHARS = new RegExp(
 
 /** Replaces invisible characters with their code points, such as `[U+202E]`. */
 export function escapeInvisible(text: string): string {
-  return text.replace(INVISIBLE_CHARS, (sign) => {
-    const number = sign.codePointAt(0) ?? 0;
-    return `[U+${number.toString(16).toUpperCase().padStart(4, "0")}]`;
+  return text.replace(INVISIBLE_CHARS, (character) => {
+    const codePoint = character.codePointAt(0) ?? 0;
+    return `[U+${codePoint.toString(16).toUpperCase().padStart(4, "0")}]`;
   });
 }
 
@@ -26,10 +26,12 @@ const MAX_NAME_LENGTH = 40;
 
 /** Formats a name for running text: elides the middle of a long name, and isolates its text direction. */
 export function inlineName(name: string): string {
-  const letters = [...escapeInvisible(name)];
-  const isShort = letters.length <= MAX_NAME_LENGTH;
-  const told = isShort ? letters : [...letters.slice(0, 24), "…", ...letters.slice(-12)];
-  const text = told.join("");
+  const characters = [...escapeInvisible(name)];
+  const isShort = characters.length <= MAX_NAME_LENGTH;
+  const truncated = isShort
+    ? characters
+    : [...characters.slice(0, 24), "…", ...characters.slice(-12)];
+  const text = truncated.join("");
   // ASCII names need no isolation marks, which would be copied along with the name.
   return /^[\x20-\x7e…]*$/.test(text) ? text : `\u2068${text}\u2069`;
 }

@@ -16,7 +16,7 @@ import { plural } from "./words";
 
 describe("figures", () => {
   it("have three digits that count, and the unit that fits", () => {
-    const told = [
+    const text = [
       [bytes(0), "0 B"],
       [bytes(999), "999 B"],
       [bytes(1_023), "1,023 B"],
@@ -31,7 +31,7 @@ describe("figures", () => {
       [micros(31_000), "31 ms"],
       [micros(1_250_000), "1.25 s"],
     ] as const;
-    for (const [figure, expected] of told) expect(formatQuantity(figure)).toBe(expected);
+    for (const [figure, expected] of text) expect(formatQuantity(figure)).toBe(expected);
     expect(formatInteger(1_204)).toBe("1,204");
     for (const value of [0, 0.0005, 1.005, 12.5, 999.9996, 1_000, 1_234_567.89, -48_200.5]) {
       expect(groupDigits(value)).toBe(value.toLocaleString("en"));
@@ -51,11 +51,11 @@ describe("times", () => {
 
   it("are told as British English has them", () => {
     for (let month = 0; month < 12; month += 1) {
-      const at = new Date(Date.UTC(2025, month, 1 + month * 2, month * 2, 5, 9));
-      const told = (options: Intl.DateTimeFormatOptions) =>
-        at.toLocaleString("en-GB", { timeZone: "UTC", ...options });
-      expect(formatClock(at, { seconds: true })).toBe(told({ timeStyle: "medium" }));
-      expect(formatDate(at, now)).toBe(told({ day: "numeric", month: "short", year: "numeric" }));
+      const date = new Date(Date.UTC(2025, month, 1 + month * 2, month * 2, 5, 9));
+      const text = (options: Intl.DateTimeFormatOptions) =>
+        date.toLocaleString("en-GB", { timeZone: "UTC", ...options });
+      expect(formatClock(date, { seconds: true })).toBe(text({ timeStyle: "medium" }));
+      expect(formatDate(date, now)).toBe(text({ day: "numeric", month: "short", year: "numeric" }));
     }
   });
 

@@ -9,30 +9,33 @@ export interface Quantity {
 const MINUS = "−";
 
 /**
- * Formats like `toLocaleString("en")`, with at most `fraction` decimals. Avoids `Intl`, whose locale data takes longer
+ * Formats like `toLocaleString("en")`, with at most `decimals` decimal places. Avoids `Intl`, whose locale data takes longer
  * to load on a phone than the page takes to render.
  */
-export function groupDigits(value: number, fraction = 3): string {
-  const [whole = "", rest = ""] = value.toFixed(fraction).split(".");
+export function groupDigits(value: number, decimals = 3): string {
+  const [whole = "", rest = ""] = value.toFixed(decimals).split(".");
   const digits = rest.replace(/0+$/, "");
   return whole.replace(/\B(?=(?:\d{3})+$)/g, ",") + (digits && `.${digits}`);
 }
 
-function digits(value: number, most = 3): string {
+function digits(value: number, significantDigits = 3): string {
   const whole = Math.abs(value) >= 1 ? Math.floor(Math.log10(Math.abs(value))) + 1 : 0;
-  const fraction = Math.max(0, most - whole);
-  return groupDigits(value, fraction).replace("-", MINUS);
+  const decimals = Math.max(0, significantDigits - whole);
+  return groupDigits(value, decimals).replace("-", MINUS);
 }
 
 function scaled(value: number, step: number, units: readonly string[]): Quantity {
-  let at = 0;
+  let unitIndex = 0;
   let rest = value;
   // A value that would round up to `step` moves to the next unit.
-  while (Math.abs(rest) >= step * 0.9995 && at < units.length - 1) {
+  while (Math.abs(rest) >= step * 0.9995 && unitIndex < units.length - 1) {
     rest /= step;
-    at += 1;
+    unitIndex += 1;
   }
-  return { value: at === 0 ? digits(Math.round(rest)) : digits(rest), unit: units[at] ?? "" };
+  return {
+    value: unitIndex === 0 ? digits(Math.round(rest)) : digits(rest),
+    unit: units[unitIndex] ?? "",
+  };
 }
 
 /** A size in binary units, as in the CLI: 48,200,000 is "46 MiB". */
@@ -63,11 +66,11 @@ export function rate(perSecond: number): Quantity {
 }
 
 /** Formats a fraction as "94.8 %". Values close to 0 % or 100 % are not rounded to them. */
-export function percent(share: number): Quantity {
-  const value = share * 100;
+export function percent(ratio: number): Quantity {
+  const value = ratio * 100;
   const text = Math.abs(value) < 1 ? digits(value, 2) : value.toFixed(1).replace("-", MINUS);
-  const told = value < 100 && text === "100.0" ? "99.9" : text.replace(/^(100|0)\.0$/, "$1");
-  return { value: told, unit: "%" };
+  const label = value < 100 && text === "100.0" ? "99.9" : text.replace(/^(100|0)\.0$/, "$1");
+  return { value: label, unit: "%" };
 }
 
 /** Formats a duration given in microseconds: "31 ms". */

@@ -3,8 +3,10 @@
 /** Returns a validator that keeps the named parameters if they are non-empty strings. The root route handles the rest. */
 export function stringParams<Name extends string>(...names: Name[]) {
   return (search: Record<string, unknown>): { [name in Name]?: string } => {
-    const given = names.filter((name) => typeof search[name] === "string" && search[name] !== "");
-    return Object.fromEntries(given.map((name) => [name, search[name]])) as {
+    const presentNames = names.filter(
+      (name) => typeof search[name] === "string" && search[name] !== "",
+    );
+    return Object.fromEntries(presentNames.map((name) => [name, search[name]])) as {
       [name in Name]?: string;
     };
   };

@@ -14,22 +14,22 @@ type OptionValue = string | number | boolean | readonly string[] | null | undefi
  */
 export function wcdn(
   command: string,
-  words: readonly string[],
+  args: readonly string[],
   options: Record<string, OptionValue> = {},
 ): string {
-  const said = Object.entries(options).flatMap(([name, value]) => {
+  const flags = Object.entries(options).flatMap(([name, value]) => {
     if (value === true) return [`--${name}`];
     if (value === false || value == null) return [];
-    return [value].flat().map((it) => {
-      const word = String(it);
+    return [value].flat().map((item) => {
+      const word = String(item);
       // A value that starts with "-" needs "=", or it would be parsed as an option.
       return `--${name}${word.startsWith("-") ? "=" : " "}${shellQuote(word)}`;
     });
   });
-  const named = words.map(shellQuote);
-  const all = words.some((word) => word.startsWith("-"))
-    ? [...said, "--", ...named]
-    : [...named, ...said];
+  const quotedArgs = args.map(shellQuote);
+  const all = args.some((word) => word.startsWith("-"))
+    ? [...flags, "--", ...quotedArgs]
+    : [...quotedArgs, ...flags];
   return ["wcdn", command, ...all].join(" ");
 }
 

@@ -30,30 +30,30 @@ export function withZone(time: string): string {
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sept Oct Nov Dec".split(" ");
 
 /** Formats a time as ISO 8601 in the display time zone. Avoids `Intl`, which is slow to load on phones. */
-function toDisplayIso(at: Date): string {
+function toDisplayIso(date: Date): string {
   const isUtc = useZone.getState().zone === "utc";
-  return new Date(at.getTime() - (isUtc ? 0 : at.getTimezoneOffset() * 60_000)).toISOString();
+  return new Date(date.getTime() - (isUtc ? 0 : date.getTimezoneOffset() * 60_000)).toISOString();
 }
 
 /** Formats the time of day: "03:04" or "03:04:12". */
-export function formatClock(at: Date, { seconds = false } = {}): string {
-  return toDisplayIso(at).slice(11, seconds ? 19 : 16);
+export function formatClock(date: Date, { seconds = false } = {}): string {
+  return toDisplayIso(date).slice(11, seconds ? 19 : 16);
 }
 
 /** Formats a date as "21 Dec", adding the year unless it is the current one. */
-export function formatDate(at: Date, now = new Date()): string {
-  const [year, month, day] = toDisplayIso(at).slice(0, 10).split("-").map(Number);
-  const told = `${day} ${MONTHS[(month ?? 1) - 1]}`;
-  return at.getUTCFullYear() === now.getUTCFullYear() ? told : `${told} ${year}`;
+export function formatDate(date: Date, now = new Date()): string {
+  const [year, month, day] = toDisplayIso(date).slice(0, 10).split("-").map(Number);
+  const dayAndMonth = `${day} ${MONTHS[(month ?? 1) - 1]}`;
+  return date.getUTCFullYear() === now.getUTCFullYear() ? dayAndMonth : `${dayAndMonth} ${year}`;
 }
 
 /** Formats a timestamp: "03:04:12" for today, otherwise "21 Dec 03:04". */
-export function formatTimestamp(at: Date, now = new Date()): string {
-  if (formatDate(at, now) === formatDate(now, now)) return formatClock(at, { seconds: true });
-  return `${formatDate(at, now)} ${formatClock(at)}`;
+export function formatTimestamp(date: Date, now = new Date()): string {
+  if (formatDate(date, now) === formatDate(now, now)) return formatClock(date, { seconds: true });
+  return `${formatDate(date, now)} ${formatClock(date)}`;
 }
 
-const SPANS: readonly (readonly [seconds: number, name: string])[] = [
+const DURATION_UNITS: readonly (readonly [seconds: number, name: string])[] = [
   [86_400, "day"],
   [3_600, "hour"],
   [60, "minute"],
@@ -63,14 +63,14 @@ const SPANS: readonly (readonly [seconds: number, name: string])[] = [
 /** Formats a duration in its largest unit: "8 minutes", "83 days". */
 export function formatDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
-  const [size, name] = SPANS.find(([size]) => seconds >= size) ?? [1, "second"];
-  const many = Math.floor(seconds / size);
-  return `${groupDigits(many)} ${name}${many === 1 ? "" : "s"}`;
+  const [size, name] = DURATION_UNITS.find(([size]) => seconds >= size) ?? [1, "second"];
+  const count = Math.floor(seconds / size);
+  return `${groupDigits(count)} ${name}${count === 1 ? "" : "s"}`;
 }
 
 /** Formats a time relative to now: "8 minutes ago", "in 83 days", "now". */
-export function formatRelative(at: Date, now = new Date()): string {
-  const ms = at.getTime() - now.getTime();
+export function formatRelative(date: Date, now = new Date()): string {
+  const ms = date.getTime() - now.getTime();
   if (Math.abs(ms) < 1_000) return "now";
   return ms > 0 ? `in ${formatDuration(ms)}` : `${formatDuration(-ms)} ago`;
 }

@@ -20,21 +20,29 @@ export function p95({ p95Us, requests }: Figures): number | null {
 
 /** A metric that can be charted, and its test for degradation. */
 export interface Metric {
-  of: (figures: Figures, seconds: number) => number | null;
+  getValue: (figures: Figures, seconds: number) => number | null;
   format: (value: number) => Quantity;
   /** Returns whether a value is far enough from the baseline to need attention. */
-  isWorse?: (value: number, usual: number) => boolean;
+  isDegraded?: (value: number, baseline: number) => boolean;
 }
 
 export const METRICS = {
-  hits: { of: hitRate, format: percent, isWorse: (value, usual) => value < usual - 0.02 },
-  p95: {
-    of: p95,
-    format: micros,
-    isWorse: (value, usual) => value > usual * 1.5 && value > usual + 5_000,
+  hits: {
+    getValue: hitRate,
+    format: percent,
+    isDegraded: (value, baseline) => value < baseline - 0.02,
   },
-  errors: { of: errorRate, format: percent, isWorse: (value, usual) => value > usual * 2 + 0.0005 },
-  requests: { of: ({ requests }, seconds) => requests / seconds, format: rate },
+  p95: {
+    getValue: p95,
+    format: micros,
+    isDegraded: (value, baseline) => value > baseline * 1.5 && value > baseline + 5_000,
+  },
+  errors: {
+    getValue: errorRate,
+    format: percent,
+    isDegraded: (value, baseline) => value > baseline * 2 + 0.0005,
+  },
+  requests: { getValue: ({ requests }, seconds) => requests / seconds, format: rate },
 } as const satisfies Record<string, Metric>;
 
 export type MetricName = keyof typeof METRICS;
@@ -42,11 +50,11 @@ export type MetricName = keyof typeof METRICS;
 /** Returns the index at which an ongoing degradation began, or undefined if the series ends healthy. */
 export function degradedSince(
   values: readonly (number | null)[],
-  usual: number | null,
-  { isWorse }: Metric,
+  baseline: number | null,
+  { isDegraded }: Metric,
 ): number | undefined {
-  if (usual === null || !isWorse) return undefined;
-  const isBad = (value: number | null | undefined) => value != null && isWorse(value, usual);
+  if (baseline === null || !isDegraded) return undefined;
+  const isBad = (value: number | null | undefined) => value != null && isDegraded(value, baseline);
   const last = values.findLastIndex((value) => value !== null);
   if (!isBad(values[last])) return undefined;
   let from = last;

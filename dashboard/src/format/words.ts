@@ -12,11 +12,11 @@ type Words = Record<string, unknown>;
 export function translated<English extends Words>(
   tables: { en: English } & Record<string, NoInfer<English>>,
 ): English {
-  const wanted = navigator.languages.map((tag) => tag.split("-")[0] ?? "");
-  return tables[wanted.find((tag) => tag in tables) ?? "en"] ?? tables.en;
+  const languages = navigator.languages.map((tag) => tag.split("-")[0] ?? "");
+  return tables[languages.find((tag) => tag in tables) ?? "en"] ?? tables.en;
 }
 
 /** Selects the singular or plural form: `plural(13, "# node", "# nodes")` is "13 nodes". */
-export function plural(count: number, one: string, other: string): string {
-  return (count === 1 ? one : other).replace("#", () => groupDigits(count));
+export function plural(count: number, singular: string, pluralForm: string): string {
+  return (count === 1 ? singular : pluralForm).replace("#", () => groupDigits(count));
 }

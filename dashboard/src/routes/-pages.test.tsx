@@ -11,10 +11,10 @@ describe.each([...SECTIONS.map(({ to }) => to), "/wall"])("%s", (path) => {
   it("can be used by everybody", async () => {
     const { container } = await visit(path);
     const { violations } = await axe.run(container, { rules });
-    const told = violations.map(
-      ({ id, nodes }) => `${id}: ${nodes.map((it) => it.html).join("\n")}`,
+    const text = violations.map(
+      ({ id, nodes }) => `${id}: ${nodes.map((item) => item.html).join("\n")}`,
     );
-    expect(told).toEqual([]);
+    expect(text).toEqual([]);
   }, 20_000);
 });
 

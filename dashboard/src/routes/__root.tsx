@@ -33,12 +33,12 @@ function Root() {
   const isSignedIn = useSession(({ key }) => key !== undefined);
   // Defer rendering after sign-in to keep phones responsive. Sign-out takes effect immediately.
   const isReady = useDeferredValue(isSignedIn) && isSignedIn;
-  const isBare = useLocation().pathname === KIOSK_PATH;
+  const isKiosk = useLocation().pathname === KIOSK_PATH;
   return (
     <>
       {!isSignedIn && <SignIn />}
-      {isReady && isBare && <Outlet />}
-      {isReady && !isBare && (
+      {isReady && isKiosk && <Outlet />}
+      {isReady && !isKiosk && (
         <AppLayout>
           <Outlet />
         </AppLayout>
@@ -56,8 +56,8 @@ function NotFound() {
   );
   return (
     <Panel>
-      <EmptyState icon={Compass} title={words.lost} actions={home}>
-        {words.lostDetail}
+      <EmptyState icon={Compass} title={words.notFound} actions={home}>
+        {words.notFoundDetail}
       </EmptyState>
     </Panel>
   );

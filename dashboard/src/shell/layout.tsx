@@ -20,12 +20,12 @@ type OpenOverlay = "menu" | "palette" | "keys" | undefined;
 export function AppLayout({ children }: { children: ReactNode }) {
   const [open, setOpen] = useState<OpenOverlay>();
   const close = useCallback(() => setOpen(undefined), []);
-  const palette = useCallback(() => setOpen("palette"), []);
-  const sheet = useCallback(() => setOpen("keys"), []);
-  useShortcuts({ palette, sheet });
+  const openPalette = useCallback(() => setOpen("palette"), []);
+  const openShortcuts = useCallback(() => setOpen("keys"), []);
+  useShortcuts({ openPalette, openShortcuts });
   useLiveUpdates();
   // Matches the `lg:` breakpoint. On phones the sidebar is in the menu, so its queries run only once that opens.
-  const hasRoom = useMedia("(min-width: 1001px)");
+  const isWide = useMedia("(min-width: 1001px)");
   return (
     <div className="grid min-h-dvh lg:grid-cols-[204px_minmax(0,1fr)]">
       <a
@@ -34,13 +34,13 @@ export function AppLayout({ children }: { children: ReactNode }) {
       >
         {words.skip}
       </a>
-      {hasRoom && (
+      {isWide && (
         <div className="sticky top-0 h-dvh">
-          <Sidebar leave={close} />
+          <Sidebar onNavigate={close} />
         </div>
       )}
       <div className="min-w-0">
-        <Toolbar openMenu={() => setOpen("menu")} openPalette={palette} />
+        <Toolbar openMenu={() => setOpen("menu")} openPalette={openPalette} />
         <main
           id="main"
           tabIndex={-1}

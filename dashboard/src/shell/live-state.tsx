@@ -11,10 +11,10 @@ export function LiveState() {
   const live = useLive();
   useZone();
   const now = useNow(live.state === "reconnecting");
-  const isWell = live.state === "live";
+  const isLive = live.state === "live";
   const isPaused = live.state === "paused";
-  const action = isWell ? words.live.pause : isPaused ? words.live.resume : words.live.retry;
-  const Shape = isWell ? Pause : isPaused ? Play : RotateCw;
+  const action = isLive ? words.live.pause : isPaused ? words.live.resume : words.live.retry;
+  const Icon = isLive ? Pause : isPaused ? Play : RotateCw;
   return (
     <div className="inline-flex h-control items-center rounded-sm border bg-card whitespace-nowrap">
       <span role="status" className="inline-flex items-center gap-1.5 px-2 max-sm:flex-1">
@@ -23,7 +23,7 @@ export function LiveState() {
           className={cn(
             "size-[7px] flex-none rounded-full bg-primary forced-color-adjust-none",
             isPaused && "border-2 border-muted-foreground bg-transparent",
-            !isWell && !isPaused && "rotate-45 rounded-none bg-warn",
+            !isLive && !isPaused && "rotate-45 rounded-none bg-warn",
           )}
         />
         {liveStateLabel(live, now)}
@@ -32,23 +32,26 @@ export function LiveState() {
         type="button"
         aria-label={action}
         title={action}
-        onClick={isWell ? pause : resume}
+        onClick={isLive ? pause : resume}
         className="grid h-full w-7 place-items-center border-l hover:bg-muted max-sm:w-9"
       >
-        <Shape className="size-3.5" />
+        <Icon className="size-3.5" />
       </button>
     </div>
   );
 }
 
 /** Returns a short label for the live update state. */
-export function liveStateLabel({ state, missed, retryAt, asOf }: LiveStatus, now: number): string {
+export function liveStateLabel(
+  { state, missedEvents, retryAt, asOf }: LiveStatus,
+  now: number,
+): string {
   const { live } = words;
   switch (state) {
     case "live":
       return live.live;
     case "paused":
-      return missed > 0 ? live.missed(missed) : live.paused;
+      return missedEvents > 0 ? live.missed(missedEvents) : live.paused;
     case "reconnecting":
       return live.reconnecting(Math.max(0, Math.ceil(((retryAt?.getTime() ?? now) - now) / 1_000)));
     case "stale":

@@ -6,23 +6,23 @@ import { queryClient } from "@/api/queries";
 
 export function useLiveUpdates(): void {
   useEffect(() => {
-    let following: AbortController | undefined;
-    const turn = () => {
-      following?.abort();
-      following = undefined;
+    let controller: AbortController | undefined;
+    const resubscribe = () => {
+      controller?.abort();
+      controller = undefined;
       if (document.hidden) return;
-      following = new AbortController();
-      void followEvents(following.signal);
+      controller = new AbortController();
+      void followEvents(controller.signal);
     };
-    const seen = () => {
-      turn();
+    const onVisibilityChange = () => {
+      resubscribe();
       if (!document.hidden) void queryClient.invalidateQueries();
     };
-    turn();
-    document.addEventListener("visibilitychange", seen);
+    resubscribe();
+    document.addEventListener("visibilitychange", onVisibilityChange);
     return () => {
-      following?.abort();
-      document.removeEventListener("visibilitychange", seen);
+      controller?.abort();
+      document.removeEventListener("visibilitychange", onVisibilityChange);
     };
   }, []);
 }

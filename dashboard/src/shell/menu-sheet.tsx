@@ -14,7 +14,7 @@ export default function MenuSheet({ close }: { close: () => void }) {
           aria-label={words.menu}
           className="fixed inset-y-0 left-0 z-40 w-[264px] shadow-dialog outline-none"
         >
-          <Sidebar leave={close} />
+          <Sidebar onNavigate={close} />
         </Dialog.Popup>
       </Dialog.Portal>
     </Dialog.Root>

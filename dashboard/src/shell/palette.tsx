@@ -51,7 +51,7 @@ function Finder({ close }: { close: () => void }) {
         <Kbd>Esc</Kbd>
       </div>
       <Autocomplete.Empty className="px-4 text-muted-foreground not-empty:py-4">
-        {text && words.palette.nothing}
+        {text && words.palette.noResults}
       </Autocomplete.Empty>
       <Autocomplete.List className="max-h-[56vh] overflow-auto overscroll-contain px-2 pb-1 empty:hidden">
         {({ value, items }: { value: string; items: Command[] }) => (

@@ -28,33 +28,33 @@ export function Pickers() {
 }
 
 function RegionPicker() {
-  const { region = "", show } = useView();
-  const seesNodes = useCanCall("listNodes");
-  const { data } = useApiQuery("listNodes", {}, { every: 10, enabled: seesNodes });
+  const { region = "", setView } = useView();
+  const canReadNodes = useCanCall("listNodes");
+  const { data } = useApiQuery("listNodes", {}, { pollSeconds: 10, enabled: canReadNodes });
   const nodes = data?.items ?? [];
   const names = [...new Set(nodes.map((node) => node.region))].sort();
-  if (!seesNodes && !region) return null;
-  const noted = (of: string) => {
-    const there = nodes.filter((node) => of === "" || node.region === of);
-    return words.nodesServing(there.filter(isServing).length, there.length);
+  if (!canReadNodes && !region) return null;
+  const servingNote = (regionName: string) => {
+    const regionNodes = nodes.filter((node) => regionName === "" || node.region === regionName);
+    return words.nodesServing(regionNodes.filter(isServing).length, regionNodes.length);
   };
   const choices = [
-    { value: "", name: words.allRegions, note: noted("") },
-    ...names.map((name) => ({ value: name, name, note: noted(name) })),
+    { value: "", name: words.allRegions, note: servingNote("") },
+    ...names.map((name) => ({ value: name, name, note: servingNote(name) })),
   ];
   return (
     <Picker
       label={words.region}
       icon={Globe}
       value={region}
-      of={choices}
-      change={(next) => show({ region: next || undefined })}
+      options={choices}
+      onChange={(next) => setView({ region: next || undefined })}
     />
   );
 }
 
 function RangePicker() {
-  const { range, show } = useView();
+  const { range, setView } = useView();
   useZone();
   const choices = (Object.keys(RANGES) as Range[]).map((value) => ({
     value,
@@ -65,8 +65,8 @@ function RangePicker() {
       label={words.range}
       icon={Clock}
       value={range}
-      of={choices}
-      change={(next) => show({ range: next })}
+      options={choices}
+      onChange={(next) => setView({ range: next })}
       aside={zoneName()}
     />
   );

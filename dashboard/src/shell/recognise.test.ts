@@ -18,13 +18,13 @@ describe("what was pasted", () => {
   it("may be an address of an edge or of an aggregator", () => {
     expect(recognise(`https://eu.example.com/cdn/${BLOB}?x=1`)?.id).toBe(BLOB);
     expect(recognise(`https://aggregator.example.com/v1/blobs/${BLOB}`)?.id).toBe(BLOB);
-    const named = { to: "/files", search: { vault: "my photos", q: "trip/a cat.jpg" } };
+    const nameMatches = { to: "/files", search: { vault: "my photos", q: "trip/a cat.jpg" } };
     expect(recognise("http://127.0.0.1:4510/cdn/n/my%20photos/trip/a%20cat.jpg")).toMatchObject(
-      named,
+      nameMatches,
     );
     expect(
       recognise("http://127.0.0.1:4510/cdn/l/179~1~f~2C/my%20photos/trip/a%20cat.jpg"),
-    ).toMatchObject(named);
+    ).toMatchObject(nameMatches);
   });
 
   it("is anything else otherwise", () => {

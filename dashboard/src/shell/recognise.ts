@@ -38,10 +38,10 @@ function explorerTarget(kind: RecognisedInput["kind"], id: string): RecognisedIn
 function recogniseUrl(text: string): RecognisedInput | undefined {
   if (!URL.canParse(text)) return undefined;
   const parts = new URL(text).pathname.split("/").filter(Boolean).map(safeDecode);
-  const [cdn, by, ...rest] = parts;
-  if (cdn === "cdn" && (by === "n" || by === "l")) {
+  const [cdn, routeType, ...rest] = parts;
+  if (cdn === "cdn" && (routeType === "n" || routeType === "l")) {
     // A signed URL has its token before the vault and file name.
-    const [vault = "", ...path] = by === "l" ? rest.slice(1) : rest;
+    const [vault = "", ...path] = routeType === "l" ? rest.slice(1) : rest;
     const name = path.join("/");
     return { kind: "name", id: `${vault}/${name}`, to: "/files", search: { vault, q: name } };
   }

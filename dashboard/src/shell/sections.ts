@@ -27,7 +27,7 @@ export interface Section {
   icon: LucideIcon;
   letter: string;
   /** The page is listed only if the key may call at least one of these operations. Empty means always. */
-  needs: readonly Operation[];
+  requiredOperations: readonly Operation[];
 }
 
 /** Page paths. Each has its own file in `routes/`. */
@@ -55,23 +55,47 @@ export const GROUPS: readonly (readonly [name: string, sections: readonly Sectio
   [
     "",
     [
-      { to: "/", name: pages.overview, icon: Gauge, letter: "o", needs: [] },
+      { to: "/", name: pages.overview, icon: Gauge, letter: "o", requiredOperations: [] },
       {
         to: "/analytics",
         name: pages.analytics,
         icon: ChartLine,
         letter: "y",
-        needs: ["getTraffic"],
+        requiredOperations: ["getTraffic"],
       },
-      { to: "/alerts", name: pages.alerts, icon: Bell, letter: "l", needs: ["listAlerts"] },
+      {
+        to: "/alerts",
+        name: pages.alerts,
+        icon: Bell,
+        letter: "l",
+        requiredOperations: ["listAlerts"],
+      },
     ],
   ],
   [
     words.groups.content,
     [
-      { to: "/explorer", name: pages.explorer, icon: FileSearch, letter: "e", needs: ["getBlob"] },
-      { to: "/files", name: pages.files, icon: Folder, letter: "f", needs: ["listFiles"] },
-      { to: "/uploads", name: pages.uploads, icon: Upload, letter: "u", needs: ["uploadFiles"] },
+      {
+        to: "/explorer",
+        name: pages.explorer,
+        icon: FileSearch,
+        letter: "e",
+        requiredOperations: ["getBlob"],
+      },
+      {
+        to: "/files",
+        name: pages.files,
+        icon: Folder,
+        letter: "f",
+        requiredOperations: ["listFiles"],
+      },
+      {
+        to: "/uploads",
+        name: pages.uploads,
+        icon: Upload,
+        letter: "u",
+        requiredOperations: ["uploadFiles"],
+      },
     ],
   ],
   [
@@ -82,38 +106,68 @@ export const GROUPS: readonly (readonly [name: string, sections: readonly Sectio
         name: pages.purges,
         icon: Eraser,
         letter: "p",
-        needs: ["purge", "listEvents"],
+        requiredOperations: ["purge", "listEvents"],
       },
-      { to: "/pins", name: pages.pins, icon: Pin, letter: "i", needs: ["listPins"] },
-      { to: "/blocks", name: pages.blocks, icon: Ban, letter: "b", needs: ["listBlocks"] },
+      { to: "/pins", name: pages.pins, icon: Pin, letter: "i", requiredOperations: ["listPins"] },
+      {
+        to: "/blocks",
+        name: pages.blocks,
+        icon: Ban,
+        letter: "b",
+        requiredOperations: ["listBlocks"],
+      },
     ],
   ],
   [
     words.groups.network,
     [
-      { to: "/nodes", name: pages.nodes, icon: Server, letter: "n", needs: ["listNodes"] },
+      {
+        to: "/nodes",
+        name: pages.nodes,
+        icon: Server,
+        letter: "n",
+        requiredOperations: ["listNodes"],
+      },
       {
         to: "/origins",
         name: pages.origins,
         icon: Waypoints,
         letter: "r",
-        needs: ["getOriginHealth"],
+        requiredOperations: ["getOriginHealth"],
       },
     ],
   ],
   [
     words.groups.access,
     [
-      { to: "/keys", name: pages.keys, icon: KeyRound, letter: "k", needs: ["listKeys"] },
+      {
+        to: "/keys",
+        name: pages.keys,
+        icon: KeyRound,
+        letter: "k",
+        requiredOperations: ["listKeys"],
+      },
       {
         to: "/webhooks",
         name: pages.webhooks,
         icon: Webhook,
         letter: "w",
-        needs: ["listWebhooks"],
+        requiredOperations: ["listWebhooks"],
       },
-      { to: "/audit", name: pages.audit, icon: ScrollText, letter: "a", needs: ["listAudit"] },
-      { to: "/settings", name: pages.settings, icon: Settings, letter: "s", needs: [] },
+      {
+        to: "/audit",
+        name: pages.audit,
+        icon: ScrollText,
+        letter: "a",
+        requiredOperations: ["listAudit"],
+      },
+      {
+        to: "/settings",
+        name: pages.settings,
+        icon: Settings,
+        letter: "s",
+        requiredOperations: [],
+      },
     ],
   ],
 ];

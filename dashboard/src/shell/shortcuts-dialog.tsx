@@ -9,33 +9,33 @@ import { words } from "./words";
 
 export default function ShortcutsDialog({ close }: { close: () => void }) {
   const scopes = useSession(({ key }) => key?.scopes) ?? [];
-  const { keys } = words;
-  const lines: [keys: string, does: string][] = [
-    ["⌘K", keys.find],
-    ["/", keys.search],
+  const { shortcuts: shortcutsText } = words;
+  const lines: [keys: string, description: string][] = [
+    ["⌘K", shortcutsText.find],
+    ["/", shortcutsText.search],
     ...visibleSections(SECTIONS, scopes).map(({ letter, name }): [string, string] => [
       `g ${letter}`,
       name,
     ]),
-    ["j k", keys.rows],
-    ["x", keys.select],
-    ["Space", keys.pause],
-    ["?", keys.list],
+    ["j k", shortcutsText.rows],
+    ["x", shortcutsText.select],
+    ["Space", shortcutsText.pause],
+    ["?", shortcutsText.list],
   ];
   return (
-    <Dialog isOpen close={close} title={keys.title} wide>
+    <Dialog isOpen close={close} title={shortcutsText.title} wide>
       <dl className="columns-2 gap-x-6 max-sm:columns-1">
-        {lines.map(([pressed, does]) => (
+        {lines.map(([shortcut, description]) => (
           <div
-            key={pressed}
+            key={shortcut}
             className="grid min-h-7 grid-cols-[56px_1fr] items-center border-b break-inside-avoid"
           >
             <dt className="flex gap-1">
-              {pressed.split(" ").map((key) => (
+              {shortcut.split(" ").map((key) => (
                 <Kbd key={key}>{key}</Kbd>
               ))}
             </dt>
-            <dd>{does}</dd>
+            <dd>{description}</dd>
           </div>
         ))}
       </dl>

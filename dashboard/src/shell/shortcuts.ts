@@ -14,42 +14,42 @@ export function isTyping({ target, ctrlKey, metaKey, altKey }: KeyboardEvent): b
 }
 
 interface ShortcutHandlers {
-  palette: () => void;
-  sheet: () => void;
+  openPalette: () => void;
+  openShortcuts: () => void;
 }
 
 /** Maximum delay between `g` and the page's letter. */
 const CHORD_MS = 1_200;
 
-export function useShortcuts({ palette, sheet }: ShortcutHandlers): void {
+export function useShortcuts({ openPalette, openShortcuts }: ShortcutHandlers): void {
   const navigate = useNavigate();
-  const begun = useRef(0);
+  const chordStartedAt = useRef(0);
   useEffect(() => {
-    const listen = (event: KeyboardEvent) => {
+    const onKeyDown = (event: KeyboardEvent) => {
       if (event.key.toLowerCase() === "k" && (event.metaKey || event.ctrlKey)) {
         event.preventDefault();
-        palette();
+        openPalette();
         return;
       }
       if (isTyping(event)) return;
-      const isChord = Date.now() - begun.current < CHORD_MS;
-      begun.current = 0;
-      const section = SECTIONS.find((it) => it.letter === event.key);
+      const isChord = Date.now() - chordStartedAt.current < CHORD_MS;
+      chordStartedAt.current = 0;
+      const section = SECTIONS.find((section) => section.letter === event.key);
       if (isChord && section) void navigate({ to: section.to });
-      else if (event.key === "g") begun.current = Date.now();
-      else if (event.key === "?") sheet();
+      else if (event.key === "g") chordStartedAt.current = Date.now();
+      else if (event.key === "?") openShortcuts();
       else if (event.key === "/") {
         event.preventDefault();
         const search = document.querySelector<HTMLElement>("main [data-search]");
         if (search) search.focus();
-        else palette();
+        else openPalette();
       } else if (event.key === " " && event.target === document.body) {
         event.preventDefault();
         if (useLive.getState().state === "paused") resume();
         else pause();
       }
     };
-    document.addEventListener("keydown", listen);
-    return () => document.removeEventListener("keydown", listen);
-  }, [navigate, palette, sheet]);
+    document.addEventListener("keydown", onKeyDown);
+    return () => document.removeEventListener("keydown", onKeyDown);
+  }, [navigate, openPalette, openShortcuts]);
 }

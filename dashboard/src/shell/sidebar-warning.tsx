@@ -7,8 +7,8 @@ import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
 import type { Section } from "./sections";
 
-export function SidebarWarning({ of }: { of: Section["to"] }) {
-  switch (of) {
+export function SidebarWarning({ path }: { path: Section["to"] }) {
+  switch (path) {
     case "/alerts":
       return <Alerts />;
     case "/nodes":
@@ -21,13 +21,21 @@ export function SidebarWarning({ of }: { of: Section["to"] }) {
 }
 
 function Alerts() {
-  const { data } = useApiQuery("listAlerts", {}, { every: 30, enabled: useCanCall("listAlerts") });
+  const { data } = useApiQuery(
+    "listAlerts",
+    {},
+    { pollSeconds: 30, enabled: useCanCall("listAlerts") },
+  );
   const open = data?.items.filter((alert) => !alert.silenced).length ?? 0;
   return open > 0 && <WarningCount>{open}</WarningCount>;
 }
 
 function Nodes() {
-  const { data } = useApiQuery("listNodes", {}, { every: 10, enabled: useCanCall("listNodes") });
+  const { data } = useApiQuery(
+    "listNodes",
+    {},
+    { pollSeconds: 10, enabled: useCanCall("listNodes") },
+  );
   const nodes = data?.items ?? [];
   const serving = nodes.filter(isServing).length;
   return serving < nodes.length && <WarningCount>{`${serving}/${nodes.length}`}</WarningCount>;
@@ -35,10 +43,14 @@ function Nodes() {
 
 function Origins() {
   const enabled = useCanCall("getOriginHealth");
-  const { data } = useApiQuery("getOriginHealth", { brief: true }, { every: 30, enabled });
+  const { data } = useApiQuery("getOriginHealth", { brief: true }, { pollSeconds: 30, enabled });
   const origins = data?.items ?? [];
-  const well = origins.filter(({ state }) => state === "healthy" || state === "degraded").length;
-  return well < origins.length && <WarningCount>{`${well}/${origins.length}`}</WarningCount>;
+  const available = origins.filter(
+    ({ state }) => state === "healthy" || state === "degraded",
+  ).length;
+  return (
+    available < origins.length && <WarningCount>{`${available}/${origins.length}`}</WarningCount>
+  );
 }
 
 function WarningCount({ children }: { children: ReactNode }) {

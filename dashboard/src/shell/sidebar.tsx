@@ -13,11 +13,13 @@ export function visibleSections(
   sections: readonly Section[],
   scopes: readonly string[],
 ): Section[] {
-  const may = (operation: Operation) => scopesAllow(scopes, operation);
-  return sections.filter(({ needs }) => needs.length === 0 || needs.some(may));
+  const canCall = (operation: Operation) => scopesAllow(scopes, operation);
+  return sections.filter(
+    ({ requiredOperations }) => requiredOperations.length === 0 || requiredOperations.some(canCall),
+  );
 }
 
-export function Sidebar({ leave }: { leave: () => void }) {
+export function Sidebar({ onNavigate }: { onNavigate: () => void }) {
   const scopes = useSession(({ key }) => key?.scopes) ?? [];
   return (
     <nav aria-label={words.main} className="flex h-full flex-col overflow-auto border-r bg-sidebar">
@@ -26,17 +28,17 @@ export function Sidebar({ leave }: { leave: () => void }) {
         <span className="truncate text-muted-foreground">{location.hostname}</span>
       </div>
       {GROUPS.map(([group, sections]) => {
-        const shown = visibleSections(sections, scopes);
-        if (shown.length === 0) return null;
+        const visible = visibleSections(sections, scopes);
+        if (visible.length === 0) return null;
         return (
           <div key={group}>
             {group && (
               <h2 className="px-4 pt-3 pb-1 text-xs font-medium text-muted-foreground">{group}</h2>
             )}
             <ul className="px-2">
-              {shown.map((section) => (
+              {visible.map((section) => (
                 <li key={section.to}>
-                  <Entry section={section} leave={leave} />
+                  <Entry section={section} onNavigate={onNavigate} />
                 </li>
               ))}
             </ul>
@@ -49,22 +51,22 @@ export function Sidebar({ leave }: { leave: () => void }) {
 }
 
 function Entry({
-  section: { to, name, icon: Shape },
-  leave,
+  section: { to, name, icon: Icon },
+  onNavigate,
 }: {
   section: Section;
-  leave: () => void;
+  onNavigate: () => void;
 }) {
   return (
     <Link
       to={to}
-      onClick={leave}
+      onClick={onNavigate}
       activeOptions={{ exact: to === "/", includeSearch: false }}
       className="flex h-7 items-center gap-2 rounded-sm px-2 hover:bg-muted aria-[current]:bg-card aria-[current]:font-semibold aria-[current]:shadow-[inset_2px_0_var(--primary),0_0_0_1px_var(--border)] max-lg:h-9 [&[aria-current]>svg:first-child]:text-primary"
     >
-      <Shape aria-hidden className="text-muted-foreground" />
+      <Icon aria-hidden className="text-muted-foreground" />
       {name}
-      <SidebarWarning of={to} />
+      <SidebarWarning path={to} />
     </Link>
   );
 }
@@ -72,13 +74,13 @@ function Entry({
 function SignedInKey() {
   const key = useSession((session) => session.key);
   if (!key) return null;
-  const rights = key.scopes.includes("*") ? words.allRights : words.scopes(key.scopes.length);
+  const scopeSummary = key.scopes.includes("*") ? words.allScopes : words.scopes(key.scopes.length);
   return (
     <div className="sticky bottom-0 mt-auto grid grid-cols-[16px_1fr_auto] items-center gap-x-2 border-t bg-sidebar px-4 pt-2 pb-3">
       <KeyRound aria-hidden className="text-muted-foreground" />
       <b className="truncate">{key.name}</b>
       <Button
-        kind="bare"
+        kind="ghost"
         size="icon"
         aria-label={words.signOut}
         title={words.signOut}
@@ -87,7 +89,7 @@ function SignedInKey() {
         <LogOut className="size-3.5" />
       </Button>
       <small className="col-start-2 -col-end-1 truncate text-xs text-muted-foreground">
-        {key.id} · {rights}
+        {key.id} · {scopeSummary}
       </small>
     </div>
   );

@@ -7,20 +7,20 @@ import { MockApiError, type MockHandlers, mockControlPlane } from "@/demo/contro
 import { SignIn } from "./sign-in";
 
 /** What was asked, and by which key. */
-let asked: string[][];
+let params: string[][];
 
-function answer(answers: MockHandlers = {}) {
-  const plane = mockControlPlane(answers);
+function response(responses: MockHandlers = {}) {
+  const plane = mockControlPlane(responses);
   setApiFetch((input, init) => {
-    asked.push([String(input), new Headers(init?.headers).get("x-api-key") ?? ""]);
+    params.push([String(input), new Headers(init?.headers).get("x-api-key") ?? ""]);
     return plane(input, init);
   });
 }
 
 /** Opens a page by a link, in a tab that may have a key. */
-async function open(address: string, kept?: string) {
-  if (kept) await signIn(kept);
-  asked = [];
+async function open(address: string, stored?: string) {
+  if (stored) await signIn(stored);
+  params = [];
   useSession.setState({ key: undefined });
   window.history.replaceState(null, "", address);
   takeLinkKey();
@@ -31,8 +31,8 @@ const signedIn = () => waitFor(() => expect(useSession.getState().key?.name).toB
 
 beforeEach(() => {
   signOut();
-  asked = [];
-  answer();
+  params = [];
+  response();
 });
 
 describe("a link with a key", () => {
@@ -56,7 +56,7 @@ describe("a link with a key", () => {
   it("signs in, and its key takes the place of the one that the tab had", async () => {
     await open("/#key=wcdn_link", "wcdn_kept");
     await signedIn();
-    expect(asked).toEqual([["/api/v1/sign-in", "wcdn_link"]]);
+    expect(params).toEqual([["/api/v1/sign-in", "wcdn_link"]]);
     expect([storedKey(), linkKey()]).toEqual(["wcdn_link", undefined]);
   });
 
@@ -70,7 +70,7 @@ describe("a link with a key", () => {
   });
 
   it("says why it did not sign in, and asks for another key", async () => {
-    answer({
+    response({
       signIn: () => {
         throw new MockApiError(401, "API_KEY_REVOKED", "the API key was revoked");
       },
@@ -78,15 +78,15 @@ describe("a link with a key", () => {
     await open("/#key=wcdn_old", "wcdn_kept");
     await screen.findByText("Could not sign in with the link: the API key was revoked");
     expect([storedKey(), linkKey()]).toEqual([undefined, undefined]);
-    answer();
+    response();
     await userEvent.type(screen.getByLabelText("API key"), "wcdn_new{Enter}");
     await signedIn();
-    expect(asked.at(-1)).toEqual(["/api/v1/sign-in", "wcdn_new"]);
+    expect(params.at(-1)).toEqual(["/api/v1/sign-in", "wcdn_new"]);
   });
 });
 
 it("a tab that is loaded anew goes on, which is no sign-in", async () => {
   await open("/", "wcdn_kept");
   await signedIn();
-  expect(asked).toEqual([["/api/v1/me", "wcdn_kept"]]);
+  expect(params).toEqual([["/api/v1/me", "wcdn_kept"]]);
 });

@@ -14,35 +14,35 @@ const focus = (input: HTMLInputElement | null) => input?.focus();
 
 export function SignIn() {
   // A key from an untrusted link, which the user must confirm. After a reload, the tab uses its previous key.
-  const [offered] = useState(() => (isTrustedHost() ? undefined : linkKey()));
-  const [text, setText] = useState(offered ?? "");
+  const [untrustedKey] = useState(() => (isTrustedHost() ? undefined : linkKey()));
+  const [text, setText] = useState(untrustedKey ?? "");
   const [problem, setProblem] = useState<string>();
   // Sign-in starts automatically with a key from a link, or with the stored key after a reload.
-  const [isAsking, setAsking] = useState(
-    () => !offered && (linkKey() ?? storedKey()) !== undefined,
+  const [isSigningIn, setSigningIn] = useState(
+    () => !untrustedKey && (linkKey() ?? storedKey()) !== undefined,
   );
-  const ask = useCallback(async (key: string, by: "signIn" | "getCaller") => {
-    const isOfLink = key === linkKey();
-    setAsking(true);
+  const attemptSignIn = useCallback(async (key: string, operation: "signIn" | "getCaller") => {
+    const isFromLink = key === linkKey();
+    setSigningIn(true);
     try {
-      await signIn(key, by);
+      await signIn(key, operation);
     } catch (error) {
       if (error instanceof ApiError && error.status === 401) signOut();
-      const why = error instanceof Error ? error.message : words.signIn.refused;
-      setProblem(isOfLink ? words.signIn.ofLink(why) : why);
-      setAsking(false);
+      const reason = error instanceof Error ? error.message : words.signIn.rejected;
+      setProblem(isFromLink ? words.signIn.linkFailed(reason) : reason);
+      setSigningIn(false);
     }
   }, []);
   useEffect(() => {
-    if (offered) return clearLinkKey();
-    const [brought, kept] = [linkKey(), storedKey()];
-    if (brought) void ask(brought, "signIn");
-    else if (kept) void ask(kept, "getCaller");
-  }, [ask, offered]);
-  if (isAsking && !text) return null;
+    if (untrustedKey) return clearLinkKey();
+    const [keyFromLink, stored] = [linkKey(), storedKey()];
+    if (keyFromLink) void attemptSignIn(keyFromLink, "signIn");
+    else if (stored) void attemptSignIn(stored, "getCaller");
+  }, [attemptSignIn, untrustedKey]);
+  if (isSigningIn && !text) return null;
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    void ask(text.trim(), "signIn");
+    void attemptSignIn(text.trim(), "signIn");
   };
   return (
     <main className="mx-auto grid max-w-[440px] gap-6 px-4 pt-[18vh]">
@@ -50,7 +50,7 @@ export function SignIn() {
         <h1 className="text-xl">WCDN</h1>
         <Field
           label={words.signIn.label}
-          hint={offered ? words.signIn.offered : words.signIn.hint}
+          hint={untrustedKey ? words.signIn.untrustedLinkHint : words.signIn.hint}
           problem={problem}
         >
           {(control) => (
@@ -66,13 +66,13 @@ export function SignIn() {
             />
           )}
         </Field>
-        <Button kind="main" type="submit" disabled={isAsking || text.trim() === ""}>
+        <Button kind="primary" type="submit" disabled={isSigningIn || text.trim() === ""}>
           {words.signIn.action}
         </Button>
       </form>
       <section className="grid gap-2 px-6">
-        <h2>{words.signIn.none}</h2>
-        <p className="text-muted-foreground">{words.signIn.first}</p>
+        <h2>{words.signIn.noKeyTitle}</h2>
+        <p className="text-muted-foreground">{words.signIn.firstKeyHelp}</p>
         <CopyLine>wcdn-control-plane create-key me</CopyLine>
       </section>
     </main>

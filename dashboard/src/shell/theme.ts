@@ -6,8 +6,8 @@ const STORAGE_KEY = "wcdn-theme";
 
 /** Returns the user's chosen theme, or undefined to follow the system. */
 export function chosenTheme(): Theme | undefined {
-  const kept = localStorage.getItem(STORAGE_KEY);
-  return kept === "light" || kept === "dark" ? kept : undefined;
+  const stored = localStorage.getItem(STORAGE_KEY);
+  return stored === "light" || stored === "dark" ? stored : undefined;
 }
 
 export function chooseTheme(theme: Theme | undefined): void {
@@ -19,14 +19,14 @@ export function chooseTheme(theme: Theme | undefined): void {
 }
 
 export function applyTheme(): void {
-  const chosen = chosenTheme();
+  const selected = chosenTheme();
   const { classList } = document.documentElement;
-  classList.toggle("light", chosen === "light");
-  classList.toggle("dark", chosen === "dark");
+  classList.toggle("light", selected === "light");
+  classList.toggle("dark", selected === "dark");
 }
 
 export function toggleTheme(): void {
   const isDark = matchMedia("(prefers-color-scheme: dark)").matches;
-  const shown = chosenTheme() ?? (isDark ? "dark" : "light");
-  chooseTheme(shown === "dark" ? "light" : "dark");
+  const visible = chosenTheme() ?? (isDark ? "dark" : "light");
+  chooseTheme(visible === "dark" ? "light" : "dark");
 }

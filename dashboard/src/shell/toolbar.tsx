@@ -32,7 +32,7 @@ export function Toolbar({
           className="flex h-control min-w-0 flex-1 items-center gap-2 rounded-sm border bg-card pr-1 pl-2 text-left text-muted-foreground hover:border-input"
         >
           <Search aria-hidden className="size-3.5" />
-          <span className="flex-1 truncate">{words.find}</span>
+          <span className="flex-1 truncate">{words.searchPlaceholder}</span>
           <Kbd className="max-sm:hidden">⌘K</Kbd>
         </button>
       </div>
@@ -40,7 +40,7 @@ export function Toolbar({
       <Pickers />
       <LiveState />
       <Button
-        kind="bare"
+        kind="ghost"
         size="icon"
         aria-label={words.theme}
         title={words.theme}

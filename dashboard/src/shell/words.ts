@@ -25,10 +25,10 @@ export const words = translated({
     main: "Main",
     menu: "Menu",
     skip: "Skip to content",
-    find: "Search blobs, files, nodes and commands",
+    searchPlaceholder: "Search blobs, files, nodes and commands",
     theme: "Toggle dark mode",
     signOut: "Sign out",
-    allRights: "all scopes",
+    allScopes: "all scopes",
     scopes: (count: number) => `${count} ${count === 1 ? "scope" : "scopes"}`,
     live: {
       live: "Live",
@@ -59,16 +59,16 @@ export const words = translated({
       title: "Sign in",
       label: "API key",
       hint: "You stay signed in until you sign out or close all dashboard tabs.",
-      offered:
+      untrustedLinkHint:
         "This API key came from the link you opened. Sign in only if you trust the person who sent you the link.",
       action: "Sign in",
-      none: "No key yet?",
-      first:
+      noKeyTitle: "No key yet?",
+      firstKeyHelp:
         "If you installed with Helm, your first API key is in the api.key field of the Kubernetes Secret wcdn-keys. Without Helm, find the first API key in the control plane's terminal output or its first.key file. To create a new API key, run this command on the control plane's host:",
-      refused: "The control plane rejected this API key",
-      ofLink: (why: string) => `Could not sign in with the link: ${why}`,
+      rejected: "The control plane rejected this API key",
+      linkFailed: (reason: string) => `Could not sign in with the link: ${reason}`,
     },
-    keys: {
+    shortcuts: {
       title: "Keyboard shortcuts",
       find: "Open the command palette",
       search: "Search this page",
@@ -80,20 +80,20 @@ export const words = translated({
     palette: {
       title: "Command palette",
       hint: "Search by name, ID, CID or URL, or type a command",
-      pasted: "Go to",
+      goTo: "Go to",
       files: "Files",
       vaults: "Vaults",
       nodes: "Nodes",
       pages: "Pages",
       commands: "Commands",
-      nothing: "No results. You can also paste an ID, a CID or a blob URL.",
+      noResults: "No results. You can also paste an ID, a CID or a blob URL.",
       choose: "navigate",
       open: "open",
       openKind: (kind: string, id: string) => `Open ${kind === "name" ? "file" : kind} ${id}`,
     },
-    lost: "Page not found",
-    lostDetail: "The page may have moved, or the URL may be incomplete.",
-    broken: "Could not display this page",
+    notFound: "Page not found",
+    notFoundDetail: "The page may have moved, or the URL may be incomplete.",
+    renderFailed: "Could not display this page",
     home: "Go to Overview",
   },
 });

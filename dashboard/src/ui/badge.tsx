@@ -18,7 +18,7 @@ interface Props {
 }
 
 export function Badge({ tone = "ok", icon, children, className }: Props) {
-  const Shape = icon ?? ICONS[tone];
+  const Icon = icon ?? ICONS[tone];
   return (
     <span
       className={cn(
@@ -28,7 +28,7 @@ export function Badge({ tone = "ok", icon, children, className }: Props) {
         className,
       )}
     >
-      <Shape
+      <Icon
         aria-hidden
         className={cn("size-3.5 stroke-2", tone === "ok" && "text-muted-foreground")}
       />

@@ -15,18 +15,19 @@ export const button = cva(
   {
     variants: {
       kind: {
-        plain: "border-border bg-card hover:border-input [&>svg]:text-muted-foreground",
+        default: "border-border bg-card hover:border-input [&>svg]:text-muted-foreground",
         /** The primary action. */
-        main: "border-primary bg-primary text-primary-foreground hover:brightness-108",
-        bare: "border-transparent px-2 hover:bg-muted [&>svg]:text-muted-foreground",
+        primary: "border-primary bg-primary text-primary-foreground hover:brightness-108",
+        ghost: "border-transparent px-2 hover:bg-muted [&>svg]:text-muted-foreground",
         /** Opens the confirmation for a destructive action. */
-        risk: "border-border bg-card text-destructive hover:border-destructive-line hover:bg-destructive-soft",
+        danger:
+          "border-border bg-card text-destructive hover:border-destructive-line hover:bg-destructive-soft",
         /** Confirms a destructive action. */
-        harm: "border-destructive-fill bg-destructive-fill text-white",
+        dangerSolid: "border-destructive-fill bg-destructive-fill text-white",
       },
       size: { text: "", icon: "size-control px-0 py-0" },
     },
-    defaultVariants: { kind: "plain", size: "text" },
+    defaultVariants: { kind: "default", size: "text" },
   },
 );
 
@@ -40,7 +41,7 @@ export function Button({ kind, size, className, type = "button", ...rest }: Prop
 /** Closes a panel or detail view. */
 export function CloseButton({ close }: { close: () => void }) {
   return (
-    <Button kind="bare" size="icon" aria-label={words.close} onClick={close}>
+    <Button kind="ghost" size="icon" aria-label={words.close} onClick={close}>
       <X />
     </Button>
   );

@@ -18,28 +18,28 @@ const words = translated({
     chart: "Chart",
     table: "Table",
     time: "Time",
-    summary: (name: string, from: string, to: string, now: string) =>
-      `${name}: minimum ${from}, maximum ${to}, latest ${now}.`,
+    summary: (name: string, min: string, max: string, latest: string) =>
+      `${name}: minimum ${min}, maximum ${max}, latest ${latest}.`,
   },
 });
 
 export function Chart(props: ChartProps) {
   const { label, times, series, format, height = 176 } = props;
   const [view, setView] = useState<"chart" | "table">("chart");
-  const [at, setAt] = useState<number>();
+  const [hoverIndex, setHoverIndex] = useState<number>();
   useZone();
   const summary = series
     .filter(({ kind }) => kind !== "past")
-    .map((it) => summarizeSeries(it, format))
+    .map((series) => summarizeSeries(series, format))
     .join(" ");
   return (
     <figure className="px-4 pt-2 pb-3 max-sm:px-3">
       <div className="flex flex-wrap items-center gap-x-4 gap-y-0.5 pb-2 text-xs text-muted-foreground">
-        {at !== undefined && (
-          <b className="text-foreground">{formatTimestamp(new Date(times[at] ?? 0))}</b>
+        {hoverIndex !== undefined && (
+          <b className="text-foreground">{formatTimestamp(new Date(times[hoverIndex] ?? 0))}</b>
         )}
         {series.map(({ name, values, kind = "main" }) => {
-          const value = at === undefined ? undefined : values[at];
+          const value = hoverIndex === undefined ? undefined : values[hoverIndex];
           return (
             <span key={name} className="inline-flex items-center gap-1.5">
               <span
@@ -55,8 +55,8 @@ export function Chart(props: ChartProps) {
           <SegmentedControl
             label={words.view}
             value={view}
-            change={setView}
-            of={[
+            onChange={setView}
+            options={[
               ["chart", words.chart],
               ["table", words.table],
             ]}
@@ -68,7 +68,7 @@ export function Chart(props: ChartProps) {
       ) : (
         <div aria-hidden style={{ height }}>
           <Suspense>
-            <Plot {...props} height={height} hover={setAt} />
+            <Plot {...props} height={height} onHover={setHoverIndex} />
           </Suspense>
         </div>
       )}
@@ -87,14 +87,14 @@ const LEGEND_CLASSES = {
 
 /** Summarizes a series for screen readers. */
 export function summarizeSeries({ name, values }: Series, format: ChartProps["format"]): string {
-  const known = values.filter((value) => value !== null);
-  const last = known.at(-1);
-  if (last === undefined) return "";
-  const told = [Math.min(...known), Math.max(...known), last].map((value) =>
+  const samples = values.filter((value) => value !== null);
+  const lastSample = samples.at(-1);
+  if (lastSample === undefined) return "";
+  const formatted = [Math.min(...samples), Math.max(...samples), lastSample].map((value) =>
     formatQuantity(format(value)),
   );
-  const [from = "", to = "", now = ""] = told;
-  return words.summary(name, from, to, now);
+  const [min = "", max = "", latest = ""] = formatted;
+  return words.summary(name, min, max, latest);
 }
 
 interface ValueRow {
@@ -103,7 +103,7 @@ interface ValueRow {
 }
 
 function ValuesTable({ label, times, series, format }: ChartProps) {
-  const lines = useMemo(
+  const rows = useMemo(
     () => times.map((time, index): ValueRow => ({ time, index })).reverse(),
     [times],
   );
@@ -111,13 +111,13 @@ function ValuesTable({ label, times, series, format }: ChartProps) {
     (): Column<ValueRow>[] => [
       {
         id: "time",
-        head: words.time,
+        header: words.time,
         cell: ({ time }) => `${formatDate(new Date(time))} ${formatClock(new Date(time))}`,
       },
       ...series.map(({ name, values }) => ({
         id: name,
-        head: name,
-        isFigure: true,
+        header: name,
+        isNumeric: true,
         cell: ({ index }: ValueRow) => {
           const value = values[index];
           return value == null ? "–" : formatQuantity(format(value));
@@ -127,6 +127,6 @@ function ValuesTable({ label, times, series, format }: ChartProps) {
     [series, format],
   );
   return (
-    <DataTable label={label} items={lines} columns={columns} idOf={({ time }) => String(time)} />
+    <DataTable label={label} items={rows} columns={columns} getId={({ time }) => String(time)} />
   );
 }

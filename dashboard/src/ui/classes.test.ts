@@ -18,31 +18,31 @@ const SOURCES = import.meta.glob<string>("../**/*.tsx", {
 /** One of each kind that pages have: "w-20" stands for "w-16", too. */
 function kinds(): string[] {
   const kinds = new Map<string, string>();
-  for (const [, text = ""] of Object.values(SOURCES).flatMap((it) => [
-    ...it.matchAll(/"([^"\n]*)"/g),
+  for (const [, text = ""] of Object.values(SOURCES).flatMap((item) => [
+    ...item.matchAll(/"([^"\n]*)"/g),
   ])) {
     for (const name of text.split(/\s+/)) {
-      const isKnown = name !== "" && merge(`${name} ${name}`) === name;
+      const isLoaded = name !== "" && merge(`${name} ${name}`) === name;
       const hasCondition = /^[^[]*:/.test(name);
-      if (isKnown && !hasCondition) kinds.set(name.replace(/\[.+\]|[\d./]+/g, "0"), name);
+      if (isLoaded && !hasCondition) kinds.set(name.replace(/\[.+\]|[\d./]+/g, "0"), name);
     }
   }
   return [...kinds.values()];
 }
 
 /** It overlooks that what is clamped hides what is beyond its sides. */
-const OVERLOOKED = /^overflow-[xy]-\w+ line-clamp-/;
+const IGNORED_PAIRS = /^overflow-[xy]-\w+ line-clamp-/;
 
 it("of two classes that pages have, the later one wins where both set the same", () => {
   const all = kinds();
-  const wrong = all.flatMap((first) =>
+  const validationErrors = all.flatMap((first) =>
     all
       .filter((second) => first !== second && cn(first, second) !== merge(first, second))
       .map((second) => `${first} ${second}`)
-      .filter((both) => !OVERLOOKED.test(both)),
+      .filter((both) => !IGNORED_PAIRS.test(both)),
   );
   expect(all.length).toBeGreaterThan(200);
-  expect(wrong).toEqual([]);
+  expect(validationErrors).toEqual([]);
 });
 
 it("a condition is a place of its own", () => {

@@ -10,7 +10,7 @@ const SIDES: Record<string, string> = { x: "rl", y: "tb", "": "trbl" };
  *
  * Any other class sets the text before its last "-": `min-w-0` sets "min-w".
  */
-const CLASS_PROPERTIES: readonly (readonly [name: RegExp, sets: string])[] = [
+const CLASS_PROPERTIES: readonly (readonly [name: RegExp, properties: string])[] = [
   [/^(?:block|contents|flex|grid|hidden|table|inline(?:-\w+)?)$/, "display"],
   [/^(?:absolute|fixed|relative|static|sticky)$/, "position"],
   [/^(?:collapse|(?:in)?visible)$/, "visibility"],
@@ -48,37 +48,37 @@ const CLASS_PROPERTIES: readonly (readonly [name: RegExp, sets: string])[] = [
 
 /** Returns the properties that a class sets. Each variant prefix, such as `max-sm:hover:`, is a separate namespace. */
 function propertiesSetBy(name: string): string[] {
-  const [, conditions = "", own = ""] = /^((?:(?:\[[^\]]*\]|[^[:])*:)*)(.*?)!?$/.exec(name) ?? [];
-  const isFirst = name.endsWith("!") ? "!" : "";
-  for (const [called, sets] of CLASS_PROPERTIES) {
-    const found = called.exec(own);
+  const [, variants = "", utility = ""] = /^((?:(?:\[[^\]]*\]|[^[:])*:)*)(.*?)!?$/.exec(name) ?? [];
+  const importantSuffix = name.endsWith("!") ? "!" : "";
+  for (const [pattern, properties] of CLASS_PROPERTIES) {
+    const found = pattern.exec(utility);
     if (!found) continue;
     const sides = SIDES[found[1] ?? ""] ?? found[1] ?? "";
-    const all = sets.replace("$&", found[0]).split(" ");
+    const all = properties.replace("$&", found[0]).split(" ");
     return all
-      .flatMap((it) => (it.endsWith("*") ? [...sides].map((side) => it + side) : [it]))
-      .map((it) => conditions + it + isFirst);
+      .flatMap((value) => (value.endsWith("*") ? [...sides].map((side) => value + side) : [value]))
+      .map((value) => variants + value + importantSuffix);
   }
-  return [conditions + own.replace(/(?<=.)-[^-[]*(?:\[.*)?$/, "") + isFirst];
+  return [variants + utility.replace(/(?<=.)-[^-[]*(?:\[.*)?$/, "") + importantSuffix];
 }
 
 const cache = new Map<string, string>();
 
 /** Joins class names, dropping any that later classes override completely. */
 export function cn(...classes: ClassValue[]): string {
-  const given = clsx(classes);
-  let kept = cache.get(given);
-  if (kept === undefined) {
-    const set = new Set<string>();
-    const names = given.split(" ").reverse();
-    const own = names.filter((name) => {
-      const sets = propertiesSetBy(name);
-      const isOver = sets.every((it) => set.has(it));
-      for (const it of sets) set.add(it);
-      return !isOver;
+  const joined = clsx(classes);
+  let merged = cache.get(joined);
+  if (merged === undefined) {
+    const seenProperties = new Set<string>();
+    const names = joined.split(" ").reverse();
+    const surviving = names.filter((name) => {
+      const properties = propertiesSetBy(name);
+      const isOverridden = properties.every((value) => seenProperties.has(value));
+      for (const value of properties) seenProperties.add(value);
+      return !isOverridden;
     });
-    kept = own.reverse().join(" ");
-    cache.set(given, kept);
+    merged = surviving.reverse().join(" ");
+    cache.set(joined, merged);
   }
-  return kept;
+  return merged;
 }

@@ -16,56 +16,76 @@ interface Props {
   /** What the action does, and how to undo it. */
   children: ReactNode;
   /** A verb with its object: "Purge 3 files". */
-  action: string;
-  run: () => void;
+  confirmLabel: string;
+  onConfirm: () => void;
   isRunning?: boolean;
   /** Whether the action affects viewers or origins. Makes the button red. */
-  harms?: boolean;
+  isDestructive?: boolean;
   /** Counts of what the action affects: `[["Copies", "31"], ["Nodes", "14"]]`. */
-  reach?: readonly (readonly [name: string, value: ReactNode])[];
+  impact?: readonly (readonly [name: string, value: ReactNode])[];
   /** A phrase that the user must type, only for actions that affect everything: "purge production". */
-  typed?: string;
+  confirmationPhrase?: string;
   /** The equivalent CLI command. */
-  line?: string;
+  command?: string;
 }
 
 const words = translated({ en: { cancel: "Cancel", type: "To confirm, type" } });
 
-export function ConfirmDialog({ isOpen, close, children, action, run, ...rest }: Props) {
-  const { title, isRunning = false, harms = false, reach, typed, line } = rest;
+export function ConfirmDialog({
+  isOpen,
+  close,
+  children,
+  confirmLabel,
+  onConfirm,
+  ...rest
+}: Props) {
+  const {
+    title,
+    isRunning = false,
+    isDestructive = false,
+    impact,
+    confirmationPhrase,
+    command,
+  } = rest;
   const [text, setText] = useState("");
   const id = useId();
-  const isReady = !isRunning && (typed === undefined || text.trim() === typed);
-  const leave = () => {
+  const isReady =
+    !isRunning && (confirmationPhrase === undefined || text.trim() === confirmationPhrase);
+  const handleClose = () => {
     setText("");
     close();
   };
   const actions = (
     <>
-      <Button kind="bare" onClick={leave}>
+      <Button kind="ghost" onClick={handleClose}>
         {words.cancel}
       </Button>
-      <Button kind={harms ? "harm" : "main"} disabled={!isReady} type="submit" form={id}>
-        {action}
+      <Button
+        kind={isDestructive ? "dangerSolid" : "primary"}
+        disabled={!isReady}
+        type="submit"
+        form={id}
+      >
+        {confirmLabel}
       </Button>
     </>
   );
   return (
-    <Dialog isOpen={isOpen} close={leave} title={title} actions={actions}>
-      {reach && <ImpactSummary of={reach} harms={typed !== undefined} />}
+    <Dialog isOpen={isOpen} close={handleClose} title={title} actions={actions}>
+      {impact && <ImpactSummary items={impact} isDestructive={confirmationPhrase !== undefined} />}
       <div>{children}</div>
-      {line && <CopyLine>{line}</CopyLine>}
+      {command && <CopyLine>{command}</CopyLine>}
       <form
         id={id}
         onSubmit={(event) => {
           event.preventDefault();
-          if (isReady) run();
+          if (isReady) onConfirm();
         }}
       >
-        {typed && (
+        {confirmationPhrase && (
           <label htmlFor={`${id}-typed`} className="grid gap-1.5">
             <span>
-              {words.type} <b>{typed}</b>
+              {words.type} <b>{confirmationPhrase}</b>
             </span>
             <Input
               id={`${id}-typed`}
@@ -80,14 +100,23 @@ export function ConfirmDialog({ isOpen, close, children, action, run, ...rest }:
   );
 }
 
-function ImpactSummary({ of, harms }: { of: NonNullable<Props["reach"]>; harms: boolean }) {
+function ImpactSummary({
+  items,
+  isDestructive,
+}: {
+  items: NonNullable<Props["impact"]>;
+  isDestructive: boolean;
+}) {
   return (
     <dl className="flex flex-wrap divide-x border-y">
-      {of.map(([name, value]) => (
+      {items.map(([name, value]) => (
         <div key={name} className="flex-1 px-3 py-2 first:pl-0">
           <dt className="text-xs text-muted-foreground">{name}</dt>
           <dd
-            className={cn("text-lg font-semibold whitespace-nowrap", harms && "text-destructive")}
+            className={cn(
+              "text-lg font-semibold whitespace-nowrap",
+              isDestructive && "text-destructive",
+            )}
           >
             {value}
           </dd>

@@ -34,9 +34,9 @@ export function CopyButton({ text, label = words.copy, className }: CopyProps) {
   const copy = () =>
     navigator.clipboard.writeText(text).then(
       () => setCopied(true),
-      () => toast.failed(words.failed),
+      () => toast.error(words.failed),
     );
-  const Shape = isCopied ? Check : Copy;
+  const Icon = isCopied ? Check : Copy;
   return (
     <button
       type="button"
@@ -48,23 +48,23 @@ export function CopyButton({ text, label = words.copy, className }: CopyProps) {
         className,
       )}
     >
-      <Shape className="size-[13px]" />
+      <Icon className="size-[13px]" />
     </button>
   );
 }
 
 /** Shows the start and end of an ID, where similar IDs differ. The button copies the whole ID. */
-export function Id({ of, whole = false }: { of: string; whole?: boolean }) {
-  const isShort = whole || of.length <= 14;
+export function Id({ value, showFull = false }: { value: string; showFull?: boolean }) {
+  const isShort = showFull || value.length <= 14;
   return (
     <span
       className="inline-flex items-center align-top font-mono text-[0.92em] whitespace-nowrap"
-      title={of}
+      title={value}
     >
-      {isShort ? of : of.slice(0, 6)}
+      {isShort ? value : value.slice(0, 6)}
       {!isShort && <span className="px-px text-muted-foreground">…</span>}
-      {!isShort && of.slice(-5)}
-      <CopyButton text={of} label={words.copyId} />
+      {!isShort && value.slice(-5)}
+      <CopyButton text={value} label={words.copyId} />
     </span>
   );
 }

@@ -9,13 +9,13 @@ interface Item {
 }
 const items = Array.from(
   { length: 100_000 },
-  (_, at): Item => ({ id: `f${at}`, size: 100_000 - at }),
+  (_, index): Item => ({ id: `f${index}`, size: 100_000 - index }),
 );
 const columns: Column<Item>[] = [
-  { id: "id", head: "File", cell: ({ id }) => id },
-  { id: "size", head: "Size", sort: ({ size }) => size, cell: ({ size }) => size },
+  { id: "id", header: "File", cell: ({ id }) => id },
+  { id: "size", header: "Size", sortKey: ({ size }) => size, cell: ({ size }) => size },
 ];
-const table = { label: "Files", items, columns, idOf: ({ id }: Item) => id };
+const table = { label: "Files", items, columns, getId: ({ id }: Item) => id };
 const firstRow = () =>
   within(screen.getAllByRole("rowgroup")[1] as HTMLElement).getAllByRole("row")[0];
 
@@ -27,7 +27,7 @@ describe("a table of 100,000 rows", () => {
   });
 
   it("is sorted by its heads, and keeps first what is urgent", async () => {
-    render(<DataTable {...table} isUrgent={({ id }) => id === "f7"} />);
+    render(<DataTable {...table} needsAttention={({ id }) => id === "f7"} />);
     await userEvent.click(screen.getByRole("button", { name: "Size" }));
     await userEvent.click(screen.getByRole("button", { name: "Size" }));
     expect(firstRow()?.textContent).toContain("f7");
@@ -47,8 +47,10 @@ describe("a table of 100,000 rows", () => {
   });
 
   it("tells what is selected to whoever does something with it", async () => {
-    const bulk = (chosen: Item[]) => <button type="button">Purge {chosen.length}</button>;
-    render(<DataTable {...table} bulk={bulk} />);
+    const bulkActions = (selected: Item[]) => (
+      <button type="button">Purge {selected.length}</button>
+    );
+    render(<DataTable {...table} bulkActions={bulkActions} />);
     const [, first, , third] = screen.getAllByRole("checkbox");
     const user = userEvent.setup();
     await user.click(first as HTMLElement);

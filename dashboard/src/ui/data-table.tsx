@@ -23,17 +23,17 @@ interface Props<Item extends RowData> {
   /** The rows, in API order. Keep `items` and `columns` stable between renders, as `useApiList` and constants do. */
   items: readonly Item[];
   columns: readonly Column<Item>[];
-  idOf: (item: Item) => string;
+  getId: (item: Item) => string;
   /** Selects rows that need attention. They come first, regardless of the sort order. */
-  isUrgent?: (item: Item) => boolean;
+  needsAttention?: (item: Item) => boolean;
   sortedBy?: { id: string; desc?: boolean };
   /** Called when a row is clicked or Enter is pressed on it. */
   open?: (item: Item) => void;
   openId?: string | undefined;
   /** Renders bulk actions for the selected rows. Setting it enables row selection. */
-  bulk?: (items: Item[], clear: () => void) => ReactNode;
+  bulkActions?: (items: Item[], clear: () => void) => ReactNode;
   /** Pagination state, as returned by `useApiList`. */
-  more?: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
+  pagination?: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
 export const features = tableFeatures({
@@ -49,23 +49,23 @@ export function DataTable<Item extends RowData>({
   label,
   items,
   columns,
-  idOf,
-  bulk,
-  more,
+  getId,
+  bulkActions,
+  pagination,
   ...rest
 }: Props<Item>) {
-  const { isUrgent, sortedBy, open, openId } = rest;
-  const defined = useMemo(() => columns.map((it) => toColumnDef(it)), [columns]);
+  const { needsAttention, sortedBy, open, openId } = rest;
+  const columnDefs = useMemo(() => columns.map((item) => toColumnDef(item)), [columns]);
   const table = useTable({
     features,
-    columns: defined,
+    columns: columnDefs,
     data: items,
-    getRowId: idOf,
-    enableRowSelection: bulk !== undefined,
+    getRowId: getId,
+    enableRowSelection: bulkActions !== undefined,
     initialState: { sorting: sortedBy ? [{ id: sortedBy.id, desc: sortedBy.desc ?? false }] : [] },
   });
   const sorted = table.getRowModel().rows as unknown as Row<Item>[];
-  const rows = useMemo(() => urgentFirst(sorted, isUrgent), [sorted, isUrgent]);
+  const rows = useMemo(() => urgentFirst(sorted, needsAttention), [sorted, needsAttention]);
   const body = useRef<HTMLTableSectionElement>(null);
   const [scrollMargin, setScrollMargin] = useState(0);
   useLayoutEffect(() => {
@@ -75,9 +75,9 @@ export function DataTable<Item extends RowData>({
     };
     measure();
     // Content above the table may load later and move it.
-    const sizes = new ResizeObserver(measure);
-    sizes.observe(document.body);
-    return () => sizes.disconnect();
+    const resizeObserver = new ResizeObserver(measure);
+    resizeObserver.observe(document.body);
+    return () => resizeObserver.disconnect();
   }, []);
   const virtual = useWindowVirtualizer({
     count: rows.length,
@@ -86,35 +86,39 @@ export function DataTable<Item extends RowData>({
     scrollMargin,
     getItemKey: (index) => rows[index]?.id ?? index,
   });
-  const shown = virtual.getVirtualItems();
-  const last = shown.at(-1)?.index ?? 0;
+  const virtualRows = virtual.getVirtualItems();
+  const last = virtualRows.at(-1)?.index ?? 0;
   useLayoutEffect(() => {
-    if (more?.hasNextPage && !more.isFetchingNextPage && last >= rows.length - 20)
-      more.fetchNextPage();
-  }, [more, last, rows.length]);
-  const keys = useRowKeys(rows, { body, open, goTo: (index) => virtual.scrollToIndex(index) });
+    if (pagination?.hasNextPage && !pagination.isFetchingNextPage && last >= rows.length - 20)
+      pagination.fetchNextPage();
+  }, [pagination, last, rows.length]);
+  const keys = useRowKeys(rows, {
+    body,
+    open,
+    scrollToRow: (index) => virtual.scrollToIndex(index),
+  });
 
-  const selected = bulk ? rows.filter((row) => row.getIsSelected()) : [];
+  const selected = bulkActions ? rows.filter((row) => row.getIsSelected()) : [];
   const clear = () => table.resetRowSelection(true);
-  const span = columns.length + (bulk ? 1 : 0);
-  const above = (shown[0]?.start ?? scrollMargin) - scrollMargin;
-  const below = virtual.getTotalSize() - ((shown.at(-1)?.end ?? scrollMargin) - scrollMargin);
+  const colSpan = columns.length + (bulkActions ? 1 : 0);
+  const above = (virtualRows[0]?.start ?? scrollMargin) - scrollMargin;
+  const below = virtual.getTotalSize() - ((virtualRows.at(-1)?.end ?? scrollMargin) - scrollMargin);
   return (
     <>
       {selected.length > 0 && (
         <div className="flex min-h-10 flex-wrap items-center gap-1 border-b bg-accent px-4 py-1">
           <b>{selected.length.toLocaleString("en")} selected</b>
-          {bulk?.(
+          {bulkActions?.(
             selected.map((row) => row.original),
             clear,
           )}
         </div>
       )}
       <table aria-label={label} aria-rowcount={rows.length + 1} className="w-full border-collapse">
-        <Head table={table} columns={columns} selectable={bulk !== undefined} />
+        <Head table={table} columns={columns} selectable={bulkActions !== undefined} />
         <tbody ref={body} onKeyDown={keys}>
-          {above > 0 && <SpacerRow height={above} span={span} />}
-          {shown.map(({ index }) => {
+          {above > 0 && <SpacerRow height={above} colSpan={colSpan} />}
+          {virtualRows.map(({ index }) => {
             const row = rows[index];
             if (!row) return null;
             const isOpen = row.id === openId;
@@ -124,7 +128,7 @@ export function DataTable<Item extends RowData>({
                 ref={virtual.measureElement}
                 data-index={index}
                 aria-rowindex={index + 2}
-                aria-selected={bulk ? row.getIsSelected() : undefined}
+                aria-selected={bulkActions ? row.getIsSelected() : undefined}
                 tabIndex={-1}
                 onClick={(event) => {
                   const isOnControl = (event.target as Element).closest("a, button, input, label");
@@ -137,7 +141,7 @@ export function DataTable<Item extends RowData>({
                   isOpen && "*:shadow-[inset_0_1px_var(--primary),inset_0_-1px_var(--primary)]",
                 )}
               >
-                {bulk && <SelectCell row={row} />}
+                {bulkActions && <SelectCell row={row} />}
                 {columns.map((column) => (
                   <td key={column.id} className={cellClass(column)}>
                     {column.cell(row.original)}
@@ -146,7 +150,7 @@ export function DataTable<Item extends RowData>({
               </tr>
             );
           })}
-          {below > 0 && <SpacerRow height={below} span={span} />}
+          {below > 0 && <SpacerRow height={below} colSpan={colSpan} />}
         </tbody>
       </table>
     </>
@@ -154,30 +158,33 @@ export function DataTable<Item extends RowData>({
 }
 
 /** Renders a spacer with the height of the rows that are off screen. */
-function SpacerRow({ height, span }: { height: number; span: number }) {
+function SpacerRow({ height, colSpan }: { height: number; colSpan: number }) {
   return (
     <tr aria-hidden>
-      <td colSpan={span} style={{ height }} />
+      <td colSpan={colSpan} style={{ height }} />
     </tr>
   );
 }
 
-function toColumnDef<Item>({ id, sort }: Column<Item>) {
+function toColumnDef<Item>({ id, sortKey }: Column<Item>) {
   return {
     id,
-    accessorFn: (item: Item) => sort?.(item),
-    enableSorting: sort !== undefined,
+    accessorFn: (item: Item) => sortKey?.(item),
+    enableSorting: sortKey !== undefined,
     sortFn: (a: { original: Item }, b: { original: Item }) => {
-      const [left, right] = [sort?.(a.original) ?? "", sort?.(b.original) ?? ""];
+      const [left, right] = [sortKey?.(a.original) ?? "", sortKey?.(b.original) ?? ""];
       if (typeof left === "string" && typeof right === "string") return left.localeCompare(right);
       return Number(left) - Number(right);
     },
   };
 }
 
-function urgentFirst<Item>(rows: Row<Item>[], isUrgent?: (item: Item) => boolean): Row<Item>[] {
-  if (!isUrgent) return rows;
-  const [urgent, calm]: [Row<Item>[], Row<Item>[]] = [[], []];
-  for (const row of rows) (isUrgent(row.original) ? urgent : calm).push(row);
-  return [...urgent, ...calm];
+function urgentFirst<Item>(
+  rows: Row<Item>[],
+  needsAttention?: (item: Item) => boolean,
+): Row<Item>[] {
+  if (!needsAttention) return rows;
+  const [urgent, others]: [Row<Item>[], Row<Item>[]] = [[], []];
+  for (const row of rows) (needsAttention(row.original) ? urgent : others).push(row);
+  return [...urgent, ...others];
 }

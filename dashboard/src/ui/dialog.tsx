@@ -14,15 +14,15 @@ interface Props {
   /** Widens the dialog for forms and tables. */
   wide?: boolean;
   /** Prevents closing by a click outside, for content that is shown only once. */
-  isBinding?: boolean;
+  preventDismiss?: boolean;
 }
 
-export function Dialog({ isOpen, close, title, children, actions, wide, isBinding }: Props) {
+export function Dialog({ isOpen, close, title, children, actions, wide, preventDismiss }: Props) {
   return (
     <Base.Root
       open={isOpen}
       onOpenChange={(open) => !open && close()}
-      disablePointerDismissal={isBinding ?? false}
+      disablePointerDismissal={preventDismiss ?? false}
     >
       <Base.Portal>
         <Backdrop />

@@ -29,17 +29,17 @@ export function ErrorNotice({ error, title }: Props) {
           ))}
         </ul>
       )}
-      <RequestId of={error} />
+      <RequestId error={error} />
     </Notice>
   );
 }
 
 /** Shows an error's request ID. Renders nothing if there was no response, because then no log has the request. */
-export function RequestId({ of: error }: { of: Error }) {
+export function RequestId({ error }: { error: Error }) {
   if (!(error instanceof ApiError) || !error.requestId) return null;
   return (
     <p className="mt-1 text-xs">
-      {words.request} <Id of={error.requestId} />
+      {words.request} <Id value={error.requestId} />
     </p>
   );
 }

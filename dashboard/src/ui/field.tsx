@@ -55,14 +55,17 @@ interface FieldProps {
 
 export function Field({ label, hint, problem, children }: FieldProps) {
   const id = useId();
-  const about = `${id}-about`;
+  const descriptionId = `${id}-about`;
   return (
     <div className="grid gap-1">
       <label htmlFor={id} className="font-medium">
         {label}
       </label>
-      {children({ id, "aria-describedby": about, "aria-invalid": problem !== undefined })}
-      <p id={about} className={cn("text-xs text-muted-foreground", problem && "text-destructive")}>
+      {children({ id, "aria-describedby": descriptionId, "aria-invalid": problem !== undefined })}
+      <p
+        id={descriptionId}
+        className={cn("text-xs text-muted-foreground", problem && "text-destructive")}
+      >
         {problem ?? hint}
       </p>
     </div>

@@ -12,76 +12,97 @@ type CliCommand = string | ((fields: FormData) => string);
 interface Props {
   title: string;
   /** A verb with its object: "Cordon node". */
-  action: string;
+  submitLabel: string;
   close: () => void;
   /** Called with the form's fields. */
-  submit: (fields: FormData) => void;
+  onSubmit: (fields: FormData) => void;
   /** The state of the form's mutation. */
-  change: { isPending: boolean; error: Error | null };
+  mutation: { isPending: boolean; error: Error | null };
   /** Whether the action affects viewers or origins. Makes the button red. */
-  harms?: boolean;
+  isDestructive?: boolean;
   wide?: boolean;
   /** Prevents closing by a click outside, which could discard a lot of input. */
-  isBinding?: boolean;
+  preventDismiss?: boolean;
   /** Whether all required input is present. */
   isReady?: boolean;
   /** The equivalent CLI command, or a function that builds it from uncontrolled fields. */
-  line?: CliCommand | undefined;
+  command?: CliCommand | undefined;
   children: ReactNode;
 }
 
 const words = translated({ en: { cancel: "Cancel" } });
 
 /** Renders a dialog that is open while mounted: `{isOpen && <FormDialog …>}`. */
-export function FormDialog({ title, action, close, submit, change, children, ...rest }: Props) {
-  const { harms = false, wide = false, isBinding = false, isReady = true, line } = rest;
+export function FormDialog({
+  title,
+  submitLabel,
+  close,
+  onSubmit,
+  mutation,
+  children,
+  ...rest
+}: Props) {
+  const {
+    isDestructive = false,
+    wide = false,
+    preventDismiss = false,
+    isReady = true,
+    command,
+  } = rest;
   const id = useId();
-  const [, look] = useReducer((changes: number) => changes + 1, 0);
+  const [, rerender] = useReducer((changes: number) => changes + 1, 0);
   const actions = (
     <>
-      <Button kind="bare" onClick={close}>
+      <Button kind="ghost" onClick={close}>
         {words.cancel}
       </Button>
       <Button
-        kind={harms ? "harm" : "main"}
+        kind={isDestructive ? "dangerSolid" : "primary"}
         type="submit"
         form={id}
-        disabled={!isReady || change.isPending}
+        disabled={!isReady || mutation.isPending}
       >
-        {action}
+        {submitLabel}
       </Button>
     </>
   );
   return (
-    <Dialog isOpen close={close} title={title} actions={actions} wide={wide} isBinding={isBinding}>
+    <Dialog
+      isOpen
+      close={close}
+      title={title}
+      actions={actions}
+      wide={wide}
+      preventDismiss={preventDismiss}
+    >
       <form
         id={id}
         className="grid grid-cols-[minmax(0,1fr)] gap-3"
-        onChange={look}
+        onChange={rerender}
         onSubmit={(event) => {
           event.preventDefault();
-          if (isReady && !change.isPending) submit(new FormData(event.currentTarget));
+          if (isReady && !mutation.isPending) onSubmit(new FormData(event.currentTarget));
         }}
       >
         {children}
-        {typeof line === "function" ? (
-          <FormCommand fields={line} />
+        {typeof command === "function" ? (
+          <FormCommand fields={command} />
         ) : (
-          line && <CopyLine>{line}</CopyLine>
+          command && <CopyLine>{command}</CopyLine>
         )}
       </form>
-      {change.error && <ErrorNotice error={change.error} />}
+      {mutation.error && <ErrorNotice error={mutation.error} />}
     </Dialog>
   );
 }
 
 /** Rebuilds the command after each render of the form, so that conditional fields are included. */
 function FormCommand({ fields }: { fields: (fields: FormData) => string }) {
-  const place = useRef<HTMLDivElement>(null);
-  const [line, setLine] = useState("");
+  const containerRef = useRef<HTMLDivElement>(null);
+  const [command, setCommand] = useState("");
   useEffect(() => {
-    const form = place.current?.closest("form");
-    if (form) setLine(fields(new FormData(form)));
+    const form = containerRef.current?.closest("form");
+    if (form) setCommand(fields(new FormData(form)));
   });
-  return <div ref={place}>{line && <CopyLine>{line}</CopyLine>}</div>;
+  return <div ref={containerRef}>{command && <CopyLine>{command}</CopyLine>}</div>;
 }

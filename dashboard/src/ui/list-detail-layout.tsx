@@ -6,14 +6,14 @@ import { cn } from "./classes";
 interface Props {
   /** The selected item's ID. The detail pane scrolls into view when it changes. */
   openId: string | undefined;
-  one: ReactNode;
+  detail: ReactNode;
   children: ReactNode;
 }
 
-export function ListDetailLayout({ openId, one, children }: Props) {
-  const place = useRef<HTMLDivElement>(null);
+export function ListDetailLayout({ openId, detail, children }: Props) {
+  const containerRef = useRef<HTMLDivElement>(null);
   useEffect(() => {
-    if (openId) place.current?.scrollIntoView?.({ block: "nearest" });
+    if (openId) containerRef.current?.scrollIntoView?.({ block: "nearest" });
   }, [openId]);
   return (
     <div
@@ -26,10 +26,10 @@ export function ListDetailLayout({ openId, one, children }: Props) {
       <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-4">{children}</div>
       {openId && (
         <div
-          ref={place}
+          ref={containerRef}
           className="min-w-0 scroll-mt-16 max-xl:order-first xl:sticky xl:top-16 xl:max-h-[calc(100dvh-5rem)] xl:overflow-auto"
         >
-          {one}
+          {detail}
         </div>
       )}
     </div>

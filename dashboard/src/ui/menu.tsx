@@ -32,14 +32,14 @@ export function Menu({ trigger, children }: MenuProps) {
 
 interface ItemProps {
   icon?: LucideIcon;
-  run: () => void;
+  onSelect: () => void;
   children: ReactNode;
 }
 
-export function MenuItem({ icon: Shape, run, children }: ItemProps) {
+export function MenuItem({ icon: Icon, onSelect, children }: ItemProps) {
   return (
-    <Base.Item className={ITEM} onClick={run}>
-      {Shape ? <Shape className="size-3.5 text-muted-foreground" /> : <span />}
+    <Base.Item className={ITEM} onClick={onSelect}>
+      {Icon ? <Icon className="size-3.5 text-muted-foreground" /> : <span />}
       {children}
     </Base.Item>
   );

@@ -14,17 +14,24 @@ interface Props {
   hint: string;
   problem?: string | undefined;
   value: readonly string[];
-  change: (value: string[]) => void;
+  onChange: (value: string[]) => void;
   /** Autocomplete suggestions. */
-  known?: readonly string[];
+  suggestions?: readonly string[];
 }
 
-export function MultiValueInput({ label, hint, problem, value, change, known = [] }: Props) {
+export function MultiValueInput({
+  label,
+  hint,
+  problem,
+  value,
+  onChange,
+  suggestions = [],
+}: Props) {
   const [text, setText] = useState("");
   const list = useId();
   const add = () => {
     const name = text.trim();
-    if (name && !value.includes(name)) change([...value, name]);
+    if (name && !value.includes(name)) onChange([...value, name]);
     setText("");
   };
   return (
@@ -52,7 +59,7 @@ export function MultiValueInput({ label, hint, problem, value, change, known = [
         )}
       </Field>
       <datalist id={list}>
-        {known
+        {suggestions
           .filter((name) => !value.includes(name))
           .map((name) => (
             <option key={name} value={name} />
@@ -62,11 +69,11 @@ export function MultiValueInput({ label, hint, problem, value, change, known = [
         <ul className="flex flex-wrap gap-1.5">
           {value.map((name) => (
             <li key={name} className="flex max-w-full items-center rounded-sm border bg-card pl-2">
-              <UntrustedText fit="lines" of={name} />
+              <UntrustedText truncate="lines" text={name} />
               <button
                 type="button"
                 aria-label={words.remove(name)}
-                onClick={() => change(value.filter((it) => it !== name))}
+                onClick={() => onChange(value.filter((value) => value !== name))}
                 className="grid size-6 flex-none place-items-center text-muted-foreground hover:text-foreground"
               >
                 <X className="size-3" />

@@ -19,7 +19,7 @@ interface Props {
 }
 
 export function Notice({ tone = "ok", children, action }: Props) {
-  const Shape = ICONS[tone];
+  const Icon = ICONS[tone];
   return (
     <div
       role="status"
@@ -28,7 +28,7 @@ export function Notice({ tone = "ok", children, action }: Props) {
         TONE_CLASSES[tone],
       )}
     >
-      <Shape aria-hidden className="mt-0.5 self-start" />
+      <Icon aria-hidden className="mt-0.5 self-start" />
       <div>{children}</div>
       {action}
     </div>

@@ -22,18 +22,18 @@ interface Props {
   secrets: readonly (readonly [name: string, text: string])[];
   /** Instructions for using the secret. */
   children: ReactNode;
-  stored: () => void;
+  onAcknowledge: () => void;
 }
 
-export function OneTimeSecretDialog({ title, secrets, children, stored }: Props) {
+export function OneTimeSecretDialog({ title, secrets, children, onAcknowledge }: Props) {
   const action = (
-    <Button kind="main" onClick={stored}>
+    <Button kind="primary" onClick={onAcknowledge}>
       {words.done}
     </Button>
   );
   return (
     // Escape and clicks outside do not close the dialog, because the secret cannot be shown again.
-    <Dialog isOpen isBinding wide close={() => {}} title={title} actions={action}>
+    <Dialog isOpen preventDismiss wide close={() => {}} title={title} actions={action}>
       <p className="flex items-start gap-2 font-semibold text-warn">
         <TriangleAlert aria-hidden className="mt-0.5" />
         {words.warning}

@@ -7,7 +7,7 @@ import type { Tone } from "./badge";
 /** The status of a page. */
 export interface PageStatus {
   tone: Tone;
-  sentence: string;
+  summary: string;
   detail?: string;
 }
 
@@ -16,14 +16,14 @@ interface Props {
   name: string;
   tone?: Tone;
   /** The status line, such as "3 active, 1 failing since 14:02 UTC". No final period. */
-  sentence: ReactNode;
+  summary: ReactNode;
   /** An explanation below the status line, in full sentences. */
   detail?: ReactNode;
   /** The page's main buttons. */
   actions?: ReactNode;
 }
 
-export function PageHeader({ name, tone = "ok", sentence, detail, actions }: Props) {
+export function PageHeader({ name, tone = "ok", summary, detail, actions }: Props) {
   useEffect(() => {
     document.title = `${name} · WCDN`;
   }, [name]);
@@ -35,7 +35,7 @@ export function PageHeader({ name, tone = "ok", sentence, detail, actions }: Pro
         <p id="page-status" className="flex min-h-5 gap-1.5 text-md" aria-live="polite">
           {tone === "warn" && <TriangleAlert aria-hidden className={`${icon} text-warn`} />}
           {tone === "bad" && <CircleX aria-hidden className={`${icon} text-destructive`} />}
-          <span className="min-w-0 wrap-anywhere">{sentence}</span>
+          <span className="min-w-0 wrap-anywhere">{summary}</span>
         </p>
         {detail && <p className="max-w-[100ch] text-muted-foreground">{detail}</p>}
       </div>

@@ -6,9 +6,12 @@ import { expect, it } from "vitest";
 import { Picker } from "./picker";
 
 function Regions() {
-  const [value, change] = useState("");
-  const of = ["", "eu-west", "us-west"].map((region) => ({ value: region, name: region || "All" }));
-  return <Picker label="Region" icon={Globe} value={value} of={of} change={change} />;
+  const [value, onChange] = useState("");
+  const options = ["", "eu-west", "us-west"].map((region) => ({
+    value: region,
+    name: region || "All",
+  }));
+  return <Picker label="Region" icon={Globe} value={value} options={options} onChange={onChange} />;
 }
 
 it("a list opens by key at its first line, and gives the focus back", async () => {

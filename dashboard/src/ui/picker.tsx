@@ -13,28 +13,28 @@ interface Props<Value extends string> {
   icon: LucideIcon;
   value: Value;
   /** The options, each with an optional note, such as how many of a region's nodes are serving. */
-  of: readonly { value: Value; name: ReactNode; note?: ReactNode }[];
-  change: (value: Value) => void;
+  options: readonly { value: Value; name: ReactNode; note?: ReactNode }[];
+  onChange: (value: Value) => void;
   /** Extra text on the button, beside the name. */
   aside?: ReactNode;
 }
 
 export function Picker<Value extends string>({
   label,
-  icon: Shape,
+  icon: Icon,
   value,
-  of,
-  change,
+  options,
+  onChange,
   aside,
 }: Props<Value>) {
   const [open, setOpen] = useState<"by key" | "by pointer">();
-  const place = useRef<HTMLButtonElement>(null);
+  const anchorRef = useRef<HTMLButtonElement>(null);
   const close = useCallback(() => setOpen(undefined), []);
-  const chosen = of.find((it) => it.value === value);
+  const selected = options.find((item) => item.value === value);
   return (
     <>
       <Button
-        ref={place}
+        ref={anchorRef}
         aria-haspopup="menu"
         aria-expanded={open !== undefined}
         onClick={({ detail }) => setOpen(open ? undefined : detail === 0 ? "by key" : "by pointer")}
@@ -45,18 +45,18 @@ export function Picker<Value extends string>({
         }}
         className="min-w-0 max-sm:justify-start sm:flex-none"
       >
-        <Shape className="size-3.5" />
+        <Icon className="size-3.5" />
         <span className="sr-only">{label}:</span>
-        <span className="truncate max-sm:flex-1 max-sm:text-left">{chosen?.name ?? value}</span>
+        <span className="truncate max-sm:flex-1 max-sm:text-left">{selected?.name ?? value}</span>
         {aside && <span className="font-normal text-muted-foreground">{aside}</span>}
         <ChevronDown className="size-3.5" />
       </Button>
       <Suspense>
         {open && (
           <Choices
-            {...{ label, value, of, place, close }}
-            isByKey={open === "by key"}
-            change={(next) => change(next as Value)}
+            {...{ label, value, options, anchorRef, close }}
+            openedByKeyboard={open === "by key"}
+            onChange={(next) => onChange(next as Value)}
           />
         )}
       </Suspense>

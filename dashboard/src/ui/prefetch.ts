@@ -2,17 +2,17 @@
 
 type Load<Module> = () => Promise<Module>;
 
-const waiting: Load<unknown>[] = [];
+const pendingLoads: Load<unknown>[] = [];
 
 /** Registers `load` for prefetching and returns it: `lazy(prefetch(() => import("./dialog")))`. */
 export function prefetch<Module>(load: Load<Module>): Load<Module> {
-  waiting.push(load);
+  pendingLoads.push(load);
   return load;
 }
 
 /** Loads the registered modules one at a time, to keep the page responsive. */
 export async function runPrefetches(): Promise<void> {
-  for (const load of waiting.splice(0)) {
+  for (const load of pendingLoads.splice(0)) {
     // The error is reported when the user opens the component.
     await load().catch(() => {});
   }

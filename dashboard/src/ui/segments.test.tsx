@@ -5,9 +5,9 @@ import { expect, it } from "vitest";
 import { SegmentedControl } from "./segments";
 
 function Measures() {
-  const [value, change] = useState("hits");
-  const of = ["hits", "errors", "bytes"].map((name) => [name, name] as const);
-  return <SegmentedControl label="Measure" of={of} value={value} change={change} />;
+  const [value, onChange] = useState("hits");
+  const options = ["hits", "errors", "bytes"].map((name) => [name, name] as const);
+  return <SegmentedControl label="Measure" options={options} value={value} onChange={onChange} />;
 }
 
 it("one of a few is reached by tab, the others by arrows", async () => {

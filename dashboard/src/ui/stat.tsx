@@ -13,16 +13,16 @@ interface Props {
   /** The change, such as "+7 %". */
   change?: ReactNode;
   /** The baseline of the change, such as "from 17.2 k/s". */
-  since?: ReactNode;
+  baseline?: ReactNode;
   /** Whether the metric has worsened enough to need attention. */
   warn?: boolean;
   points?: readonly (number | null)[];
   past?: readonly (number | null)[];
-  /** Wraps the title in a link to a details page: `(inside) => <Link to="/analytics">{inside}</Link>`. */
-  link?: (inside: ReactNode) => ReactNode;
+  /** Wraps the title in a link to a details page: `(content) => <Link to="/analytics">{content}</Link>`. */
+  link?: (content: ReactNode) => ReactNode;
 }
 
-export function Stat({ name, value, change, since, warn = false, points, past, link }: Props) {
+export function Stat({ name, value, change, baseline, warn = false, points, past, link }: Props) {
   const title = <span className="text-xs text-muted-foreground">{name}</span>;
   return (
     <div className="relative grid min-w-0 content-start grid-rows-[auto_auto_auto_34px] bg-card px-4 pt-3 shadow-[-1px_0_var(--border),0_-1px_var(--border)] focus-within:z-1 max-sm:px-3 [&_a]:after:absolute [&_a]:after:inset-0 [&:has(a):hover]:bg-muted/50">
@@ -36,7 +36,8 @@ export function Stat({ name, value, change, since, warn = false, points, past, l
         )}
       </span>
       <span className="h-4 truncate text-xs text-muted-foreground">
-        <b className={cn("font-semibold text-foreground", warn && "text-warn")}>{change}</b> {since}
+        <b className={cn("font-semibold text-foreground", warn && "text-warn")}>{change}</b>{" "}
+        {baseline}
       </span>
       <div className="-mx-4 mt-1.5 max-sm:-mx-3">
         {points && <Sparkline points={points} past={past ?? []} className="h-7" />}

@@ -13,9 +13,10 @@ import { RequestId } from "./error-notice";
 const words = translated({
   en: {
     loading: "Loading",
-    again: "Try again",
-    refused: (what: string) => `Your API key does not have permission to view ${what}`,
-    failed: (what: string) => `Could not load ${what}`,
+    retry: "Try again",
+    forbidden: (resourceName: string) =>
+      `Your API key does not have permission to view ${resourceName}`,
+    failed: (resourceName: string) => `Could not load ${resourceName}`,
   },
 });
 
@@ -28,7 +29,7 @@ interface Query<Data> {
 interface Props<Data> {
   query: Query<Data>;
   /** The data's name in error messages, as in "Could not load the audit log". */
-  what: string;
+  resourceName: string;
   /** A loading placeholder of the same size as the data. Defaults to skeleton rows. */
   loading?: ReactNode;
   /** Returns an empty state to show instead of the data, or a falsy value if there is data to show. */
@@ -37,10 +38,10 @@ interface Props<Data> {
 }
 
 /** Renders a query's data, or the reason that there is none. Stale data stays visible if a refetch fails. */
-export function StateView<Data>({ query, what, loading, empty, children }: Props<Data>) {
+export function StateView<Data>({ query, resourceName, loading, empty, children }: Props<Data>) {
   const { data, error, refetch } = query;
   if (data !== undefined) return empty?.(data) || children(data);
-  if (error) return <LoadError what={what} error={error} retry={refetch} />;
+  if (error) return <LoadError resourceName={resourceName} error={error} retry={refetch} />;
   return <DelayedReveal>{loading ?? <RowsLoading />}</DelayedReveal>;
 }
 
@@ -52,14 +53,21 @@ interface EmptyStateProps {
   /** An action to get started. */
   actions?: ReactNode;
   /** The equivalent CLI command. */
-  line?: string;
+  command?: string;
 }
 
 /** Shows an empty state that explains what would appear here, or which filter hides it. */
-export function EmptyState({ icon: Shape, title, tone, children, actions, line }: EmptyStateProps) {
+export function EmptyState({
+  icon: Icon,
+  title,
+  tone,
+  children,
+  actions,
+  command,
+}: EmptyStateProps) {
   return (
     <div className="grid grid-cols-[24px_minmax(0,1fr)] content-start justify-items-start gap-2 p-6 *:col-start-2 *:max-w-full max-sm:px-3 max-sm:py-4">
-      <Shape
+      <Icon
         aria-hidden
         className={cn(
           "col-start-1! row-start-1 mt-0.5",
@@ -69,38 +77,38 @@ export function EmptyState({ icon: Shape, title, tone, children, actions, line }
       <h3 className="row-start-1">{title}</h3>
       {children && <div className="max-w-[60ch] text-muted-foreground">{children}</div>}
       {actions && <div className="mt-1 flex flex-wrap items-center gap-2">{actions}</div>}
-      {line && <CopyLine>{line}</CopyLine>}
+      {command && <CopyLine>{command}</CopyLine>}
     </div>
   );
 }
 
 /** Shows what failed to load and why, with the request ID for finding it in the logs. */
 export function LoadError({
-  what,
+  resourceName,
   error,
   retry,
 }: {
-  what: string;
+  resourceName: string;
   error: RequestError;
   retry: () => unknown;
 }) {
   if (error instanceof ApiError && error.status === 403) {
     return (
-      <EmptyState icon={Lock} title={words.refused(what)}>
+      <EmptyState icon={Lock} title={words.forbidden(resourceName)}>
         {error.message}
       </EmptyState>
     );
   }
   const actions = (
-    <Button kind="main" onClick={() => retry()}>
-      <RotateCw /> {words.again}
+    <Button kind="primary" onClick={() => retry()}>
+      <RotateCw /> {words.retry}
     </Button>
   );
   return (
     <div role="alert">
-      <EmptyState icon={CircleX} tone="bad" title={words.failed(what)} actions={actions}>
+      <EmptyState icon={CircleX} tone="bad" title={words.failed(resourceName)} actions={actions}>
         <p>{error.message}</p>
-        <RequestId of={error} />
+        <RequestId error={error} />
       </EmptyState>
     </div>
   );
@@ -139,10 +147,10 @@ export function RowsLoading({ rows = 5 }: { rows?: number }) {
 
 /** Reserves space for its children but hides them for 200 ms, so that fast responses cause no flicker. */
 function DelayedReveal({ children }: { children: ReactNode }) {
-  const [isLate, setLate] = useState(false);
+  const [isRevealed, setRevealed] = useState(false);
   useEffect(() => {
-    const timer = setTimeout(() => setLate(true), 200);
+    const timer = setTimeout(() => setRevealed(true), 200);
     return () => clearTimeout(timer);
   }, []);
-  return <div className={cn(!isLate && "invisible")}>{children}</div>;
+  return <div className={cn(!isRevealed && "invisible")}>{children}</div>;
 }

@@ -5,14 +5,14 @@ import { cn } from "./classes";
 
 export interface Column<Item> {
   id: string;
-  head: string;
+  header: string;
   cell: (item: Item) => ReactNode;
   /** Returns the sort key. In a `DataTable`, only columns that have one are sortable. */
-  sort?: (item: Item) => string | number;
+  sortKey?: (item: Item) => string | number;
   /** Whether the column is numeric. Numbers are right-aligned, and text is left-aligned. */
-  isFigure?: boolean;
+  isNumeric?: boolean;
   /** The order in which columns are hidden as space shrinks: 4 first, then 3, then 2. */
-  rank?: 2 | 3 | 4;
+  hidePriority?: 2 | 3 | 4;
   /** A CSS width such as "30%". Other columns share the remaining space. */
   width?: string;
 }
@@ -22,10 +22,10 @@ interface Props<Item> {
   label: string;
   items: readonly Item[];
   columns: readonly Column<Item>[];
-  idOf: (item: Item) => string;
+  getId: (item: Item) => string;
 }
 
-export function Table<Item>({ label, items, columns, idOf }: Props<Item>) {
+export function Table<Item>({ label, items, columns, getId }: Props<Item>) {
   return (
     <table aria-label={label} className="w-full border-collapse">
       <thead>
@@ -37,14 +37,14 @@ export function Table<Item>({ label, items, columns, idOf }: Props<Item>) {
               className={headClass(column)}
               style={{ width: column.width }}
             >
-              {column.head}
+              {column.header}
             </th>
           ))}
         </tr>
       </thead>
       <tbody>
         {items.map((item) => (
-          <tr key={idOf(item)} className="border-t hover:bg-muted/55">
+          <tr key={getId(item)} className="border-t hover:bg-muted/55">
             {columns.map((column) => (
               <td key={column.id} className={cellClass(column)}>
                 {column.cell(item)}
@@ -64,11 +64,11 @@ const HIDE_CLASS_BY_RANK = {
 };
 
 /** Returns the classes that all cells of a column share. */
-export function cellClass<Item>({ isFigure, rank }: Column<Item>): string {
+export function cellClass<Item>({ isNumeric, hidePriority }: Column<Item>): string {
   return cn(
     "h-row px-3 py-1 align-middle first:pl-4 last:pr-4 max-sm:first:pl-3 max-sm:last:pr-3 @max-[480px]:px-1.5",
-    isFigure && "text-right whitespace-nowrap",
-    rank && HIDE_CLASS_BY_RANK[rank],
+    isNumeric && "text-right whitespace-nowrap",
+    hidePriority && HIDE_CLASS_BY_RANK[hidePriority],
   );
 }
 
@@ -76,6 +76,6 @@ export function headClass<Item>(column: Column<Item>): string {
   return cn(
     cellClass(column),
     "h-7 text-xs font-medium whitespace-nowrap text-muted-foreground",
-    !column.isFigure && "text-left",
+    !column.isNumeric && "text-left",
   );
 }

@@ -1,4 +1,4 @@
-/** Toast notifications at the bottom right: `toast.done("Link copied")`. */
+/** Toast notifications at the bottom right: `toast.success("Link copied")`. */
 
 import { ApiError } from "@wcdn/client";
 import { prefetch } from "./prefetch";
@@ -9,29 +9,35 @@ import { type Action, type ToastMessage, useToastStore } from "./toast/store";
  * initial content.
  */
 const load = prefetch(async () => {
-  const { default: Shown } = await import("./toast/viewport");
-  useToastStore.setState({ Shown });
+  const { default: Viewport } = await import("./toast/viewport");
+  useToastStore.setState({ Viewport });
 });
 
-function enqueue(it: ToastMessage): void {
-  useToastStore.setState(({ said }) => ({ said: [...said, it] }));
+function enqueue(message: ToastMessage): void {
+  useToastStore.setState(({ queue }) => ({ queue: [...queue, message] }));
   // If loading fails while offline, the message appears with the next toast.
   load().catch(() => {});
 }
 
 export const toast = {
-  done(title: string, action?: Action): void {
+  success(title: string, action?: Action): void {
     enqueue({ title, type: "done", timeout: action ? 10_000 : 4_000, action });
   },
   /** Shows an error toast that stays until it is closed. */
-  failed(title: string, error?: unknown, action?: Action): void {
-    const why = error instanceof Error ? error.message : undefined;
+  error(title: string, error?: unknown, action?: Action): void {
+    const reason = error instanceof Error ? error.message : undefined;
     const request = error instanceof ApiError && error.requestId ? ` (${error.requestId})` : "";
-    enqueue({ title, description: why && `${why}${request}`, type: "failed", timeout: 0, action });
+    enqueue({
+      title,
+      description: reason && `${reason}${request}`,
+      type: "failed",
+      timeout: 0,
+      action,
+    });
   },
 };
 
 export function Toasts() {
-  const Shown = useToastStore((it) => it.Shown);
-  return Shown && <Shown />;
+  const Viewport = useToastStore((item) => item.Viewport);
+  return Viewport && <Viewport />;
 }

@@ -10,23 +10,26 @@ const TRUNCATION_CLASSES = {
 };
 
 interface Props {
-  of: string | null | undefined;
+  text: string | null | undefined;
   /** Truncates to one or two lines, with the full text in the tooltip. Omit it to show all the text. */
-  fit?: keyof typeof TRUNCATION_CLASSES;
+  truncate?: keyof typeof TRUNCATION_CLASSES;
   /** Placeholder for empty text. */
-  none?: string;
+  placeholder?: string;
   className?: string;
 }
 
-export function UntrustedText({ of, fit, none, className }: Props) {
-  if (!of && none) return <span className="text-muted-foreground">{none}</span>;
-  const text = escapeInvisible(of ?? "");
+export function UntrustedText({ text, truncate, placeholder, className }: Props) {
+  if (!text && placeholder) return <span className="text-muted-foreground">{placeholder}</span>;
+  const escaped = escapeInvisible(text ?? "");
   return (
     <bdi
-      title={fit && text}
-      className={cn(fit === undefined ? "wrap-anywhere" : TRUNCATION_CLASSES[fit], className)}
+      title={truncate && escaped}
+      className={cn(
+        truncate === undefined ? "wrap-anywhere" : TRUNCATION_CLASSES[truncate],
+        className,
+      )}
     >
-      {text}
+      {escaped}
     </bdi>
   );
 }

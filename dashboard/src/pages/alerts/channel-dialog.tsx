@@ -33,20 +33,20 @@ interface Props {
 
 export function ChannelDialog({ channel, close }: Props) {
   const [kind, setKind] = useState(channel?.kind ?? "slack");
-  const set = useApiMutation("setChannel", {
-    outdates: ["listChannels"],
-    done: ({ name }) => words.done.channel(name),
+  const saveMutation = useApiMutation("setChannel", {
+    invalidates: ["listChannels"],
+    successMessage: ({ name }) => words.toasts.channelSaved(name),
   });
   const submit = (fields: FormData) =>
-    set.mutate({ body: channelFromForm(fields, channel?.name) }, { onSuccess: close });
+    saveMutation.mutate({ body: channelFromForm(fields, channel?.name) }, { onSuccess: close });
   return (
     <FormDialog
       title={channel ? words.editChannel(channel.name) : form.channelTitle}
-      action={form.saveChannel}
+      submitLabel={form.saveChannel}
       close={close}
-      submit={submit}
-      change={set}
-      line={(fields) => channelCommand(channelFromForm(fields, channel?.name), channel)}
+      onSubmit={submit}
+      mutation={saveMutation}
+      command={(fields) => channelCommand(channelFromForm(fields, channel?.name), channel)}
     >
       {!channel && (
         <Field label={form.name} hint={form.nameHint}>
@@ -63,9 +63,9 @@ export function ChannelDialog({ channel, close }: Props) {
             value={kind}
             onChange={({ target }) => setKind(target.value)}
           >
-            {Object.keys(SETTINGS).map((it) => (
-              <option key={it} value={it}>
-                {words.channelKinds[it]}
+            {Object.keys(SETTINGS).map((value) => (
+              <option key={value} value={value}>
+                {words.channelKinds[value]}
               </option>
             ))}
           </Select>
@@ -97,12 +97,12 @@ export function ChannelDialog({ channel, close }: Props) {
         );
       })}
       {channel && <p className="text-xs text-muted-foreground">{form.secret}</p>}
-      <Field label={form.least}>
+      <Field label={form.minSeverity}>
         {(control) => (
           <Select {...control} name="least" defaultValue={channel?.least ?? "notice"}>
-            {SEVERITIES.map((it) => (
-              <option key={it} value={it}>
-                {words.leastSeverities[it]}
+            {SEVERITIES.map((value) => (
+              <option key={value} value={value}>
+                {words.minSeverities[value]}
               </option>
             ))}
           </Select>

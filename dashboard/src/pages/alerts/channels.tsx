@@ -17,29 +17,29 @@ import { ChannelDialog } from "./channel-dialog";
 import { words } from "./words";
 
 export function Channels() {
-  const channels = useApiQuery("listChannels", {}, { every: 30 });
-  const mayEdit = useCanCall("setChannel");
+  const channels = useApiQuery("listChannels", {}, { pollSeconds: 30 });
+  const canEdit = useCanCall("setChannel");
   /** The channel being edited, or "new" while creating one. */
-  const [edited, edit] = useState<AlertChannel | "new">();
-  const [deleted, remove] = useState<string>();
-  const forget = useApiMutation("deleteChannel", {
-    outdates: ["listChannels"],
-    done: (_, { id }) => words.done.channelGone(id),
-    failed: words.done.notChannel,
+  const [editing, setEditing] = useState<AlertChannel | "new">();
+  const [deletingName, remove] = useState<string>();
+  const deleteMutation = useApiMutation("deleteChannel", {
+    invalidates: ["listChannels"],
+    successMessage: (_, { id }) => words.toasts.channelDeleted(id),
+    errorMessage: words.toasts.channelDeleteFailed,
   });
-  const make = mayEdit && (
-    <Button onClick={() => edit("new")}>
+  const createButton = canEdit && (
+    <Button onClick={() => setEditing("new")}>
       <Plus /> {words.newChannel}
     </Button>
   );
   return (
-    <Panel title={words.channels} aside={channels.data?.items.length !== 0 && make}>
+    <Panel title={words.channels} aside={channels.data?.items.length !== 0 && createButton}>
       <StateView
         query={channels}
-        what={words.theChannels}
+        resourceName={words.channelsNoun}
         empty={({ items }) =>
           items.length === 0 && (
-            <EmptyState icon={BellRing} title={words.noChannels} actions={make}>
+            <EmptyState icon={BellRing} title={words.noChannels} actions={createButton}>
               {words.noChannelsDetail}
             </EmptyState>
           )
@@ -48,55 +48,57 @@ export function Channels() {
         {({ items }) => (
           <ul className="divide-y">
             {items.map((channel) => (
-              <Channel key={channel.name} of={channel} edit={edit} remove={remove} />
+              <Channel key={channel.name} channel={channel} edit={setEditing} remove={remove} />
             ))}
           </ul>
         )}
       </StateView>
-      {edited && (
+      {editing && (
         <ChannelDialog
-          channel={edited === "new" ? undefined : edited}
-          close={() => edit(undefined)}
+          channel={editing === "new" ? undefined : editing}
+          close={() => setEditing(undefined)}
         />
       )}
       <ConfirmDialog
-        isOpen={deleted !== undefined}
+        isOpen={deletingName !== undefined}
         close={() => remove(undefined)}
-        title={words.ask.deleteTitle(deleted ?? "")}
-        action={words.ask.deleteAction}
-        harms
-        line={`wcdn alerts channels delete ${deleted}`}
-        isRunning={forget.isPending}
-        run={() => forget.mutate({ id: deleted ?? "" }, { onSettled: () => remove(undefined) })}
+        title={words.confirm.deleteTitle(deletingName ?? "")}
+        confirmLabel={words.confirm.deleteAction}
+        isDestructive
+        command={`wcdn alerts channels delete ${deletingName}`}
+        isRunning={deleteMutation.isPending}
+        onConfirm={() =>
+          deleteMutation.mutate({ id: deletingName ?? "" }, { onSettled: () => remove(undefined) })
+        }
       >
-        {words.ask.delete}
+        {words.confirm.delete}
       </ConfirmDialog>
     </Panel>
   );
 }
 
 interface ChannelProps {
-  of: AlertChannel;
+  channel: AlertChannel;
   edit: (channel: AlertChannel) => void;
   remove: (name: string) => void;
 }
 
-function Channel({ of: channel, edit, remove }: ChannelProps) {
-  const { name, kind, least, problem, enabled = true } = channel;
-  const mayTest = useCanCall("testChannel");
-  const mayEdit = useCanCall("setChannel");
+function Channel({ channel, edit: setEditing, remove }: ChannelProps) {
+  const { name, kind, least: minSeverity, problem, enabled = true } = channel;
+  const canTest = useCanCall("testChannel");
+  const canEdit = useCanCall("setChannel");
   const test = useApiMutation("testChannel", {
-    outdates: ["listChannels"],
-    failed: words.done.notArrived(name),
+    invalidates: ["listChannels"],
+    errorMessage: words.toasts.testFailed(name),
   });
   const run = () =>
     test.mutate(
       { id: name },
       {
-        onSuccess: ({ delivered, answer }) =>
+        onSuccess: ({ delivered, answer: response }) =>
           delivered
-            ? toast.done(words.done.arrived(name, answer))
-            : toast.failed(words.done.notArrived(name), new Error(answer)),
+            ? toast.success(words.toasts.testDelivered(name, response))
+            : toast.error(words.toasts.testFailed(name), new Error(response)),
       },
     );
   return (
@@ -105,36 +107,36 @@ function Channel({ of: channel, edit, remove }: ChannelProps) {
         <span className="flex flex-wrap items-center gap-x-2">
           <b className="font-medium break-all">{name}</b>
           <span className="text-muted-foreground">{words.channelKinds[kind] ?? kind}</span>
-          {!enabled && <Tag>{words.off}</Tag>}
+          {!enabled && <Tag>{words.disabled}</Tag>}
         </span>
         {problem ? (
           <Badge tone="bad" className="whitespace-normal">
-            <UntrustedText className="min-w-0" of={problem} />
+            <UntrustedText className="min-w-0" text={problem} />
           </Badge>
         ) : (
           <small className="text-xs text-muted-foreground">
-            {words.leastSeverities[least || "notice"] ?? least}
+            {words.minSeverities[minSeverity || "notice"] ?? minSeverity}
           </small>
         )}
       </div>
       <span className="flex gap-1">
-        {mayTest && (
+        {canTest && (
           <Button disabled={test.isPending} aria-label={words.testChannel(name)} onClick={run}>
             {words.test}
           </Button>
         )}
-        {mayEdit && (
+        {canEdit && (
           <Menu
             trigger={
-              <Button kind="bare" size="icon" aria-label={words.moreOf(name)}>
+              <Button kind="ghost" size="icon" aria-label={words.moreActions(name)}>
                 <Ellipsis />
               </Button>
             }
           >
-            <MenuItem icon={Pencil} run={() => edit(channel)}>
+            <MenuItem icon={Pencil} onSelect={() => setEditing(channel)}>
               {words.edit}
             </MenuItem>
-            <MenuItem icon={Trash2} run={() => remove(name)}>
+            <MenuItem icon={Trash2} onSelect={() => remove(name)}>
               {words.delete}
             </MenuItem>
           </Menu>

@@ -8,16 +8,16 @@ const FROM_FILES = ["password", "authorization", "routing_key", "headers", "body
 
 /** Builds the command for a rule, with only the options that differ from `before` or from the defaults. */
 export function ruleCommand(rule: AlertRule, before?: AlertRule): string {
-  const former: Record<string, string> = before ? optionsOf(before) : { for: "0s" };
-  const said = Object.entries(optionsOf(rule)).filter(
-    ([name, value]) => value !== (former[name] ?? ""),
+  const previous: Record<string, string> = before ? optionsOf(before) : { for: "0s" };
+  const changedOptions = Object.entries(optionsOf(rule)).filter(
+    ([name, value]) => value !== (previous[name] ?? ""),
   );
   const isOn = rule.enabled ?? true;
-  const tell = rule.channels ?? [];
-  const isToldOtherwise = tell.join() !== (before?.channels ?? []).join();
+  const channels = rule.channels ?? [];
+  const channelsChanged = channels.join() !== (before?.channels ?? []).join();
   return wcdn(before ? "alerts update" : "alerts create", [rule.name || "NAME"], {
-    ...Object.fromEntries(said),
-    ...(isToldOtherwise && (tell.length > 0 ? { channel: tell } : { "any-channel": true })),
+    ...Object.fromEntries(changedOptions),
+    ...(channelsChanged && (channels.length > 0 ? { channel: channels } : { "any-channel": true })),
     ...(isOn !== (before?.enabled ?? true) && { [isOn ? "enable" : "disable"]: true }),
   });
 }
@@ -36,15 +36,15 @@ function optionsOf(rule: AlertRule): Record<string, string> {
 
 export function channelCommand(channel: AlertChannel, before?: AlertChannel): string {
   const isSame = channel.kind === before?.kind;
-  const former = isSame ? before.settings : {};
+  const previous = isSame ? before.settings : {};
   const settings = Object.entries(channel.settings)
-    .filter(([name, value]) => value !== former[name])
+    .filter(([name, value]) => value !== previous[name])
     .map(([name, value]) => `${name}=${isFromFile(channel.kind, name) ? "@FILE" : value}`);
-  const emptied = Object.keys(former).filter((name) => !(name in channel.settings));
+  const clearedSettings = Object.keys(previous).filter((name) => !(name in channel.settings));
   const isOn = channel.enabled ?? true;
   return wcdn(
     before ? "alerts channels update" : "alerts channels create",
-    [channel.name || "NAME", ...settings, ...emptied.map((name) => `${name}=`)],
+    [channel.name || "NAME", ...settings, ...clearedSettings.map((name) => `${name}=`)],
     {
       kind: isSame ? undefined : channel.kind,
       "min-severity": channel.least === (before?.least ?? "notice") ? undefined : channel.least,
@@ -58,15 +58,15 @@ function isFromFile(kind: string, name: string): boolean {
   return FROM_FILES.includes(name) || (name === "url" && kind !== "pagerduty");
 }
 
-export function silenceCommand(said: {
+export function silenceCommand(values: {
   rule: string;
   subject: string;
   for: string;
   reason: string;
 }): string {
-  return wcdn("alerts silence", said.rule ? [said.rule] : [], {
-    subject: said.subject || undefined,
-    for: said.for,
-    reason: said.reason || "TEXT",
+  return wcdn("alerts silence", values.rule ? [values.rule] : [], {
+    subject: values.subject || undefined,
+    for: values.for,
+    reason: values.reason || "TEXT",
   });
 }

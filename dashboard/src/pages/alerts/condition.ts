@@ -5,19 +5,20 @@ import { words } from "./words";
 
 const { condition } = words;
 
-export function describeCondition(rule: AlertRule, figures: readonly Figure[]): string {
-  const unit = figures.find(({ name }) => name === rule.figure)?.unit ?? "";
-  const bound = rule.bound.toLocaleString("en", { maximumFractionDigits: 6 });
+export function describeCondition(rule: AlertRule, metrics: readonly Figure[]): string {
+  const unit = metrics.find(({ name }) => name === rule.figure)?.unit ?? "";
+  const boundText = rule.bound.toLocaleString("en", { maximumFractionDigits: 6 });
   const time = rule.for ?? "";
-  if (rule.kind === "pattern") return condition.entries(bound, rule.figure, time);
-  const figure = condition.of(rule.figure, rule.by ?? "");
-  const side = rule.below ? condition.below : condition.above;
-  const lasts = /^0?[a-z]*$/.test(time) ? "" : condition.for(time);
-  if (rule.kind === "anomaly") return condition.unusual(figure, side, bound) + lasts;
-  const threshold = unit ? `${bound} ${unit}` : bound;
+  if (rule.kind === "pattern") return condition.entries(boundText, rule.figure, time);
+  const metric = condition.groupedMetric(rule.figure, rule.by ?? "");
+  const direction = rule.below ? condition.below : condition.above;
+  const durationSuffix = /^0?[a-z]*$/.test(time) ? "" : condition.for(time);
+  if (rule.kind === "anomaly")
+    return condition.anomaly(metric, direction, boundText) + durationSuffix;
+  const threshold = unit ? `${boundText} ${unit}` : boundText;
   if (rule.kind === "trend")
-    return condition.forecast(figure, Boolean(rule.below), threshold, time);
-  return `${figure} ${side} ${threshold}${lasts}`;
+    return condition.forecast(metric, Boolean(rule.below), threshold, time);
+  return `${metric} ${direction} ${threshold}${durationSuffix}`;
 }
 
 /** Builds a rule from the form data. `before` is the rule being edited, if any. */

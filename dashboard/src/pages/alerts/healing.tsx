@@ -3,10 +3,10 @@
 import { Link } from "@tanstack/react-router";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { words } from "./words";
 
 /** Actor name of self-healing actions in the audit log. */
@@ -26,10 +26,10 @@ export function Healing() {
     >
       <PanelBody>
         <ul className="grid gap-2">
-          {words.heals.map(([what, how]) => (
-            <li key={what}>
-              <b className="font-medium">{what}</b>{" "}
-              <span className="text-muted-foreground">{how}</span>
+          {words.healingFeatures.map(([feature, description]) => (
+            <li key={feature}>
+              <b className="font-medium">{feature}</b>{" "}
+              <span className="text-muted-foreground">{description}</span>
             </li>
           ))}
         </ul>
@@ -40,27 +40,31 @@ export function Healing() {
 }
 
 function RecentActions() {
-  const steps = useApiQuery("listAudit", { key: HEALING_ACTOR, limit: 5 }, { every: 30 });
+  const recentActions = useApiQuery(
+    "listAudit",
+    { key: HEALING_ACTOR, limit: 5 },
+    { pollSeconds: 30 },
+  );
   return (
     <div className="border-t">
       <StateView
-        query={steps}
-        what={words.steps}
+        query={recentActions}
+        resourceName={words.recentActions}
         empty={({ items }) =>
           items.length === 0 && (
-            <PanelBody className="text-muted-foreground">{words.noSteps}</PanelBody>
+            <PanelBody className="text-muted-foreground">{words.noRecentActions}</PanelBody>
           )
         }
       >
         {({ items }) => (
-          <ul className="divide-y" aria-label={words.steps}>
+          <ul className="divide-y" aria-label={words.recentActions}>
             {items.map(({ seq, at, action, target }) => (
               <li key={seq} className="flex flex-wrap gap-x-2 px-4 py-1.5 max-sm:px-3">
                 <span className="text-muted-foreground">
                   <Time at={at} />
                 </span>
                 {action}
-                <UntrustedText className="min-w-0" of={target} />
+                <UntrustedText className="min-w-0" text={target} />
               </li>
             ))}
           </ul>

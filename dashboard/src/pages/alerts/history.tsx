@@ -4,28 +4,28 @@ import { Link } from "@tanstack/react-router";
 import type { Alert } from "@wcdn/client";
 import { formatDuration } from "@/format/times";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { severityName } from "./severity";
 import { words } from "./words";
 
 interface Props {
   items: readonly Alert[];
-  more: Parameters<typeof DataTable<Alert>>[0]["more"];
+  pagination: Parameters<typeof DataTable<Alert>>[0]["pagination"];
   openId: string | undefined;
   open: (id: string) => void;
 }
 
-export function History({ items, more, openId, open }: Props) {
+export function History({ items, pagination, openId, open }: Props) {
   return (
     <DataTable
-      label={words.was}
+      label={words.resolvedTitle}
       items={items}
       columns={COLUMNS}
-      idOf={({ id }) => id}
+      getId={({ id }) => id}
       open={({ id }) => open(id)}
       openId={openId}
-      {...(more && { more })}
+      {...(pagination && { pagination })}
     />
   );
 }
@@ -34,29 +34,29 @@ const durationMs = ({ beganAt, endedAt }: Alert) =>
   beganAt && endedAt ? Date.parse(endedAt) - Date.parse(beganAt) : 0;
 
 const COLUMNS: readonly Column<Alert>[] = [
-  { id: "began", head: words.began, cell: ({ beganAt }) => <Time at={beganAt} /> },
+  { id: "began", header: words.started, cell: ({ beganAt }) => <Time at={beganAt} /> },
   {
     id: "alert",
-    head: words.alert,
+    header: words.alert,
     width: "60%",
     cell: ({ id, summary }) => (
       <Link to="/alerts" search={{ id }} resetScroll={false} className="link break-words">
-        <UntrustedText fit="lines" of={summary} />
+        <UntrustedText truncate="lines" text={summary} />
       </Link>
     ),
   },
   {
     id: "severity",
-    head: words.severity,
-    rank: 3,
+    header: words.severity,
+    hidePriority: 3,
     cell: ({ severity }) => severityName(severity),
   },
   {
     id: "lasted",
-    head: words.lasted,
-    isFigure: true,
-    rank: 2,
-    sort: durationMs,
+    header: words.duration,
+    isNumeric: true,
+    hidePriority: 2,
+    sortKey: durationMs,
     cell: (alert) => formatDuration(durationMs(alert)),
   },
 ];

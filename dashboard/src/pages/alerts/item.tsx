@@ -8,8 +8,8 @@ import { formatDuration } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
-import { Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { Note } from "./note";
 import { Severity } from "./severity";
 import { words } from "./words";
@@ -19,37 +19,50 @@ interface Props {
   /** The runbook note of the alert's rule. */
   note: string | undefined;
   silence: (alert: Alert) => void;
-  isChosen?: boolean;
+  isSelected?: boolean;
 }
 
-export function AlertItem({ alert, note, silence, isChosen = false }: Props) {
-  const { summary, severity, rule, subject, beganAt, endedAt, told, silenced } = alert;
-  const maySilence = useCanCall("createSilence");
+export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
+  const {
+    summary,
+    severity,
+    rule,
+    subject,
+    beganAt,
+    endedAt,
+    told: notifiedChannels,
+    silenced,
+  } = alert;
+  const canSilence = useCanCall("createSilence");
   return (
     <article
       className={cn(
         "grid grid-cols-[minmax(0,1fr)_auto] items-start gap-x-3 gap-y-1 px-4 py-3 max-sm:px-3",
-        isChosen && "shadow-[inset_0_1px_var(--primary),inset_0_-1px_var(--primary)]",
+        isSelected && "shadow-[inset_0_1px_var(--primary),inset_0_-1px_var(--primary)]",
       )}
     >
       <div className="min-w-0">
         <h3 className="break-words">
-          <UntrustedText of={summary} />
+          <UntrustedText text={summary} />
         </h3>
         <p className="flex flex-wrap items-center gap-x-3 text-xs text-muted-foreground">
-          <Severity of={severity} />
+          <Severity value={severity} />
           <span>
-            <Time at={beganAt} ago={!endedAt} />
+            <Time at={beganAt} relative={!endedAt} />
             {beganAt &&
               endedAt &&
               ` · ${formatDuration(Date.parse(endedAt) - Date.parse(beganAt))}`}
           </span>
           <span>{rule}</span>
-          {subject && <Subject of={subject} rule={rule} />}
+          {subject && <Subject value={subject} rule={rule} />}
           {silenced ? (
             <Badge icon={BellOff}>{words.silenced}</Badge>
           ) : (
-            <span>{told.length > 0 ? words.told(told.join(", ")) : words.toldNobody}</span>
+            <span>
+              {notifiedChannels.length > 0
+                ? words.notified(notifiedChannels.join(", "))
+                : words.notNotified}
+            </span>
           )}
         </p>
         {note && (
@@ -58,7 +71,7 @@ export function AlertItem({ alert, note, silence, isChosen = false }: Props) {
           </p>
         )}
       </div>
-      {!endedAt && !silenced && maySilence && (
+      {!endedAt && !silenced && canSilence && (
         <Button onClick={() => silence(alert)}>{words.silence}</Button>
       )}
     </article>
@@ -66,13 +79,13 @@ export function AlertItem({ alert, note, silence, isChosen = false }: Props) {
 }
 
 /** Shows the alert's subject, linked to the Nodes page if the rule is about nodes, regions or disks. */
-function Subject({ of, rule }: { of: string; rule: string }) {
-  const isOfNodes = /^(node|region|disk)-/.test(rule);
-  if (!isOfNodes) return <UntrustedText of={of} />;
-  const search = rule.startsWith("disk-") ? { node: of } : { region: of };
+function Subject({ value, rule }: { value: string; rule: string }) {
+  const isNodeRule = /^(node|region|disk)-/.test(rule);
+  if (!isNodeRule) return <UntrustedText text={value} />;
+  const search = rule.startsWith("disk-") ? { node: value } : { region: value };
   return (
     <Link to="/nodes" search={search} className="link">
-      {of}
+      {value}
     </Link>
   );
 }

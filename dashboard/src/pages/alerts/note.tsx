@@ -6,15 +6,15 @@ import { UntrustedText } from "@/ui/untrusted-text";
 export function Note({ children }: { children: string }) {
   const parts = escapeInvisible(children).split("`");
   // If a backtick is unmatched, render the note as plain text.
-  if (parts.length % 2 === 0) return <UntrustedText of={children} />;
+  if (parts.length % 2 === 0) return <UntrustedText text={children} />;
   return (
     <bdi>
-      {parts.map((part, at) =>
-        at % 2 === 0 ? (
+      {parts.map((part, index) =>
+        index % 2 === 0 ? (
           part
         ) : (
-          // biome-ignore lint/suspicious/noArrayIndexKey: parts of one text, which have no other
-          <code key={at} className="rounded-sm bg-muted px-1">
+          // biome-ignore lint/suspicious/noArrayIndexKey: segments of one string have no other key
+          <code key={index} className="rounded-sm bg-muted px-1">
             {part}
           </code>
         ),

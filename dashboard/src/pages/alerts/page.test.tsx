@@ -21,10 +21,10 @@ describe("the page of alerts", () => {
   });
 
   it("silences an alert with a reason", async () => {
-    const asked: unknown[] = [];
+    const dialog: unknown[] = [];
     await visit("/alerts", {
       createSilence: ({ body }) => {
-        asked.push(body);
+        dialog.push(body);
         return { id: "sil_1", reason: body.reason, createdBy: "ops-oncall" };
       },
     });
@@ -35,7 +35,7 @@ describe("the page of alerts", () => {
       within(screen.getByRole("dialog")).getByRole("button", { name: "Create silence" }),
     );
     expect(await screen.findByText("Silence created")).toBeTruthy();
-    expect(asked).toEqual([
+    expect(dialog).toEqual([
       { rule: "node-lost", subject: "asia-pacific", for: "2h", reason: "new disks" },
     ]);
   });

@@ -5,7 +5,7 @@ import type { Alert } from "@wcdn/client";
 import { Bell } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList, useApiQuery } from "@/api/calls";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { CloseButton } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel, PanelBody } from "@/ui/panel";
@@ -22,51 +22,51 @@ import { words } from "./words";
 export function Alerts() {
   const { id } = useSearch({ from: "/alerts" });
   const navigate = useNavigate();
-  const open = useApiQuery("listAlerts", {}, { every: 10 });
-  const all = useApiList("listAlerts", { ended: true }, { every: 30 });
-  const notes = useApiQuery("listRules").data?.items;
+  const firingQuery = useApiQuery("listAlerts", {}, { pollSeconds: 10 });
+  const all = useApiList("listAlerts", { ended: true }, { pollSeconds: 30 });
+  const rules = useApiQuery("listRules").data?.items;
   const channels = useApiQuery("listChannels").data?.items;
-  const [silenced, silence] = useState<Alert | "new">();
-  const ended = useMemo(() => all.items?.filter(({ endedAt }) => endedAt) ?? [], [all.items]);
-  const now = open.data?.items;
-  const said = now && alertsStatus([...now, ...ended], channels?.length);
+  const [silenceTarget, setSilenceTarget] = useState<Alert | "new">();
+  const resolved = useMemo(() => all.items?.filter(({ endedAt }) => endedAt) ?? [], [all.items]);
+  const firing = firingQuery.data?.items;
+  const pageStatus = firing && alertsStatus([...firing, ...resolved], channels?.length);
   const choose = (id?: string) =>
     void navigate({ to: "/alerts", search: id ? { id } : {}, resetScroll: false });
   const item = (alert: Alert) => (
     <AlertItem
       key={alert.id}
       alert={alert}
-      note={notes?.find(({ name }) => name === alert.rule)?.note}
-      silence={silence}
-      isChosen={alert.id === id}
+      note={rules?.find(({ name }) => name === alert.rule)?.note}
+      silence={setSilenceTarget}
+      isSelected={alert.id === id}
     />
   );
-  const isOpen = now?.some((alert) => alert.id === id);
+  const isOpen = firing?.some((alert) => alert.id === id);
   return (
     <>
       <PageHeader
-        name={frame.pages.alerts}
-        tone={said?.tone ?? "ok"}
-        sentence={said?.sentence}
-        detail={said?.detail}
+        name={shellWords.pages.alerts}
+        tone={pageStatus?.tone ?? "ok"}
+        summary={pageStatus?.summary}
+        detail={pageStatus?.detail}
       />
-      {id && now && all.items && !isOpen && (
-        <Panel title={words.chosen} aside={<CloseButton close={() => choose()} />}>
-          {ended.filter((alert) => alert.id === id).map(item)}
-          {!ended.some((alert) => alert.id === id) && (
-            <EmptyState icon={Bell} title={words.noSuch}>
-              {words.noSuchDetail}
+      {id && firing && all.items && !isOpen && (
+        <Panel title={words.selectedTitle} aside={<CloseButton close={() => choose()} />}>
+          {resolved.filter((alert) => alert.id === id).map(item)}
+          {!resolved.some((alert) => alert.id === id) && (
+            <EmptyState icon={Bell} title={words.notFound}>
+              {words.notFoundDetail}
             </EmptyState>
           )}
         </Panel>
       )}
-      <Panel title={words.now}>
+      <Panel title={words.firingTitle}>
         <StateView
-          query={open}
-          what={words.theAlerts}
+          query={firingQuery}
+          resourceName={words.alertsNoun}
           empty={({ items }) =>
             items.length === 0 && (
-              <PanelBody className="text-muted-foreground">{words.nothingNow}</PanelBody>
+              <PanelBody className="text-muted-foreground">{words.noneFiring}</PanelBody>
             )
           }
         >
@@ -77,27 +77,29 @@ export function Alerts() {
         aside={
           <>
             <Channels />
-            <Silences make={() => silence("new")} />
+            <Silences onCreate={() => setSilenceTarget("new")} />
             <Healing />
           </>
         }
       >
-        <Panel title={words.was}>
+        <Panel title={words.resolvedTitle}>
           <StateView
             query={{ ...all, data: all.items }}
-            what={words.theAlerts}
+            resourceName={words.alertsNoun}
             empty={() =>
-              ended.length === 0 && (
-                <PanelBody className="text-muted-foreground">{words.nothingWas}</PanelBody>
+              resolved.length === 0 && (
+                <PanelBody className="text-muted-foreground">{words.noneResolved}</PanelBody>
               )
             }
           >
-            {() => <History items={ended} more={all} openId={id} open={choose} />}
+            {() => <History items={resolved} pagination={all} openId={id} open={choose} />}
           </StateView>
         </Panel>
         <Rules />
       </Columns>
-      {silenced && <SilenceDialog alert={silenced} close={() => silence(undefined)} />}
+      {silenceTarget && (
+        <SilenceDialog alert={silenceTarget} close={() => setSilenceTarget(undefined)} />
+      )}
     </>
   );
 }

@@ -14,30 +14,30 @@ import { words } from "./words";
 interface Props {
   /** The rule to edit, or undefined to create one. */
   rule: AlertRule | undefined;
-  figures: readonly Figure[];
+  metrics: readonly Figure[];
   close: () => void;
 }
 
 const { form } = words;
 
-export function RuleDialog({ rule, figures, close }: Props) {
+export function RuleDialog({ rule, metrics, close }: Props) {
   const channels = useApiQuery("listChannels").data?.items ?? [];
   const [kind, setKind] = useState(rule?.kind ?? "threshold");
-  const set = useApiMutation("setRule", {
-    outdates: ["listRules", "listAlerts"],
-    done: ({ name }) => words.done.rule(name),
+  const saveMutation = useApiMutation("setRule", {
+    invalidates: ["listRules", "listAlerts"],
+    successMessage: ({ name }) => words.toasts.ruleSaved(name),
   });
   const submit = (fields: FormData) =>
-    set.mutate({ body: ruleFromForm(fields, rule) }, { onSuccess: close });
+    saveMutation.mutate({ body: ruleFromForm(fields, rule) }, { onSuccess: close });
   const labels = form.kinds[kind as keyof typeof form.kinds] ?? form.kinds.threshold;
   return (
     <FormDialog
       title={rule ? words.editRule(rule.name) : form.ruleTitle}
-      action={form.save}
+      submitLabel={form.save}
       close={close}
-      submit={submit}
-      change={set}
-      line={(fields) => ruleCommand(ruleFromForm(fields, rule), rule)}
+      onSubmit={submit}
+      mutation={saveMutation}
+      command={(fields) => ruleCommand(ruleFromForm(fields, rule), rule)}
       wide
     >
       {!rule && (
@@ -75,10 +75,10 @@ export function RuleDialog({ rule, figures, close }: Props) {
           )}
         </Field>
       ) : (
-        <MetricFields rule={rule} figures={figures} />
+        <MetricFields rule={rule} metrics={metrics} />
       )}
       <div className="grid grid-cols-2 items-start gap-3">
-        <Field label={labels.bound}>
+        <Field label={labels.thresholdLabel}>
           {(control) => (
             <Input
               {...control}
@@ -90,16 +90,16 @@ export function RuleDialog({ rule, figures, close }: Props) {
             />
           )}
         </Field>
-        <Field label={labels.span} hint={labels.spanHint}>
+        <Field label={labels.durationLabel} hint={labels.durationHint}>
           {(control) => <Input {...control} name="for" defaultValue={rule?.for ?? ""} />}
         </Field>
       </div>
       <Field label={form.severity}>
         {(control) => (
           <Select {...control} name="severity" defaultValue={rule?.severity ?? "warning"}>
-            {SEVERITIES.map((it) => (
-              <option key={it} value={it}>
-                {severityName(it)}
+            {SEVERITIES.map((value) => (
+              <option key={value} value={value}>
+                {severityName(value)}
               </option>
             ))}
           </Select>
@@ -107,7 +107,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
       </Field>
       {channels.length > 0 && (
         <fieldset>
-          <legend className="font-medium">{form.tell}</legend>
+          <legend className="font-medium">{form.notify}</legend>
           <div className="flex flex-wrap gap-x-4 gap-y-1 py-1">
             {channels.map(({ name }) => (
               <LabeledCheckbox
@@ -120,7 +120,7 @@ export function RuleDialog({ rule, figures, close }: Props) {
               </LabeledCheckbox>
             ))}
           </div>
-          <p className="text-xs text-muted-foreground">{form.tellHint}</p>
+          <p className="text-xs text-muted-foreground">{form.notifyHint}</p>
         </fieldset>
       )}
       <Field label={form.note} hint={form.noteHint}>
@@ -136,14 +136,14 @@ export function RuleDialog({ rule, figures, close }: Props) {
 }
 
 /** Form fields for the rule's metric, grouping and comparison. */
-function MetricFields({ rule, figures }: Pick<Props, "rule" | "figures">) {
+function MetricFields({ rule, metrics }: Pick<Props, "rule" | "metrics">) {
   const [name, setName] = useState(
-    rule && rule.kind !== "pattern" ? rule.figure : (figures[0]?.name ?? ""),
+    rule && rule.kind !== "pattern" ? rule.figure : (metrics[0]?.name ?? ""),
   );
-  const figure = figures.find((it) => it.name === name);
+  const metric = metrics.find((metric) => metric.name === name);
   return (
     <>
-      <Field label={form.figure} hint={figure?.note}>
+      <Field label={form.metric} hint={metric?.note}>
         {(control) => (
           <Select
             {...control}
@@ -151,27 +151,27 @@ function MetricFields({ rule, figures }: Pick<Props, "rule" | "figures">) {
             value={name}
             onChange={({ target }) => setName(target.value)}
           >
-            {figures.map((it) => (
-              <option key={it.name} value={it.name}>
-                {it.name}
-                {it.unit && ` (${it.unit})`}
+            {metrics.map((metric) => (
+              <option key={metric.name} value={metric.name}>
+                {metric.name}
+                {metric.unit && ` (${metric.unit})`}
               </option>
             ))}
           </Select>
         )}
       </Field>
       <div className="grid grid-cols-2 items-start gap-3">
-        <Field label={form.by}>
+        <Field label={form.groupBy}>
           {(control) => (
             <Select {...control} key={name} name="by" defaultValue={rule?.by ?? ""}>
-              <option value="">{form.together}</option>
-              {figure?.by.map((it) => (
-                <option key={it}>{it}</option>
+              <option value="">{form.noGrouping}</option>
+              {metric?.by.map((value) => (
+                <option key={value}>{value}</option>
               ))}
             </Select>
           )}
         </Field>
-        <Field label={form.side}>
+        <Field label={form.direction}>
           {(control) => (
             <Select {...control} name="side" defaultValue={rule?.below ? "below" : "above"}>
               <option value="above">{words.condition.above}</option>

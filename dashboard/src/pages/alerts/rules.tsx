@@ -20,52 +20,58 @@ import { words } from "./words";
 
 export function Rules() {
   const rules = useApiQuery("listRules");
-  const mayEdit = useCanCall("setRule");
+  const canEdit = useCanCall("setRule");
   /** The rule being edited, or "new" while creating one. */
-  const [edited, edit] = useState<AlertRule | "new">();
+  const [editing, setEditing] = useState<AlertRule | "new">();
   return (
     <Panel
       title={words.rules}
       aside={
-        mayEdit && (
-          <Button onClick={() => edit("new")}>
+        canEdit && (
+          <Button onClick={() => setEditing("new")}>
             <Plus /> {words.newRule}
           </Button>
         )
       }
     >
-      <StateView query={rules} what={words.theRules}>
-        {(data) => <List data={data} edit={mayEdit ? edit : undefined} />}
+      <StateView query={rules} resourceName={words.rulesNoun}>
+        {(data) => <List data={data} edit={canEdit ? setEditing : undefined} />}
       </StateView>
-      {edited && rules.data && (
+      {editing && rules.data && (
         <RuleDialog
-          rule={edited === "new" ? undefined : edited}
-          figures={rules.data.figures}
-          close={() => edit(undefined)}
+          rule={editing === "new" ? undefined : editing}
+          metrics={rules.data.figures}
+          close={() => setEditing(undefined)}
         />
       )}
     </Panel>
   );
 }
 
-function List({ data, edit }: { data: AlertRules; edit: ((rule: AlertRule) => void) | undefined }) {
+function List({
+  data,
+  edit: setEditing,
+}: {
+  data: AlertRules;
+  edit: ((rule: AlertRule) => void) | undefined;
+}) {
   const [restored, restore] = useState<string>();
-  const forget = useApiMutation("deleteRule", {
-    outdates: ["listRules", "listAlerts"],
-    done: (_, { id }) => words.done.ruleGone(id),
-    failed: words.done.notRule,
+  const deleteMutation = useApiMutation("deleteRule", {
+    invalidates: ["listRules", "listAlerts"],
+    successMessage: (_, { id }) => words.toasts.ruleDeleted(id),
+    errorMessage: words.toasts.ruleDeleteFailed,
   });
   const columns = useMemo(
     (): Column<AlertRule>[] => [
       {
         id: "name",
-        head: words.rule,
-        sort: ({ name }) => name,
-        cell: (rule) => <Name of={rule} />,
+        header: words.rule,
+        sortKey: ({ name }) => name,
+        cell: (rule) => <Name rule={rule} />,
       },
       {
         id: "when",
-        head: words.when,
+        header: words.conditionHeader,
         width: "55%",
         cell: (rule) => (
           <>
@@ -80,36 +86,36 @@ function List({ data, edit }: { data: AlertRules; edit: ((rule: AlertRule) => vo
       },
       {
         id: "severity",
-        head: words.severity,
-        rank: 3,
-        sort: ({ severity }) => severity ?? "",
+        header: words.severity,
+        hidePriority: 3,
+        sortKey: ({ severity }) => severity ?? "",
         cell: ({ severity }) => severityName(severity),
       },
-      ...(edit
+      ...(setEditing
         ? [
             {
               id: "edit",
-              head: "",
-              isFigure: true,
+              header: "",
+              isNumeric: true,
               cell: (rule: AlertRule) => (
                 <span className="inline-flex justify-end gap-1">
                   <Button
-                    kind="bare"
+                    kind="ghost"
                     aria-label={words.editRule(rule.name)}
-                    onClick={() => edit(rule)}
+                    onClick={() => setEditing(rule)}
                   >
                     {words.edit}
                   </Button>
                   {!rule.builtIn && (
                     <Menu
                       trigger={
-                        <Button kind="bare" size="icon" aria-label={words.moreOf(rule.name)}>
+                        <Button kind="ghost" size="icon" aria-label={words.moreActions(rule.name)}>
                           <Ellipsis />
                         </Button>
                       }
                     >
-                      <MenuItem icon={Undo2} run={() => restore(rule.name)}>
-                        {words.restore}
+                      <MenuItem icon={Undo2} onSelect={() => restore(rule.name)}>
+                        {words.resetRule}
                       </MenuItem>
                     </Menu>
                   )}
@@ -119,7 +125,7 @@ function List({ data, edit }: { data: AlertRules; edit: ((rule: AlertRule) => vo
           ]
         : []),
     ],
-    [data.figures, edit],
+    [data.figures, setEditing],
   );
   return (
     <>
@@ -127,30 +133,32 @@ function List({ data, edit }: { data: AlertRules; edit: ((rule: AlertRule) => vo
         label={words.rules}
         items={data.items}
         columns={columns}
-        idOf={({ name }) => name}
+        getId={({ name }) => name}
       />
       <ConfirmDialog
         isOpen={restored !== undefined}
         close={() => restore(undefined)}
-        title={words.ask.restoreTitle(restored ?? "")}
-        action={words.ask.restoreAction}
-        line={`wcdn alerts delete ${restored}`}
-        isRunning={forget.isPending}
-        run={() => forget.mutate({ id: restored ?? "" }, { onSettled: () => restore(undefined) })}
+        title={words.confirm.restoreTitle(restored ?? "")}
+        confirmLabel={words.confirm.restoreAction}
+        command={`wcdn alerts delete ${restored}`}
+        isRunning={deleteMutation.isPending}
+        onConfirm={() =>
+          deleteMutation.mutate({ id: restored ?? "" }, { onSettled: () => restore(undefined) })
+        }
       >
-        {words.ask.restore}
+        {words.confirm.restore}
       </ConfirmDialog>
     </>
   );
 }
 
-function Name({ of: { name, builtIn, enabled = true } }: { of: AlertRule }) {
+function Name({ rule: { name, builtIn, enabled = true } }: { rule: AlertRule }) {
   return (
     <>
       <span className="break-words">{name}</span>
       <span className="flex flex-wrap gap-1">
-        {!builtIn && <Tag>{words.changed}</Tag>}
-        {!enabled && <Tag>{words.off}</Tag>}
+        {!builtIn && <Tag>{words.custom}</Tag>}
+        {!enabled && <Tag>{words.disabled}</Tag>}
       </span>
     </>
   );

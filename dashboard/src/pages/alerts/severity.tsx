@@ -6,13 +6,13 @@ import { words } from "./words";
 
 export const SEVERITIES = ["notice", "warning", "critical"] as const;
 
-export function Severity({ of }: { of: string }) {
-  const name = words.severities[of] ?? of;
-  if (of === "critical") return <Badge tone="bad">{name}</Badge>;
-  if (of === "warning") return <Badge tone="warn">{name}</Badge>;
+export function Severity({ value }: { value: string }) {
+  const name = words.severities[value] ?? value;
+  if (value === "critical") return <Badge tone="bad">{name}</Badge>;
+  if (value === "warning") return <Badge tone="warn">{name}</Badge>;
   return <Badge icon={Info}>{name}</Badge>;
 }
 
 /** Returns a severity's label without color, for places where no alert is firing. */
-export const severityName = (of: string | undefined) =>
-  words.severities[of ?? "warning"] ?? of ?? "";
+export const severityName = (value: string | undefined) =>
+  words.severities[value ?? "warning"] ?? value ?? "";

@@ -7,33 +7,33 @@ import { useCanCall } from "@/api/session";
 import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { Field, Input, Select } from "@/ui/field";
-import { Time } from "@/ui/figure";
 import { FormDialog } from "@/ui/form-dialog";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { silenceCommand } from "./commands";
 import { words } from "./words";
 
-const INVALIDATES = { outdates: ["listSilences" as const, "listAlerts" as const] };
+const INVALIDATES = { invalidates: ["listSilences" as const, "listAlerts" as const] };
 
 const { form } = words;
 
-export function Silences({ make }: { make: () => void }) {
-  const silences = useApiQuery("listSilences", {}, { every: 30 });
-  const mayMake = useCanCall("createSilence");
-  const mayEnd = useCanCall("deleteSilence");
-  const end = useApiMutation("deleteSilence", {
+export function Silences({ onCreate }: { onCreate: () => void }) {
+  const silences = useApiQuery("listSilences", {}, { pollSeconds: 30 });
+  const canCreate = useCanCall("createSilence");
+  const canEnd = useCanCall("deleteSilence");
+  const endMutation = useApiMutation("deleteSilence", {
     ...INVALIDATES,
-    done: () => words.done.ended,
-    failed: words.done.notEnded,
+    successMessage: () => words.toasts.silenceEnded,
+    errorMessage: words.toasts.endSilenceFailed,
   });
   return (
     <Panel
       title={words.silences}
       aside={
-        mayMake && (
-          <Button onClick={make}>
+        canCreate && (
+          <Button onClick={onCreate}>
             <Plus /> {words.newSilence}
           </Button>
         )
@@ -41,7 +41,7 @@ export function Silences({ make }: { make: () => void }) {
     >
       <StateView
         query={silences}
-        what={words.theSilences}
+        resourceName={words.silencesNoun}
         empty={({ items }) =>
           items.length === 0 && (
             <PanelBody className="text-muted-foreground">{words.noSilences}</PanelBody>
@@ -56,17 +56,18 @@ export function Silences({ make }: { make: () => void }) {
                 className="grid grid-cols-[minmax(0,1fr)_auto] items-start gap-2 py-2 pr-3 pl-4 max-sm:pl-3"
               >
                 <div className="min-w-0 break-words">
-                  <UntrustedText className="font-medium" of={describeMatch(silence)} />{" "}
+                  <UntrustedText className="font-medium" text={describeMatch(silence)} />{" "}
                   {words.until} <Time at={silence.until} />
                   <small className="block text-xs text-muted-foreground">
-                    <UntrustedText of={silence.reason} /> · <UntrustedText of={silence.createdBy} />
+                    <UntrustedText text={silence.reason} /> ·{" "}
+                    <UntrustedText text={silence.createdBy} />
                   </small>
                 </div>
-                {mayEnd && (
+                {canEnd && (
                   <Button
-                    disabled={end.isPending}
+                    disabled={endMutation.isPending}
                     aria-label={words.endSilence(escapeInvisible(describeMatch(silence)))}
-                    onClick={() => end.mutate({ id: silence.id })}
+                    onClick={() => endMutation.mutate({ id: silence.id })}
                   >
                     {words.end}
                   </Button>
@@ -82,8 +83,8 @@ export function Silences({ make }: { make: () => void }) {
 
 /** Describes what a silence matches: a rule, a subject, both, or all alerts. */
 export function describeMatch({ rule, subject }: Pick<Silence, "rule" | "subject">): string {
-  if (rule && subject) return words.of(rule, subject);
-  return rule || subject || words.everything;
+  if (rule && subject) return words.ruleAndSubject(rule, subject);
+  return rule || subject || words.allAlerts;
 }
 
 interface DialogProps {
@@ -96,43 +97,53 @@ export function SilenceDialog({ alert, close }: DialogProps) {
   const rules = useApiQuery("listRules").data?.items ?? [];
   const silence = useApiMutation("createSilence", {
     ...INVALIDATES,
-    done: () => words.done.silenced,
+    successMessage: () => words.toasts.silenced,
   });
   const submit = (fields: FormData) => {
-    const { rule, subject, ...said } = silenceFromForm(fields);
-    const body = { ...(rule && { rule }), ...(subject && { subject }), ...said };
+    const { rule, subject, ...values } = silenceFromForm(fields);
+    const body = { ...(rule && { rule }), ...(subject && { subject }), ...values };
     silence.mutate({ body }, { onSuccess: close });
   };
-  const of = alert === "new" ? undefined : alert;
+  const targetAlert = alert === "new" ? undefined : alert;
   const names = rules.map(({ name }) => name);
   return (
     <FormDialog
       title={form.silenceTitle}
-      action={form.silence}
+      submitLabel={form.silence}
       close={close}
-      submit={submit}
-      change={silence}
-      line={(fields) => silenceCommand(silenceFromForm(fields))}
+      onSubmit={submit}
+      mutation={silence}
+      command={(fields) => silenceCommand(silenceFromForm(fields))}
     >
       <p>{form.silenceDetail}</p>
       <Field label={words.rule}>
         {(control) => (
-          <Select {...control} key={names.length} name="rule" defaultValue={of?.rule ?? ""}>
+          <Select
+            {...control}
+            key={names.length}
+            name="rule"
+            defaultValue={targetAlert?.rule ?? ""}
+          >
             <option value="">{form.allRules}</option>
-            {(of && !names.includes(of.rule) ? [of.rule, ...names] : names).map((name) => (
+            {(targetAlert && !names.includes(targetAlert.rule)
+              ? [targetAlert.rule, ...names]
+              : names
+            ).map((name) => (
               <option key={name}>{name}</option>
             ))}
           </Select>
         )}
       </Field>
       <Field label={form.subject} hint={form.subjectHint}>
-        {(control) => <Input {...control} name="subject" defaultValue={of?.subject ?? ""} />}
+        {(control) => (
+          <Input {...control} name="subject" defaultValue={targetAlert?.subject ?? ""} />
+        )}
       </Field>
-      <Field label={form.for}>
+      <Field label={form.duration}>
         {(control) => (
           <Select {...control} name="for" defaultValue="2h">
-            {Object.entries(form.spans).map(([span, name]) => (
-              <option key={span} value={span}>
+            {Object.entries(form.durations).map(([duration, name]) => (
+              <option key={duration} value={duration}>
                 {name}
               </option>
             ))}

@@ -15,21 +15,21 @@ const open: Alert = {
   told: ["ops"],
   beganAt: "2026-12-22T03:04:00Z",
 };
-const ended = { ...open, endedAt: "2026-12-22T00:12:00Z" };
+const resolved = { ...open, endedAt: "2026-12-22T00:12:00Z" };
 
 describe("the sentence of alerts", () => {
   it("says when it was quiet again", () => {
-    expect(alertsStatus([ended], 1, NOW)).toEqual({
+    expect(alertsStatus([resolved], 1, NOW)).toEqual({
       tone: "ok",
-      sentence: "No alerts firing",
+      summary: "No alerts firing",
       detail: "The last alert resolved 3 hours ago.",
     });
   });
 
   it("says what is wrong if it is one thing", () => {
-    expect(alertsStatus([open, ended], 1, NOW)).toEqual({
+    expect(alertsStatus([open, resolved], 1, NOW)).toEqual({
       tone: "warn",
-      sentence: "1 alert firing: lost nodes of sa-east: 1, above 0 for 2m",
+      summary: "1 alert firing: lost nodes of sa-east: 1, above 0 for 2m",
       detail: "",
     });
   });
@@ -38,14 +38,14 @@ describe("the sentence of alerts", () => {
     const critical = { ...open, severity: "critical", beganAt: "2026-12-22T03:10:00Z" };
     expect(alertsStatus([open, critical, { ...open, silenced: true }], 0, NOW)).toEqual({
       tone: "bad",
-      sentence: "2 alerts firing, the oldest for 8 minutes",
+      summary: "2 alerts firing, the oldest for 8 minutes",
       detail:
         "1 alert is critical. 1 more alert is silenced. No notification channel is set up, so no notifications are sent.",
     });
   });
 
   it("does not call silence health", () => {
-    expect(alertsStatus([{ ...open, silenced: true }], 1, NOW).sentence).toBe(
+    expect(alertsStatus([{ ...open, silenced: true }], 1, NOW).summary).toBe(
       "1 alert firing, silenced",
     );
   });
@@ -53,26 +53,26 @@ describe("the sentence of alerts", () => {
 
 describe("a rule in words", () => {
   const rule: AlertRule = { name: "a", kind: "threshold", figure: "error_rate", bound: 5 };
-  const figures = [{ name: "error_rate", unit: "%", by: ["region"], note: "" }];
+  const metrics = [{ name: "error_rate", unit: "%", by: ["region"], note: "" }];
 
   it("has its unit, its place and its time", () => {
-    expect(describeCondition({ ...rule, by: "region", for: "2m" }, figures)).toBe(
+    expect(describeCondition({ ...rule, by: "region", for: "2m" }, metrics)).toBe(
       "error_rate per region is above 5 % for 2m",
     );
-    expect(describeCondition({ ...rule, below: true, for: "0s" }, figures)).toBe(
+    expect(describeCondition({ ...rule, below: true, for: "0s" }, metrics)).toBe(
       "error_rate is below 5 %",
     );
   });
 
   it("tells kinds apart", () => {
-    expect(describeCondition({ ...rule, kind: "anomaly", for: "10m" }, figures)).toBe(
+    expect(describeCondition({ ...rule, kind: "anomaly", for: "10m" }, metrics)).toBe(
       "error_rate is above its usual value for that hour by 5 standard deviations for 10m",
     );
-    expect(describeCondition({ ...rule, kind: "trend", for: "6h" }, figures)).toBe(
+    expect(describeCondition({ ...rule, kind: "trend", for: "6h" }, metrics)).toBe(
       "error_rate is forecast to exceed 5 % within 6h",
     );
     expect(
-      describeCondition({ ...rule, kind: "pattern", figure: "key.refused", for: "10m" }, figures),
+      describeCondition({ ...rule, kind: "pattern", figure: "key.refused", for: "10m" }, metrics),
     ).toBe("key.refused appears in the audit log 5 or more times within 10m");
   });
 });

@@ -8,11 +8,11 @@ import { words } from "./words";
 
 export interface AlertsStatus {
   tone: Tone;
-  sentence: string;
+  summary: string;
   detail: string;
 }
 
-const { say } = words;
+const { statusText } = words;
 
 /** Summarizes the alerts. `channels` is the number of channels, or undefined if unknown. */
 export function alertsStatus(
@@ -21,32 +21,37 @@ export function alertsStatus(
   now = new Date(),
 ): AlertsStatus {
   const open = alerts.filter(({ endedAt }) => !endedAt);
-  const loud = open.filter(({ silenced }) => !silenced);
-  const silenced = open.length - loud.length;
-  const nobody = channels === 0 && say.nobody;
-  const [first] = loud;
+  const unsilenced = open.filter(({ silenced }) => !silenced);
+  const silenced = open.length - unsilenced.length;
+  const noChannelsNote = channels === 0 && statusText.noChannels;
+  const [first] = unsilenced;
   if (!first) {
-    const ends = alerts.flatMap(({ endedAt }) => endedAt ?? []).sort();
-    const last = ends.at(-1);
-    const detail = [last && say.last(formatRelative(new Date(last), now)), nobody];
+    const endTimes = alerts.flatMap(({ endedAt }) => endedAt ?? []).sort();
+    const last = endTimes.at(-1);
+    const detail = [
+      last && statusText.lastResolved(formatRelative(new Date(last), now)),
+      noChannelsNote,
+    ];
     return {
       tone: "ok",
-      sentence: silenced > 0 ? say.onlySilenced(silenced) : say.nothing,
+      summary: silenced > 0 ? statusText.onlySilenced(silenced) : statusText.noneFiring,
       detail: detail.filter(Boolean).join(" "),
     };
   }
-  const critical = loud.filter(({ severity }) => severity === "critical").length;
-  const begins = loud.flatMap(({ beganAt }) => beganAt ?? []).sort();
-  const since = begins[0] ? formatDuration(now.getTime() - Date.parse(begins[0])) : "";
+  const critical = unsilenced.filter(({ severity }) => severity === "critical").length;
+  const startTimes = unsilenced.flatMap(({ beganAt }) => beganAt ?? []).sort();
+  const since = startTimes[0] ? formatDuration(now.getTime() - Date.parse(startTimes[0])) : "";
   const detail = [
-    critical > 0 && say.critical(critical),
-    silenced > 0 && say.silenced(silenced),
-    nobody,
+    critical > 0 && statusText.critical(critical),
+    silenced > 0 && statusText.silenced(silenced),
+    noChannelsNote,
   ];
   return {
     tone: critical > 0 ? "bad" : "warn",
-    sentence:
-      loud.length === 1 ? say.one(escapeInvisible(first.summary)) : say.some(loud.length, since),
+    summary:
+      unsilenced.length === 1
+        ? statusText.oneFiring(escapeInvisible(first.summary))
+        : statusText.manyFiring(unsilenced.length, since),
     detail: detail.filter(Boolean).join(" "),
   };
 }

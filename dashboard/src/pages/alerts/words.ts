@@ -4,21 +4,21 @@ import { plural, translated } from "@/format/words";
 
 export const words = translated({
   en: {
-    now: "Firing alerts",
-    nothingNow: "No alerts are firing.",
-    theAlerts: "alerts",
-    chosen: "Selected alert",
-    was: "Resolved alerts",
-    nothingWas: "No resolved alerts yet.",
-    noSuch: "Alert not found",
-    noSuchDetail:
+    firingTitle: "Firing alerts",
+    noneFiring: "No alerts are firing.",
+    alertsNoun: "alerts",
+    selectedTitle: "Selected alert",
+    resolvedTitle: "Resolved alerts",
+    noneResolved: "No resolved alerts yet.",
+    notFound: "Alert not found",
+    notFoundDetail:
       "This alert is not in the recent alert history. The alert may be too old, or its ID in the URL may be incomplete.",
     alert: "Alert",
     rule: "Rule",
-    began: "Started",
-    lasted: "Duration",
-    told: (channels: string) => `Notified: ${channels}`,
-    toldNobody: "No notification sent",
+    started: "Started",
+    duration: "Duration",
+    notified: (channels: string) => `Notified: ${channels}`,
+    notNotified: "No notification sent",
     silenced: "Silenced",
     silence: "Silence alert…",
     severities: { notice: "Notice", warning: "Warning", critical: "Critical" } as Record<
@@ -27,18 +27,18 @@ export const words = translated({
     >,
     severity: "Severity",
     rules: "Alert rules",
-    theRules: "alert rules",
-    when: "Condition",
+    rulesNoun: "alert rules",
+    conditionHeader: "Condition",
     edit: "Edit",
     editRule: (name: string) => `Edit rule ${name}`,
     editChannel: (name: string) => `Edit channel ${name}`,
-    moreOf: (name: string) => `More actions for ${name}`,
+    moreActions: (name: string) => `More actions for ${name}`,
     newRule: "Create rule",
-    changed: "Custom",
-    off: "Disabled",
-    restore: "Reset or delete rule…",
+    custom: "Custom",
+    disabled: "Disabled",
+    resetRule: "Reset or delete rule…",
     channels: "Notification channels",
-    theChannels: "notification channels",
+    channelsNoun: "notification channels",
     newChannel: "Add channel",
     noChannels: "No notification channels",
     noChannelsDetail:
@@ -54,26 +54,26 @@ export const words = translated({
     test: "Send test",
     testChannel: (name: string) => `Send test notification to ${name}`,
     delete: "Delete",
-    leastSeverities: {
+    minSeverities: {
       notice: "All severities",
       warning: "Warning and critical",
       critical: "Critical only",
     } as Record<string, string>,
     silences: "Silences",
-    theSilences: "silences",
+    silencesNoun: "silences",
     noSilences:
       "No active silences. A silence pauses alert notifications, for example during maintenance.",
     newSilence: "Create silence",
     end: "End silence",
-    endSilence: (of: string) => `End silence: ${of}`,
-    everything: "All alerts",
-    of: (rule: string, subject: string) => `${rule} for ${subject}`,
+    endSilence: (matchText: string) => `End silence: ${matchText}`,
+    allAlerts: "All alerts",
+    ruleAndSubject: (rule: string, subject: string) => `${rule} for ${subject}`,
     until: "until",
     healing: "Self-healing",
-    steps: "recent self-healing actions",
-    noSteps: "No recent self-healing actions.",
+    recentActions: "recent self-healing actions",
+    noRecentActions: "No recent self-healing actions.",
     audit: "View in audit log",
-    heals: [
+    healingFeatures: [
       [
         "Origin ejection.",
         "An origin that fails or returns corrupt data is used only as a last resort until it recovers.",
@@ -87,18 +87,18 @@ export const words = translated({
         "Autoscaling.",
         "The number of nodes that each region needs is published as a metric for an autoscaler.",
       ],
-    ] as readonly (readonly [what: string, how: string])[],
+    ] as readonly (readonly [feature: string, description: string])[],
     condition: {
-      of: (figure: string, by: string) => (by ? `${figure} per ${by}` : figure),
+      groupedMetric: (metric: string, by: string) => (by ? `${metric} per ${by}` : metric),
       above: "is above",
       below: "is below",
-      for: (span: string) => ` for ${span}`,
-      unusual: (figure: string, side: string, spreads: string) =>
-        `${figure} ${side} its usual value for that hour by ${spreads} standard deviations`,
-      forecast: (figure: string, isBelow: boolean, threshold: string, span: string) =>
-        `${figure} is forecast to ${isBelow ? "fall below" : "exceed"} ${threshold} within ${span}`,
-      entries: (count: string, action: string, span: string) =>
-        `${action} appears in the audit log ${count} or more times within ${span}`,
+      for: (duration: string) => ` for ${duration}`,
+      anomaly: (metric: string, direction: string, deviations: string) =>
+        `${metric} ${direction} its usual value for that hour by ${deviations} standard deviations`,
+      forecast: (metric: string, isBelow: boolean, threshold: string, duration: string) =>
+        `${metric} is forecast to ${isBelow ? "fall below" : "exceed"} ${threshold} within ${duration}`,
+      entries: (count: string, action: string, duration: string) =>
+        `${action} appears in the audit log ${count} or more times within ${duration}`,
     },
     form: {
       ruleTitle: "Create an alert rule",
@@ -110,42 +110,44 @@ export const words = translated({
         threshold: {
           name: "Threshold",
           hint: "Fires when a metric stays above or below a fixed value.",
-          bound: "Threshold",
-          span: "Pending period",
-          spanHint: "How long the condition must hold before the alert fires, such as 30s or 10m.",
+          thresholdLabel: "Threshold",
+          durationLabel: "Pending period",
+          durationHint:
+            "How long the condition must hold before the alert fires, such as 30s or 10m.",
         },
         anomaly: {
           name: "Anomaly",
           hint: "Fires when a metric is unusually high or low, compared with the same hour in the last four weeks.",
-          bound: "Threshold (standard deviations)",
-          span: "Pending period",
-          spanHint: "How long the condition must hold before the alert fires, such as 30s or 10m.",
+          thresholdLabel: "Threshold (standard deviations)",
+          durationLabel: "Pending period",
+          durationHint:
+            "How long the condition must hold before the alert fires, such as 30s or 10m.",
         },
         trend: {
           name: "Trend",
           hint: "Fires when the last hour's trend predicts that a metric will cross the threshold.",
-          bound: "Threshold",
-          span: "Forecast window",
-          spanHint: "How far ahead to forecast the metric, such as 6h.",
+          thresholdLabel: "Threshold",
+          durationLabel: "Forecast window",
+          durationHint: "How far ahead to forecast the metric, such as 6h.",
         },
         pattern: {
           name: "Audit log pattern",
           hint: "Fires when an action appears in the audit log too often.",
-          bound: "Threshold (entries)",
-          span: "Time window",
-          spanHint: "The period over which audit log entries are counted, such as 10m.",
+          thresholdLabel: "Threshold (entries)",
+          durationLabel: "Time window",
+          durationHint: "The period over which audit log entries are counted, such as 10m.",
         },
       },
-      figure: "Metric",
+      metric: "Metric",
       action: "Audit log action",
       actionHint: "For example, key.refused.",
-      by: "Group by",
-      together: "No grouping",
-      side: "Condition",
-      for: "Duration",
+      groupBy: "Group by",
+      noGrouping: "No grouping",
+      direction: "Condition",
+      duration: "Duration",
       severity: "Severity",
-      tell: "Notify",
-      tellHint: "If no channel is selected, all channels are notified.",
+      notify: "Notify",
+      notifyHint: "If no channel is selected, all channels are notified.",
       note: "Runbook note",
       noteHint: "Instructions for the person who responds to the alert, shown with the alert.",
       enabled: "Enabled",
@@ -153,7 +155,7 @@ export const words = translated({
       channelKind: "Channel type",
       secret:
         "Saved secrets appear as “…” and are kept unless you replace them. If you change the channel's URL or SMTP server, enter its secrets again.",
-      least: "Notify for",
+      minSeverity: "Notify for",
       saveChannel: "Save channel",
       allRules: "All rules",
       subject: "Subject",
@@ -164,7 +166,7 @@ export const words = translated({
       silence: "Create silence",
       silenceTitle: "Silence alerts",
       silenceDetail: "Silenced alerts still appear on this page, but send no notifications.",
-      spans: {
+      durations: {
         "30m": "30 minutes",
         "2h": "2 hours",
         "8h": "8 hours",
@@ -193,7 +195,7 @@ export const words = translated({
       headers: "One header per line.",
       body: "In the request body, the placeholder {to} is replaced with the recipient and {text} with the alert message.",
     } as Record<string, string>,
-    ask: {
+    confirm: {
       restoreTitle: (name: string) => `Reset or delete rule ${name}?`,
       restore:
         "If this is a built-in rule, it is reset to its default settings. If you created this rule, it is deleted and its alerts are resolved.",
@@ -202,32 +204,32 @@ export const words = translated({
       delete: "The channel stops receiving alerts, and its saved secrets are deleted.",
       deleteAction: "Delete channel",
     },
-    done: {
-      rule: (name: string) => `Rule ${name} saved`,
-      ruleGone: (name: string) => `Rule ${name} reset or deleted`,
-      notRule: "Could not reset or delete the rule",
-      channel: (name: string) => `Channel ${name} saved`,
-      channelGone: (name: string) => `Channel ${name} deleted`,
-      notChannel: "Could not delete the channel",
-      arrived: (name: string, answer: string) =>
-        `Test notification delivered to ${name}${answer && `: ${answer}`}`,
-      notArrived: (name: string) => `Test notification to ${name} failed`,
+    toasts: {
+      ruleSaved: (name: string) => `Rule ${name} saved`,
+      ruleDeleted: (name: string) => `Rule ${name} reset or deleted`,
+      ruleDeleteFailed: "Could not reset or delete the rule",
+      channelSaved: (name: string) => `Channel ${name} saved`,
+      channelDeleted: (name: string) => `Channel ${name} deleted`,
+      channelDeleteFailed: "Could not delete the channel",
+      testDelivered: (name: string, response: string) =>
+        `Test notification delivered to ${name}${response && `: ${response}`}`,
+      testFailed: (name: string) => `Test notification to ${name} failed`,
       silenced: "Silence created",
-      ended: "Silence ended",
-      notEnded: "Could not end the silence",
+      silenceEnded: "Silence ended",
+      endSilenceFailed: "Could not end the silence",
     },
-    say: {
-      nothing: "No alerts firing",
-      last: (ago: string) => `The last alert resolved ${ago}.`,
-      one: (summary: string) => `1 alert firing: ${summary}`,
-      some: (count: number, span: string) =>
-        `${count} alerts firing${span && `, the oldest for ${span}`}`,
+    statusText: {
+      noneFiring: "No alerts firing",
+      lastResolved: (ago: string) => `The last alert resolved ${ago}.`,
+      oneFiring: (summary: string) => `1 alert firing: ${summary}`,
+      manyFiring: (count: number, duration: string) =>
+        `${count} alerts firing${duration && `, the oldest for ${duration}`}`,
       critical: (count: number) => plural(count, "1 alert is critical.", "# alerts are critical."),
       silenced: (count: number) =>
         plural(count, "1 more alert is silenced.", "# more alerts are silenced."),
       onlySilenced: (count: number) =>
         plural(count, "1 alert firing, silenced", "# alerts firing, all silenced"),
-      nobody: "No notification channel is set up, so no notifications are sent.",
+      noChannels: "No notification channel is set up, so no notifications are sent.",
     },
   },
 });

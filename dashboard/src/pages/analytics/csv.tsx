@@ -13,24 +13,24 @@ import { words } from "./words";
 type CsvOperation = "getTraffic" | "listTop" | "getUsage";
 
 interface Props<Name extends CsvOperation> {
-  call: Name;
+  operation: Name;
   /** Builds the request parameters on click, so that the time range ends at that moment. */
-  takes: () => ParamsOf<Name>;
+  getParams: () => ParamsOf<Name>;
   /** File name, without the extension. */
   name: string;
 }
 
-export function CsvButton<Name extends CsvOperation>({ call, takes, name }: Props<Name>) {
+export function CsvButton<Name extends CsvOperation>({ operation, getParams, name }: Props<Name>) {
   const [isRunning, setRunning] = useState(false);
   const run = async () => {
     setRunning(true);
     try {
       const { client } = useSession.getState();
-      const asked = { ...takes(), format: "csv" } as ParamsOf<CsvOperation>;
-      const response = await client.callRaw(call as "getUsage", asked as ParamsOf<"getUsage">);
+      const query = { ...getParams(), format: "csv" } as ParamsOf<CsvOperation>;
+      const response = await client.callRaw(operation as "getUsage", query as ParamsOf<"getUsage">);
       downloadFile(await response.blob(), `${name}.csv`);
     } catch (error) {
-      toast.failed(words.notDownloaded, error);
+      toast.error(words.exportFailed, error);
     } finally {
       setRunning(false);
     }

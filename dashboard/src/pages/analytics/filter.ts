@@ -11,11 +11,11 @@ export type Filter = { [name in Dimension]?: string };
 
 /** Returns the narrowest filter that is set. */
 export function activeFilter(
-  named: { [name in Dimension]?: string | undefined },
+  dimensions: { [name in Dimension]?: string | undefined },
 ): [Dimension, string] | undefined {
-  const subject = DIMENSIONS.find((name) => named[name]);
-  const value = subject && named[subject];
-  return subject && value ? [subject, value] : undefined;
+  const dimension = DIMENSIONS.find((name) => dimensions[name]);
+  const value = dimension && dimensions[dimension];
+  return dimension && value ? [dimension, value] : undefined;
 }
 
 /** Dimensions that can be ranked. The last three are estimated from a sample of requests. */
@@ -32,15 +32,15 @@ export const RANKINGS = [
 
 export type Ranking = (typeof RANKINGS)[number];
 
-/** Returns the rankings available for a filter. `isBound` is set for a key restricted to some vaults. */
+/** Returns the rankings available for a filter. `isRestricted` is set for a key restricted to some vaults. */
 export function availableRankings(
-  subject: Dimension | undefined,
-  isBound: boolean,
+  dimension: Dimension | undefined,
+  isRestricted: boolean,
 ): readonly Ranking[] {
-  if (subject === "vault") return ["content", "name"];
-  if (subject === "region") return RANKINGS.filter((kind) => kind !== "vault" && kind !== "key");
-  if (subject !== undefined) return [];
-  return isBound ? ["content", "name", "vault"] : RANKINGS;
+  if (dimension === "vault") return ["content", "name"];
+  if (dimension === "region") return RANKINGS.filter((kind) => kind !== "vault" && kind !== "key");
+  if (dimension !== undefined) return [];
+  return isRestricted ? ["content", "name", "vault"] : RANKINGS;
 }
 
 export const isSampled = (kind: Ranking) =>

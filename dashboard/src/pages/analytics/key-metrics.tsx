@@ -15,7 +15,7 @@ interface Props {
 
 export function KeyMetrics({ traffic, past }: Props) {
   return (
-    <Stats label={words.figures}>
+    <Stats label={words.keyMetrics}>
       {METRIC_NAMES.map((name) => (
         <MetricStat key={name} name={name} traffic={traffic} past={past} />
       ))}
@@ -24,31 +24,31 @@ export function KeyMetrics({ traffic, past }: Props) {
 }
 
 function MetricStat({ name, traffic, past }: Props & { name: MetricName }) {
-  const { of, format, kind, isWorse }: Metric = METRICS[name];
+  const { getValue, format, kind, isDegraded }: Metric = METRICS[name];
   const seconds = traffic ? Math.max(1, traffic.points.length * traffic.stepS) : 1;
-  const now = traffic ? of(traffic.total, seconds) : null;
-  const before = traffic ? of(traffic.before, seconds) : null;
+  const now = traffic ? getValue(traffic.total, seconds) : null;
+  const before = traffic ? getValue(traffic.before, seconds) : null;
   const changed = formatChange(now, before, kind, format);
   const since = before !== null && changed ? words.from(formatQuantity(format(before))) : undefined;
-  const lines = (it: Traffic | undefined) =>
-    timeSeries(it, (figures) => of(figures, it?.stepS ?? 1));
+  const toSeries = (traffic: Traffic | undefined) =>
+    timeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
   return (
     <Stat
-      name={words.measures[name]}
+      name={words.metrics[name]}
       value={traffic && (now === null ? { value: "–", unit: "" } : format(now))}
       change={changed}
-      since={since ?? (name === "viewers" && now !== null ? words.networks : undefined)}
-      warn={now !== null && before !== null && isWorse?.(now, before) === true}
-      points={lines(traffic)}
-      past={lines(past)}
-      link={(inside) => (
+      baseline={since ?? (name === "viewers" && now !== null ? words.viewersNote : undefined)}
+      warn={now !== null && before !== null && isDegraded?.(now, before) === true}
+      points={toSeries(traffic)}
+      past={toSeries(past)}
+      link={(content) => (
         <Link
           to="/analytics"
           search={(search) => ({ ...search, measure: name })}
           resetScroll={false}
           replace
         >
-          {inside}
+          {content}
         </Link>
       )}
     />

@@ -11,61 +11,61 @@ import { METRIC_NAMES, METRICS, type Metric, type MetricName } from "./metrics";
 import { words } from "./words";
 
 interface Props {
-  measure: MetricName;
-  choose: (measure: MetricName) => void;
+  metricName: MetricName;
+  onSelect: (metricName: MetricName) => void;
   traffic: Traffic;
   past: Traffic | undefined;
 }
 
-export function MetricChart({ measure, choose, traffic, past }: Props) {
-  const { of, format }: Metric = METRICS[measure];
+export function MetricChart({ metricName, onSelect, traffic, past }: Props) {
+  const { getValue, format }: Metric = METRICS[metricName];
   const { times, series } = useMemo(() => {
-    const line = (it: Traffic | undefined) =>
-      timeSeries(it, (figures) => of(figures, it?.stepS ?? 1));
-    const values = line(traffic);
-    const before = line(past);
+    const toSeries = (traffic: Traffic | undefined) =>
+      timeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
+    const values = toSeries(traffic);
+    const before = toSeries(past);
     return {
       times: traffic.points.slice(0, values.length).map(({ at }) => Date.parse(at ?? "")),
       series: [
-        { name: words.now, values },
+        { name: words.currentPeriod, values },
         // Match the length of the current series, whose last point may be missing.
         {
-          name: words.before,
-          values: values.map((_, at) => before[at] ?? null),
+          name: words.previousPeriod,
+          values: values.map((_, index) => before[index] ?? null),
           kind: "past" as const,
         },
       ],
     };
-  }, [traffic, past, of]);
+  }, [traffic, past, getValue]);
   const until = traffic.completeUntil && new Date(traffic.completeUntil);
   return (
     <Panel
-      title={words.measures[measure]}
+      title={words.metrics[metricName]}
       aside={
         <div className="max-w-full overflow-x-auto @max-[680px]:hidden">
           <SegmentedControl
             label={words.metric}
-            value={measure}
-            change={choose}
-            of={METRIC_NAMES.map((name) => [name, words.measures[name]] as const)}
+            value={metricName}
+            onChange={onSelect}
+            options={METRIC_NAMES.map((name) => [name, words.metrics[name]] as const)}
           />
         </div>
       }
     >
       {times.length > 1 ? (
         <Chart
-          label={words.measures[measure]}
+          label={words.metrics[metricName]}
           times={times}
           series={series}
           format={format}
           height={220}
         />
       ) : (
-        <PanelBody className="text-muted-foreground">{words.nothing}</PanelBody>
+        <PanelBody className="text-muted-foreground">{words.noRequests}</PanelBody>
       )}
       {until && (
         <PanelFoot>
-          {words.complete(
+          {words.completeUntil(
             withZone(`${formatDate(until)} ${formatClock(until, { seconds: true })}`),
           )}
         </PanelFoot>

@@ -12,9 +12,9 @@ export function recentMonths(count: number, now = new Date()): string[] {
 
 /** Formats a month as "December 2026". */
 export function monthName(month: string): string {
-  const at = new Date(`${month}-01T00:00:00Z`);
-  if (Number.isNaN(at.getTime())) return month;
-  return at.toLocaleDateString("en", { month: "long", year: "numeric", timeZone: "UTC" });
+  const date = new Date(`${month}-01T00:00:00Z`);
+  if (Number.isNaN(date.getTime())) return month;
+  return date.toLocaleDateString("en", { month: "long", year: "numeric", timeZone: "UTC" });
 }
 
 /** Returns whether a month's usage is final: all edges have reported up to its end. */
@@ -29,20 +29,27 @@ export interface UsageRow extends Usage {
   vaults?: number;
 }
 
-const SUMMED = ["requests", "bytes", "uploads", "uploadBytes", "storedBytes", "costFrost"] as const;
+const SUMMED_FIELDS = [
+  "requests",
+  "bytes",
+  "uploads",
+  "uploadBytes",
+  "storedBytes",
+  "costFrost",
+] as const;
 
 /** Builds the table rows: each tenant's total, followed by its vaults in their original order. */
 export function usageRows(usages: readonly Usage[]): UsageRow[] {
   const owners = [...new Set(usages.map(({ owner }) => owner))];
   return owners.flatMap((owner) => {
-    const own = usages.filter((usage) => usage.owner === owner);
-    const total: UsageRow = { ...zero, owner, vaults: own.length };
-    for (const usage of own) for (const name of SUMMED) total[name] += usage[name];
-    return [total, ...own];
+    const tenantUsages = usages.filter((usage) => usage.owner === owner);
+    const total: UsageRow = { ...ZERO_USAGE, owner, vaults: tenantUsages.length };
+    for (const usage of tenantUsages) for (const name of SUMMED_FIELDS) total[name] += usage[name];
+    return [total, ...tenantUsages];
   });
 }
 
-const zero: Usage = {
+const ZERO_USAGE: Usage = {
   owner: "",
   vault: "",
   requests: 0,

@@ -14,16 +14,16 @@ describe("the page of analytics", () => {
   });
 
   it("asks about one thing alone", async () => {
-    const asked: unknown[] = [];
+    const query: unknown[] = [];
     await visit("/analytics?vault=photos&region=eu-west", {
-      listTop: (takes) => {
-        asked.push(takes);
+      listTop: (getParams) => {
+        query.push(getParams);
         return { items: [] };
       },
     });
     expect(await screen.findByText("photos")).toBeTruthy();
-    await waitFor(() => expect(asked[0]).toMatchObject({ kind: "content", vault: "photos" }));
-    expect(asked[0]).not.toHaveProperty("region");
+    await waitFor(() => expect(query[0]).toMatchObject({ kind: "content", vault: "photos" }));
+    expect(query[0]).not.toHaveProperty("region");
   });
 
   it("leads from a name to its file", async () => {

@@ -7,10 +7,10 @@ import { useApiQuery } from "@/api/calls";
 import { useTrafficQueries } from "@/api/traffic";
 import { formatChange } from "@/format/change";
 import { cn } from "@/ui/classes";
-import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { Skeleton } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
+import { Value } from "@/ui/value";
 import { METRICS, type Metric, type MetricName } from "./metrics";
 import { words } from "./words";
 
@@ -35,10 +35,10 @@ export function Regions({ from }: { from: string }) {
   const names = useMemo(() => (top.data?.items ?? []).map(({ name }) => name).sort(), [top.data]);
   const traffic = useTrafficQueries(names.map((region) => ({ region })));
   if (names.length < 2) return null;
-  const regions = names.map((name, at): Region => ({ name, traffic: traffic[at]?.data }));
+  const regions = names.map((name, index): Region => ({ name, traffic: traffic[index]?.data }));
   return (
     <Panel title={words.regions}>
-      <Table label={words.regions} items={regions} columns={COLUMNS} idOf={({ name }) => name} />
+      <Table label={words.regions} items={regions} columns={COLUMNS} getId={({ name }) => name} />
     </Panel>
   );
 }
@@ -46,7 +46,7 @@ export function Regions({ from }: { from: string }) {
 const COLUMNS: readonly Column<Region>[] = [
   {
     id: "region",
-    head: words.region,
+    header: words.region,
     cell: ({ name }) => (
       <Link
         to="/analytics"
@@ -59,27 +59,27 @@ const COLUMNS: readonly Column<Region>[] = [
   },
   ...METRIC_COLUMNS.map(([name, rank]) => ({
     id: name,
-    head: words.measures[name],
-    isFigure: true,
-    ...(rank && { rank }),
+    header: words.metrics[name],
+    isNumeric: true,
+    ...(rank && { hidePriority: rank }),
     cell: ({ traffic }: Region) =>
-      traffic ? <MetricCell traffic={traffic} measure={name} /> : <Skeleton className="w-10" />,
+      traffic ? <MetricCell traffic={traffic} metricName={name} /> : <Skeleton className="w-10" />,
   })),
 ];
 
-function MetricCell({ traffic, measure }: { traffic: Traffic; measure: MetricName }) {
-  const { of, format, kind, isWorse }: Metric = METRICS[measure];
+function MetricCell({ traffic, metricName }: { traffic: Traffic; metricName: MetricName }) {
+  const { getValue, format, kind, isDegraded }: Metric = METRICS[metricName];
   const seconds = Math.max(1, traffic.points.length * traffic.stepS);
-  const [now, before] = [of(traffic.total, seconds), of(traffic.before, seconds)];
+  const [now, before] = [getValue(traffic.total, seconds), getValue(traffic.before, seconds)];
   if (now === null) return "–";
-  const isBad = before !== null && isWorse?.(now, before) === true;
+  const isBad = before !== null && isDegraded?.(now, before) === true;
   return (
     <>
       <small className="mr-2 text-xs text-muted-foreground @max-[860px]:hidden">
         {formatChange(now, before, kind, format)}
       </small>
       <span className={cn(isBad && "font-semibold text-warn")}>
-        <Value of={format(now)} />
+        <Value value={format(now)} />
       </span>
     </>
   );

@@ -8,33 +8,36 @@ import { formatWal } from "./usage";
 
 const [region] = REGIONS;
 if (!region) throw new Error("the demo has regions");
-const some = {
+const subset = {
   ...sumMetrics([trafficMetrics(region, 0, 60)]),
   requests: 1_000,
   memoryHits: 900,
   redisHits: 0,
 };
-const total = { ...some, misses: 100, serverErrors: 1, bytes: 4_000_000, originBytes: 400_000 };
+const total = { ...subset, misses: 100, serverErrors: 1, bytes: 4_000_000, originBytes: 400_000 };
 
 describe("the sentence of analytics", () => {
   it("compares requests with those before", () => {
     expect(analyticsStatus({ total, before: { ...total, requests: 800 } }, "1h")).toEqual({
       tone: "ok",
-      sentence: "1 k requests in the last hour, up 25 % from the previous period",
+      summary: "1 k requests in the last hour, up 25 % from the previous period",
       detail:
         "The cache hit rate was 90.0 %. Edges served 3.81 MiB and fetched 391 KiB from origins.",
     });
-    expect(analyticsStatus({ total, before: { ...total, requests: 2_000 } }, "7d").sentence).toBe(
+    expect(analyticsStatus({ total, before: { ...total, requests: 2_000 } }, "7d").summary).toBe(
       "1 k requests in the last 7 days, down 50 % from the previous period",
     );
-    expect(analyticsStatus({ total, before: { ...total, requests: 0 } }, "24h").sentence).toBe(
+    expect(analyticsStatus({ total, before: { ...total, requests: 0 } }, "24h").summary).toBe(
       "1 k requests in the last 24 hours",
     );
   });
 
   it("says first that requests fail", () => {
-    const said = analyticsStatus({ total: { ...total, serverErrors: 80 }, before: total }, "1h");
-    expect(said).toMatchObject({ tone: "bad", sentence: "8.0 % of requests are failing" });
+    const pageStatus = analyticsStatus(
+      { total: { ...total, serverErrors: 80 }, before: total },
+      "1h",
+    );
+    expect(pageStatus).toMatchObject({ tone: "bad", summary: "8.0 % of requests are failing" });
   });
 
   it("tells silence from a sudden one", () => {
@@ -42,7 +45,7 @@ describe("the sentence of analytics", () => {
     expect(analyticsStatus({ total: nothing, before: nothing }, "1h").tone).toBe("ok");
     expect(analyticsStatus({ total: nothing, before: total }, "1h")).toEqual({
       tone: "warn",
-      sentence: "No requests in the last hour",
+      summary: "No requests in the last hour",
       detail: "The previous period had 1 k requests.",
     });
   });

@@ -8,12 +8,12 @@ import { useApiQuery } from "@/api/calls";
 import { count, percent } from "@/format/numbers";
 import { TopVersion } from "@/pages/overview/top-version";
 import { button } from "@/ui/button";
-import { Bytes, Value } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Bytes, Value } from "@/ui/value";
 import { CsvButton } from "./csv";
 import { isSampled, type Ranking } from "./filter";
 import { words } from "./words";
@@ -22,16 +22,16 @@ interface Props {
   kinds: readonly Ranking[];
   kind: Ranking;
   by: "requests" | "bytes";
-  choose: (to: { top?: Ranking; by?: "requests" | "bytes" }) => void;
+  onSelect: (to: { top?: Ranking; by?: "requests" | "bytes" }) => void;
   /** Start time, and the region or vault filter. */
-  of: { from: string; region?: string | undefined; vault?: string | undefined };
+  filter: { from: string; region?: string | undefined; vault?: string | undefined };
   /** Total requests in the time range, for computing percentages. */
   requests: number | undefined;
 }
 
-export function Top({ kinds, kind, by, choose, of, requests }: Props) {
-  const takes = { kind, by, ...of };
-  const top = useApiQuery("listTop", { ...takes, limit: 20 });
+export function Top({ kinds, kind, by, onSelect, filter, requests }: Props) {
+  const params = { kind, by, ...filter };
+  const top = useApiQuery("listTop", { ...params, limit: 20 });
   const columns = useMemo(
     () => columnsOf(kind, requests, top.data?.items),
     [kind, requests, top.data],
@@ -41,7 +41,11 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
       title={words.top}
       note={isSampled(kind) && words.sampled}
       aside={
-        <CsvButton call="listTop" takes={() => ({ ...takes, limit: 1_000 })} name={`top-${kind}`} />
+        <CsvButton
+          operation="listTop"
+          getParams={() => ({ ...params, limit: 1_000 })}
+          name={`top-${kind}`}
+        />
       }
     >
       <div className="flex flex-wrap items-center gap-2 border-b px-4 py-2 max-sm:px-3">
@@ -49,17 +53,17 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
           <SegmentedControl
             label={words.kind}
             value={kind}
-            change={(top) => choose({ top })}
-            of={kinds.map((it) => [it, words.kinds[it]] as const)}
+            onChange={(top) => onSelect({ top })}
+            options={kinds.map((value) => [value, words.kinds[value]] as const)}
           />
         </div>
         {!isSampled(kind) && (
           <div className="ml-auto">
             <SegmentedControl
-              label={words.by}
+              label={words.sortBy}
               value={by}
-              change={(by) => choose({ by })}
-              of={[
+              onChange={(by) => onSelect({ by })}
+              options={[
                 ["requests", words.byRequests],
                 ["bytes", words.byBytes],
               ]}
@@ -69,15 +73,15 @@ export function Top({ kinds, kind, by, choose, of, requests }: Props) {
       </div>
       <StateView
         query={top}
-        what={words.theTop}
+        resourceName={words.topNoun}
         empty={({ items }) =>
           items.length === 0 && (
-            <PanelBody className="text-muted-foreground">{words.nothing}</PanelBody>
+            <PanelBody className="text-muted-foreground">{words.noRequests}</PanelBody>
           )
         }
       >
         {({ items }) => (
-          <Table label={words.top} items={items} columns={columns} idOf={({ name }) => name} />
+          <Table label={words.top} items={items} columns={columns} getId={({ name }) => name} />
         )}
       </StateView>
     </Panel>
@@ -92,32 +96,32 @@ function columnsOf(
   const columns: Column<Item>[] = [
     {
       id: "name",
-      head: words.heads[kind],
+      header: words.headers[kind],
       cell: (item) => <Name kind={kind} item={item} items={items} />,
     },
     {
       id: "requests",
-      head: words.byRequests,
-      isFigure: true,
-      cell: (item) => <Value of={count(item.requests)} />,
+      header: words.byRequests,
+      isNumeric: true,
+      cell: (item) => <Value value={count(item.requests)} />,
     },
   ];
   if (requests) {
     columns.push({
       id: "share",
-      head: words.share,
-      isFigure: true,
-      rank: 2,
-      cell: (item) => <Value of={percent(Math.min(1, item.requests / requests))} />,
+      header: words.share,
+      isNumeric: true,
+      hidePriority: 2,
+      cell: (item) => <Value value={percent(Math.min(1, item.requests / requests))} />,
     });
   }
   if (!isSampled(kind)) {
     columns.push({
       id: "bytes",
-      head: words.sent,
-      isFigure: true,
-      rank: 2,
-      cell: (item) => <Bytes of={item.bytes} />,
+      header: words.dataTransfer,
+      isNumeric: true,
+      hidePriority: 2,
+      cell: (item) => <Bytes value={item.bytes} />,
     });
   }
   return columns;
@@ -136,13 +140,13 @@ function Name({
   const { name, file } = item;
   if (kind === "country") return countryName(name) ?? (name || words.none);
   if (isSampled(kind) || name === "") {
-    return <UntrustedText of={name} none={words.none} />;
+    return <UntrustedText text={name} placeholder={words.none} />;
   }
   if (kind === "name") {
     const [vault = "", ...path] = name.split("/");
     return (
       <Link to="/files" search={{ vault, q: path.join("/") }} className="link break-all">
-        <UntrustedText fit="lines" of={name} />
+        <UntrustedText truncate="lines" text={name} />
       </Link>
     );
   }
@@ -154,7 +158,7 @@ function Name({
         className="link min-w-0 break-all"
         title={name}
       >
-        <UntrustedText fit="lines" of={file || name} />
+        <UntrustedText truncate="lines" text={file || name} />
       </Link>
       <TopVersion item={item} items={items} />
       {kind === "content" && (
@@ -162,7 +166,7 @@ function Name({
           to="/explorer"
           search={{ id: name }}
           aria-label={words.explore(file || name)}
-          className={button({ kind: "bare", size: "icon", className: "min-h-6" })}
+          className={button({ kind: "ghost", size: "icon", className: "min-h-6" })}
         >
           <FileSearch />
         </Link>

@@ -7,10 +7,10 @@ import { formatClock, formatDate, withZone } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Select } from "@/ui/field";
-import { Bytes } from "@/ui/figure";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Bytes } from "@/ui/value";
 import { CsvButton } from "./csv";
 import { isFinal, monthName, recentMonths, type UsageRow, usageRows } from "./months";
 import { words } from "./words";
@@ -18,7 +18,7 @@ import { words } from "./words";
 interface Props {
   month: string | undefined;
   owner: string | undefined;
-  choose: (to: { month?: string; owner?: string | undefined }) => void;
+  onSelect: (to: { month?: string; owner?: string | undefined }) => void;
 }
 
 /** Number of months in the picker. Older months are available by URL: `?month=2024-01`. */
@@ -26,14 +26,14 @@ const SELECTABLE_MONTHS = 13;
 
 const FROST_PER_WAL = 1_000_000_000;
 
-export function Usage({ month, owner, choose }: Props) {
-  const offered = recentMonths(SELECTABLE_MONTHS);
-  const shown = month ?? offered[0] ?? "";
-  const usage = useApiQuery("getUsage", { month: shown });
+export function Usage({ month, owner, onSelect }: Props) {
+  const months = recentMonths(SELECTABLE_MONTHS);
+  const selectedMonth = month ?? months[0] ?? "";
+  const usage = useApiQuery("getUsage", { month: selectedMonth });
   const usages = usage.data?.usages;
-  const owners = useMemo(() => [...new Set(usages?.map((it) => it.owner))], [usages]);
+  const owners = useMemo(() => [...new Set(usages?.map((usage) => usage.owner))], [usages]);
   const items = useMemo(
-    () => usageRows((usages ?? []).filter((it) => owner === undefined || it.owner === owner)),
+    () => usageRows((usages ?? []).filter((usage) => owner === undefined || usage.owner === owner)),
     [usages, owner],
   );
   return (
@@ -45,38 +45,38 @@ export function Usage({ month, owner, choose }: Props) {
             <Select
               aria-label={words.owner}
               value={owner ?? ""}
-              onChange={({ target }) => choose({ owner: target.value || undefined })}
+              onChange={({ target }) => onSelect({ owner: target.value || undefined })}
               className="h-control max-w-40"
             >
               <option value="">{words.allOwners}</option>
-              {owners.filter(Boolean).map((it) => (
-                <option key={it}>{it}</option>
+              {owners.filter(Boolean).map((value) => (
+                <option key={value}>{value}</option>
               ))}
             </Select>
           )}
           <Select
             aria-label={words.month}
-            value={shown}
-            onChange={({ target }) => choose({ month: target.value })}
+            value={selectedMonth}
+            onChange={({ target }) => onSelect({ month: target.value })}
             className="h-control"
           >
-            {(offered.includes(shown) ? offered : [shown, ...offered]).map((it) => (
-              <option key={it} value={it}>
-                {monthName(it)}
+            {(months.includes(selectedMonth) ? months : [selectedMonth, ...months]).map((value) => (
+              <option key={value} value={value}>
+                {monthName(value)}
               </option>
             ))}
           </Select>
           <CsvButton
-            call="getUsage"
-            takes={() => ({ month: shown, ...(owner && { owner }) })}
-            name={`usage-${shown}`}
+            operation="getUsage"
+            getParams={() => ({ month: selectedMonth, ...(owner && { owner }) })}
+            name={`usage-${selectedMonth}`}
           />
         </div>
       }
     >
       <StateView
         query={usage}
-        what={words.theUsage}
+        resourceName={words.usageNoun}
         empty={() =>
           items.length === 0 && (
             <PanelBody className="text-muted-foreground">{words.noUsage}</PanelBody>
@@ -89,7 +89,7 @@ export function Usage({ month, owner, choose }: Props) {
               label={words.usage}
               items={items}
               columns={COLUMNS}
-              idOf={({ owner, vault, vaults }) => JSON.stringify([owner, vaults ? null : vault])}
+              getId={({ owner, vault, vaults }) => JSON.stringify([owner, vaults ? null : vault])}
             />
             <PanelFoot>
               {isFinal(data) ? (
@@ -97,8 +97,8 @@ export function Usage({ month, owner, choose }: Props) {
               ) : (
                 <span>
                   {data.completeUntil
-                    ? words.open(formatDateTime(data.completeUntil))
-                    : words.openUnknown}
+                    ? words.provisional(formatDateTime(data.completeUntil))
+                    : words.provisionalUnknown}
                 </span>
               )}
               <span>{words.storedNote}</span>
@@ -111,82 +111,82 @@ export function Usage({ month, owner, choose }: Props) {
 }
 
 function formatDateTime(text: string): string {
-  const at = new Date(text);
-  return withZone(`${formatDate(at)} ${formatClock(at)}`);
+  const date = new Date(text);
+  return withZone(`${formatDate(date)} ${formatClock(date)}`);
 }
 
 const COLUMNS: readonly Column<UsageRow>[] = [
   {
     id: "owner",
-    head: words.owner,
+    header: words.owner,
     cell: ({ owner, vault, vaults }) =>
       vaults ? (
         <b className="break-all">
-          <UntrustedText of={owner} none={words.noOwner} />{" "}
+          <UntrustedText text={owner} placeholder={words.noOwner} />{" "}
           <small className="text-xs font-normal whitespace-nowrap text-muted-foreground">
             {words.vaults(vaults)}
           </small>
         </b>
       ) : (
-        <UntrustedText className="block pl-4" of={vault} />
+        <UntrustedText className="block pl-4" text={vault} />
       ),
   },
   {
     id: "requests",
-    head: words.byRequests,
-    isFigure: true,
-    rank: 2,
-    cell: (line) => <BoldIfTotal of={line}>{formatInteger(line.requests)}</BoldIfTotal>,
+    header: words.byRequests,
+    isNumeric: true,
+    hidePriority: 2,
+    cell: (row) => <BoldIfTotal row={row}>{formatInteger(row.requests)}</BoldIfTotal>,
   },
   {
     id: "bytes",
-    head: words.sent,
-    isFigure: true,
-    cell: (line) => (
-      <BoldIfTotal of={line}>
-        <Bytes of={line.bytes} />
+    header: words.dataTransfer,
+    isNumeric: true,
+    cell: (row) => (
+      <BoldIfTotal row={row}>
+        <Bytes value={row.bytes} />
       </BoldIfTotal>
     ),
   },
   {
     id: "uploads",
-    head: words.uploads,
-    isFigure: true,
-    rank: 4,
-    cell: (line) => <BoldIfTotal of={line}>{formatInteger(line.uploads)}</BoldIfTotal>,
+    header: words.uploads,
+    isNumeric: true,
+    hidePriority: 4,
+    cell: (row) => <BoldIfTotal row={row}>{formatInteger(row.uploads)}</BoldIfTotal>,
   },
   {
     id: "uploaded",
-    head: words.uploaded,
-    isFigure: true,
-    rank: 4,
-    cell: (line) => (
-      <BoldIfTotal of={line}>
-        <Bytes of={line.uploadBytes} />
+    header: words.uploaded,
+    isNumeric: true,
+    hidePriority: 4,
+    cell: (row) => (
+      <BoldIfTotal row={row}>
+        <Bytes value={row.uploadBytes} />
       </BoldIfTotal>
     ),
   },
   {
     id: "stored",
-    head: words.stored,
-    isFigure: true,
-    rank: 3,
-    cell: (line) => (
-      <BoldIfTotal of={line}>
-        <Bytes of={line.storedBytes} />
+    header: words.stored,
+    isNumeric: true,
+    hidePriority: 3,
+    cell: (row) => (
+      <BoldIfTotal row={row}>
+        <Bytes value={row.storedBytes} />
       </BoldIfTotal>
     ),
   },
   {
     id: "cost",
-    head: words.cost,
-    isFigure: true,
-    cell: (line) => <BoldIfTotal of={line}>{formatWal(line.costFrost)}</BoldIfTotal>,
+    header: words.cost,
+    isNumeric: true,
+    cell: (row) => <BoldIfTotal row={row}>{formatWal(row.costFrost)}</BoldIfTotal>,
   },
 ];
 
-function BoldIfTotal({ of, children }: { of: UsageRow; children: React.ReactNode }) {
-  return of.vaults ? <b>{children}</b> : children;
+function BoldIfTotal({ row, children }: { row: UsageRow; children: React.ReactNode }) {
+  return row.vaults ? <b>{children}</b> : children;
 }
 
 /** Formats a cost in FROST as WAL, with up to four decimals: "0.1801 WAL". */

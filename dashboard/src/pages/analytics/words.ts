@@ -4,8 +4,8 @@ import { plural, translated } from "@/format/words";
 
 export const words = translated({
   en: {
-    figures: "Key metrics, compared with the previous period",
-    measures: {
+    keyMetrics: "Key metrics, compared with the previous period",
+    metrics: {
       requests: "Requests",
       bytes: "Bandwidth",
       hits: "Hit rate",
@@ -15,22 +15,28 @@ export const words = translated({
     },
     metric: "Metric",
     from: (before: string) => `from ${before}`,
-    networks: "estimated from client networks",
+    viewersNote: "estimated from client networks",
     traffic: "traffic data",
-    now: "Current period",
-    before: "Previous period",
-    complete: (until: string) => `Data from all edges is complete up to ${until}.`,
+    currentPeriod: "Current period",
+    previousPeriod: "Previous period",
+    completeUntil: (until: string) => `Data from all edges is complete up to ${until}.`,
     download: "Export CSV",
-    notDownloaded: "Could not export the CSV file",
-    only: { node: "node", vault: "vault", content: "content ID", key: "API key", region: "region" },
+    exportFailed: "Could not export the CSV file",
+    dimensions: {
+      node: "node",
+      vault: "vault",
+      content: "content ID",
+      key: "API key",
+      region: "region",
+    },
     showAll: "Clear filter",
     filtered: "Filtered by",
-    unfiltered: (region: string) =>
+    regionIgnored: (region: string) =>
       `The region filter (${region}) is ignored, because only one filter can apply at a time.`,
     regions: "Traffic by region",
     region: "Region",
     top: "Top requests",
-    theTop: "top requests",
+    topNoun: "top requests",
     kind: "Group by",
     kinds: {
       content: "Content",
@@ -42,7 +48,7 @@ export const words = translated({
       country: "Countries",
       status: "Status codes",
     },
-    heads: {
+    headers: {
       content: "File",
       name: "File name",
       vault: "Vault",
@@ -52,17 +58,17 @@ export const words = translated({
       country: "Country",
       status: "Status code",
     },
-    by: "Sort by",
+    sortBy: "Sort by",
     byRequests: "Requests",
     byBytes: "Data transfer",
-    sent: "Data transfer",
+    dataTransfer: "Data transfer",
     share: "% of requests",
     none: "none",
     sampled: "counts are estimated by sampling 1 in 64 requests",
-    nothing: "No requests in this time range.",
+    noRequests: "No requests in this time range.",
     explore: (name: string) => `Open ${name} in Explorer`,
     usage: "Monthly usage",
-    theUsage: "monthly usage",
+    usageNoun: "monthly usage",
     month: "Month",
     owner: "Tenant",
     noOwner: "No tenant",
@@ -73,13 +79,13 @@ export const words = translated({
     vaults: (count: number) => plural(count, "# vault", "# vaults"),
     allOwners: "All tenants",
     final: "Usage for this month is final and can be invoiced.",
-    open: (until: string) =>
+    provisional: (until: string) =>
       `This month's usage is not final. All edges have reported their usage up to ${until}.`,
-    openUnknown: "Usage for this month is not final.",
+    provisionalUnknown: "Usage for this month is not final.",
     noUsage: "No usage recorded for this month.",
     storedNote:
       "The Storage column shows the total stored at the end of the month. For the current month, the Storage column shows the total stored so far.",
-    say: {
+    statusText: {
       ranges: {
         "15m": "in the last 15 minutes",
         "1h": "in the last hour",
@@ -88,16 +94,16 @@ export const words = translated({
         "7d": "in the last 7 days",
         "30d": "in the last 30 days",
       },
-      nothing: (when: string) => `No requests ${when}`,
-      nothingBefore: (before: string) => `The previous period had ${before} requests.`,
+      noRequests: (when: string) => `No requests ${when}`,
+      previousRequests: (before: string) => `The previous period had ${before} requests.`,
       requests: (count: string, when: string) =>
         `${count} ${count === "1" ? "request" : "requests"} ${when}`,
-      more: (share: string) => `, up ${share} from the previous period`,
-      less: (share: string) => `, down ${share} from the previous period`,
-      same: ", unchanged from the previous period",
-      first: "",
-      failing: (share: string) => `${share} of requests are failing`,
-      hits: (share: string) => `The cache hit rate was ${share}.`,
+      increase: (ratio: string) => `, up ${ratio} from the previous period`,
+      decrease: (ratio: string) => `, down ${ratio} from the previous period`,
+      unchanged: ", unchanged from the previous period",
+      noBaseline: "",
+      failing: (ratio: string) => `${ratio} of requests are failing`,
+      hits: (ratio: string) => `The cache hit rate was ${ratio}.`,
       sent: (bytes: string, origin: string) =>
         `Edges served ${bytes} and fetched ${origin} from origins.`,
     },

@@ -10,7 +10,7 @@ const IV = Uint32Array.of(
   0x1f83d9ab,
   0x5be0cd19,
 );
-const PERMUTED = [2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8];
+const PERMUTATION = [2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8];
 const COLUMNS_AND_DIAGONALS = [
   [0, 4, 8, 12],
   [1, 5, 9, 13],
@@ -31,8 +31,8 @@ export function blake3(input: Uint8Array): string {
   const words = subtreeValue(input, 0, ROOT);
   const bytes = new Uint8Array(32);
   const view = new DataView(bytes.buffer);
-  words.forEach((word, at) => {
-    view.setUint32(at * 4, word, true);
+  words.forEach((word, index) => {
+    view.setUint32(index * 4, word, true);
   });
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
@@ -51,14 +51,14 @@ function subtreeValue(input: Uint8Array, chunk: number, flags: number): Uint32Ar
 function chunkValue(input: Uint8Array, counter: number, flags: number): Uint32Array {
   const last = Math.max(0, Math.ceil(input.length / BLOCK) - 1);
   let chained: Uint32Array = IV;
-  for (let at = 0; at <= last; at += 1) {
-    const part = input.subarray(at * BLOCK, (at + 1) * BLOCK);
+  for (let index = 0; index <= last; index += 1) {
+    const part = input.subarray(index * BLOCK, (index + 1) * BLOCK);
     const padded = new Uint8Array(BLOCK);
     padded.set(part);
     const view = new DataView(padded.buffer);
     const block = Uint32Array.from({ length: 16 }, (_, word) => view.getUint32(word * 4, true));
-    const start = at === 0 ? CHUNK_START : 0;
-    const end = at === last ? CHUNK_END | flags : 0;
+    const start = index === 0 ? CHUNK_START : 0;
+    const end = index === last ? CHUNK_END | flags : 0;
     chained = compress(chained, block, { counter, length: part.length, flags: start | end });
   }
   return chained;
@@ -70,39 +70,39 @@ interface BlockParams {
   flags: number;
 }
 
-function compress(chained: Uint32Array, block: Uint32Array, place: BlockParams): Uint32Array {
-  const { counter, length, flags } = place;
+function compress(chained: Uint32Array, block: Uint32Array, params: BlockParams): Uint32Array {
+  const { counter, length, flags } = params;
   const state = new Uint32Array(16);
   state.set(chained);
   state.set(IV.subarray(0, 4), 8);
   state.set([counter, Math.floor(counter / 2 ** 32), length, flags], 12);
   let words = block;
   for (let round = 0; round < ROUNDS; round += 1) {
-    COLUMNS_AND_DIAGONALS.forEach((places, at) => {
-      mix(state, places, words[at * 2] ?? 0, words[at * 2 + 1] ?? 0);
+    COLUMNS_AND_DIAGONALS.forEach((indices, index) => {
+      mix(state, indices, words[index * 2] ?? 0, words[index * 2 + 1] ?? 0);
     });
-    const former = words;
-    words = Uint32Array.from(PERMUTED, (from) => former[from] ?? 0);
+    const previous = words;
+    words = Uint32Array.from(PERMUTATION, (from) => previous[from] ?? 0);
   }
-  return state.slice(0, 8).map((word, at) => word ^ (state[at + 8] ?? 0));
+  return state.slice(0, 8).map((word, index) => word ^ (state[index + 8] ?? 0));
 }
 
 type StateIndices = (typeof COLUMNS_AND_DIAGONALS)[number];
 
 function mix(state: Uint32Array, [a, b, c, d]: StateIndices, first: number, second: number): void {
-  const add = (to: number, from: number, more = 0) => {
-    state[to] = (state[to] ?? 0) + (state[from] ?? 0) + more;
+  const add = (to: number, from: number, extra = 0) => {
+    state[to] = (state[to] ?? 0) + (state[from] ?? 0) + extra;
   };
-  const turn = (to: number, by: number, right: number) => {
+  const xorRotate = (to: number, by: number, right: number) => {
     const word = (state[to] ?? 0) ^ (state[by] ?? 0);
     state[to] = (word >>> right) | (word << (32 - right));
   };
   add(a, b, first);
-  turn(d, a, 16);
+  xorRotate(d, a, 16);
   add(c, d);
-  turn(b, c, 12);
+  xorRotate(b, c, 12);
   add(a, b, second);
-  turn(d, a, 8);
+  xorRotate(d, a, 8);
   add(c, d);
-  turn(b, c, 7);
+  xorRotate(b, c, 7);
 }

@@ -3,7 +3,7 @@ import { blake3 } from "./blake3";
 import { ChainVerifier, digest } from "./chain";
 
 /** As the test vectors of BLAKE3 have it. */
-const input = (length: number) => Uint8Array.from({ length }, (_, at) => at % 251);
+const input = (length: number) => Uint8Array.from({ length }, (_, index) => index % 251);
 
 it("BLAKE3 is that of its test vectors", () => {
   expect(blake3(input(0))).toBe("af1349b9f5f9a1a6a0404dea36dcc9499bcb25c9adc112b7cc9a93cae41f3262");
@@ -46,7 +46,7 @@ function exported(count: number): string[] {
 
 function follow(lines: string[]) {
   const chain = new ChainVerifier();
-  for (const line of lines) chain.follow(line);
+  for (const line of lines) chain.verifyLine(line);
   return chain.end();
 }
 

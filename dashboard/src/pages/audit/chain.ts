@@ -40,7 +40,7 @@ export interface ExportedEntry extends Link {
 }
 
 const ZERO_HASH = "0".repeat(64);
-const { broken } = words;
+const { chainErrors } = words;
 
 /** Verifies an exported log line by line, up to its signed head. */
 export class ChainVerifier {
@@ -58,20 +58,21 @@ export class ChainVerifier {
    *
    * @throws {BrokenChainError} if the line breaks the chain
    */
-  follow(text: string): void {
+  verifyLine(text: string): void {
     this.#lines += 1;
     const line = parseLine(text);
-    if (!line || this.#head) throw new BrokenChainError(broken.line(this.#lines));
+    if (!line || this.#head) throw new BrokenChainError(chainErrors.invalidLine(this.#lines));
     if ("head" in line) {
       this.#head = line.head;
       return;
     }
     if (digest(line, rawDetail(text)) !== line.hash)
-      throw new BrokenChainError(broken.changed(line.seq));
+      throw new BrokenChainError(chainErrors.modified(line.seq));
     const last = this.#last;
     if (last && line.seq !== last.seq + 1)
-      throw new BrokenChainError(broken.gap(last.seq, line.seq));
-    if (last && line.previous !== last.hash) throw new BrokenChainError(broken.replaced(line.seq));
+      throw new BrokenChainError(chainErrors.gap(last.seq, line.seq));
+    if (last && line.previous !== last.hash)
+      throw new BrokenChainError(chainErrors.replaced(line.seq));
     this.#first ??= line;
     this.#last = { seq: line.seq, hash: line.hash };
   }
@@ -82,13 +83,14 @@ export class ChainVerifier {
    * @throws {BrokenChainError} if the log's first or last entry does not match the signed head
    */
   end(): VerifiedRange {
-    if (!this.#head) throw new BrokenChainError(broken.noHead);
+    if (!this.#head) throw new BrokenChainError(chainErrors.noHead);
     const { seq, hash, floor, atMs } = this.#head;
     const last = this.#last ?? { seq: floor?.seq ?? 0, hash: floor?.hash ?? ZERO_HASH };
-    if (seq !== last.seq || hash !== last.hash) throw new BrokenChainError(broken.ends(last.seq));
+    if (seq !== last.seq || hash !== last.hash)
+      throw new BrokenChainError(chainErrors.headMismatch(last.seq));
     const first = this.#first;
     if (first && floor && (first.seq !== floor.seq + 1 || first.previous !== floor.hash))
-      throw new BrokenChainError(broken.begins(first.seq));
+      throw new BrokenChainError(chainErrors.missingStart(first.seq));
     return { first: first?.seq ?? seq, last: seq, signedAt: new Date(atMs) };
   }
 }
@@ -129,10 +131,10 @@ export function digest(line: Omit<ExportedEntry, "hash">, detail: string): strin
     }),
   ];
   const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
+  let offset = 0;
   for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
+    all.set(part, offset);
+    offset += part.length;
   }
   return blake3(all);
 }

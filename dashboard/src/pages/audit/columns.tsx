@@ -3,8 +3,8 @@
 import type { AuditEntry } from "@wcdn/client";
 import { Badge } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
-import { Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { TargetName } from "./target-name";
 import { words } from "./words";
 
@@ -13,58 +13,60 @@ const { columns } = words;
 export const COLUMNS: readonly Column<AuditEntry>[] = [
   {
     id: "seq",
-    head: columns.seq,
-    rank: 3,
+    header: columns.seq,
+    hidePriority: 3,
     width: "76px",
     cell: ({ seq }) => <span className="text-muted-foreground">{seq.toLocaleString("en")}</span>,
   },
-  { id: "at", head: columns.at, width: "112px", cell: ({ at }) => <Time at={at} /> },
-  { id: "who", head: columns.who, width: "20%", cell: (entry) => <Actor of={entry} /> },
+  { id: "at", header: columns.at, width: "112px", cell: ({ at }) => <Time at={at} /> },
+  { id: "who", header: columns.actor, width: "20%", cell: (entry) => <Actor entry={entry} /> },
   {
     id: "action",
-    head: columns.action,
+    header: columns.action,
     cell: (entry) => (
       <>
-        <Action of={entry} />
+        <Action entry={entry} />
         {/* Replaces the target column on narrow screens. */}
         <span className="hidden text-xs text-muted-foreground @max-[480px]:block">
-          <TargetName of={entry} isShort />
+          <TargetName entry={entry} isShort />
         </span>
       </>
     ),
   },
   {
     id: "target",
-    head: columns.target,
+    header: columns.target,
     width: "34%",
-    rank: 2,
-    cell: (entry) => <TargetName of={entry} isShort />,
+    hidePriority: 2,
+    cell: (entry) => <TargetName entry={entry} isShort />,
   },
   {
     id: "address",
-    head: columns.address,
+    header: columns.address,
     width: "128px",
-    rank: 4,
-    cell: ({ address }) => (address ? <UntrustedText fit="lines" of={address} /> : null),
+    hidePriority: 4,
+    cell: ({ address }) => (address ? <UntrustedText truncate="lines" text={address} /> : null),
   },
 ];
 
-export function Actor({ of: { keyName, address, outcome, class: kind } }: { of: AuditEntry }) {
-  if (keyName) return <UntrustedText fit="lines" of={keyName} />;
+export function Actor({
+  entry: { keyName, address, outcome, class: kind },
+}: {
+  entry: AuditEntry;
+}) {
+  if (keyName) return <UntrustedText truncate="lines" text={keyName} />;
   const isClient = kind !== "system" && (Boolean(address) || outcome === "refused");
   return (
-    <span className="text-muted-foreground">
-      {isClient ? words.unauthenticated : words.program}
-    </span>
+    <span className="text-muted-foreground">{isClient ? words.unauthenticated : words.system}</span>
   );
 }
 
-export function Action({ of: { action, outcome, count } }: { of: AuditEntry }) {
-  const told = words.outcomes[outcome as keyof typeof words.outcomes] ?? outcome;
+export function Action({ entry: { action, outcome, count } }: { entry: AuditEntry }) {
+  const text = words.outcomes[outcome as keyof typeof words.outcomes] ?? outcome;
   return (
     <span className="flex flex-wrap gap-x-2">
       <span className="wrap-anywhere">{action}</span>
-      {outcome !== "done" && <Badge tone="warn">{told}</Badge>}
+      {outcome !== "done" && <Badge tone="warn">{text}</Badge>}
       {count > 1 && <span className="text-muted-foreground">{words.times(count)}</span>}
     </span>
   );

@@ -14,14 +14,14 @@ export function isRecord(value: unknown): value is Fields {
 
 /** Compares two objects, omitting unchanged fields and list items that are in both. */
 export function difference(before: unknown, after: unknown): Difference[] {
-  const [former, latter] = [isRecord(before) ? before : {}, isRecord(after) ? after : {}];
-  const fields = [...new Set([...Object.keys(former), ...Object.keys(latter)])];
+  const [previous, next] = [isRecord(before) ? before : {}, isRecord(after) ? after : {}];
+  const fields = [...new Set([...Object.keys(previous), ...Object.keys(next)])];
   return fields.flatMap((field) => {
-    const [removed, added] = [toLines(field, former[field]), toLines(field, latter[field])];
+    const [removed, added] = [toLines(field, previous[field]), toLines(field, next[field])];
     const difference = {
       field,
-      removed: removed.filter((it) => !added.includes(it)),
-      added: added.filter((it) => !removed.includes(it)),
+      removed: removed.filter((value) => !added.includes(value)),
+      added: added.filter((value) => !removed.includes(value)),
     };
     return difference.removed.length + difference.added.length > 0 ? [difference] : [];
   });
@@ -29,7 +29,7 @@ export function difference(before: unknown, after: unknown): Difference[] {
 
 /** Formats a value as lines. Null, undefined, "", 0 and false all count as unset. */
 function toLines(field: string, value: unknown): string[] {
-  if (Array.isArray(value)) return value.flatMap((it) => toLines(field, it));
+  if (Array.isArray(value)) return value.flatMap((item) => toLines(field, item));
   if (value === null || value === undefined || value === "" || value === 0 || value === false)
     return [];
   if (typeof value === "number" && field.endsWith("Ms")) return [timeOf(value)];
@@ -45,6 +45,6 @@ function stringify(value: unknown): string {
 }
 
 function timeOf(ms: number): string {
-  const at = new Date(ms);
-  return Number.isNaN(at.getTime()) ? String(ms) : at.toISOString();
+  const date = new Date(ms);
+  return Number.isNaN(date.getTime()) ? String(ms) : date.toISOString();
 }

@@ -6,9 +6,9 @@ import type { ReactNode } from "react";
 import { CloseButton } from "@/ui/button";
 import { Id } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
-import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { Action, Actor } from "./columns";
 import { type Difference, difference } from "./difference";
 import { errorCode, targetOf } from "./target";
@@ -17,22 +17,22 @@ import { words } from "./words";
 
 const { entry: labels } = words;
 
-export function EntryPanel({ of: entry, close }: { of: AuditEntry; close: () => void }) {
+export function EntryPanel({ entry, close }: { entry: AuditEntry; close: () => void }) {
   const { seq, keyId, target, address, requestId, detail } = entry;
-  const { before, after, ...more } = detail;
+  const { before, after, ...extraFields } = detail;
   const code = errorCode(entry);
   const name = targetOf(entry).text;
   const hasChanged = "before" in detail || "after" in detail;
   return (
     <Panel title={labels.title(seq)} aside={<CloseButton close={close} />}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-4">
-        <Action of={entry} />
+        <Action entry={entry} />
         <DescriptionList
-          of={[
-            [labels.who, <Actor key="who" of={entry} />],
-            [labels.keyId, keyId ? <Id key="key" of={keyId} /> : undefined],
+          items={[
+            [labels.actor, <Actor key="who" entry={entry} />],
+            [labels.keyId, keyId ? <Id key="key" value={keyId} /> : undefined],
             [labels.reason, code],
-            [labels.target, name && !code ? <TargetName key={seq} of={entry} /> : undefined],
+            [labels.target, name && !code ? <TargetName key={seq} entry={entry} /> : undefined],
             [
               target?.startsWith("chg_") ? labels.changeId : labels.targetId,
               target && !code ? targetId(target) : undefined,
@@ -40,16 +40,19 @@ export function EntryPanel({ of: entry, close }: { of: AuditEntry; close: () => 
             [labels.at, <Time key="at" at={entry.at} />],
             [labels.address, text(address)],
             [labels.request, requestId ? request(requestId) : undefined],
-            [labels.hash, <Id key="hash" of={entry.hash} />],
-            [labels.previous, <Id key="previous" of={entry.previous} />],
+            [labels.hash, <Id key="hash" value={entry.hash} />],
+            [labels.previous, <Id key="previous" value={entry.previous} />],
           ]}
         />
-        {hasChanged && <FieldChanges of={difference(before, after)} />}
-        {Object.keys(more).length > 0 && (
+        {hasChanged && <FieldChanges differences={difference(before, after)} />}
+        {Object.keys(extraFields).length > 0 && (
           <section className="grid grid-cols-[minmax(0,1fr)] gap-1.5">
-            <h3>{labels.more}</h3>
+            <h3>{labels.details}</h3>
             <DescriptionList
-              of={Object.entries(more).map(([name, value]) => [label(name), renderValue(value)])}
+              items={Object.entries(extraFields).map(([name, value]) => [
+                label(name),
+                renderValue(value),
+              ])}
             />
           </section>
         )}
@@ -58,8 +61,8 @@ export function EntryPanel({ of: entry, close }: { of: AuditEntry; close: () => 
   );
 }
 
-function text(of: string | null | undefined): ReactNode {
-  return of ? <UntrustedText of={of} /> : undefined;
+function text(value: string | null | undefined): ReactNode {
+  return value ? <UntrustedText text={value} /> : undefined;
 }
 
 function label(field: string): string {
@@ -67,7 +70,7 @@ function label(field: string): string {
 }
 
 function renderValue(value: unknown): ReactNode {
-  if (Array.isArray(value) && value.every((it) => typeof it === "string"))
+  if (Array.isArray(value) && value.every((item) => typeof item === "string"))
     return text(value.join(", "));
   return text(
     typeof value === "string" ? value : JSON.stringify(value, null, 1).replace(/\n */g, " "),
@@ -77,7 +80,7 @@ function renderValue(value: unknown): ReactNode {
 function targetId(id: string): ReactNode {
   return (
     <>
-      <UntrustedText of={id} className="font-mono text-xs" />{" "}
+      <UntrustedText text={id} className="font-mono text-xs" />{" "}
       <Link to="/audit" search={{ target: id }} className="link block w-fit">
         {labels.sameTarget}
       </Link>
@@ -88,20 +91,20 @@ function targetId(id: string): ReactNode {
 function request(id: string): ReactNode {
   return (
     <>
-      <Id of={id} />{" "}
+      <Id value={id} />{" "}
       <Link to="/audit" search={{ requestId: id }} className="link block w-fit">
-        {labels.same}
+        {labels.sameRequest}
       </Link>
     </>
   );
 }
 
-function FieldChanges({ of }: { of: readonly Difference[] }) {
+function FieldChanges({ differences }: { differences: readonly Difference[] }) {
   return (
     <section className="grid grid-cols-[minmax(0,1fr)] gap-1.5">
       <h3>{labels.changed}</h3>
-      {of.length === 0 && <p className="text-muted-foreground">{labels.nothing}</p>}
-      {of.map(({ field, removed, added }) => (
+      {differences.length === 0 && <p className="text-muted-foreground">{labels.noChanges}</p>}
+      {differences.map(({ field, removed, added }) => (
         <div
           key={field}
           className="grid grid-cols-[minmax(0,1fr)] overflow-hidden rounded-sm border"
@@ -132,7 +135,7 @@ function DiffLine({ sign, name, children }: { sign: "+" | "−"; name: string; c
     <li className={`flex gap-2 px-2 py-1 ${isAdded ? "bg-accent" : "text-muted-foreground"}`}>
       <span aria-hidden>{sign}</span>
       <span className="sr-only">{name}</span>
-      <UntrustedText of={children} className={isAdded ? "" : "line-through"} />
+      <UntrustedText text={children} className={isAdded ? "" : "line-through"} />
     </li>
   );
 }

@@ -17,7 +17,7 @@ export function Export({ filter }: { filter: Filter }) {
   const [isBusy, setBusy] = useState(false);
   const client = useSession((session) => session.client);
   const { zone } = useZone();
-  const take = async (format: Format) => {
+  const download = async (format: Format) => {
     setBusy(true);
     try {
       const response = await client.callRaw("exportAudit", {
@@ -26,7 +26,7 @@ export function Export({ filter }: { filter: Filter }) {
       });
       downloadFile(await response.blob(), `audit.${format}`);
     } catch (error) {
-      toast.failed(words.notExported, error);
+      toast.error(words.exportFailed, error);
     } finally {
       setBusy(false);
     }
@@ -39,7 +39,7 @@ export function Export({ filter }: { filter: Filter }) {
   return (
     <Menu trigger={trigger}>
       {Object.entries(words.formats).map(([format, name]) => (
-        <MenuItem key={format} run={() => void take(format as Format)}>
+        <MenuItem key={format} onSelect={() => void download(format as Format)}>
           {name}
         </MenuItem>
       ))}

@@ -34,26 +34,30 @@ export function isFiltered(filter: Filter): boolean {
 /** Converts the filters to API parameters, omitting invalid values. */
 export function toAuditParams(filter: Filter, zone: "utc" | "local"): AuditParams {
   const { requestId, key, target, action } = filter;
-  const given = {
+  const params = {
     requestId,
     key,
     target,
     action,
-    class: CLASSES.find((it) => it === filter.class),
-    outcome: OUTCOMES.find((it) => it === filter.outcome),
+    class: CLASSES.find((value) => value === filter.class),
+    outcome: OUTCOMES.find((value) => value === filter.outcome),
     from: startOfDay(filter.from, zone),
     until: startOfDay(filter.until, zone, 1),
   };
-  return Object.fromEntries(Object.entries(given).filter(([, value]) => value)) as AuditParams;
+  return Object.fromEntries(Object.entries(params).filter(([, value]) => value)) as AuditParams;
 }
 
-/** Returns the start of `day`, or of the day `later` days after it. */
-function startOfDay(day: string | undefined, zone: "utc" | "local", later = 0): string | undefined {
+/** Returns the start of `day`, or of the day `extraDays` days after it. */
+function startOfDay(
+  day: string | undefined,
+  zone: "utc" | "local",
+  extraDays = 0,
+): string | undefined {
   const [, year, month, date] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(day ?? "")?.map(Number) ?? [];
   if (!year || !month || !date) return undefined;
-  const at =
+  const time =
     zone === "utc"
-      ? new Date(Date.UTC(year, month - 1, date + later))
-      : new Date(year, month - 1, date + later);
-  return at.toISOString();
+      ? new Date(Date.UTC(year, month - 1, date + extraDays))
+      : new Date(year, month - 1, date + extraDays);
+  return time.toISOString();
 }

@@ -10,7 +10,7 @@ import { words } from "./words";
 
 interface Props {
   value: Filter;
-  change: (part: Filter) => void;
+  onChange: (part: Filter) => void;
 }
 
 const { filter } = words;
@@ -26,15 +26,15 @@ const EMPTY_FILTER: Filter = {
   until: undefined,
 };
 
-export function Filters({ value, change }: Props) {
-  const shared = { value, change };
+export function Filters({ value, onChange }: Props) {
+  const shared = { value, onChange };
   return (
     <form
       aria-label={filter.title}
       onSubmit={(event) => event.preventDefault()}
       className="flex flex-wrap items-end gap-x-3 gap-y-2 border-b px-4 py-3 max-sm:px-3"
     >
-      <TextFilter {...shared} field="key" label={filter.key} hint={filter.keyHint} isFirst />
+      <TextFilter {...shared} field="key" label={filter.key} hint={filter.keyHint} isSearchTarget />
       <TextFilter
         {...shared}
         field="action"
@@ -43,19 +43,23 @@ export function Filters({ value, change }: Props) {
         help={filter.actionHelp}
       />
       <TextFilter {...shared} field="target" label={filter.target} hint={filter.targetHint} />
-      <SelectFilter {...shared} field="class" label={filter.class} of={filter.classes} />
-      <SelectFilter {...shared} field="outcome" label={filter.outcome} of={filter.outcomes} />
-      <TextFilter {...shared} field="from" label={filter.from} isDay />
-      <TextFilter {...shared} field="until" label={filter.until} isDay />
+      <SelectFilter {...shared} field="class" label={filter.class} options={filter.classes} />
+      <SelectFilter {...shared} field="outcome" label={filter.outcome} options={filter.outcomes} />
+      <TextFilter {...shared} field="from" label={filter.from} isDate />
+      <TextFilter {...shared} field="until" label={filter.until} isDate />
       {value.requestId && (
-        <Button onClick={() => change({ requestId: undefined })} className="max-w-full">
+        <Button onClick={() => onChange({ requestId: undefined })} className="max-w-full">
           {filter.request}{" "}
-          <UntrustedText fit="lines" of={value.requestId} className="line-clamp-1 font-mono" />
+          <UntrustedText
+            truncate="lines"
+            text={value.requestId}
+            className="line-clamp-1 font-mono"
+          />
           <X />
         </Button>
       )}
       {isFiltered(value) && (
-        <Button kind="bare" onClick={() => change(EMPTY_FILTER)}>
+        <Button kind="ghost" onClick={() => onChange(EMPTY_FILTER)}>
           {filter.clear}
         </Button>
       )}
@@ -72,17 +76,26 @@ interface TextFilterProps extends FilterFieldProps {
   hint?: string;
   /** A tooltip that is longer than the placeholder. */
   help?: string;
-  isDay?: boolean;
+  isDate?: boolean;
   /** Whether the `/` shortcut focuses this field. */
-  isFirst?: boolean;
+  isSearchTarget?: boolean;
 }
 
 /** Text filter that applies on Enter or blur, to avoid a request per keystroke. */
-function TextFilter({ value, change, field, label, hint, help, isDay, isFirst }: TextFilterProps) {
+function TextFilter({
+  value,
+  onChange,
+  field,
+  label,
+  hint,
+  help,
+  isDate,
+  isSearchTarget,
+}: TextFilterProps) {
   const id = useId();
   const current = value[field] ?? "";
-  const take = (text: string) => {
-    if (text.trim() !== current) change({ [field]: text.trim() || undefined });
+  const applyValue = (text: string) => {
+    if (text.trim() !== current) onChange({ [field]: text.trim() || undefined });
   };
   return (
     <div className="grid min-w-0 gap-0.5 max-sm:flex-[1_1_40%]">
@@ -93,15 +106,15 @@ function TextFilter({ value, change, field, label, hint, help, isDay, isFirst }:
         // Remount when the URL changes in another way, such as with the Back button.
         key={current}
         id={id}
-        type={isDay ? "date" : "text"}
+        type={isDate ? "date" : "text"}
         defaultValue={current}
         title={help ?? hint}
         placeholder={hint}
-        data-search={isFirst ? "" : undefined}
-        className={isDay ? "" : "sm:w-36"}
-        onBlur={(event) => take(event.target.value)}
+        data-search={isSearchTarget ? "" : undefined}
+        className={isDate ? "" : "sm:w-36"}
+        onBlur={(event) => applyValue(event.target.value)}
         onKeyDown={(event) => {
-          if (event.key === "Enter") take(event.currentTarget.value);
+          if (event.key === "Enter") applyValue(event.currentTarget.value);
         }}
         autoComplete="off"
         spellCheck={false}
@@ -112,11 +125,11 @@ function TextFilter({ value, change, field, label, hint, help, isDay, isFirst }:
 
 function SelectFilter({
   value,
-  change,
+  onChange,
   field,
   label,
-  of,
-}: FilterFieldProps & { of: Record<string, string> }) {
+  options,
+}: FilterFieldProps & { options: Record<string, string> }) {
   const id = useId();
   return (
     <div className="grid min-w-0 gap-0.5 max-sm:flex-[1_1_40%]">
@@ -127,9 +140,9 @@ function SelectFilter({
         id={id}
         value={value[field] ?? ""}
         className="max-sm:w-full"
-        onChange={(event) => change({ [field]: event.target.value || undefined })}
+        onChange={(event) => onChange({ [field]: event.target.value || undefined })}
       >
-        {Object.entries(of).map(([choice, name]) => (
+        {Object.entries(options).map(([choice, name]) => (
           <option key={choice} value={choice}>
             {name}
           </option>

@@ -9,11 +9,11 @@ export async function* readLines(
   let rest = "";
   try {
     for (;;) {
-      const piece = await reader?.read();
-      if (!piece || piece.done) break;
-      const whole = (rest + decoder.decode(piece.value, { stream: true })).split("\n");
-      rest = whole.pop() ?? "";
-      yield whole.filter((line) => line !== "");
+      const chunk = await reader?.read();
+      if (!chunk || chunk.done) break;
+      const lines = (rest + decoder.decode(chunk.value, { stream: true })).split("\n");
+      rest = lines.pop() ?? "";
+      yield lines.filter((line) => line !== "");
     }
     if (rest !== "") yield [rest];
   } finally {

@@ -1,13 +1,13 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { answers } from "@/demo/answers/audit";
 import { MockApiError } from "@/demo/control-plane";
+import { handlers } from "@/demo/handlers/audit";
 import { visit } from "@/demo/visit";
 
 describe("the page of the audit log", () => {
   it("has its filter in the address", async () => {
-    const { router } = await visit("/audit?key=ops-oncall", answers);
+    const { router } = await visit("/audit?key=ops-oncall", handlers);
     const action = await screen.findByLabelText<HTMLInputElement>("Action");
     expect(screen.getByLabelText<HTMLInputElement>("Actor").value).toBe("ops-oncall");
     await userEvent.type(action, "key.{Enter}");
@@ -18,7 +18,7 @@ describe("the page of the audit log", () => {
   });
 
   it("shows what a change removed and added", async () => {
-    await visit("/audit?entry=%221838%22", answers);
+    await visit("/audit?entry=%221838%22", handlers);
     expect((await screen.findByText("10.4.0.0/16")).closest("li")?.textContent).toContain("Added");
     expect(screen.getByText("50", { selector: "bdi" }).closest("li")?.textContent).toContain(
       "Removed",
@@ -26,7 +26,7 @@ describe("the page of the audit log", () => {
   });
 
   it("verifies the whole log", async () => {
-    await visit("/audit", answers);
+    await visit("/audit", handlers);
     await userEvent.click(await screen.findByRole("button", { name: "Verify log…" }));
     await userEvent.click(await screen.findByRole("button", { name: "Verify log" }));
     expect(await screen.findByText("Verified up to entry #1,842.", { selector: "b" })).toBeTruthy();

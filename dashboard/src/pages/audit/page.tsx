@@ -6,7 +6,7 @@ import { ScrollText } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useZone } from "@/format/times";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { DataTable } from "@/ui/data-table";
 import { ListDetailLayout } from "@/ui/list-detail-layout";
@@ -24,7 +24,7 @@ import { RecordedNames } from "./target-name";
 import { Verify } from "./verify";
 import { words } from "./words";
 
-const idOf = ({ seq }: AuditEntry) => String(seq);
+const getId = ({ seq }: AuditEntry) => String(seq);
 
 export function Audit() {
   const { region: _region, range: _range, entry, ...filter } = useSearch({ from: "/audit" });
@@ -32,38 +32,40 @@ export function Audit() {
   const [isVerifying, setVerifying] = useState(false);
   const [verified, setVerified] = useState<number>();
   const { zone } = useZone();
-  const list = useApiList("listAudit", toAuditParams(filter, zone), { every: 10 });
-  const known = { isFiltered: isFiltered(filter), hasMore: list.hasNextPage, verified };
-  const said = list.items && auditStatus({ ...known, entries: list.items });
+  const list = useApiList("listAudit", toAuditParams(filter, zone), { pollSeconds: 10 });
+  const context = { isFiltered: isFiltered(filter), hasMore: list.hasNextPage, verified };
+  const pageStatus = list.items && auditStatus({ ...context, entries: list.items });
   const names = useMemo(() => recordedNames(list.items ?? []), [list.items]);
-  const opened = list.items?.find((it) => idOf(it) === entry);
+  const selected = list.items?.find((candidate) => getId(candidate) === entry);
   const show = (change: Partial<typeof filter> & { entry?: string | undefined }) =>
     void navigate({ search: (search) => ({ ...search, ...change }), replace: true });
   return (
     <RecordedNames value={names}>
       <PageHeader
-        name={frame.pages.audit}
-        tone={said?.tone ?? "ok"}
-        sentence={said?.sentence}
-        detail={said?.detail}
+        name={shellWords.pages.audit}
+        tone={pageStatus?.tone ?? "ok"}
+        summary={pageStatus?.summary}
+        detail={pageStatus?.detail}
         actions={
           <>
             <Export filter={filter} />
-            <Button kind="main" onClick={() => setVerifying(true)}>
+            <Button kind="primary" onClick={() => setVerifying(true)}>
               {words.verify.open}
             </Button>
           </>
         }
       />
       <ListDetailLayout
-        openId={opened && idOf(opened)}
-        one={opened && <EntryPanel of={opened} close={() => show({ entry: undefined })} />}
+        openId={selected && getId(selected)}
+        detail={
+          selected && <EntryPanel entry={selected} close={() => show({ entry: undefined })} />
+        }
       >
         <Panel title={words.list}>
-          <Filters value={filter} change={show} />
+          <Filters value={filter} onChange={show} />
           <StateView
             query={{ ...list, data: list.items }}
-            what={words.theLog}
+            resourceName={words.logNoun}
             empty={(items) =>
               items.length === 0 && (
                 <EmptyState icon={ScrollText} title={words.none}>
@@ -77,16 +79,18 @@ export function Audit() {
                 label={words.list}
                 items={items}
                 columns={COLUMNS}
-                idOf={idOf}
-                open={(it) => show({ entry: idOf(it) === entry ? undefined : idOf(it) })}
+                getId={getId}
+                open={(candidate) =>
+                  show({ entry: getId(candidate) === entry ? undefined : getId(candidate) })
+                }
                 openId={entry}
-                more={list}
+                pagination={list}
               />
             )}
           </StateView>
         </Panel>
       </ListDetailLayout>
-      {isVerifying && <Verify close={() => setVerifying(false)} verified={setVerified} />}
+      {isVerifying && <Verify close={() => setVerifying(false)} onVerified={setVerified} />}
     </RecordedNames>
   );
 }

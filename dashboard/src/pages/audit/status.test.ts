@@ -24,7 +24,7 @@ describe("the sentence of the audit log", () => {
     const entries = [entry(1_842), entry(1_841), entry(1_840)];
     expect(auditStatus({ ...all, entries }, NOW)).toEqual({
       tone: "ok",
-      sentence: "Latest entry #1,842, 2 minutes ago",
+      summary: "Latest entry #1,842, 2 minutes ago",
       detail: "Entries #1,840 to #1,842 are loaded, and their hash chain has no gaps.",
     });
     expect(auditStatus({ ...all, entries, verified: 1_842 }, NOW).detail).toBe(
@@ -33,7 +33,7 @@ describe("the sentence of the audit log", () => {
   });
 
   it("says first that an entry is gone or another one", () => {
-    expect(auditStatus({ ...all, entries: [entry(9), entry(7)] }).sentence).toContain(
+    expect(auditStatus({ ...all, entries: [entry(9), entry(7)] }).summary).toContain(
       "#9 comes directly after entry #7",
     );
     const replaced = [entry(9), entry(8, { hash: "other" })];
@@ -44,7 +44,7 @@ describe("the sentence of the audit log", () => {
     const entries = [entry(9), entry(4, { outcome: "refused" })];
     expect(auditStatus({ entries, isFiltered: true, hasMore: false })).toEqual({
       tone: "ok",
-      sentence: "2 matching entries",
+      summary: "2 matching entries",
       detail: "1 entry records a rejected or failed action.",
     });
   });

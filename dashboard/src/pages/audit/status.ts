@@ -14,29 +14,35 @@ export interface AuditStatusInput {
   verified?: number | undefined;
 }
 
-const { say, broken } = words;
+const { statusText, chainErrors } = words;
 
 export function auditStatus(
   { entries, isFiltered, hasMore, verified }: AuditStatusInput,
   now = new Date(),
 ): PageStatus {
-  const proof = verified === undefined ? "" : say.verified(verified);
+  const verifiedNote = verified === undefined ? "" : statusText.verified(verified);
   if (isFiltered) {
-    if (entries.length === 0) return { tone: "ok", sentence: say.none };
-    const trouble = entries.filter(({ outcome }) => outcome !== "done").length;
-    const found = hasMore ? say.foundMore(entries.length) : say.found(entries.length);
-    return { tone: "ok", sentence: found, ...(trouble > 0 && { detail: say.trouble(trouble) }) };
+    if (entries.length === 0) return { tone: "ok", summary: statusText.none };
+    const failedCount = entries.filter(({ outcome }) => outcome !== "done").length;
+    const matchSummary = hasMore
+      ? statusText.foundMore(entries.length)
+      : statusText.found(entries.length);
+    return {
+      tone: "ok",
+      summary: matchSummary,
+      ...(failedCount > 0 && { detail: statusText.failures(failedCount) }),
+    };
   }
   const [latest] = entries;
   const first = entries.at(-1);
-  if (!latest || !first) return { tone: "ok", sentence: say.empty };
+  if (!latest || !first) return { tone: "ok", summary: statusText.empty };
   const gap = findChainBreak(entries);
-  if (gap) return { tone: "bad", sentence: gap };
+  if (gap) return { tone: "bad", summary: gap };
   const ago = latest.at ? formatRelative(new Date(latest.at), now) : "";
   return {
     tone: "ok",
-    sentence: say.latest(latest.seq, ago),
-    detail: proof || say.linked(first.seq, latest.seq),
+    summary: statusText.latest(latest.seq, ago),
+    detail: verifiedNote || statusText.linked(first.seq, latest.seq),
   };
 }
 
@@ -45,11 +51,11 @@ export function auditStatus(
  * hash.
  */
 function findChainBreak(entries: readonly AuditEntry[]): string | undefined {
-  for (const [at, entry] of entries.entries()) {
-    const before = entries[at + 1];
+  for (const [index, entry] of entries.entries()) {
+    const before = entries[index + 1];
     if (!before) return undefined;
-    if (before.seq !== entry.seq - 1) return broken.gap(before.seq, entry.seq);
-    if (before.hash !== entry.previous) return broken.replaced(entry.seq);
+    if (before.seq !== entry.seq - 1) return chainErrors.gap(before.seq, entry.seq);
+    if (before.hash !== entry.previous) return chainErrors.replaced(entry.seq);
   }
   return undefined;
 }

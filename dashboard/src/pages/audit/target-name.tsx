@@ -15,16 +15,16 @@ export const RecordedNames = createContext<ReadonlyMap<string, string>>(new Map(
 const LOOKUP_DELAY_MS = 200;
 const NAME_TTL_MS = 300_000;
 
-export function TargetName({ of: entry, isShort }: { of: AuditEntry; isShort?: boolean }) {
+export function TargetName({ entry, isShort }: { entry: AuditEntry; isShort?: boolean }) {
   const { text, lookup, others } = targetOf(entry);
   const name = useName(lookup) ?? text;
   const isGroup = name?.endsWith(words.target.shared);
   const full = others && !isGroup ? `${name} ${words.target.more(others)}` : name;
   if (!full) return null;
   return isShort ? (
-    <UntrustedText fit="lines" of={full} className="line-clamp-1" />
+    <UntrustedText truncate="lines" text={full} className="line-clamp-1" />
   ) : (
-    <UntrustedText of={full} />
+    <UntrustedText text={full} />
   );
 }
 

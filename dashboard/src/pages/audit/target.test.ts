@@ -29,8 +29,8 @@ it.each([
   [entry("purge", "chg_1", { ids: 40, first: "chg_1", last: "chg_9" }), "40 blobs"],
   [entry("origins", "chg_1"), "Origin pool"],
   [{ ...entry("pin", "SCOPE_MISSING"), outcome: "refused" }, "Reason: SCOPE_MISSING"],
-])("names the target from the entry itself (%#)", (of, text) => {
-  expect(targetOf(of)).toEqual({ text });
+])("names the target from the entry itself (%#)", (entry, text) => {
+  expect(targetOf(entry)).toEqual({ text });
 });
 
 it.each([
@@ -39,8 +39,8 @@ it.each([
   [entry("file.delete", "chg_1", { files: 1, some: ["fil_1"] }), { lookup: "fil_1" }],
   [entry("file.delete", "chg_1", { vault: "vlt_1" }), { lookup: "vlt_1" }],
   [entry("member.set", "vlt_1", { name: "press" }), { lookup: "vlt_1" }],
-])("looks up the object that the action applied to (%#)", (of, expected) => {
-  expect(targetOf(of)).toEqual({ text: expected.lookup, ...expected });
+])("looks up the object that the action applied to (%#)", (entry, expected) => {
+  expect(targetOf(entry)).toEqual({ text: expected.lookup, ...expected });
 });
 
 it("remembers the latest recorded name of an ID", () => {

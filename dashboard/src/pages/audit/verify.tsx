@@ -14,19 +14,19 @@ import { words } from "./words";
 
 interface Props {
   close: () => void;
-  verified: (seq: number) => void;
+  onVerified: (seq: number) => void;
 }
 
 interface VerifyProgress {
-  read: number;
-  whole?: VerifiedRange;
+  entriesRead: number;
+  verifiedRange?: VerifiedRange;
   problem?: Error;
 }
 
 const { verify } = words;
 
-export function Verify({ close, verified }: Props) {
-  const [found, setFound] = useState<VerifyProgress>();
+export function Verify({ close, onVerified }: Props) {
+  const [progress, setProgress] = useState<VerifyProgress>();
   const running = useRef<AbortController>(undefined);
   const client = useSession((session) => session.client);
   useEffect(() => () => running.current?.abort(), []);
@@ -35,28 +35,28 @@ export function Verify({ close, verified }: Props) {
     const { signal } = controller;
     running.current = controller;
     const chain = new ChainVerifier();
-    setFound({ read: 0 });
+    setProgress({ entriesRead: 0 });
     try {
       const { body } = await client.callRaw("exportAudit", { format: "jsonl" }, { signal });
       for await (const part of readLines(body)) {
-        for (const line of part) chain.follow(line);
-        setFound({ read: chain.entries });
+        for (const line of part) chain.verifyLine(line);
+        setProgress({ entriesRead: chain.entries });
       }
-      const whole = chain.end();
-      setFound({ read: chain.entries, whole });
-      verified(whole.last);
+      const verifiedRange = chain.end();
+      setProgress({ entriesRead: chain.entries, verifiedRange });
+      onVerified(verifiedRange.last);
     } catch (problem) {
-      if (!signal.aborted) setFound({ read: chain.entries, problem: problem as Error });
+      if (!signal.aborted) setProgress({ entriesRead: chain.entries, problem: problem as Error });
     }
   };
-  const isRunning = found && !found.whole && !found.problem;
+  const isRunning = progress && !progress.verifiedRange && !progress.problem;
   const actions = (
     <>
-      <Button kind="bare" onClick={close}>
+      <Button kind="ghost" onClick={close}>
         {isRunning ? verify.stop : verify.close}
       </Button>
-      {!found?.whole && (
-        <Button kind="main" disabled={isRunning} onClick={() => void run()}>
+      {!progress?.verifiedRange && (
+        <Button kind="primary" disabled={isRunning} onClick={() => void run()}>
           {verify.action}
         </Button>
       )}
@@ -65,28 +65,28 @@ export function Verify({ close, verified }: Props) {
   return (
     <Dialog isOpen close={close} title={verify.title} actions={actions}>
       <p>{verify.detail}</p>
-      {isRunning && <p role="status">{verify.read(found.read)}</p>}
-      {found?.problem && <Problem of={found.problem} />}
-      {found?.whole && <Result of={found.whole} />}
+      {isRunning && <p role="status">{verify.progress(progress.entriesRead)}</p>}
+      {progress?.problem && <Problem error={progress.problem} />}
+      {progress?.verifiedRange && <Result range={progress.verifiedRange} />}
     </Dialog>
   );
 }
 
-function Problem({ of }: { of: Error }) {
+function Problem({ error }: { error: Error }) {
   return (
     <ErrorNotice
-      error={of}
-      title={of instanceof BrokenChainError ? verify.broken : verify.failed}
+      error={error}
+      title={error instanceof BrokenChainError ? verify.broken : verify.failed}
     />
   );
 }
 
-function Result({ of: { first, last, signedAt } }: { of: VerifiedRange }) {
+function Result({ range: { first, last, signedAt } }: { range: VerifiedRange }) {
   const at = withZone(`${formatDate(signedAt)} ${formatClock(signedAt, { seconds: true })}`);
   return (
     <>
       <Notice>
-        <b>{verify.whole(last)}.</b> {verify.wholeDetail(first, at)}
+        <b>{verify.verified(last)}.</b> {verify.verifiedDetail(first, at)}
       </Notice>
       <p className="text-muted-foreground">{verify.signature}</p>
       <CopyLine>wcdn audit verify audit.jsonl</CopyLine>

@@ -7,16 +7,16 @@ const number = (seq: number) => `#${seq.toLocaleString("en")}`;
 export const words = translated({
   en: {
     list: "Entries",
-    theLog: "the audit log",
+    logNoun: "the audit log",
     columns: {
       seq: "Entry",
       at: "Time",
-      who: "Actor",
+      actor: "Actor",
       action: "Action",
       target: "Target",
       address: "IP address",
     },
-    program: "System",
+    system: "System",
     unauthenticated: "Unauthenticated client",
     outcomes: { done: "Succeeded", refused: "Rejected", failed: "Failed" },
     times: (count: number) => `${count.toLocaleString("en")} times`,
@@ -58,11 +58,11 @@ export const words = translated({
     noneDetail: "Try a wider date range or fewer filters.",
     export: "Export log",
     formats: { jsonl: "JSON Lines (verifiable)", csv: "CSV (for spreadsheets)" },
-    notExported: "Could not export the audit log",
+    exportFailed: "Could not export the audit log",
     entry: {
       title: (seq: number) => `Entry ${number(seq)}`,
       at: "Time",
-      who: "Actor",
+      actor: "Actor",
       keyId: "API key ID",
       address: "IP address",
       target: "Target",
@@ -73,12 +73,12 @@ export const words = translated({
       hash: "Hash",
       previous: "Previous hash",
       sameTarget: "Filter by target",
-      same: "Filter by request",
+      sameRequest: "Filter by request",
       changed: "Changes",
-      nothing: "No fields changed.",
+      noChanges: "No fields changed.",
       removed: "Removed",
       added: "Added",
-      more: "Details",
+      details: "Details",
       /** Labels for the detail fields whose names do not explain them. */
       fields: {
         ids: "Number of blobs",
@@ -95,30 +95,30 @@ export const words = translated({
       action: "Verify log",
       stop: "Stop",
       close: "Close",
-      read: (entries: number) => `${plural(entries, "# entry", "# entries")} checked…`,
-      whole: (seq: number) => `Verified up to entry ${number(seq)}`,
-      wholeDetail: (first: number, at: string) =>
+      progress: (entries: number) => `${plural(entries, "# entry", "# entries")} checked…`,
+      verified: (seq: number) => `Verified up to entry ${number(seq)}`,
+      verifiedDetail: (first: number, at: string) =>
         `From entry ${number(first)} onward, no entries were modified, removed or reordered. The audit log was signed on ${at}.`,
       signature:
         "Your browser does not verify the audit log's signature. To verify the signature offline, export the log as JSON Lines and run:",
       broken: "Verification failed",
       failed: "Could not download the audit log",
     },
-    broken: {
-      changed: (seq: number) =>
+    chainErrors: {
+      modified: (seq: number) =>
         `Entry ${number(seq)} was modified: its hash does not match its content`,
       gap: (after: number, seq: number) =>
         `Entry ${number(seq)} comes directly after entry ${number(after)}: entries were removed or reordered`,
       replaced: (seq: number) =>
         `Entry ${number(seq)} does not link to the previous entry's hash: one of the two entries was replaced`,
-      begins: (seq: number) =>
+      missingStart: (seq: number) =>
         `The log begins at entry ${number(seq)}: earlier entries were removed`,
-      ends: (seq: number) =>
+      headMismatch: (seq: number) =>
         `The log ends at entry ${number(seq)}, but its signature was made for a different last entry`,
       noHead: "The log was truncated: its final signature is missing",
-      line: (line: number) => `Line ${line.toLocaleString("en")} is not a valid audit entry`,
+      invalidLine: (line: number) => `Line ${line.toLocaleString("en")} is not a valid audit entry`,
     },
-    say: {
+    statusText: {
       empty: "No entries yet",
       latest: (seq: number, ago: string) => `Latest entry ${number(seq)}${ago && `, ${ago}`}`,
       linked: (first: number, last: number) =>
@@ -127,7 +127,7 @@ export const words = translated({
       none: "No matching entries",
       found: (count: number) => plural(count, "1 matching entry", "# matching entries"),
       foundMore: (count: number) => `More than ${count.toLocaleString("en")} matching entries`,
-      trouble: (count: number) =>
+      failures: (count: number) =>
         `${plural(count, "1 entry records", "# entries record")} a rejected or failed action.`,
     },
   },

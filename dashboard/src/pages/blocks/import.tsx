@@ -23,33 +23,33 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
   const [list, setList] = useState("");
   const [reason, setReason] = useState("");
   const [isTooLarge, setTooLarge] = useState(false);
-  const [found, setFound] = useState<Imported>();
-  const told = useReceiptToast();
-  const load = useApiMutation("importBlocks", { outdates: ["listBlocks", "explain"] });
-  const leave = () => {
+  const [preview, setPreview] = useState<Imported>();
+  const showReceiptToast = useReceiptToast();
+  const importMutation = useApiMutation("importBlocks", { invalidates: ["listBlocks", "explain"] });
+  const handleClose = () => {
     setList("");
     setReason("");
     setTooLarge(false);
-    setFound(undefined);
-    load.reset();
+    setPreview(undefined);
+    importMutation.reset();
     close();
   };
-  const takes = { body: list, ...(reason.trim() && { reason: reason.trim() }) };
-  const line = (lenient: boolean) =>
+  const params = { body: list, ...(reason.trim() && { reason: reason.trim() }) };
+  const buildCommand = (lenient: boolean) =>
     wcdn("blocks import", ["FILE"], { reason: reason.trim() || undefined, lenient });
-  const count = () =>
+  const runDryRun = () =>
     // Lenient mode counts the invalid lines instead of failing on the first.
-    load.mutate({ ...takes, dryRun: true, lenient: true }, { onSuccess: setFound });
+    importMutation.mutate({ ...params, dryRun: true, lenient: true }, { onSuccess: setPreview });
   const run = (lenient: boolean) =>
-    load.mutate(
-      { ...takes, lenient },
+    importMutation.mutate(
+      { ...params, lenient },
       {
         onSuccess: ({ blocked, changes }) => {
           const last = changes.at(-1);
-          if (last) told(words.done(blocked), last);
-          leave();
+          if (last) showReceiptToast(words.done(blocked), last);
+          handleClose();
         },
-        onError: () => setFound(undefined),
+        onError: () => setPreview(undefined),
       },
     );
   const read = async (file: File | undefined) => {
@@ -58,26 +58,30 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
   };
   const actions = (
     <>
-      <Button kind="bare" onClick={leave}>
+      <Button kind="ghost" onClick={handleClose}>
         {words.cancel}
       </Button>
-      <Button kind="main" disabled={list.trim() === "" || load.isPending} onClick={count}>
-        {words.count}
+      <Button
+        kind="primary"
+        disabled={list.trim() === "" || importMutation.isPending}
+        onClick={runDryRun}
+      >
+        {words.review}
       </Button>
     </>
   );
-  if (found && isOpen)
+  if (preview && isOpen)
     return (
       <ConfirmImport
-        found={found}
-        close={() => setFound(undefined)}
+        preview={preview}
+        close={() => setPreview(undefined)}
         run={run}
-        isRunning={load.isPending}
-        line={line}
+        isRunning={importMutation.isPending}
+        buildCommand={buildCommand}
       />
     );
   return (
-    <Dialog isOpen={isOpen} close={leave} title={words.new} actions={actions} wide>
+    <Dialog isOpen={isOpen} close={handleClose} title={words.new} actions={actions} wide>
       <Field label={words.list} hint={words.listHint}>
         {(control) => (
           <TextArea
@@ -100,64 +104,67 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
           />
         )}
       </Field>
-      <Field label={words.otherwise} hint={words.otherwiseHint}>
+      <Field label={words.defaultReason} hint={words.defaultReasonHint}>
         {(control) => (
           <Input {...control} value={reason} onChange={(event) => setReason(event.target.value)} />
         )}
       </Field>
-      <CopyLine>{line(false)}</CopyLine>
-      {load.error && <ErrorNotice error={load.error} title={words.failed} />}
+      <CopyLine>{buildCommand(false)}</CopyLine>
+      {importMutation.error && <ErrorNotice error={importMutation.error} title={words.failed} />}
     </Dialog>
   );
 }
 
 interface ConfirmImportProps {
-  found: Imported;
+  preview: Imported;
   close: () => void;
   run: (lenient: boolean) => void;
   isRunning: boolean;
-  line: (lenient: boolean) => string;
+  buildCommand: (lenient: boolean) => string;
 }
 
-function ConfirmImport({ found, close, run, isRunning, line }: ConfirmImportProps) {
-  const { blocked, already, allowed, damaged, damagedLines, notServed } = found;
+function ConfirmImport({ preview, close, run, isRunning, buildCommand }: ConfirmImportProps) {
+  const { blocked, already, allowed, damaged, damagedLines, notServed } = preview;
   const [isLenient, setLenient] = useState(false);
-  const elsewhere = notServed.hashed + notServed.ipfs + notServed.ipns;
+  const notServedCount = notServed.hashed + notServed.ipfs + notServed.ipns;
   const isDone = blocked === 0;
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={isDone ? words.nothingNew : words.sure(blocked)}
-      action={isDone ? words.back : words.run(blocked)}
-      run={() => (isDone ? close() : run(isLenient))}
+      title={isDone ? words.nothingNew : words.confirmTitle(blocked)}
+      confirmLabel={isDone ? words.back : words.confirmAction(blocked)}
+      onConfirm={() => (isDone ? close() : run(isLenient))}
       isRunning={isRunning || (!isDone && damaged > 0 && !isLenient)}
-      harms={!isDone}
-      {...(!isDone && { line: line(isLenient) })}
-      reach={[
-        [words.reach.new, formatInteger(blocked)],
-        [words.reach.already, formatInteger(already)],
-        [words.reach.damaged, formatInteger(damaged)],
+      isDestructive={!isDone}
+      {...(!isDone && { command: buildCommand(isLenient) })}
+      impact={[
+        [words.impact.new, formatInteger(blocked)],
+        [words.impact.alreadyBlocked, formatInteger(already)],
+        [words.impact.invalid, formatInteger(damaged)],
       ]}
     >
       <div className="grid gap-2">
         {!isDone && <p>{words.effect}</p>}
-        {elsewhere > 0 && <p>{words.notServed(elsewhere)}</p>}
+        {notServedCount > 0 && <p>{words.notServed(notServedCount)}</p>}
         {allowed > 0 && <p>{words.allowed(allowed)}</p>}
         {damaged > 0 && (
           <>
-            <ul aria-label={words.damaged} className="max-h-40 overflow-auto rounded-sm border">
+            <ul
+              aria-label={words.invalidLines}
+              className="max-h-40 overflow-auto rounded-sm border"
+            >
               {damagedLines.map(({ number, problem, text }) => (
                 <li key={number} className="border-b px-2 py-1 text-xs last:border-b-0">
                   <b>{words.line(number)}</b> {problem}
                   <span className="block font-mono text-muted-foreground">
-                    <UntrustedText of={text} />
+                    <UntrustedText text={text} />
                   </span>
                 </li>
               ))}
             </ul>
             {!isDone && (
-              <LabeledCheckbox checked={isLenient} change={setLenient}>
+              <LabeledCheckbox checked={isLenient} onCheckedChange={setLenient}>
                 {words.lenient(damaged)}
               </LabeledCheckbox>
             )}

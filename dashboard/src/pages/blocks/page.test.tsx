@@ -7,12 +7,12 @@ const ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
 describe("the page of blocks", () => {
   it("tells of a list what it would do, and leaves out damaged lines only if told to", async () => {
-    const asked = vi.fn();
+    const dialog = vi.fn();
     const counts = { lines: 2, already: 0, allowed: 0, changes: [] };
     await visit("/blocks", {
       listBlocks: () => ({ items: [] }),
-      importBlocks: ({ body, ...how }) => {
-        asked(how);
+      importBlocks: ({ body, ...options }) => {
+        dialog(options);
         return {
           ...counts,
           blocked: 1,
@@ -27,13 +27,13 @@ describe("the page of blocks", () => {
     await user.click(screen.getByLabelText(/^IDs or URLs/));
     await user.paste(`${ID} court order\n<script>`);
     await user.click(screen.getByRole("button", { name: "Review blocks" }));
-    const sure = await screen.findByRole("dialog", { name: "Block 1 ID?" });
-    const run = within(sure).getByRole<HTMLButtonElement>("button", { name: "Block 1 ID" });
-    expect(within(sure).getByText("<script>")).toBeTruthy();
+    const confirmation = await screen.findByRole("dialog", { name: "Block 1 ID?" });
+    const run = within(confirmation).getByRole<HTMLButtonElement>("button", { name: "Block 1 ID" });
+    expect(within(confirmation).getByText("<script>")).toBeTruthy();
     expect(run.disabled).toBe(true);
-    await user.click(within(sure).getByRole("checkbox", { name: "Skip the invalid line" }));
+    await user.click(within(confirmation).getByRole("checkbox", { name: "Skip the invalid line" }));
     await user.click(run);
-    await vi.waitFor(() => expect(asked).toHaveBeenLastCalledWith({ lenient: "true" }));
-    expect(asked.mock.calls[0]).toEqual([{ dryRun: "true", lenient: "true" }]);
+    await vi.waitFor(() => expect(dialog).toHaveBeenLastCalledWith({ lenient: "true" }));
+    expect(dialog.mock.calls[0]).toEqual([{ dryRun: "true", lenient: "true" }]);
   });
 });

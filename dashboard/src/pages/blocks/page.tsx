@@ -7,7 +7,7 @@ import { useMemo, useState } from "react";
 import { useApiList, useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Id } from "@/ui/copy";
@@ -26,41 +26,44 @@ const route = getRouteApi("/blocks");
 
 export function Blocks() {
   const { id } = route.useSearch();
-  const [sought, setSought] = useState(id ?? "");
+  const [searchText, setSought] = useState(id ?? "");
   const [isBlocking, setBlocking] = useState(false);
-  const [leaving, setLeaving] = useState<Block>();
-  const mayUnblock = useCanCall("unblock");
-  const mayBlock = useCanCall("importBlocks");
+  const [pendingRemoval, setPendingRemoval] = useState<Block>();
+  const canUnblock = useCanCall("unblock");
+  const canBlock = useCanCall("importBlocks");
   const blocks = useApiList("listBlocks", { limit: 1_000 });
-  const found = useMemo(() => find(blocks.items, sought), [blocks.items, sought]);
-  const columns = useMemo(() => columnsWith(mayUnblock ? setLeaving : undefined), [mayUnblock]);
-  const told = useReceiptToast();
+  const found = useMemo(() => find(blocks.items, searchText), [blocks.items, searchText]);
+  const columns = useMemo(
+    () => columnsWith(canUnblock ? setPendingRemoval : undefined),
+    [canUnblock],
+  );
+  const showReceiptToast = useReceiptToast();
   const unblock = useApiMutation("unblock", {
-    outdates: ["listBlocks", "explain"],
-    failed: words.notUnblocked,
+    invalidates: ["listBlocks", "explain"],
+    errorMessage: words.unblockFailed,
   });
-  const none =
-    sought === "" ? (
+  const emptyState =
+    searchText === "" ? (
       <EmptyState
         icon={Ban}
         title={words.none}
-        line={'wcdn block ID --reason "court order" --wait'}
+        command={'wcdn block ID --reason "court order" --wait'}
       >
         {words.noneDetail}
       </EmptyState>
     ) : (
-      <EmptyState icon={Ban} title={words.nothingSo}>
-        {blocks.hasNextPage && words.nothingYet}
+      <EmptyState icon={Ban} title={words.noMatches}>
+        {blocks.hasNextPage && words.partialSearchNote}
       </EmptyState>
     );
   return (
     <>
       <PageHeader
-        name={frame.pages.blocks}
+        name={shellWords.pages.blocks}
         {...blocksStatus(blocks.items, blocks.hasNextPage)}
         actions={
-          mayBlock && (
-            <Button kind="main" onClick={() => setBlocking(true)}>
+          canBlock && (
+            <Button kind="primary" onClick={() => setBlocking(true)}>
               <Plus /> {words.new}
             </Button>
           )
@@ -72,7 +75,7 @@ export function Blocks() {
           <SearchField
             aria-label={words.search}
             placeholder={words.search}
-            value={sought}
+            value={searchText}
             onChange={(event) => setSought(event.target.value)}
             className="w-60 max-w-full"
           />
@@ -80,45 +83,45 @@ export function Blocks() {
       >
         <StateView
           query={{ ...blocks, data: found }}
-          what={words.theBlocks}
-          empty={(found) => found.length === 0 && none}
+          resourceName={words.blocksNoun}
+          empty={(found) => found.length === 0 && emptyState}
         >
           {(found) => (
             <DataTable
-              label={frame.pages.blocks}
+              label={shellWords.pages.blocks}
               items={found}
               columns={columns}
-              idOf={(block) => block.id}
+              getId={(block) => block.id}
               openId={id}
-              more={blocks}
+              pagination={blocks}
             />
           )}
         </StateView>
       </Panel>
-      {mayBlock && <ImportBlocks isOpen={isBlocking} close={() => setBlocking(false)} />}
-      {leaving && (
+      {canBlock && <ImportBlocks isOpen={isBlocking} close={() => setBlocking(false)} />}
+      {pendingRemoval && (
         <ConfirmDialog
           isOpen
-          close={() => setLeaving(undefined)}
-          title={words.unblockSure}
-          action={words.unblock}
+          close={() => setPendingRemoval(undefined)}
+          title={words.unblockTitle}
+          confirmLabel={words.unblock}
           isRunning={unblock.isPending}
-          run={() =>
+          onConfirm={() =>
             unblock.mutate(
-              { id: leaving.id },
+              { id: pendingRemoval.id },
               {
-                onSuccess: ({ change }) => told(words.unblocked, change),
-                onSettled: () => setLeaving(undefined),
+                onSuccess: ({ change }) => showReceiptToast(words.unblocked, change),
+                onSettled: () => setPendingRemoval(undefined),
               },
             )
           }
-          line={`wcdn unblock ${leaving.id} --wait`}
+          command={`wcdn unblock ${pendingRemoval.id} --wait`}
         >
           <p>
-            <Id of={leaving.id} />
-            {leaving.reason && (
+            <Id value={pendingRemoval.id} />
+            {pendingRemoval.reason && (
               <span className="block">
-                <UntrustedText of={leaving.reason} />
+                <UntrustedText text={pendingRemoval.reason} />
               </span>
             )}
           </p>
@@ -130,8 +133,10 @@ export function Blocks() {
 }
 
 /** Filters the loaded blocks by ID or reason. */
-function find(blocks: Block[] | undefined, sought: string): Block[] | undefined {
-  const text = sought.trim().toLowerCase();
+function find(blocks: Block[] | undefined, searchText: string): Block[] | undefined {
+  const text = searchText.trim().toLowerCase();
   if (text === "") return blocks;
-  return blocks?.filter((it) => `${it.id}\n${it.reason ?? ""}`.toLowerCase().includes(text));
+  return blocks?.filter((block) =>
+    `${block.id}\n${block.reason ?? ""}`.toLowerCase().includes(text),
+  );
 }

@@ -10,7 +10,7 @@ describe("the sentence of blocks", () => {
       block("ops", "2026-12-21T02:51:00Z"),
     ];
     expect(blocksStatus(blocks, false, new Date("2026-12-22T03:12:00Z"))).toEqual({
-      sentence: "2 IDs blocked",
+      summary: "2 IDs blocked",
       detail:
         "Edges return HTTP 451 for blocked IDs. The latest block was added by trust-desk 21 minutes ago.",
     });
@@ -18,8 +18,8 @@ describe("the sentence of blocks", () => {
 
   it("does not call the latest what may not be", () => {
     expect(blocksStatus([block("ops", "2026-12-21T02:51:00Z")], true)).toEqual({
-      sentence: "More than 1 ID blocked",
+      summary: "More than 1 ID blocked",
     });
-    expect(blocksStatus([]).sentence).toBe("0 IDs blocked");
+    expect(blocksStatus([]).summary).toBe("0 IDs blocked");
   });
 });

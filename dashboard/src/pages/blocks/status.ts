@@ -5,11 +5,11 @@ import { formatRelative } from "@/format/times";
 import { words } from "./words";
 
 export interface BlocksStatus {
-  sentence: string;
+  summary: string;
   detail?: string;
 }
 
-const { say } = words;
+const { statusText } = words;
 
 /** Summarizes the loaded blocks. The latest block is unknown while there are more pages. */
 export function blocksStatus(
@@ -17,15 +17,15 @@ export function blocksStatus(
   hasMore = false,
   now = new Date(),
 ): BlocksStatus {
-  if (!blocks) return { sentence: say.unknown };
-  if (blocks.length === 0) return { sentence: say.none };
-  const sentence = say.some(blocks.length, hasMore);
-  const timed = blocks.filter(({ blockedAt }) => blockedAt);
-  if (hasMore || timed.length === 0) return { sentence };
-  const latest = timed.reduce((a, b) => (blockedAtMs(b) > blockedAtMs(a) ? b : a));
+  if (!blocks) return { summary: statusText.loading };
+  if (blocks.length === 0) return { summary: statusText.none };
+  const summary = statusText.count(blocks.length, hasMore);
+  const timestamped = blocks.filter(({ blockedAt }) => blockedAt);
+  if (hasMore || timestamped.length === 0) return { summary };
+  const latest = timestamped.reduce((a, b) => (blockedAtMs(b) > blockedAtMs(a) ? b : a));
   return {
-    sentence,
-    detail: say.latest(latest.by, formatRelative(new Date(blockedAtMs(latest)), now)),
+    summary,
+    detail: statusText.latest(latest.by, formatRelative(new Date(blockedAtMs(latest)), now)),
   };
 }
 

@@ -12,18 +12,18 @@ import { words } from "./words";
 /** Shows the actions that the key may perform. Renders nothing if there are none. */
 export function Actions(props: ActionProps) {
   const { blocked, pinned } = props.explanation;
-  const mayPreload = useCanCall("preload");
-  const mayPin = useCanCall(pinned ? "unpin" : "pin");
-  const mayPurge = useCanCall("purgeOne");
-  const mayBlock = useCanCall(blocked ? "unblock" : "block");
-  if (!mayPreload && !mayPin && !mayPurge && !mayBlock) return null;
+  const canPreload = useCanCall("preload");
+  const canPin = useCanCall(pinned ? "unpin" : "pin");
+  const canPurge = useCanCall("purgeOne");
+  const canBlock = useCanCall(blocked ? "unblock" : "block");
+  if (!canPreload && !canPin && !canPurge && !canBlock) return null;
   return (
-    <Panel title={words.can}>
+    <Panel title={words.actions}>
       <ul className="divide-y">
-        {mayPreload && !blocked && <PreloadAction {...props} />}
-        {mayPin && <PinAction {...props} />}
-        {mayPurge && <PurgeAction {...props} />}
-        {mayBlock && <BlockAction {...props} />}
+        {canPreload && !blocked && <PreloadAction {...props} />}
+        {canPin && <PinAction {...props} />}
+        {canPurge && <PurgeAction {...props} />}
+        {canBlock && <BlockAction {...props} />}
       </ul>
     </Panel>
   );

@@ -17,21 +17,30 @@ const MAX_FILES = 20;
 /** Fetches the files that use a blob. Sends no request if `id` is undefined. */
 export function useBlobFiles(id: string | undefined): BlobFiles {
   const enabled = useCanCall("listFiles") && id !== undefined;
-  const asked = { blobId: id ?? "", limit: MAX_FILES };
-  const present = useApiQuery("listFiles", asked, { every: 30, enabled });
-  const trashed = useApiQuery("listFiles", { ...asked, trashed: true }, { every: 30, enabled });
-  const isKnown = id !== undefined && present.data !== undefined && trashed.data !== undefined;
-  const files = isKnown ? [...present.data.items, ...trashed.data.items] : undefined;
+  const params = { blobId: id ?? "", limit: MAX_FILES };
+  const active = useApiQuery("listFiles", params, { pollSeconds: 30, enabled });
+  const trashed = useApiQuery(
+    "listFiles",
+    { ...params, trashed: true },
+    { pollSeconds: 30, enabled },
+  );
+  const isLoaded = id !== undefined && active.data !== undefined && trashed.data !== undefined;
+  const files = isLoaded ? [...active.data.items, ...trashed.data.items] : undefined;
   const current = files?.find((file) => isStoredIn(file, id));
   // No file has the blob as its current version, so search an older file's history.
-  const former = current ? undefined : files?.[0]?.id;
-  const mayLookBack = useCanCall("listVersions") && former !== undefined;
-  const versions = useApiQuery("listVersions", { id: former ?? "" }, { enabled: mayLookBack });
+  const previous = current ? undefined : files?.[0]?.id;
+  const canListVersions = useCanCall("listVersions") && previous !== undefined;
+  const versions = useApiQuery(
+    "listVersions",
+    { id: previous ?? "" },
+    { enabled: canListVersions },
+  );
   return {
     files,
-    hasMore: Boolean(present.data?.next || trashed.data?.next),
+    hasMore: Boolean(active.data?.next || trashed.data?.next),
     version:
-      current ?? (former ? versions.data?.items.find((it) => isStoredIn(it, id)) : undefined),
+      current ??
+      (previous ? versions.data?.items.find((version) => isStoredIn(version, id)) : undefined),
   };
 }
 

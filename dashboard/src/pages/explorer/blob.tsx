@@ -6,7 +6,7 @@ import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { useView } from "@/api/view";
 import { isServing } from "@/format/nodes";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
@@ -29,8 +29,8 @@ interface Props {
 
 export function ExploredBlob({ id, isPatch, file }: Props) {
   const { region } = useView();
-  const query = useApiQuery("explain", { id }, { every: 10 });
-  const nodes = useApiQuery("listNodes", {}, { every: 30, enabled: useCanCall("listNodes") });
+  const query = useApiQuery("explain", { id }, { pollSeconds: 10 });
+  const nodes = useApiQuery("listNodes", {}, { pollSeconds: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   const nearest = serving.find((node) => !region || node.region === region) ?? serving[0];
   const path = `/cdn/${id}`;
@@ -38,15 +38,15 @@ export function ExploredBlob({ id, isPatch, file }: Props) {
   const explanation = query.data;
   const stored = useBlobFiles(file ? undefined : id);
   const version = file ?? stored.version;
-  const { say } = words;
-  const said = explanation
+  const { statusText } = words;
+  const pageStatus = explanation
     ? explorerStatus({ explanation, isPatch, file, version })
-    : { sentence: query.error ? say.unreadable : say.reading };
+    : { summary: query.error ? statusText.lookupFailed : statusText.loading };
   return (
     <>
       <PageHeader
-        name={frame.pages.explorer}
-        {...said}
+        name={shellWords.pages.explorer}
+        {...pageStatus}
         actions={
           url &&
           !explanation?.blocked && (
@@ -75,7 +75,7 @@ export function ExploredBlob({ id, isPatch, file }: Props) {
         </Columns>
       ) : (
         <Panel>
-          <StateView query={query} what={words.theBlob}>
+          <StateView query={query} resourceName={words.blobNoun}>
             {() => null}
           </StateView>
         </Panel>

@@ -19,7 +19,7 @@ export function CacheStatus({ explanation }: { explanation: Explanation }) {
   const regions = [...new Set(nodes.map((node) => node.region))].sort();
   const { inMemory } = summarizeCache({ nodes });
   return (
-    <Panel title={words.where} note={words.whereNote(inMemory, nodes.length)}>
+    <Panel title={words.cacheStatus} note={words.cacheStatusNote(inMemory, nodes.length)}>
       <div className="grid grid-cols-[repeat(auto-fit,minmax(150px,1fr))] gap-px overflow-hidden rounded-b-md bg-border">
         {regions.map((name) => (
           <Region key={name} name={name} nodes={nodes.filter((node) => node.region === name)} />
@@ -30,7 +30,7 @@ export function CacheStatus({ explanation }: { explanation: Explanation }) {
 }
 
 function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
-  const shown = [...nodes].sort((a, b) => rank(a) - rank(b)).slice(0, MAX_NODES_SHOWN);
+  const visible = [...nodes].sort((a, b) => rank(a) - rank(b)).slice(0, MAX_NODES_SHOWN);
   const hasRedis = nodes.some(({ holding }) => holding?.tier === "redis");
   return (
     <section aria-label={name} className="bg-card px-4 py-2.5 max-sm:px-3">
@@ -39,13 +39,13 @@ function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
         {hasRedis && <Badge className="text-xs font-normal">{words.inRedis}</Badge>}
       </h3>
       <ul className="mt-1.5 grid gap-1">
-        {shown.map((node) => (
-          <NodeItem key={node.node} of={node} />
+        {visible.map((node) => (
+          <NodeItem key={node.node} node={node} />
         ))}
       </ul>
-      {nodes.length > shown.length && (
+      {nodes.length > visible.length && (
         <p className="mt-1.5 text-xs text-muted-foreground">
-          {words.others(nodes.length - shown.length)}
+          {words.others(nodes.length - visible.length)}
         </p>
       )}
     </section>
@@ -60,10 +60,10 @@ function rank(node: NodeHolding): number {
 }
 
 function pinProblem({ pin }: NodeHolding): string | undefined {
-  return pin ? words.keeping[pin.keeping] : undefined;
+  return pin ? words.pinProblems[pin.keeping] : undefined;
 }
 
-function NodeItem({ of: node }: { of: NodeHolding }) {
+function NodeItem({ node }: { node: NodeHolding }) {
   const isFilling = node.holding?.tier === "filling";
   return (
     <li
@@ -77,20 +77,20 @@ function NodeItem({ of: node }: { of: NodeHolding }) {
       <Link to="/nodes" search={{ node: node.node }} className="block truncate hover:underline">
         {node.node}
       </Link>
-      <State of={node} />
+      <State node={node} />
     </li>
   );
 }
 
-function State({ of: node }: { of: NodeHolding }) {
-  const { held } = words;
+function State({ node }: { node: NodeHolding }) {
+  const { cacheStates } = words;
   const { holding, unanswered, pin } = node;
   const small = "text-xs whitespace-normal";
   if (unanswered) {
     return (
       <span title={unanswered}>
         <Badge tone="warn" className={small}>
-          {held.unanswered}
+          {cacheStates.unanswered}
         </Badge>
       </span>
     );
@@ -109,19 +109,19 @@ function State({ of: node }: { of: NodeHolding }) {
     case "memory":
       return (
         <Badge className={small}>
-          {held.memory}
+          {cacheStates.memory}
           {holding.verified && `, ${words.verified[holding.verified] ?? holding.verified}`}
         </Badge>
       );
     case "filling":
       return (
         <Badge icon={CircleDashed} className={small}>
-          {held.filling}
+          {cacheStates.filling}
         </Badge>
       );
     case "redis":
-      return <span className="text-xs text-muted-foreground">{held.redis}</span>;
+      return <span className="text-xs text-muted-foreground">{cacheStates.redis}</span>;
     default:
-      return <span className="text-xs text-muted-foreground">{held.none}</span>;
+      return <span className="text-xs text-muted-foreground">{cacheStates.none}</span>;
   }
 }

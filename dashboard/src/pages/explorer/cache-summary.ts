@@ -8,7 +8,7 @@ export interface CacheSummary {
   /** Regions that hold the blob, in memory or Redis. */
   regions: string[];
   /** Regions that do not hold the blob. */
-  without: string[];
+  uncachedRegions: string[];
   isFilling: boolean;
   unanswered: number;
   length: number | undefined;
@@ -23,14 +23,14 @@ const LEVELS = ["full", "attested", "origin"];
 
 export function summarizeCache({ nodes }: Pick<Explanation, "nodes">): CacheSummary {
   const all = [...new Set(nodes.map(({ region }) => region))].sort();
-  const having = nodes.filter(hasCachedCopy);
-  const regions = all.filter((region) => having.some((node) => node.region === region));
-  const holdings = having.flatMap(({ holding }) => holding ?? []);
+  const cachingNodes = nodes.filter(hasCachedCopy);
+  const regions = all.filter((region) => cachingNodes.some((node) => node.region === region));
+  const holdings = cachingNodes.flatMap(({ holding }) => holding ?? []);
   const times = holdings.flatMap(({ insertedAt }) => insertedAt ?? []).sort();
   return {
     inMemory: nodes.filter(({ holding }) => holding?.tier === "memory").length,
     regions,
-    without: all.filter((region) => !regions.includes(region)),
+    uncachedRegions: all.filter((region) => !regions.includes(region)),
     isFilling: nodes.some(({ holding }) => holding?.tier === "filling"),
     unanswered: nodes.filter(({ unanswered }) => unanswered).length,
     length: holdings[0]?.length,

@@ -3,17 +3,21 @@
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { RequestPaths } from "./paths";
 import { words } from "./words";
 
 export function ExploredCid({ cid }: { cid: string }) {
-  const nodes = useApiQuery("listNodes", {}, { every: 30, enabled: useCanCall("listNodes") });
+  const nodes = useApiQuery("listNodes", {}, { pollSeconds: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   return (
     <>
-      <PageHeader name={frame.pages.explorer} sentence={words.say.cid} detail={words.cidNote} />
+      <PageHeader
+        name={shellWords.pages.explorer}
+        summary={words.statusText.cid}
+        detail={words.cidNote}
+      />
       {serving.length > 0 && <RequestPaths nodes={serving} path={`/ipfs/${cid}`} />}
     </>
   );

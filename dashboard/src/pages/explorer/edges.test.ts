@@ -19,8 +19,13 @@ describe("a test of an edge", () => {
     if (!node) throw new Error("the demo has nodes");
     const headers = { "x-source": "redis", "server-timing": "edge;dur=1.704;desc=redis" };
     setEdgeFetch(async () => new Response("w", { status: 206, headers }));
-    const tested = await testEdge(node, "https://edge.test/cdn/x");
-    expect(tested).toMatchObject({ status: 206, tier: "redis", edgeMs: 1.704, problem: undefined });
+    const baseResult = await testEdge(node, "https://edge.test/cdn/x");
+    expect(baseResult).toMatchObject({
+      status: 206,
+      tier: "redis",
+      edgeMs: 1.704,
+      problem: undefined,
+    });
 
     const error = { code: "BLOCKED" };
     setEdgeFetch(async () => Response.json({ error }, { status: 451 }));

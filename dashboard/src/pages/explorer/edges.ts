@@ -40,9 +40,9 @@ let edgeFetch: typeof fetch = (...request) =>
   hasEdges ? fetch(...request) : Promise.reject(new TypeError("there are no edges here"));
 
 /** Sets the `fetch` implementation for probes, and returns the previous one. */
-export function setEdgeFetch(instead: typeof fetch): typeof fetch {
+export function setEdgeFetch(replacement: typeof fetch): typeof fetch {
   const before = edgeFetch;
-  edgeFetch = instead;
+  edgeFetch = replacement;
   return before;
 }
 
@@ -55,7 +55,7 @@ export function urlOf({ edgeUrl }: Pick<Node, "edgeUrl">, path: string): string 
 
 /** Requests the first byte from an edge, which is enough to see which tier serves the content. */
 export async function probeEdge({ node, region }: Node, url: string): Promise<ProbeResult> {
-  const tested = { node, region, url, headers: [] };
+  const baseResult = { node, region, url, headers: [] };
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   try {
     const response = await edgeFetch(url, {
@@ -67,7 +67,7 @@ export async function probeEdge({ node, region }: Node, url: string): Promise<Pr
     });
     const { status, headers } = response;
     return {
-      ...tested,
+      ...baseResult,
       status,
       headers: [...headers],
       tier: SOURCES[headers.get("x-source") ?? ""],
@@ -75,7 +75,7 @@ export async function probeEdge({ node, region }: Node, url: string): Promise<Pr
       problem: response.ok ? await discardBody(response) : await readErrorCode(response),
     };
   } catch {
-    return { ...tested, problem: signal.aborted ? words.late : words.noAnswer };
+    return { ...baseResult, problem: signal.aborted ? words.timedOut : words.noResponse };
   }
 }
 

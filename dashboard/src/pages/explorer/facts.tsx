@@ -12,9 +12,9 @@ import { useIsPublic } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
 import { CopyButton, CopyLine, Id } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
-import { Bytes, Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Bytes, Time } from "@/ui/value";
 import { type BlobFiles, isStoredIn } from "./blob-files";
 import { summarizeCache } from "./cache-summary";
 import { words } from "./words";
@@ -38,30 +38,30 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
   const length = own?.size ?? held.length;
   const type = own?.contentType ?? held.contentType;
   return (
-    <Panel title={words.aside}>
+    <Panel title={words.details}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
-          of={[
-            [isPatch ? words.patch : words.id, <Id key="id" of={id} />],
-            [words.file, files.files && <Files key="files" of={files} id={id} />],
-            [words.cid, own?.cid ? <Id key="cid" of={own.cid} /> : undefined],
+          items={[
+            [isPatch ? words.patch : words.id, <Id key="id" value={id} />],
+            [words.file, files.files && <Files key="files" blobFiles={files} id={id} />],
+            [words.cid, own?.cid ? <Id key="cid" value={own.cid} /> : undefined],
             [
               words.size,
               length === undefined ? (
                 <Note key="size">{words.unknownSize}</Note>
               ) : (
                 <span key="size">
-                  <Bytes of={length} />
+                  <Bytes value={length} />
                   {type && (
                     <>
-                      , <UntrustedText of={type} />
+                      , <UntrustedText text={type} />
                     </>
                   )}
                 </span>
               ),
             ],
             [
-              words.checked,
+              words.verification,
               level && (
                 <>
                   {words.levels[level]}
@@ -69,10 +69,13 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
                 </>
               ),
             ],
-            [words.fetched, fetchedAt && <Time at={fetchedAt} ago />],
+            [words.fetched, fetchedAt && <Time at={fetchedAt} relative />],
             [words.pinned, pinned ? <PinnedBy key="pinned" id={id} /> : words.no],
             [words.blocked, blocked ? <BlockedBy key="blocked" id={id} /> : words.no],
-            [words.ends, version?.endsAt ? <Expiry key="ends" of={version} /> : undefined],
+            [
+              words.storageExpiry,
+              version?.endsAt ? <Expiry key="ends" version={version} /> : undefined,
+            ],
             [words.url, url && <Urls key="urls" url={url} id={id} restricted={restricted} />],
           ]}
         />
@@ -86,14 +89,14 @@ function Note({ children }: { children: ReactNode }) {
   return <small className="block text-xs text-muted-foreground">{children}</small>;
 }
 
-function Files({ of: { files = [], hasMore }, id }: { of: BlobFiles; id: string }) {
+function Files({ blobFiles: { files = [], hasMore }, id }: { blobFiles: BlobFiles; id: string }) {
   if (files.length === 0) return <Note>{words.noFile}</Note>;
   return (
     <ul className="grid gap-1">
       {files.map((file) => (
         <li key={file.id}>
           <Link to="/files" search={{ id: file.id }} className="link break-all">
-            <UntrustedText of={`${file.vault}/${file.name}`} />
+            <UntrustedText text={`${file.vault}/${file.name}`} />
           </Link>
           <Note>{versionOf(file, id)}</Note>
         </li>
@@ -109,8 +112,8 @@ function Files({ of: { files = [], hasMore }, id }: { of: BlobFiles; id: string 
 
 function versionOf(file: File, id: string): string {
   const { version, versions, trashedAt } = file;
-  const which = isStoredIn(file, id) ? words.version(version, versions) : words.formerVersion;
-  return trashedAt ? `${which}, ${words.inTrash}` : which;
+  const description = isStoredIn(file, id) ? words.version(version, versions) : words.formerVersion;
+  return trashedAt ? `${description}, ${words.inTrash}` : description;
 }
 
 function PinnedBy({ id }: { id: string }) {
@@ -119,12 +122,12 @@ function PinnedBy({ id }: { id: string }) {
   return (
     <>
       <Link to="/pins" search={{ id }} className="link">
-        <UntrustedText of={words.pinnedBy(data.by)} />
+        <UntrustedText text={words.pinnedBy(data.by)} />
       </Link>
       , <Time at={data.pinnedAt} />
       {data.note && (
         <Note>
-          <UntrustedText of={data.note} />
+          <UntrustedText text={data.note} />
         </Note>
       )}
     </>
@@ -140,13 +143,13 @@ function BlockedBy({ id }: { id: string }) {
   );
 }
 
-function Expiry({ of: { endsAt, endEpoch } }: { of: Version }) {
+function Expiry({ version: { endsAt, endEpoch } }: { version: Version }) {
   const epoch = typeof endEpoch === "number" ? `, ${words.epoch(endEpoch)}` : "";
   return (
     <>
-      {words.until} <Time at={endsAt} />
+      {words.expires} <Time at={endsAt} />
       <Note>
-        <Time at={endsAt} ago />
+        <Time at={endsAt} relative />
         {epoch}
       </Note>
     </>
@@ -156,11 +159,11 @@ function Expiry({ of: { endsAt, endEpoch } }: { of: Version }) {
 /** Shows the blob ID URL. If a vault that is not public holds the blob, a signed URL is offered first. */
 function Urls({ url, id, restricted }: { url: string; id: string; restricted: readonly File[] }) {
   const [isSigning, setSigning] = useState(false);
-  const maySign = useCanCall("createLink");
+  const canSign = useCanCall("createLink");
   const file = restricted.find((file) => file.blobId === id && !file.trashedAt);
   return (
     <>
-      {file && maySign && (
+      {file && canSign && (
         <Button className="mb-1" onClick={() => setSigning(true)}>
           {fileWords.link}
         </Button>

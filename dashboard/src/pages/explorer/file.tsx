@@ -2,7 +2,7 @@
 
 import { useApiQuery } from "@/api/calls";
 import { inlineName } from "@/format/escape";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
@@ -11,9 +11,9 @@ import { targetOf } from "./target";
 import { words } from "./words";
 
 export function ExploredFile({ id }: { id: string }) {
-  const query = useApiQuery("getFile", { id }, { every: 30 });
+  const query = useApiQuery("getFile", { id }, { pollSeconds: 30 });
   const file = query.data;
-  const { say } = words;
+  const { statusText } = words;
   if (file?.blobId) {
     const isPatch = targetOf(file.blobId).kind === "patch";
     return <ExploredBlob id={file.blobId} isPatch={isPatch} file={file} />;
@@ -23,9 +23,9 @@ export function ExploredFile({ id }: { id: string }) {
     const name = inlineName(file.name);
     return (
       <PageHeader
-        name={frame.pages.explorer}
+        name={shellWords.pages.explorer}
         tone={hasFailed ? "warn" : "ok"}
-        sentence={hasFailed ? say.failed(name) : say.notStored(name)}
+        summary={hasFailed ? statusText.failed(name) : statusText.notStored(name)}
         detail={file.problem}
       />
     );
@@ -33,11 +33,11 @@ export function ExploredFile({ id }: { id: string }) {
   return (
     <>
       <PageHeader
-        name={frame.pages.explorer}
-        sentence={query.error ? say.unreadable : say.reading}
+        name={shellWords.pages.explorer}
+        summary={query.error ? statusText.lookupFailed : statusText.loading}
       />
       <Panel>
-        <StateView query={query} what={words.theFile}>
+        <StateView query={query} resourceName={words.fileNoun}>
           {() => null}
         </StateView>
       </Panel>

@@ -10,11 +10,11 @@ import { words } from "./words";
 
 export function LookupForm({ text }: { text: string }) {
   const navigate = useNavigate();
-  const [typed, setTyped] = useState(text);
-  const found = recognise(typed);
+  const [input, setInput] = useState(text);
+  const found = recognise(input);
   const find = (event: FormEvent) => {
     event.preventDefault();
-    const id = typed.trim();
+    const id = input.trim();
     // Change IDs and request IDs open their own pages. Everything else is looked up here.
     if (found?.to === "/purges" || found?.to === "/audit") {
       void navigate({ to: found.to, search: found.search });
@@ -25,10 +25,10 @@ export function LookupForm({ text }: { text: string }) {
       <div className="flex min-w-0 flex-[0_1_560px] gap-2 max-sm:flex-1">
         <div className="relative min-w-0 flex-1">
           <SearchField
-            aria-label={words.find}
-            placeholder={words.findHint}
-            value={typed}
-            onChange={(event) => setTyped(event.target.value)}
+            aria-label={words.lookupLabel}
+            placeholder={words.lookupHint}
+            value={input}
+            onChange={(event) => setInput(event.target.value)}
             autoComplete="off"
             spellCheck={false}
             className="[&_input]:pr-24 [&_input:not(:placeholder-shown)]:font-mono"
@@ -39,9 +39,9 @@ export function LookupForm({ text }: { text: string }) {
             </span>
           )}
         </div>
-        <Button type="submit">{words.findIt}</Button>
+        <Button type="submit">{words.lookupAction}</Button>
       </div>
-      <span className="text-xs text-muted-foreground">{words.takes}</span>
+      <span className="text-xs text-muted-foreground">{words.lookupHelp}</span>
     </form>
   );
 }

@@ -5,50 +5,50 @@ import type { File } from "@wcdn/client";
 import { SearchX } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
 import { inlineName } from "@/format/escape";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { button } from "@/ui/button";
-import { Bytes } from "@/ui/figure";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Bytes } from "@/ui/value";
 import { words } from "./words";
 
 const COLUMNS: readonly Column<File>[] = [
   {
     id: "name",
-    head: words.name,
+    header: words.name,
     cell: ({ id, name }) => (
       <Link to="/explorer" search={{ id }} className="link break-all">
-        <UntrustedText of={name} />
+        <UntrustedText text={name} />
       </Link>
     ),
   },
   {
     id: "vault",
-    head: words.vault,
-    rank: 2,
-    cell: ({ vault }) => <UntrustedText fit="lines" of={vault} none="–" />,
+    header: words.vault,
+    hidePriority: 2,
+    cell: ({ vault }) => <UntrustedText truncate="lines" text={vault} placeholder="–" />,
   },
-  { id: "status", head: words.status, rank: 3, cell: ({ status }) => status },
-  { id: "size", head: words.bytes, isFigure: true, cell: ({ size }) => <Bytes of={size} /> },
+  { id: "status", header: words.status, hidePriority: 3, cell: ({ status }) => status },
+  { id: "size", header: words.bytes, isNumeric: true, cell: ({ size }) => <Bytes value={size} /> },
 ];
 
 export function Matches({ text }: { text: string }) {
   const query = useApiQuery("listFiles", { q: text, limit: 50 });
   const files = query.data?.items;
-  const { say } = words;
-  const sentence = () => {
-    if (!files) return query.error ? say.unreadable : say.reading;
-    if (files.length === 0) return say.noMatch(inlineName(text));
-    return say.matches(files.length, !query.data?.next, inlineName(text));
+  const { statusText } = words;
+  const summary = () => {
+    if (!files) return query.error ? statusText.lookupFailed : statusText.loading;
+    if (files.length === 0) return statusText.noMatch(inlineName(text));
+    return statusText.matches(files.length, !query.data?.next, inlineName(text));
   };
   return (
     <>
       <PageHeader
-        name={frame.pages.explorer}
-        sentence={sentence()}
+        name={shellWords.pages.explorer}
+        summary={summary()}
         actions={
           files &&
           files.length > 0 && (
@@ -61,17 +61,17 @@ export function Matches({ text }: { text: string }) {
       <Panel>
         <StateView
           query={query}
-          what={words.theFiles}
+          resourceName={words.filesNoun}
           empty={({ items }) =>
             items.length === 0 && (
-              <EmptyState icon={SearchX} title={words.nothing}>
-                {words.nothingDetail}
+              <EmptyState icon={SearchX} title={words.noMatches}>
+                {words.noMatchesDetail}
               </EmptyState>
             )
           }
         >
           {({ items }) => (
-            <Table label={words.theFiles} items={items} columns={COLUMNS} idOf={({ id }) => id} />
+            <Table label={words.filesNoun} items={items} columns={COLUMNS} getId={({ id }) => id} />
           )}
         </StateView>
       </Panel>

@@ -48,15 +48,19 @@ describe("the explorer", () => {
     await visit(`/explorer?id=${BLOB}`, { purgeOne: purged });
     const user = userEvent.setup();
     await user.click(await screen.findByRole("button", { name: "Purge…" }));
-    const sure = await screen.findByRole("dialog");
-    expect(within(sure).getByText("Nodes with a copy").nextSibling?.textContent).toBe("5");
+    const confirmation = await screen.findByRole("dialog");
+    expect(within(confirmation).getByText("Nodes with a copy").nextSibling?.textContent).toBe("5");
     expect(purged).not.toHaveBeenCalled();
-    await user.click(within(sure).getByRole("button", { name: "Purge 1 blob" }));
+    await user.click(within(confirmation).getByRole("button", { name: "Purge 1 blob" }));
     await vi.waitFor(() => expect(purged).toHaveBeenCalledOnce());
   });
 
   it("finds files by a part of their names, whatever those are", async () => {
-    const items = Object.values(HOSTILE).map((name, at) => ({ id: `fil_${at}`, name, size: 1 }));
+    const items = Object.values(HOSTILE).map((name, index) => ({
+      id: `fil_${index}`,
+      name,
+      size: 1,
+    }));
     const { container } = await visit("/explorer?id=inv", {
       listFiles: () => ({ items }) as never,
     });

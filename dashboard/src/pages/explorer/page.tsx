@@ -2,7 +2,7 @@
 
 import { getRouteApi, Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { ExploredBlob } from "./blob";
@@ -27,13 +27,13 @@ export function Explorer() {
   );
 }
 
-const { say } = words;
+const { statusText } = words;
 
 function LookupResult({ target }: { target: Target }): ReactNode {
-  const name = frame.pages.explorer;
+  const name = shellWords.pages.explorer;
   switch (target.kind) {
     case "nothing":
-      return <PageHeader name={name} sentence={say.start} detail={say.startDetail} />;
+      return <PageHeader name={name} summary={statusText.start} detail={statusText.startDetail} />;
     case "blob":
     case "patch":
       return <ExploredBlob id={target.id} isPatch={target.kind === "patch"} />;
@@ -45,19 +45,19 @@ function LookupResult({ target }: { target: Target }): ReactNode {
       return <Matches text={target.text} />;
     case "change": {
       const open = (
-        <Link to="/purges" search={{ id: target.id }} className={button({ kind: "main" })}>
+        <Link to="/purges" search={{ id: target.id }} className={button({ kind: "primary" })}>
           {words.openReceipt}
         </Link>
       );
-      return <PageHeader name={name} sentence={say.change} actions={open} />;
+      return <PageHeader name={name} summary={statusText.change} actions={open} />;
     }
     case "request": {
       const open = (
-        <Link to="/audit" search={{ requestId: target.id }} className={button({ kind: "main" })}>
+        <Link to="/audit" search={{ requestId: target.id }} className={button({ kind: "primary" })}>
           {words.openAudit}
         </Link>
       );
-      return <PageHeader name={name} sentence={say.request} actions={open} />;
+      return <PageHeader name={name} summary={statusText.request} actions={open} />;
     }
   }
 }

@@ -8,9 +8,9 @@ import { micros } from "@/format/numbers";
 import { formatClock, withZone } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
-import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { EmptyState, Skeleton } from "@/ui/state-view";
+import { Value } from "@/ui/value";
 import { type ProbeResult, probeEdge, TIERS, urlOf } from "./edges";
 import { Hop } from "./hop";
 import { ProbeResponse } from "./probe-response";
@@ -25,19 +25,21 @@ interface Props {
 
 export function RequestPaths({ nodes, path }: Props) {
   const { region } = useView();
-  const [answers, setAnswers] = useState<Record<string, ProbeResult>>({});
+  const [results, setResults] = useState<Record<string, ProbeResult>>({});
   const [at, setAt] = useState<Date>();
-  const asked = firstNodePerRegion(nodes.filter((node) => !region || node.region === region));
+  const probedNodes = firstNodePerRegion(nodes.filter((node) => !region || node.region === region));
   const run = () => {
     setAt(new Date());
-    setAnswers({});
-    for (const node of asked) {
+    setResults({});
+    for (const node of probedNodes) {
       const url = urlOf(node, path);
       if (!url) continue;
-      void probeEdge(node, url).then((it) => setAnswers((all) => ({ ...all, [node.region]: it })));
+      void probeEdge(node, url).then((result) =>
+        setResults((all) => ({ ...all, [node.region]: result })),
+      );
     }
   };
-  const done = asked.flatMap((node) => answers[node.region] ?? []);
+  const done = probedNodes.flatMap((node) => results[node.region] ?? []);
   return (
     <>
       <Panel
@@ -47,25 +49,25 @@ export function RequestPaths({ nodes, path }: Props) {
         }
         aside={
           at && (
-            <Button onClick={run} disabled={done.length < asked.length}>
-              <RotateCw /> {words.again}
+            <Button onClick={run} disabled={done.length < probedNodes.length}>
+              <RotateCw /> {words.testAgain}
             </Button>
           )
         }
       >
         {at ? (
-          <Table asked={asked} answers={answers} />
+          <Table probedNodes={probedNodes} results={results} />
         ) : (
           <EmptyState
             icon={Route}
             title={words.untested}
-            actions={<Button onClick={run}>{words.test(asked.length)}</Button>}
+            actions={<Button onClick={run}>{words.test(probedNodes.length)}</Button>}
           >
             {words.untestedDetail}
           </EmptyState>
         )}
       </Panel>
-      {done.length > 0 && <ProbeResponse of={done} />}
+      {done.length > 0 && <ProbeResponse results={done} />}
     </>
   );
 }
@@ -76,13 +78,13 @@ function firstNodePerRegion(nodes: readonly Node[]): Node[] {
 }
 
 interface TableProps {
-  asked: readonly Node[];
-  answers: Record<string, ProbeResult>;
+  probedNodes: readonly Node[];
+  results: Record<string, ProbeResult>;
 }
 
 const CELL = "h-row px-3 py-1 @max-[480px]:px-1.5";
 
-function Table({ asked, answers }: TableProps) {
+function Table({ probedNodes, results }: TableProps) {
   const head = `${CELL} h-7 text-xs font-medium text-muted-foreground`;
   return (
     <table className="w-full border-collapse" aria-label={words.path}>
@@ -94,20 +96,20 @@ function Table({ asked, answers }: TableProps) {
               {words.tiers[tier]}
             </th>
           ))}
-          <th className={`${head} text-left @max-[560px]:hidden`}>{words.answeredBy}</th>
-          <th className={`${head} pr-4! text-right max-sm:pr-3!`}>{words.inEdge}</th>
+          <th className={`${head} text-left @max-[560px]:hidden`}>{words.node}</th>
+          <th className={`${head} pr-4! text-right max-sm:pr-3!`}>{words.edgeTime}</th>
         </tr>
       </thead>
       <tbody>
-        {asked.map(({ node, region }) => (
+        {probedNodes.map(({ node, region }) => (
           <tr key={region} className="border-t">
             <th scope="row" className={`${CELL} pl-4! text-left font-medium max-sm:pl-3!`}>
               {region}
             </th>
-            <Row answer={answers[region]} />
+            <Row result={results[region]} />
             <td className={`${CELL} @max-[560px]:hidden`}>{node}</td>
             <td className={`${CELL} pr-4! text-right max-sm:pr-3!`}>
-              <EdgeTime answer={answers[region]} />
+              <EdgeTime result={results[region]} />
             </td>
           </tr>
         ))}
@@ -116,22 +118,22 @@ function Table({ asked, answers }: TableProps) {
   );
 }
 
-function Row({ answer }: { answer: ProbeResult | undefined }) {
-  if (answer?.tier) {
-    const reached = TIERS.indexOf(answer.tier);
-    return TIERS.map((tier, at) => (
-      <Hop key={tier} state={at < reached ? "passed" : at === reached ? "hit" : "rest"} />
+function Row({ result }: { result: ProbeResult | undefined }) {
+  if (result?.tier) {
+    const reached = TIERS.indexOf(result.tier);
+    return TIERS.map((tier, index) => (
+      <Hop key={tier} state={index < reached ? "passed" : index === reached ? "hit" : "rest"} />
     ));
   }
   return (
     <td colSpan={TIERS.length} className="px-3 text-center">
-      {!answer && <Skeleton className="w-3/4" />}
-      {answer?.problem && <Badge tone="warn">{answer.problem}</Badge>}
+      {!result && <Skeleton className="w-3/4" />}
+      {result?.problem && <Badge tone="warn">{result.problem}</Badge>}
     </td>
   );
 }
 
-function EdgeTime({ answer }: { answer: ProbeResult | undefined }) {
-  if (!answer) return <span className="text-muted-foreground">{words.asking}</span>;
-  return answer.edgeMs === undefined ? "–" : <Value of={micros(answer.edgeMs * 1_000)} />;
+function EdgeTime({ result }: { result: ProbeResult | undefined }) {
+  if (!result) return <span className="text-muted-foreground">{words.testing}</span>;
+  return result.edgeMs === undefined ? "–" : <Value value={micros(result.edgeMs * 1_000)} />;
 }

@@ -8,28 +8,28 @@ import { SegmentedControl } from "@/ui/segments";
 import type { ProbeResult } from "./edges";
 import { words } from "./words";
 
-export function ProbeResponse({ of: all }: { of: readonly ProbeResult[] }) {
-  const [chosen, setChosen] = useState<string>();
-  const shown = all.find(({ region }) => region === chosen) ?? all[0];
-  if (!shown) return null;
-  const { node, region, url, status, headers } = shown;
+export function ProbeResponse({ results: all }: { results: readonly ProbeResult[] }) {
+  const [selected, setChosen] = useState<string>();
+  const visible = all.find(({ region }) => region === selected) ?? all[0];
+  if (!visible) return null;
+  const { node, region, url, status, headers } = visible;
   return (
     <Panel
-      title={`${words.answer} ${node}`}
+      title={`${words.responseFrom} ${node}`}
       aside={
         all.length > 1 && (
           <SegmentedControl
             label={words.region}
             value={region}
-            change={setChosen}
-            of={all.map((it) => [it.region, it.region] as const)}
+            onChange={setChosen}
+            options={all.map((result) => [result.region, result.region] as const)}
           />
         )
       }
     >
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         {status === undefined ? (
-          <p>{words.noAnswerDetail}</p>
+          <p>{words.noResponseDetail}</p>
         ) : (
           <pre className="text-xs leading-5 break-all whitespace-pre-wrap">
             <b>HTTP {status}</b>
@@ -38,7 +38,7 @@ export function ProbeResponse({ of: all }: { of: readonly ProbeResult[] }) {
         )}
         <CopyLine>{`curl -sS -o /dev/null -D - ${shellQuote(url)}`}</CopyLine>
       </PanelBody>
-      {status !== undefined && <PanelFoot>{words.exposed}</PanelFoot>}
+      {status !== undefined && <PanelFoot>{words.headersNote}</PanelFoot>}
     </Panel>
   );
 }

@@ -7,7 +7,7 @@ import type { PageStatus } from "@/ui/page-header";
 import { summarizeCache } from "./cache-summary";
 import { words } from "./words";
 
-const { say } = words;
+const { statusText } = words;
 
 interface ExplorerStatusInput {
   explanation: Explanation;
@@ -22,43 +22,45 @@ export function explorerStatus(
   { explanation, isPatch, file, version = file }: ExplorerStatusInput,
   now = new Date(),
 ): PageStatus {
-  const name = file ? inlineName(file.name) : isPatch ? say.thisPatch : say.thisBlob;
-  const { regions, without, isFilling, level, unanswered } = summarizeCache(explanation);
+  const name = file ? inlineName(file.name) : isPatch ? statusText.thisPatch : statusText.thisBlob;
+  const { regions, uncachedRegions, isFilling, level, unanswered } = summarizeCache(explanation);
   if (explanation.blocked) {
-    return { tone: "warn", sentence: say.blocked(name), detail: say.blockedDetail };
+    return { tone: "warn", summary: statusText.blocked(name), detail: statusText.blockedDetail };
   }
   const end = describeExpiry(version, now);
   const rest = [
-    explanation.pinned ? say.pinned : "",
+    explanation.pinned ? statusText.pinned : "",
     end.text,
-    unanswered > 0 ? say.silent(unanswered) : "",
+    unanswered > 0 ? statusText.unresponsive(unanswered) : "",
   ];
   const detail = (first = "") => [first, ...rest].filter(Boolean).join(" ");
-  const tone = end.isOver ? "warn" : "ok";
+  const tone = end.isExpired ? "warn" : "ok";
   if (regions.length === 0) {
-    if (isFilling) return { tone, sentence: say.filling(name), detail: detail() };
+    if (isFilling) return { tone, summary: statusText.filling(name), detail: detail() };
     return {
       tone,
-      sentence: say.nowhere(name),
-      detail: detail(end.isOver ? "" : say.nowhereDetail),
+      summary: statusText.notCached(name),
+      detail: detail(end.isExpired ? "" : statusText.notCachedDetail),
     };
   }
-  const all = regions.length + without.length;
+  const all = regions.length + uncachedRegions.length;
   const where =
-    without.length === 0 ? say.everywhere(name, all) : say.some(name, regions.length, all);
+    uncachedRegions.length === 0
+      ? statusText.cachedEverywhere(name, all)
+      : statusText.partlyCached(name, regions.length, all);
   return {
     tone: level === "origin" ? "warn" : tone,
-    sentence: where + (say.levels[level ?? ""] ?? ""),
+    summary: where + (statusText.levels[level ?? ""] ?? ""),
     detail: detail(),
   };
 }
 
 function describeExpiry(version: Version | undefined, now: Date) {
-  if (!version?.endsAt) return { text: "", isOver: false };
+  if (!version?.endsAt) return { text: "", isExpired: false };
   const end = new Date(version.endsAt);
-  const isOver = end <= now;
-  const text = isOver
-    ? say.ended(formatDate(end, now))
-    : say.ends(formatDate(end, now), formatRelative(end, now));
-  return { text, isOver };
+  const isExpired = end <= now;
+  const text = isExpired
+    ? statusText.expired(formatDate(end, now))
+    : statusText.expires(formatDate(end, now), formatRelative(end, now));
+  return { text, isExpired };
 }

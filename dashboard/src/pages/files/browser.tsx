@@ -19,18 +19,18 @@ import { Files } from "./table";
 import { words } from "./words";
 
 interface Props {
-  shown: FilesSearch;
+  view: FilesSearch;
   vaults: readonly Vault[];
   files: ReturnType<typeof useApiList<"listFiles">>;
 }
 
-export function Browser({ shown, vaults, files }: Props) {
-  const show = useUpdateSearch();
+export function Browser({ view, vaults, files }: Props) {
+  const updateSearch = useUpdateSearch();
   // The previous folder's rows must not appear under the new path while it loads.
-  const pages = files.isPlaceholderData && showsFolders(shown) ? undefined : files.data?.pages;
+  const pages = files.isPlaceholderData && showsFolders(view) ? undefined : files.data?.pages;
   const rows = useMemo(() => pages && rowsOf(pages), [pages]);
   const query = { data: rows, error: files.error, refetch: files.refetch };
-  const vault = vaults.find(({ id, name }) => id === shown.vault || name === shown.vault);
+  const vault = vaults.find(({ id, name }) => id === view.vault || name === view.vault);
   return (
     <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-2">
       <div className="flex flex-wrap items-center gap-2">
@@ -38,7 +38,7 @@ export function Browser({ shown, vaults, files }: Props) {
           aria-label={words.vault}
           value={vault?.name ?? ""}
           onChange={({ target }) =>
-            show({ vault: target.value || undefined, prefix: undefined, id: undefined })
+            updateSearch({ vault: target.value || undefined, prefix: undefined, id: undefined })
           }
           className="max-w-52 min-[1400px]:hidden"
         >
@@ -49,25 +49,27 @@ export function Browser({ shown, vaults, files }: Props) {
             </option>
           ))}
         </Select>
-        <Breadcrumbs shown={shown} vault={vault?.name ?? shown.vault} />
+        <Breadcrumbs view={view} vault={vault?.name ?? view.vault} />
         <SearchNames
-          q={shown.q}
-          search={(q) => show({ q })}
+          q={view.q}
+          search={(q) => updateSearch({ q })}
           className="ml-auto w-48 max-sm:w-full"
         />
-        {canShowFolders(shown) && (
+        {canShowFolders(view) && (
           <LabeledCheckbox
-            checked={Boolean(shown.flat)}
-            change={(isOn) => show({ flat: isOn ? "yes" : undefined })}
+            checked={Boolean(view.flat)}
+            onCheckedChange={(isOn) => updateSearch({ flat: isOn ? "yes" : undefined })}
           >
             {words.flat}
           </LabeledCheckbox>
         )}
         <SegmentedControl
-          label={words.shown}
-          value={shown.trashed ? "trash" : "files"}
-          change={(now) => show({ trashed: now === "trash" ? "yes" : undefined, id: undefined })}
-          of={[
+          label={words.view}
+          value={view.trashed ? "trash" : "files"}
+          onChange={(now) =>
+            updateSearch({ trashed: now === "trash" ? "yes" : undefined, id: undefined })
+          }
+          options={[
             ["files", words.files],
             ["trash", words.trash],
           ]}
@@ -76,11 +78,16 @@ export function Browser({ shown, vaults, files }: Props) {
       <Panel>
         <StateView
           query={query}
-          what={words.theFiles}
-          empty={(items) => items.length === 0 && <NoFiles shown={shown} />}
+          resourceName={words.filesNoun}
+          empty={(items) => items.length === 0 && <NoFiles view={view} />}
         >
           {(items) => (
-            <Files key={`${shown.vault}/${shown.prefix}`} rows={items} shown={shown} more={files} />
+            <Files
+              key={`${view.vault}/${view.prefix}`}
+              rows={items}
+              view={view}
+              pagination={files}
+            />
           )}
         </StateView>
       </Panel>
@@ -90,13 +97,13 @@ export function Browser({ shown, vaults, files }: Props) {
 
 /** Breadcrumbs for the current folder, and the active tag filter. */
 function Breadcrumbs({
-  shown: { prefix = "", tag },
+  view: { prefix = "", tag },
   vault,
 }: {
-  shown: FilesSearch;
+  view: FilesSearch;
   vault: string | undefined;
 }) {
-  const show = useUpdateSearch();
+  const updateSearch = useUpdateSearch();
   const parts = prefix.split("/").filter(Boolean);
   return (
     <nav aria-label={words.breadcrumbs} className="flex min-w-0 flex-wrap items-center gap-1">
@@ -104,12 +111,12 @@ function Breadcrumbs({
         {words.allVaults}
       </Link>
       {vault && <Breadcrumb name={vault} prefix={undefined} />}
-      {parts.map((part, at) => {
-        const path = `${parts.slice(0, at + 1).join("/")}/`;
+      {parts.map((part, index) => {
+        const path = `${parts.slice(0, index + 1).join("/")}/`;
         return <Breadcrumb key={path} name={part} prefix={path} />;
       })}
       {tag && (
-        <Button title={words.clearTag} onClick={() => show({ tag: undefined })}>
+        <Button title={words.clearTag} onClick={() => updateSearch({ tag: undefined })}>
           {words.tagged(escapeInvisible(tag))} <X />
         </Button>
       )}
@@ -121,8 +128,8 @@ function Breadcrumb({ name, prefix }: { name: string; prefix: string | undefined
   return (
     <span className="inline-flex min-w-0 items-center gap-1">
       <ChevronRight aria-hidden className="size-3.5 text-muted-foreground" />
-      <Link to="/files" search={(known) => ({ ...known, prefix })} className="link max-w-40">
-        <UntrustedText fit="line" of={name} />
+      <Link to="/files" search={(current) => ({ ...current, prefix })} className="link max-w-40">
+        <UntrustedText truncate="line" text={name} />
       </Link>
     </span>
   );
@@ -155,11 +162,11 @@ export function SearchNames({ q = "", search, className }: SearchProps) {
 }
 
 /** Empty state, which offers to clear the filters or to upload files. */
-function NoFiles({ shown: { vault, prefix, q, tag, trashed } }: { shown: FilesSearch }): ReactNode {
-  const show = useUpdateSearch();
+function NoFiles({ view: { vault, prefix, q, tag, trashed } }: { view: FilesSearch }): ReactNode {
+  const updateSearch = useUpdateSearch();
   if (q || tag || prefix) {
     const all = { q: undefined, tag: undefined, prefix: undefined };
-    const clear = <Button onClick={() => show(all)}>{words.clear}</Button>;
+    const clear = <Button onClick={() => updateSearch(all)}>{words.clear}</Button>;
     return (
       <EmptyState icon={Search} title={words.nothingFound} actions={clear}>
         {words.nothingFoundDetail}
@@ -174,7 +181,7 @@ function NoFiles({ shown: { vault, prefix, q, tag, trashed } }: { shown: FilesSe
     );
   }
   const upload = (
-    <Link to="/uploads" search={vault ? { vault } : {}} className={button({ kind: "main" })}>
+    <Link to="/uploads" search={vault ? { vault } : {}} className={button({ kind: "primary" })}>
       {words.upload}
     </Link>
   );

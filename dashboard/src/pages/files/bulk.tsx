@@ -21,50 +21,51 @@ interface Props {
 }
 
 export function BulkActions({ files, clear, isTrash }: Props) {
-  const [asked, setAsked] = useState<"delete" | "move">();
+  const [dialog, setDialog] = useState<"delete" | "move">();
   const navigate = useNavigate();
-  const mayWrite = useCanCall("deleteFiles");
-  const sum = (of: (file: File) => number) => files.reduce((all, it) => all + of(it), 0);
+  const canWrite = useCanCall("deleteFiles");
+  const sum = (getValue: (file: File) => number) =>
+    files.reduce((all, file) => all + getValue(file), 0);
   const run = (name: "trashFiles" | "restoreFiles" | "deleteFiles") => {
-    setAsked(undefined);
+    setDialog(undefined);
     clear();
     void runBulkOperation(name, files, (id) => void navigate({ to: "/purges", search: { id } }));
   };
-  const size = formatQuantity(bytes(sum((it) => it.size)));
+  const size = formatQuantity(bytes(sum((file) => file.size)));
   return (
     <>
       <span className="mr-2 text-muted-foreground">
         ({words.fileCount(files.length)}, {size})
       </span>
-      <CopyLinks files={files} isBare>
+      <CopyLinks files={files} isGhost>
         {words.copyLinks}
       </CopyLinks>
-      {mayWrite && !isTrash && (
+      {canWrite && !isTrash && (
         <>
-          <Button kind="bare" onClick={() => setAsked("move")}>
+          <Button kind="ghost" onClick={() => setDialog("move")}>
             <FolderOutput /> {words.move}
           </Button>
-          <Button kind="bare" onClick={() => run("trashFiles")}>
+          <Button kind="ghost" onClick={() => run("trashFiles")}>
             <Trash2 /> {words.toTrash}
           </Button>
         </>
       )}
-      {mayWrite && isTrash && (
-        <Button kind="bare" onClick={() => run("restoreFiles")}>
+      {canWrite && isTrash && (
+        <Button kind="ghost" onClick={() => run("restoreFiles")}>
           <ArchiveRestore /> {words.restore}
         </Button>
       )}
-      {mayWrite && (
+      {canWrite && (
         <Button
-          kind="risk"
+          kind="danger"
           className="border-transparent bg-transparent"
-          onClick={() => setAsked("delete")}
+          onClick={() => setDialog("delete")}
         >
           {words.delete}
         </Button>
       )}
       <Button
-        kind="bare"
+        kind="ghost"
         size="icon"
         aria-label={words.clearSelection}
         onClick={clear}
@@ -73,28 +74,28 @@ export function BulkActions({ files, clear, isTrash }: Props) {
         <X />
       </Button>
       <ConfirmDialog
-        isOpen={asked === "delete"}
-        close={() => setAsked(undefined)}
+        isOpen={dialog === "delete"}
+        close={() => setDialog(undefined)}
         title={words.deleteTitle(files.length)}
-        action={words.deleteAction(files.length)}
-        run={() => run("deleteFiles")}
-        harms
-        reach={[
+        confirmLabel={words.deleteAction(files.length)}
+        onConfirm={() => run("deleteFiles")}
+        isDestructive
+        impact={[
           [words.files, formatInteger(files.length)],
-          [words.versions, formatInteger(sum((it) => it.versions))],
-          [words.newest, size],
+          [words.versions, formatInteger(sum((file) => file.versions))],
+          [words.currentVersionsSize, size],
         ]}
         {...(files.length <= 3 && {
-          line: `wcdn files rm ${files.map(cliArgument).join(" ")} --wait`,
+          command: `wcdn files rm ${files.map(cliArgument).join(" ")} --wait`,
         })}
       >
         {words.deleteDetail}
       </ConfirmDialog>
-      {asked === "move" && (
+      {dialog === "move" && (
         <MoveDialog
           files={files}
           close={(isDone) => {
-            setAsked(undefined);
+            setDialog(undefined);
             if (isDone) clear();
           }}
         />

@@ -31,40 +31,42 @@ export async function runBulkOperation(
   const results: FileResult[] = [];
   let receipt: string | undefined;
   try {
-    for (let at = 0; at < ids.length; at += BATCH_SIZE) {
-      const gives = await request(name, { body: { files: ids.slice(at, at + BATCH_SIZE) } });
-      results.push(...gives.results);
-      if ("purge" in gives) receipt = gives.purge?.id ?? receipt;
+    for (let offset = 0; offset < ids.length; offset += BATCH_SIZE) {
+      const response = await request(name, {
+        body: { files: ids.slice(offset, offset + BATCH_SIZE) },
+      });
+      results.push(...response.results);
+      if ("purge" in response) receipt = response.purge?.id ?? receipt;
     }
   } catch (error) {
-    toast.failed(words.notAll(ids.length - results.length), error);
+    toast.error(words.partialFailure(ids.length - results.length), error);
   }
   void invalidate(FILE_QUERIES);
-  const refused = results.filter(({ error }) => error);
+  const rejected = results.filter(({ error }) => error);
   const done = results.filter(({ error }) => !error).map(({ file }) => ({ id: file }));
-  if (refused.length > 0) {
-    toast.failed(words.notAll(refused.length), new Error(refused[0]?.error?.message));
+  if (rejected.length > 0) {
+    toast.error(words.partialFailure(rejected.length), new Error(rejected[0]?.error?.message));
   }
   if (done.length === 0) return;
   if (name === "trashFiles") {
     const undo = () => void runBulkOperation("restoreFiles", done, showReceipt);
-    toast.done(words.trashed(done.length), { label: words.undo, run: undo });
-  } else if (name === "restoreFiles") toast.done(words.restored(done.length));
+    toast.success(words.trashed(done.length), { label: words.undo, run: undo });
+  } else if (name === "restoreFiles") toast.success(words.restored(done.length));
   else {
     const id = receipt;
     const action = id ? { label: words.receipt, run: () => showReceipt(id) } : undefined;
-    toast.done(words.deleted(done.length), action);
+    toast.success(words.deleted(done.length), action);
   }
 }
 
 /** Updates a file. Throws if it was modified since it was displayed. */
-export async function updateFile(shown: File, body: FilePatch): Promise<void> {
+export async function updateFile(snapshot: File, body: FilePatch): Promise<void> {
   const { client } = useSession.getState();
-  const response = await client.callRaw("getFile", { id: shown.id });
-  const now = (await response.json()) as File;
-  if (now.changedAt !== shown.changedAt) throw new Error(words.meanwhile);
+  const response = await client.callRaw("getFile", { id: snapshot.id });
+  const latest = (await response.json()) as File;
+  if (latest.changedAt !== snapshot.changedAt) throw new Error(words.editConflict);
   const ifMatch = response.headers.get("etag") ?? "*";
-  await request("updateFile", { id: shown.id, ifMatch, body });
+  await request("updateFile", { id: snapshot.id, ifMatch, body });
   await invalidate(FILE_QUERIES);
 }
 
@@ -80,6 +82,6 @@ export async function moveFiles(
     );
   }
   void invalidate(FILE_QUERIES);
-  if (problems.length > 0) toast.failed(words.notAll(problems.length), problems[0]);
-  if (problems.length < files.length) toast.done(words.moved(files.length - problems.length));
+  if (problems.length > 0) toast.error(words.partialFailure(problems.length), problems[0]);
+  if (problems.length < files.length) toast.success(words.moved(files.length - problems.length));
 }

@@ -14,44 +14,44 @@ import { words } from "./words";
 
 export function FileDialog({ file, close }: { file: File; close: () => void }) {
   // Snapshot the file when the dialog opens, to detect concurrent changes.
-  const [shown] = useState(file);
+  const [snapshot] = useState(file);
   const [name, setName] = useState(file.name);
   const [vault, setVault] = useState(file.vaultId);
   const [tags, setTags] = useState(file.tags.join(", "));
-  const wanted = tags
+  const newTags = tags
     .split(",")
     .map((tag) => tag.trim())
     .filter(Boolean);
   const to = `${useVaultName(vault)}/${name}`;
   const save = useMutation({
     mutationFn: () =>
-      updateFile(shown, {
-        ...(name !== shown.name && { name }),
-        ...(vault !== shown.vaultId && { vault }),
-        tags: wanted,
+      updateFile(snapshot, {
+        ...(name !== snapshot.name && { name }),
+        ...(vault !== snapshot.vaultId && { vault }),
+        tags: newTags,
       }),
     onSuccess: () => {
-      toast.done(words.saved(escapeInvisible(name)));
+      toast.success(words.saved(escapeInvisible(name)));
       close();
     },
   });
-  const isMoved = name !== shown.name || vault !== shown.vaultId;
-  const added = wanted.filter((tag) => !shown.tags.includes(tag));
-  const removed = shown.tags.filter((tag) => !wanted.includes(tag));
+  const isMoved = name !== snapshot.name || vault !== snapshot.vaultId;
+  const added = newTags.filter((tag) => !snapshot.tags.includes(tag));
+  const removed = snapshot.tags.filter((tag) => !newTags.includes(tag));
   const lines = [
-    ...(isMoved ? [moveCommand(shown, to)] : []),
+    ...(isMoved ? [moveCommand(snapshot, to)] : []),
     ...(added.length + removed.length > 0
       ? [wcdn("files tag", [to, ...added], { remove: removed })]
       : []),
   ];
   return (
     <FormDialog
-      title={words.changeTitle}
-      action={words.save}
+      title={words.editFileTitle}
+      submitLabel={words.save}
       close={close}
-      submit={() => save.mutate()}
-      change={save}
-      line={lines.join(" && ")}
+      onSubmit={() => save.mutate()}
+      mutation={save}
+      command={lines.join(" && ")}
     >
       <Field label={words.name} hint={words.nameHint}>
         {(control) => (

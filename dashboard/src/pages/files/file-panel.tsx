@@ -32,13 +32,13 @@ import { Versions } from "./versions";
 import { words } from "./words";
 
 export function FilePanel({ id }: { id: string }) {
-  const show = useUpdateSearch();
-  const file = useApiQuery("getFile", { id }, { every: 10 });
-  const close = <CloseButton close={() => show({ id: undefined })} />;
+  const updateSearch = useUpdateSearch();
+  const file = useApiQuery("getFile", { id }, { pollSeconds: 10 });
+  const close = <CloseButton close={() => updateSearch({ id: undefined })} />;
   const title = file.data ? splitPath(file.data.name)[1] : words.file;
   return (
     <Panel title={<span className="break-words">{escapeInvisible(title)}</span>} aside={close}>
-      <StateView query={file} what={words.theFile}>
+      <StateView query={file} resourceName={words.fileNoun}>
         {(file) => <FileDetails file={file} />}
       </StateView>
     </Panel>
@@ -46,24 +46,24 @@ export function FilePanel({ id }: { id: string }) {
 }
 
 function FileDetails({ file }: { file: File }) {
-  const [asked, setAsked] = useState<"change" | "link">();
+  const [dialog, setDialog] = useState<"change" | "link">();
   const { region } = useView();
-  const [maySee, mayLink, mayWrite] = [
+  const [canExplore, canLink, canWrite] = [
     useCanCall("getBlob"),
     useCanCall("createLink"),
     useCanCall("updateFile"),
   ];
-  const close = () => setAsked(undefined);
+  const close = () => setDialog(undefined);
   const isPublic = useIsPublic()(file);
   const byId = file.problem ? undefined : urlForRegion(file.urls, region);
-  const sign = !file.trashedAt && mayLink && (
-    <Button onClick={() => setAsked("link")}>
+  const sign = !file.trashedAt && canLink && (
+    <Button onClick={() => setDialog("link")}>
       <LinkIcon /> {words.link}
     </Button>
   );
-  const { all, there } = regionsOf(file);
-  const ends = file.endsAt ? new Date(file.endsAt) : undefined;
-  const told = ends && words.about(formatDate(ends), formatRelative(ends));
+  const { all, servedRegions } = regionsOf(file);
+  const expiresAt = file.endsAt ? new Date(file.endsAt) : undefined;
+  const text = expiresAt && words.approximateDate(formatDate(expiresAt), formatRelative(expiresAt));
   return (
     <>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
@@ -82,50 +82,50 @@ function FileDetails({ file }: { file: File }) {
         <UrlRow name={words.byId} url={byId} />
         {!isPublic && byId && <Notice tone="warn">{words.byIdWarning}</Notice>}
         <DescriptionList
-          of={[
+          items={[
             [
               words.served,
               all.length > 0 && file.status === "certified" ? (
-                words.inRegions(there.length, all.length)
+                words.inRegions(servedRegions.length, all.length)
               ) : (
-                <ServingStatus key="served" of={file} />
+                <ServingStatus key="served" file={file} />
               ),
             ],
             [words.size, formatQuantity(bytes(file.size))],
-            [words.kind, escapeInvisible(file.contentType)],
+            [words.contentType, escapeInvisible(file.contentType)],
             [
-              words.ends,
-              told &&
+              words.expires,
+              text &&
                 (expiresSoon(file) ? (
                   <Badge key="ends" tone="warn" className="whitespace-normal">
-                    {told}
+                    {text}
                   </Badge>
                 ) : (
-                  told
+                  text
                 )),
             ],
             [words.tags, file.tags.length > 0 ? escapeInvisible(file.tags.join(", ")) : undefined],
-            [words.id, file.blobId ? <Id key="id" of={file.blobId} /> : undefined],
+            [words.id, file.blobId ? <Id key="id" value={file.blobId} /> : undefined],
           ]}
         />
         <div className="flex flex-wrap gap-2">
-          {maySee && file.blobId && (
+          {canExplore && file.blobId && (
             <Link to="/explorer" search={{ id: file.blobId }} className={button()}>
               <FileSearch /> {words.open}
             </Link>
           )}
           {isPublic && sign}
           <RetryButton file={file} />
-          {!file.trashedAt && mayWrite && (
-            <Button onClick={() => setAsked("change")}>
-              <Pencil /> {words.change}
+          {!file.trashedAt && canWrite && (
+            <Button onClick={() => setDialog("change")}>
+              <Pencil /> {words.editFile}
             </Button>
           )}
         </div>
       </PanelBody>
       <Versions file={file} />
-      {asked === "link" && <LinkDialog targets={[targetOf(file)]} close={close} />}
-      {asked === "change" && <FileDialog file={file} close={close} />}
+      {dialog === "link" && <LinkDialog targets={[targetOf(file)]} close={close} />}
+      {dialog === "change" && <FileDialog file={file} close={close} />}
     </>
   );
 }
@@ -138,7 +138,7 @@ function UrlRow({ name, url }: { name: string; url: string | undefined }) {
     <div className="grid min-h-control grid-cols-[68px_minmax(0,1fr)_auto] items-center gap-2 rounded-sm bg-muted pl-2 text-xs">
       <span className="text-muted-foreground">{name}</span>
       <a href={url} target="_blank" rel="noreferrer" className="link min-w-0">
-        <UntrustedText fit="line" of={path} className="font-mono" />
+        <UntrustedText truncate="line" text={path} className="font-mono" />
       </a>
       <CopyButton text={url} label={words.copyUrl(name)} className="mr-0.5" />
     </div>

@@ -21,7 +21,7 @@ describe("the file list", () => {
     await userEvent.click(await link("nightly/"));
     await link("server-x64.tar.zst");
     const breadcrumbs = within(screen.getByRole("navigation", { name: "Breadcrumbs" }));
-    const steps = breadcrumbs.getAllByRole("link").map((it) => it.textContent);
+    const steps = breadcrumbs.getAllByRole("link").map((item) => item.textContent);
     expect(steps).toEqual(["All vaults", "releases", "2026-12", "nightly"]);
     await userEvent.click(breadcrumbs.getByRole("link", { name: "2026-12" }));
     await link("CHANGELOG.md");
@@ -49,7 +49,7 @@ describe("the file list", () => {
   });
 
   it("applies a bulk action to every file of a selected folder", async () => {
-    const files = ["img/a.png", "img/icons/b.png"].map((name, at) => mockFile(at, name, 1));
+    const files = ["img/a.png", "img/icons/b.png"].map((name, index) => mockFile(index, name, 1));
     const trashFiles = vi.fn(() => ({ results: [] }));
     await visit("/files?vault=releases", {
       listFiles: ({ prefix, cursor }) => {
@@ -65,7 +65,7 @@ describe("the file list", () => {
   });
 
   it("offers no action on a folder that is too large to load", async () => {
-    const items = Array.from({ length: 1_000 }, (_, at) => mockFile(at, `img/${at}`, 1));
+    const items = Array.from({ length: 1_000 }, (_, index) => mockFile(index, `img/${index}`, 1));
     await visit("/files?vault=releases", {
       listFiles: ({ prefix }) => (prefix ? { items, next: "2" } : { items: [], folders: ["img/"] }),
     });

@@ -17,7 +17,7 @@ export function canShowFolders({ vault, q, tag, trashed }: FilesSearch): boolean
   return Boolean(vault) && !q && !tag && !trashed;
 }
 
-export const showsFolders = (shown: FilesSearch): boolean => canShowFolders(shown) && !shown.flat;
+export const showsFolders = (view: FilesSearch): boolean => canShowFolders(view) && !view.flat;
 
 export function rowsOf(pages: readonly Page<File>[]): Row[] {
   return pages.flatMap(({ folders = [], items }) => [

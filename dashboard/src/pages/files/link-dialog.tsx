@@ -31,7 +31,7 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
   const [expiresIn, setExpiresIn] = useState("1h");
   const [network, setNetwork] = useState("");
   const { region } = useView();
-  const make = useMutation<ResponseOf<"createLink">[], RequestError>({
+  const create = useMutation<ResponseOf<"createLink">[], RequestError>({
     mutationFn: async () => {
       const links = [];
       for (const target of targets) {
@@ -41,31 +41,37 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
       return links;
     },
   });
-  const link = make.data?.[0];
-  const urls = make.data?.map(({ urls, path }) => urlForRegion(urls, region) ?? path) ?? [];
+  const link = create.data?.[0];
+  const urls = create.data?.map(({ urls, path }) => urlForRegion(urls, region) ?? path) ?? [];
   const [first] = targets;
   const single = first && targets.length === 1 ? `${first.vault}/${first.path}` : undefined;
   const actions = (
     <>
-      <Button kind="bare" onClick={close}>
+      <Button kind="ghost" onClick={close}>
         {link ? words.close : words.cancel}
       </Button>
       {!link && (
-        <Button kind="main" disabled={make.isPending} onClick={() => make.mutate()}>
+        <Button kind="primary" disabled={create.isPending} onClick={() => create.mutate()}>
           {words.linkAction}
         </Button>
       )}
     </>
   );
   return (
-    <Dialog isOpen close={close} title={words.linkTitle} actions={actions} isBinding={link != null}>
+    <Dialog
+      isOpen
+      close={close}
+      title={words.linkTitle}
+      actions={actions}
+      preventDismiss={link != null}
+    >
       <div>
         <span className="text-muted-foreground">{words.linkTo}</span>
         <p className="break-words">
           {single ? escapeInvisible(single) : words.fileCount(targets.length)}
         </p>
       </div>
-      {make.error && <ErrorNotice error={make.error} />}
+      {create.error && <ErrorNotice error={create.error} />}
       {link ? (
         <>
           <p>
@@ -79,14 +85,14 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
         </>
       ) : (
         <>
-          <Field label={words.linkFor} hint={words.linkDetail}>
+          <Field label={words.linkExpiry} hint={words.linkDetail}>
             {(control) => (
               <Select
                 {...control}
                 value={expiresIn}
                 onChange={({ target }) => setExpiresIn(target.value)}
               >
-                {Object.entries(words.linkFors).map(([value, name]) => (
+                {Object.entries(words.linkDurations).map(([value, name]) => (
                   <option key={value} value={value}>
                     {name}
                   </option>
@@ -127,7 +133,7 @@ export function RegionUrls({ urls }: { urls: Record<string, string> }) {
           className="grid min-h-control grid-cols-[88px_minmax(0,1fr)_auto] items-center gap-2 rounded-sm bg-muted pl-2 text-xs"
         >
           <span className="truncate text-muted-foreground">{region}</span>
-          <UntrustedText fit="line" of={url} className="font-mono" />
+          <UntrustedText truncate="line" text={url} className="font-mono" />
           <CopyButton text={url} label={words.copyUrl(region)} className="mr-0.5" />
         </li>
       ))}

@@ -24,21 +24,21 @@ export function MoveDialog({ files, close }: Props) {
   const [isMoving, setMoving] = useState(false);
   const path = folder.split("/").filter(Boolean).join("/");
   const to = useVaultName(vault);
-  const named = (name: string) => (path ? `${path}/${splitPath(name)[1]}` : undefined);
+  const destinationName = (name: string) => (path ? `${path}/${splitPath(name)[1]}` : undefined);
   const move = async () => {
     setMoving(true);
     await moveFiles(files, (file) => {
-      const name = named(file.name);
+      const name = destinationName(file.name);
       return { vault, ...(name && { name }) };
     });
     close(true);
   };
   const actions = (
     <>
-      <Button kind="bare" onClick={() => close(false)}>
+      <Button kind="ghost" onClick={() => close(false)}>
         {words.cancel}
       </Button>
-      <Button kind="main" disabled={isMoving} onClick={() => void move()}>
+      <Button kind="primary" disabled={isMoving} onClick={() => void move()}>
         {words.moveAction}
       </Button>
     </>
@@ -62,7 +62,9 @@ export function MoveDialog({ files, close }: Props) {
       {/* The CLI moves one file per command. */}
       {files.length <= 3 && (
         <CopyLine>
-          {files.map((file) => moveCommand(file, `${to}/${named(file.name) ?? ""}`)).join(" && ")}
+          {files
+            .map((file) => moveCommand(file, `${to}/${destinationName(file.name) ?? ""}`))
+            .join(" && ")}
         </CopyLine>
       )}
     </Dialog>
@@ -90,7 +92,7 @@ interface SelectProps {
 export function VaultSelect({ value, change, ...control }: SelectProps) {
   const { items = [] } = useApiList("listVaults", { limit: 1_000 });
   const from = items.find(({ id }) => id === value);
-  const open = items.filter((it) => it.id === value || !(it.encrypted || from?.encrypted));
+  const open = items.filter((vault) => vault.id === value || !(vault.encrypted || from?.encrypted));
   return (
     <Select
       {...control}

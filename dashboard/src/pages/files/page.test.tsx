@@ -76,11 +76,11 @@ describe("the page of files", () => {
     const { router } = await visit("/files?vault=talks");
     await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));
     await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault…" }));
-    const sure = within(await screen.findByRole("dialog"));
-    expect(sure.getByText("Files").nextSibling?.textContent).toBe("38");
-    const action = sure.getByRole<HTMLButtonElement>("button", { name: "Delete vault" });
+    const confirmation = within(await screen.findByRole("dialog"));
+    expect(confirmation.getByText("Files").nextSibling?.textContent).toBe("38");
+    const action = confirmation.getByRole<HTMLButtonElement>("button", { name: "Delete vault" });
     expect(action.disabled).toBe(true);
-    await userEvent.type(sure.getByRole("textbox"), "delete vault");
+    await userEvent.type(confirmation.getByRole("textbox"), "delete vault");
     await userEvent.click(action);
     await waitFor(() => expect(router.state.location.search).toEqual({}));
     expect(screen.queryByRole("link", { name: /talks/ })).toBeNull();

@@ -5,7 +5,7 @@ import { Folder, FolderPlus, Upload } from "lucide-react";
 import { useState } from "react";
 import { useApiList, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button, button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { PageHeader } from "@/ui/page-header";
@@ -24,44 +24,44 @@ import { words } from "./words";
 /** Number of files in subfolders that are checked for failures and expiry. */
 const CHECKED_FILES = 500;
 
-export function FilesPage(shown: FilesSearch) {
-  const { vault: wanted, prefix, q, tag, trashed, id } = shown;
-  const isListing = Boolean(wanted || prefix || q || tag || trashed || id);
-  const vaults = useApiList("listVaults", { limit: 1_000 }, { every: 60 });
+export function FilesPage(view: FilesSearch) {
+  const { vault: vaultParam, prefix, q, tag, trashed, id } = view;
+  const isListing = Boolean(vaultParam || prefix || q || tag || trashed || id);
+  const vaults = useApiList("listVaults", { limit: 1_000 }, { pollSeconds: 60 });
   const files = useApiList(
     "listFiles",
     {
-      vault: wanted,
+      vault: vaultParam,
       prefix,
       q,
       tag,
       ...(trashed && { trashed: true }),
-      ...(showsFolders(shown) && { delimiter: "/" }),
+      ...(showsFolders(view) && { delimiter: "/" }),
     },
-    { enabled: isListing, every: 15 },
+    { enabled: isListing, pollSeconds: 15 },
   );
-  const hasFolders = showsFolders(shown) && files.data?.pages.some((it) => it.folders?.length);
+  const hasFolders = showsFolders(view) && files.data?.pages.some((item) => item.folders?.length);
   const nested = useApiQuery(
     "listFiles",
-    { vault: wanted, prefix, limit: CHECKED_FILES },
-    { enabled: Boolean(hasFolders), every: 60 },
+    { vault: vaultParam, prefix, limit: CHECKED_FILES },
+    { enabled: Boolean(hasFolders), pollSeconds: 60 },
   );
   const checked = hasFolders && !nested.isPlaceholderData ? (nested.data?.items ?? []) : [];
-  const known = new Map([...checked, ...(files.items ?? [])].map((file) => [file.id, file]));
-  const vault = vaults.items?.find((it) => it.id === wanted || it.name === wanted);
-  const said = filesStatus({
+  const filesById = new Map([...checked, ...(files.items ?? [])].map((file) => [file.id, file]));
+  const vault = vaults.items?.find((vault) => vault.id === vaultParam || vault.name === vaultParam);
+  const pageStatus = filesStatus({
     vaults: vaults.items,
     vault,
-    files: isListing ? [...known.values()] : undefined,
+    files: isListing ? [...filesById.values()] : undefined,
     isTrash: trashed !== undefined,
   });
   return (
     <>
       <PageHeader
-        name={frame.pages.files}
-        tone={said.tone}
-        sentence={said.sentence}
-        detail={said.detail}
+        name={shellWords.pages.files}
+        tone={pageStatus.tone}
+        summary={pageStatus.summary}
+        detail={pageStatus.detail}
         actions={<Actions vault={vault?.name} />}
       />
       {!isListing && <AllVaults vaults={vaults} />}
@@ -75,10 +75,10 @@ export function FilesPage(shown: FilesSearch) {
               "xl:grid-cols-[minmax(0,1fr)] min-[1400px]:grid-cols-[168px_minmax(0,1fr)]",
           )}
         >
-          <VaultList vaults={vaults.items ?? []} chosen={vault} />
+          <VaultList vaults={vaults.items ?? []} selected={vault} />
           {/* On narrow screens, the open file replaces the list. */}
           <div className={cn("min-w-0", id && "max-xl:hidden")}>
-            <Browser shown={shown} vaults={vaults.items ?? []} files={files} />
+            <Browser view={view} vaults={vaults.items ?? []} files={files} />
           </div>
           {(id || vault) && (
             <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-4">
@@ -97,38 +97,38 @@ export function FilesPage(shown: FilesSearch) {
 
 function Actions({ vault }: { vault: string | undefined }) {
   // The Uploads page links to `/files#new-vault` when no vault exists.
-  const [isMaking, setMaking] = useState(useLocation().hash === "new-vault");
+  const [isCreating, setCreating] = useState(useLocation().hash === "new-vault");
   return (
     <>
       {useCanCall("createVault") && (
-        <Button onClick={() => setMaking(true)}>
+        <Button onClick={() => setCreating(true)}>
           <FolderPlus /> {words.newVault}
         </Button>
       )}
       {useCanCall("uploadFiles") && (
-        <Link to="/uploads" search={vault ? { vault } : {}} className={button({ kind: "main" })}>
+        <Link to="/uploads" search={vault ? { vault } : {}} className={button({ kind: "primary" })}>
           <Upload /> {words.upload}
         </Link>
       )}
-      {isMaking && <VaultDialog close={() => setMaking(false)} />}
+      {isCreating && <VaultDialog close={() => setCreating(false)} />}
     </>
   );
 }
 
 function AllVaults({ vaults }: { vaults: ReturnType<typeof useApiList<"listVaults">> }) {
-  const show = useUpdateSearch();
+  const updateSearch = useUpdateSearch();
   const query = { data: vaults.items, error: vaults.error, refetch: vaults.refetch };
   const search = (
-    <SearchNames q={undefined} search={(q) => show({ q })} className="w-56 max-sm:w-40" />
+    <SearchNames q={undefined} search={(q) => updateSearch({ q })} className="w-56 max-sm:w-40" />
   );
   return (
     <Panel title={words.vaults} aside={search}>
       <StateView
         query={query}
-        what={words.theVaults}
+        resourceName={words.vaultsNoun}
         empty={(items) =>
           items.length === 0 && (
-            <EmptyState icon={Folder} title={words.noVaults} line="wcdn vaults create NAME">
+            <EmptyState icon={Folder} title={words.noVaults} command="wcdn vaults create NAME">
               {words.noVaultsDetail}
             </EmptyState>
           )

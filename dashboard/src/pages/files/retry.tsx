@@ -12,9 +12,9 @@ import { words } from "./words";
 /** Renders nothing unless the file has failed and the key may retry it. */
 export function RetryButton({ file, done }: { file: File; done?: (file: File) => void }) {
   const retry = useApiMutation("retryFile", {
-    outdates: FILE_QUERIES,
-    done: ({ name }) => words.retried(escapeInvisible(name)),
-    failed: words.notRetried,
+    invalidates: FILE_QUERIES,
+    successMessage: ({ name }) => words.retried(escapeInvisible(name)),
+    errorMessage: words.retryFailed,
   });
   if (!useCanCall("retryFile") || file.status !== "failed" || file.trashedAt) return null;
   const run = () => retry.mutate({ id: file.id }, { onSuccess: (queued) => done?.(queued) });

@@ -20,5 +20,6 @@ export interface FilesSearch {
 /** Returns a function that updates the given search parameters and keeps the others. */
 export function useUpdateSearch(): (change: FilesSearch) => void {
   const navigate = useNavigate();
-  return (change) => void navigate({ to: "/files", search: (known) => ({ ...known, ...change }) });
+  return (change) =>
+    void navigate({ to: "/files", search: (current) => ({ ...current, ...change }) });
 }

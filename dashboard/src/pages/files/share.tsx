@@ -19,21 +19,21 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
   const members = useApiQuery("listMembers", { id });
   const invitations = useApiQuery("listInvitations", { id });
   const remove = useApiMutation("removeMember", {
-    outdates: ["listMembers"],
-    done: () => words.unshared,
-    failed: words.notShared,
+    invalidates: ["listMembers"],
+    successMessage: () => words.memberRemoved,
+    errorMessage: words.membersFailed,
   });
-  const withdraw = useApiMutation("deleteInvitation", {
-    outdates: ["listInvitations"],
-    done: () => words.withdrawn,
-    failed: words.notShared,
+  const revokeInvitation = useApiMutation("deleteInvitation", {
+    invalidates: ["listInvitations"],
+    successMessage: () => words.invitationRevoked,
+    errorMessage: words.membersFailed,
   });
   // Only the vault's owners may list its members.
   if (!members.data) return null;
   return (
     <Panel title={words.members}>
       {members.data.items.length === 0 && (
-        <PanelBody className="text-muted-foreground">{words.nobody}</PanelBody>
+        <PanelBody className="text-muted-foreground">{words.noMembers}</PanelBody>
       )}
       <ul className="divide-y">
         {members.data.items.map((member) => (
@@ -43,24 +43,24 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
             remove={() => remove.mutate({ id, key: member.keyId })}
             detail={detailOf(member)}
           >
-            <UntrustedText fit="line" of={member.key} />
+            <UntrustedText truncate="line" text={member.key} />
           </MemberRow>
         ))}
-        {invitations.data?.items.map((it) => (
+        {invitations.data?.items.map((invitation) => (
           <MemberRow
-            key={it.id}
-            label={words.withdraw}
-            remove={() => withdraw.mutate({ id, invitation: it.id })}
-            detail={detailOf({ role: it.role, until: it.expiresAt })}
+            key={invitation.id}
+            label={words.revokeInvitation}
+            remove={() => revokeInvitation.mutate({ id, invitation: invitation.id })}
+            detail={detailOf({ role: invitation.role, until: invitation.expiresAt })}
           >
-            {words.invitation(it.uses)}
+            {words.invitation(invitation.uses)}
           </MemberRow>
         ))}
       </ul>
       <PanelBody className="border-t">
         {encrypted ? (
           <div className="grid grid-cols-[minmax(0,1fr)] gap-1 text-xs text-muted-foreground">
-            {words.sealed}
+            {words.encryptedMembersHint}
             <CopyLine>{`wcdn members ${shellQuote(name)} add KEY --recipient age1…`}</CopyLine>
           </div>
         ) : (
@@ -72,8 +72,8 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
 }
 
 function detailOf({ role, until }: Pick<Member | Invitation, "role" | "until">): string {
-  const told = words.roles[role] ?? role;
-  return until ? `${told}, ${words.until(formatDate(new Date(until)))}` : told;
+  const text = words.roles[role] ?? role;
+  return until ? `${text}, ${words.until(formatDate(new Date(until)))}` : text;
 }
 
 interface MemberRowProps {
@@ -90,7 +90,7 @@ function MemberRow({ label, remove, detail, children }: MemberRowProps) {
         {children}
         <small className="block text-xs text-muted-foreground">{detail}</small>
       </span>
-      <Button kind="bare" size="icon" aria-label={label} title={label} onClick={remove}>
+      <Button kind="ghost" size="icon" aria-label={label} title={label} onClick={remove}>
         <X />
       </Button>
     </li>
@@ -100,18 +100,18 @@ function MemberRow({ label, remove, detail, children }: MemberRowProps) {
 function AddMemberForm({ id }: { id: string }) {
   const [key, setKey] = useState("");
   const [role, setRole] = useState("viewer");
-  const share = useApiMutation("setMember", {
-    outdates: ["listMembers"],
-    done: (member) => words.shared(escapeInvisible(member.key)),
-    failed: words.notShared,
+  const ratio = useApiMutation("setMember", {
+    invalidates: ["listMembers"],
+    successMessage: (member) => words.memberAdded(escapeInvisible(member.key)),
+    errorMessage: words.membersFailed,
   });
   const invite = useApiMutation("createInvitation", {
-    outdates: ["listInvitations"],
-    failed: words.notShared,
+    invalidates: ["listInvitations"],
+    errorMessage: words.membersFailed,
   });
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    share.mutate({ id, body: { key: key.trim(), role } }, { onSuccess: () => setKey("") });
+    ratio.mutate({ id, body: { key: key.trim(), role } }, { onSuccess: () => setKey("") });
   };
   return (
     <form className="flex flex-wrap items-center gap-2" onSubmit={submit}>
@@ -134,11 +134,11 @@ function AddMemberForm({ id }: { id: string }) {
           </option>
         ))}
       </Select>
-      <Button type="submit" disabled={!key.trim() || share.isPending}>
+      <Button type="submit" disabled={!key.trim() || ratio.isPending}>
         {words.share}
       </Button>
       <Button
-        kind="bare"
+        kind="ghost"
         disabled={invite.isPending}
         onClick={() => invite.mutate({ id, body: { role } })}
       >
@@ -147,7 +147,7 @@ function AddMemberForm({ id }: { id: string }) {
       <Dialog
         isOpen={invite.data !== undefined}
         close={invite.reset}
-        isBinding
+        preventDismiss
         title={words.inviteTitle}
         actions={<Button onClick={invite.reset}>{words.close}</Button>}
       >

@@ -36,7 +36,7 @@ export function SiteAddress({ vault }: { vault: Vault }) {
   return (
     <div className="grid justify-items-start gap-1.5">
       <span className="flex items-start gap-1">
-        <UntrustedText of={url} className="font-mono text-xs leading-5" />
+        <UntrustedText text={url} className="font-mono text-xs leading-5" />
         <CopyButton text={url} label={words.copySiteUrl} />
       </span>
       <VisitSite url={url} />

@@ -11,23 +11,23 @@ describe("the sentence of files", () => {
   it("says how much there is", () => {
     expect(filesStatus({ vaults: [docs, docs] })).toEqual({
       tone: "ok",
-      sentence: "2 vaults, 1,814 files, 4.47 GiB",
+      summary: "2 vaults, 1,814 files, 4.47 GiB",
     });
-    expect(filesStatus({ vault: docs }).sentence).toBe("Vault docs: 907 files, 2.24 GiB");
-    expect(filesStatus({ vaults: [] }).sentence).toBe("No vaults");
+    expect(filesStatus({ vault: docs }).summary).toBe("Vault docs: 907 files, 2.24 GiB");
+    expect(filesStatus({ vaults: [] }).summary).toBe("No vaults");
   });
 
   it("names a vault that is nearly full", () => {
     const full = { ...docs, name: "a\u202eb", maxBytes: 2.5e9 };
     expect(filesStatus({ vaults: [docs, full] })).toMatchObject({
       tone: "warn",
-      sentence: "Vault a[U+202E]b is at 96.0 % of its quota",
+      summary: "Vault a[U+202E]b is at 96.0 % of its quota",
     });
   });
 
   it("says what is not stored, and what ends where nobody renews it", () => {
     const files = [mockFile(1, "a", 1, soon), mockFile(2, "b", 1, { status: "failed" })];
-    expect(filesStatus({ vault: docs, files }, now).sentence).toBe(
+    expect(filesStatus({ vault: docs, files }, now).summary).toBe(
       "1 file could not be stored on Walrus",
     );
     expect(filesStatus({ vault: { ...docs, renew: false }, files }, now).detail).toBe(

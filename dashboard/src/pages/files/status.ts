@@ -22,7 +22,7 @@ const EXPIRY_WARNING_DAYS = 14;
 
 const QUOTA_WARNING_RATIO = 0.9;
 
-const { say } = words;
+const { statusText } = words;
 
 const sentences = (lines: readonly string[]) => lines.map((line) => `${line}.`).join(" ");
 
@@ -30,37 +30,53 @@ export function filesStatus(
   { vaults, vault, files = [], isTrash }: FilesStatusInput,
   now = Date.now(),
 ): PageStatus {
-  if (isTrash) return { tone: "ok", sentence: say.trash };
-  const shown = vault ? [vault] : (vaults ?? []);
-  const full = shown.find((it) => it.maxBytes && it.bytes >= it.maxBytes * QUOTA_WARNING_RATIO);
-  const troubles: string[] = [];
+  if (isTrash) return { tone: "ok", summary: statusText.trash };
+  const visibleVaults = vault ? [vault] : (vaults ?? []);
+  const full = visibleVaults.find(
+    (vault) => vault.maxBytes && vault.bytes >= vault.maxBytes * QUOTA_WARNING_RATIO,
+  );
+  const warnings: string[] = [];
   const failed = files.filter(({ status }) => status === "failed").length;
-  if (failed > 0) troubles.push(say.failed(failed));
-  const ending = vault && !vault.renew ? files.filter((file) => expiresSoon(file, now)).length : 0;
-  if (ending > 0) troubles.push(say.ending(ending, EXPIRY_WARNING_DAYS));
+  if (failed > 0) warnings.push(statusText.failed(failed));
+  const expiringCount =
+    vault && !vault.renew ? files.filter((file) => expiresSoon(file, now)).length : 0;
+  if (expiringCount > 0) warnings.push(statusText.expiring(expiringCount, EXPIRY_WARNING_DAYS));
   if (full?.maxBytes) {
-    const share = formatQuantity(percent(Math.min(1, full.bytes / full.maxBytes)));
-    const detail = sentences(troubles) || say.fullDetail;
-    return { tone: "warn", sentence: say.full(escapeInvisible(full.name), share), detail };
+    const ratio = formatQuantity(percent(Math.min(1, full.bytes / full.maxBytes)));
+    const detail = sentences(warnings) || statusText.nearQuotaDetail;
+    return {
+      tone: "warn",
+      summary: statusText.nearQuota(escapeInvisible(full.name), ratio),
+      detail,
+    };
   }
-  const [first, ...others] = troubles;
-  if (first) return { tone: "warn", sentence: first, detail: sentences(others) };
+  const [first, ...others] = warnings;
+  if (first) return { tone: "warn", summary: first, detail: sentences(others) };
   if (vault) {
     const count = words.fileCount(vault.files);
-    const sentence = say.one(
+    const summary = statusText.oneVault(
       escapeInvisible(vault.name),
       count,
       formatQuantity(bytes(vault.bytes)),
     );
-    return { tone: "ok", sentence, ...(vault.encrypted && { detail: say.sealed }) };
+    return {
+      tone: "ok",
+      summary,
+      ...(vault.encrypted && { detail: statusText.encrypted }),
+    };
   }
-  if (!vaults) return { tone: "ok", sentence: "" };
-  if (vaults.length === 0) return { tone: "ok", sentence: say.none };
-  const sum = (of: (vault: Vault) => number) => vaults.reduce((all, it) => all + of(it), 0);
-  const count = words.fileCount(sum((it) => it.files));
+  if (!vaults) return { tone: "ok", summary: "" };
+  if (vaults.length === 0) return { tone: "ok", summary: statusText.none };
+  const sum = (getValue: (vault: Vault) => number) =>
+    vaults.reduce((all, vault) => all + getValue(vault), 0);
+  const count = words.fileCount(sum((vault) => vault.files));
   return {
     tone: "ok",
-    sentence: say.all(count, vaults.length, formatQuantity(bytes(sum((it) => it.bytes)))),
+    summary: statusText.allVaults(
+      count,
+      vaults.length,
+      formatQuantity(bytes(sum((vault) => vault.bytes))),
+    ),
   };
 }
 

@@ -17,78 +17,83 @@ import { type FilesSearch, useUpdateSearch } from "./search";
 import { splitPath } from "./split-path";
 import { words } from "./words";
 
-const idOf = (row: Row) => (isFile(row) ? row.id : row.name);
+const getId = (row: Row) => (isFile(row) ? row.id : row.name);
 /** Folders and failed files stay at the top in every sort order. */
-const isUrgent = (row: Row) => !isFile(row) || row.status === "failed";
+const needsAttention = (row: Row) => !isFile(row) || row.status === "failed";
 const changedAt = (row: Row) => (isFile(row) && row.changedAt) || "";
 
 interface Props {
   rows: readonly Row[];
-  shown: FilesSearch;
-  more: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
+  view: FilesSearch;
+  pagination: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
-export function Files({ rows, shown, more }: Props) {
-  const show = useUpdateSearch();
-  const isOfAll = !shown.vault;
-  const isTrash = shown.trashed !== undefined;
-  const isGrouped = showsFolders(shown);
+export function Files({ rows, view, pagination }: Props) {
+  const updateSearch = useUpdateSearch();
+  const showsAllVaults = !view.vault;
+  const isTrash = view.trashed !== undefined;
+  const isGrouped = showsFolders(view);
   const columns = useMemo(
     (): Column<Row>[] => [
       {
         id: "name",
-        head: words.name,
+        header: words.name,
         width: "60%",
-        sort: ({ name }) => name,
+        sortKey: ({ name }) => name,
         cell: (row) =>
           isFile(row) ? (
-            <FileName file={row} isOfAll={isOfAll} showsPath={!isGrouped} />
+            <FileName file={row} showsAllVaults={showsAllVaults} showsPath={!isGrouped} />
           ) : (
             <FolderName folder={row} />
           ),
       },
-      { id: "tags", head: words.tags, rank: 4, cell: (row) => isFile(row) && <Tags of={row} /> },
+      {
+        id: "tags",
+        header: words.tags,
+        hidePriority: 4,
+        cell: (row) => isFile(row) && <Tags file={row} />,
+      },
       {
         id: "size",
-        head: words.size,
-        isFigure: true,
-        sort: (row) => (isFile(row) ? row.size : 0),
+        header: words.size,
+        isNumeric: true,
+        sortKey: (row) => (isFile(row) ? row.size : 0),
         cell: (row) => (isFile(row) ? formatQuantity(bytes(row.size)) : "–"),
       },
       {
         id: "regions",
-        head: words.regions,
-        rank: 2,
-        cell: (row) => isFile(row) && <ServingStatus of={row} />,
+        header: words.regions,
+        hidePriority: 2,
+        cell: (row) => isFile(row) && <ServingStatus file={row} />,
       },
       {
         id: "changed",
-        head: words.changed,
-        isFigure: true,
-        rank: 3,
-        sort: changedAt,
+        header: words.changed,
+        isNumeric: true,
+        hidePriority: 3,
+        sortKey: changedAt,
         cell: (row) => (changedAt(row) ? formatDate(new Date(changedAt(row))) : "–"),
       },
     ],
-    [isOfAll, isGrouped],
+    [showsAllVaults, isGrouped],
   );
   return (
     <DataTable
       label={words.files}
       items={rows}
       columns={columns}
-      idOf={idOf}
-      isUrgent={isUrgent}
-      open={(row) => show(isFile(row) ? { id: row.id } : { prefix: row.name })}
-      openId={shown.id}
-      bulk={(chosen, clear) =>
-        chosen.every(isFile) ? (
-          <BulkActions files={chosen} clear={clear} isTrash={isTrash} />
+      getId={getId}
+      needsAttention={needsAttention}
+      open={(row) => updateSearch(isFile(row) ? { id: row.id } : { prefix: row.name })}
+      openId={view.id}
+      bulkActions={(selected, clear) =>
+        selected.every(isFile) ? (
+          <BulkActions files={selected} clear={clear} isTrash={isTrash} />
         ) : (
-          shown.vault && <FolderBulk vault={shown.vault} rows={chosen} clear={clear} />
+          view.vault && <FolderBulk vault={view.vault} rows={selected} clear={clear} />
         )
       }
-      more={more}
+      pagination={pagination}
     />
   );
 }
@@ -97,8 +102,8 @@ function FolderName({ folder: { name } }: { folder: Folder }) {
   return (
     <div className="flex w-0 min-w-full items-center gap-2">
       <FolderIcon aria-hidden className="flex-none text-muted-foreground" />
-      <Link to="/files" search={(known) => ({ ...known, prefix: name })} className="min-w-6">
-        <UntrustedText fit="line" of={`${splitPath(name.slice(0, -1))[1]}/`} />
+      <Link to="/files" search={(current) => ({ ...current, prefix: name })} className="min-w-6">
+        <UntrustedText truncate="line" text={`${splitPath(name.slice(0, -1))[1]}/`} />
       </Link>
     </div>
   );
@@ -106,38 +111,46 @@ function FolderName({ folder: { name } }: { folder: Folder }) {
 
 interface NameProps {
   file: File;
-  isOfAll: boolean;
+  showsAllVaults: boolean;
   showsPath: boolean;
 }
 
 /** In a flat list, the path before the name links to the file's folder. */
-function FileName({ file, isOfAll, showsPath }: NameProps) {
+function FileName({ file, showsAllVaults, showsPath }: NameProps) {
   const [folder, last] = splitPath(file.name);
   return (
     <div className="flex w-0 min-w-full items-baseline">
-      {showsPath && (folder || isOfAll) && (
+      {showsPath && (folder || showsAllVaults) && (
         <Link
           to="/files"
-          search={(known) => ({ ...known, vault: file.vault, prefix: folder || undefined })}
+          search={(current) => ({ ...current, vault: file.vault, prefix: folder || undefined })}
           className="max-w-[50%] flex-none text-muted-foreground hover:underline"
         >
-          <UntrustedText fit="line" of={isOfAll ? `${file.vault}/${folder}` : folder} />
+          <UntrustedText
+            truncate="line"
+            text={showsAllVaults ? `${file.vault}/${folder}` : folder}
+          />
         </Link>
       )}
-      <Link to="/files" search={(known) => ({ ...known, id: file.id })} className="min-w-6">
-        <UntrustedText fit="line" of={last} />
+      <Link to="/files" search={(current) => ({ ...current, id: file.id })} className="min-w-6">
+        <UntrustedText truncate="line" text={last} />
       </Link>
     </div>
   );
 }
 
-function Tags({ of: { tags } }: { of: File }) {
+function Tags({ file: { tags } }: { file: File }) {
   return (
     <span className="flex gap-1">
       {tags.slice(0, 2).map((tag) => (
-        <Link key={tag} to="/files" search={(known) => ({ ...known, tag })} className="max-w-24">
+        <Link
+          key={tag}
+          to="/files"
+          search={(current) => ({ ...current, tag })}
+          className="max-w-24"
+        >
           <Tag>
-            <UntrustedText fit="line" of={tag} />
+            <UntrustedText truncate="line" text={tag} />
           </Tag>
         </Link>
       ))}
@@ -147,17 +160,17 @@ function Tags({ of: { tags } }: { of: File }) {
 }
 
 /** Badge with the number of regions that serve a file, or its status if it is not served. */
-export function ServingStatus({ of }: { of: File }) {
-  const { all, there } = regionsOf(of);
-  if (of.status === "failed") return <Badge tone="bad">{words.notStored}</Badge>;
-  if (of.status === "expired") return <Badge tone="warn">{words.expired}</Badge>;
-  if (isStalled(of)) return <Badge tone="warn">{words.heldUp}</Badge>;
-  if (of.status !== "certified") return <Badge icon={CircleDashed}>{words.storing}</Badge>;
-  if (all.length === 0) return <Badge tone="warn">{words.nowhere}</Badge>;
-  const isEverywhere = there.length === all.length;
+export function ServingStatus({ file }: { file: File }) {
+  const { all, servedRegions } = regionsOf(file);
+  if (file.status === "failed") return <Badge tone="bad">{words.notStored}</Badge>;
+  if (file.status === "expired") return <Badge tone="warn">{words.expired}</Badge>;
+  if (isStalled(file)) return <Badge tone="warn">{words.stalled}</Badge>;
+  if (file.status !== "certified") return <Badge icon={CircleDashed}>{words.storing}</Badge>;
+  if (all.length === 0) return <Badge tone="warn">{words.noRegions}</Badge>;
+  const isEverywhere = servedRegions.length === all.length;
   return (
     <Badge {...(!isEverywhere && { icon: CircleDashed })}>
-      {there.length}/{all.length}
+      {servedRegions.length}/{all.length}
     </Badge>
   );
 }

@@ -7,7 +7,7 @@ import {
   type VaultFormValues,
 } from "./vault-commands";
 
-const said: VaultFormValues = {
+const values: VaultFormValues = {
   name: "",
   access: "public",
   site: false,
@@ -17,25 +17,25 @@ const said: VaultFormValues = {
 };
 
 it("a line makes the vault that the form describes", () => {
-  expect(createVaultCommand(said)).toBe("wcdn vaults create NAME");
+  expect(createVaultCommand(values)).toBe("wcdn vaults create NAME");
   const all = { access: "key", site: true, maxBytes: 5e10, renew: true, epochs: 12 };
-  expect(createVaultCommand({ ...said, ...all, name: "it's" })).toBe(
+  expect(createVaultCommand({ ...values, ...all, name: "it's" })).toBe(
     "wcdn vaults create 'it'\\''s' --access key --site --renew --epochs 12 --max-bytes 50000000000B",
   );
-  expect(createVaultCommand({ ...said, name: "-x", site: true })).toBe(
+  expect(createVaultCommand({ ...values, name: "-x", site: true })).toBe(
     "wcdn vaults create --site -- '-x'",
   );
   expect(createEncryptedVaultCommand("my notes")).toBe("wcdn vaults create 'my notes' --encrypted");
 });
 
 it("a line changes what the form changes, and nothing else", () => {
-  const vault = { ...said, name: "photos", site: true, maxBytes: 5e10, epochs: 12 } as Vault;
-  const same = { ...said, name: "photos", site: true, maxBytes: 5e10, epochs: 12 };
+  const vault = { ...values, name: "photos", site: true, maxBytes: 5e10, epochs: 12 } as Vault;
+  const same = { ...values, name: "photos", site: true, maxBytes: 5e10, epochs: 12 };
   expect(updateVaultCommand(vault, same)).toBe("");
   expect(updateVaultCommand(vault, { ...same, renew: true })).toBe(
     "wcdn vaults update photos --renew",
   );
-  expect(updateVaultCommand(vault, { ...said, name: "my photos", access: "private" })).toBe(
+  expect(updateVaultCommand(vault, { ...values, name: "my photos", access: "private" })).toBe(
     "wcdn vaults update photos --name 'my photos' --access private --site=false --epochs 0 --max-bytes 0",
   );
 });

@@ -22,8 +22,8 @@ const DEFAULTS: Omit<VaultFormValues, "name"> = {
   epochs: null,
 };
 
-export function createVaultCommand({ name, ...said }: VaultFormValues): string {
-  return wcdn("vaults create", [name || "NAME"], optionsOf(changedFields(said, DEFAULTS)));
+export function createVaultCommand({ name, ...values }: VaultFormValues): string {
+  return wcdn("vaults create", [name || "NAME"], optionsOf(changedFields(values, DEFAULTS)));
 }
 
 export function createEncryptedVaultCommand(name: string): string {
@@ -31,20 +31,20 @@ export function createEncryptedVaultCommand(name: string): string {
 }
 
 /** Builds the update command with only the changed settings. Returns "" if nothing changed. */
-export function updateVaultCommand(vault: Vault, said: VaultFormValues): string {
-  const change = changedFields(said, vault);
+export function updateVaultCommand(vault: Vault, values: VaultFormValues): string {
+  const change = changedFields(values, vault);
   if (Object.keys(change).length === 0) return "";
   return wcdn("vaults update", [vault.name], optionsOf(change));
 }
 
-/** Returns the form values that differ from `known`. */
+/** Returns the form values that differ from `current`. */
 export function changedFields(
-  said: Partial<VaultFormValues>,
-  known: object,
+  values: Partial<VaultFormValues>,
+  current: object,
 ): Partial<VaultFormValues> {
-  const before = new Map(Object.entries(known));
+  const before = new Map(Object.entries(current));
   return Object.fromEntries(
-    Object.entries(said).filter(([field, value]) => value !== (before.get(field) ?? null)),
+    Object.entries(values).filter(([field, value]) => value !== (before.get(field) ?? null)),
   );
 }
 

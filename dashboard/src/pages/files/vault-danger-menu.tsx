@@ -17,35 +17,35 @@ import { FILE_QUERIES } from "./change";
 import { useUpdateSearch } from "./search";
 import { words } from "./words";
 
-const { end } = words;
+const { danger: dangerText } = words;
 
 export function VaultDangerMenu({ vault }: { vault: Vault }) {
-  const [asked, setAsked] = useState<"links" | "vault">();
-  const mayWithdraw = useCanCall("rotateLinkKey");
-  const mayDelete = useCanCall("deleteVault");
-  if (!mayWithdraw && !mayDelete) return null;
-  const close = () => setAsked(undefined);
+  const [dialog, setDialog] = useState<"links" | "vault">();
+  const canRevokeUrls = useCanCall("rotateLinkKey");
+  const canDelete = useCanCall("deleteVault");
+  if (!canRevokeUrls && !canDelete) return null;
+  const close = () => setDialog(undefined);
   const trigger = (
-    <Button size="icon" aria-label={end.more}>
+    <Button size="icon" aria-label={dangerText.more}>
       <Ellipsis />
     </Button>
   );
   return (
     <>
       <Menu trigger={trigger}>
-        {mayWithdraw && (
-          <MenuItem icon={Link} run={() => setAsked("links")}>
-            {end.links}
+        {canRevokeUrls && (
+          <MenuItem icon={Link} onSelect={() => setDialog("links")}>
+            {dangerText.links}
           </MenuItem>
         )}
-        {mayDelete && (
-          <MenuItem icon={Trash2} run={() => setAsked("vault")}>
-            {end.vault}
+        {canDelete && (
+          <MenuItem icon={Trash2} onSelect={() => setDialog("vault")}>
+            {dangerText.vault}
           </MenuItem>
         )}
       </Menu>
-      {asked === "links" && <RevokeSignedUrls vault={vault} close={close} />}
-      {asked === "vault" && <DeleteVault vault={vault} close={close} />}
+      {dialog === "links" && <RevokeSignedUrls vault={vault} close={close} />}
+      {dialog === "vault" && <DeleteVault vault={vault} close={close} />}
     </>
   );
 }
@@ -56,15 +56,15 @@ interface Props {
 }
 
 function RevokeSignedUrls({ vault: { id, name }, close }: Props) {
-  const told = useReceiptToast();
-  const rotate = useApiMutation("rotateLinkKey", { failed: end.linksFailed });
+  const showReceiptToast = useReceiptToast();
+  const rotate = useApiMutation("rotateLinkKey", { errorMessage: dangerText.linksFailed });
   const run = () =>
     rotate.mutate(
       { id },
       {
         onSuccess: ({ change }) => {
-          if (change) told(end.linksDone, change);
-          else toast.done(end.linksDone);
+          if (change) showReceiptToast(dangerText.linksDone, change);
+          else toast.success(dangerText.linksDone);
           close();
         },
       },
@@ -73,22 +73,25 @@ function RevokeSignedUrls({ vault: { id, name }, close }: Props) {
     <ConfirmDialog
       isOpen
       close={close}
-      title={end.linksTitle(inlineName(name))}
-      action={end.linksAction}
-      run={run}
+      title={dangerText.linksTitle(inlineName(name))}
+      confirmLabel={dangerText.linksAction}
+      onConfirm={run}
       isRunning={rotate.isPending}
-      harms
-      line={wcdn("links rotate", [name], { wait: true })}
+      isDestructive
+      command={wcdn("links rotate", [name], { wait: true })}
     >
-      {end.linksDetail}
+      {dangerText.linksDetail}
     </ConfirmDialog>
   );
 }
 
 function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) {
-  const told = useReceiptToast();
-  const show = useUpdateSearch();
-  const remove = useApiMutation("deleteVault", { outdates: FILE_QUERIES, failed: end.vaultFailed });
+  const showReceiptToast = useReceiptToast();
+  const updateSearch = useUpdateSearch();
+  const remove = useApiMutation("deleteVault", {
+    invalidates: FILE_QUERIES,
+    errorMessage: dangerText.vaultFailed,
+  });
   const run = () =>
     remove.mutate(
       { id, files: true },
@@ -96,11 +99,11 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
         onSuccess: ({ changes, running }) => {
           // The last change's receipt covers the earlier ones.
           const last = changes.at(-1);
-          const done = (running ? end.vaultRunning : end.vaultDone)(inlineName(name));
-          if (last) told(done, last);
-          else toast.done(done);
+          const done = (running ? dangerText.vaultRunning : dangerText.vaultDone)(inlineName(name));
+          if (last) showReceiptToast(done, last);
+          else toast.success(done);
           close();
-          show({ vault: undefined, prefix: undefined, id: undefined });
+          updateSearch({ vault: undefined, prefix: undefined, id: undefined });
         },
       },
     );
@@ -108,17 +111,17 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
     <ConfirmDialog
       isOpen
       close={close}
-      title={end.vaultTitle(inlineName(name))}
-      action={end.vaultAction}
-      run={run}
+      title={dangerText.vaultTitle(inlineName(name))}
+      confirmLabel={dangerText.vaultAction}
+      onConfirm={run}
       isRunning={remove.isPending}
-      harms
-      {...(files > 0 && { typed: end.vaultTyped })}
-      reach={[
+      isDestructive
+      {...(files > 0 && { confirmationPhrase: dangerText.vaultPhrase })}
+      impact={[
         [words.files, formatInteger(files)],
         [words.size, formatQuantity(bytes(size))],
       ]}
-      line={wcdn("vaults delete", [name], { files: true, wait: true })}
+      command={wcdn("vaults delete", [name], { files: true, wait: true })}
     >
       {words.deleteDetail}
     </ConfirmDialog>

@@ -2,7 +2,7 @@ import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import type { Me } from "@wcdn/client";
 import { expect, it } from "vitest";
-import { answers as overview } from "@/demo/answers/overview";
+import { handlers as overview } from "@/demo/handlers/overview";
 import { visit } from "@/demo/visit";
 
 it("the dialog of a new vault shows what makes the same one in a shell", async () => {

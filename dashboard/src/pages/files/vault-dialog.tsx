@@ -24,56 +24,56 @@ import { words } from "./words";
 const GIB = 2 ** 30;
 
 export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void }) {
-  const show = useUpdateSearch();
+  const updateSearch = useUpdateSearch();
   const [name, setName] = useState(vault?.name ?? "");
   const [access, setAccess] = useState(vault?.access ?? "public");
   const [site, setSite] = useState(vault?.site ?? false);
   const [renew, setRenew] = useState(vault?.renew ?? false);
   const [epochs, setEpochs] = useState(String(vault?.epochs ?? ""));
   const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
-  const [most, setMost] = useState(quota);
-  const enteredBytes = most.trim() ? Math.round(Number(most) * GIB) : null;
-  const make = useApiMutation("createVault", { outdates: FILE_QUERIES });
-  const change = useApiMutation("updateVault", { outdates: FILE_QUERIES });
+  const [quotaInput, setQuotaInput] = useState(quota);
+  const enteredBytes = quotaInput.trim() ? Math.round(Number(quotaInput) * GIB) : null;
+  const create = useApiMutation("createVault", { invalidates: FILE_QUERIES });
+  const update = useApiMutation("updateVault", { invalidates: FILE_QUERIES });
 
-  const said: VaultFormValues = {
+  const values: VaultFormValues = {
     name,
     access,
     site,
     // The field shows a rounded quota, which must not replace the exact one.
-    maxBytes: most === quota ? (vault?.maxBytes ?? null) : enteredBytes,
+    maxBytes: quotaInput === quota ? (vault?.maxBytes ?? null) : enteredBytes,
     // A Tusky backend manages these settings itself.
     ...(!vault?.backend && { renew, epochs: epochs.trim() ? Number(epochs) : null }),
   };
-  const line = vault ? updateVaultCommand(vault, said) : createVaultCommand(said);
+  const command = vault ? updateVaultCommand(vault, values) : createVaultCommand(values);
 
   const submit = () => {
-    const done = (told: string) => {
-      toast.done(told);
+    const done = (text: string) => {
+      toast.success(text);
       close();
-      show({ vault: name });
+      updateSearch({ vault: name });
     };
     if (!vault) {
-      make.mutate(
-        { body: said },
-        { onSuccess: () => done(words.vaultMade(escapeInvisible(name))) },
+      create.mutate(
+        { body: values },
+        { onSuccess: () => done(words.vaultCreated(escapeInvisible(name))) },
       );
       return;
     }
     // Send only the changed fields, so that concurrent changes to other fields are kept.
-    change.mutate(
-      { id: vault.id, ifMatch: "*", body: changedFields(said, vault) },
+    update.mutate(
+      { id: vault.id, ifMatch: "*", body: changedFields(values, vault) },
       { onSuccess: () => done(words.vaultChanged(escapeInvisible(name))) },
     );
   };
 
   return (
     <FormDialog
-      title={vault ? words.changeVaultTitle(escapeInvisible(vault.name)) : words.makeVault}
-      action={vault ? words.save : words.makeVaultAction}
+      title={vault ? words.editVaultTitle(escapeInvisible(vault.name)) : words.createVaultTitle}
+      submitLabel={vault ? words.save : words.createVaultAction}
       close={close}
-      submit={submit}
-      change={vault ? change : make}
+      onSubmit={submit}
+      mutation={vault ? update : create}
     >
       <Field label={words.name} hint={words.vaultNameHint}>
         {(control) => (
@@ -94,20 +94,20 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
             onChange={({ target }) => setAccess(target.value)}
             className="max-w-full"
           >
-            {Object.entries(words.accesses).map(([value, told]) => (
+            {Object.entries(words.accessLevels).map(([value, text]) => (
               <option key={value} value={value}>
-                {told}
+                {text}
               </option>
             ))}
           </Select>
         )}
       </Field>
-      <LabeledCheckbox checked={site} change={setSite}>
+      <LabeledCheckbox checked={site} onCheckedChange={setSite}>
         {words.siteLabel}
       </LabeledCheckbox>
       {!vault?.backend && (
         <>
-          <LabeledCheckbox checked={renew} change={setRenew}>
+          <LabeledCheckbox checked={renew} onCheckedChange={setRenew}>
             {words.renewLabel}
           </LabeledCheckbox>
           <Field
@@ -133,15 +133,15 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
             type="number"
             min={0}
             step="any"
-            value={most}
-            onChange={({ target }) => setMost(target.value)}
+            value={quotaInput}
+            onChange={({ target }) => setQuotaInput(target.value)}
           />
         )}
       </Field>
-      {line && <CopyLine>{line}</CopyLine>}
+      {command && <CopyLine>{command}</CopyLine>}
       {!vault && (
         <div className="grid grid-cols-[minmax(0,1fr)] gap-1 text-xs text-muted-foreground">
-          {words.encryptedLine}
+          {words.encryptedHint}
           <CopyLine>{createEncryptedVaultCommand(name)}</CopyLine>
         </div>
       )}

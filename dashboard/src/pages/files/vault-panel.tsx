@@ -19,21 +19,24 @@ import { renewal, VaultUsage } from "./vaults";
 import { words } from "./words";
 
 export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: string | undefined }) {
-  const [asked, setAsked] = useState<"change" | "link">();
-  const mayWrite = useCanCall("updateVault");
-  const close = () => setAsked(undefined);
+  const [dialog, setDialog] = useState<"change" | "link">();
+  const canWrite = useCanCall("updateVault");
+  const close = () => setDialog(undefined);
   const { access, site, epochs, tags, owner } = vault;
   return (
     <>
-      <Panel title={<UntrustedText fit="line" of={vault.name} />}>
+      <Panel title={<UntrustedText truncate="line" text={vault.name} />}>
         <PanelBody className="grid gap-3">
           <DescriptionList
-            of={[
-              [words.size, <VaultUsage key="size" of={vault} />],
-              [words.access, words.accesses[access] ?? access],
+            items={[
+              [words.size, <VaultUsage key="size" vault={vault} />],
+              [words.access, words.accessLevels[access] ?? access],
               [words.website, site ? words.yes : words.no],
               [words.siteUrl, site ? <SiteAddress key="site" vault={vault} /> : undefined],
-              [words.kept, vault.backend ? undefined : <Retention key="kept" epochs={epochs} />],
+              [
+                words.retentionLabel,
+                vault.backend ? undefined : <Retention key="kept" epochs={epochs} />,
+              ],
               [words.renewal, renewal(vault)],
               [words.owner, escapeInvisible(owner)],
               [words.tags, tags.length > 0 ? escapeInvisible(tags.join(", ")) : undefined],
@@ -41,13 +44,13 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
           />
           <div className="flex flex-wrap gap-2">
             {useCanCall("createLink") && (
-              <Button onClick={() => setAsked("link")}>
+              <Button onClick={() => setDialog("link")}>
                 <LinkIcon /> {words.link}
               </Button>
             )}
-            {mayWrite && (
-              <Button onClick={() => setAsked("change")}>
-                <Pencil /> {words.changeVault}
+            {canWrite && (
+              <Button onClick={() => setDialog("change")}>
+                <Pencil /> {words.editVault}
               </Button>
             )}
             <VaultDangerMenu vault={vault} />
@@ -55,10 +58,10 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
         </PanelBody>
       </Panel>
       {useCanCall("listMembers") && <VaultMembers vault={vault} />}
-      {asked === "link" && (
+      {dialog === "link" && (
         <LinkDialog targets={[{ vault: vault.name, path: prefix }]} close={close} />
       )}
-      {asked === "change" && <VaultDialog vault={vault} close={close} />}
+      {dialog === "change" && <VaultDialog vault={vault} close={close} />}
     </>
   );
 }

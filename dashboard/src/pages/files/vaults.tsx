@@ -11,45 +11,45 @@ import { UntrustedText } from "@/ui/untrusted-text";
 import { useUpdateSearch } from "./search";
 import { words } from "./words";
 
-const idOf = ({ id }: Vault) => id;
+const getId = ({ id }: Vault) => id;
 
 const columns: Column<Vault>[] = [
   {
     id: "name",
-    head: words.vault,
+    header: words.vault,
     width: "40%",
-    sort: ({ name }) => name,
+    sortKey: ({ name }) => name,
     cell: (vault) => <VaultLink vault={vault} />,
   },
   {
     id: "access",
-    head: words.access,
-    rank: 3,
-    sort: ({ access }) => access,
-    cell: ({ access }) => words.accesses[access] ?? access,
+    header: words.access,
+    hidePriority: 3,
+    sortKey: ({ access }) => access,
+    cell: ({ access }) => words.accessLevels[access] ?? access,
   },
   {
     id: "site",
-    head: words.website,
-    rank: 4,
-    sort: ({ site }) => Number(site),
+    header: words.website,
+    hidePriority: 4,
+    sortKey: ({ site }) => Number(site),
     cell: ({ site }) => (site ? words.yes : words.no),
   },
-  { id: "renewal", head: words.renewal, rank: 3, cell: renewal },
+  { id: "renewal", header: words.renewal, hidePriority: 3, cell: renewal },
   {
     id: "files",
-    head: words.files,
-    isFigure: true,
-    rank: 2,
-    sort: ({ files }) => files,
+    header: words.files,
+    isNumeric: true,
+    hidePriority: 2,
+    sortKey: ({ files }) => files,
     cell: ({ files }) => formatInteger(files),
   },
   {
     id: "size",
-    head: words.size,
-    isFigure: true,
-    sort: ({ bytes }) => bytes,
-    cell: (vault) => <VaultUsage of={vault} />,
+    header: words.size,
+    isNumeric: true,
+    sortKey: ({ bytes }) => bytes,
+    cell: (vault) => <VaultUsage vault={vault} />,
   },
 ];
 
@@ -59,15 +59,15 @@ export function renewal({ renew, backend }: Vault): string {
 }
 
 export function Vaults({ vaults }: { vaults: readonly Vault[] }) {
-  const show = useUpdateSearch();
+  const updateSearch = useUpdateSearch();
   return (
     <DataTable
       label={words.vaults}
       items={vaults}
       columns={columns}
-      idOf={idOf}
+      getId={getId}
       sortedBy={{ id: "name" }}
-      open={({ name }) => show({ vault: name })}
+      open={({ name }) => updateSearch({ vault: name })}
     />
   );
 }
@@ -80,7 +80,7 @@ function VaultLink({ vault }: { vault: Vault }) {
       className="flex w-0 min-w-full items-center gap-2"
     >
       <VaultIcon vault={vault} />
-      <UntrustedText fit="line" of={vault.name} className="min-w-0" />
+      <UntrustedText truncate="line" text={vault.name} className="min-w-0" />
     </Link>
   );
 }
@@ -91,14 +91,14 @@ function VaultIcon({ vault: { encrypted } }: { vault: Vault }) {
 }
 
 /** Shows a vault's size, with a meter if it has a quota. */
-export function VaultUsage({ of: { bytes: size, maxBytes } }: { of: Vault }) {
+export function VaultUsage({ vault: { bytes: size, maxBytes } }: { vault: Vault }) {
   if (!maxBytes) return formatQuantity(bytes(size));
-  const share = size / maxBytes;
-  const said = words.sizeOf(formatQuantity(bytes(size)), formatQuantity(bytes(maxBytes)));
+  const ratio = size / maxBytes;
+  const usageText = words.sizeOf(formatQuantity(bytes(size)), formatQuantity(bytes(maxBytes)));
   return (
     <span className="inline-grid gap-1">
-      <span>{said}</span>
-      <Meter label={said} value={size} most={maxBytes} tone={share >= 0.9 ? "warn" : "ok"} />
+      <span>{usageText}</span>
+      <Meter label={usageText} value={size} max={maxBytes} tone={ratio >= 0.9 ? "warn" : "ok"} />
     </span>
   );
 }
@@ -106,10 +106,10 @@ export function VaultUsage({ of: { bytes: size, maxBytes } }: { of: Vault }) {
 /** Vault navigation beside the file list, shown on wide screens. */
 export function VaultList({
   vaults,
-  chosen,
+  selected,
 }: {
   vaults: readonly Vault[];
-  chosen?: Vault | undefined;
+  selected?: Vault | undefined;
 }) {
   return (
     <nav aria-label={words.vaults} className="sticky top-16 max-[1399px]:hidden">
@@ -119,14 +119,14 @@ export function VaultList({
             <Link
               to="/files"
               search={{ vault: vault.name }}
-              aria-current={vault.id === chosen?.id ? "page" : undefined}
+              aria-current={vault.id === selected?.id ? "page" : undefined}
               className={cn(
                 "grid min-h-[30px] grid-cols-[16px_minmax(0,1fr)_auto] items-center gap-2 rounded-sm px-2 hover:bg-muted",
-                vault.id === chosen?.id && "bg-accent font-semibold",
+                vault.id === selected?.id && "bg-accent font-semibold",
               )}
             >
               <VaultIcon vault={vault} />
-              <UntrustedText fit="line" of={vault.name} />
+              <UntrustedText truncate="line" text={vault.name} />
               <span className="text-xs font-normal text-muted-foreground">
                 {formatInteger(vault.files)}
               </span>

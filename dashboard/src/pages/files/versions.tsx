@@ -9,52 +9,52 @@ import { bytes, formatQuantity } from "@/format/numbers";
 import { Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { Id } from "@/ui/copy";
-import { Time } from "@/ui/figure";
 import { PanelFoot } from "@/ui/panel";
+import { Time } from "@/ui/value";
 import { FILE_QUERIES } from "./change";
 import { words } from "./words";
 
 export function Versions({ file }: { file: File }) {
   const { items = [], hasNextPage, fetchNextPage } = useApiList("listVersions", { id: file.id });
-  const use = useApiMutation("useVersion", {
-    outdates: FILE_QUERIES,
-    done: (_, { body }) => words.using(body.version),
-    failed: words.notUsed,
+  const rollback = useApiMutation("useVersion", {
+    invalidates: FILE_QUERIES,
+    successMessage: (_, { body }) => words.rolledBack(body.version),
+    errorMessage: words.rollbackFailed,
   });
-  const mayUse = useCanCall("useVersion") && !file.trashedAt;
+  const canRollBack = useCanCall("useVersion") && !file.trashedAt;
   return (
     <section aria-label={words.versions}>
       <h3 className="border-t px-4 py-2 text-xs text-muted-foreground max-sm:px-3">
         {words.versions}
       </h3>
       <ol>
-        {items.map((it) => (
+        {items.map((version) => (
           <li
-            key={it.version}
+            key={version.version}
             className="grid grid-cols-[24px_minmax(0,1fr)_auto] items-start gap-x-2 border-t px-4 py-2 max-sm:px-3"
           >
-            <b>{it.version}</b>
+            <b>{version.version}</b>
             <div className="min-w-0">
-              <Time at={it.uploadedAt} />
+              <Time at={version.uploadedAt} />
               <small className="block text-xs break-words text-muted-foreground">
-                {escapeInvisible(it.uploadedBy)}, {formatQuantity(bytes(it.size))}
+                {escapeInvisible(version.uploadedBy)}, {formatQuantity(bytes(version.size))}
               </small>
-              {it.blobId && <Id of={it.blobId} />}
+              {version.blobId && <Id value={version.blobId} />}
             </div>
-            {it.version === file.version && <Tag>{words.isCurrent}</Tag>}
-            {it.version !== file.version && mayUse && (
+            {version.version === file.version && <Tag>{words.isCurrent}</Tag>}
+            {version.version !== file.version && canRollBack && (
               <Button
-                disabled={use.isPending}
-                onClick={() => use.mutate({ id: file.id, body: { version: it.version } })}
+                disabled={rollback.isPending}
+                onClick={() => rollback.mutate({ id: file.id, body: { version: version.version } })}
               >
-                <History /> {words.use}
+                <History /> {words.rollBack}
               </Button>
             )}
           </li>
         ))}
       </ol>
       {hasNextPage && (
-        <Button kind="bare" className="mx-2 mb-2" onClick={() => void fetchNextPage()}>
+        <Button kind="ghost" className="mx-2 mb-2" onClick={() => void fetchNextPage()}>
           {words.older}
         </Button>
       )}

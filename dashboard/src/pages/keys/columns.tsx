@@ -3,72 +3,77 @@
 import type { Key } from "@wcdn/client";
 import { Badge, Tag } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
-import { Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { minimalScopes } from "./scopes";
 import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./status";
 import { words } from "./words";
 
 const { columns } = words;
-const time = (at: string | null | undefined, without: number) => (at ? Date.parse(at) : without);
+const time = (at: string | null | undefined, fallback: number) => (at ? Date.parse(at) : fallback);
 
-export const columnsFor = (own: string | undefined): readonly Column<Key>[] => [
+export const columnsFor = (ownKeyId: string | undefined): readonly Column<Key>[] => [
   {
     id: "name",
-    head: columns.name,
-    sort: ({ name }) => name,
+    header: columns.name,
+    sortKey: ({ name }) => name,
     width: "26%",
     cell: (key) => (
       <>
         <span className="flex flex-wrap items-center gap-x-2">
           <UntrustedText
-            fit="lines"
-            of={key.name}
+            truncate="lines"
+            text={key.name}
             className={isRevokedOrExpired(key) ? "text-muted-foreground" : "font-medium"}
           />
-          {key.id === own && <Tag>{words.own}</Tag>}
+          {key.id === ownKeyId && <Tag>{words.currentSession}</Tag>}
         </span>
         {isRotationOverdue(key) && (
           // Replaces the rotation column on narrow screens.
           <small className="hidden text-xs text-warn @max-[860px]:block">
-            {columns.rotate} <Time at={key.rotateAt} ago />
+            {columns.rotate} <Time at={key.rotateAt} relative />
           </small>
         )}
       </>
     ),
   },
-  { id: "may", head: columns.may, rank: 3, cell: ({ scopes }) => <ScopeSummary of={scopes} /> },
+  {
+    id: "may",
+    header: columns.scopes,
+    hidePriority: 3,
+    cell: ({ scopes }) => <ScopeSummary values={scopes} />,
+  },
   {
     id: "used",
-    head: columns.used,
-    sort: ({ usedAt }) => -time(usedAt, 0),
-    cell: ({ usedAt }) => (usedAt ? <Time at={usedAt} ago /> : <Muted>{words.unused}</Muted>),
+    header: columns.used,
+    sortKey: ({ usedAt }) => -time(usedAt, 0),
+    cell: ({ usedAt }) => (usedAt ? <Time at={usedAt} relative /> : <Muted>{words.unused}</Muted>),
   },
   {
     id: "rotate",
-    head: columns.rotate,
-    rank: 4,
-    sort: ({ rotateAt }) => time(rotateAt, Number.MAX_SAFE_INTEGER),
-    cell: (key) => <Due at={key.rotateAt} isUrgent={isRotationOverdue(key)} />,
+    header: columns.rotate,
+    hidePriority: 4,
+    sortKey: ({ rotateAt }) => time(rotateAt, Number.MAX_SAFE_INTEGER),
+    cell: (key) => <Due at={key.rotateAt} needsAttention={isRotationOverdue(key)} />,
   },
   {
     id: "ends",
-    head: columns.ends,
-    rank: 2,
-    sort: ({ expiresAt }) => time(expiresAt, Number.MAX_SAFE_INTEGER),
+    header: columns.expires,
+    hidePriority: 2,
+    sortKey: ({ expiresAt }) => time(expiresAt, Number.MAX_SAFE_INTEGER),
     cell: (key) => {
       if (key.revokedAt) return <Muted>{words.wasRevoked}</Muted>;
       if (isRevokedOrExpired(key)) return <Muted>{words.hasExpired}</Muted>;
-      return <Due at={key.expiresAt} isUrgent={expiresSoon(key)} />;
+      return <Due at={key.expiresAt} needsAttention={expiresSoon(key)} />;
     },
   },
 ];
 
 const SCOPES_SHOWN = 2;
 
-function ScopeSummary({ of }: { of: readonly string[] }) {
-  if (of.includes("*")) return words.form.everything;
-  const scopes = minimalScopes(of);
+function ScopeSummary({ values }: { values: readonly string[] }) {
+  if (values.includes("*")) return words.form.everything;
+  const scopes = minimalScopes(values);
   const hidden = scopes.length - SCOPES_SHOWN;
   return (
     <span title={scopes.join("\n")}>
@@ -78,12 +83,12 @@ function ScopeSummary({ of }: { of: readonly string[] }) {
   );
 }
 
-function Due({ at, isUrgent }: { at: string | null | undefined; isUrgent: boolean }) {
+function Due({ at, needsAttention }: { at: string | null | undefined; needsAttention: boolean }) {
   if (!at) return <Muted>{words.never}</Muted>;
-  if (!isUrgent) return <Time at={at} ago />;
+  if (!needsAttention) return <Time at={at} relative />;
   return (
     <Badge tone="warn">
-      <Time at={at} ago />
+      <Time at={at} relative />
     </Badge>
   );
 }

@@ -6,14 +6,14 @@ import { type Draft, keyFrom, patchFrom } from "./draft";
 
 export function createKeyCommand(draft: Draft): string {
   const { key } = keyFrom(draft);
-  const days = (of: string) => of && `${of}d`;
+  const days = (value: string) => value && `${value}d`;
   return wcdn("keys create", [key.name || "NAME"], {
     scope: key.scopes.length > 0 ? key.scopes : "SCOPE",
     vault: key.vaults,
     network: key.networks,
-    "rotate-every": days(draft.rotate) || undefined,
+    "rotate-every": days(draft.rotationDays) || undefined,
     "expire-if-not-rotated": key.endsIfNotRotated,
-    expires: (!key.endsIfNotRotated && days(draft.ends)) || undefined,
+    expires: (!key.endsIfNotRotated && days(draft.expiryDays)) || undefined,
     "rate-limit": key.perMinute,
     "max-file": key.maxFile && `${key.maxFile}B`,
     "max-bytes": key.maxBytes && `${key.maxBytes}B`,

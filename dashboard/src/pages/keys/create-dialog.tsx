@@ -15,62 +15,62 @@ import { words } from "./words";
 
 interface Props {
   close: () => void;
-  made: (key: MadeKey) => void;
+  onCreated: (key: MadeKey) => void;
 }
 
 const { form } = words;
 
-export function CreateKeyDialog({ close, made }: Props) {
+export function CreateKeyDialog({ close, onCreated }: Props) {
   const [draft, setDraft] = useState<Draft>(EMPTY);
-  const [wrong, setWrong] = useState<FieldErrors>({});
-  const make = useApiMutation("createKey", { outdates: ["listKeys"] });
-  const change = (part: Partial<Draft>) => setDraft((former) => ({ ...former, ...part }));
-  const problems = { ...fieldErrors(make.error), ...wrong };
+  const [validationErrors, setValidationErrors] = useState<FieldErrors>({});
+  const create = useApiMutation("createKey", { invalidates: ["listKeys"] });
+  const onChange = (part: Partial<Draft>) => setDraft((previous) => ({ ...previous, ...part }));
+  const problems = { ...fieldErrors(create.error), ...validationErrors };
   const submit = () => {
     const { key, problems } = keyFrom(draft);
-    setWrong(problems);
-    if (Object.keys(problems).length === 0) make.mutate({ body: key }, { onSuccess: made });
+    setValidationErrors(problems);
+    if (Object.keys(problems).length === 0) create.mutate({ body: key }, { onSuccess: onCreated });
   };
   const hasName = draft.name.trim() !== "";
-  const mayAny = draft.isAll || draft.scopes.length > 0;
-  const isReady = hasName && mayAny;
+  const hasScopes = draft.isAll || draft.scopes.length > 0;
+  const isReady = hasName && hasScopes;
   return (
     <FormDialog
-      isBinding
+      preventDismiss
       wide
       title={form.title}
-      action={form.action}
+      submitLabel={form.action}
       close={close}
-      submit={submit}
-      change={make}
+      onSubmit={submit}
+      mutation={create}
       isReady={isReady}
-      line={createKeyCommand(draft)}
+      command={createKeyCommand(draft)}
     >
       <Field label={form.name} hint={form.nameHint} problem={problems.name}>
         {(control) => (
           <Input
             {...control}
             value={draft.name}
-            onChange={(event) => change({ name: event.target.value })}
+            onChange={(event) => onChange({ name: event.target.value })}
             autoComplete="off"
             spellCheck={false}
           />
         )}
       </Field>
-      <PermissionFields draft={draft} change={change} problems={problems} />
-      <ExpiryFields draft={draft} change={change} />
-      <Limits draft={draft} change={change} problems={problems} />
+      <PermissionFields draft={draft} onChange={onChange} problems={problems} />
+      <ExpiryFields draft={draft} onChange={onChange} />
+      <Limits draft={draft} onChange={onChange} problems={problems} />
       {!isReady && (
         <p role="status" className="text-muted-foreground">
-          {hasName ? form.lacksScope : mayAny ? form.lacksName : form.lacksBoth}
+          {hasName ? form.missingScope : hasScopes ? form.missingName : form.missingBoth}
         </p>
       )}
     </FormDialog>
   );
 }
 
-function ExpiryFields({ draft, change }: Pick<PermissionFieldsProps, "draft" | "change">) {
-  const endsByRotation = draft.rotate !== "" && draft.endsIfNot;
+function ExpiryFields({ draft, onChange }: Pick<PermissionFieldsProps, "draft" | "onChange">) {
+  const expiresByRotation = draft.rotationDays !== "" && draft.expireIfNotRotated;
   return (
     <div className="grid gap-4 sm:grid-cols-2">
       <Field label={form.rotate}>
@@ -78,33 +78,33 @@ function ExpiryFields({ draft, change }: Pick<PermissionFieldsProps, "draft" | "
           <Select
             {...control}
             className="w-full"
-            value={draft.rotate}
-            onChange={(event) => change({ rotate: event.target.value })}
+            value={draft.rotationDays}
+            onChange={(event) => onChange({ rotationDays: event.target.value })}
           >
-            <DurationOptions of={form.everySpans} />
+            <DurationOptions options={form.intervals} />
           </Select>
         )}
       </Field>
-      <Field label={form.ends}>
+      <Field label={form.expires}>
         {(control) => (
           <Select
             {...control}
             className="w-full"
-            value={endsByRotation ? "" : draft.ends}
-            disabled={endsByRotation}
-            onChange={(event) => change({ ends: event.target.value })}
+            value={expiresByRotation ? "" : draft.expiryDays}
+            disabled={expiresByRotation}
+            onChange={(event) => onChange({ expiryDays: event.target.value })}
           >
-            <DurationOptions of={form.spans} />
+            <DurationOptions options={form.durations} />
           </Select>
         )}
       </Field>
-      {draft.rotate !== "" && (
+      {draft.rotationDays !== "" && (
         <LabeledCheckbox
           className="sm:col-span-2"
-          checked={draft.endsIfNot}
-          change={(endsIfNot) => change({ endsIfNot })}
+          checked={draft.expireIfNotRotated}
+          onCheckedChange={(expireIfNotRotated) => onChange({ expireIfNotRotated })}
         >
-          {form.endsIfNot}
+          {form.expireIfNotRotated}
         </LabeledCheckbox>
       )}
     </div>

@@ -3,7 +3,13 @@ import { draftOf, EMPTY, keyFrom, parseSize, patchFrom } from "./draft";
 
 describe("a new key", () => {
   it("has what the form says, and no limits that nobody set", () => {
-    const draft = { ...EMPTY, name: " ci ", scopes: ["cache:purge"], ends: "30", maxFile: "50 MB" };
+    const draft = {
+      ...EMPTY,
+      name: " ci ",
+      scopes: ["cache:purge"],
+      expiryDays: "30",
+      maxFile: "50 MB",
+    };
     const { key, problems } = keyFrom(draft, Date.parse("2026-12-01T00:00:00Z"));
     expect(problems).toEqual({});
     expect(key).toMatchObject({
@@ -17,9 +23,9 @@ describe("a new key", () => {
   });
 
   it("ends by its rotation or by a date, not by both", () => {
-    const draft = { ...EMPTY, ends: "30", rotate: "90", endsIfNot: true };
+    const draft = { ...EMPTY, expiryDays: "30", rotationDays: "90", expireIfNotRotated: true };
     expect(keyFrom(draft).key).toMatchObject({ expiresAt: null, endsIfNotRotated: true });
-    expect(keyFrom({ ...draft, rotate: "" }).key.endsIfNotRotated).toBe(false);
+    expect(keyFrom({ ...draft, rotationDays: "" }).key.endsIfNotRotated).toBe(false);
   });
 
   it("names the fields that make no sense", () => {

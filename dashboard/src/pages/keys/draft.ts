@@ -11,9 +11,9 @@ export interface Draft {
   vaults: string[];
   networks: string[];
   /** Days until expiry, as text. Empty means never. */
-  ends: string;
-  rotate: string;
-  endsIfNot: boolean;
+  expiryDays: string;
+  rotationDays: string;
+  expireIfNotRotated: boolean;
   perMinute: string;
   maxFile: string;
   maxBytes: string;
@@ -25,9 +25,9 @@ export const EMPTY: Draft = {
   scopes: [],
   vaults: [],
   networks: [],
-  ends: "",
-  rotate: "",
-  endsIfNot: false,
+  expiryDays: "",
+  rotationDays: "",
+  expireIfNotRotated: false,
   perMinute: "",
   maxFile: "",
   maxBytes: "",
@@ -58,26 +58,27 @@ export function keyFrom(draft: Draft, now = Date.now()): { key: NewKey; problems
   };
   const perMinute = Number(draft.perMinute);
   const isCount = Number.isInteger(perMinute) && perMinute > 0;
-  const { noCount, noSize } = words.form;
-  const endsIfNot = draft.rotate !== "" && draft.endsIfNot;
+  const { invalidCount, invalidSize } = words.form;
+  const expireIfNotRotated = draft.rotationDays !== "" && draft.expireIfNotRotated;
   const key: NewKey = {
     name: draft.name.trim(),
     scopes: draft.isAll ? ["*"] : draft.scopes,
     vaults: draft.vaults,
     networks: draft.networks,
-    perMinute: read("perMinute", isCount ? perMinute : undefined, noCount),
-    maxFile: read("maxFile", parseSize(draft.maxFile), noSize),
-    maxBytes: read("maxBytes", parseSize(draft.maxBytes), noSize),
-    rotateEveryDays: draft.rotate === "" ? null : Number(draft.rotate),
-    endsIfNotRotated: endsIfNot,
-    expiresAt: draft.ends === "" || endsIfNot ? null : daysFromNow(draft.ends, now),
+    perMinute: read("perMinute", isCount ? perMinute : undefined, invalidCount),
+    maxFile: read("maxFile", parseSize(draft.maxFile), invalidSize),
+    maxBytes: read("maxBytes", parseSize(draft.maxBytes), invalidSize),
+    rotateEveryDays: draft.rotationDays === "" ? null : Number(draft.rotationDays),
+    endsIfNotRotated: expireIfNotRotated,
+    expiresAt:
+      draft.expiryDays === "" || expireIfNotRotated ? null : daysFromNow(draft.expiryDays, now),
   };
   return { key, problems };
 }
 
 /** Converts an existing key to a draft. */
 export function draftOf(key: Key): Draft {
-  const size = (of: number | null | undefined) => (of ? formatQuantity(bytes(of)) : "");
+  const size = (value: number | null | undefined) => (value ? formatQuantity(bytes(value)) : "");
   return {
     ...EMPTY,
     name: key.name,
@@ -97,9 +98,9 @@ const EDITABLE_FIELDS = ["vaults", "networks", "perMinute", "maxFile", "maxBytes
 export function patchFrom(draft: Draft, before: Draft): { patch: KeyPatch; problems: FieldErrors } {
   const { key, problems } = keyFrom(draft);
   const fields = EDITABLE_FIELDS.filter((field) => draft[field] !== before[field]);
-  const mayElse = draft.isAll !== before.isAll || draft.scopes !== before.scopes;
+  const scopesChanged = draft.isAll !== before.isAll || draft.scopes !== before.scopes;
   const patch: KeyPatch = Object.fromEntries(fields.map((field) => [field, key[field]]));
-  return { patch: mayElse ? { ...patch, scopes: key.scopes } : patch, problems };
+  return { patch: scopesChanged ? { ...patch, scopes: key.scopes } : patch, problems };
 }
 
 /** Extracts the per-field validation errors from an API error. */

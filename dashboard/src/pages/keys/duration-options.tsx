@@ -1,11 +1,15 @@
 /** Duration options for a select element. */
 
 /** Renders "Never", the default, first. Numeric object keys would otherwise always precede it. */
-export function DurationOptions({ of: { "": never, ...spans } }: { of: Record<string, string> }) {
+export function DurationOptions({
+  options: { "": never, ...durations },
+}: {
+  options: Record<string, string>;
+}) {
   return (
     <>
       <option value="">{never}</option>
-      {Object.entries(spans).map(([days, name]) => (
+      {Object.entries(durations).map(([days, name]) => (
         <option key={days} value={days}>
           {name}
         </option>

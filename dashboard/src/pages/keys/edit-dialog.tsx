@@ -12,22 +12,22 @@ import { Limits } from "./limits";
 import { PermissionFields } from "./permission-fields";
 import { words } from "./words";
 
-const { change: labels } = words;
+const { edit: labels } = words;
 
-export function EditKeyDialog({ of: key, close }: { of: Key; close: () => void }) {
+export function EditKeyDialog({ apiKey: key, close }: { apiKey: Key; close: () => void }) {
   const [before] = useState(() => draftOf(key));
   const [draft, setDraft] = useState<Draft>(before);
-  const [wrong, setWrong] = useState<FieldErrors>({});
+  const [validationErrors, setValidationErrors] = useState<FieldErrors>({});
   const isOwn = useSession((session) => session.key?.id === key.id);
   const save = useApiMutation("updateKey", {
-    outdates: ["listKeys", "getKey"],
-    done: () => labels.done(inlineName(key.name)),
+    invalidates: ["listKeys", "getKey"],
+    successMessage: () => labels.done(inlineName(key.name)),
   });
-  const change = (part: Partial<Draft>) => setDraft((former) => ({ ...former, ...part }));
-  const problems = { ...fieldErrors(save.error), ...wrong };
+  const onChange = (part: Partial<Draft>) => setDraft((previous) => ({ ...previous, ...part }));
+  const problems = { ...fieldErrors(save.error), ...validationErrors };
   const submit = () => {
     const { patch, problems } = patchFrom(draft, before);
-    setWrong(problems);
+    setValidationErrors(problems);
     if (Object.keys(problems).length > 0) return;
     const onSuccess = () => {
       close();
@@ -39,18 +39,18 @@ export function EditKeyDialog({ of: key, close }: { of: Key; close: () => void }
   };
   return (
     <FormDialog
-      isBinding
+      preventDismiss
       wide
       title={labels.title(inlineName(key.name))}
-      action={labels.action}
+      submitLabel={labels.action}
       close={close}
-      submit={submit}
-      change={save}
+      onSubmit={submit}
+      mutation={save}
       isReady={draft !== before && (draft.isAll || draft.scopes.length > 0)}
-      line={updateKeyCommand(key, draft, before)}
+      command={updateKeyCommand(key, draft, before)}
     >
-      <PermissionFields draft={draft} change={change} problems={problems} />
-      <Limits draft={draft} change={change} problems={problems} />
+      <PermissionFields draft={draft} onChange={onChange} problems={problems} />
+      <Limits draft={draft} onChange={onChange} problems={problems} />
     </FormDialog>
   );
 }

@@ -12,12 +12,12 @@ import { words } from "./words";
 
 const { extend } = words;
 
-export function ExtendKey({ of: key, close }: { of: Key; close: () => void }) {
+export function ExtendKey({ apiKey: key, close }: { apiKey: Key; close: () => void }) {
   const [days, setDays] = useState("90");
-  const change = useApiMutation("updateKey", {
-    outdates: ["listKeys", "getKey"],
-    done: () => extend.done(inlineName(key.name)),
-    failed: extend.failed,
+  const onChange = useApiMutation("updateKey", {
+    invalidates: ["listKeys", "getKey"],
+    successMessage: () => extend.done(inlineName(key.name)),
+    errorMessage: extend.failed,
   });
   // Send only the expiry, so that concurrent changes to other fields are kept.
   const body = { expiresAt: days === "" ? null : daysFromNow(days) };
@@ -26,15 +26,15 @@ export function ExtendKey({ of: key, close }: { of: Key; close: () => void }) {
       isOpen
       close={close}
       title={extend.title(inlineName(key.name))}
-      action={extend.action}
-      run={() => change.mutate({ id: key.id, ifMatch: "*", body }, { onSuccess: close })}
-      isRunning={change.isPending}
-      line={`wcdn keys update ${key.id} --expires ${days === "" ? "never" : `${days}d`}`}
+      confirmLabel={extend.action}
+      onConfirm={() => onChange.mutate({ id: key.id, ifMatch: "*", body }, { onSuccess: close })}
+      isRunning={onChange.isPending}
+      command={`wcdn keys update ${key.id} --expires ${days === "" ? "never" : `${days}d`}`}
     >
-      <Field label={words.form.ends}>
+      <Field label={words.form.expires}>
         {(control) => (
           <Select {...control} value={days} onChange={(event) => setDays(event.target.value)}>
-            <DurationOptions of={words.form.spans} />
+            <DurationOptions options={words.form.durations} />
           </Select>
         )}
       </Field>

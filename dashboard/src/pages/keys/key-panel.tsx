@@ -25,39 +25,39 @@ interface Props {
 }
 
 export function KeyPanel({ id, keys, close }: Props) {
-  const [asked, setAsked] = useState<"change" | "rotate" | "extend" | "revoke">();
-  const [text, setText] = useState<MadeKey>();
-  const [goingOn, setGoingOn] = useState<readonly string[]>([]);
+  const [dialog, setDialog] = useState<"change" | "rotate" | "extend" | "revoke">();
+  const [newSecret, setNewSecret] = useState<MadeKey>();
+  const [survivingKeys, setSurvivingKeys] = useState<readonly string[]>([]);
   const query = useApiQuery("getKey", { id });
   // Placeholder data belongs to the previously selected key, so it is not shown.
   const found = query.isPlaceholderData ? undefined : query.data;
-  const leave = () => setAsked(undefined);
+  const handleClose = () => setDialog(undefined);
   return (
     <Panel
-      title={found ? <UntrustedText fit="lines" of={found.name} /> : words.key}
+      title={found ? <UntrustedText truncate="lines" text={found.name} /> : words.key}
       aside={<CloseButton close={close} />}
     >
-      <StateView query={{ ...query, data: found }} what={words.theKey}>
+      <StateView query={{ ...query, data: found }} resourceName={words.keyNoun}>
         {(key) => (
           <>
             <PanelBody className="grid gap-4">
-              {goingOn.length > 0 && (
+              {survivingKeys.length > 0 && (
                 <Notice tone="warn">
-                  {words.revoke.goOn(goingOn.length)}{" "}
+                  {words.revoke.stillActive(survivingKeys.length)}{" "}
                   <b>
-                    <UntrustedText of={goingOn.join(", ")} />
+                    <UntrustedText text={survivingKeys.join(", ")} />
                   </b>
                 </Notice>
               )}
-              <KeyProperties of={key} />
+              <KeyProperties apiKey={key} />
               {!isRevokedOrExpired(key) && (
                 <div className="flex flex-wrap gap-2">
-                  <Button onClick={() => setAsked("change")}>{words.change.open}</Button>
-                  <Button onClick={() => setAsked("rotate")}>{words.rotate.open}</Button>
+                  <Button onClick={() => setDialog("change")}>{words.edit.open}</Button>
+                  <Button onClick={() => setDialog("rotate")}>{words.rotate.open}</Button>
                   {!key.endsIfNotRotated && (
-                    <Button onClick={() => setAsked("extend")}>{words.extend.open}</Button>
+                    <Button onClick={() => setDialog("extend")}>{words.extend.open}</Button>
                   )}
-                  <Button kind="risk" onClick={() => setAsked("revoke")}>
+                  <Button kind="danger" onClick={() => setDialog("revoke")}>
                     {words.revoke.open}
                   </Button>
                 </div>
@@ -66,33 +66,35 @@ export function KeyPanel({ id, keys, close }: Props) {
             <PanelFoot>
               <KeyAuditLink name={key.name} />
             </PanelFoot>
-            {asked === "change" && <EditKeyDialog of={key} close={leave} />}
-            {asked === "extend" && <ExtendKey of={key} close={leave} />}
-            {asked === "rotate" && (
+            {dialog === "change" && <EditKeyDialog apiKey={key} close={handleClose} />}
+            {dialog === "extend" && <ExtendKey apiKey={key} close={handleClose} />}
+            {dialog === "rotate" && (
               <RotateKey
-                of={key}
-                close={leave}
-                rotated={(made) => {
-                  leave();
-                  setText(made);
+                apiKey={key}
+                close={handleClose}
+                onRotated={(created) => {
+                  handleClose();
+                  setNewSecret(created);
                 }}
               />
             )}
-            {asked === "revoke" && (
+            {dialog === "revoke" && (
               <RevokeKey
-                of={key}
+                apiKey={key}
                 keys={keys}
-                close={leave}
-                revoked={(made) => {
-                  leave();
-                  setGoingOn(made);
+                close={handleClose}
+                onRevoked={(created) => {
+                  handleClose();
+                  setSurvivingKeys(created);
                 }}
               />
             )}
           </>
         )}
       </StateView>
-      {text && <KeySecretDialog of={text} stored={() => setText(undefined)} />}
+      {newSecret && (
+        <KeySecretDialog createdKey={newSecret} onAcknowledge={() => setNewSecret(undefined)} />
+      )}
     </Panel>
   );
 }

@@ -7,13 +7,13 @@ import { words } from "./words";
 
 interface Props {
   draft: Draft;
-  change: (part: Partial<Draft>) => void;
+  onChange: (part: Partial<Draft>) => void;
   problems: FieldErrors;
 }
 
 const { form } = words;
 
-export function Limits({ draft, change, problems }: Props) {
+export function Limits({ draft, onChange, problems }: Props) {
   const uploads = draft.isAll || hasScope(draft.scopes, "files:upload");
   const limits = (
     [
@@ -22,9 +22,9 @@ export function Limits({ draft, change, problems }: Props) {
       ["maxBytes", form.maxBytes, form.maxBytesHint],
     ] as const
   ).filter(([field]) => uploads || field === "perMinute");
-  const isWrong = limits.some(([field]) => problems[field]);
+  const hasErrors = limits.some(([field]) => problems[field]);
   return (
-    <details open={isWrong || undefined}>
+    <details open={hasErrors || undefined}>
       <summary className="min-h-6 cursor-pointer font-medium">{form.limits}</summary>
       <div className="grid gap-4 pt-2 sm:grid-cols-2">
         {limits.map(([field, label, hint]) => (
@@ -33,7 +33,7 @@ export function Limits({ draft, change, problems }: Props) {
               <Input
                 {...control}
                 value={draft[field]}
-                onChange={(event) => change({ [field]: event.target.value })}
+                onChange={(event) => onChange({ [field]: event.target.value })}
                 inputMode={field === "perMinute" ? "numeric" : "text"}
                 autoComplete="off"
               />

@@ -14,10 +14,10 @@ describe("the page of keys", () => {
     await userEvent.click(screen.getByLabelText("pins:write Pin and unpin blobs"));
     expect(screen.getByLabelText<HTMLInputElement>("pins:read View pins").disabled).toBe(true);
     await press("Create key");
-    const once = await screen.findByRole("dialog", { name: "Secret for API key nightly" });
-    expect(within(once).getByText(/^wcdn_/)).toBeTruthy();
+    const secretText = await screen.findByRole("dialog", { name: "Secret for API key nightly" });
+    expect(within(secretText).getByText(/^wcdn_/)).toBeTruthy();
     await userEvent.keyboard("{Escape}");
-    expect(within(once).getByText(/^wcdn_/)).toBeTruthy();
+    expect(within(secretText).getByText(/^wcdn_/)).toBeTruthy();
     await press("I have stored it");
     await waitFor(() => expect(screen.queryByText(/^wcdn_/)).toBeNull());
   });

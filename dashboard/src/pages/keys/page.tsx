@@ -6,7 +6,7 @@ import { KeyRound, Plus } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useSession } from "@/api/session";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { DataTable } from "@/ui/data-table";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
@@ -21,36 +21,36 @@ import { KeySecretDialog } from "./secret-dialog";
 import { expiresSoon, isRevokedOrExpired, isRotationOverdue, keysStatus } from "./status";
 import { words } from "./words";
 
-const idOf = ({ id }: Key) => id;
-const isUrgent = (key: Key) => isRotationOverdue(key) || expiresSoon(key);
+const getId = ({ id }: Key) => id;
+const needsAttention = (key: Key) => isRotationOverdue(key) || expiresSoon(key);
 
 export function Keys() {
   const { id, ended } = useSearch({ from: "/keys" });
   const navigate = useNavigate({ from: "/keys" });
-  const [isMaking, setMaking] = useState(false);
-  const [text, setText] = useState<MadeKey>();
-  const own = useSession(({ key }) => key?.id);
-  const list = useApiList("listKeys", ended ? { ended: true } : {}, { every: 30 });
-  const columns = useMemo(() => columnsFor(own), [own]);
-  const said = list.items && !list.hasNextPage ? keysStatus(list.items) : undefined;
-  const show = (change: { id?: string | undefined; ended?: string | undefined }) =>
-    void navigate({ search: (search) => ({ ...search, ...change }), replace: true });
+  const [isCreating, setCreating] = useState(false);
+  const [newSecret, setNewSecret] = useState<MadeKey>();
+  const ownKeyId = useSession(({ key }) => key?.id);
+  const list = useApiList("listKeys", ended ? { ended: true } : {}, { pollSeconds: 30 });
+  const columns = useMemo(() => columnsFor(ownKeyId), [ownKeyId]);
+  const pageStatus = list.items && !list.hasNextPage ? keysStatus(list.items) : undefined;
+  const show = (onChange: { id?: string | undefined; ended?: string | undefined }) =>
+    void navigate({ search: (search) => ({ ...search, ...onChange }), replace: true });
   return (
     <>
       <PageHeader
-        name={frame.pages.keys}
-        tone={said?.tone ?? "ok"}
-        sentence={said?.sentence}
-        detail={said?.detail}
+        name={shellWords.pages.keys}
+        tone={pageStatus?.tone ?? "ok"}
+        summary={pageStatus?.summary}
+        detail={pageStatus?.detail}
         actions={
-          <Button kind="main" onClick={() => setMaking(true)}>
-            <Plus /> {words.make}
+          <Button kind="primary" onClick={() => setCreating(true)}>
+            <Plus /> {words.create}
           </Button>
         }
       />
       <ListDetailLayout
         openId={id}
-        one={
+        detail={
           id && (
             <KeyPanel
               key={id}
@@ -67,15 +67,15 @@ export function Keys() {
             <LabeledCheckbox
               className="text-xs"
               checked={ended !== undefined}
-              change={(isOn) => show({ ended: isOn ? "yes" : undefined })}
+              onCheckedChange={(isOn) => show({ ended: isOn ? "yes" : undefined })}
             >
-              {words.ended}
+              {words.showInactive}
             </LabeledCheckbox>
           }
         >
           <StateView
             query={{ ...list, data: list.items }}
-            what={words.theKeys}
+            resourceName={words.keysNoun}
             empty={(items) =>
               items.length === 0 && (
                 <EmptyState icon={KeyRound} title={words.none}>
@@ -89,27 +89,29 @@ export function Keys() {
                 label={words.list}
                 items={items}
                 columns={columns}
-                idOf={idOf}
-                isUrgent={isUrgent}
+                getId={getId}
+                needsAttention={needsAttention}
                 sortedBy={{ id: "used" }}
                 open={(key) => show({ id: key.id === id ? undefined : key.id })}
                 openId={id}
-                more={list}
+                pagination={list}
               />
             )}
           </StateView>
         </Panel>
       </ListDetailLayout>
-      {isMaking && (
+      {isCreating && (
         <CreateKeyDialog
-          close={() => setMaking(false)}
-          made={(key) => {
-            setMaking(false);
-            setText(key);
+          close={() => setCreating(false)}
+          onCreated={(key) => {
+            setCreating(false);
+            setNewSecret(key);
           }}
         />
       )}
-      {text && <KeySecretDialog of={text} stored={() => setText(undefined)} />}
+      {newSecret && (
+        <KeySecretDialog createdKey={newSecret} onAcknowledge={() => setNewSecret(undefined)} />
+      )}
     </>
   );
 }

@@ -13,71 +13,76 @@ import { words } from "./words";
 
 export interface PermissionFieldsProps {
   draft: Draft;
-  change: (part: Partial<Draft>) => void;
+  onChange: (part: Partial<Draft>) => void;
   problems: FieldErrors;
 }
 
 const { form } = words;
 
-export function PermissionFields({ draft, change, problems }: PermissionFieldsProps) {
-  const own = useSession(({ key }) => key?.scopes) ?? [];
+export function PermissionFields({ draft, onChange, problems }: PermissionFieldsProps) {
+  const ownScopes = useSession(({ key }) => key?.scopes) ?? [];
   const vaults = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
   return (
     <>
-      <ScopePicker draft={draft} change={change} own={own} problem={problems.scopes} />
+      <ScopePicker
+        draft={draft}
+        onChange={onChange}
+        ownScopes={ownScopes}
+        problem={problems.scopes}
+      />
       <MultiValueInput
         label={form.vaults}
         hint={form.vaultsHint}
         problem={problems.vaults}
         value={draft.vaults}
-        change={(vaults) => change({ vaults })}
-        known={vaults.data?.items.map(({ name }) => name) ?? []}
+        onChange={(vaults) => onChange({ vaults })}
+        suggestions={vaults.data?.items.map(({ name }) => name) ?? []}
       />
       <MultiValueInput
         label={form.networks}
         hint={form.networksHint}
         problem={problems.networks}
         value={draft.networks}
-        change={(networks) => change({ networks })}
+        onChange={(networks) => onChange({ networks })}
       />
     </>
   );
 }
 
 interface ScopePickerProps extends Omit<PermissionFieldsProps, "problems"> {
-  own: readonly string[];
+  ownScopes: readonly string[];
   problem: string | undefined;
 }
 
-function ScopePicker({ draft, change, own, problem }: ScopePickerProps) {
-  const turn = (scope: Scope, isOn: boolean) =>
-    change({
-      scopes: isOn ? [...draft.scopes, scope] : draft.scopes.filter((it) => it !== scope),
+function ScopePicker({ draft, onChange, ownScopes, problem }: ScopePickerProps) {
+  const toggle = (scope: Scope, isOn: boolean) =>
+    onChange({
+      scopes: isOn ? [...draft.scopes, scope] : draft.scopes.filter((value) => value !== scope),
     });
   return (
     <fieldset className="grid gap-2">
-      <legend className="mb-1 font-medium">{form.may}</legend>
-      {own.includes("*") && (
+      <legend className="mb-1 font-medium">{form.scopes}</legend>
+      {ownScopes.includes("*") && (
         <SegmentedControl
-          label={form.may}
+          label={form.scopes}
           value={draft.isAll ? "all" : "some"}
-          change={(choice) => change({ isAll: choice === "all" })}
-          of={[
-            ["some", form.some],
+          onChange={(choice) => onChange({ isAll: choice === "all" })}
+          options={[
+            ["some", form.selectedScopes],
             ["all", form.everything],
           ]}
         />
       )}
       {!draft.isAll && (
         <div className="grid gap-x-4 gap-y-0.5 sm:grid-cols-2">
-          {SCOPES.filter((scope) => hasScope(own, scope)).map((scope) => {
+          {SCOPES.filter((scope) => hasScope(ownScopes, scope)).map((scope) => {
             const isImplied = !draft.scopes.includes(scope) && hasScope(draft.scopes, scope);
             return (
               <LabeledCheckbox
                 key={scope}
                 checked={isImplied || draft.scopes.includes(scope)}
                 disabled={isImplied}
-                change={(isOn) => turn(scope, isOn)}
+                onCheckedChange={(isOn) => toggle(scope, isOn)}
               >
                 <ScopeLabel name={scope}>{words.scopes[scope]}</ScopeLabel>
               </LabeledCheckbox>
@@ -86,7 +91,7 @@ function ScopePicker({ draft, change, own, problem }: ScopePickerProps) {
         </div>
       )}
       <p className={problem ? "text-xs text-destructive" : "text-xs text-muted-foreground"}>
-        {problem ?? form.mayHint}
+        {problem ?? form.scopesHint}
       </p>
     </fieldset>
   );

@@ -6,38 +6,50 @@ import type { ReactNode } from "react";
 import { useSession } from "@/api/session";
 import { Id } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
-import { Bytes, Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Bytes, Time } from "@/ui/value";
 import { ScopeLabel } from "./scope-label";
 import { describeScope, minimalScopes } from "./scopes";
 import { words } from "./words";
 
-const { about } = words;
+const { properties: propertiesText } = words;
 
 /** Lists a key's properties, omitting optional ones that are not set. */
-export function KeyProperties({ of: key }: { of: Key }) {
+export function KeyProperties({ apiKey: key }: { apiKey: Key }) {
   const isOwn = useSession((session) => session.key?.id === key.id);
   const hasUploads = key.uploadedBytes > 0 || Boolean(key.maxBytes);
-  const by = key.createdBy ? about.by(key.createdBy) : "";
+  const by = key.createdBy ? propertiesText.by(key.createdBy) : "";
   const from = key.usedFrom ? words.from(key.usedFrom) : "";
-  const former = isFuture(key.previousUntil) ? key.previousUntil : undefined;
+  const previous = isFuture(key.previousUntil) ? key.previousUntil : undefined;
   return (
     <DescriptionList
-      of={[
-        [about.id, <Id key="id" of={key.id} />],
-        [about.may, scopeList(key.scopes)],
-        [about.where, renderList(vaultRestrictions(key))],
-        [about.networks, renderList(key.networks.length > 0 ? key.networks : [about.anywhere])],
-        [about.perMinute, key.perMinute ? about.perMinuteOf(key.perMinute) : undefined],
-        [about.maxFile, size(key.maxFile)],
-        [about.uploaded, hasUploads ? uploaded(key) : undefined],
-        [about.created, renderTime(key.createdAt, by)],
-        [about.used, renderTime(key.usedAt, from, true) ?? (isOwn ? about.now : words.unused)],
-        [about.rotated, renderTime(key.rotatedAt)],
-        [about.former, renderTime(former)],
-        [about.rotate, renderTime(key.rotateAt, key.endsIfNotRotated ? about.orEnds : "")],
-        [about.ends, renderTime(key.expiresAt) ?? words.never],
-        [about.revoked, renderTime(key.revokedAt)],
+      items={[
+        [propertiesText.id, <Id key="id" value={key.id} />],
+        [propertiesText.scopes, scopeList(key.scopes)],
+        [propertiesText.vaults, renderList(vaultRestrictions(key))],
+        [
+          propertiesText.networks,
+          renderList(key.networks.length > 0 ? key.networks : [propertiesText.anywhere]),
+        ],
+        [
+          propertiesText.perMinute,
+          key.perMinute ? propertiesText.perMinuteOf(key.perMinute) : undefined,
+        ],
+        [propertiesText.maxFile, size(key.maxFile)],
+        [propertiesText.uploaded, hasUploads ? uploaded(key) : undefined],
+        [propertiesText.created, renderTime(key.createdAt, by)],
+        [
+          propertiesText.used,
+          renderTime(key.usedAt, from, true) ?? (isOwn ? propertiesText.now : words.unused),
+        ],
+        [propertiesText.rotated, renderTime(key.rotatedAt)],
+        [propertiesText.oldSecretExpiry, renderTime(previous)],
+        [
+          propertiesText.rotate,
+          renderTime(key.rotateAt, key.endsIfNotRotated ? propertiesText.expiresIfNotRotated : ""),
+        ],
+        [propertiesText.expires, renderTime(key.expiresAt) ?? words.never],
+        [propertiesText.revoked, renderTime(key.revokedAt)],
       ]}
     />
   );
@@ -47,7 +59,7 @@ export function KeyProperties({ of: key }: { of: Key }) {
 export function KeyAuditLink({ name }: { name: string }) {
   return (
     <Link to="/audit" search={{ key: name }} className="link">
-      {about.log}
+      {propertiesText.log}
     </Link>
   );
 }
@@ -57,8 +69,12 @@ function isFuture(at: string | null | undefined): boolean {
 }
 
 function vaultRestrictions({ vaults, owners, memberOnly }: Key): readonly string[] {
-  const all = [...vaults, ...owners.map(about.ownedBy), ...(memberOnly ? [about.shared] : [])];
-  return all.length > 0 ? all : [about.allVaults];
+  const all = [
+    ...vaults,
+    ...owners.map(propertiesText.ownedBy),
+    ...(memberOnly ? [propertiesText.shared] : []),
+  ];
+  return all.length > 0 ? all : [propertiesText.allVaults];
 }
 
 function scopeList(scopes: readonly string[]): ReactNode {
@@ -73,35 +89,36 @@ function scopeList(scopes: readonly string[]): ReactNode {
   );
 }
 
-function renderList(of: readonly string[]): ReactNode {
+function renderList(values: readonly string[]): ReactNode {
   return (
     <ul className="max-h-60 overflow-auto">
-      {of.map((line) => (
+      {values.map((line) => (
         <li key={line}>
-          <UntrustedText fit="lines" of={line} />
+          <UntrustedText truncate="lines" text={line} />
         </li>
       ))}
     </ul>
   );
 }
 
-function renderTime(at: string | null | undefined, more = "", ago = false): ReactNode {
+function renderTime(at: string | null | undefined, suffix = "", ago = false): ReactNode {
   if (!at) return undefined;
   return (
     <>
-      <Time at={at} ago={ago} /> <UntrustedText of={more} className="text-muted-foreground" />
+      <Time at={at} relative={ago} />{" "}
+      <UntrustedText text={suffix} className="text-muted-foreground" />
     </>
   );
 }
 
-function size(of: number | null | undefined): ReactNode {
-  return of ? <Bytes of={of} /> : undefined;
+function size(value: number | null | undefined): ReactNode {
+  return value ? <Bytes value={value} /> : undefined;
 }
 
 function uploaded({ uploadedBytes, maxBytes }: Key): ReactNode {
   return (
     <>
-      <Bytes of={uploadedBytes} /> {maxBytes ? about.ofMost : ""} {size(maxBytes)}
+      <Bytes value={uploadedBytes} /> {maxBytes ? propertiesText.ofQuota : ""} {size(maxBytes)}
     </>
   );
 }

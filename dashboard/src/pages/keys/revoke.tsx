@@ -9,46 +9,46 @@ import { formatInteger } from "@/format/numbers";
 import { wcdn } from "@/format/shell";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";
-import { Time } from "@/ui/figure";
+import { Time } from "@/ui/value";
 import { words } from "./words";
 
 interface Props {
-  of: Key;
+  apiKey: Key;
   /** All active keys, used to count those that this key created. */
   keys: readonly Key[];
   close: () => void;
   /** Called with the names of the still-active keys that the revoked key created. */
-  revoked: (made: string[]) => void;
+  onRevoked: (created: string[]) => void;
 }
 
 const { revoke } = words;
 
-export function RevokeKey({ of: key, keys, close, revoked }: Props) {
+export function RevokeKey({ apiKey: key, keys, close, onRevoked }: Props) {
   const [reason, setReason] = useState("");
   const isOwn = useSession((session) => session.key?.id === key.id);
-  const seesHooks = useCanCall("listHooks");
-  const hooks = useApiQuery("listHooks", {}, { enabled: seesHooks });
-  const webhooks = useApiQuery("listWebhooks", {}, { enabled: seesHooks });
-  const change = useApiMutation("revokeKey", {
-    outdates: ["listKeys", "getKey", "listHooks", "listWebhooks"],
-    done: () => revoke.done(inlineName(key.name)),
-    failed: revoke.failed,
+  const canReadHooks = useCanCall("listHooks");
+  const hooks = useApiQuery("listHooks", {}, { enabled: canReadHooks });
+  const webhooks = useApiQuery("listWebhooks", {}, { enabled: canReadHooks });
+  const onChange = useApiMutation("revokeKey", {
+    invalidates: ["listKeys", "getKey", "listHooks", "listWebhooks"],
+    successMessage: () => revoke.done(inlineName(key.name)),
+    errorMessage: revoke.failed,
   });
-  const isOf = (it: { createdBy?: string | null }) => it.createdBy === key.name;
-  const counted = (items?: readonly { createdBy?: string | null }[]) =>
-    items ? formatInteger(items.filter(isOf).length) : "–";
-  const ending: [string, string][] = [
-    [revoke.reach.hooks, counted(hooks.data?.items)],
-    [revoke.reach.webhooks, counted(webhooks.data?.items)],
+  const isCreatedByKey = (item: { createdBy?: string | null }) => item.createdBy === key.name;
+  const countCreated = (items?: readonly { createdBy?: string | null }[]) =>
+    items ? formatInteger(items.filter(isCreatedByKey).length) : "–";
+  const affected: [string, string][] = [
+    [revoke.impact.hooks, countCreated(hooks.data?.items)],
+    [revoke.impact.webhooks, countCreated(webhooks.data?.items)],
   ];
-  const goingOn: [string, string] = [revoke.reach.keys, counted(keys)];
+  const survivingKeys: [string, string] = [revoke.impact.keys, countCreated(keys)];
   const run = () =>
-    change.mutate(
+    onChange.mutate(
       { id: key.id, ...(reason.trim() && { reason: reason.trim() }) },
       {
-        onSuccess: ({ made }) => {
+        onSuccess: ({ made: created }) => {
           if (isOwn) signOut();
-          else revoked(made);
+          else onRevoked(created);
         },
       },
     );
@@ -57,18 +57,18 @@ export function RevokeKey({ of: key, keys, close, revoked }: Props) {
       isOpen
       close={close}
       title={revoke.title(inlineName(key.name))}
-      action={revoke.action}
-      run={run}
-      isRunning={change.isPending}
-      harms
-      line={wcdn("keys revoke", [key.id], { reason: reason.trim() || undefined, wait: true })}
-      reach={seesHooks ? [...ending, goingOn] : [goingOn]}
+      confirmLabel={revoke.action}
+      onConfirm={run}
+      isRunning={onChange.isPending}
+      isDestructive
+      command={wcdn("keys revoke", [key.id], { reason: reason.trim() || undefined, wait: true })}
+      impact={canReadHooks ? [...affected, survivingKeys] : [survivingKeys]}
     >
       <div className="grid gap-3">
         <p>{revoke.detail}</p>
-        {isOwn && <p className="font-semibold text-destructive">{revoke.own}</p>}
+        {isOwn && <p className="font-semibold text-destructive">{revoke.ownKeyWarning}</p>}
         <p className="text-muted-foreground">
-          {words.columns.used}: {key.usedAt ? <Time at={key.usedAt} ago /> : words.unused}
+          {words.columns.used}: {key.usedAt ? <Time at={key.usedAt} relative /> : words.unused}
           {key.usedFrom && ` ${words.from(key.usedFrom)}`}
         </p>
         <Field label={revoke.reason} hint={revoke.reasonHint}>

@@ -11,29 +11,29 @@ import { toast } from "@/ui/toast";
 import { words } from "./words";
 
 interface Props {
-  of: Key;
+  apiKey: Key;
   close: () => void;
-  rotated: (key: MadeKey) => void;
+  onRotated: (key: MadeKey) => void;
 }
 
 const { rotate } = words;
 
-export function RotateKey({ of: key, close, rotated }: Props) {
+export function RotateKey({ apiKey: key, close, onRotated }: Props) {
   const [grace, setGrace] = useState("");
-  const own = useSession((session) => session.key?.id);
-  const change = useApiMutation("rotateKey", {
-    outdates: ["listKeys", "getKey"],
-    failed: rotate.failed,
+  const ownKeyId = useSession((session) => session.key?.id);
+  const onChange = useApiMutation("rotateKey", {
+    invalidates: ["listKeys", "getKey"],
+    errorMessage: rotate.failed,
   });
   const run = () =>
-    change.mutate(
+    onChange.mutate(
       { id: key.id, body: grace === "" ? {} : { grace } },
       {
-        onSuccess: (made) => {
-          rotated(made);
+        onSuccess: (created) => {
+          onRotated(created);
           // Switch this tab to the new secret, because the old one will soon be rejected.
-          if (key.id === own) {
-            signIn(made.key).catch((error) => toast.failed(rotate.failed, error));
+          if (key.id === ownKeyId) {
+            signIn(created.key).catch((error) => toast.error(rotate.failed, error));
           }
         },
       },
@@ -43,19 +43,19 @@ export function RotateKey({ of: key, close, rotated }: Props) {
       isOpen
       close={close}
       title={rotate.title(inlineName(key.name))}
-      action={rotate.action}
-      run={run}
-      isRunning={change.isPending}
-      harms={grace === "0s"}
-      line={`wcdn keys rotate ${key.id}${grace && ` --grace ${grace}`}`}
+      confirmLabel={rotate.action}
+      onConfirm={run}
+      isRunning={onChange.isPending}
+      isDestructive={grace === "0s"}
+      command={`wcdn keys rotate ${key.id}${grace && ` --grace ${grace}`}`}
     >
       <div className="grid gap-3">
         <p>{rotate.detail}</p>
-        <Field label={rotate.grace} hint={grace === "0s" ? rotate.atOnce : undefined}>
+        <Field label={rotate.grace} hint={grace === "0s" ? rotate.immediateWarning : undefined}>
           {(control) => (
             <Select {...control} value={grace} onChange={(event) => setGrace(event.target.value)}>
-              {Object.entries(rotate.graces).map(([span, name]) => (
-                <option key={span} value={span}>
+              {Object.entries(rotate.gracePeriods).map(([duration, name]) => (
+                <option key={duration} value={duration}>
                   {name}
                 </option>
               ))}

@@ -5,7 +5,7 @@ import { UntrustedText } from "@/ui/untrusted-text";
 export function ScopeLabel({ name, children }: { name: string; children: string | undefined }) {
   return (
     <>
-      <UntrustedText of={name} className="font-mono text-xs" />{" "}
+      <UntrustedText text={name} className="font-mono text-xs" />{" "}
       <small className="block text-xs text-muted-foreground">{children}</small>
     </>
   );

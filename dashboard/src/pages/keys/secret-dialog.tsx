@@ -2,24 +2,30 @@
 
 import type { MadeKey } from "@wcdn/client";
 import { inlineName } from "@/format/escape";
-import { Time } from "@/ui/figure";
 import { OneTimeSecretDialog } from "@/ui/one-time-secret";
+import { Time } from "@/ui/value";
 import { words } from "./words";
 
-const { once } = words;
+const { secretDialog } = words;
 
-export function KeySecretDialog({ of: made, stored }: { of: MadeKey; stored: () => void }) {
-  const until = made.about?.previousUntil;
+export function KeySecretDialog({
+  createdKey: created,
+  onAcknowledge,
+}: {
+  createdKey: MadeKey;
+  onAcknowledge: () => void;
+}) {
+  const until = created.about?.previousUntil;
   return (
     <OneTimeSecretDialog
-      title={once.title(inlineName(made.about?.name ?? made.id))}
-      secrets={[[once.text, made.key]]}
-      stored={stored}
+      title={secretDialog.title(inlineName(created.about?.name ?? created.id))}
+      secrets={[[secretDialog.text, created.key]]}
+      onAcknowledge={onAcknowledge}
     >
-      <p>{once.why}</p>
+      <p>{secretDialog.explanation}</p>
       {until && (
         <p>
-          {once.formerUntil} <Time at={until} />
+          {secretDialog.oldSecretUntil} <Time at={until} />
         </p>
       )}
     </OneTimeSecretDialog>

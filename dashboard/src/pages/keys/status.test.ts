@@ -24,7 +24,7 @@ describe("the sentence of keys", () => {
   it("is quiet when none waits, and remarks on those that nobody uses", () => {
     expect(keysStatus([key("a"), key("b")], NOW)).toEqual({
       tone: "ok",
-      sentence: "2 active keys",
+      summary: "2 active keys",
     });
     expect(keysStatus([key("a"), key("b", { usedAt: day(-100) })], NOW).detail).toMatch(
       /^1 key has not been used for 90 days/,
@@ -33,19 +33,19 @@ describe("the sentence of keys", () => {
 
   it("names the one that ends, before the one that is to be rotated", () => {
     const late = key("late", { rotateAt: day(-3) });
-    expect(keysStatus([late], NOW).sentence).toBe(
+    expect(keysStatus([late], NOW).summary).toBe(
       "1 active key, rotation of late is 3 days overdue",
     );
     expect(keysStatus([late, key("ci", { expiresAt: day(2) })], NOW)).toMatchObject({
       tone: "warn",
-      sentence: "2 active keys, ci expires in 2 days, rotation of late is 3 days overdue",
+      summary: "2 active keys, ci expires in 2 days, rotation of late is 3 days overdue",
       detail: "Requests with an expired key are rejected.",
     });
   });
 
   it("does not count those that ended", () => {
     const over = [key("a", { revokedAt: day(-1) }), key("b", { expiresAt: day(-1) })];
-    expect(keysStatus(over, NOW).sentence).toBe("No active keys");
+    expect(keysStatus(over, NOW).summary).toBe("No active keys");
   });
 });
 

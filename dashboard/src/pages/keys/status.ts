@@ -34,39 +34,39 @@ function isIdle(key: Key, now: number): boolean {
   return Boolean(since) && now - Date.parse(since ?? "") > IDLE_THRESHOLD_MS;
 }
 
-const { say } = words;
+const { statusText } = words;
 
 export function keysStatus(keys: readonly Key[], now = Date.now()): PageStatus {
-  const good = keys.filter((key) => !isRevokedOrExpired(key, now));
-  if (good.length === 0) return { tone: "warn", sentence: say.none };
-  const ending = describeExpiring(good, now);
-  const overdue = describeOverdue(good, now);
-  const idle = good.filter((key) => isIdle(key, now)).length;
-  const detail = [ending && say.endingDetail, idle > 0 && say.unused(idle)]
+  const active = keys.filter((key) => !isRevokedOrExpired(key, now));
+  if (active.length === 0) return { tone: "warn", summary: statusText.none };
+  const expiring = describeExpiring(active, now);
+  const overdue = describeOverdue(active, now);
+  const idle = active.filter((key) => isIdle(key, now)).length;
+  const detail = [expiring && statusText.expiringDetail, idle > 0 && statusText.unused(idle)]
     .filter(Boolean)
     .join(" ");
   return {
-    tone: ending || overdue ? "warn" : "ok",
-    sentence: [say.good(good.length), ending, overdue].filter(Boolean).join(", "),
+    tone: expiring || overdue ? "warn" : "ok",
+    summary: [statusText.active(active.length), expiring, overdue].filter(Boolean).join(", "),
     ...(detail && { detail }),
   };
 }
 
-function describeExpiring(good: readonly Key[], now: number): string | undefined {
-  const [first, ...others] = good.filter((key) => expiresSoon(key, now));
+function describeExpiring(active: readonly Key[], now: number): string | undefined {
+  const [first, ...others] = active.filter((key) => expiresSoon(key, now));
   if (!first) return undefined;
-  if (others.length > 0) return say.someEnding(others.length + 1);
-  return say.ending(
+  if (others.length > 0) return statusText.someExpiring(others.length + 1);
+  return statusText.expiring(
     inlineName(first.name),
     formatDuration(Date.parse(first.expiresAt ?? "") - now),
   );
 }
 
-function describeOverdue(good: readonly Key[], now: number): string | undefined {
-  const [first, ...others] = good.filter((key) => isRotationOverdue(key, now));
+function describeOverdue(active: readonly Key[], now: number): string | undefined {
+  const [first, ...others] = active.filter((key) => isRotationOverdue(key, now));
   if (!first) return undefined;
-  if (others.length > 0) return say.someOverdue(others.length + 1);
-  return say.overdue(
+  if (others.length > 0) return statusText.someOverdue(others.length + 1);
+  return statusText.overdue(
     inlineName(first.name),
     formatDuration(now - Date.parse(first.rotateAt ?? "")),
   );

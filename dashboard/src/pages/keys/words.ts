@@ -30,15 +30,15 @@ export const words = translated({
     },
     everything: "All scopes, including any added in future WCDN releases",
     list: "API keys",
-    ended: "Show revoked and expired keys",
+    showInactive: "Show revoked and expired keys",
     columns: {
       name: "Name",
-      may: "Scopes",
+      scopes: "Scopes",
       used: "Last used",
-      ends: "Expires",
+      expires: "Expires",
       rotate: "Rotation due",
     },
-    own: "Current session",
+    currentSession: "Current session",
     more: (count: number) => `and ${count} more`,
     never: "Never",
     unused: "Never",
@@ -47,14 +47,14 @@ export const words = translated({
     from: (address: string) => `from ${address}`,
     none: "No active API keys",
     noneDetail: "The key that you signed in with has expired or was revoked.",
-    theKeys: "API keys",
+    keysNoun: "API keys",
     key: "API key",
-    theKey: "this API key",
-    make: "Create API key…",
-    about: {
+    keyNoun: "this API key",
+    create: "Create API key…",
+    properties: {
       id: "Key ID",
-      may: "Scopes",
-      where: "Vaults",
+      scopes: "Scopes",
+      vaults: "Vaults",
       allVaults: "All vaults",
       ownedBy: (owner: string) => `Vaults of tenant ${owner}`,
       shared: "Vaults shared with this key",
@@ -64,16 +64,16 @@ export const words = translated({
       perMinuteOf: (count: number) => plural(count, "1 request/min", "# requests/min"),
       maxFile: "Max file size",
       uploaded: "Uploaded",
-      ofMost: "of",
+      ofQuota: "of",
       created: "Created",
       by: (name: string) => `by ${name}`,
       used: "Last used",
       now: "Now, in this session",
       rotated: "Last rotated",
-      former: "Old secret expires",
+      oldSecretExpiry: "Old secret expires",
       rotate: "Rotation due",
-      orEnds: "(expires if not rotated)",
-      ends: "Expires",
+      expiresIfNotRotated: "(expires if not rotated)",
+      expires: "Expires",
       revoked: "Revoked",
       log: "View this key's activity in the audit log",
     },
@@ -82,21 +82,21 @@ export const words = translated({
       name: "Name",
       nameHint:
         "The name identifies the key in the audit log. A name cannot be reused, even after its key is revoked.",
-      may: "Scopes",
-      mayHint: "You can grant only the scopes that your own key has.",
+      scopes: "Scopes",
+      scopesHint: "You can grant only the scopes that your own key has.",
       everything: "All scopes",
-      some: "Selected scopes",
+      selectedScopes: "Selected scopes",
       vaults: "Vaults",
       vaultsHint:
         "The key can access only the vaults that you list. Leave empty to allow all vaults.",
       networks: "Allowed IP ranges",
       networksHint:
         "The key works only from the IP ranges that you list, such as 192.0.2.0/24. Leave empty to allow any address.",
-      ends: "Expires",
+      expires: "Expires",
       rotate: "Rotation due",
-      endsIfNot: "Expire the API key if it is not rotated by the due date",
-      spans: { "": "Never", "30": "In 30 days", "90": "In 90 days", "365": "In 1 year" },
-      everySpans: {
+      expireIfNotRotated: "Expire the API key if it is not rotated by the due date",
+      durations: { "": "Never", "30": "In 30 days", "90": "In 90 days", "365": "In 1 year" },
+      intervals: {
         "": "Never",
         "30": "Every 30 days",
         "90": "Every 90 days",
@@ -109,20 +109,21 @@ export const words = translated({
       maxFileHint: "For example, 50 MiB. Leave empty to use the server's file size limit.",
       maxBytes: "Total upload quota",
       maxBytesHint: "For example, 20 GiB. Leave empty for no quota.",
-      noSize: "Enter a size with a unit, such as 50 MiB.",
-      noCount: "Enter a whole number greater than 0.",
+      invalidSize: "Enter a size with a unit, such as 50 MiB.",
+      invalidCount: "Enter a whole number greater than 0.",
       action: "Create key",
-      lacksName: "Enter a name.",
-      lacksScope: "Select at least one scope.",
-      lacksBoth: "Enter a name and select at least one scope.",
+      missingName: "Enter a name.",
+      missingScope: "Select at least one scope.",
+      missingBoth: "Enter a name and select at least one scope.",
     },
-    once: {
+    secretDialog: {
       title: (name: string) => `Secret for API key ${name}`,
-      why: "The server stores only a hash of the secret, so the secret cannot be shown again. Save the secret in your secret manager.",
+      explanation:
+        "The server stores only a hash of the secret, so the secret cannot be shown again. Save the secret in your secret manager.",
       text: "Secret",
-      formerUntil: "The old secret is valid until",
+      oldSecretUntil: "The old secret is valid until",
     },
-    change: {
+    edit: {
       open: "Edit key…",
       title: (name: string) => `Edit API key ${name}`,
       action: "Save key",
@@ -141,14 +142,14 @@ export const words = translated({
       detail:
         "The key gets a new secret and keeps its name and scopes. Switch your clients to the new secret during the grace period, while the old secret still works.",
       grace: "Grace period",
-      graces: {
+      gracePeriods: {
         "": "Server default (normally 1 day)",
         "1h": "1 hour",
         "24h": "1 day",
         "168h": "7 days",
         "0s": "None",
       },
-      atOnce:
+      immediateWarning:
         "The old secret stops working immediately. Webhooks created with this key are disabled, and its purge hooks (URLs that trigger a purge) are deleted.",
       action: "Rotate key",
       failed: "Could not rotate the key",
@@ -158,8 +159,8 @@ export const words = translated({
       title: (name: string) => `Revoke API key ${name}?`,
       detail:
         "A revoked key stops working on every control plane and edge. Webhooks created with this key are disabled, and its purge hooks (URLs that trigger a purge) are deleted. Other API keys created with this key stay active. This cannot be undone.",
-      own: "You are signed in with this key, so revoking it signs you out.",
-      reach: {
+      ownKeyWarning: "You are signed in with this key, so revoking it signs you out.",
+      impact: {
         hooks: "Purge hooks",
         webhooks: "Webhooks",
         keys: "Keys created",
@@ -169,16 +170,16 @@ export const words = translated({
       action: "Revoke key",
       done: (name: string) => `API key ${name} revoked`,
       failed: "Could not revoke the key",
-      goOn: (count: number) =>
+      stillActive: (count: number) =>
         `${keys(count)} created by this key ${count === 1 ? "is" : "are"} still active:`,
     },
-    say: {
-      good: (count: number) => plural(count, "1 active key", "# active keys"),
-      overdue: (name: string, span: string) => `rotation of ${name} is ${span} overdue`,
+    statusText: {
+      active: (count: number) => plural(count, "1 active key", "# active keys"),
+      overdue: (name: string, duration: string) => `rotation of ${name} is ${duration} overdue`,
       someOverdue: (count: number) => `${count} overdue for rotation`,
-      ending: (name: string, span: string) => `${name} expires in ${span}`,
-      someEnding: (count: number) => `${count} expiring within 14 days`,
-      endingDetail: "Requests with an expired key are rejected.",
+      expiring: (name: string, duration: string) => `${name} expires in ${duration}`,
+      someExpiring: (count: number) => `${count} expiring within 14 days`,
+      expiringDetail: "Requests with an expired key are rejected.",
       unused: (count: number) =>
         `${plural(count, "1 key has", "# keys have")} not been used for 90 days. Revoke keys that you no longer need.`,
       none: "No active keys",

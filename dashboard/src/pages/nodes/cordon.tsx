@@ -11,20 +11,20 @@ import { FormDialog } from "@/ui/form-dialog";
 import { Notice } from "@/ui/notice";
 import { words } from "./words";
 
-const INVALIDATE_NODES = { outdates: ["listNodes" as const] };
+const INVALIDATE_NODES = { invalidates: ["listNodes" as const] };
 
 interface ButtonProps {
   node: Node;
   /** Opens the confirmation dialog for cordoning. */
-  ask: (node: Node) => void;
-  kind?: "plain" | "bare";
+  onRequestConfirm: (node: Node) => void;
+  kind?: "default" | "ghost";
 }
 
-export function CordonButton({ node, ask, kind = "plain" }: ButtonProps) {
+export function CordonButton({ node, onRequestConfirm, kind = "default" }: ButtonProps) {
   const uncordon = useApiMutation("uncordonNode", {
     ...INVALIDATE_NODES,
-    done: (_, { id }) => words.done.uncordoned(id),
-    failed: words.done.notUncordoned,
+    successMessage: (_, { id }) => words.toasts.uncordoned(id),
+    errorMessage: words.toasts.uncordonFailed,
   });
   const canCordon = useCanCall("cordonNode");
   const canUncordon = useCanCall("uncordonNode");
@@ -39,7 +39,7 @@ export function CordonButton({ node, ask, kind = "plain" }: ButtonProps) {
   }
   return (
     canCordon && (
-      <Button kind={kind} onClick={() => ask(node)}>
+      <Button kind={kind} onClick={() => onRequestConfirm(node)}>
         {words.cordon}
       </Button>
     )
@@ -55,11 +55,12 @@ interface DialogProps {
 export function CordonDialog({ node, nodes, close }: DialogProps) {
   const cordon = useApiMutation("cordonNode", {
     ...INVALIDATE_NODES,
-    done: (_, { id }) => words.done.cordoned(id),
+    successMessage: (_, { id }) => words.toasts.cordoned(id),
   });
-  const { ask } = words;
+  const { confirm: confirmText } = words;
   const isLast = !nodes.some(
-    (it) => it.region === node.region && it.node !== node.node && isServing(it),
+    (candidate) =>
+      candidate.region === node.region && candidate.node !== node.node && isServing(candidate),
   );
   const submit = (fields: FormData) => {
     const reason = String(fields.get("reason")).trim();
@@ -67,19 +68,19 @@ export function CordonDialog({ node, nodes, close }: DialogProps) {
   };
   return (
     <FormDialog
-      title={ask.title(node.node)}
-      action={ask.action}
+      title={confirmText.title(node.node)}
+      submitLabel={confirmText.action}
       close={close}
-      submit={submit}
-      change={cordon}
-      harms={isLast}
-      line={(fields) =>
+      onSubmit={submit}
+      mutation={cordon}
+      isDestructive={isLast}
+      command={(fields) =>
         wcdn("nodes cordon", [node.node], { reason: String(fields.get("reason")).trim() || "TEXT" })
       }
     >
-      {isLast && <Notice tone="bad">{ask.last(node.region)}</Notice>}
-      <p>{ask.detail}</p>
-      <Field label={ask.reason} hint={ask.reasonHint}>
+      {isLast && <Notice tone="bad">{confirmText.lastNodeWarning(node.region)}</Notice>}
+      <p>{confirmText.detail}</p>
+      <Field label={confirmText.reason} hint={confirmText.reasonHint}>
         {(control) => (
           <Input {...control} name="reason" required maxLength={200} autoComplete="off" />
         )}

@@ -11,9 +11,9 @@ import { CloseButton } from "@/ui/button";
 import { Chart } from "@/ui/chart";
 import { CopyButton, CopyLine } from "@/ui/copy";
 import { DescriptionList, Meter } from "@/ui/description-list";
-import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
+import { Time } from "@/ui/value";
 import { CordonButton } from "./cordon";
 import { type NodeRow, NodeState } from "./table";
 import { words } from "./words";
@@ -28,89 +28,89 @@ interface Props {
 }
 
 export function NodeDetails({ name, row, close, cordon }: Props) {
-  const seesTraffic = useCanCall("getTraffic");
-  const closing = <CloseButton close={close} />;
+  const canReadTraffic = useCanCall("getTraffic");
+  const closeButton = <CloseButton close={close} />;
   if (!row) {
     return (
-      <Panel title={words.node} aside={closing}>
+      <Panel title={words.node} aside={closeButton}>
         <EmptyState icon={Server} title={words.unknown(name)}>
           {words.unknownDetail}
         </EmptyState>
       </Panel>
     );
   }
-  const { node, live, behind } = row;
-  const { facts } = words;
+  const { node, live, lag } = row;
+  const { details: detailsText } = words;
   return (
-    <Panel title={node.node} aside={closing}>
+    <Panel title={node.node} aside={closeButton}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
-          of={[
+          items={[
             [words.state, <NodeState key="state" node={node} />],
             [words.region, node.region],
-            [facts.address, <Address key="address" of={node.edgeUrl} />],
+            [detailsText.address, <Address key="address" value={node.edgeUrl} />],
             [
-              facts.confirmed,
-              <Time key="confirmed" ago at={new Date(Date.now() - node.confirmedAgoMs)} />,
+              detailsText.confirmed,
+              <Time key="confirmed" relative at={new Date(Date.now() - node.confirmedAgoMs)} />,
             ],
-            [words.behind, behind === undefined ? undefined : words.changes(behind)],
-            [facts.session, node.hasSession ? facts.here : facts.elsewhere],
-            [facts.strict, node.strict ? facts.stops : facts.serves],
+            [words.lag, lag === undefined ? undefined : words.eventCount(lag)],
+            [detailsText.session, node.hasSession ? detailsText.here : detailsText.elsewhere],
+            [detailsText.strict, node.strict ? detailsText.stops : detailsText.serves],
             [words.version, node.version],
-            [facts.uptime, live && formatDuration(live.load.uptimeS * 1_000)],
-            [facts.connections, live && formatInteger(live.load.connections)],
+            [detailsText.uptime, live && formatDuration(live.load.uptimeS * 1_000)],
+            [detailsText.connections, live && formatInteger(live.load.connections)],
           ]}
         />
-        {live && <LoadMeters of={live.load} />}
+        {live && <LoadMeters load={live.load} />}
         <div className="flex flex-wrap gap-2">
-          <CordonButton node={node} ask={cordon} />
+          <CordonButton node={node} onRequestConfirm={cordon} />
         </div>
         <CopyLine>{`wcdn nodes ${node.cordoned ? "uncordon" : "cordon"} ${node.node}`}</CopyLine>
       </PanelBody>
-      {seesTraffic && !isUnreachable(node) && <RequestsChart node={node.node} />}
+      {canReadTraffic && !isUnreachable(node) && <RequestsChart node={node.node} />}
     </Panel>
   );
 }
 
 /** Shows the edge's self-reported URL as copyable text, not as a link. */
-function Address({ of }: { of: string }) {
+function Address({ value }: { value: string }) {
   return (
     <span className="break-all">
-      {of.replace(/^https:\/\//, "")} <CopyButton text={of} />
+      {value.replace(/^https:\/\//, "")} <CopyButton text={value} />
     </span>
   );
 }
 
-function LoadMeters({ of }: { of: NodeLoad }) {
-  const disk = of.diskBytes - of.diskFreeBytes;
+function LoadMeters({ load }: { load: NodeLoad }) {
+  const disk = load.diskBytes - load.diskFreeBytes;
   const meters = [
-    [words.cpu, of.cpu, 1_000, `${formatInteger(of.cpu / 10)} %`],
+    [words.cpu, load.cpu, 1_000, `${formatInteger(load.cpu / 10)} %`],
     [
       words.memory,
-      of.memoryBytes,
-      of.memoryLimitBytes,
-      formatUsage(of.memoryBytes, of.memoryLimitBytes),
+      load.memoryBytes,
+      load.memoryLimitBytes,
+      formatUsage(load.memoryBytes, load.memoryLimitBytes),
     ],
     [
       words.cache,
-      of.cacheBytes,
-      of.cacheLimitBytes,
-      formatUsage(of.cacheBytes, of.cacheLimitBytes),
+      load.cacheBytes,
+      load.cacheLimitBytes,
+      formatUsage(load.cacheBytes, load.cacheLimitBytes),
     ],
-    [words.disk, disk, of.diskBytes, formatUsage(disk, of.diskBytes)],
+    [words.disk, disk, load.diskBytes, formatUsage(disk, load.diskBytes)],
   ] as const;
   return (
     <div className="grid gap-2">
-      {meters.map(([name, value, most, told]) => (
+      {meters.map(([name, value, max, text]) => (
         <div key={name} className="grid grid-cols-[1fr_auto] gap-x-2 gap-y-1 text-xs">
           <span className="text-muted-foreground">{name}</span>
-          <span>{told}</span>
-          {/* A cache is full as a rule: that is no trouble. */}
+          <span>{text}</span>
+          {/* A full cache is normal, so it gets no warning. */}
           <Meter
             label={name}
             value={value}
-            most={most}
-            tone={name !== words.cache && most > 0 && value / most > 0.9 ? "warn" : "ok"}
+            max={max}
+            tone={name !== words.cache && max > 0 && value / max > 0.9 ? "warn" : "ok"}
             className="col-span-2"
           />
         </div>
@@ -119,9 +119,9 @@ function LoadMeters({ of }: { of: NodeLoad }) {
   );
 }
 
-const formatUsage = (value: number, most: number) =>
-  most > 0
-    ? words.filled(formatQuantity(bytes(value)), formatQuantity(bytes(most)))
+const formatUsage = (value: number, max: number) =>
+  max > 0
+    ? words.usage(formatQuantity(bytes(value)), formatQuantity(bytes(max)))
     : formatQuantity(bytes(value));
 
 function RequestsChart({ node }: { node: string }) {

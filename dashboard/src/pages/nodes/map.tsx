@@ -17,15 +17,18 @@ const LINE_HEIGHT = 13;
 /** Renders the map. It is omitted on narrow screens, and if no region name matches a known location. */
 export function RegionMap({ rows }: { rows: readonly NodeRow[] }) {
   const regions = summarizeRegions(rows);
-  const placed = new Map<string, { place: Place; regions: Region[] }>();
+  const regionsByPlace = new Map<string, { place: Place; regions: Region[] }>();
   for (const region of regions) {
-    const place = locateRegion(region.name);
-    if (!place) continue;
-    const key = `${place.longitude} ${place.latitude}`;
-    placed.set(key, { place, regions: [...(placed.get(key)?.regions ?? []), region] });
+    const containerRef = locateRegion(region.name);
+    if (!containerRef) continue;
+    const key = `${containerRef.longitude} ${containerRef.latitude}`;
+    regionsByPlace.set(key, {
+      place: containerRef,
+      regions: [...(regionsByPlace.get(key)?.regions ?? []), region],
+    });
   }
   const others = regions.filter(({ name }) => !locateRegion(name)).map(({ name }) => name);
-  if (regions.length < 2 || placed.size === 0) return null;
+  if (regions.length < 2 || regionsByPlace.size === 0) return null;
   return (
     <Panel title={words.map} className="max-lg:hidden">
       <svg
@@ -40,14 +43,14 @@ export function RegionMap({ rows }: { rows: readonly NodeRow[] }) {
           strokeLinejoin="round"
           className="fill-border stroke-border"
         />
-        {[...placed].map(([key, { place, regions }]) => (
-          <RegionMarker key={key} place={place} regions={regions} />
+        {[...regionsByPlace].map(([key, { place: containerRef, regions }]) => (
+          <RegionMarker key={key} place={containerRef} regions={regions} />
         ))}
       </svg>
       {others.length > 0 && (
         <PanelFoot>
           <span>
-            {words.elsewhere} <UntrustedText of={others.join(", ")} />
+            {words.unmapped} <UntrustedText text={others.join(", ")} />
           </span>
         </PanelFoot>
       )}
@@ -56,21 +59,27 @@ export function RegionMap({ rows }: { rows: readonly NodeRow[] }) {
 }
 
 /** Marks a location with a dot if all nodes serve traffic, a triangle if some do not, or a diamond if none do. */
-function RegionMarker({ place, regions }: { place: Place; regions: readonly Region[] }) {
-  const { x, y } = toMapPoint(place.longitude, place.latitude);
-  const isDark = regions.some(({ taking }) => taking === 0);
-  const isLess = regions.some(({ taking, nodes }) => taking < nodes);
-  const isLeft = place.side === "left";
+function RegionMarker({
+  place: containerRef,
+  regions,
+}: {
+  place: Place;
+  regions: readonly Region[];
+}) {
+  const { x, y } = toMapPoint(containerRef.longitude, containerRef.latitude);
+  const isDown = regions.some(({ serving }) => serving === 0);
+  const isDegraded = regions.some(({ serving, nodes }) => serving < nodes);
+  const isLeft = containerRef.side === "left";
   return (
     <g>
-      {isDark ? (
+      {isDown ? (
         <path d={`M${x} ${y - 6}l6 6l-6 6l-6 -6Z`} className="fill-destructive" />
-      ) : isLess ? (
+      ) : isDegraded ? (
         <path d={`M${x} ${y - 6}l6 10h-12Z`} className="fill-warn" />
       ) : (
         <circle cx={x} cy={y} r={3.5} className="fill-muted-foreground" />
       )}
-      {regions.map(({ name, taking, nodes }, line) => (
+      {regions.map(({ name, serving, nodes }, line) => (
         <text
           key={name}
           x={x + (isLeft ? -10 : 10)}
@@ -78,16 +87,16 @@ function RegionMarker({ place, regions }: { place: Place; regions: readonly Regi
           textAnchor={isLeft ? "end" : "start"}
           fontSize={12.5}
           className={
-            taking === nodes ? "fill-foreground" : cn("font-semibold", labelColorClass(taking))
+            serving === nodes ? "fill-foreground" : cn("font-semibold", labelColorClass(serving))
           }
         >
-          {taking < nodes ? `${name}: ${words.ofAll(taking, nodes)}` : name}
+          {serving < nodes ? `${name}: ${words.countOfTotal(serving, nodes)}` : name}
         </text>
       ))}
     </g>
   );
 }
 
-function labelColorClass(taking: number): string {
-  return taking === 0 ? "fill-destructive" : "fill-warn";
+function labelColorClass(serving: number): string {
+  return serving === 0 ? "fill-destructive" : "fill-warn";
 }

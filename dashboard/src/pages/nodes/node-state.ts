@@ -7,12 +7,17 @@ import { words } from "./words";
 
 /** Returns the number of events that a node has yet to apply, or undefined if it is in another log epoch. */
 export function eventLag(applied: string | null | undefined, head: string | null | undefined) {
-  const [log, at] = parseLogPosition(applied);
-  const [present, end] = parseLogPosition(head);
-  if (log === undefined || log !== present || at === undefined || end === undefined) {
+  const [epoch, appliedSeq] = parseLogPosition(applied);
+  const [headEpoch, headSeq] = parseLogPosition(head);
+  if (
+    epoch === undefined ||
+    epoch !== headEpoch ||
+    appliedSeq === undefined ||
+    headSeq === undefined
+  ) {
     return undefined;
   }
-  return Math.max(0, end - at);
+  return Math.max(0, headSeq - appliedSeq);
 }
 
 /** Splits a log position into its log epoch and sequence number. */

@@ -5,8 +5,8 @@ import { NODES } from "@/demo/scenario";
 import { visit } from "@/demo/visit";
 
 const HOSTILE = `"><img src=x onerror=alert(1)> \u202egnp.exe 'a' ${"long".repeat(60)}`;
-const items = NODES.map((node, at) =>
-  at === 0 ? { ...node, cordoned: true, cordonReason: HOSTILE } : node,
+const items = NODES.map((node, index) =>
+  index === 0 ? { ...node, cordoned: true, cordonReason: HOSTILE } : node,
 );
 
 describe("the page of nodes", () => {
@@ -20,9 +20,9 @@ describe("the page of nodes", () => {
   });
 
   it("cordons a node with a reason", async () => {
-    const asked: unknown[] = [];
-    const cordonNode = (takes: unknown) => {
-      asked.push(takes);
+    const dialog: unknown[] = [];
+    const cordonNode = (params: unknown) => {
+      dialog.push(params);
       return NODES[1] as (typeof NODES)[number];
     };
     await visit("/nodes?node=eu-west-2", {
@@ -34,7 +34,7 @@ describe("the page of nodes", () => {
     await user.click(within(panel).getByRole("button", { name: "Cordon…" }));
     await user.type(await screen.findByLabelText("Reason"), "new disks{Enter}");
     await waitFor(() =>
-      expect(asked).toEqual([{ id: "eu-west-2", body: { reason: "new disks" } }]),
+      expect(dialog).toEqual([{ id: "eu-west-2", body: { reason: "new disks" } }]),
     );
   });
 

@@ -7,7 +7,7 @@ import { useMemo, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useLiveTraffic } from "@/api/live-traffic";
 import { useView } from "@/api/view";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
@@ -22,54 +22,62 @@ import { type NodeRow, NodesTable } from "./table";
 import { words } from "./words";
 
 export function Nodes() {
-  const { node: chosen } = useSearch({ from: "/nodes" });
-  const { region, show } = useView();
+  const { node: selected } = useSearch({ from: "/nodes" });
+  const { region, setView } = useView();
   const navigate = useNavigate();
-  const nodes = useApiQuery("listNodes", {}, { every: 10 });
-  const second = useLiveTraffic().at(-1);
-  const [asked, ask] = useState<Node>();
+  const nodes = useApiQuery("listNodes", {}, { pollSeconds: 10 });
+  const latestSample = useLiveTraffic().at(-1);
+  const [cordonTarget, setCordonTarget] = useState<Node>();
   const { items, head } = nodes.data ?? {};
   const all = useMemo(
     () =>
       (items ?? []).map((node): NodeRow => {
-        const live = second?.nodes.find((it) => it.node === node.node);
-        return { node, live, behind: eventLag(node.applied, head) };
+        const live = latestSample?.nodes.find((candidate) => candidate.node === node.node);
+        return { node, live, lag: eventLag(node.applied, head) };
       }),
-    [items, head, second],
+    [items, head, latestSample],
   );
   const rows = useMemo(
     () => all.filter(({ node }) => !region || node.region === region),
     [all, region],
   );
-  const said = nodes.data && nodesStatus(rows.map(({ node }) => node));
+  const pageStatus = nodes.data && nodesStatus(rows.map(({ node }) => node));
   const open = (node?: string) =>
     void navigate({ to: "/nodes", search: node ? { node } : {}, resetScroll: false });
-  const one = all.find(({ node }) => node.node === chosen);
+  const selectedRow = all.find(({ node }) => node.node === selected);
   const table = (
-    <Panel title={words.nodes} note={second ? undefined : words.notNow}>
+    <Panel title={words.nodes} note={latestSample ? undefined : words.waitingForMetrics}>
       <StateView
         query={nodes}
-        what={words.theNodes}
+        resourceName={words.nodesNoun}
         empty={() =>
-          rows.length === 0 && <Empty region={region} showAll={() => show({ region: undefined })} />
+          rows.length === 0 && (
+            <Empty region={region} showAll={() => setView({ region: undefined })} />
+          )
         }
       >
-        {() => <NodesTable rows={rows} openId={chosen} open={open} cordon={ask} />}
+        {() => <NodesTable rows={rows} openId={selected} open={open} cordon={setCordonTarget} />}
       </StateView>
     </Panel>
   );
   return (
     <>
       <PageHeader
-        name={frame.pages.nodes}
-        tone={said?.tone ?? "ok"}
-        sentence={said && rows.length > 0 ? said.sentence : ""}
-        detail={rows.length > 0 && said?.detail}
+        name={shellWords.pages.nodes}
+        tone={pageStatus?.tone ?? "ok"}
+        summary={pageStatus && rows.length > 0 ? pageStatus.summary : ""}
+        detail={rows.length > 0 && pageStatus?.detail}
       />
-      {chosen && nodes.data ? (
+      {selected && nodes.data ? (
         <Columns
           aside={
-            <NodeDetails name={chosen} row={one} head={head} close={() => open()} cordon={ask} />
+            <NodeDetails
+              name={selected}
+              row={selectedRow}
+              head={head}
+              close={() => open()}
+              cordon={setCordonTarget}
+            />
           }
         >
           {table}
@@ -83,7 +91,13 @@ export function Nodes() {
           <RegionMap rows={all} />
         </>
       )}
-      {asked && <CordonDialog node={asked} nodes={items ?? []} close={() => ask(undefined)} />}
+      {cordonTarget && (
+        <CordonDialog
+          node={cordonTarget}
+          nodes={items ?? []}
+          close={() => setCordonTarget(undefined)}
+        />
+      )}
     </>
   );
 }

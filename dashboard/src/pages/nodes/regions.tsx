@@ -4,16 +4,16 @@ import { Link } from "@tanstack/react-router";
 import { isServing } from "@/format/nodes";
 import { percent, rate } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
-import { Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { type Column, Table } from "@/ui/table";
+import { Value } from "@/ui/value";
 import type { NodeRow } from "./table";
 import { words } from "./words";
 
 interface Region {
   name: string;
   nodes: number;
-  taking: number;
+  serving: number;
   requests: number | undefined;
   hits: number | null;
   /** Average CPU utilization, or undefined if no node in the region has reported. */
@@ -23,7 +23,7 @@ interface Region {
 const COLUMNS: readonly Column<Region>[] = [
   {
     id: "region",
-    head: words.region,
+    header: words.region,
     cell: ({ name }) => (
       <Link to="/nodes" search={{ region: name }} className="link font-medium">
         {name}
@@ -32,32 +32,32 @@ const COLUMNS: readonly Column<Region>[] = [
   },
   {
     id: "taking",
-    head: words.taking,
-    cell: ({ taking, nodes }) => (
-      <Badge tone={taking === 0 ? "bad" : taking < nodes ? "warn" : "ok"}>
-        {words.ofAll(taking, nodes)}
+    header: words.serving,
+    cell: ({ serving, nodes }) => (
+      <Badge tone={serving === 0 ? "bad" : serving < nodes ? "warn" : "ok"}>
+        {words.countOfTotal(serving, nodes)}
       </Badge>
     ),
   },
   {
     id: "requests",
-    head: words.requests,
-    isFigure: true,
-    cell: ({ requests }) => (requests === undefined ? "–" : <Value of={rate(requests)} />),
+    header: words.requests,
+    isNumeric: true,
+    cell: ({ requests }) => (requests === undefined ? "–" : <Value value={rate(requests)} />),
   },
   {
     id: "hits",
-    head: words.hits,
-    isFigure: true,
-    rank: 2,
-    cell: ({ hits }) => (hits === null ? "–" : <Value of={percent(hits)} />),
+    header: words.hits,
+    isNumeric: true,
+    hidePriority: 2,
+    cell: ({ hits }) => (hits === null ? "–" : <Value value={percent(hits)} />),
   },
   {
     id: "cpu",
-    head: words.cpu,
-    isFigure: true,
-    rank: 2,
-    cell: ({ cpu }) => (cpu === undefined ? "–" : <Value of={percent(cpu)} />),
+    header: words.cpu,
+    isNumeric: true,
+    hidePriority: 2,
+    cell: ({ cpu }) => (cpu === undefined ? "–" : <Value value={percent(cpu)} />),
   },
 ];
 
@@ -66,7 +66,7 @@ export function Regions({ rows }: { rows: readonly NodeRow[] }) {
   if (regions.length < 2) return null;
   return (
     <Panel title={words.regions}>
-      <Table label={words.regions} items={regions} columns={COLUMNS} idOf={({ name }) => name} />
+      <Table label={words.regions} items={regions} columns={COLUMNS} getId={({ name }) => name} />
     </Panel>
   );
 }
@@ -75,20 +75,20 @@ export function Regions({ rows }: { rows: readonly NodeRow[] }) {
 export function summarizeRegions(rows: readonly NodeRow[]): Region[] {
   const names = [...new Set(rows.map(({ node }) => node.region))].sort();
   return names.map((name) => {
-    const own = rows.filter(({ node }) => node.region === name);
-    const live = own.flatMap((row) => row.live ?? []);
-    const sum = (of: (it: (typeof live)[number]) => number) =>
-      live.reduce((total, it) => total + of(it), 0);
-    const found = sum(({ figures }) => figures.memoryHits + figures.redisHits);
-    const looked = found + sum(({ figures }) => figures.misses);
-    const hasTold = live.length > 0;
+    const regionRows = rows.filter(({ node }) => node.region === name);
+    const live = regionRows.flatMap((row) => row.live ?? []);
+    const sum = (getValue: (node: (typeof live)[number]) => number) =>
+      live.reduce((total, node) => total + getValue(node), 0);
+    const hits = sum(({ figures }) => figures.memoryHits + figures.redisHits);
+    const lookups = hits + sum(({ figures }) => figures.misses);
+    const hasReports = live.length > 0;
     return {
       name,
-      nodes: own.length,
-      taking: own.filter(({ node }) => isServing(node)).length,
-      requests: hasTold ? sum((it) => it.figures.requests) : undefined,
-      hits: looked > 0 ? found / looked : null,
-      cpu: hasTold ? sum((it) => it.load.cpu) / live.length / 1_000 : undefined,
+      nodes: regionRows.length,
+      serving: regionRows.filter(({ node }) => isServing(node)).length,
+      requests: hasReports ? sum((node) => node.figures.requests) : undefined,
+      hits: lookups > 0 ? hits / lookups : null,
+      cpu: hasReports ? sum((node) => node.load.cpu) / live.length / 1_000 : undefined,
     };
   });
 }

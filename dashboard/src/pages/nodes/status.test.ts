@@ -3,52 +3,55 @@ import { NODES } from "@/demo/scenario";
 import { eventLag } from "./node-state";
 import { nodesStatus } from "./status";
 
-const well = NODES.map((node) => ({ ...node, state: "live", confirmedAgoMs: 400 }));
-const [first, second, ...others] = well;
-if (!first || !second) throw new Error("the demo has nodes");
+const healthy = NODES.map((node) => ({ ...node, state: "live", confirmedAgoMs: 400 }));
+const [first, latestSample, ...others] = healthy;
+if (!first || !latestSample) throw new Error("the demo has nodes");
 
 describe("the sentence of the nodes", () => {
   it("counts them when all is well", () => {
-    expect(nodesStatus(well)).toEqual({
+    expect(nodesStatus(healthy)).toEqual({
       tone: "ok",
-      sentence: "14 nodes serving traffic in 4 regions",
+      summary: "14 nodes serving traffic in 4 regions",
     });
-    expect(nodesStatus([first]).sentence).toBe("1 node serving traffic");
+    expect(nodesStatus([first]).summary).toBe("1 node serving traffic");
   });
 
   it("says which versions run if they differ", () => {
-    expect(nodesStatus([{ ...first, version: "0.0.9" }, second, ...others]).detail).toBe(
+    expect(nodesStatus([{ ...first, version: "0.0.9" }, latestSample, ...others]).detail).toBe(
       "Nodes run different versions: 0.1.0 on 13 nodes, 0.0.9 on 1 node.",
     );
   });
 
   it("names the one that is silent, and since when", () => {
-    const silent = { ...first, state: "lost", confirmedAgoMs: 480_000 };
-    const said = nodesStatus([silent, second, ...others], Date.parse("2026-12-22T03:12:00Z"));
-    expect(said.sentence).toBe(
+    const unreachable = { ...first, state: "lost", confirmedAgoMs: 480_000 };
+    const pageStatus = nodesStatus(
+      [unreachable, latestSample, ...others],
+      Date.parse("2026-12-22T03:12:00Z"),
+    );
+    expect(pageStatus.summary).toBe(
       "13 of 14 nodes serving traffic, eu-west-1 unreachable for 8 minutes",
     );
-    expect(said.detail).toContain("after 03:04");
+    expect(pageStatus.detail).toContain("after 03:04");
   });
 
   it("tells those that were cordoned from those that are sick", () => {
-    const said = nodesStatus([{ ...first, cordoned: true }, second, ...others]);
-    expect(said).toEqual({
+    const pageStatus = nodesStatus([{ ...first, cordoned: true }, latestSample, ...others]);
+    expect(pageStatus).toEqual({
       tone: "warn",
-      sentence: "13 of 14 nodes serving traffic, 1 cordoned",
+      summary: "13 of 14 nodes serving traffic, 1 cordoned",
     });
   });
 
   it("says first where nobody serves", () => {
-    const nodes = well.map((node) => ({ ...node, cordoned: node.region === "sa-east" }));
+    const nodes = healthy.map((node) => ({ ...node, cordoned: node.region === "sa-east" }));
     expect(nodesStatus(nodes)).toMatchObject({
       tone: "bad",
-      sentence: "No nodes are serving traffic in sa-east",
+      summary: "No nodes are serving traffic in sa-east",
     });
   });
 
   it("says so if there is none", () => {
-    expect(nodesStatus([]).sentence).toBe("No nodes connected");
+    expect(nodesStatus([]).summary).toBe("No nodes connected");
   });
 });
 

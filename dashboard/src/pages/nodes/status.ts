@@ -7,37 +7,44 @@ import type { PageStatus } from "@/ui/page-header";
 import { downRegions, versionCounts } from "./node-state";
 import { words } from "./words";
 
-const { say } = words;
+const { statusText } = words;
 
 export function nodesStatus(nodes: readonly Node[], now = Date.now()): PageStatus {
-  if (nodes.length === 0) return { tone: "warn", sentence: say.nobody, detail: words.emptyDetail };
-  const empty = downRegions(nodes);
-  if (empty.length > 0) {
-    return { tone: "bad", sentence: say.dark(empty.join(", ")), detail: say.darkDetail };
+  if (nodes.length === 0)
+    return { tone: "warn", summary: statusText.noNodes, detail: words.emptyDetail };
+  const down = downRegions(nodes);
+  if (down.length > 0) {
+    return {
+      tone: "bad",
+      summary: statusText.regionsDown(down.join(", ")),
+      detail: statusText.regionsDownDetail,
+    };
   }
-  const taking = say.some(nodes.filter(isServing).length, nodes.length);
-  const silent = nodes.filter(isUnreachable);
-  const [first] = silent;
-  if (first && silent.length === 1) {
+  const serving = statusText.someServing(nodes.filter(isServing).length, nodes.length);
+  const unreachable = nodes.filter(isUnreachable);
+  const [first] = unreachable;
+  if (first && unreachable.length === 1) {
     const since = withZone(formatClock(new Date(now - first.confirmedAgoMs)));
     return {
       tone: "warn",
-      sentence: taking + say.silent(first.node, formatDuration(first.confirmedAgoMs)),
-      detail: say.silentDetail(since),
+      summary: serving + statusText.unreachable(first.node, formatDuration(first.confirmedAgoMs)),
+      detail: statusText.unreachableDetail(since),
     };
   }
   if (first) {
-    const sentence = taking + say.manySilent(silent.length);
-    return { tone: "warn", sentence, detail: say.manySilentDetail };
+    const summary = serving + statusText.manyUnreachable(unreachable.length);
+    return { tone: "warn", summary, detail: statusText.manyUnreachableDetail };
   }
   const cordoned = nodes.filter((node) => node.cordoned).length;
-  if (cordoned > 0) return { tone: "warn", sentence: taking + say.cordoned(cordoned) };
+  if (cordoned > 0) return { tone: "warn", summary: serving + statusText.cordoned(cordoned) };
   const regions = new Set(nodes.map(({ region }) => region)).size;
-  const run = versionCounts(nodes);
-  const detail = run.map(([version, count]) => say.versionOf(version, count)).join(", ");
+  const versions = versionCounts(nodes);
+  const detail = versions
+    .map(([version, count]) => statusText.versionOf(version, count))
+    .join(", ");
   return {
     tone: "ok",
-    sentence: say.all(nodes.length, regions),
-    ...(run.length > 1 && { detail: say.versions(detail) }),
+    summary: statusText.allServing(nodes.length, regions),
+    ...(versions.length > 1 && { detail: statusText.versions(detail) }),
   };
 }

@@ -9,8 +9,8 @@ import { hitRate } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Value } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Value } from "@/ui/value";
 import { CordonButton } from "./cordon";
 import { describeNodeState, versionCounts } from "./node-state";
 import { words } from "./words";
@@ -19,7 +19,7 @@ export interface NodeRow {
   node: Node;
   /** The node's metrics for the last second, if it reported any. */
   live: LiveNode | undefined;
-  behind: number | undefined;
+  lag: number | undefined;
 }
 
 interface Props {
@@ -40,8 +40,8 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
     (): Column<NodeRow>[] => [
       {
         id: "node",
-        head: words.node,
-        sort: ({ node }) => node.node,
+        header: words.node,
+        sortKey: ({ node }) => node.node,
         cell: ({ node: { node } }) => (
           <Link to="/nodes" search={{ node }} resetScroll={false} className="link font-medium">
             {node}
@@ -50,77 +50,77 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
       },
       {
         id: "state",
-        head: words.state,
-        sort: ({ node }) => describeNodeState(node).name,
+        header: words.state,
+        sortKey: ({ node }) => describeNodeState(node).name,
         cell: ({ node }) => <NodeState node={node} />,
       },
       {
         id: "region",
-        head: words.region,
-        rank: 3,
-        sort: ({ node }) => node.region,
+        header: words.region,
+        hidePriority: 3,
+        sortKey: ({ node }) => node.region,
         cell: ({ node }) => node.region,
       },
       {
         id: "behind",
-        head: words.behind,
-        isFigure: true,
-        rank: 2,
-        sort: (row) => row.behind ?? Number.MAX_SAFE_INTEGER,
-        cell: (row) => (row.behind === undefined ? "–" : formatInteger(row.behind)),
+        header: words.lag,
+        isNumeric: true,
+        hidePriority: 2,
+        sortKey: (row) => row.lag ?? Number.MAX_SAFE_INTEGER,
+        cell: (row) => (row.lag === undefined ? "–" : formatInteger(row.lag)),
       },
       {
         id: "requests",
-        head: words.requests,
-        isFigure: true,
-        rank: 2,
-        sort: ({ live }) => live?.figures.requests ?? -1,
-        cell: ({ live }) => (live ? <Value of={rate(live.figures.requests)} /> : "–"),
+        header: words.requests,
+        isNumeric: true,
+        hidePriority: 2,
+        sortKey: ({ live }) => live?.figures.requests ?? -1,
+        cell: ({ live }) => (live ? <Value value={rate(live.figures.requests)} /> : "–"),
       },
       {
         id: "hits",
-        head: words.hits,
-        isFigure: true,
-        rank: 4,
-        sort: ({ live }) => (live && hitRate(live.figures)) ?? -1,
-        cell: ({ live }) => <Percentage of={live && hitRate(live.figures)} />,
+        header: words.hits,
+        isNumeric: true,
+        hidePriority: 4,
+        sortKey: ({ live }) => (live && hitRate(live.figures)) ?? -1,
+        cell: ({ live }) => <Percentage value={live && hitRate(live.figures)} />,
       },
       {
         id: "cpu",
-        head: words.cpu,
-        isFigure: true,
-        rank: 3,
-        sort: ({ live }) => live?.load.cpu ?? -1,
+        header: words.cpu,
+        isNumeric: true,
+        hidePriority: 3,
+        sortKey: ({ live }) => live?.load.cpu ?? -1,
         cell: ({ live }) => (
-          <Percentage of={live && live.load.cpu / 1_000} warnFrom={CPU_WARNING_THRESHOLD} />
+          <Percentage value={live && live.load.cpu / 1_000} warnFrom={CPU_WARNING_THRESHOLD} />
         ),
       },
       {
         id: "cache",
-        head: words.cache,
-        isFigure: true,
-        rank: 4,
-        sort: ({ live }) => (live ? ratio(live.load.cacheBytes, live.load.cacheLimitBytes) : -1),
+        header: words.cache,
+        isNumeric: true,
+        hidePriority: 4,
+        sortKey: ({ live }) => (live ? ratio(live.load.cacheBytes, live.load.cacheLimitBytes) : -1),
         cell: ({ live }) => (
-          <Percentage of={live && ratio(live.load.cacheBytes, live.load.cacheLimitBytes)} />
+          <Percentage value={live && ratio(live.load.cacheBytes, live.load.cacheLimitBytes)} />
         ),
       },
       {
         id: "version",
-        head: words.version,
-        isFigure: true,
-        rank: 4,
-        sort: ({ node }) => node.version,
+        header: words.version,
+        isNumeric: true,
+        hidePriority: 4,
+        sortKey: ({ node }) => node.version,
         cell: ({ node: { version } }) => (
           <span className={cn(version !== common && "font-semibold")}>{version}</span>
         ),
       },
       {
         id: "action",
-        head: "",
-        isFigure: true,
-        rank: 2,
-        cell: ({ node }) => <CordonButton node={node} ask={cordon} kind="bare" />,
+        header: "",
+        isNumeric: true,
+        hidePriority: 2,
+        cell: ({ node }) => <CordonButton node={node} onRequestConfirm={cordon} kind="ghost" />,
       },
     ],
     [common, cordon],
@@ -130,8 +130,8 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
       label={words.nodes}
       items={rows}
       columns={columns}
-      idOf={({ node }) => node.node}
-      isUrgent={({ node }) => isUnreachable(node) || node.cordoned}
+      getId={({ node }) => node.node}
+      needsAttention={({ node }) => isUnreachable(node) || node.cordoned}
       sortedBy={{ id: "node" }}
       open={({ node }) => open(node.node)}
       openId={openId}
@@ -147,7 +147,7 @@ export function NodeState({ node }: { node: Node }) {
       <Badge tone={tone}>{name}</Badge>
       {node.cordonReason && (
         <small className="line-clamp-2 max-w-[44ch] text-xs break-words text-muted-foreground">
-          <UntrustedText of={node.cordonReason} />
+          <UntrustedText text={node.cordonReason} />
         </small>
       )}
     </>
@@ -155,16 +155,16 @@ export function NodeState({ node }: { node: Node }) {
 }
 
 function Percentage({
-  of,
+  value,
   warnFrom = Infinity,
 }: {
-  of: number | null | undefined;
+  value: number | null | undefined;
   warnFrom?: number;
 }) {
-  if (of == null) return "–";
+  if (value == null) return "–";
   return (
-    <span className={cn(of >= warnFrom && "font-semibold text-warn")}>
-      <Value of={percent(of)} />
+    <span className={cn(value >= warnFrom && "font-semibold text-warn")}>
+      <Value value={percent(value)} />
     </span>
   );
 }

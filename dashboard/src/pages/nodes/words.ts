@@ -7,16 +7,16 @@ const nodes = (count: number) => plural(count, "# node", "# nodes");
 export const words = translated({
   en: {
     nodes: "Nodes",
-    theNodes: "nodes",
+    nodesNoun: "nodes",
     regions: "Regions",
     map: "Map",
     mapOf: (regions: number) =>
       `Map of ${regions} regions. The Regions table lists the same data as the map.`,
-    elsewhere: "Not on the map (unknown location):",
+    unmapped: "Not on the map (unknown location):",
     region: "Region",
     node: "Node",
     state: "Status",
-    behind: "Event lag",
+    lag: "Event lag",
     requests: "Requests",
     hits: "Hit rate",
     cpu: "CPU",
@@ -24,10 +24,10 @@ export const words = translated({
     disk: "Disk",
     cache: "Cache used",
     version: "Version",
-    taking: "Nodes serving",
-    ofAll: (some: number, all: number) => `${some} of ${all}`,
-    filled: (some: string, all: string) => `${some} of ${all}`,
-    changes: (count: number) => plural(count, "# event", "# events"),
+    serving: "Nodes serving",
+    countOfTotal: (subset: number, all: number) => `${subset} of ${all}`,
+    usage: (subset: string, all: string) => `${subset} of ${all}`,
+    eventCount: (count: number) => plural(count, "# event", "# events"),
     live: "live",
     cordoned: "cordoned",
     unconfirmed: "unconfirmed",
@@ -43,9 +43,9 @@ export const words = translated({
     allRegions: "Show all regions",
     unknown: (node: string) => `Node ${node} not found`,
     unknownDetail: "The node was removed, or the URL is incomplete.",
-    notNow:
+    waitingForMetrics:
       "Waiting for this node's load metrics. Connected nodes report load metrics every second.",
-    facts: {
+    details: {
       address: "URL",
       confirmed: "Last seen",
       applied: "Last applied event",
@@ -58,32 +58,32 @@ export const words = translated({
       uptime: "Uptime",
       connections: "Connections",
     },
-    ask: {
+    confirm: {
       title: (node: string) => `Cordon ${node}?`,
       detail:
         "Load balancers will stop sending new traffic to this node. The node continues to serve existing connections. You can put the node back in service (uncordon it) at any time.",
-      last: (region: string) => `This is the last node serving traffic in ${region}.`,
+      lastNodeWarning: (region: string) => `This is the last node serving traffic in ${region}.`,
       reason: "Reason",
       reasonHint: "Other operators see this reason next to the node's status.",
       action: "Cordon node",
     },
-    done: {
+    toasts: {
       cordoned: (node: string) => `${node} cordoned`,
       uncordoned: (node: string) => `${node} uncordoned`,
-      notUncordoned: "Could not uncordon the node",
+      uncordonFailed: "Could not uncordon the node",
     },
-    say: {
-      nobody: "No nodes connected",
-      all: (count: number, regions: number) =>
+    statusText: {
+      noNodes: "No nodes connected",
+      allServing: (count: number, regions: number) =>
         `${nodes(count)} serving traffic${regions > 1 ? ` in ${regions} regions` : ""}`,
-      some: (serving: number, all: number) => `${serving} of ${nodes(all)} serving traffic`,
-      dark: (regions: string) => `No nodes are serving traffic in ${regions}`,
-      darkDetail: "Route traffic to another region until the affected nodes recover.",
-      silent: (node: string, since: string) => `, ${node} unreachable for ${since}`,
-      silentDetail: (since: string) =>
+      someServing: (serving: number, all: number) => `${serving} of ${nodes(all)} serving traffic`,
+      regionsDown: (regions: string) => `No nodes are serving traffic in ${regions}`,
+      regionsDownDetail: "Route traffic to another region until the affected nodes recover.",
+      unreachable: (node: string, since: string) => `, ${node} unreachable for ${since}`,
+      unreachableDetail: (since: string) =>
         `The unreachable node may still serve content that was purged after ${since}.`,
-      manySilent: (count: number) => `, ${count} unreachable`,
-      manySilentDetail:
+      manyUnreachable: (count: number) => `, ${count} unreachable`,
+      manyUnreachableDetail:
         "Unreachable nodes may still serve content that was purged after they disconnected.",
       cordoned: (count: number) => `, ${count} cordoned`,
       versions: (versions: string) => `Nodes run different versions: ${versions}.`,

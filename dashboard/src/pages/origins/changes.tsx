@@ -2,9 +2,9 @@
 
 import type { OriginHealth, StateChange } from "@wcdn/client";
 import { Check, CircleX, TriangleAlert } from "lucide-react";
-import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { words } from "./words";
 
 /** Maximum number of changes shown. The audit log has the rest. */
@@ -17,8 +17,8 @@ const ICONS: Record<string, typeof Check> = {
   ejected: CircleX,
 };
 
-export function StatusHistory({ of }: { of: readonly OriginHealth[] }) {
-  const changes = latestChanges(of);
+export function StatusHistory({ origins }: { origins: readonly OriginHealth[] }) {
+  const changes = latestChanges(origins);
   return (
     <Panel title={words.changes}>
       {changes.length === 0 && (
@@ -26,7 +26,7 @@ export function StatusHistory({ of }: { of: readonly OriginHealth[] }) {
       )}
       <ul className="divide-y">
         {changes.map(({ name, kind, change: { at, to, reason } }) => {
-          const Shape = ICONS[to] ?? TriangleAlert;
+          const Icon = ICONS[to] ?? TriangleAlert;
           return (
             <li
               key={`${kind} ${name} ${at} ${to}`}
@@ -35,12 +35,12 @@ export function StatusHistory({ of }: { of: readonly OriginHealth[] }) {
               <span className="text-xs leading-5 text-muted-foreground">
                 <Time at={at} />
               </span>
-              <Shape aria-hidden className="mt-0.5 text-muted-foreground" />
+              <Icon aria-hidden className="mt-0.5 text-muted-foreground" />
               <span className="min-w-0 break-words">
-                {words.became(name, words.states[to] ?? to)}
+                {words.stateChanged(name, words.states[to] ?? to)}
                 {reason && (
                   <small className="block text-xs text-muted-foreground">
-                    <UntrustedText of={reason} />
+                    <UntrustedText text={reason} />
                   </small>
                 )}
               </span>
@@ -58,8 +58,8 @@ interface OriginStateChange {
   change: StateChange;
 }
 
-export function latestChanges(of: readonly OriginHealth[]): OriginStateChange[] {
-  return of
+export function latestChanges(origins: readonly OriginHealth[]): OriginStateChange[] {
+  return origins
     .flatMap(({ name, kind, changes }) => changes.map((change) => ({ name, kind, change })))
     .sort((a, b) => (b.change.at ?? "").localeCompare(a.change.at ?? ""))
     .slice(0, MAX_CHANGES);

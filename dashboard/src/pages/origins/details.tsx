@@ -7,11 +7,11 @@ import { Badge } from "@/ui/badge";
 import { CloseButton } from "@/ui/button";
 import { CopyButton, CopyLine } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
-import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { EjectOrRestoreButton } from "./eject";
 import { ProbeButton } from "./probe";
 import { OriginState } from "./table";
@@ -29,40 +29,47 @@ interface Props {
 
 export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
   const { name, kind, state, url } = health;
-  const { facts } = words;
+  const { details: detailsText } = words;
   const isEjected = state === "ejected";
   const flag = kind === "publisher" ? " --publisher" : "";
   return (
     <Panel title={name} aside={close && <Close run={close} />}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
-          of={[
-            [words.state, <OriginState key="state" of={health} />],
-            [facts.since, <Time key="since" at={health.since} />],
+          items={[
+            [words.state, <OriginState key="state" origin={health} />],
+            [detailsText.since, <Time key="since" at={health.since} />],
             [
-              facts.by,
-              isEjected && origin ? (origin.automatic ? facts.automatic : facts.manual) : undefined,
+              detailsText.ejectedBy,
+              isEjected && origin
+                ? origin.automatic
+                  ? detailsText.automatic
+                  : detailsText.manual
+                : undefined,
             ],
-            [facts.lie, health.liedAt ? <Time key="lie" at={health.liedAt} /> : undefined],
-            [words.score, `${health.score} of 100`],
-            [facts.success, `${health.successPercent} %`],
             [
-              facts.url,
+              detailsText.lastCorruptData,
+              health.liedAt ? <Time key="lie" at={health.liedAt} /> : undefined,
+            ],
+            [words.score, `${health.score} of 100`],
+            [detailsText.success, `${health.successPercent} %`],
+            [
+              detailsText.url,
               <span key="url" className="break-all">
                 {url.replace(/^https:\/\//, "")} <CopyButton text={url} />
               </span>,
             ],
             [
-              facts.operator,
-              origin?.operator && <UntrustedText key="operator" of={origin.operator} />,
+              detailsText.operator,
+              origin?.operator && <UntrustedText key="operator" text={origin.operator} />,
             ],
-            [facts.trust, origin?.trusted ? facts.trusted : undefined],
-            [facts.weight, origin?.weight || undefined],
-            [facts.probed, <Time key="probed" ago at={health.probedAt} />],
+            [detailsText.trust, origin?.trusted ? detailsText.trusted : undefined],
+            [detailsText.weight, origin?.weight || undefined],
+            [detailsText.probed, <Time key="probed" relative at={health.probedAt} />],
           ]}
         />
         <div className="flex flex-wrap gap-2">
-          <EjectOrRestoreButton origin={health} ask={eject} isOnly={isOnly} />
+          <EjectOrRestoreButton origin={health} onRequestConfirm={eject} isOnly={isOnly} />
           <ProbeButton names={[name]} />
         </div>
         <CopyLine>{`wcdn origins ${isEjected ? "restore" : "eject"} ${name}${flag}`}</CopyLine>
@@ -70,10 +77,10 @@ export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
       {health.probes.length > 0 && (
         <div className="border-t">
           <Table
-            label={words.asked}
+            label={words.recentProbes}
             items={health.probes.slice(0, PROBES_SHOWN)}
             columns={PROBE_COLUMNS}
-            idOf={({ at, asked, tookUs }) => `${at} ${asked} ${tookUs}`}
+            getId={({ at, asked: probeType, tookUs }) => `${at} ${probeType} ${tookUs}`}
           />
         </div>
       )}
@@ -83,7 +90,7 @@ export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
             label={words.regions}
             items={health.regions}
             columns={REGION_COLUMNS}
-            idOf={({ region }) => region}
+            getId={({ region }) => region}
           />
         </div>
       )}
@@ -113,11 +120,15 @@ const INCONCLUSIVE_RESULTS = ["unknown", "skipped"];
 const PROBES_SHOWN = 10;
 
 const PROBE_COLUMNS: readonly Column<Probe>[] = [
-  { id: "at", head: words.asked, cell: ({ at }) => <Time at={at} /> },
-  { id: "for", head: words.for, cell: ({ asked }) => words.purposes[asked] ?? asked },
+  { id: "at", header: words.recentProbes, cell: ({ at }) => <Time at={at} /> },
+  {
+    id: "for",
+    header: words.probeType,
+    cell: ({ asked: probeType }) => words.probeTypes[probeType] ?? probeType,
+  },
   {
     id: "answer",
-    head: words.answer,
+    header: words.result,
     cell: ({ result, reason, tookUs }) =>
       result === "ok" ? (
         <Badge>{formatQuantity(micros(tookUs))}</Badge>
@@ -128,7 +139,7 @@ const PROBE_COLUMNS: readonly Column<Probe>[] = [
           </Badge>
           {reason && (
             <small className="block text-xs break-words text-muted-foreground">
-              <UntrustedText of={reason} />
+              <UntrustedText text={reason} />
             </small>
           )}
         </>
@@ -137,30 +148,34 @@ const PROBE_COLUMNS: readonly Column<Probe>[] = [
 ];
 
 const REGION_COLUMNS: readonly Column<RegionTraffic>[] = [
-  { id: "region", head: words.region, cell: ({ region }) => region },
+  { id: "region", header: words.region, cell: ({ region }) => region },
   {
     id: "requests",
-    head: words.requests,
-    isFigure: true,
+    header: words.requests,
+    isNumeric: true,
     cell: ({ requests }) => formatQuantity(count(requests)),
   },
   {
     id: "failures",
-    head: words.failures,
-    isFigure: true,
+    header: words.failures,
+    isNumeric: true,
     cell: ({ failures }) => formatInteger(failures),
   },
   {
     id: "lies",
-    head: words.lies,
-    isFigure: true,
-    cell: ({ lies }) =>
-      lies > 0 ? <b className="text-destructive">{formatInteger(lies)}</b> : formatInteger(lies),
+    header: words.corrupt,
+    isNumeric: true,
+    cell: ({ lies: corruptCount }) =>
+      corruptCount > 0 ? (
+        <b className="text-destructive">{formatInteger(corruptCount)}</b>
+      ) : (
+        formatInteger(corruptCount)
+      ),
   },
   {
     id: "p95",
-    head: words.p95,
-    isFigure: true,
+    header: words.p95,
+    isNumeric: true,
     cell: ({ headP95Ms }) => (headP95Ms > 0 ? formatQuantity(micros(headP95Ms * 1_000)) : "–"),
   },
 ];

@@ -33,27 +33,29 @@ export function useEditOrigin() {
   return useMutation<void, RequestError | Error, OriginEdit>({
     mutationFn: submitEdit,
     onSuccess: (_, { name, reason }) =>
-      toast.done(reason === undefined ? words.done.returned(name) : words.done.ejected(name)),
+      toast.success(
+        reason === undefined ? words.toasts.restored(name) : words.toasts.ejected(name),
+      ),
     // The eject dialog shows its own errors.
     onError: (error, { reason }) => {
-      if (reason === undefined) toast.failed(words.done.notReturned, error);
+      if (reason === undefined) toast.error(words.toasts.restoreFailed, error);
     },
     onSettled: () => invalidate(["getOrigins", "getOriginHealth"]),
   });
 }
 
-async function submitEdit(wanted: OriginEdit): Promise<void> {
-  for (let left = MAX_ATTEMPTS; ; left -= 1) {
+async function submitEdit(edit: OriginEdit): Promise<void> {
+  for (let attemptsLeft = MAX_ATTEMPTS; ; attemptsLeft -= 1) {
     const pool = await request("getOrigins");
-    const body = applyEdit(pool, wanted);
-    if (!body) throw new Error(words.done.gone);
+    const body = applyEdit(pool, edit);
+    if (!body) throw new Error(words.toasts.originRemoved);
     try {
       // Build the ETag from the revision, because compressing proxies alter the ETag header.
       await request("setOrigins", { ifMatch: `"r${pool.revision}"`, body });
       return;
     } catch (error) {
       const hasChanged = error instanceof ApiError && error.status === 412;
-      if (!hasChanged || left === 1) throw error;
+      if (!hasChanged || attemptsLeft === 1) throw error;
     }
   }
 }

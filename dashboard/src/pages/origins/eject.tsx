@@ -12,13 +12,18 @@ import { words } from "./words";
 interface ButtonProps {
   origin: OriginHealth;
   /** Opens the confirmation dialog for ejecting. */
-  ask: (origin: OriginHealth) => void;
+  onRequestConfirm: (origin: OriginHealth) => void;
   /** Whether this is the only origin of its kind. The last aggregator cannot be ejected. */
   isOnly: boolean;
-  kind?: "plain" | "bare";
+  kind?: "default" | "ghost";
 }
 
-export function EjectOrRestoreButton({ origin, ask, isOnly, kind = "plain" }: ButtonProps) {
+export function EjectOrRestoreButton({
+  origin,
+  onRequestConfirm,
+  isOnly,
+  kind = "default",
+}: ButtonProps) {
   const edit = useEditOrigin();
   const canRead = useCanCall("getOrigins");
   const canSet = useCanCall("setOrigins");
@@ -27,13 +32,13 @@ export function EjectOrRestoreButton({ origin, ask, isOnly, kind = "plain" }: Bu
     const { name, kind } = origin;
     return (
       <Button disabled={edit.isPending} onClick={() => edit.mutate({ name, kind })}>
-        {words.giveBack}
+        {words.restore}
       </Button>
     );
   }
   if (isOnly && origin.kind === "aggregator") return null;
   return (
-    <Button kind={kind} onClick={() => ask(origin)}>
+    <Button kind={kind} onClick={() => onRequestConfirm(origin)}>
       {words.eject}
     </Button>
   );
@@ -46,21 +51,21 @@ interface DialogProps {
   close: () => void;
 }
 
-export function EjectDialog({ origin: { name, kind }, share, close }: DialogProps) {
+export function EjectDialog({ origin: { name, kind }, share: ratio, close }: DialogProps) {
   const edit = useEditOrigin();
-  const { ask } = words;
+  const { confirm: confirmText } = words;
   const submit = (fields: FormData) => {
     const reason = String(fields.get("reason")).trim();
     edit.mutate({ name, kind, reason }, { onSuccess: close });
   };
   return (
     <FormDialog
-      title={ask.title(name)}
-      action={ask.action}
+      title={confirmText.title(name)}
+      submitLabel={confirmText.action}
       close={close}
-      submit={submit}
-      change={edit}
-      line={(fields) =>
+      onSubmit={submit}
+      mutation={edit}
+      command={(fields) =>
         wcdn("origins eject", [name], {
           publisher: kind === "publisher",
           reason: String(fields.get("reason")).trim() || "TEXT",
@@ -68,9 +73,10 @@ export function EjectDialog({ origin: { name, kind }, share, close }: DialogProp
       }
     >
       <p>
-        {share && ask.share(share)} {kind === "publisher" ? ask.detailPublisher : ask.detail}
+        {ratio && confirmText.share(ratio)}{" "}
+        {kind === "publisher" ? confirmText.detailPublisher : confirmText.detail}
       </p>
-      <Field label={ask.reason} hint={ask.reasonHint}>
+      <Field label={confirmText.reason} hint={confirmText.reasonHint}>
         {(control) => (
           <Input {...control} name="reason" required maxLength={200} autoComplete="off" />
         )}

@@ -7,7 +7,7 @@ import { useMemo, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { formatQuantity, percent } from "@/format/numbers";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
@@ -18,7 +18,7 @@ import { EjectDialog } from "./eject";
 import { ProbeButton } from "./probe";
 import { isUnavailable, originsStatus } from "./status";
 import { ProbeStripLegend } from "./strip";
-import { fetchCount, idOf, OriginsTable } from "./table";
+import { fetchCount, getId, OriginsTable } from "./table";
 import { words } from "./words";
 
 const NO_ORIGINS: readonly OriginHealth[] = [];
@@ -26,19 +26,19 @@ const NO_ORIGINS: readonly OriginHealth[] = [];
 export function Origins() {
   const { name, kind } = useSearch({ from: "/origins" });
   const navigate = useNavigate();
-  const health = useApiQuery("getOriginHealth", {}, { every: 30 });
+  const health = useApiQuery("getOriginHealth", {}, { pollSeconds: 30 });
   const pool = useApiQuery("getOrigins", {}, { enabled: useCanCall("getOrigins") }).data;
-  const [asked, ask] = useState<OriginHealth>();
+  const [ejectTarget, setEjectTarget] = useState<OriginHealth>();
   const all = health.data?.items ?? NO_ORIGINS;
-  const named = all.find((it) => it.name === name && (!kind || it.kind === kind));
+  const named = all.find((origin) => origin.name === name && (!kind || origin.kind === kind));
   const shownKind = (kind ?? named?.kind) === "publisher" ? "publisher" : "aggregator";
-  const items = useMemo(() => all.filter((it) => it.kind === shownKind), [all, shownKind]);
+  const items = useMemo(() => all.filter((origin) => origin.kind === shownKind), [all, shownKind]);
   // If the URL names no origin, open the first unavailable one.
-  const one = name ? named : items.find(isUnavailable);
-  const said = health.data && originsStatus(all);
+  const selected = name ? named : items.find(isUnavailable);
+  const pageStatus = health.data && originsStatus(all);
   const open = (search: { name?: string; kind?: string }) =>
     void navigate({ to: "/origins", search, resetScroll: false });
-  const count = (of: string) => all.filter((it) => it.kind === of).length;
+  const count = (value: string) => all.filter((origin) => origin.kind === value).length;
   const list = shownKind === "publisher" ? pool?.publishers : pool?.origins;
 
   const table = (
@@ -49,8 +49,8 @@ export function Origins() {
         <SegmentedControl
           label={words.kind}
           value={shownKind}
-          change={(kind) => open({ kind })}
-          of={[
+          onChange={(kind) => open({ kind })}
+          options={[
             ["aggregator", words.aggregators(count("aggregator"))],
             ["publisher", words.publishers(count("publisher"))],
           ]}
@@ -59,27 +59,27 @@ export function Origins() {
     >
       <StateView
         query={health}
-        what={words.theOrigins}
+        resourceName={words.originsNoun}
         empty={() => items.length === 0 && <Empty kind={shownKind} />}
       >
         {() => (
           <OriginsTable
             items={items}
-            openId={one && idOf(one)}
+            openId={selected && getId(selected)}
             open={({ name, kind }) => open({ name, kind })}
-            eject={ask}
+            eject={setEjectTarget}
           />
         )}
       </StateView>
     </Panel>
   );
   const close = () => open({ kind: shownKind });
-  const aside = one ? (
+  const aside = selected ? (
     <OriginDetails
-      health={one}
-      origin={list?.find((it) => it.name === one.name)}
+      health={selected}
+      origin={list?.find((origin) => origin.name === selected.name)}
       isOnly={items.length === 1}
-      eject={ask}
+      eject={setEjectTarget}
       close={name ? close : undefined}
     />
   ) : (
@@ -88,28 +88,28 @@ export function Origins() {
   return (
     <>
       <PageHeader
-        name={frame.pages.origins}
-        tone={said?.tone ?? "ok"}
-        sentence={said?.sentence}
-        detail={said?.detail}
+        name={shellWords.pages.origins}
+        tone={pageStatus?.tone ?? "ok"}
+        summary={pageStatus?.summary}
+        detail={pageStatus?.detail}
         actions={all.length > 0 && <ProbeButton />}
       />
       {aside ? (
         <Columns aside={aside}>
           {table}
-          {all.length > 0 && <StatusHistory of={items} />}
+          {all.length > 0 && <StatusHistory origins={items} />}
         </Columns>
       ) : (
         <>
           {table}
-          {all.length > 0 && <StatusHistory of={items} />}
+          {all.length > 0 && <StatusHistory origins={items} />}
         </>
       )}
-      {asked && (
+      {ejectTarget && (
         <EjectDialog
-          origin={asked}
-          share={formatFetchShare(asked, items)}
-          close={() => ask(undefined)}
+          origin={ejectTarget}
+          share={formatFetchShare(ejectTarget, items)}
+          close={() => setEjectTarget(undefined)}
         />
       )}
     </>
@@ -117,8 +117,11 @@ export function Origins() {
 }
 
 /** Formats an origin's share of recent edge fetches. */
-function formatFetchShare(origin: OriginHealth, of: readonly OriginHealth[]): string | undefined {
-  const all = of.reduce((sum, it) => sum + fetchCount(it), 0);
+function formatFetchShare(
+  origin: OriginHealth,
+  origins: readonly OriginHealth[],
+): string | undefined {
+  const all = origins.reduce((sum, origin) => sum + fetchCount(origin), 0);
   return fetchCount(origin) > 0 ? formatQuantity(percent(fetchCount(origin) / all)) : undefined;
 }
 
@@ -128,14 +131,14 @@ function Empty({ kind }: { kind: "aggregator" | "publisher" }) {
       <EmptyState
         icon={Waypoints}
         title={words.noPublishers}
-        line="wcdn origins add NAME https://… --publisher"
+        command="wcdn origins add NAME https://… --publisher"
       >
         {words.noPublishersDetail}
       </EmptyState>
     );
   }
   return (
-    <EmptyState icon={Waypoints} title={words.none} line="wcdn origins add NAME https://…">
+    <EmptyState icon={Waypoints} title={words.none} command="wcdn origins add NAME https://…">
       {words.noneDetail}
     </EmptyState>
   );

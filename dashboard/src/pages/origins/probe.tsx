@@ -9,12 +9,12 @@ import { words } from "./words";
 /** Probes the named origins, or all origins if `names` is empty. */
 export function ProbeButton({ names = [] }: { names?: string[] }) {
   const probe = useApiMutation("probeOrigins", {
-    outdates: ["getOriginHealth"],
-    done: ({ items }) => {
-      const good = items.filter((it) => it.probe?.result === "ok").length;
-      return words.done.probed(good, items.length);
+    invalidates: ["getOriginHealth"],
+    successMessage: ({ items }) => {
+      const passed = items.filter((item) => item.probe?.result === "ok").length;
+      return words.toasts.probed(passed, items.length);
     },
-    failed: words.done.notProbed,
+    errorMessage: words.toasts.probeFailed,
   });
   if (!useCanCall("probeOrigins")) return null;
   return (

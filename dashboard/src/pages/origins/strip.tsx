@@ -17,28 +17,28 @@ const BAR_STYLES = {
   bad: { height: HEIGHT, color: "fill-destructive", key: "h-[13px] bg-destructive" },
 };
 
-export function kindOf({ good, bad }: Cell): Kind {
-  if (good + bad === 0) return "unknown";
-  if (bad === 0) return "good";
-  return good === 0 ? "bad" : "some";
+export function kindOf({ good: passed, bad: failed }: Cell): Kind {
+  if (passed + failed === 0) return "unknown";
+  if (failed === 0) return "good";
+  return passed === 0 ? "bad" : "some";
 }
 
-export function ProbeStrip({ of }: { of: readonly Cell[] }) {
-  const first = INTERVALS_PER_DAY - of.length;
+export function ProbeStrip({ cells }: { cells: readonly Cell[] }) {
+  const first = INTERVALS_PER_DAY - cells.length;
   return (
     <svg
       role="img"
-      aria-label={`${words.day}: ${summary(of)}`}
+      aria-label={`${words.probeHistory}: ${summary(cells)}`}
       viewBox={`0 0 ${INTERVALS_PER_DAY} ${HEIGHT}`}
       preserveAspectRatio="none"
       className="block h-5 w-full min-w-16"
     >
-      {of.map((cell, at) => {
+      {cells.map((cell, index) => {
         const { height, color } = BAR_STYLES[kindOf(cell)];
         return (
           <rect
-            key={cell.from ?? at}
-            x={first + at}
+            key={cell.from ?? index}
+            x={first + index}
             y={HEIGHT - height}
             width={0.72}
             height={height}
@@ -59,10 +59,10 @@ function cellTooltip(cell: Cell): string {
 }
 
 export function summary(cells: readonly Cell[]): string {
-  const known = cells.filter((cell) => kindOf(cell) !== "unknown");
-  const bad = known.filter((cell) => cell.bad > 0).length;
-  if (known.length === 0) return words.stripUnknown;
-  return bad === 0 ? words.stripGood : words.stripBad(bad, known.length);
+  const probed = cells.filter((cell) => kindOf(cell) !== "unknown");
+  const failed = probed.filter((cell) => cell.bad > 0).length;
+  if (probed.length === 0) return words.stripUnknown;
+  return failed === 0 ? words.stripPassed : words.stripFailed(failed, probed.length);
 }
 
 export function ProbeStripLegend() {

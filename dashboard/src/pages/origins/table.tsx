@@ -7,8 +7,8 @@ import { micros, percent } from "@/format/numbers";
 import { formatRelative } from "@/format/times";
 import { Badge, type Tone } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Value } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Value } from "@/ui/value";
 import { EjectOrRestoreButton } from "./eject";
 import { isUnavailable } from "./status";
 import { ProbeStrip } from "./strip";
@@ -25,13 +25,13 @@ const TONES: Record<string, Tone> = { degraded: "warn", unhealthy: "bad", ejecte
 
 export function OriginsTable({ items, openId, open, eject }: Props) {
   const columns = useMemo((): Column<OriginHealth>[] => {
-    const all = items.reduce((sum, it) => sum + fetchCount(it), 0);
+    const all = items.reduce((sum, origin) => sum + fetchCount(origin), 0);
     return [
       {
         id: "name",
-        head: words.origin,
+        header: words.origin,
         width: "28%",
-        sort: ({ name }) => name,
+        sortKey: ({ name }) => name,
         cell: ({ name, kind, url }) => (
           <>
             <Link
@@ -50,56 +50,56 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
       },
       {
         id: "state",
-        head: words.state,
+        header: words.state,
         width: "24%",
-        sort: ({ state }) => state,
-        cell: (origin) => <OriginState of={origin} />,
+        sortKey: ({ state }) => state,
+        cell: (origin) => <OriginState origin={origin} />,
       },
       {
         id: "day",
-        head: words.day,
+        header: words.probeHistory,
         width: "20%",
-        cell: ({ strip }) => <ProbeStrip of={strip} />,
+        cell: ({ strip }) => <ProbeStrip cells={strip} />,
       },
       {
         id: "score",
-        head: words.score,
-        isFigure: true,
-        rank: 2,
-        sort: ({ score }) => score,
+        header: words.score,
+        isNumeric: true,
+        hidePriority: 2,
+        sortKey: ({ score }) => score,
         cell: ({ score }) => score,
       },
       ...(all > 0
         ? [
             {
               id: "share",
-              head: words.share,
-              isFigure: true,
-              rank: 3 as const,
-              sort: fetchCount,
-              cell: (it: OriginHealth) => <Value of={percent(fetchCount(it) / all)} />,
+              header: words.share,
+              isNumeric: true,
+              hidePriority: 3 as const,
+              sortKey: fetchCount,
+              cell: (origin: OriginHealth) => <Value value={percent(fetchCount(origin) / all)} />,
             },
           ]
         : []),
       {
         id: "p50",
-        head: words.p50,
-        isFigure: true,
-        rank: 3,
-        sort: ({ p50Us }) => p50Us ?? Number.MAX_SAFE_INTEGER,
-        cell: ({ p50Us }) => (p50Us == null ? "–" : <Value of={micros(p50Us)} />),
+        header: words.p50,
+        isNumeric: true,
+        hidePriority: 3,
+        sortKey: ({ p50Us }) => p50Us ?? Number.MAX_SAFE_INTEGER,
+        cell: ({ p50Us }) => (p50Us == null ? "–" : <Value value={micros(p50Us)} />),
       },
       {
         id: "action",
-        head: "",
-        isFigure: true,
-        rank: 2,
+        header: "",
+        isNumeric: true,
+        hidePriority: 2,
         cell: (origin) => (
           <EjectOrRestoreButton
             origin={origin}
-            ask={eject}
+            onRequestConfirm={eject}
             isOnly={items.length === 1}
-            kind="bare"
+            kind="ghost"
           />
         ),
       },
@@ -110,8 +110,8 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
       label={words.origin}
       items={items}
       columns={columns}
-      idOf={idOf}
-      isUrgent={isUnavailable}
+      getId={getId}
+      needsAttention={isUnavailable}
       sortedBy={{ id: "name" }}
       open={open}
       openId={openId}
@@ -120,20 +120,20 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
 }
 
 /** Returns a row ID. It includes the kind, because an aggregator and a publisher may share a name. */
-export const idOf = ({ kind, name }: { kind: string; name: string }) => `${kind} ${name}`;
+export const getId = ({ kind, name }: { kind: string; name: string }) => `${kind} ${name}`;
 
 /** Returns the number of recent edge requests to an origin. */
 export const fetchCount = ({ regions }: OriginHealth) =>
   regions.reduce((sum, { requests }) => sum + requests, 0);
 
-export function OriginState({ of: { state, reason, liedAt } }: { of: OriginHealth }) {
-  const why = reason || (liedAt && words.lied(formatRelative(new Date(liedAt))));
+export function OriginState({ origin: { state, reason, liedAt } }: { origin: OriginHealth }) {
+  const cause = reason || (liedAt && words.corruptData(formatRelative(new Date(liedAt))));
   return (
     <>
       <Badge tone={TONES[state] ?? "ok"}>{words.states[state] ?? state}</Badge>
-      {why && (
+      {cause && (
         <small className="line-clamp-2 text-xs break-words text-muted-foreground">
-          <UntrustedText of={why} />
+          <UntrustedText text={cause} />
         </small>
       )}
     </>

@@ -6,7 +6,7 @@ const origins = (count: number) => plural(count, "# origin", "# origins");
 
 export const words = translated({
   en: {
-    theOrigins: "origins",
+    originsNoun: "origins",
     kind: "Origin type",
     aggregators: (count: number) => `Aggregators (${count})`,
     publishers: (count: number) => `Publishers (${count})`,
@@ -14,7 +14,7 @@ export const words = translated({
     publisher: "Publishers",
     origin: "Origin",
     state: "Status",
-    day: "Probes (24 h)",
+    probeHistory: "Probes (24 h)",
     score: "Score",
     share: "Fetches",
     p50: "Latency",
@@ -24,26 +24,27 @@ export const words = translated({
       unhealthy: "unhealthy",
       ejected: "ejected",
     } as Record<string, string>,
-    lied: (when: string) => `returned corrupt data ${when}`,
+    corruptData: (when: string) => `returned corrupt data ${when}`,
     cells: { good: "all passed", some: "some failed", bad: "all failed", unknown: "no data" },
-    cell: (time: string, good: number, bad: number) => `${time}: ${good} passed, ${bad} failed`,
+    cell: (time: string, passed: number, failed: number) =>
+      `${time}: ${passed} passed, ${failed} failed`,
     cellUnknown: (time: string) => `${time}: no data`,
-    stripGood: "all probes passed",
+    stripPassed: "all probes passed",
     stripUnknown: "no data",
-    stripBad: (bad: number, known: number) =>
-      `health probes failed in ${bad} of ${known} intervals of 15 minutes`,
+    stripFailed: (failed: number, probed: number) =>
+      `health probes failed in ${failed} of ${probed} intervals of 15 minutes`,
     probeAll: "Probe all origins",
     probe: "Probe origin",
     eject: "Eject…",
-    giveBack: "Restore",
+    restore: "Restore",
     close: "Close",
     changes: "Status history",
     noChanges: "No recent status changes.",
-    became: (name: string, state: string) => `${name} changed to ${state}`,
-    asked: "Recent probes",
-    for: "Type",
-    answer: "Result",
-    purposes: {
+    stateChanged: (name: string, state: string) => `${name} changed to ${state}`,
+    recentProbes: "Recent probes",
+    probeType: "Type",
+    result: "Result",
+    probeTypes: {
       read: "read",
       absent: "404 check",
       verify: "verify",
@@ -67,7 +68,7 @@ export const words = translated({
     region: "Region",
     requests: "Requests",
     failures: "Failed",
-    lies: "Corrupt",
+    corrupt: "Corrupt",
     p95: "TTFB (p95)",
     none: "No origins configured",
     noneDetail:
@@ -76,50 +77,51 @@ export const words = translated({
     noPublishersDetail: "Uploads need a publisher, which stores files on Walrus.",
     missing: (name: string) => `Origin ${name} not found`,
     missingDetail: "The origin was removed, or the URL is incomplete.",
-    facts: {
+    details: {
       url: "URL",
       success: "Success rate",
       operator: "Operator",
-      lie: "Last corrupt data",
+      lastCorruptData: "Last corrupt data",
       trust: "Trusted",
       trusted: "Yes: edges accept a “not found” response from this origin as final",
       weight: "Weight",
-      by: "Ejected",
-      automatic: "CallArgs out of rotation automatically until the origin is healthy again",
+      ejectedBy: "Ejected",
+      automatic: "Taken out of rotation automatically until the origin is healthy again",
       manual: "An operator ejected this origin, and it stays ejected until an operator restores it",
       since: "Since",
       probed: "Last probe",
     },
-    ask: {
+    confirm: {
       title: (name: string) => `Eject ${name}?`,
       detail:
         "Ejecting an origin takes it out of rotation: edges use it only as a last resort. The origin stays ejected until you restore it.",
       detailPublisher:
         "While this upload server (publisher) is out of rotation, uploads go through the other publishers.",
-      share: (share: string) =>
-        `This origin handles ${share} of origin requests. Other origins will take over that traffic.`,
+      share: (ratio: string) =>
+        `This origin handles ${ratio} of origin requests. Other origins will take over that traffic.`,
       reason: "Reason",
       reasonHint: "Other operators see this reason next to the origin's status.",
       action: "Eject origin",
     },
-    done: {
+    toasts: {
       ejected: (name: string) => `${name} ejected`,
-      returned: (name: string) => `${name} restored`,
-      notReturned: "Could not restore the origin",
-      probed: (good: number, all: number) => `${good} of ${origins(all)} passed the health probe`,
-      notProbed: "Could not probe the origins",
-      gone: "the origin has been removed from the pool",
+      restored: (name: string) => `${name} restored`,
+      restoreFailed: "Could not restore the origin",
+      probed: (passed: number, all: number) =>
+        `${passed} of ${origins(all)} passed the health probe`,
+      probeFailed: "Could not probe the origins",
+      originRemoved: "the origin has been removed from the pool",
     },
-    say: {
+    statusText: {
       none: "No origins configured",
-      all: (count: number) => `${origins(count)} available`,
-      some: (serving: number, all: number) => `${serving} of ${origins(all)} available`,
-      nobody: "No origins available",
-      nobodyDetail:
+      allAvailable: (count: number) => `${origins(count)} available`,
+      someAvailable: (serving: number, all: number) => `${serving} of ${origins(all)} available`,
+      noneAvailable: "No origins available",
+      noneAvailableDetail:
         "Edges continue to serve cached content. On a cache miss, edges try every origin, even unhealthy ones.",
-      out: (name: string, state: string, reason: string) =>
+      unavailable: (name: string, state: string, reason: string) =>
         `, ${name} ${state}${reason && `: ${reason}`}`,
-      manyOut: (names: string) => `; unavailable: ${names}`,
+      manyUnavailable: (names: string) => `; unavailable: ${names}`,
       others: "Edges fetch content from the origins that are still available.",
       publishers: (serving: number, all: number) =>
         `${serving} of ${all} publishers ${serving === 1 ? "is" : "are"} available.`,

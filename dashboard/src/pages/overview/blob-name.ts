@@ -11,11 +11,11 @@ import { useCanCall } from "@/api/session";
  * Avoids `useApiQuery`, which would refetch every name whenever a file is stored. Names rarely change.
  */
 export function useBlobName(id: string | undefined): string | undefined {
-  const mayList = useCanCall("listFiles");
+  const canList = useCanCall("listFiles");
   const { data } = useQuery<Page<File>, RequestError>({
     queryKey: ["names of blobs", id],
     queryFn: ({ signal }) => request("listFiles", { blobId: id ?? "", limit: 1 }, signal),
-    enabled: id !== undefined && mayList,
+    enabled: id !== undefined && canList,
     staleTime: Number.POSITIVE_INFINITY,
   });
   return data?.items[0]?.name;

@@ -8,15 +8,17 @@ import { overviewStatus } from "./status";
 
 export function useOverviewData() {
   const { region } = useView();
-  const seesNodes = useCanCall("listNodes");
-  const seesOrigins = useCanCall("getOriginHealth");
-  const seesTraffic = useCanCall("getTraffic");
-  const all = useApiQuery("listNodes", {}, { every: 10, enabled: seesNodes }).data?.items;
+  const canReadNodes = useCanCall("listNodes");
+  const canReadOrigins = useCanCall("getOriginHealth");
+  const canReadTraffic = useCanCall("getTraffic");
+  const all = useApiQuery("listNodes", {}, { pollSeconds: 10, enabled: canReadNodes }).data?.items;
   const brief = { brief: true };
-  const origins = useApiQuery("getOriginHealth", brief, { every: 30, enabled: seesOrigins }).data
-    ?.items;
-  const traffic = useTraffic({ region }, { enabled: seesTraffic });
+  const origins = useApiQuery("getOriginHealth", brief, {
+    pollSeconds: 30,
+    enabled: canReadOrigins,
+  }).data?.items;
+  const traffic = useTraffic({ region }, { enabled: canReadTraffic });
   const nodes = region ? all?.filter((node) => node.region === region) : all;
-  const said = overviewStatus({ nodes, origins, total: traffic.data?.total });
-  return { region, nodes, origins, traffic, said, seesNodes, seesTraffic };
+  const status = overviewStatus({ nodes, origins, total: traffic.data?.total });
+  return { region, nodes, origins, traffic, status, canReadNodes, canReadTraffic };
 }

@@ -5,10 +5,10 @@ import { escapeInvisible, inlineName } from "@/format/escape";
 import { words } from "./words";
 
 export interface EventDescription {
-  sentence: string;
+  summary: string;
   /** Extra information for the second line, such as a reason. */
   note?: string | undefined;
-  isTrouble: boolean;
+  isWarning: boolean;
 }
 
 /** Data that an audit entry does not contain, looked up separately. */
@@ -23,26 +23,28 @@ export interface EventContext {
 
 type Detail = Readonly<Record<string, unknown>>;
 
-const { happened } = words;
+const { eventText } = words;
 
-export function describeEvent(entry: AuditEntry, known: EventContext = {}): EventDescription {
+export function describeEvent(entry: AuditEntry, context: EventContext = {}): EventDescription {
   const { action, outcome, target } = entry;
   if (outcome !== "done") {
-    const what = happened.attempts[action] ?? happened.request(happened.plain(action));
-    const reason = happened.reasons[target || asString(detailOf(entry).reason)];
-    const sentence = outcome === "failed" ? happened.failed(what) : happened.refused(what, reason);
-    return { sentence, note: target || undefined, isTrouble: true };
+    const subject = eventText.attempts[action] ?? eventText.request(eventText.fallback(action));
+    const reason = eventText.reasons[target || asString(detailOf(entry).reason)];
+    const summary =
+      outcome === "failed" ? eventText.failed(subject) : eventText.rejected(subject, reason);
+    return { summary, note: target || undefined, isWarning: true };
   }
   const detail = detailOf(entry);
-  const sentence = FORMATTERS[action]?.(detail, entry, known) ?? describeGenericEvent(entry, known);
-  const { gone } = findEjectionChanges(detail);
-  const reason = [detail.reason, detail.problem, detail.why, gone?.reason]
+  const summary =
+    FORMATTERS[action]?.(detail, entry, context) ?? describeGenericEvent(entry, context);
+  const { ejected } = findEjectionChanges(detail);
+  const reason = [detail.reason, detail.problem, detail.why, ejected?.reason]
     .map(asString)
     .find(Boolean);
   return {
-    sentence,
+    summary,
     note: reason,
-    isTrouble: gone !== undefined || WARNING_ACTIONS.includes(action),
+    isWarning: ejected !== undefined || WARNING_ACTIONS.includes(action),
   };
 }
 
@@ -66,54 +68,58 @@ export function blobOf(entry: AuditEntry): string | undefined {
   return isOne && Array.isArray(detail.some) ? asString(detail.some[0]) || undefined : undefined;
 }
 
-type EventFormatter = (detail: Detail, entry: AuditEntry, known: EventContext) => string;
+type EventFormatter = (detail: Detail, entry: AuditEntry, context: EventContext) => string;
 
 const FORMATTERS: Readonly<Record<string, EventFormatter>> = {
-  purge: (detail, _, known) => happened.purge(describePurgeTarget(detail, known), known.nodes),
-  pin: (detail, _, known) => happened.pin(describeBlobs(detail, known)),
-  unpin: (detail, _, known) => happened.unpin(describeBlobs(detail, known)),
-  block: (detail, _, known) => happened.block(describeBlobs(detail, known), detail.list === true),
-  unblock: (detail, _, known) => happened.unblock(describeBlobs(detail, known)),
-  preload: (detail, _, known) => happened.preload(describeBlobs(detail, known)),
-  certify: (detail, _, known) =>
-    happened.certify(known.file ? inlineName(known.file) : happened.files(asNumber(detail.files))),
-  "file.upload": (detail, entry, known) =>
-    happened.upload(fileName(entry, known), asNumber(detail.version)),
-  "file.import": (_, entry, known) => happened.imported(fileName(entry, known)),
+  purge: (detail, _, context) =>
+    eventText.purge(describePurgeTarget(detail, context), context.nodes),
+  pin: (detail, _, context) => eventText.pin(describeBlobs(detail, context)),
+  unpin: (detail, _, context) => eventText.unpin(describeBlobs(detail, context)),
+  block: (detail, _, context) =>
+    eventText.block(describeBlobs(detail, context), detail.list === true),
+  unblock: (detail, _, context) => eventText.unblock(describeBlobs(detail, context)),
+  preload: (detail, _, context) => eventText.preload(describeBlobs(detail, context)),
+  certify: (detail, _, context) =>
+    eventText.certify(
+      context.file ? inlineName(context.file) : eventText.files(asNumber(detail.files)),
+    ),
+  "file.upload": (detail, entry, context) =>
+    eventText.upload(fileName(entry, context), asNumber(detail.version)),
+  "file.import": (_, entry, context) => eventText.imported(fileName(entry, context)),
   "file.serve": ({ files, regions }, _, { file }) =>
-    happened.serve(
-      file ? inlineName(file) : happened.files(asNumber(files)),
+    eventText.serve(
+      file ? inlineName(file) : eventText.files(asNumber(files)),
       Array.isArray(regions) ? regions.length : 0,
     ),
   "file.delay": ({ blobs }, _, { file }) =>
-    happened.delay(file ? inlineName(file) : happened.files(asNumber(blobs))),
+    eventText.delay(file ? inlineName(file) : eventText.files(asNumber(blobs))),
   "file.fail": ({ blobs }, _, { file }) =>
-    happened.fail(file ? inlineName(file) : happened.files(asNumber(blobs))),
-  "file.update": ({ before, after }, entry, known) => {
-    const [former, present] = [stringField(before, "name"), stringField(after, "name")];
-    return former === present || !former || !present
-      ? happened.update(fileName(entry, known))
-      : happened.rename(inlineName(former), inlineName(present));
+    eventText.fail(file ? inlineName(file) : eventText.files(asNumber(blobs))),
+  "file.update": ({ before, after }, entry, context) => {
+    const [previous, current] = [stringField(before, "name"), stringField(after, "name")];
+    return previous === current || !previous || !current
+      ? eventText.update(fileName(entry, context))
+      : eventText.rename(inlineName(previous), inlineName(current));
   },
-  "file.use": (detail, entry, known) =>
-    happened.use(fileName(entry, known), asNumber(detail.after)),
-  "file.trash": (_, entry, known) => happened.trash(fileName(entry, known)),
-  "file.restore": (_, entry, known) => happened.restore(fileName(entry, known)),
-  "file.retry": ({ uploads }) => happened.retry(asNumber(uploads)),
-  "vault.expiring": ({ files, days }, entry, known) =>
-    happened.expiring(asNumber(files), targetName(entry, known), asNumber(days)),
-  "region.scale": ({ wanted }, { target }) => happened.scale(target ?? "", asNumber(wanted)),
-  "control_plane.start": ({ node }) => happened.started(inlineName(asString(node))),
+  "file.use": (detail, entry, context) =>
+    eventText.rollback(fileName(entry, context), asNumber(detail.after)),
+  "file.trash": (_, entry, context) => eventText.trash(fileName(entry, context)),
+  "file.restore": (_, entry, context) => eventText.restore(fileName(entry, context)),
+  "file.retry": ({ uploads }) => eventText.retry(asNumber(uploads)),
+  "vault.expiring": ({ files, days }, entry, context) =>
+    eventText.expiring(asNumber(files), targetName(entry, context), asNumber(days)),
+  "region.scale": ({ wanted }, { target }) => eventText.scale(target ?? "", asNumber(wanted)),
+  "control_plane.start": ({ node }) => eventText.started(inlineName(asString(node))),
   "alert.begin": ({ summary }, { target }) => visibleOr(summary, target),
-  "alert.end": ({ rule, subject }) => happened.alertEnded(asString(rule), asString(subject)),
+  "alert.end": ({ rule, subject }) => eventText.alertEnded(asString(rule), asString(subject)),
   origins: describePoolChange,
 };
 
 /** Describes an action that needs only its target's name, or one that a newer control plane added. */
-function describeGenericEvent(entry: AuditEntry, known: EventContext): string {
-  const name = targetName(entry, known);
-  const plain = happened.plain(entry.action);
-  return happened.simple[entry.action]?.(name) ?? (name ? `${plain}: ${name}` : plain);
+function describeGenericEvent(entry: AuditEntry, context: EventContext): string {
+  const name = targetName(entry, context);
+  const plain = eventText.fallback(entry.action);
+  return eventText.simple[entry.action]?.(name) ?? (name ? `${plain}: ${name}` : plain);
 }
 
 /** Returns whether a target is an opaque ID, which is not worth showing to users. */
@@ -128,46 +134,48 @@ export function recordedName(entry: AuditEntry): string {
 }
 
 /** Returns the target's name, or "" if only its ID is known. */
-function targetName(entry: AuditEntry, known: EventContext): string {
+function targetName(entry: AuditEntry, context: EventContext): string {
   const { target } = entry;
-  return inlineName(recordedName(entry) || known.name || (target && !isId(target) ? target : ""));
+  return inlineName(recordedName(entry) || context.name || (target && !isId(target) ? target : ""));
 }
 
-function fileName(entry: AuditEntry, known: EventContext): string {
-  return targetName(entry, known) || happened.aFile;
+function fileName(entry: AuditEntry, context: EventContext): string {
+  return targetName(entry, context) || eventText.aFile;
 }
 
-function describePurgeTarget(detail: Detail, known: EventContext): string {
-  if (detail.all === true) return happened.everything;
+function describePurgeTarget(detail: Detail, context: EventContext): string {
+  if (detail.all === true) return eventText.everything;
   const files = asString(detail.files);
-  return files ? inlineName(files) : describeBlobs(detail, known);
+  return files ? inlineName(files) : describeBlobs(detail, context);
 }
 
 function describeBlobs({ ids }: Detail, { file }: EventContext): string {
-  return file ? inlineName(file) : happened.blobs(asNumber(ids));
+  return file ? inlineName(file) : eventText.blobs(asNumber(ids));
 }
 
 function describePoolChange(detail: Detail): string {
-  const { gone, back } = findEjectionChanges(detail);
-  if (gone) return happened.ejected(inlineName(asString(gone.name)));
-  return back ? happened.returned(inlineName(asString(back.name))) : happened.originsChanged;
+  const { ejected, restored } = findEjectionChanges(detail);
+  if (ejected) return eventText.ejected(inlineName(asString(ejected.name)));
+  return restored
+    ? eventText.restored(inlineName(asString(restored.name)))
+    : eventText.originsChanged;
 }
 
-/** Finds an origin that a pool update ejected (`gone`), and one that it restored (`back`). */
-function findEjectionChanges({ before, after }: Detail): { gone?: Detail; back?: Detail } {
+/** Finds an origin that a pool update ejected, and one that it restored. */
+function findEjectionChanges({ before, after }: Detail): { ejected?: Detail; restored?: Detail } {
   const all = (pool: unknown): Detail[] =>
     ["origins", "publishers"].flatMap((list) => {
-      const some = isRecord(pool) ? pool[list] : undefined;
-      return Array.isArray(some) ? some.filter(isRecord) : [];
+      const subset = isRecord(pool) ? pool[list] : undefined;
+      return Array.isArray(subset) ? subset.filter(isRecord) : [];
     });
-  const [former, present] = [all(before), all(after)];
+  const [previous, current] = [all(before), all(after)];
   const change = (wanted: boolean) =>
-    present.find(({ name, ejected }) => {
-      const earlier = former.find((it) => it.name === name);
+    current.find(({ name, ejected }) => {
+      const earlier = previous.find((item) => item.name === name);
       return earlier && Boolean(ejected) === wanted && Boolean(earlier.ejected) !== wanted;
     });
-  const [gone, back] = [change(true), change(false)];
-  return { ...(gone && { gone }), ...(back && { back }) };
+  const [ejected, restored] = [change(true), change(false)];
+  return { ...(ejected && { ejected }), ...(restored && { restored }) };
 }
 
 function detailOf({ detail }: AuditEntry): Detail {
@@ -190,6 +198,6 @@ function asNumber(value: unknown): number {
   return typeof value === "number" ? value : 0;
 }
 
-function visibleOr(value: unknown, otherwise: string | null | undefined): string {
-  return escapeInvisible(asString(value) || otherwise || "");
+function visibleOr(value: unknown, fallback: string | null | undefined): string {
+  return escapeInvisible(asString(value) || fallback || "");
 }

@@ -51,7 +51,7 @@ const HIDDEN_ACTIONS = ["key.used", "file.store"];
 const MAX_EVENTS = 8;
 
 export const RecentEvents = memo(function RecentEvents() {
-  const entries = useApiQuery("listAudit", { limit: 5 * MAX_EVENTS }, { every: 10 });
+  const entries = useApiQuery("listAudit", { limit: 5 * MAX_EVENTS }, { pollSeconds: 10 });
   useZone();
   return (
     <Panel
@@ -62,7 +62,7 @@ export const RecentEvents = memo(function RecentEvents() {
         </Link>
       }
     >
-      <StateView query={entries} what={words.theEvents}>
+      <StateView query={entries} resourceName={words.eventsNoun}>
         {({ items }) => (
           <ul className="divide-y">
             {items
@@ -81,39 +81,39 @@ export const RecentEvents = memo(function RecentEvents() {
 /** Returns how many nodes have applied a purge. A rejected purge has no receipt. */
 function usePurgeProgress({ action, outcome, target, count }: AuditEntry): EventContext["nodes"] {
   const isOne = action === "purge" && outcome === "done" && count === 1;
-  const mayAsk = useCanCall("getReceipt");
-  const { data } = useReceipt((isOne && mayAsk && target) || undefined);
+  const canReadReceipt = useCanCall("getReceipt");
+  const { data } = useReceipt((isOne && canReadReceipt && target) || undefined);
   return data && { done: data.nodes.filter(hasApplied).length, all: data.nodes.length };
 }
 
 function Entry({ entry }: { entry: AuditEntry }) {
   const { action, at, keyId, keyName, requestId } = entry;
-  const Shape = ICONS.find(([begin]) => action.startsWith(begin))?.[1] ?? ScrollText;
+  const Icon = ICONS.find(([begin]) => action.startsWith(begin))?.[1] ?? ScrollText;
   const file = useBlobName(blobOf(entry));
-  const { sentence, note, isTrouble } = describeEvent(entry, {
+  const { summary, note, isWarning } = describeEvent(entry, {
     file,
     name: useTargetName(entry),
     nodes: usePurgeProgress(entry),
   });
   // Actions that the control plane took by itself have no key.
-  const more = [keyId && keyName, note].filter(Boolean).join(" · ");
+  const byline = [keyId && keyName, note].filter(Boolean).join(" · ");
   return (
     <li className="grid grid-cols-[58px_16px_minmax(0,1fr)] items-start gap-x-2 px-4 py-1.5 max-sm:px-3">
       <time dateTime={at ?? ""} className="pt-0.5 text-xs text-muted-foreground">
         {at && formatClock(new Date(at), { seconds: true })}
       </time>
-      <Shape aria-hidden className={cn("mt-0.5 text-muted-foreground", isTrouble && "text-warn")} />
+      <Icon aria-hidden className={cn("mt-0.5 text-muted-foreground", isWarning && "text-warn")} />
       <div className="min-w-0">
         <Link
           to="/audit"
           search={requestId ? { requestId } : { action }}
           className="block break-words hover:underline"
         >
-          {sentence}
+          {summary}
         </Link>
-        {more && (
+        {byline && (
           <small className="block text-xs text-muted-foreground">
-            <UntrustedText fit="line" of={more} />
+            <UntrustedText truncate="line" text={byline} />
           </small>
         )}
       </div>

@@ -27,40 +27,54 @@ interface Props {
   region: string | undefined;
 }
 
-const analyticsLink = (inside: ReactNode) => <Link to="/analytics">{inside}</Link>;
+const analyticsLink = (content: ReactNode) => <Link to="/analytics">{content}</Link>;
 
 export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region }: Props) {
   // Load the previous period only after the current one.
-  const past = useTraffic({ region }, { past: true, enabled: data !== undefined }).data;
-  if (!data && error) return <LoadError what={words.traffic} error={error} retry={retry} />;
+  const past = useTraffic({ region }, { previousPeriod: true, enabled: data !== undefined }).data;
+  if (!data && error) return <LoadError resourceName={words.traffic} error={error} retry={retry} />;
   const seconds = data ? Math.max(1, data.points.length * data.stepS) : 1;
   const perSecond = (value: number) => value / seconds;
   const shared = { data, past };
   return (
-    <Stats label={words.figures}>
-      <MetricStat {...shared} name={words.hits} of={hitRate} format={percent} kind="points" fall />
+    <Stats label={words.keyMetrics}>
+      <MetricStat
+        {...shared}
+        name={words.hits}
+        getValue={hitRate}
+        format={percent}
+        kind="points"
+        warnOnDecrease
+      />
       <MetricStat
         {...shared}
         name={words.requests}
-        of={(it) => perSecond(it.requests)}
+        getValue={(figures) => perSecond(figures.requests)}
         format={rate}
-        kind="share"
+        kind="relative"
       />
       <MetricStat
         {...shared}
-        name={words.sent}
-        of={(it) => perSecond(it.bytes * 8)}
+        name={words.bandwidth}
+        getValue={(figures) => perSecond(figures.bytes * 8)}
         format={bitrate}
-        kind="share"
+        kind="relative"
       />
-      <MetricStat {...shared} name={words.p95} of={p95} format={micros} kind="figure" rise={0.2} />
+      <MetricStat
+        {...shared}
+        name={words.p95}
+        getValue={p95}
+        format={micros}
+        kind="absolute"
+        increaseThreshold={0.2}
+      />
       <MetricStat
         {...shared}
         name={words.errors}
-        of={errorRate}
+        getValue={errorRate}
         format={percent}
         kind="points"
-        rise={0.5}
+        increaseThreshold={0.5}
       />
       <BandwidthSaved {...shared} />
     </Stats>
@@ -71,33 +85,43 @@ interface MetricStatProps {
   data: Traffic | undefined;
   past: Traffic | undefined;
   name: string;
-  of: (figures: Figures) => number | null;
+  getValue: (figures: Figures) => number | null;
   format: (value: number) => Quantity;
   /** How a change is shown: in percentage points, relative to the previous value, or in the metric's own unit. */
-  kind: "points" | "share" | "figure";
+  kind: "points" | "relative" | "absolute";
   /** Whether a decrease is bad. */
-  fall?: boolean;
+  warnOnDecrease?: boolean;
   /** The increase, as a fraction of the previous value, above which a warning is shown. */
-  rise?: number;
+  increaseThreshold?: number;
 }
 
-function MetricStat({ data, past, name, of, format, kind, fall, rise }: MetricStatProps) {
-  const now = data && of(data.total);
-  const before = data && of(data.before);
+function MetricStat({
+  data,
+  past,
+  name,
+  getValue,
+  format,
+  kind,
+  warnOnDecrease,
+  increaseThreshold,
+}: MetricStatProps) {
+  const now = data && getValue(data.total);
+  const before = data && getValue(data.before);
   const changed = formatChange(now ?? null, before ?? null, kind, format);
-  const isWorse =
+  const isDegraded =
     now != null &&
     before != null &&
-    ((fall === true && now < before - 0.005) || (rise !== undefined && now > before * (1 + rise)));
+    ((warnOnDecrease === true && now < before - 0.005) ||
+      (increaseThreshold !== undefined && now > before * (1 + increaseThreshold)));
   return (
     <Stat
       name={name}
       value={data && (now == null ? { value: "–", unit: "" } : format(now))}
       change={changed}
-      since={before != null && changed && words.from(formatQuantity(format(before)))}
-      warn={isWorse}
-      points={timeSeries(data, of)}
-      past={timeSeries(past, of)}
+      baseline={before != null && changed && words.from(formatQuantity(format(before)))}
+      warn={isDegraded}
+      points={timeSeries(data, getValue)}
+      past={timeSeries(past, getValue)}
       link={analyticsLink}
     />
   );
@@ -105,16 +129,16 @@ function MetricStat({ data, past, name, of, format, kind, fall, rise }: MetricSt
 
 /** Shows the bytes served to viewers that did not have to be fetched from an origin. */
 function BandwidthSaved({ data, past }: Pick<MetricStatProps, "data" | "past">) {
-  const spared = (it: Figures) => Math.max(0, it.bytes - it.originBytes);
+  const savedBytes = (figures: Figures) => Math.max(0, figures.bytes - figures.originBytes);
   const total = data?.total;
   return (
     <Stat
-      name={words.spared}
-      value={total && bytes(spared(total))}
-      change={total && total.bytes > 0 && formatQuantity(percent(spared(total) / total.bytes))}
-      since={total && total.bytes > 0 && words.ofSent(formatQuantity(bytes(total.bytes)))}
-      points={timeSeries(data, spared)}
-      past={timeSeries(past, spared)}
+      name={words.bandwidthSaved}
+      value={total && bytes(savedBytes(total))}
+      change={total && total.bytes > 0 && formatQuantity(percent(savedBytes(total) / total.bytes))}
+      baseline={total && total.bytes > 0 && words.ofSent(formatQuantity(bytes(total.bytes)))}
+      points={timeSeries(data, savedBytes)}
+      past={timeSeries(past, savedBytes)}
       link={analyticsLink}
     />
   );

@@ -4,27 +4,27 @@ import { Link } from "@tanstack/react-router";
 import { LiveState } from "@/shell/live-state";
 import { useLiveUpdates } from "@/shell/live-updates";
 import { Offline } from "@/shell/offline";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { useOverviewData } from "./data";
 import { RegionTimeline } from "./region-timeline";
 import { words } from "./words";
 
 export function KioskView() {
-  const { nodes, origins, said, seesNodes, seesTraffic } = useOverviewData();
+  const { nodes, origins, status, canReadNodes, canReadTraffic } = useOverviewData();
   useLiveUpdates();
   return (
     <main className="[&_#page-status]:text-xl [&_#page-status_svg]:size-6 grid grid-cols-[minmax(0,1fr)] gap-4 p-6 lg:[zoom:1.3] 2xl:[zoom:1.8] min-[3800px]:[zoom:3.6] [&_h1]:text-2xl">
       <Offline />
       <PageHeader
-        name={frame.pages.overview}
-        {...said}
-        detail={said.about?.node ? "" : said.detail}
+        name={shellWords.pages.overview}
+        {...status}
+        detail={status.detailsLink?.node ? "" : status.detail}
       />
-      {seesTraffic && seesNodes && <RegionTimeline nodes={nodes} origins={origins ?? []} />}
+      {canReadTraffic && canReadNodes && <RegionTimeline nodes={nodes} origins={origins ?? []} />}
       <footer className="flex items-center justify-between text-xs">
         <Link to="/" className="link">
-          {words.unwall}
+          {words.exitKiosk}
         </Link>
         <LiveState />
       </footer>

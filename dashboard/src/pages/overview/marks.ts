@@ -7,7 +7,7 @@ import { words } from "./words";
 export interface Mark {
   at: number;
   /** Position in the time range: 0 is the start and 1 is now. */
-  share: number;
+  position: number;
   name: string;
 }
 
@@ -21,16 +21,16 @@ export function incidentMarks(
   from: number,
   until: number,
 ): Mark[] {
-  const silent = nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
+  const unreachable = nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
     at: until - confirmedAgoMs,
-    name: words.silent(node),
+    name: words.unreachable(node),
   }));
   const ejected = origins
     .filter(({ state, since }) => state === "ejected" && since)
     .map(({ name, since }) => ({ at: Date.parse(since ?? ""), name: words.ejected(name) }));
-  return [...silent, ...ejected]
+  return [...unreachable, ...ejected]
     .filter(({ at }) => at >= from && at <= until)
     .sort((a, b) => a.at - b.at)
     .slice(-MAX_MARKS)
-    .map((mark) => ({ ...mark, share: (mark.at - from) / (until - from) }));
+    .map((mark) => ({ ...mark, position: (mark.at - from) / (until - from) }));
 }

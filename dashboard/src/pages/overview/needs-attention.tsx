@@ -18,7 +18,7 @@ interface AttentionItem {
   id: string;
   title: string;
   detail: string;
-  isBad?: boolean;
+  isCritical?: boolean;
   open: ReactNode;
 }
 
@@ -31,14 +31,18 @@ interface Props {
 }
 
 export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: Props) {
-  const { data } = useApiQuery("listAlerts", {}, { every: 30, enabled: useCanCall("listAlerts") });
+  const { data } = useApiQuery(
+    "listAlerts",
+    {},
+    { pollSeconds: 30, enabled: useCanCall("listAlerts") },
+  );
   const alerts =
-    data?.items.filter((it) => !it.silenced && !NODE_ALERT_RULES.includes(it.rule)) ?? [];
-  const decisions: AttentionItem[] = [
+    data?.items.filter((alert) => !alert.silenced && !NODE_ALERT_RULES.includes(alert.rule)) ?? [];
+  const issues: AttentionItem[] = [
     ...nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
       id: node,
-      title: words.isSilent(node),
-      detail: words.silentDetail(withZone(formatClock(new Date(Date.now() - confirmedAgoMs)))),
+      title: words.isUnreachable(node),
+      detail: words.unreachableDetail(withZone(formatClock(new Date(Date.now() - confirmedAgoMs)))),
       open: (
         <Link to="/nodes" search={{ node }} className={button()}>
           {words.open}
@@ -61,7 +65,7 @@ export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: P
       id,
       title: summary,
       detail: `${rule}, ${beganAt ? formatRelative(new Date(beganAt)) : ""}`,
-      isBad: severity === "critical",
+      isCritical: severity === "critical",
       open: (
         <Link to="/alerts" search={{ id }} className={button()}>
           {words.open}
@@ -71,26 +75,26 @@ export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: P
   ];
   return (
     <Panel
-      title={words.decisions}
-      aside={<span className="text-xs">{decisions.length || ""}</span>}
+      title={words.needsAttention}
+      aside={<span className="text-xs">{issues.length || ""}</span>}
     >
-      {decisions.length === 0 && (
-        <PanelBody className="text-muted-foreground">{words.nothing}</PanelBody>
+      {issues.length === 0 && (
+        <PanelBody className="text-muted-foreground">{words.noIssues}</PanelBody>
       )}
       <ul className="divide-y">
-        {decisions.map(({ id, title, detail, isBad, open }) => (
+        {issues.map(({ id, title, detail, isCritical, open }) => (
           <li
             key={id}
             className="grid grid-cols-[16px_minmax(0,1fr)_auto] items-center gap-x-2 py-2 pr-3 pl-4 max-sm:px-3"
           >
             <TriangleAlert
               aria-hidden
-              className={cn("mt-0.5 self-start text-warn", isBad && "text-destructive")}
+              className={cn("mt-0.5 self-start text-warn", isCritical && "text-destructive")}
             />
             <span className="break-words">
-              <UntrustedText of={title} />
+              <UntrustedText text={title} />
               <small className="block text-xs text-muted-foreground">
-                <UntrustedText of={detail} />
+                <UntrustedText text={detail} />
               </small>
             </span>
             {open}

@@ -33,7 +33,7 @@ describe("the Overview page", () => {
     const rows = within(screen.getByRole("table", { name: "Top files" })).getAllByRole("row");
     const cells = rows
       .slice(1)
-      .map((row) => [...row.children].slice(0, 2).map((it) => it.textContent?.trim()));
+      .map((row) => [...row.children].slice(0, 2).map((item) => item.textContent?.trim()));
     expect(cells).toEqual([
       ["site/index.htmlversion 2", "72"],
       ["site/index.htmlversion 1", "9"],

@@ -4,7 +4,7 @@ import { Link } from "@tanstack/react-router";
 import { Monitor } from "lucide-react";
 import { useDeferredValue } from "react";
 import { useCanCall } from "@/api/session";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns } from "@/ui/panel";
@@ -21,32 +21,33 @@ import { words } from "./words";
 const EMPTY: readonly never[] = [];
 
 export function Overview() {
-  const { region, nodes, origins, traffic, said, seesNodes, seesTraffic } = useOverviewData();
+  const { region, nodes, origins, traffic, status, canReadNodes, canReadTraffic } =
+    useOverviewData();
   // Content below the fold on a phone renders, and fetches its data, after the visible content.
-  const isNext = useDeferredValue(true, false);
-  const mayAudit = useCanCall("listAudit");
+  const isBelowFoldReady = useDeferredValue(true, false);
+  const canAudit = useCanCall("listAudit");
   return (
     <>
       <PageHeader
-        name={frame.pages.overview}
-        tone={said.tone}
-        sentence={said.sentence}
-        detail={said.detail && <StatusDetail said={said} />}
+        name={shellWords.pages.overview}
+        tone={status.tone}
+        summary={status.summary}
+        detail={status.detail && <StatusDetail status={status} />}
         actions={
           <>
-            {said.about && <StatusLink about={said.about} />}
+            {status.detailsLink && <StatusLink detailsLink={status.detailsLink} />}
             <Link
               to="/wall"
-              aria-label={words.wall}
-              title={words.wall}
-              className={button({ kind: "bare", size: "icon" })}
+              aria-label={words.enterKiosk}
+              title={words.enterKiosk}
+              className={button({ kind: "ghost", size: "icon" })}
             >
               <Monitor />
             </Link>
           </>
         }
       />
-      {seesTraffic && (
+      {canReadTraffic && (
         <KeyMetrics
           data={traffic.data}
           error={traffic.error}
@@ -57,33 +58,37 @@ export function Overview() {
       <Columns
         aside={
           <>
-            {seesNodes && <NeedsAttention nodes={nodes ?? EMPTY} origins={origins ?? EMPTY} />}
-            {isNext && mayAudit && <RecentEvents />}
+            {canReadNodes && <NeedsAttention nodes={nodes ?? EMPTY} origins={origins ?? EMPTY} />}
+            {isBelowFoldReady && canAudit && <RecentEvents />}
           </>
         }
       >
-        {isNext && seesTraffic && seesNodes && (
+        {isBelowFoldReady && canReadTraffic && canReadNodes && (
           <RegionTimeline nodes={nodes} origins={origins ?? EMPTY} />
         )}
-        {isNext && seesTraffic && <TopFiles />}
+        {isBelowFoldReady && canReadTraffic && <TopFiles />}
       </Columns>
     </>
   );
 }
 
-function StatusDetail({ said: { detail, about } }: { said: OverviewStatus }) {
-  if (!about?.node) return detail;
+function StatusDetail({ status: { detail, detailsLink } }: { status: OverviewStatus }) {
+  if (!detailsLink?.node) return detail;
   return (
     <>
-      <Link to="/nodes" search={{ node: about.node }} className="link underline">
-        {about.node}
+      <Link to="/nodes" search={{ node: detailsLink.node }} className="link underline">
+        {detailsLink.node}
       </Link>{" "}
       {detail}
     </>
   );
 }
 
-function StatusLink({ about: { page, node } }: { about: NonNullable<OverviewStatus["about"]> }) {
+function StatusLink({
+  detailsLink: { page, node },
+}: {
+  detailsLink: NonNullable<OverviewStatus["detailsLink"]>;
+}) {
   if (page === "origins") {
     return (
       <Link to="/origins" className={button()}>

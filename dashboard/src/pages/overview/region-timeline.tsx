@@ -22,16 +22,16 @@ interface Props {
 const NO_NODES: readonly Node[] = [];
 
 export const RegionTimeline = memo(function RegionTimeline({ nodes = NO_NODES, origins }: Props) {
-  const [measure, setMeasure] = useState<MetricName>("hits");
+  const [metricName, setMeasure] = useState<MetricName>("hits");
   const { range } = useView();
   const regions = useMemo(() => [...new Set(nodes.map((node) => node.region))].sort(), [nodes]);
   const filters = regions.map((region) => ({ region }));
-  const present = useTrafficData(filters);
-  const isKnown = present.every((data) => data !== undefined);
-  const past = useTrafficData(filters, { past: true, enabled: isKnown });
+  const current = useTrafficData(filters);
+  const isLoaded = current.every((data) => data !== undefined);
+  const past = useTrafficData(filters, { previousPeriod: true, enabled: isLoaded });
   // Responses arrive one at a time. Defer rendering, so that they are drawn together when the browser is idle.
-  const told = useDeferredValue(
-    useMemo(() => ({ regions, present, past }), [regions, present, past]),
+  const deferred = useDeferredValue(
+    useMemo(() => ({ regions, current, past }), [regions, current, past]),
   );
   const key = "mr-1 mb-0.5 ml-1.5 inline-block w-3.5 border-t-2 border-chart-1 align-middle";
   return (
@@ -39,16 +39,17 @@ export const RegionTimeline = memo(function RegionTimeline({ nodes = NO_NODES, o
       title={words.regions}
       note={
         <>
-          <span className={key} /> {words.now}
-          <span className={cn(key, "border-t border-dashed border-chart-past")} /> {words.before}
+          <span className={key} /> {words.currentPeriod}
+          <span className={cn(key, "border-t border-dashed border-chart-past")} />{" "}
+          {words.previousPeriod}
         </>
       }
       aside={
         <SegmentedControl
-          label={words.measure}
-          value={measure}
-          change={setMeasure}
-          of={[
+          label={words.metric}
+          value={metricName}
+          onChange={setMeasure}
+          options={[
             ["hits", words.hits],
             ["p95", words.firstByte],
             ["errors", words.errors],
@@ -56,10 +57,10 @@ export const RegionTimeline = memo(function RegionTimeline({ nodes = NO_NODES, o
         />
       }
     >
-      {told.regions.length === 0 ? (
+      {deferred.regions.length === 0 ? (
         <RowsLoading rows={4} />
       ) : (
-        <RegionTracks {...told} {...{ nodes, origins, measure, range }} />
+        <RegionTracks {...deferred} {...{ nodes, origins, metricName, range }} />
       )}
       <LiveTraffic />
     </Panel>

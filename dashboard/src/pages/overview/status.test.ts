@@ -4,42 +4,45 @@ import { overviewStatus } from "./status";
 
 const [first, ...others] = NODES.map((node) => ({ ...node, state: "live", confirmedAgoMs: 400 }));
 if (!first) throw new Error("the demo has nodes");
-const well = [first, ...others];
-const failing = { requests: 1_000, serverErrors: 52 } as never;
+const healthy = [first, ...others];
+const failureRatio = { requests: 1_000, serverErrors: 52 } as never;
 
 describe("the sentence of the overview", () => {
   it("is quiet when all is well", () => {
-    const said = overviewStatus({ nodes: well });
-    expect(said).toEqual({
+    const status = overviewStatus({ nodes: healthy });
+    expect(status).toEqual({
       tone: "ok",
-      sentence: "All regions serving, 14 nodes in 4 regions",
+      summary: "All regions serving, 14 nodes in 4 regions",
     });
   });
 
   it("names the node that is silent, and since when", () => {
-    const silent = { ...first, state: "lost", confirmedAgoMs: 480_000 };
-    const said = overviewStatus({ nodes: [silent, ...others] }, Date.parse("2026-12-22T03:12:00Z"));
-    expect(said.sentence).toBe("All regions serving, 1 of 14 nodes unreachable for 8 minutes");
-    expect(said.detail).toContain("after 03:04");
-    expect(said.about).toEqual({ page: "nodes", node: first.node });
+    const unreachable = { ...first, state: "lost", confirmedAgoMs: 480_000 };
+    const status = overviewStatus(
+      { nodes: [unreachable, ...others] },
+      Date.parse("2026-12-22T03:12:00Z"),
+    );
+    expect(status.summary).toBe("All regions serving, 1 of 14 nodes unreachable for 8 minutes");
+    expect(status.detail).toContain("after 03:04");
+    expect(status.detailsLink).toEqual({ page: "nodes", node: first.node });
   });
 
   it("says first what viewers feel", () => {
-    const dark = well.map((node) => ({
+    const downRegions = healthy.map((node) => ({
       ...node,
       cordoned: node.cordoned || node.region === "sa-east",
     }));
-    expect(overviewStatus({ nodes: dark })).toMatchObject({
+    expect(overviewStatus({ nodes: downRegions })).toMatchObject({
       tone: "bad",
-      sentence: "No nodes are serving traffic in sa-east",
+      summary: "No nodes are serving traffic in sa-east",
     });
-    expect(overviewStatus({ nodes: dark, total: failing }).sentence).toBe(
+    expect(overviewStatus({ nodes: downRegions, total: failureRatio }).summary).toBe(
       "5.2 % of requests are failing",
     );
   });
 
   it("says what it can for a key that sees no nodes", () => {
-    expect(overviewStatus({ total: { requests: 1_000, serverErrors: 1 } as never }).sentence).toBe(
+    expect(overviewStatus({ total: { requests: 1_000, serverErrors: 1 } as never }).summary).toBe(
       "99.9 % of requests served without a server error",
     );
     expect(overviewStatus({}).tone).toBe("ok");

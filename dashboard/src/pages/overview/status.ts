@@ -16,67 +16,86 @@ export interface HealthInputs {
 
 export interface OverviewStatus {
   tone: Tone;
-  sentence: string;
+  summary: string;
   detail?: string;
   /** The page with more information, and the node whose name precedes `detail`. */
-  about?: { page: "nodes" | "origins"; node?: string };
+  detailsLink?: { page: "nodes" | "origins"; node?: string };
 }
 
 /** Error rate at which requests are reported as failing. */
 const ERROR_RATE_THRESHOLD = 0.05;
 
-const { say } = words;
+const { statusText } = words;
 
 /** Summarizes the network's health. Inputs may be missing, because a key may lack the scopes to read them. */
 export function overviewStatus(
   { nodes, origins, total }: HealthInputs,
   now = Date.now(),
 ): OverviewStatus {
-  const failing = total ? errorRate(total) : null;
-  if (failing !== null && failing >= ERROR_RATE_THRESHOLD) {
+  const failureRatio = total ? errorRate(total) : null;
+  if (failureRatio !== null && failureRatio >= ERROR_RATE_THRESHOLD) {
     return {
       tone: "bad",
-      sentence: say.failing(formatQuantity(percent(failing))),
-      detail: say.failingDetail,
+      summary: statusText.failing(formatQuantity(percent(failureRatio))),
+      detail: statusText.failingDetail,
     };
   }
-  if (!nodes) return statusFromErrorRate(failing);
-  if (nodes.length === 0) return { tone: "warn", sentence: say.nobody, detail: say.nobodyDetail };
+  if (!nodes) return statusFromErrorRate(failureRatio);
+  if (nodes.length === 0)
+    return { tone: "warn", summary: statusText.noEdges, detail: statusText.noEdgesDetail };
   const regions = [...new Set(nodes.map((node) => node.region))];
-  const dark = regions.filter(
-    (region) => !nodes.some((it) => it.region === region && isServing(it)),
+  const downRegions = regions.filter(
+    (region) => !nodes.some((node) => node.region === region && isServing(node)),
   );
-  const about = { page: "nodes" as const };
-  if (dark.length > 0) {
-    return { tone: "bad", sentence: say.dark(dark.join(", ")), detail: say.darkDetail, about };
+  const detailsLink = { page: "nodes" as const };
+  if (downRegions.length > 0) {
+    return {
+      tone: "bad",
+      summary: statusText.regionsDown(downRegions.join(", ")),
+      detail: statusText.regionsDownDetail,
+      detailsLink,
+    };
   }
-  const silent = nodes.filter(isUnreachable);
-  const [first] = silent;
+  const unreachable = nodes.filter(isUnreachable);
+  const [first] = unreachable;
   if (first) {
     const since = withZone(formatClock(new Date(now - first.confirmedAgoMs)));
-    const isOne = silent.length === 1;
+    const isOne = unreachable.length === 1;
     return {
       tone: "warn",
-      sentence:
-        say.served +
+      summary:
+        statusText.served +
         (isOne
-          ? say.oneSilent(nodes.length, formatDuration(first.confirmedAgoMs))
-          : say.someSilent(silent.length, nodes.length)),
-      detail: isOne ? say.mayBeOld(since) : say.manyMayBeOld,
-      about: isOne ? { ...about, node: first.node } : about,
+          ? statusText.oneUnreachable(nodes.length, formatDuration(first.confirmedAgoMs))
+          : statusText.someUnreachable(unreachable.length, nodes.length)),
+      detail: isOne ? statusText.staleWarning(since) : statusText.manyStaleWarning,
+      detailsLink: isOne ? { ...detailsLink, node: first.node } : detailsLink,
     };
   }
   const cordoned = nodes.filter((node) => node.cordoned).length;
-  if (cordoned > 0) return { tone: "warn", sentence: say.served + say.cordoned(cordoned), about };
+  if (cordoned > 0)
+    return {
+      tone: "warn",
+      summary: statusText.served + statusText.cordoned(cordoned),
+      detailsLink,
+    };
   const ejected = origins?.filter(({ state }) => state === "ejected").length ?? 0;
   if (origins && ejected > 0) {
-    const sentence = say.served + say.ejected(ejected, origins.length);
-    return { tone: "warn", sentence, detail: say.ejectedDetail, about: { page: "origins" } };
+    const summary = statusText.served + statusText.ejected(ejected, origins.length);
+    return {
+      tone: "warn",
+      summary,
+      detail: statusText.ejectedDetail,
+      detailsLink: { page: "origins" },
+    };
   }
-  return { tone: "ok", sentence: say.served + say.by(nodes.length, regions.length) };
+  return {
+    tone: "ok",
+    summary: statusText.served + statusText.fleetSize(nodes.length, regions.length),
+  };
 }
 
-function statusFromErrorRate(failing: number | null): OverviewStatus {
-  if (failing === null) return { tone: "ok", sentence: say.unknown };
-  return { tone: "ok", sentence: say.traffic(formatQuantity(percent(1 - failing))) };
+function statusFromErrorRate(failureRatio: number | null): OverviewStatus {
+  if (failureRatio === null) return { tone: "ok", summary: statusText.unknown };
+  return { tone: "ok", summary: statusText.traffic(formatQuantity(percent(1 - failureRatio))) };
 }

@@ -9,15 +9,15 @@ import type { Mark } from "./marks";
 export function MarkLabels({ marks }: { marks: readonly Mark[] }) {
   return (
     <div className="relative h-9 @max-[680px]:hidden">
-      {marks.map(({ name, share, at }, index) => (
+      {marks.map(({ name, position, at }, index) => (
         <span
           key={name}
           className={cn(
             "absolute bottom-0 border-dashed border-warn-line px-1.5 text-2xs font-medium whitespace-nowrap text-warn",
-            share > 0.35 ? "-translate-x-full border-r" : "border-l",
+            position > 0.35 ? "-translate-x-full border-r" : "border-l",
             index % 2 === 1 ? "h-[34px]" : "h-[18px]",
           )}
-          style={{ left: `${share * 100}%` }}
+          style={{ left: `${position * 100}%` }}
         >
           {formatClock(new Date(at))} {name}
         </span>
@@ -30,11 +30,11 @@ export function Ticks({ from, until }: { from: number; until: number }) {
   const isLong = until - from > RANGES["24h"];
   return (
     <div className="flex h-6 items-center justify-between">
-      {[0, 0.25, 0.5, 0.75, 1].map((share) => {
-        const at = new Date(from + (until - from) * share);
+      {[0, 0.25, 0.5, 0.75, 1].map((ratio) => {
+        const date = new Date(from + (until - from) * ratio);
         return (
-          <span key={share} className={cn(share % 0.5 > 0 && "@max-[480px]:hidden")}>
-            {isLong ? formatDate(at) : formatClock(at)}
+          <span key={ratio} className={cn(ratio % 0.5 > 0 && "@max-[480px]:hidden")}>
+            {isLong ? formatDate(date) : formatClock(date)}
           </span>
         );
       })}

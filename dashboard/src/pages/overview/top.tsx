@@ -6,11 +6,11 @@ import { memo, useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { RANGES, useView } from "@/api/view";
 import { count } from "@/format/numbers";
-import { Bytes, Value } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Bytes, Value } from "@/ui/value";
 import { TopVersion } from "./top-version";
 import { words } from "./words";
 
@@ -25,7 +25,7 @@ export const TopFiles = memo(function TopFiles() {
     (): Column<Item>[] => [
       {
         id: "file",
-        head: words.file,
+        header: words.file,
         cell: (item) => (
           <span className="flex items-baseline">
             <Link
@@ -34,7 +34,7 @@ export const TopFiles = memo(function TopFiles() {
               className="link break-all"
               title={item.name}
             >
-              <UntrustedText of={item.file ?? item.name} />
+              <UntrustedText text={item.file ?? item.name} />
             </Link>
             <TopVersion item={item} items={top.data?.items} />
           </span>
@@ -42,16 +42,16 @@ export const TopFiles = memo(function TopFiles() {
       },
       {
         id: "requests",
-        head: words.requests,
-        isFigure: true,
-        cell: (item) => <Value of={count(item.requests)} />,
+        header: words.requests,
+        isNumeric: true,
+        cell: (item) => <Value value={count(item.requests)} />,
       },
       {
         id: "bytes",
-        head: words.transferred,
-        isFigure: true,
-        rank: 2,
-        cell: (item) => <Bytes of={item.bytes} />,
+        header: words.transferred,
+        isNumeric: true,
+        hidePriority: 2,
+        cell: (item) => <Bytes value={item.bytes} />,
       },
     ],
     [top.data],
@@ -67,7 +67,7 @@ export const TopFiles = memo(function TopFiles() {
     >
       <StateView
         query={top}
-        what={words.theTop}
+        resourceName={words.topNoun}
         empty={({ items }) =>
           items.length === 0 && (
             <PanelBody className="text-muted-foreground">{words.noTop}</PanelBody>
@@ -75,7 +75,7 @@ export const TopFiles = memo(function TopFiles() {
         }
       >
         {({ items }) => (
-          <Table label={words.top} items={items} columns={columns} idOf={({ name }) => name} />
+          <Table label={words.top} items={items} columns={columns} getId={({ name }) => name} />
         )}
       </StateView>
     </Panel>

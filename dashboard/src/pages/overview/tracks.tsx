@@ -10,9 +10,9 @@ import { formatQuantity, percent } from "@/format/numbers";
 import { degradedSince, METRICS, type MetricName } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
-import { Value } from "@/ui/figure";
 import { paddedRange, Sparkline } from "@/ui/spark";
 import { Skeleton } from "@/ui/state-view";
+import { Value } from "@/ui/value";
 import { incidentMarks } from "./marks";
 import { MarkLabels, Ticks } from "./time-axis";
 import { words } from "./words";
@@ -21,15 +21,15 @@ interface Props {
   regions: readonly string[];
   nodes: readonly Node[];
   origins: readonly OriginHealth[];
-  measure: MetricName;
+  metricName: MetricName;
   range: Range;
   /** Traffic for each region, undefined while loading. */
-  present: readonly (Traffic | undefined)[];
+  current: readonly (Traffic | undefined)[];
   past: readonly (Traffic | undefined)[];
 }
 
 /** Metric columns in display order, each with the class that hides it in narrow panels unless it is selected. */
-const COLUMNS: readonly (readonly [measure: MetricName, head: string, leaves: string])[] = [
+const COLUMNS: readonly (readonly [measure: MetricName, head: string, hideClass: string])[] = [
   ["hits", words.hits, "@max-[480px]:hidden"],
   ["p95", words.p95, "@max-[480px]:hidden"],
   ["errors", words.errors, "@max-[680px]:hidden"],
@@ -37,13 +37,17 @@ const COLUMNS: readonly (readonly [measure: MetricName, head: string, leaves: st
 ];
 
 export const RegionTracks = memo(function RegionTracks(props: Props) {
-  const { regions, nodes, origins, measure, range, present, past } = props;
-  const { of, format } = METRICS[measure];
-  const lines = present.map((data) => timeSeries(data, (it) => of(it, data?.stepS ?? 1)));
-  const pasts = past.map((data) => timeSeries(data, (it) => of(it, data?.stepS ?? 1)));
-  const [least, above] = paddedRange([...lines, ...pasts].flat());
+  const { regions, nodes, origins, metricName, range, current, past } = props;
+  const { getValue, format } = METRICS[metricName];
+  const lines = current.map((data) =>
+    timeSeries(data, (figures) => getValue(figures, data?.stepS ?? 1)),
+  );
+  const previousSeries = past.map((data) =>
+    timeSeries(data, (figures) => getValue(figures, data?.stepS ?? 1)),
+  );
+  const [min, above] = paddedRange([...lines, ...previousSeries].flat());
   // A percentage axis stops at 100%.
-  const most = format === percent ? Math.min(1, above) : above;
+  const max = format === percent ? Math.min(1, above) : above;
   const until = Date.now();
   const from = until - RANGES[range];
   const marks = incidentMarks(nodes, origins, from, until);
@@ -57,11 +61,11 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
           <td className="w-3/5 p-0">
             <MarkLabels marks={marks} />
           </td>
-          {COLUMNS.map(([name, head, leaves]) => (
+          {COLUMNS.map(([name, head, hideClass]) => (
             <th
               key={name}
               scope="col"
-              className={cn(CELL_CLASS, "font-medium", name !== measure && leaves)}
+              className={cn(CELL_CLASS, "font-medium", name !== metricName && hideClass)}
             >
               {head}
             </th>
@@ -69,10 +73,10 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
         </tr>
       </thead>
       <tbody>
-        {regions.map((region, at) => {
-          const line = lines[at] ?? [];
-          const data = present[at];
-          const usual = data ? of(data.before, data.stepS) : null;
+        {regions.map((region, index) => {
+          const line = lines[index] ?? [];
+          const data = current[index];
+          const baseline = data ? getValue(data.before, data.stepS) : null;
           return (
             <tr key={region} className="border-t">
               <RegionCell region={region} nodes={nodes} />
@@ -81,21 +85,21 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
                   <span
                     key={mark.name}
                     className={MARK_CLASS}
-                    style={{ left: `${mark.share * 100}%` }}
+                    style={{ left: `${mark.position * 100}%` }}
                   />
                 ))}
                 <Sparkline
                   points={line}
-                  past={pasts[at] ?? []}
-                  range={[least, most]}
-                  warnFrom={degradedSince(line, usual, METRICS[measure])}
+                  past={previousSeries[index] ?? []}
+                  range={[min, max]}
+                  warnFrom={degradedSince(line, baseline, METRICS[metricName])}
                   className="h-[46px]"
                 />
               </td>
-              {COLUMNS.map(([name, , leaves]) => (
-                <td key={name} className={cn(CELL_CLASS, name !== measure && leaves)}>
+              {COLUMNS.map(([name, , hideClass]) => (
+                <td key={name} className={cn(CELL_CLASS, name !== metricName && hideClass)}>
                   {data ? (
-                    <MetricTotal traffic={data} measure={name} />
+                    <MetricTotal traffic={data} metricName={name} />
                   ) : (
                     <Skeleton className="w-10" />
                   )}
@@ -108,7 +112,7 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
       <tfoot>
         <tr className="border-t text-2xs text-muted-foreground">
           <td className="pr-4 pl-4 whitespace-nowrap">
-            {words.scale(formatQuantity(format(Math.max(0, least))), formatQuantity(format(most)))}
+            {words.scale(formatQuantity(format(Math.max(0, min))), formatQuantity(format(max)))}
           </td>
           <td className="p-0">
             <Ticks from={from} until={until} />
@@ -124,8 +128,8 @@ const CELL_CLASS = "px-3 text-right whitespace-nowrap last:pr-4 @max-[480px]:px-
 const MARK_CLASS = "absolute inset-y-0 border-l border-dashed border-warn-line";
 
 function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] }) {
-  const own = nodes.filter((node) => node.region === region);
-  const serving = own.filter(isServing).length;
+  const regionNodes = nodes.filter((node) => node.region === region);
+  const serving = regionNodes.filter(isServing).length;
   return (
     <th
       scope="row"
@@ -135,13 +139,13 @@ function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] 
         {region}
       </Link>
       <Badge
-        tone={serving < own.length ? "warn" : "ok"}
+        tone={serving < regionNodes.length ? "warn" : "ok"}
         className={cn(
           "flex text-xs",
-          serving === own.length && "font-normal text-muted-foreground",
+          serving === regionNodes.length && "font-normal text-muted-foreground",
         )}
       >
-        {words.nodesOf(serving, own.length)}
+        {words.nodesOf(serving, regionNodes.length)}
       </Badge>
     </th>
   );
@@ -150,20 +154,20 @@ function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] 
 /** Shows a metric's total, in amber if it is worse than in the previous period. */
 function MetricTotal({
   traffic,
-  measure,
+  metricName,
 }: {
   traffic: Parameters<typeof timeSeries>[0];
-  measure: MetricName;
+  metricName: MetricName;
 }) {
   if (!traffic) return null;
-  const { of, format, ...rest } = METRICS[measure];
+  const { getValue, format, ...rest } = METRICS[metricName];
   const seconds = Math.max(1, traffic.points.length * traffic.stepS);
-  const [now, before] = [of(traffic.total, seconds), of(traffic.before, seconds)];
+  const [now, before] = [getValue(traffic.total, seconds), getValue(traffic.before, seconds)];
   if (now === null) return "–";
-  const isWorse = "isWorse" in rest && before !== null && rest.isWorse(now, before);
+  const isDegraded = "isDegraded" in rest && before !== null && rest.isDegraded(now, before);
   return (
-    <span className={cn(isWorse && "font-semibold text-warn")}>
-      <Value of={format(now)} />
+    <span className={cn(isDegraded && "font-semibold text-warn")}>
+      <Value value={format(now)} />
     </span>
   );
 }

@@ -9,27 +9,27 @@ import { toast } from "@/ui/toast";
 export const MAX_BULK_PINS = 200;
 
 interface ResultMessages {
-  done: (many: number) => string;
-  failed: (many: number) => string;
+  done: (count: number) => string;
+  failed: (count: number) => string;
 }
 
 /** Sends the requests in sequence, continuing after failures. Reports the number that failed and the first error. */
-export function useBulkPinChange(name: "pin" | "unpin", says: ResultMessages) {
+export function useBulkPinChange(name: "pin" | "unpin", resultMessages: ResultMessages) {
   const [isRunning, setRunning] = useState(false);
   const run = async (all: readonly ParamsOf<"pin">[]) => {
     setRunning(true);
     const errors: unknown[] = [];
-    for (const takes of all) {
+    for (const params of all) {
       try {
-        await request(name, takes);
+        await request(name, params);
       } catch (error) {
         errors.push(error);
       }
     }
     setRunning(false);
     void invalidate(["listPins", "getPin", "explain"]);
-    if (all.length > errors.length) toast.done(says.done(all.length - errors.length));
-    if (errors.length > 0) toast.failed(says.failed(errors.length), errors[0]);
+    if (all.length > errors.length) toast.success(resultMessages.done(all.length - errors.length));
+    if (errors.length > 0) toast.error(resultMessages.failed(errors.length), errors[0]);
   };
   return { run, isRunning };
 }

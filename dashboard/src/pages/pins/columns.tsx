@@ -6,25 +6,25 @@ import { CircleDashed } from "lucide-react";
 import { Badge } from "@/ui/badge";
 import { Id } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
-import { Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { needsAttention } from "./status";
 import { words } from "./words";
 
 export const COLUMNS: readonly Column<Pin>[] = [
   {
     id: "id",
-    head: words.id,
+    header: words.id,
     width: "1%",
-    cell: ({ id }) => <Id of={id} />,
+    cell: ({ id }) => <Id value={id} />,
   },
   {
     id: "note",
-    head: words.note,
-    sort: ({ note }) => note ?? "",
+    header: words.note,
+    sortKey: ({ note }) => note ?? "",
     cell: ({ note, standing }) => (
       <>
-        <UntrustedText fit="lines" of={note} none="–" />
+        <UntrustedText truncate="lines" text={note} placeholder="–" />
         {standing?.reason && (
           <small className="block text-xs break-words text-muted-foreground">
             {standing.reason}
@@ -33,36 +33,36 @@ export const COLUMNS: readonly Column<Pin>[] = [
       </>
     ),
   },
-  { id: "state", head: words.state, sort: stateOf, cell: (pin) => <PinState of={pin} /> },
+  { id: "state", header: words.state, sortKey: stateOf, cell: (pin) => <PinState pin={pin} /> },
   {
     id: "held",
-    head: words.held,
-    isFigure: true,
-    rank: 2,
+    header: words.nodes,
+    isNumeric: true,
+    hidePriority: 2,
     cell: ({ standing }) => (standing ? `${standing.held}/${standing.expected}` : "–"),
   },
   {
     id: "by",
-    head: words.by,
+    header: words.pinnedBy,
     width: "9rem",
-    rank: 3,
-    sort: ({ by }) => by,
+    hidePriority: 3,
+    sortKey: ({ by }) => by,
     cell: ({ by }) => (
       <Link to="/audit" search={{ key: by }} className="link">
-        <UntrustedText fit="lines" of={by} none="–" />
+        <UntrustedText truncate="lines" text={by} placeholder="–" />
       </Link>
     ),
   },
   {
     id: "since",
-    head: words.since,
-    rank: 3,
-    sort: ({ pinnedAt }) => pinnedAt ?? "",
+    header: words.pinnedAt,
+    hidePriority: 3,
+    sortKey: ({ pinnedAt }) => pinnedAt ?? "",
     cell: ({ pinnedAt }) => <Time at={pinnedAt} />,
   },
 ];
 
-export function PinState({ of: pin }: { of: Pin }) {
+export function PinState({ pin }: { pin: Pin }) {
   const state = stateOf(pin);
   const name = words.states[state] ?? state;
   if (needsAttention(pin)) return <Badge tone="warn">{name}</Badge>;

@@ -2,35 +2,41 @@
 
 import { Link } from "@tanstack/react-router";
 import { ApiError } from "@wcdn/client";
-import { Pin as Shape } from "lucide-react";
+import { Pin as Icon } from "lucide-react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { Button, button, CloseButton } from "@/ui/button";
 import { Id } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
-import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { PinState } from "./columns";
 import { words } from "./words";
 
 export function PinDetails({ id, close }: { id: string; close: () => void }) {
-  const pin = useApiQuery("getPin", { id }, { every: 5 });
-  const mayPin = useCanCall("pin");
-  const mayUnpin = useCanCall("unpin");
-  const outdates = ["listPins", "getPin"] as const;
-  const again = useApiMutation("pin", { outdates: [...outdates], failed: words.failed(1) });
-  const unpin = useApiMutation("unpin", { outdates: [...outdates], failed: words.notUnpinned });
-  const isNone = pin.error instanceof ApiError && pin.error.status === 404;
-  const end = (note: string) =>
+  const pin = useApiQuery("getPin", { id }, { pollSeconds: 5 });
+  const canPin = useCanCall("pin");
+  const canUnpin = useCanCall("unpin");
+  const invalidates = ["listPins", "getPin"] as const;
+  const repin = useApiMutation("pin", {
+    invalidates: [...invalidates],
+    errorMessage: words.failed(1),
+  });
+  const unpin = useApiMutation("unpin", {
+    invalidates: [...invalidates],
+    errorMessage: words.unpinFailed,
+  });
+  const isNotPinned = pin.error instanceof ApiError && pin.error.status === 404;
+  const unpinWithUndo = (note: string) =>
     unpin.mutate(
       { id },
       {
         onSuccess: () => {
-          const undo = { label: words.undo, run: () => again.mutate({ id, body: { note } }) };
-          toast.done(words.unpinned(1), mayPin ? undo : undefined);
+          const undo = { label: words.undo, run: () => repin.mutate({ id, body: { note } }) };
+          toast.success(words.unpinned(1), canPin ? undo : undefined);
           close();
         },
       },
@@ -41,33 +47,33 @@ export function PinDetails({ id, close }: { id: string; close: () => void }) {
     </Link>
   );
   return (
-    <Panel title={words.one} aside={<CloseButton close={close} />}>
-      {isNone ? (
-        <EmptyState icon={Shape} title={words.notPinned} actions={explore}>
+    <Panel title={words.detailsTitle} aside={<CloseButton close={close} />}>
+      {isNotPinned ? (
+        <EmptyState icon={Icon} title={words.notPinned} actions={explore}>
           {words.notPinnedDetail}
         </EmptyState>
       ) : (
-        <StateView query={pin} what={words.thePin}>
+        <StateView query={pin} resourceName={words.pinNoun}>
           {(pin) => (
             <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
               <DescriptionList
-                of={[
-                  [words.id, <Id key="id" of={pin.id} />],
-                  [words.state, <PinState key="state" of={pin} />],
+                items={[
+                  [words.id, <Id key="id" value={pin.id} />],
+                  [words.state, <PinState key="state" pin={pin} />],
                   [
-                    words.held,
-                    pin.standing && words.heldOf(pin.standing.held, pin.standing.expected),
+                    words.nodes,
+                    pin.standing && words.cachedOn(pin.standing.held, pin.standing.expected),
                   ],
                   [words.reason, pin.standing?.reason ?? undefined],
-                  [words.note, pin.note ? <UntrustedText key="note" of={pin.note} /> : undefined],
-                  [words.by, <UntrustedText key="by" of={pin.by} />],
-                  [words.since, <Time key="since" at={pin.pinnedAt} />],
+                  [words.note, pin.note ? <UntrustedText key="note" text={pin.note} /> : undefined],
+                  [words.pinnedBy, <UntrustedText key="by" text={pin.by} />],
+                  [words.pinnedAt, <Time key="since" at={pin.pinnedAt} />],
                 ]}
               />
               <div className="flex flex-wrap gap-2">
                 {explore}
-                {mayUnpin && (
-                  <Button disabled={unpin.isPending} onClick={() => end(pin.note ?? "")}>
+                {canUnpin && (
+                  <Button disabled={unpin.isPending} onClick={() => unpinWithUndo(pin.note ?? "")}>
                     {words.unpin}
                   </Button>
                 )}

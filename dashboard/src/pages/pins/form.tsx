@@ -16,32 +16,32 @@ export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => voi
   const pin = useBulkPinChange("pin", { done: words.pinned, failed: words.failed });
   const ids = parseIds(text);
   const isTooMany = ids.length > MAX_BULK_PINS;
-  const leave = () => {
+  const handleClose = () => {
     setText("");
     setNote("");
     close();
   };
   const actions = (
     <>
-      <Button kind="bare" onClick={leave}>
+      <Button kind="ghost" onClick={handleClose}>
         {words.cancel}
       </Button>
       <Button
-        kind="main"
+        kind="primary"
         disabled={ids.length === 0 || isTooMany || pin.isRunning}
-        onClick={() => void pin.run(ids.map((id) => ({ id, body: { note } }))).then(leave)}
+        onClick={() => void pin.run(ids.map((id) => ({ id, body: { note } }))).then(handleClose)}
       >
         {words.action}
       </Button>
     </>
   );
   return (
-    <Dialog isOpen={isOpen} close={leave} title={words.new} actions={actions} wide>
+    <Dialog isOpen={isOpen} close={handleClose} title={words.new} actions={actions} wide>
       <p>{words.noneDetail}</p>
       <Field
         label={words.ids}
         hint={words.idsHint}
-        problem={isTooMany ? words.most(MAX_BULK_PINS) : undefined}
+        problem={isTooMany ? words.tooManyIds(MAX_BULK_PINS) : undefined}
       >
         {(control) => (
           <TextArea

@@ -10,7 +10,7 @@ const pin = (id: string, note: string) => ({ id, note, by: "ops" });
 describe("the page of pins", () => {
   it("shows notes as they were written", async () => {
     const notes = Object.values(HOSTILE);
-    const items = notes.map((note, at) => pin(`id-${at}`, note));
+    const items = notes.map((note, index) => pin(`id-${index}`, note));
     const { container } = await visit("/pins", { listPins: () => ({ items }) });
     for (const note of notes.map(escapeInvisible)) {
       expect((await screen.findByTitle(note)).textContent).toBe(note);
@@ -19,10 +19,10 @@ describe("the page of pins", () => {
   });
 
   it("goes on after one that cannot be pinned, and says so", async () => {
-    const asked = vi.fn();
+    const dialog = vi.fn();
     await visit("/pins", {
       pin: ({ id }) => {
-        asked(id);
+        dialog(id);
         if (id === "b") throw new TypeError("no answer");
         return { change: { id: "chg_1", kind: "pin", ids: 1, by: "me" } };
       },
@@ -31,6 +31,6 @@ describe("the page of pins", () => {
     await user.click(screen.getByRole("button", { name: "Pin blobs" }));
     await user.type(screen.getByLabelText("IDs (one per line)"), "a b c");
     await user.click(within(screen.getByRole("dialog")).getByRole("button", { name: "Pin blobs" }));
-    await vi.waitFor(() => expect(asked.mock.calls.flat()).toEqual(["a", "b", "c"]));
+    await vi.waitFor(() => expect(dialog.mock.calls.flat()).toEqual(["a", "b", "c"]));
   });
 });

@@ -2,12 +2,12 @@
 
 import { getRouteApi, useNavigate } from "@tanstack/react-router";
 import type { Pin } from "@wcdn/client";
-import { Plus, Pin as Shape } from "lucide-react";
+import { Pin as Icon, Plus } from "lucide-react";
 import { useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { wcdnWithIds } from "@/format/shell";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { DataTable } from "@/ui/data-table";
@@ -32,13 +32,17 @@ export function Pins() {
   const navigate = useNavigate();
   const [state, setState] = useState<State>();
   const [isPinning, setPinning] = useState(false);
-  const [leaving, setLeaving] = useState<{ pins: Pin[]; clear: () => void }>();
-  const mayPin = useCanCall("pin");
-  const mayUnpin = useCanCall("unpin");
-  const all = useApiList("listPins", { limit: 1_000 }, { every: 15 });
-  const some = useApiList("listPins", { limit: 1_000, state }, { every: 15, enabled: !!state });
-  const shown = state ? some : all;
-  const unpin = useBulkPinChange("unpin", { done: words.unpinned, failed: words.failedOff });
+  const [pendingRemoval, setPendingRemoval] = useState<{ pins: Pin[]; clear: () => void }>();
+  const canPin = useCanCall("pin");
+  const canUnpin = useCanCall("unpin");
+  const all = useApiList("listPins", { limit: 1_000 }, { pollSeconds: 15 });
+  const filtered = useApiList(
+    "listPins",
+    { limit: 1_000, state },
+    { pollSeconds: 15, enabled: !!state },
+  );
+  const visible = state ? filtered : all;
+  const unpin = useBulkPinChange("unpin", { done: words.unpinned, failed: words.bulkUnpinFailed });
   const open = (pin?: Pin) =>
     void navigate({ to: "/pins", search: (all) => ({ ...all, id: pin?.id }) });
   const list = (
@@ -46,38 +50,38 @@ export function Pins() {
       title={words.title}
       aside={
         <Select
-          aria-label={words.which}
+          aria-label={words.statusFilter}
           value={state ?? ""}
-          onChange={(event) => setState(STATES.find((it) => it === event.target.value))}
+          onChange={(event) => setState(STATES.find((value) => value === event.target.value))}
           className="h-control py-0"
         >
           <option value="">{words.all}</option>
-          {STATES.map((it) => (
-            <option key={it} value={it}>
-              {words.states[it]}
+          {STATES.map((value) => (
+            <option key={value} value={value}>
+              {words.states[value]}
             </option>
           ))}
         </Select>
       }
     >
       <StateView
-        query={{ ...shown, data: shown.items }}
-        what={words.thePins}
+        query={{ ...visible, data: visible.items }}
+        resourceName={words.pinsNoun}
         empty={(pins) => pins.length === 0 && <NoPins isFiltered={state !== undefined} />}
       >
         {(pins) => (
           <DataTable
-            label={frame.pages.pins}
+            label={shellWords.pages.pins}
             items={pins}
             columns={COLUMNS}
-            idOf={(pin) => pin.id}
-            isUrgent={needsAttention}
+            getId={(pin) => pin.id}
+            needsAttention={needsAttention}
             open={open}
             openId={id}
-            more={shown}
-            {...(mayUnpin && {
-              bulk: (pins: Pin[], clear: () => void) => (
-                <Button kind="bare" onClick={() => setLeaving({ pins, clear })}>
+            pagination={visible}
+            {...(canUnpin && {
+              bulkActions: (pins: Pin[], clear: () => void) => (
+                <Button kind="ghost" onClick={() => setPendingRemoval({ pins, clear })}>
                   {words.unpin}…
                 </Button>
               ),
@@ -90,11 +94,11 @@ export function Pins() {
   return (
     <>
       <PageHeader
-        name={frame.pages.pins}
+        name={shellWords.pages.pins}
         {...pinsStatus(all.items, all.hasNextPage)}
         actions={
-          mayPin && (
-            <Button kind="main" onClick={() => setPinning(true)}>
+          canPin && (
+            <Button kind="primary" onClick={() => setPinning(true)}>
               <Plus /> {words.new}
             </Button>
           )
@@ -105,23 +109,23 @@ export function Pins() {
       ) : (
         list
       )}
-      {mayPin && <PinDialog isOpen={isPinning} close={() => setPinning(false)} />}
-      {leaving && (
+      {canPin && <PinDialog isOpen={isPinning} close={() => setPinning(false)} />}
+      {pendingRemoval && (
         <ConfirmDialog
           isOpen
-          close={() => setLeaving(undefined)}
-          title={words.unpinSure(leaving.pins.length)}
-          action={words.unpinMany(leaving.pins.length)}
+          close={() => setPendingRemoval(undefined)}
+          title={words.unpinTitle(pendingRemoval.pins.length)}
+          confirmLabel={words.unpinMany(pendingRemoval.pins.length)}
           isRunning={unpin.isRunning}
-          line={wcdnWithIds(
+          command={wcdnWithIds(
             "unpin",
-            leaving.pins.map(({ id }) => id),
+            pendingRemoval.pins.map(({ id }) => id),
             { wait: true },
           )}
-          run={() =>
-            void unpin.run(leaving.pins.map(({ id }) => ({ id }))).then(() => {
-              leaving.clear();
-              setLeaving(undefined);
+          onConfirm={() =>
+            void unpin.run(pendingRemoval.pins.map(({ id }) => ({ id }))).then(() => {
+              pendingRemoval.clear();
+              setPendingRemoval(undefined);
             })
           }
         >
@@ -133,9 +137,9 @@ export function Pins() {
 }
 
 function NoPins({ isFiltered }: { isFiltered: boolean }) {
-  if (isFiltered) return <EmptyState icon={Shape} title={words.noneSo} />;
+  if (isFiltered) return <EmptyState icon={Icon} title={words.noMatches} />;
   return (
-    <EmptyState icon={Shape} title={words.none} line={'wcdn pin ID --note "front page" --wait'}>
+    <EmptyState icon={Icon} title={words.none} command={'wcdn pin ID --note "front page" --wait'}>
       {words.noneDetail}
     </EmptyState>
   );

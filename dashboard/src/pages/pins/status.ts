@@ -9,22 +9,23 @@ export function needsAttention({ standing }: Pin): boolean {
   return standing?.state === "degraded" || standing?.state === "over_budget";
 }
 
-const { say } = words;
+const { statusText } = words;
 
 /** Summarizes the pins loaded so far. `hasMore` is true if more pages exist. */
 export function pinsStatus(pins: readonly Pin[] | undefined, hasMore = false): PageStatus {
-  if (!pins) return { tone: "ok", sentence: say.unknown };
-  if (pins.length === 0) return { tone: "ok", sentence: say.none };
-  const lacking = pins.filter(needsAttention);
-  if (lacking.length > 0) {
-    const hasNoRoom = lacking.some(({ standing }) => standing?.state === "over_budget");
+  if (!pins) return { tone: "ok", summary: statusText.loading };
+  if (pins.length === 0) return { tone: "ok", summary: statusText.none };
+  const incomplete = pins.filter(needsAttention);
+  if (incomplete.length > 0) {
+    const isOverBudget = incomplete.some(({ standing }) => standing?.state === "over_budget");
     return {
       tone: "warn",
-      sentence: say.trouble(pins.length, lacking.length, hasMore),
-      detail: hasNoRoom ? say.noRoom : say.degraded,
+      summary: statusText.incomplete(pins.length, incomplete.length, hasMore),
+      detail: isOverBudget ? statusText.overBudget : statusText.degraded,
     };
   }
   const filling = pins.filter(({ standing }) => standing?.state !== "held").length;
-  if (filling > 0) return { tone: "ok", sentence: say.filling(pins.length, filling, hasMore) };
-  return { tone: "ok", sentence: say.held(pins.length, hasMore) };
+  if (filling > 0)
+    return { tone: "ok", summary: statusText.filling(pins.length, filling, hasMore) };
+  return { tone: "ok", summary: statusText.cached(pins.length, hasMore) };
 }

@@ -2,23 +2,23 @@
 
 import { plural, translated } from "@/format/words";
 
-const blobs = (many: number) => plural(many, "# blob", "# blobs");
-const pinned = (many: number, isAtLeast: boolean) =>
-  `${isAtLeast ? "More than " : ""}${blobs(many)} pinned`;
+const blobs = (count: number) => plural(count, "# blob", "# blobs");
+const pinned = (count: number, hasMore: boolean) =>
+  `${hasMore ? "More than " : ""}${blobs(count)} pinned`;
 
 export const words = translated({
   en: {
     title: "Pinned blobs",
-    thePins: "pins",
-    thePin: "this pin",
+    pinsNoun: "pins",
+    pinNoun: "this pin",
     id: "ID",
     note: "Note",
     state: "Status",
-    held: "Nodes",
-    by: "Pinned by",
-    since: "Pinned at",
+    nodes: "Nodes",
+    pinnedBy: "Pinned by",
+    pinnedAt: "Pinned at",
     reason: "Reason",
-    which: "Filter by status",
+    statusFilter: "Filter by status",
     all: "All statuses",
     states: {
       requested: "requested",
@@ -27,23 +27,23 @@ export const words = translated({
       degraded: "degraded",
       over_budget: "over limit",
     } as Record<string, string>,
-    heldOf: (held: number, expected: number) =>
+    cachedOn: (held: number, expected: number) =>
       `Cached on ${held} of ${plural(expected, "# node", "# nodes")}`,
     none: "No pinned blobs",
     noneDetail:
       "A pinned blob stays in each region's Redis cache and in memory on two nodes per region.",
-    noneSo: "No pins have this status",
-    one: "Pin details",
+    noMatches: "No pins have this status",
+    detailsTitle: "Pin details",
     notPinned: "This blob is not pinned",
     notPinnedDetail: "Edges can evict this blob from their caches to free space.",
     explore: "Open in Explorer",
     unpin: "Unpin",
-    unpinMany: (many: number) => `Unpin ${blobs(many)}`,
-    unpinSure: (many: number) => `Unpin ${blobs(many)}?`,
+    unpinMany: (count: number) => `Unpin ${blobs(count)}`,
+    unpinTitle: (count: number) => `Unpin ${blobs(count)}?`,
     unpinDetail: "Unpinned blobs stay cached until edges evict them to free space.",
-    unpinned: (many: number) => `${blobs(many)} unpinned`,
-    notUnpinned: "Could not unpin the blob",
-    pinned: (many: number) => `${blobs(many)} pinned`,
+    unpinned: (count: number) => `${blobs(count)} unpinned`,
+    unpinFailed: "Could not unpin the blob",
+    pinned: (count: number) => `${blobs(count)} pinned`,
     undo: "Undo",
     new: "Pin blobs",
     ids: "IDs (one per line)",
@@ -53,20 +53,20 @@ export const words = translated({
     action: "Pin blobs",
     cancel: "Cancel",
     close: "Close",
-    failed: (many: number) => `Could not pin ${blobs(many)}`,
-    failedOff: (many: number) => `Could not unpin ${blobs(many)}`,
-    most: (many: number) =>
-      `You can pin up to ${many} IDs at a time. To pin more IDs, use wcdn pin --from-file.`,
-    say: {
-      unknown: "",
+    failed: (count: number) => `Could not pin ${blobs(count)}`,
+    bulkUnpinFailed: (count: number) => `Could not unpin ${blobs(count)}`,
+    tooManyIds: (count: number) =>
+      `You can pin up to ${count} IDs at a time. To pin more IDs, use wcdn pin --from-file.`,
+    statusText: {
+      loading: "",
       none: "0 blobs pinned",
-      held: (many: number, isAtLeast: boolean) =>
-        `${pinned(many, isAtLeast)}, cached in every region`,
-      filling: (many: number, filling: number, isAtLeast: boolean) =>
-        `${pinned(many, isAtLeast)}, ${filling} still being fetched`,
-      trouble: (many: number, lacking: number, isAtLeast: boolean) =>
-        `${pinned(many, isAtLeast)}, ${lacking} missing from some nodes`,
-      noRoom:
+      cached: (count: number, hasMore: boolean) =>
+        `${pinned(count, hasMore)}, cached in every region`,
+      filling: (count: number, filling: number, hasMore: boolean) =>
+        `${pinned(count, hasMore)}, ${filling} still being fetched`,
+      incomplete: (count: number, incomplete: number, hasMore: boolean) =>
+        `${pinned(count, hasMore)}, ${incomplete} missing from some nodes`,
+      overBudget:
         "Some nodes have reached their memory limit for pinned blobs. Unpin some blobs, or increase the cache.pinned_memory setting.",
       degraded: "Pinned blobs are still served by the nodes that have a copy.",
     },

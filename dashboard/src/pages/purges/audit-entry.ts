@@ -5,14 +5,14 @@ import { words } from "./words";
 
 export interface PurgeSummary {
   /** The target, such as "3 blobs" or "everything". */
-  what: string;
+  targetLabel: string;
   /** The change ID, used to look up the receipt. Undefined for a rejected purge. */
   change: string | undefined;
   position: string | undefined;
   isForced: boolean;
-  /** The total number of IDs. `some` holds a sample of them. */
+  /** The total number of IDs. `sampleIds` holds a sample of them. */
   ids: number;
-  some: string[];
+  sampleIds: string[];
 }
 
 /** Parses an entry's free-form details, ignoring values of an unexpected type. */
@@ -20,23 +20,26 @@ export function parsePurgeEntry({
   detail,
   target,
 }: Pick<AuditEntry, "detail" | "target">): PurgeSummary {
-  const known = detail as Record<string, unknown>;
-  const word = (name: string) => (typeof known[name] === "string" ? known[name] : undefined);
-  const ids = typeof known.ids === "number" ? known.ids : 0;
-  const some = Array.isArray(known.some) ? known.some.filter((it) => typeof it === "string") : [];
-  const change = word("change") ?? (target?.startsWith("chg_") ? target : undefined);
-  const files = word("files");
-  const what = () => {
-    if (known.all === true) return words.everything;
+  const fields = detail as Record<string, unknown>;
+  const stringField = (name: string) =>
+    typeof fields[name] === "string" ? fields[name] : undefined;
+  const ids = typeof fields.ids === "number" ? fields.ids : 0;
+  const sampleIds = Array.isArray(fields.some)
+    ? fields.some.filter((item) => typeof item === "string")
+    : [];
+  const change = stringField("change") ?? (target?.startsWith("chg_") ? target : undefined);
+  const files = stringField("files");
+  const targetLabel = () => {
+    if (fields.all === true) return words.everything;
     if (files !== undefined) return files ? words.filesOf(files) : words.someFiles;
     return ids > 0 ? words.blobs(ids) : words.someBlobs;
   };
   return {
-    what: what(),
+    targetLabel: targetLabel(),
     change,
-    position: word("position"),
-    isForced: known.force === true,
+    position: stringField("position"),
+    isForced: fields.force === true,
     ids,
-    some,
+    sampleIds,
   };
 }

@@ -4,9 +4,9 @@ import { Link } from "@tanstack/react-router";
 import type { Change } from "@wcdn/client";
 import { CopyLine, Id } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
-import { Time } from "@/ui/figure";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import type { Purge } from "./list";
 import { words } from "./words";
 
@@ -18,50 +18,53 @@ interface Props {
 }
 
 export function ChangeDetails({ id, change, entry }: Props) {
-  const asked = entry?.asked;
+  const purge = entry?.purge;
   const by = change?.by || entry?.keyName;
-  const position = change?.last ?? asked?.position;
+  const position = change?.last ?? purge?.position;
   return (
     <>
-      <Panel title={words.asked}>
+      <Panel title={words.changeDetails}>
         <PanelBody>
           <DescriptionList
-            of={[
-              [words.change, <Id key="id" of={id} />],
+            items={[
+              [words.change, <Id key="id" value={id} />],
               [words.kind, change?.kind],
-              [words.what, asked ? <UntrustedText key="what" of={asked.what} /> : undefined],
               [
-                words.by,
+                words.target,
+                purge ? <UntrustedText key="what" text={purge.targetLabel} /> : undefined,
+              ],
+              [
+                words.requestedBy,
                 by ? <Requester key="by" name={by} address={entry?.address} /> : undefined,
               ],
-              [words.when, <Time key="at" at={change?.committedAt ?? entry?.at} />],
+              [words.time, <Time key="at" at={change?.committedAt ?? entry?.at} />],
               [words.position, position ?? undefined],
-              [words.forced, asked?.isForced ? words.forcedValue : undefined],
+              [words.forced, purge?.isForced ? words.forcedValue : undefined],
             ]}
           />
         </PanelBody>
-        {asked && asked.some.length > 0 && (
+        {purge && purge.sampleIds.length > 0 && (
           <ul className="border-t px-4 py-2 max-sm:px-3">
-            {asked.some.map((blob) => (
+            {purge.sampleIds.map((blob) => (
               <li key={blob} className="flex min-h-6 items-center justify-between gap-2">
-                <Id of={blob} />
+                <Id value={blob} />
                 <Link to="/explorer" search={{ id: blob }} className="link">
                   {words.explore}
                 </Link>
               </li>
             ))}
-            {asked.ids > asked.some.length && (
+            {purge.ids > purge.sampleIds.length && (
               <li className="text-xs text-muted-foreground">
-                {words.andMore(asked.ids - asked.some.length)}
+                {words.andMore(purge.ids - purge.sampleIds.length)}
               </li>
             )}
           </ul>
         )}
       </Panel>
-      <Panel title={words.elsewhere}>
+      <Panel title={words.cliTitle}>
         <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-2">
           <CopyLine>{`wcdn receipt ${id} --wait`}</CopyLine>
-          <p className="text-muted-foreground">{words.elsewhereNote}</p>
+          <p className="text-muted-foreground">{words.cliNote}</p>
         </PanelBody>
       </Panel>
     </>
@@ -72,7 +75,7 @@ function Requester({ name, address }: { name: string; address: string | null | u
   return (
     <>
       <Link to="/audit" search={{ key: name }} className="link">
-        <UntrustedText of={name} />
+        <UntrustedText text={name} />
       </Link>
       {address && <small className="block text-xs text-muted-foreground">{address}</small>}
     </>

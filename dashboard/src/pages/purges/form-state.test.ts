@@ -9,36 +9,36 @@ describe("the form of a purge", () => {
   });
 
   it("asks only for what is chosen", () => {
-    const typed = { ...EMPTY_FORM, ids: "a b", vault: " site ", prefix: "img/" };
-    expect(toInvalidation(typed)).toEqual({ ids: ["a", "b"] });
-    expect(toInvalidation({ ...typed, of: "files", force: true })).toEqual({
+    const values = { ...EMPTY_FORM, ids: "a b", vault: " site ", prefix: "img/" };
+    expect(toInvalidation(values)).toEqual({ ids: ["a", "b"] });
+    expect(toInvalidation({ ...values, type: "files", force: true })).toEqual({
       vault: "site",
       prefix: "img/",
       force: true,
     });
-    expect(toInvalidation({ ...typed, of: "all" })).toEqual({ all: true });
+    expect(toInvalidation({ ...values, type: "all" })).toEqual({ all: true });
   });
 
   it("is not sent while it names nothing", () => {
     expect(hasSelection(EMPTY_FORM)).toBe(false);
-    expect(hasSelection({ ...EMPTY_FORM, ids: "a", of: "files" })).toBe(false);
-    expect(hasSelection({ ...EMPTY_FORM, tag: "old", of: "files" })).toBe(true);
+    expect(hasSelection({ ...EMPTY_FORM, ids: "a", type: "files" })).toBe(false);
+    expect(hasSelection({ ...EMPTY_FORM, tag: "old", type: "files" })).toBe(true);
   });
 });
 
 describe("what the audit log has of a purge", () => {
   it("is said in words, and nothing is made up", () => {
     expect(parsePurgeEntry({ detail: { all: true, change: "chg_1" } })).toMatchObject({
-      what: "everything",
+      targetLabel: "everything",
       change: "chg_1",
     });
-    expect(parsePurgeEntry({ detail: { files: 'vault "site"' } }).what).toBe(
+    expect(parsePurgeEntry({ detail: { files: 'vault "site"' } }).targetLabel).toBe(
       'files matching vault "site"',
     );
-    expect(parsePurgeEntry({ detail: { ids: "3", some: [1] }, target: "x" })).toMatchObject({
-      what: "selected blobs",
+    expect(parsePurgeEntry({ detail: { ids: "3", sampleIds: [1] }, target: "x" })).toMatchObject({
+      targetLabel: "selected blobs",
       change: undefined,
-      some: [],
+      sampleIds: [],
     });
   });
 });

@@ -4,7 +4,7 @@ import type { Invalidation } from "@wcdn/client";
 import { wcdn, wcdnWithIds } from "@/format/shell";
 
 export interface PurgeForm {
-  of: "ids" | "files" | "all";
+  type: "ids" | "files" | "all";
   ids: string;
   vault: string;
   prefix: string;
@@ -13,7 +13,7 @@ export interface PurgeForm {
 }
 
 export const EMPTY_FORM: PurgeForm = {
-  of: "ids",
+  type: "ids",
   ids: "",
   vault: "",
   prefix: "",
@@ -27,10 +27,10 @@ export function parseIds(text: string): string[] {
 }
 
 /** Builds the request from the selected purge type's fields, ignoring input for the other types. */
-export function toInvalidation({ of, ids, vault, prefix, tag, force }: PurgeForm): Invalidation {
+export function toInvalidation({ type, ids, vault, prefix, tag, force }: PurgeForm): Invalidation {
   const forced = force ? { force } : {};
-  if (of === "all") return { all: true, ...forced };
-  if (of === "ids") return { ids: parseIds(ids), ...forced };
+  if (type === "all") return { all: true, ...forced };
+  if (type === "ids") return { ids: parseIds(ids), ...forced };
   return {
     ...(vault.trim() && { vault: vault.trim() }),
     // The prefix is not trimmed, because names may begin or end with spaces.
@@ -41,18 +41,18 @@ export function toInvalidation({ of, ids, vault, prefix, tag, force }: PurgeForm
 }
 
 /** Returns whether the form selects anything. A file purge without filters would purge all files. */
-export function hasSelection(typed: PurgeForm): boolean {
-  if (typed.of === "all") return true;
-  if (typed.of === "ids") return parseIds(typed.ids).length > 0;
-  return [typed.vault, typed.prefix, typed.tag].some((it) => it.trim() !== "");
+export function hasSelection(values: PurgeForm): boolean {
+  if (values.type === "all") return true;
+  if (values.type === "ids") return parseIds(values.ids).length > 0;
+  return [values.vault, values.prefix, values.tag].some((value) => value.trim() !== "");
 }
 
 /** Returns the equivalent CLI command. */
-export function toCliCommand(typed: PurgeForm): string {
-  const { all, ids, vault, prefix, tag, force } = toInvalidation(typed);
-  const how = { force, wait: true };
-  if (ids) return wcdnWithIds("purge", ids, how);
-  if (all) return wcdn("purge", [], { all, ...how });
-  const files = hasSelection(typed) ? { vault, prefix, tag } : { vault: "VAULT" };
-  return wcdn("purge", [], { ...files, ...how });
+export function toCliCommand(values: PurgeForm): string {
+  const { all, ids, vault, prefix, tag, force } = toInvalidation(values);
+  const options = { force, wait: true };
+  if (ids) return wcdnWithIds("purge", ids, options);
+  if (all) return wcdn("purge", [], { all, ...options });
+  const files = hasSelection(values) ? { vault, prefix, tag } : { vault: "VAULT" };
+  return wcdn("purge", [], { ...files, ...options });
 }

@@ -29,108 +29,108 @@ interface Props {
   isOpen: boolean;
   close: () => void;
   /** Called with the change ID. */
-  made: (id: string) => void;
+  onCreated: (id: string) => void;
 }
 
-export function PurgeDialog({ isOpen, close, made }: Props) {
-  const [typed, setTyped] = useState<PurgeForm>(EMPTY_FORM);
-  const [counted, setCounted] = useState<number>();
-  const mayAll = useSession(({ key }) => hasScope(key?.scopes ?? [], "cache:purge_all"));
-  const purge = useApiMutation("purge", { outdates: ["listAudit"] });
-  const leave = () => {
-    setTyped(EMPTY_FORM);
-    setCounted(undefined);
+export function PurgeDialog({ isOpen, close, onCreated }: Props) {
+  const [values, setValues] = useState<PurgeForm>(EMPTY_FORM);
+  const [matchCount, setMatchCount] = useState<number>();
+  const canPurgeAll = useSession(({ key }) => hasScope(key?.scopes ?? [], "cache:purge_all"));
+  const purge = useApiMutation("purge", { invalidates: ["listAudit"] });
+  const handleClose = () => {
+    setValues(EMPTY_FORM);
+    setMatchCount(undefined);
     purge.reset();
     close();
   };
-  const change = (part: Partial<PurgeForm>) => {
-    setTyped({ ...typed, ...part });
-    setCounted(undefined);
+  const onChange = (part: Partial<PurgeForm>) => {
+    setValues({ ...values, ...part });
+    setMatchCount(undefined);
     purge.reset();
   };
   const count = () =>
     purge.mutate(
-      { body: { ...toInvalidation(typed), dryRun: true } },
-      { onSuccess: ({ matched }) => setCounted(matched ?? 0) },
+      { body: { ...toInvalidation(values), dryRun: true } },
+      { onSuccess: ({ matched }) => setMatchCount(matched ?? 0) },
     );
   const run = () =>
     purge.mutate(
-      { body: toInvalidation(typed) },
+      { body: toInvalidation(values) },
       {
-        onSuccess: (gives) => {
-          leave();
+        onSuccess: (response) => {
+          handleClose();
           // A dry run creates no change.
-          if ("purge" in gives && gives.purge) made(gives.purge.id);
+          if ("purge" in response && response.purge) onCreated(response.purge.id);
         },
         // Return to the form, which shows the error.
-        onError: () => setCounted(undefined),
+        onError: () => setMatchCount(undefined),
       },
     );
-  const isAll = typed.of === "all";
-  const isNothing = counted === 0 && !isAll;
-  const isAsked = counted !== undefined && !isNothing;
+  const isAll = values.type === "all";
+  const hasNoMatches = matchCount === 0 && !isAll;
+  const isConfirming = matchCount !== undefined && !hasNoMatches;
   return (
     <>
       <Dialog
-        isOpen={isOpen && !isAsked}
-        close={leave}
+        isOpen={isOpen && !isConfirming}
+        close={handleClose}
         title={form.title}
         wide
         actions={
           <>
-            <Button kind="bare" onClick={leave}>
+            <Button kind="ghost" onClick={handleClose}>
               {form.close}
             </Button>
             <Button
-              kind="main"
-              disabled={!hasSelection(typed) || purge.isPending}
-              onClick={isAll ? () => setCounted(0) : count}
+              kind="primary"
+              disabled={!hasSelection(values) || purge.isPending}
+              onClick={isAll ? () => setMatchCount(0) : count}
             >
-              {isAll ? form.next : form.count}
+              {isAll ? form.next : form.review}
             </Button>
           </>
         }
       >
         <SegmentedControl
-          label={form.of}
-          value={typed.of}
-          change={(of) => change({ of })}
-          of={[
+          label={form.type}
+          value={values.type}
+          onChange={(value) => onChange({ type: value })}
+          options={[
             ["ids", form.ids],
             ["files", form.files],
-            ...(mayAll ? ([["all", form.all]] as const) : []),
+            ...(canPurgeAll ? ([["all", form.all]] as const) : []),
           ]}
         />
-        <Fields typed={typed} change={change} />
-        <LabeledCheckbox checked={typed.force} change={(force) => change({ force })}>
+        <Fields values={values} onChange={onChange} />
+        <LabeledCheckbox checked={values.force} onCheckedChange={(force) => onChange({ force })}>
           {form.force}
         </LabeledCheckbox>
-        <CopyLine>{toCliCommand(typed)}</CopyLine>
+        <CopyLine>{toCliCommand(values)}</CopyLine>
         {purge.error && <ErrorNotice error={purge.error} title={form.failed} />}
-        {isNothing && !purge.error && <Notice>{form.nothing}</Notice>}
+        {hasNoMatches && !purge.error && <Notice>{form.noMatches}</Notice>}
       </Dialog>
       <ConfirmPurge
-        isOpen={isOpen && isAsked}
-        close={leave}
-        blobs={isAll ? undefined : counted}
+        isOpen={isOpen && isConfirming}
+        close={handleClose}
+        blobs={isAll ? undefined : matchCount}
         run={run}
         isRunning={purge.isPending}
-        line={toCliCommand(typed)}
+        command={toCliCommand(values)}
       />
     </>
   );
 }
 
 function Fields({
-  typed,
-  change,
+  values,
+  onChange,
 }: {
-  typed: PurgeForm;
-  change: (part: Partial<PurgeForm>) => void;
+  values: PurgeForm;
+  onChange: (part: Partial<PurgeForm>) => void;
 }) {
   const vaults = useApiQuery("listVaults", {}, { enabled: useCanCall("listVaults") });
-  if (typed.of === "all") return <p>{form.allNote}</p>;
-  if (typed.of === "ids") {
+  if (values.type === "all") return <p>{form.allNote}</p>;
+  if (values.type === "ids") {
     return (
       <Field label={form.idsLabel} hint={form.idsHint}>
         {(control) => (
@@ -139,8 +139,8 @@ function Fields({
             rows={6}
             spellCheck={false}
             className="font-mono text-xs"
-            value={typed.ids}
-            onChange={(event) => change({ ids: event.target.value })}
+            value={values.ids}
+            onChange={(event) => onChange({ ids: event.target.value })}
           />
         )}
       </Field>
@@ -161,8 +161,8 @@ function Fields({
               {...control}
               autoComplete="off"
               list={name === "vault" ? "purge-vaults" : undefined}
-              value={typed[name]}
-              onChange={(event) => change({ [name]: event.target.value })}
+              value={values[name]}
+              onChange={(event) => onChange({ [name]: event.target.value })}
             />
           )}
         </Field>
@@ -178,27 +178,27 @@ interface ConfirmPurgeProps {
   blobs: number | undefined;
   run: () => void;
   isRunning: boolean;
-  line: string;
+  command: string;
 }
 
-function ConfirmPurge({ isOpen, close, blobs, run, isRunning, line }: ConfirmPurgeProps) {
-  const seesNodes = useCanCall("listNodes");
-  const nodes = useApiQuery("listNodes", {}, { enabled: isOpen && seesNodes });
+function ConfirmPurge({ isOpen, close, blobs, run, isRunning, command }: ConfirmPurgeProps) {
+  const canReadNodes = useCanCall("listNodes");
+  const nodes = useApiQuery("listNodes", {}, { enabled: isOpen && canReadNodes });
   const isAll = blobs === undefined;
   return (
     <ConfirmDialog
       isOpen={isOpen}
       close={close}
-      title={isAll ? form.sureAll : form.sure(blobs)}
-      action={isAll ? form.runAll : form.run(blobs)}
-      run={run}
+      title={isAll ? form.confirmAllTitle : form.confirmTitle(blobs)}
+      confirmLabel={isAll ? form.confirmAllAction : form.confirmAction(blobs)}
+      onConfirm={run}
       isRunning={isRunning}
-      harms
-      line={line}
-      {...(isAll && { typed: form.typed })}
-      reach={[
-        [form.reachBlobs, isAll ? form.all : formatInteger(blobs)],
-        [form.reachNodes, nodes.data ? formatInteger(nodes.data.items.length) : form.everyNode],
+      isDestructive
+      command={command}
+      {...(isAll && { confirmationPhrase: form.confirmationPhrase })}
+      impact={[
+        [form.impactBlobs, isAll ? form.all : formatInteger(blobs)],
+        [form.impactNodes, nodes.data ? formatInteger(nodes.data.items.length) : form.everyNode],
       ]}
     >
       {isAll ? form.allNote : form.consequence}

@@ -7,48 +7,50 @@ import { formatInteger, micros } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { Id } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Time, Value } from "@/ui/figure";
 import { Panel } from "@/ui/panel";
 import { EmptyState, Skeleton, StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time, Value } from "@/ui/value";
 import type { PurgeSummary } from "./audit-entry";
 import { slowestUs, unappliedNodes, useReceipt } from "./receipt";
 import { words } from "./words";
 
-export type Purge = AuditEntry & { asked: PurgeSummary };
+export type Purge = AuditEntry & { purge: PurgeSummary };
 
 const COLUMNS: readonly Column<Purge>[] = [
   {
     id: "what",
-    head: words.what,
-    cell: ({ asked }) => <UntrustedText fit="lines" of={asked.what} none="–" />,
+    header: words.target,
+    cell: ({ purge }) => (
+      <UntrustedText truncate="lines" text={purge.targetLabel} placeholder="–" />
+    ),
   },
   {
     id: "id",
-    head: words.id,
-    rank: 3,
-    cell: ({ asked }) => asked.change && <Id of={asked.change} />,
+    header: words.id,
+    hidePriority: 3,
+    cell: ({ purge }) => purge.change && <Id value={purge.change} />,
   },
   {
     id: "by",
-    head: words.by,
+    header: words.requestedBy,
     width: "9rem",
-    rank: 2,
-    cell: ({ keyName }) => <UntrustedText fit="lines" of={keyName} none="–" />,
+    hidePriority: 2,
+    cell: ({ keyName }) => <UntrustedText truncate="lines" text={keyName} placeholder="–" />,
   },
-  { id: "when", head: words.when, cell: ({ at }) => <Time at={at} /> },
+  { id: "when", header: words.time, cell: ({ at }) => <Time at={at} /> },
   {
     id: "nodes",
-    head: words.nodes,
-    isFigure: true,
-    cell: ({ asked }) => <AppliedCount id={asked.change} />,
+    header: words.nodes,
+    isNumeric: true,
+    cell: ({ purge }) => <AppliedCount id={purge.change} />,
   },
   {
     id: "took",
-    head: words.took,
-    isFigure: true,
-    rank: 2,
-    cell: ({ asked }) => <PurgeDuration id={asked.change} />,
+    header: words.duration,
+    isNumeric: true,
+    hidePriority: 2,
+    cell: ({ purge }) => <PurgeDuration id={purge.change} />,
   },
 ];
 
@@ -66,13 +68,13 @@ interface Props {
 }
 
 export function PurgeList({ log, purges, open, openId }: Props) {
-  const openRow = purges?.find(({ asked }) => asked.change === openId);
+  const openRow = purges?.find(({ purge }) => purge.change === openId);
   const query = { data: purges, error: log.error, refetch: log.refetch };
   return (
     <Panel title={words.purges}>
       <StateView
         query={query}
-        what={words.thePurges}
+        resourceName={words.purgesNoun}
         empty={(all) => all.length === 0 && <NoPurges />}
       >
         {(purges) => (
@@ -80,10 +82,10 @@ export function PurgeList({ log, purges, open, openId }: Props) {
             label={words.purges}
             items={purges}
             columns={COLUMNS}
-            idOf={({ seq }) => String(seq)}
-            open={({ asked }) => asked.change && open(asked.change)}
+            getId={({ seq }) => String(seq)}
+            open={({ purge }) => purge.change && open(purge.change)}
             openId={openRow && String(openRow.seq)}
-            more={log}
+            pagination={log}
           />
         )}
       </StateView>
@@ -93,7 +95,7 @@ export function PurgeList({ log, purges, open, openId }: Props) {
 
 function NoPurges() {
   return (
-    <EmptyState icon={Eraser} title={words.none} line="wcdn purge ID --wait">
+    <EmptyState icon={Eraser} title={words.none} command="wcdn purge ID --wait">
       {words.noneDetail}
     </EmptyState>
   );
@@ -104,9 +106,9 @@ function AppliedCount({ id }: { id: string | undefined }) {
   if (!id || error) return <span className="text-muted-foreground">{words.unknown}</span>;
   if (!data) return <Skeleton className="w-10" />;
   const all = data.nodes.length;
-  const isLate = data.settled && !data.complete;
+  const isIncomplete = data.settled && !data.complete;
   return (
-    <Badge tone={isLate ? "warn" : "ok"}>
+    <Badge tone={isIncomplete ? "warn" : "ok"}>
       {formatInteger(all - unappliedNodes(data).length)}/{formatInteger(all)}
     </Badge>
   );
@@ -115,7 +117,7 @@ function AppliedCount({ id }: { id: string | undefined }) {
 function PurgeDuration({ id }: { id: string | undefined }) {
   const { data } = useReceipt(id);
   if (!data) return null;
-  if (!data.complete) return <span className="text-muted-foreground">{words.open}</span>;
+  if (!data.complete) return <span className="text-muted-foreground">{words.incomplete}</span>;
   const slowest = slowestUs(data);
-  return slowest === null ? "–" : <Value of={micros(slowest)} />;
+  return slowest === null ? "–" : <Value value={micros(slowest)} />;
 }

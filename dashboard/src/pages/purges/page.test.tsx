@@ -13,11 +13,11 @@ describe("the page of purges", () => {
   });
 
   it("counts before it purges, and shows the receipt", async () => {
-    const asked = vi.fn();
+    const requests = vi.fn();
     const change = { id: "chg_new", kind: "purge", ids: 2, by: "me" };
     const { router } = await visit("/purges", {
       purge: ({ body }) => {
-        asked(body);
+        requests(body);
         return body.dryRun ? { matched: 2 } : { matched: 2, purge: change };
       },
       getReceipt: () => ({ change, complete: false, settled: true, nodes: [] }),
@@ -26,16 +26,16 @@ describe("the page of purges", () => {
     await user.click(screen.getByRole("button", { name: "Purge cache…" }));
     await user.type(screen.getByLabelText("IDs or URLs (one per line)"), "a{Enter}b");
     await user.click(screen.getByRole("button", { name: "Review purge" }));
-    const sure = await screen.findByRole("dialog", { name: "Purge 2 blobs?" });
-    expect(asked.mock.calls).toEqual([[{ ids: ["a", "b"], dryRun: true }]]);
-    await user.click(within(sure).getByRole("button", { name: "Purge 2 blobs" }));
+    const confirmation = await screen.findByRole("dialog", { name: "Purge 2 blobs?" });
+    expect(requests.mock.calls).toEqual([[{ ids: ["a", "b"], dryRun: true }]]);
+    await user.click(within(confirmation).getByRole("button", { name: "Purge 2 blobs" }));
     await vi.waitFor(() => expect(router.state.location.search).toEqual({ id: "chg_new" }));
-    expect(asked).toHaveBeenLastCalledWith({ ids: ["a", "b"] });
+    expect(requests).toHaveBeenLastCalledWith({ ids: ["a", "b"] });
   });
 
   it("purges everything only once the words are typed", async () => {
-    const asked = vi.fn(() => ({ matched: 0 }));
-    await visit("/purges", { purge: asked });
+    const requests = vi.fn(() => ({ matched: 0 }));
+    await visit("/purges", { purge: requests });
     const user = userEvent.setup();
     await user.click(screen.getByRole("button", { name: "Purge cache…" }));
     await user.click(screen.getByRole("button", { name: "Everything" }));
@@ -46,6 +46,6 @@ describe("the page of purges", () => {
     expect(purge.disabled).toBe(true);
     await user.type(screen.getByRole("textbox"), "purge everything");
     expect(purge.disabled).toBe(false);
-    expect(asked).not.toHaveBeenCalled();
+    expect(requests).not.toHaveBeenCalled();
   });
 });

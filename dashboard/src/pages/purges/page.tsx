@@ -6,7 +6,7 @@ import { Download, Plus } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { downloadFile } from "@/ui/download";
 import { PageHeader, type PageStatus } from "@/ui/page-header";
@@ -24,26 +24,26 @@ import { words } from "./words";
 const route = getRouteApi("/purges");
 
 export function Purges() {
-  const { id: chosen } = route.useSearch();
+  const { id: selected } = route.useSearch();
   const navigate = useNavigate();
-  const [isAsking, setAsking] = useState(false);
-  const mayPurge = useCanCall("purge");
-  const log = useApiList("listAudit", { action: "purge", outcome: "done" }, { every: 30 });
+  const [isFormOpen, setFormOpen] = useState(false);
+  const canPurge = useCanCall("purge");
+  const log = useApiList("listAudit", { action: "purge", outcome: "done" }, { pollSeconds: 30 });
   const purges = useMemo(
-    () => log.items?.map((entry) => ({ ...entry, asked: parsePurgeEntry(entry) })),
+    () => log.items?.map((entry) => ({ ...entry, purge: parsePurgeEntry(entry) })),
     [log.items],
   );
-  const id = chosen ?? purges?.find(({ asked }) => asked.change)?.asked.change;
-  const entry = purges?.find(({ asked }) => asked.change === id);
+  const id = selected ?? purges?.find(({ purge }) => purge.change)?.purge.change;
+  const entry = purges?.find(({ purge }) => purge.change === id);
   const receipt = useReceipt(id);
-  const said = purgesStatus(receipt, purges?.length === 0);
+  const pageStatus = purgesStatus(receipt, purges?.length === 0);
   const open = (id: string) => void navigate({ to: "/purges", search: (all) => ({ ...all, id }) });
   const data = id === undefined ? undefined : receipt.data;
   return (
     <>
       <PageHeader
-        name={frame.pages.purges}
-        {...said}
+        name={shellWords.pages.purges}
+        {...pageStatus}
         actions={
           <>
             {data && (
@@ -51,8 +51,8 @@ export function Purges() {
                 <Download /> {words.download}
               </Button>
             )}
-            {mayPurge && (
-              <Button kind="main" onClick={() => setAsking(true)}>
+            {canPurge && (
+              <Button kind="primary" onClick={() => setFormOpen(true)}>
                 <Plus /> {words.new}
               </Button>
             )}
@@ -64,24 +64,29 @@ export function Purges() {
       ) : (
         <Columns aside={<ChangeDetails id={id} change={data?.change} entry={entry} />}>
           <Panel title={words.receipt} note={words.receiptNote} className="max-xl:order-first">
-            <StateView query={receipt} what={words.theReceipt}>
+            <StateView query={receipt} resourceName={words.receiptNoun}>
               {(receipt) => <ReceiptTable receipt={receipt} />}
             </StateView>
           </Panel>
           <PurgeList log={log} purges={purges} open={open} openId={id} />
         </Columns>
       )}
-      {mayPurge && <PurgeDialog isOpen={isAsking} close={() => setAsking(false)} made={open} />}
+      {canPurge && (
+        <PurgeDialog isOpen={isFormOpen} close={() => setFormOpen(false)} onCreated={open} />
+      )}
     </>
   );
 }
 
-function purgesStatus({ data, error }: ReturnType<typeof useReceipt>, isNone: boolean): PageStatus {
-  const { say } = words;
+function purgesStatus(
+  { data, error }: ReturnType<typeof useReceipt>,
+  isEmpty: boolean,
+): PageStatus {
+  const { statusText } = words;
   if (data) return receiptStatus(data);
   if (error instanceof ApiError && error.status === 404)
-    return { tone: "warn", sentence: say.unknown, detail: say.unknownDetail };
-  return { tone: "ok", sentence: isNone ? say.none : say.latest };
+    return { tone: "warn", summary: statusText.unknown, detail: statusText.unknownDetail };
+  return { tone: "ok", summary: isEmpty ? statusText.none : statusText.latest };
 }
 
 const receiptToBlob = (receipt: Receipt) =>

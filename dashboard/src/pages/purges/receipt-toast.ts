@@ -8,7 +8,7 @@ import { words } from "./words";
 export function useReceiptToast() {
   const navigate = useNavigate();
   return (title: string, { id }: Pick<Change, "id">) =>
-    toast.done(title, {
+    toast.success(title, {
       label: words.form.showReceipt,
       run: () => void navigate({ to: "/purges", search: { id } }),
     });

@@ -3,14 +3,14 @@ import { describe, expect, it } from "vitest";
 import { receiptStatus } from "./status";
 
 function receipt(states: string[], kind = "purge", ids = 3): Receipt {
-  const nodes = states.map((state, at): NodeReceipt => {
-    const answered = state === "applied" && { appliedAfterUs: (at + 1) * 31_000 };
-    return { node: `eu-west-${at + 1}`, region: "eu-west", state, ...answered };
+  const nodes = states.map((state, index): NodeReceipt => {
+    const responded = state === "applied" && { appliedAfterUs: (index + 1) * 31_000 };
+    return { node: `eu-west-${index + 1}`, region: "eu-west", state, ...responded };
   });
   return {
     change: { id: "chg_1", kind, ids, by: "ci-deploy" },
     nodes,
-    complete: nodes.length > 0 && states.every((it) => it === "applied"),
+    complete: nodes.length > 0 && states.every((value) => value === "applied"),
     settled: !states.includes("pending"),
   };
 }
@@ -19,30 +19,30 @@ describe("the sentence of a receipt", () => {
   it("says how long the slowest node took", () => {
     expect(receiptStatus(receipt(["applied", "applied"]))).toEqual({
       tone: "ok",
-      sentence: "3 blobs purged on 2 of 2 nodes in 62 ms",
+      summary: "3 blobs purged on 2 of 2 nodes in 62 ms",
       detail: "A purge does not clear browser caches.",
     });
-    expect(receiptStatus(receipt(["applied"], "purge", 0)).sentence).toMatch(
+    expect(receiptStatus(receipt(["applied"], "purge", 0)).summary).toMatch(
       /^Everything purged on 1 of 1 node/,
     );
   });
 
   it("does not warn of nodes that may still answer", () => {
-    const said = receiptStatus(receipt(["applied", "pending"]));
-    expect(said).toMatchObject({
+    const pageStatus = receiptStatus(receipt(["applied", "pending"]));
+    expect(pageStatus).toMatchObject({
       tone: "ok",
-      sentence: "3 blobs purged on 1 of 2 nodes, waiting for 1 node",
+      summary: "3 blobs purged on 1 of 2 nodes, waiting for 1 node",
     });
   });
 
   it("names who has not answered, and what that means to viewers", () => {
-    const said = receiptStatus(receipt(["applied", "unconfirmed"], "purge", 1));
-    expect(said).toEqual({
+    const pageStatus = receiptStatus(receipt(["applied", "unconfirmed"], "purge", 1));
+    expect(pageStatus).toEqual({
       tone: "warn",
-      sentence: "1 blob purged on 1 of 2 nodes, no response from eu-west-2",
+      summary: "1 blob purged on 1 of 2 nodes, no response from eu-west-2",
       detail: "Nodes that have not responded may still serve the purged content.",
     });
-    expect(receiptStatus(receipt(["lost", "lost", "lost", "applied"])).sentence).toContain(
+    expect(receiptStatus(receipt(["lost", "lost", "lost", "applied"])).summary).toContain(
       "no response from eu-west-1, eu-west-2 and 1 other",
     );
     expect(receiptStatus(receipt(["applied", "fenced"])).detail).toContain(
@@ -55,10 +55,10 @@ describe("the sentence of a receipt", () => {
   });
 
   it("is about any change", () => {
-    expect(receiptStatus(receipt(["applied", "applied"], "block", 1)).sentence).toMatch(
+    expect(receiptStatus(receipt(["applied", "applied"], "block", 1)).summary).toMatch(
       /^1 blob blocked on/,
     );
-    expect(receiptStatus(receipt(["applied", "applied"], "origins", 0)).sentence).toMatch(
+    expect(receiptStatus(receipt(["applied", "applied"], "origins", 0)).summary).toMatch(
       /^Change applied on/,
     );
   });

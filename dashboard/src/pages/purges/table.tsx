@@ -7,25 +7,25 @@ import { useMemo } from "react";
 import { formatInteger, formatQuantity, micros } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Value } from "@/ui/figure";
 import { PanelFoot } from "@/ui/panel";
+import { Value } from "@/ui/value";
 import { hasApplied, slowestUs } from "./receipt";
 import { words } from "./words";
 
 export function ReceiptTable({ receipt }: { receipt: Receipt }) {
-  const most = axisMaximum(slowestUs(receipt) ?? 0);
+  const axisMax = axisMaximum(slowestUs(receipt) ?? 0);
   const hasOutcome = receipt.nodes.some(({ outcome }) => outcome);
-  const columns = useMemo(() => columnsFor(most, hasOutcome), [most, hasOutcome]);
+  const columns = useMemo(() => columnsFor(axisMax, hasOutcome), [axisMax, hasOutcome]);
   return (
     <>
       <DataTable
         label={words.receipt}
         items={receipt.nodes}
         columns={columns}
-        idOf={({ node }) => node}
-        isUrgent={isUnresponsive}
+        getId={({ node }) => node}
+        needsAttention={isUnresponsive}
       />
-      {hasOutcome && <PanelFoot>{words.filesMarked}</PanelFoot>}
+      {hasOutcome && <PanelFoot>{words.receiptFooter}</PanelFoot>}
     </>
   );
 }
@@ -33,7 +33,7 @@ export function ReceiptTable({ receipt }: { receipt: Receipt }) {
 /** Rounds microseconds up to an axis maximum. For example, 203 ms is shown on a 250 ms axis. */
 export function axisMaximum(us: number): number {
   const power = 10 ** Math.floor(Math.log10(Math.max(1, us)));
-  const step = [1, 1.5, 2, 2.5, 3, 4, 5, 6, 8, 10].find((it) => it * power >= us) ?? 10;
+  const step = [1, 1.5, 2, 2.5, 3, 4, 5, 6, 8, 10].find((item) => item * power >= us) ?? 10;
   return step * power;
 }
 
@@ -41,12 +41,12 @@ function isUnresponsive(node: NodeReceipt): boolean {
   return !hasApplied(node) && node.state !== "pending";
 }
 
-function columnsFor(most: number, hasOutcome: boolean): readonly Column<NodeReceipt>[] {
+function columnsFor(axisMax: number, hasOutcome: boolean): readonly Column<NodeReceipt>[] {
   const columns: Column<NodeReceipt>[] = [
     {
       id: "node",
-      head: words.node,
-      sort: ({ node }) => node,
+      header: words.node,
+      sortKey: ({ node }) => node,
       cell: ({ node }) => (
         <Link to="/nodes" search={{ node }} className="link font-medium whitespace-nowrap">
           {node}
@@ -55,17 +55,17 @@ function columnsFor(most: number, hasOutcome: boolean): readonly Column<NodeRece
     },
     {
       id: "track",
-      head: words.until(formatQuantity(micros(most))),
-      rank: 2,
+      header: words.axisRange(formatQuantity(micros(axisMax))),
+      hidePriority: 2,
       width: "32%",
-      cell: (node) => <LatencyTrack of={node} most={most} />,
+      cell: (node) => <LatencyTrack node={node} axisMax={axisMax} />,
     },
     {
       id: "after",
-      head: words.after,
-      isFigure: true,
-      sort: ({ appliedAfterUs }) => appliedAfterUs ?? Number.MAX_SAFE_INTEGER,
-      cell: (node) => <AppliedAfter of={node} />,
+      header: words.appliedAfter,
+      isNumeric: true,
+      sortKey: ({ appliedAfterUs }) => appliedAfterUs ?? Number.MAX_SAFE_INTEGER,
+      cell: (node) => <AppliedAfter node={node} />,
     },
   ];
   if (!hasOutcome) return columns;
@@ -73,27 +73,27 @@ function columnsFor(most: number, hasOutcome: boolean): readonly Column<NodeRece
     ...columns,
     {
       id: "memory",
-      head: words.memory,
-      isFigure: true,
-      rank: 3,
+      header: words.memory,
+      isNumeric: true,
+      hidePriority: 3,
       cell: ({ outcome }) => (outcome ? formatInteger(outcome.memoryRemoved) : "–"),
     },
     {
       id: "redis",
-      head: words.redis,
-      isFigure: true,
-      rank: 3,
+      header: words.redis,
+      isNumeric: true,
+      hidePriority: 3,
       cell: ({ outcome }) => {
         if (outcome?.redis === "unreachable") return <Badge tone="warn">{words.unreachable}</Badge>;
         return outcome ? formatInteger(outcome.redisRemoved) : "–";
       },
     },
-    { id: "again", head: words.again, cell: ReadBack },
+    { id: "again", header: words.recheck, cell: ReadBack },
   ];
 }
 
 /** Plots a node's response time on an axis that all nodes share. */
-function LatencyTrack({ of: node, most }: { of: NodeReceipt; most: number }) {
+function LatencyTrack({ node, axisMax }: { node: NodeReceipt; axisMax: number }) {
   if (isUnresponsive(node)) {
     return (
       <span className="hatched flex h-5 items-center overflow-hidden border-l-2 border-warn-line pl-2 text-xs whitespace-nowrap text-warn">
@@ -108,19 +108,19 @@ function LatencyTrack({ of: node, most }: { of: NodeReceipt; most: number }) {
       {typeof appliedAfterUs === "number" && (
         <span
           className="absolute top-1.5 size-2 -translate-x-1/2 rounded-[50%] bg-chart-1"
-          style={{ left: `${(appliedAfterUs / most) * 100}%` }}
+          style={{ left: `${(appliedAfterUs / axisMax) * 100}%` }}
         />
       )}
     </span>
   );
 }
 
-function AppliedAfter({ of: node }: { of: NodeReceipt }) {
+function AppliedAfter({ node }: { node: NodeReceipt }) {
   const name = words.states[node.state] ?? node.state;
   if (isUnresponsive(node)) return <Badge tone="warn">{name}</Badge>;
   if (!hasApplied(node)) return <Badge icon={CircleDashed}>{name}</Badge>;
   if (typeof node.appliedAfterUs !== "number") return name;
-  return <Value of={micros(node.appliedAfterUs)} />;
+  return <Value value={micros(node.appliedAfterUs)} />;
 }
 
 function ReadBack({ outcome }: NodeReceipt) {

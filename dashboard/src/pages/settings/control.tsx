@@ -14,15 +14,19 @@ import { words } from "./words";
 const { control } = words;
 
 export function ControlPlane() {
-  const health = useApiQuery("health", {}, { every: 10 });
-  const status = useApiQuery("getStatus", {}, { every: 10, enabled: useCanCall("getStatus") });
+  const health = useApiQuery("health", {}, { pollSeconds: 10 });
+  const status = useApiQuery(
+    "getStatus",
+    {},
+    { pollSeconds: 10, enabled: useCanCall("getStatus") },
+  );
   return (
     <Panel title={control.title}>
       <PanelBody>
-        <StateView query={health} what={control.theState}>
+        <StateView query={health} resourceName={control.stateNoun}>
           {({ version, status: state }) => (
             <DescriptionList
-              of={[
+              items={[
                 [control.version, version],
                 [control.state, badge(state)],
                 ...(status.data ? statusRows(status.data) : []),
@@ -41,14 +45,14 @@ export function ControlPlane() {
 }
 
 function badge(state: string): ReactNode {
-  const told = control.states[state as keyof typeof control.states] ?? state;
-  return <Badge tone={state === "serving" ? "ok" : "warn"}>{told}</Badge>;
+  const text = control.states[state as keyof typeof control.states] ?? state;
+  return <Badge tone={state === "serving" ? "ok" : "warn"}>{text}</Badge>;
 }
 
 /** Returns the rows that only a key with permission to read nodes can see. */
 function statusRows(status: Status): [string, ReactNode][] {
   const { nodesLive, head, floorSeq, checksByProof, checksById } = status;
-  const checks = control.ofChecks(
+  const checks = control.checksSummary(
     formatQuantity(count(checksByProof)),
     formatQuantity(count(checksById)),
   );
@@ -66,8 +70,8 @@ function committee({ committee }: Status): ReactNode {
   const { epoch, nodes, leftOut, problem } = committee;
   return (
     <>
-      {control.ofCommittee(epoch, nodes)}
-      {leftOut > 0 && control.leftOut(leftOut)}
+      {control.committeeSummary(epoch, nodes)}
+      {leftOut > 0 && control.excluded(leftOut)}
       {problem && (
         <Badge tone="warn" className="whitespace-normal">
           {problem}

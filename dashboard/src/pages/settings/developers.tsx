@@ -9,38 +9,45 @@ import { SegmentedControl } from "@/ui/segments";
 import { example, LANGUAGES, type Language, type Task } from "./examples";
 import { words } from "./words";
 
-const { developers } = words;
+const { examples: examplesText } = words;
 
 export function ApiExamples() {
   const [language, setLanguage] = useState<Language>("curl");
-  const [chosen, setTask] = useState<Task>();
+  const [selected, setTask] = useState<Task>();
   const [key, setKey] = useState<string>();
-  const may = {
+  const canCall = {
     nodes: useCanCall("listNodes"),
     purge: useCanCall("purgeOne"),
     upload: useCanCall("uploadFiles"),
   };
-  const tasks = (Object.entries(developers.tasks) as [Task, string][]).filter(([it]) => may[it]);
-  const task = chosen ?? tasks[0]?.[0];
+  const tasks = (Object.entries(examplesText.tasks) as [Task, string][]).filter(
+    ([it]) => canCall[it],
+  );
+  const task = selected ?? tasks[0]?.[0];
   if (!task) return null;
   const text = example(language, task, location.origin, key);
   return (
     <Panel
-      title={developers.title}
+      title={examplesText.title}
       aside={
         <SegmentedControl
-          label={developers.language}
+          label={examplesText.language}
           value={language}
-          change={setLanguage}
-          of={LANGUAGES}
+          onChange={setLanguage}
+          options={LANGUAGES}
         />
       }
     >
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <div className="flex flex-wrap items-center justify-between gap-2">
-          <SegmentedControl label={developers.task} value={task} change={setTask} of={tasks} />
+          <SegmentedControl
+            label={examplesText.task}
+            value={task}
+            onChange={setTask}
+            options={tasks}
+          />
           <Button onClick={() => setKey(key ? undefined : storedKey())}>
-            {key ? developers.hide : developers.fill}
+            {key ? examplesText.hide : examplesText.insertKey}
           </Button>
         </div>
         <div className="relative rounded-sm bg-muted">
@@ -53,12 +60,12 @@ export function ApiExamples() {
           </pre>
           <CopyButton
             text={text}
-            label={developers.copy}
+            label={examplesText.copy}
             className="absolute top-2 right-1 bg-muted"
           />
         </div>
       </PanelBody>
-      <PanelFoot>{key ? developers.filled : developers.variable}</PanelFoot>
+      <PanelFoot>{key ? examplesText.keyWarning : examplesText.variable}</PanelFoot>
     </Panel>
   );
 }

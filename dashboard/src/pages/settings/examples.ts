@@ -18,11 +18,11 @@ export function example(language: Language, task: Task, url: string, key?: strin
 
 function curl(task: Task, url: string, key?: string): string {
   const header = key ? `'X-API-Key: ${key}'` : '"X-API-Key: $WCDN_API_KEY"';
-  const begun = `curl -H ${header}`;
+  const prefix = `curl -H ${header}`;
   const calls = {
-    nodes: `${begun} ${url}/api/v1/nodes`,
-    purge: `${begun} -X DELETE ${url}/api/v1/cache/${BLOB}`,
-    upload: `${begun} -F vault=photos -F file=@cat.jpg \\\n  ${url}/api/v1/files`,
+    nodes: `${prefix} ${url}/api/v1/nodes`,
+    purge: `${prefix} -X DELETE ${url}/api/v1/cache/${BLOB}`,
+    upload: `${prefix} -F vault=photos -F file=@cat.jpg \\\n  ${url}/api/v1/files`,
   };
   return calls[task];
 }
@@ -37,9 +37,9 @@ body.set("vault", "photos");
 body.set("file", new Blob([await readFile("cat.jpg")]), "cat.jpg");
 await wcdn.call("uploadFiles", { body });`,
   };
-  const reads = task === "upload" ? 'import { readFile } from "node:fs/promises";\n' : "";
+  const fsImport = task === "upload" ? 'import { readFile } from "node:fs/promises";\n' : "";
   const text = key ? JSON.stringify(key) : "process.env.WCDN_API_KEY";
-  return `${reads}import { Client } from "@wcdn/client";
+  return `${fsImport}import { Client } from "@wcdn/client";
 
 const wcdn = new Client({ url: "${url}", key: ${text} });
 ${calls[task]}`;

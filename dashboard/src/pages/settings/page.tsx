@@ -3,7 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
 import { KeyProperties } from "@/pages/keys/properties";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Columns, Panel, PanelBody, PanelFoot } from "@/ui/panel";
@@ -15,17 +15,17 @@ import { words } from "./words";
 
 export function Settings() {
   const key = useSession((session) => session.key);
-  const seesKeys = useCanCall("getKey");
+  const canReadKeys = useCanCall("getKey");
   if (!key) return null;
-  const { tone, sentence, detail } = settingsStatus(key);
+  const { tone, summary, detail } = settingsStatus(key);
   return (
     <>
       <PageHeader
-        name={frame.pages.settings}
+        name={shellWords.pages.settings}
         tone={tone}
-        sentence={sentence}
+        summary={summary}
         detail={detail}
-        actions={<Button onClick={signOutAllTabs}>{words.key.forget}</Button>}
+        actions={<Button onClick={signOutAllTabs}>{words.key.signOut}</Button>}
       />
       <Columns
         aside={
@@ -37,9 +37,9 @@ export function Settings() {
       >
         <Panel title={words.key.title}>
           <PanelBody>
-            <KeyProperties of={key} />
+            <KeyProperties apiKey={key} />
           </PanelBody>
-          {seesKeys && (
+          {canReadKeys && (
             <PanelFoot>
               <Link to="/keys" search={{ id: key.id }} className="link">
                 {words.key.details}

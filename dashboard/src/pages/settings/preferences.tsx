@@ -8,9 +8,9 @@ import { Panel, PanelBody } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { words } from "./words";
 
-const { shown } = words;
+const { preferences: preferencesText } = words;
 
-type Theme = keyof typeof shown.themes;
+type Theme = keyof typeof preferencesText.themes;
 
 export function Preferences() {
   const [theme, setTheme] = useState<Theme>(chosenTheme() ?? "system");
@@ -20,30 +20,30 @@ export function Preferences() {
     setTheme(next);
   };
   return (
-    <Panel title={shown.title} note={shown.note}>
+    <Panel title={preferencesText.title} note={preferencesText.note}>
       <PanelBody>
         <DescriptionList
-          of={[
+          items={[
             [
-              shown.theme,
+              preferencesText.theme,
               <SegmentedControl
                 key="theme"
-                label={shown.theme}
+                label={preferencesText.theme}
                 value={theme}
-                change={choose}
-                of={Object.entries(shown.themes) as [Theme, string][]}
+                onChange={choose}
+                options={Object.entries(preferencesText.themes) as [Theme, string][]}
               />,
             ],
             [
-              shown.zone,
+              preferencesText.zone,
               <SegmentedControl
                 key="zone"
-                label={shown.zone}
+                label={preferencesText.zone}
                 value={zone}
-                change={setTimeZone}
-                of={[
-                  ["utc", shown.zones.utc],
-                  ["local", `${shown.zones.local} (${zoneName("local")})`],
+                onChange={setTimeZone}
+                options={[
+                  ["utc", preferencesText.zones.utc],
+                  ["local", `${preferencesText.zones.local} (${zoneName("local")})`],
                 ]}
               />,
             ],
@@ -58,7 +58,7 @@ export function Preferences() {
 function CurrentTime() {
   return (
     <span className="text-muted-foreground">
-      {shown.now(`${formatTimestamp(new Date())} ${zoneName()}`)}
+      {preferencesText.now(`${formatTimestamp(new Date())} ${zoneName()}`)}
     </span>
   );
 }

@@ -19,10 +19,10 @@ describe("the sentence of settings", () => {
   it("says as whom you are here, and what ends soon", () => {
     expect(settingsStatus(key, NOW)).toMatchObject({
       tone: "ok",
-      sentence: "Signed in as ops with full access",
+      summary: "Signed in as ops with full access",
     });
     const scopes = ["pins:read", "pins:write"];
-    expect(settingsStatus({ ...key, scopes }, NOW).sentence).toBe("Signed in as ops with 1 scope");
+    expect(settingsStatus({ ...key, scopes }, NOW).summary).toBe("Signed in as ops with 1 scope");
     const expiresAt = "2026-12-24T03:12:00Z";
     expect(settingsStatus({ ...key, expiresAt }, NOW).detail).toBe(
       "Your API key expires in 2 days.",

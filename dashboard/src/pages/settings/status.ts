@@ -10,18 +10,21 @@ import { words } from "./words";
 /** How long before expiry or rotation the status line mentions it, in milliseconds. */
 const EXPIRY_WARNING_MS = 14 * 86_400_000;
 
-const { say } = words;
+const { statusText } = words;
 
 export function settingsStatus(key: Key, now = Date.now()) {
   const name = inlineName(key.name);
-  const sentence = key.scopes.includes("*")
-    ? say.all(name)
-    : say.some(name, minimalScopes(key.scopes).length);
-  const ends = Date.parse(key.expiresAt ?? "") - now;
-  const due = Date.parse(key.rotateAt ?? "") - now;
-  const said = (tone: Tone, detail?: string) => ({ tone, sentence, detail });
-  if (ends < EXPIRY_WARNING_MS) return said("warn", say.ends(formatDuration(ends)));
-  if (due <= 0) return said("warn", say.late(formatDuration(-due)));
-  if (due < EXPIRY_WARNING_MS) return said("ok", say.rotate(formatDuration(due)));
-  return said("ok");
+  const summary = key.scopes.includes("*")
+    ? statusText.fullAccess(name)
+    : statusText.scopedAccess(name, minimalScopes(key.scopes).length);
+  const expiresInMs = Date.parse(key.expiresAt ?? "") - now;
+  const rotationDueInMs = Date.parse(key.rotateAt ?? "") - now;
+  const withDetail = (tone: Tone, detail?: string) => ({ tone, summary, detail });
+  if (expiresInMs < EXPIRY_WARNING_MS)
+    return withDetail("warn", statusText.expires(formatDuration(expiresInMs)));
+  if (rotationDueInMs <= 0)
+    return withDetail("warn", statusText.rotationOverdue(formatDuration(-rotationDueInMs)));
+  if (rotationDueInMs < EXPIRY_WARNING_MS)
+    return withDetail("ok", statusText.rotate(formatDuration(rotationDueInMs)));
+  return withDetail("ok");
 }

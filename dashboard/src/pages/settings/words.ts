@@ -4,7 +4,7 @@ import { plural, translated } from "@/format/words";
 
 export const words = translated({
   en: {
-    shown: {
+    preferences: {
       title: "Preferences",
       note: "saved in this browser",
       theme: "Theme",
@@ -15,13 +15,13 @@ export const words = translated({
     },
     key: {
       title: "Your API key",
-      may: "Scopes",
+      scopes: "Scopes",
       details: "Manage API key",
-      forget: "Sign out",
+      signOut: "Sign out",
     },
     control: {
       title: "Control plane",
-      theState: "the control plane's status",
+      stateNoun: "the control plane's status",
       version: "Version",
       state: "Status",
       states: { serving: "serving", draining: "draining" },
@@ -29,34 +29,34 @@ export const words = translated({
       head: "Event log head",
       floor: "Events retained from",
       committee: "Walrus committee",
-      ofCommittee: (epoch: number, nodes: number) => `Epoch ${epoch}, ${nodes} storage nodes`,
-      leftOut: (nodes: number) => `, ${nodes} excluded`,
+      committeeSummary: (epoch: number, nodes: number) => `Epoch ${epoch}, ${nodes} storage nodes`,
+      excluded: (nodes: number) => `, ${nodes} excluded`,
       noCommittee:
         "Not loaded. Edges verify each blob by hashing its content and comparing the result with its ID.",
       checks: "Blobs verified",
-      ofChecks: (proofs: string, ids: string) =>
+      checksSummary: (proofs: string, ids: string) =>
         `${proofs} verified with checksums from Walrus storage nodes, ${ids} by hashing the whole blob`,
       docs: "API documentation",
     },
-    developers: {
+    examples: {
       title: "API examples",
       language: "Language",
       task: "Example",
       tasks: { nodes: "List nodes", purge: "Purge a blob", upload: "Upload a file" },
-      fill: "Insert my API key",
-      filled:
+      insertKey: "Insert my API key",
+      keyWarning:
         "This example contains your API key. Anyone who sees your API key gets the same access as you.",
       hide: "Hide my API key",
       variable: "This example reads your API key from the WCDN_API_KEY environment variable.",
       copy: "Copy example",
     },
-    say: {
-      all: (name: string) => `Signed in as ${name} with full access`,
-      some: (name: string, count: number) =>
+    statusText: {
+      fullAccess: (name: string) => `Signed in as ${name} with full access`,
+      scopedAccess: (name: string, count: number) =>
         `Signed in as ${name} with ${plural(count, "# scope", "# scopes")}`,
-      ends: (span: string) => `Your API key expires in ${span}.`,
-      rotate: (span: string) => `Your API key is due for rotation in ${span}.`,
-      late: (span: string) => `Your API key was due for rotation ${span} ago.`,
+      expires: (duration: string) => `Your API key expires in ${duration}.`,
+      rotate: (duration: string) => `Your API key is due for rotation in ${duration}.`,
+      rotationOverdue: (duration: string) => `Your API key was due for rotation ${duration} ago.`,
     },
   },
 });

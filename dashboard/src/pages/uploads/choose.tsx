@@ -8,13 +8,13 @@ import type { SelectedFile } from "./queue";
 interface Props {
   choose: (files: SelectedFile[]) => void;
   /** Whether to pick a whole folder, several files or one file. */
-  what: "folder" | "files" | "file";
-  kind?: "main" | "plain";
+  pickerType: "folder" | "files" | "file";
+  kind?: "primary" | "default";
   disabled?: boolean;
   children: ReactNode;
 }
 
-export function ChooseButton({ choose, what, kind = "plain", disabled, children }: Props) {
+export function ChooseButton({ choose, pickerType, kind = "default", disabled, children }: Props) {
   const input = useRef<HTMLInputElement>(null);
   return (
     <>
@@ -25,9 +25,9 @@ export function ChooseButton({ choose, what, kind = "plain", disabled, children 
         ref={input}
         type="file"
         hidden
-        data-choose={what}
-        multiple={what !== "file"}
-        {...(what === "folder" && { webkitdirectory: "" })}
+        data-choose={pickerType}
+        multiple={pickerType !== "file"}
+        {...(pickerType === "folder" && { webkitdirectory: "" })}
         onChange={({ target }) => {
           choose(filesFromInput(target.files));
           // Reset the input, so that the same file can be chosen again.

@@ -13,37 +13,39 @@ import { words } from "./words";
 
 interface Props {
   files: readonly Stored[];
-  isBare?: boolean;
+  isGhost?: boolean;
   /** The button's label. */
   children: ReactNode;
 }
 
-export function CopyLinks({ files, isBare = false, children }: Props) {
+export function CopyLinks({ files, isGhost = false, children }: Props) {
   const [isSigning, setSigning] = useState(false);
   const { region } = useView();
   const isPublic = files.every(useIsPublic());
   const named = files.filter(({ trashedAt }) => !trashedAt);
-  const maySign = useCanCall("createLink") && named.length > 0;
+  const canSign = useCanCall("createLink") && named.length > 0;
   const byName = named.flatMap(({ urlsByName }) => urlForRegion(urlsByName, region) ?? []);
   const byId = files.flatMap(({ urls }) => urlForRegion(urls, region) ?? []);
   if (byName.length === 0 && byId.length === 0) return null;
   const trigger = (
-    <Button {...(isBare && { kind: "bare" as const })}>
+    <Button {...(isGhost && { kind: "ghost" as const })}>
       <LinkIcon /> {children}
     </Button>
   );
   return (
     <>
       <Menu trigger={trigger}>
-        {!isPublic && maySign && <MenuItem run={() => setSigning(true)}>{words.signed}</MenuItem>}
+        {!isPublic && canSign && (
+          <MenuItem onSelect={() => setSigning(true)}>{words.signed}</MenuItem>
+        )}
         {byName.length > 0 && (
-          <MenuItem run={() => copyLinks(byName)}>
-            {isPublic ? words.byName : words.byNameClosed}
+          <MenuItem onSelect={() => copyLinks(byName)}>
+            {isPublic ? words.byName : words.byNameRestricted}
           </MenuItem>
         )}
         {byId.length > 0 && (
-          <MenuItem run={() => copyLinks(byId)}>
-            {isPublic ? words.byId : words.byIdClosed}
+          <MenuItem onSelect={() => copyLinks(byId)}>
+            {isPublic ? words.byId : words.byIdRestricted}
           </MenuItem>
         )}
       </Menu>

@@ -12,74 +12,100 @@ export interface UploadDescription {
   title: string;
   detail?: string | undefined;
   /** Progress of the upload, store and serve stages, each from 0 to 1. */
-  way: readonly [sent: number, stored: number, served: number];
+  stages: readonly [sent: number, stored: number, served: number];
   isBusy?: boolean;
 }
 
-const { told } = words;
+const { stateText } = words;
 
 export function describeUpload(upload: Upload): UploadDescription {
   const { state, size, sent, problem } = upload;
   if (state === "sent") return describeSentUpload(upload);
   const part = size > 0 ? sent / size : 0;
-  const way = [part, 0, 0] as const;
-  const share = `${Math.floor(part * 100)} %`;
+  const stages = [part, 0, 0] as const;
+  const percentText = `${Math.floor(part * 100)} %`;
   switch (state) {
     case "waiting":
-      return { tone: "ok", title: told.waiting, way };
+      return { tone: "ok", title: stateText.waiting, stages };
     case "sending": {
       const left = secondsLeft([upload]);
-      const pace =
-        left && told.pace(formatQuantity(bytes(upload.perSecond)), formatDuration(left * 1_000));
+      const speedText =
+        left &&
+        stateText.speed(formatQuantity(bytes(upload.perSecond)), formatDuration(left * 1_000));
       return {
         tone: "ok",
-        title: told.sending(share),
-        detail: pace || undefined,
-        way,
+        title: stateText.sending(percentText),
+        detail: speedText || undefined,
+        stages,
         isBusy: true,
       };
     }
     case "paused":
-      return { tone: "ok", title: told.paused(share), way };
+      return { tone: "ok", title: stateText.paused(percentText), stages };
     case "lost":
-      return { tone: "warn", title: told.lost, detail: told.lostDetail(share), way };
+      return {
+        tone: "warn",
+        title: stateText.lost,
+        detail: stateText.lostDetail(percentText),
+        stages,
+      };
     case "refused":
-      return { tone: "bad", title: told.refused, detail: problem, way };
+      return { tone: "bad", title: stateText.rejected, detail: problem, stages };
     case "broken":
-      return { tone: "bad", title: told.broken, detail: problem || told.brokenDetail, way };
+      return {
+        tone: "bad",
+        title: stateText.connectionLost,
+        detail: problem || stateText.connectionLostDetail,
+        stages,
+      };
   }
 }
 
 /** Describes a fully sent upload, from the file status that the control plane reports. */
 function describeSentUpload({ file }: Upload): UploadDescription {
   if (file && isStalled(file)) {
-    return { tone: "warn", title: told.heldUp, detail: describeStoreProblem(file), way: [1, 0, 0] };
+    return {
+      tone: "warn",
+      title: stateText.stalled,
+      detail: describeStoreProblem(file),
+      stages: [1, 0, 0],
+    };
   }
   if (!file || file.status === "received") {
-    const detail = (file && describeStoreProblem(file)) || told.receivedDetail;
-    return { tone: "ok", title: told.received, detail, way: [1, 0, 0], isBusy: true };
+    const detail = (file && describeStoreProblem(file)) || stateText.receivedDetail;
+    return { tone: "ok", title: stateText.received, detail, stages: [1, 0, 0], isBusy: true };
   }
   const detail = file.problem ?? undefined;
   if (file.status === "storing") {
-    return { tone: "ok", title: told.storing, detail, way: [1, 0.5, 0], isBusy: true };
+    return { tone: "ok", title: stateText.storing, detail, stages: [1, 0.5, 0], isBusy: true };
   }
   if (file.status === "failed") {
-    return { tone: "bad", title: told.failed, detail: describeStoreProblem(file), way: [1, 0, 0] };
+    return {
+      tone: "bad",
+      title: stateText.failed,
+      detail: describeStoreProblem(file),
+      stages: [1, 0, 0],
+    };
   }
   if (file.status === "expired") {
-    return { tone: "bad", title: told.expired, detail: told.expiredDetail, way: [1, 0, 0] };
+    return {
+      tone: "bad",
+      title: stateText.expired,
+      detail: stateText.expiredDetail,
+      stages: [1, 0, 0],
+    };
   }
-  const { all, there } = regionsOf(file);
-  if (all.length === 0) return { tone: "warn", title: told.nowhere, way: [1, 1, 0] };
-  if (there.length === all.length) {
-    return { tone: "ok", title: told.served(all.length), way: [1, 1, 1] };
+  const { all, servedRegions } = regionsOf(file);
+  if (all.length === 0) return { tone: "warn", title: stateText.noRegions, stages: [1, 1, 0] };
+  if (servedRegions.length === all.length) {
+    return { tone: "ok", title: stateText.served(all.length), stages: [1, 1, 1] };
   }
-  const missing = all.filter((region) => !there.includes(region)).join(", ");
+  const missing = all.filter((region) => !servedRegions.includes(region)).join(", ");
   return {
     tone: "ok",
-    title: told.certified(there.length, all.length),
-    detail: told.fetching(missing),
-    way: [1, 1, there.length / all.length],
+    title: stateText.certified(servedRegions.length, all.length),
+    detail: stateText.fetching(missing),
+    stages: [1, 1, servedRegions.length / all.length],
     isBusy: true,
   };
 }
@@ -90,8 +116,11 @@ export function describeStoreProblem(
   now = new Date(),
 ): string {
   if (!problem) return "";
-  if (status === "failed") return told.reason(problem, told.givenUp);
+  if (status === "failed") return stateText.reason(problem, stateText.retriesExhausted);
   if (!nextTryAt) return problem;
-  const at = new Date(nextTryAt);
-  return told.reason(problem, at > now ? told.again(formatRelative(at, now)) : told.againNow);
+  const date = new Date(nextTryAt);
+  return stateText.reason(
+    problem,
+    date > now ? stateText.nextRetry(formatRelative(date, now)) : stateText.retryingNow,
+  );
 }

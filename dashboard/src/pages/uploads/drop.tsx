@@ -9,13 +9,13 @@ import { words } from "./words";
 interface Props {
   /** The destination vault, or undefined if none is selected yet. */
   vault: string | undefined;
-  take: (files: SelectedFile[]) => void;
+  onFiles: (files: SelectedFile[]) => void;
 }
 
-export function DropAnywhere({ vault, take }: Props) {
-  const [isOver, setOver] = useState(false);
-  const latest = useRef({ vault, take });
-  latest.current = { vault, take };
+export function DropAnywhere({ vault, onFiles }: Props) {
+  const [isDraggingOver, setDraggingOver] = useState(false);
+  const latest = useRef({ vault, onFiles });
+  latest.current = { vault, onFiles };
   useEffect(() => {
     const stop = new AbortController();
     const listen = (name: "dragover" | "dragleave" | "drop", run: (event: DragEvent) => void) =>
@@ -23,26 +23,26 @@ export function DropAnywhere({ vault, take }: Props) {
     listen("dragover", (event) => {
       if (!event.dataTransfer?.types.includes("Files")) return;
       event.preventDefault();
-      setOver(true);
+      setDraggingOver(true);
     });
     // `relatedTarget` is null when the drag leaves the window.
-    listen("dragleave", (event) => event.relatedTarget === null && setOver(false));
+    listen("dragleave", (event) => event.relatedTarget === null && setDraggingOver(false));
     listen("drop", (event) => {
       if (!event.dataTransfer?.types.includes("Files")) return;
       event.preventDefault();
-      setOver(false);
+      setDraggingOver(false);
       if (latest.current.vault === undefined) return;
-      filesFromDrop(event.dataTransfer).then(latest.current.take, (error) =>
-        toast.failed(words.unread, error),
+      filesFromDrop(event.dataTransfer).then(latest.current.onFiles, (error) =>
+        toast.error(words.readFailed, error),
       );
     });
     return () => stop.abort();
   }, []);
-  if (!isOver) return null;
+  if (!isDraggingOver) return null;
   return (
     <div className="pointer-events-none fixed inset-2 z-30 grid place-items-center rounded-lg border-2 border-dashed border-primary bg-accent/90 text-xl font-semibold">
       <span className="max-w-[80vw] break-words">
-        {vault === undefined ? words.dropNowhere : words.dropHere(vault)}
+        {vault === undefined ? words.dropNeedsVault : words.dropHere(vault)}
       </span>
     </div>
   );

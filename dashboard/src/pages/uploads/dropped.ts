@@ -10,7 +10,9 @@ export function filesFromInput(files: FileList | null): SelectedFile[] {
 /** Returns the dropped files, descending into folders recursively. */
 export async function filesFromDrop({ items, files }: DataTransfer): Promise<SelectedFile[]> {
   // Read all entries before the first `await`, because the browser then empties the list.
-  const entries = [...items].map((item) => item.webkitGetAsEntry?.()).filter((it) => it != null);
+  const entries = [...items]
+    .map((item) => item.webkitGetAsEntry?.())
+    .filter((item) => item != null);
   if (entries.length === 0) return filesFromInput(files);
   const found: SelectedFile[] = [];
   const waiting = entries;
@@ -37,11 +39,11 @@ async function readDirectory(folder: FileSystemDirectoryEntry): Promise<FileSyst
   const reader = folder.createReader();
   const all: FileSystemEntry[] = [];
   for (;;) {
-    const some = await new Promise<FileSystemEntry[]>((resolve, reject) => {
+    const batch = await new Promise<FileSystemEntry[]>((resolve, reject) => {
       reader.readEntries(resolve, reject);
     });
-    if (some.length === 0) return all;
-    all.push(...some);
+    if (batch.length === 0) return all;
+    all.push(...batch);
   }
 }
 

@@ -17,11 +17,11 @@ export function FinishedSites({ vaults, uploads }: Props) {
   const { region } = useView();
   const sites = vaults.filter(({ site, access }) => site && access === "public");
   return sites.map(({ id, name }) => {
-    const own = uploads.filter(({ vaultId }) => vaultId === id);
-    const stored = own.flatMap(({ file }) => (file?.status === "certified" ? file : []));
-    const failed = own.filter((upload) => stageOf(upload) === "needs you").length;
+    const siteUploads = uploads.filter(({ vaultId }) => vaultId === id);
+    const stored = siteUploads.flatMap(({ file }) => (file?.status === "certified" ? file : []));
+    const failed = siteUploads.filter((upload) => stageOf(upload) === "blocked").length;
     const url = siteUrl(stored, region);
-    if (!url || stored.length + failed < own.length) return null;
+    if (!url || stored.length + failed < siteUploads.length) return null;
     return (
       <Notice key={id} tone={failed > 0 ? "warn" : "ok"} action={<VisitSite url={url} />}>
         {failed > 0

@@ -13,8 +13,8 @@ export function urlForRegion(urls: Record<string, string>, region?: string): str
 
 export function copyLinks(links: readonly string[]): void {
   navigator.clipboard.writeText(links.join("\n")).then(
-    () => toast.done(words.copied(links.length)),
-    () => toast.failed(words.notCopied),
+    () => toast.success(words.copied(links.length)),
+    () => toast.error(words.copyFailed),
   );
 }
 

@@ -13,7 +13,8 @@ const sending = new Map<string, Listener & { to: Target }>();
 const file = (name: string, text = "text") => new File([text], name, { lastModified: 7 });
 const inFolder = (path: string) =>
   Object.defineProperty(file(path.split("/").at(-1) ?? ""), "webkitRelativePath", { value: path });
-const input = (what: string) => document.querySelector(`[data-choose="${what}"]`) as HTMLElement;
+const input = (pickerType: string) =>
+  document.querySelector(`[data-choose="${pickerType}"]`) as HTMLElement;
 const states = () => useUploads.getState().uploads.map(({ state }) => state);
 
 beforeEach(() => {
@@ -24,7 +25,7 @@ beforeEach(() => {
       sending.set(to.name, { ...listener, to });
       return () => void sending.delete(to.name);
     },
-    forget: async () => {},
+    terminate: async () => {},
   });
 });
 
@@ -37,11 +38,11 @@ describe("the page of uploads", () => {
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), [
       file(hostile),
-      ...["b", "c", "d", "e"].map((it) => file(it)),
+      ...["b", "c", "d", "e"].map((value) => file(value)),
     ]);
     expect(states()).toEqual(["sending", "sending", "sending", "sending", "waiting"]);
-    sending.get(hostile)?.began("/api/v1/uploads/upl_1");
-    sending.get(hostile)?.done();
+    sending.get(hostile)?.onUrl("/api/v1/uploads/upl_1");
+    sending.get(hostile)?.onSuccess();
     expect(states()).toEqual(["sent", "sending", "sending", "sending", "sending"]);
     await screen.findByText("Served in 4 regions");
     expect(screen.getByText('<b onclick="x">"[U+202E]gnp.exe')).toBeTruthy();
@@ -59,8 +60,8 @@ describe("the page of uploads", () => {
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), file("film"));
-    sending.get("film")?.began("/api/v1/uploads/upl_1");
-    sending.get("film")?.done();
+    sending.get("film")?.onUrl("/api/v1/uploads/upl_1");
+    sending.get("film")?.onSuccess();
     await screen.findByText("Stalled");
     expect(screen.getByText(problem)).toBeTruthy();
     expect(screen.queryByText("Copy URL")).toBeNull();
@@ -82,8 +83,8 @@ describe("the page of uploads", () => {
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), file("talk"));
-    sending.get("talk")?.began("/api/v1/uploads/upl_1");
-    sending.get("talk")?.done();
+    sending.get("talk")?.onUrl("/api/v1/uploads/upl_1");
+    sending.get("talk")?.onSuccess();
     await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
     await userEvent.click(await screen.findByRole("button", { name: "Copy URL" }));
     const [first, , last] = await screen.findAllByRole("menuitem");
@@ -95,7 +96,7 @@ describe("the page of uploads", () => {
     await visit("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), file("a.exe"));
-    sending.get("a.exe")?.ended("refused", "files of this vault are no programs");
+    sending.get("a.exe")?.onError("refused", "files of this vault are no programs");
     await screen.findByText("files of this vault are no programs");
     await userEvent.click(screen.getByRole("button", { name: "Retry upload" }));
     expect(states()).toEqual(["sending"]);
@@ -105,7 +106,7 @@ describe("the page of uploads", () => {
     await visit("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), file("film"));
-    sending.get("film")?.began("/api/v1/uploads/upl_9");
+    sending.get("film")?.onUrl("/api/v1/uploads/upl_9");
     await userEvent.click(screen.getByRole("button", { name: "Pause" }));
     expect(sending.size).toBe(0);
     await userEvent.click(screen.getByRole("button", { name: "Resume" }));
@@ -115,7 +116,7 @@ describe("the page of uploads", () => {
     const uploads = loadUploads("4f8k2m9q1r");
     expect(uploads.map(({ state }) => state)).toEqual(["lost"]);
     expect(loadUploads("another")).toEqual([]);
-    useUploads.setState({ uploads: uploads.map((it) => ({ ...it, id: "after" })) });
+    useUploads.setState({ uploads: uploads.map((upload) => ({ ...upload, id: "after" })) });
     sending.clear();
     await screen.findByText("Choose the file again");
     await userEvent.upload(input("files"), file("film"));
@@ -151,8 +152,8 @@ describe("the page of uploads", () => {
     expect([...sending.keys()]).toEqual(["index.html", "js/app.js"]);
     const finish = (name: string, id: string) => {
       const upload = sending.get(name);
-      upload?.began(`/api/v1/uploads/${id}`);
-      upload?.done();
+      upload?.onUrl(`/api/v1/uploads/${id}`);
+      upload?.onSuccess();
     };
     finish("index.html", "upl_1");
     await screen.findByText("Served in 4 regions");
@@ -203,8 +204,8 @@ describe("the page of uploads", () => {
   it.each([[["index.html", "js/app.js"]], [["css/app.css", "js/app.js"]]])(
     "keeps the paths of a selection that is not one folder: %s",
     (names) => {
-      const chosen = names.map((name) => ({ name, file: file(name) }));
-      expect(withoutTopFolder(chosen)).toEqual(chosen);
+      const selected = names.map((name) => ({ name, file: file(name) }));
+      expect(withoutTopFolder(selected)).toEqual(selected);
     },
   );
 });

@@ -6,7 +6,7 @@ import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useCanCall, useSession } from "@/api/session";
 import { bytes, formatQuantity } from "@/format/numbers";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { Meter } from "@/ui/description-list";
 import { PageHeader } from "@/ui/page-header";
@@ -25,28 +25,28 @@ import { words } from "./words";
 
 export function UploadsPage({ vault }: { vault?: string | undefined }) {
   const navigate = useNavigate();
-  const mayList = useCanCall("listVaults");
-  const own = useSession(({ key }) => key?.vaults[0]);
-  const vaults = useApiList("listVaults", { limit: 1_000 }, { enabled: mayList });
+  const canList = useCanCall("listVaults");
+  const keyVault = useSession(({ key }) => key?.vaults[0]);
+  const vaults = useApiList("listVaults", { limit: 1_000 }, { enabled: canList });
   const uploads = useUploads((state) => state.uploads);
   useUploadPolling();
   const first = vaults.items?.find(({ encrypted }) => !encrypted) ?? vaults.items?.[0];
-  const { tone, sentence, detail } = uploadsStatus(uploads);
+  const { tone, summary, detail } = uploadsStatus(uploads);
   const choose = (vault: string) =>
-    void navigate({ to: "/uploads", search: (known) => ({ ...known, vault }), replace: true });
+    void navigate({ to: "/uploads", search: (current) => ({ ...current, vault }), replace: true });
   return (
     <>
       <PageHeader
-        name={frame.pages.uploads}
+        name={shellWords.pages.uploads}
         tone={tone}
-        sentence={sentence}
+        summary={summary}
         detail={detail}
         actions={<Actions uploads={uploads} />}
       />
-      {(!mayList || vaults.items) && (
+      {(!canList || vaults.items) && (
         <UploadDestination
-          vaults={mayList ? vaults.items : undefined}
-          chosen={vault ?? (mayList ? first?.id : own)}
+          vaults={canList ? vaults.items : undefined}
+          selected={vault ?? (canList ? first?.id : keyVault)}
           choose={choose}
         />
       )}
@@ -59,17 +59,17 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
 function Actions({ uploads }: { uploads: readonly Upload[] }) {
   const idsOf = (...states: Upload["state"][]) =>
     uploads.filter(({ state }) => states.includes(state)).map(({ id }) => id);
-  const going = idsOf("sending", "waiting");
+  const active = idsOf("sending", "waiting");
   const paused = idsOf("paused");
   const stored = uploads.flatMap(({ file }) => (file?.status === "certified" ? file : []));
   return (
     <>
-      {going.length > 0 && (
-        <Button onClick={() => pause(going)}>
+      {active.length > 0 && (
+        <Button onClick={() => pause(active)}>
           <Pause /> {words.pauseAll}
         </Button>
       )}
-      {going.length === 0 && paused.length > 0 && (
+      {active.length === 0 && paused.length > 0 && (
         <Button onClick={() => resume(paused)}>
           <Play /> {words.resumeAll}
         </Button>
@@ -79,26 +79,30 @@ function Actions({ uploads }: { uploads: readonly Upload[] }) {
   );
 }
 
-const STAGES: readonly Stage[] = ["under way", "needs you", "served"];
+const STAGES: readonly Stage[] = ["active", "blocked", "served"];
 
 function List({ uploads }: { uploads: readonly Upload[] }) {
   const [stage, setStage] = useState<Stage | "all">("all");
-  const shown = useMemo(
-    () => (stage === "all" ? uploads : uploads.filter((it) => stageOf(it) === stage)),
+  const visible = useMemo(
+    () => (stage === "all" ? uploads : uploads.filter((upload) => stageOf(upload) === stage)),
     [uploads, stage],
   );
   if (uploads.length === 0) {
     return (
       <Panel>
-        <EmptyState icon={UploadIcon} title={words.empty} line="wcdn upload PATHS… --vault VAULT">
+        <EmptyState
+          icon={UploadIcon}
+          title={words.empty}
+          command="wcdn upload PATHS… --vault VAULT"
+        >
           {words.emptyDetail}
         </EmptyState>
       </Panel>
     );
   }
-  const served = uploads.filter((it) => stageOf(it) === "served").map(({ id }) => id);
-  const number = (of: Stage) => uploads.filter((it) => stageOf(it) === of).length;
-  const name = (of: Stage | "all", count: number) => `${words.filters[of]} (${count})`;
+  const served = uploads.filter((upload) => stageOf(upload) === "served").map(({ id }) => id);
+  const countOf = (stage: Stage) => uploads.filter((upload) => stageOf(upload) === stage).length;
+  const name = (value: Stage | "all", count: number) => `${words.filters[value]} (${count})`;
   return (
     <Panel
       title={words.fileCount(uploads.length)}
@@ -106,23 +110,23 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
         <SegmentedControl
           label={words.state}
           value={stage}
-          change={setStage}
-          of={[
+          onChange={setStage}
+          options={[
             ["all", name("all", uploads.length)],
-            ...STAGES.map((it) => [it, name(it, number(it))] as const),
+            ...STAGES.map((stage) => [stage, name(stage, countOf(stage))] as const),
           ]}
         />
       }
     >
       <TotalProgress uploads={uploads} />
-      {shown.length > 0 ? (
-        <Uploads uploads={shown} />
+      {visible.length > 0 ? (
+        <Uploads uploads={visible} />
       ) : (
-        <PanelBody className="text-muted-foreground">{words.noneSo}</PanelBody>
+        <PanelBody className="text-muted-foreground">{words.noMatches}</PanelBody>
       )}
       {served.length > 0 && (
         <footer className="border-t px-4 py-1.5 max-sm:px-3">
-          <Button kind="bare" onClick={() => remove(served)}>
+          <Button kind="ghost" onClick={() => remove(served)}>
             {words.removeServed}
           </Button>
         </footer>
@@ -132,25 +136,29 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
 }
 
 function TotalProgress({ uploads }: { uploads: readonly Upload[] }) {
-  const sum = (of: (upload: Upload) => number) => uploads.reduce((all, it) => all + of(it), 0);
+  const sum = (getValue: (upload: Upload) => number) =>
+    uploads.reduce((all, upload) => all + getValue(upload), 0);
   const [sent, size, perSecond] = [
-    sum((it) => it.sent),
-    sum((it) => it.size),
-    sum((it) => it.perSecond),
+    sum((upload) => upload.sent),
+    sum((upload) => upload.size),
+    sum((upload) => upload.perSecond),
   ];
-  const [there, ofAll] = words.sentOf(formatQuantity(bytes(sent)), formatQuantity(bytes(size)));
+  const [sentText, totalText] = words.sentOf(
+    formatQuantity(bytes(sent)),
+    formatQuantity(bytes(size)),
+  );
   return (
     <div className="border-b px-4 py-3 max-sm:px-3">
       <p className="mb-1.5 flex justify-between">
         <span>
-          <b>{there}</b>
-          {ofAll}
+          <b>{sentText}</b>
+          {totalText}
         </span>
         {perSecond > 0 && (
           <span className="text-muted-foreground">{formatQuantity(bytes(perSecond))}/s</span>
         )}
       </p>
-      <Meter label={words.progress} value={sent} most={size} />
+      <Meter label={words.progress} value={sent} max={size} />
     </div>
   );
 }

@@ -31,17 +31,19 @@ function needsPolling(upload: Upload): boolean {
 
 /** Polls uploads in rotation, least recently polled first. */
 async function pollUploads(signal: AbortSignal): Promise<void> {
-  const askedAt = new Map<string, number>();
+  const polledAt = new Map<string, number>();
   while (!signal.aborted) {
-    const age = ({ id }: Upload) => askedAt.get(id) ?? 0;
+    const age = ({ id }: Upload) => polledAt.get(id) ?? 0;
     const isDue = ({ id, file }: Upload) =>
-      !file || !isDelayed(file) || Date.now() - (askedAt.get(id) ?? 0) >= DELAYED_POLL_INTERVAL_MS;
-    const open = useUploads.getState().uploads.filter((it) => needsPolling(it) && isDue(it));
-    const some = open.sort((a, b) => age(a) - age(b)).slice(0, POLL_BATCH_SIZE);
-    for (const { id } of some) askedAt.set(id, Date.now());
-    const answers = await Promise.all(some.map((upload) => fetchFileStatus(upload, signal)));
+      !file || !isDelayed(file) || Date.now() - (polledAt.get(id) ?? 0) >= DELAYED_POLL_INTERVAL_MS;
+    const open = useUploads
+      .getState()
+      .uploads.filter((upload) => needsPolling(upload) && isDue(upload));
+    const batch = open.sort((a, b) => age(a) - age(b)).slice(0, POLL_BATCH_SIZE);
+    for (const { id } of batch) polledAt.set(id, Date.now());
+    const responses = await Promise.all(batch.map((upload) => fetchFileStatus(upload, signal)));
     if (signal.aborted) return;
-    updateUploads(new Map(answers.flat()));
+    updateUploads(new Map(responses.flat()));
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }

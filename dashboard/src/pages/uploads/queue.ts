@@ -28,26 +28,26 @@ export interface SelectedFile {
 }
 
 /** Adds files to the queue. A file that matches an upload interrupted by a reload resumes that upload. */
-export function add(chosen: readonly SelectedFile[], vault: { id: string; name: string }): void {
+export function add(selected: readonly SelectedFile[], vault: { id: string; name: string }): void {
   const { uploads } = useUploads.getState();
   const lost = new Map(
     uploads.filter(({ state }) => state === "lost").map((upload) => [fingerprint(upload), upload]),
   );
   const found = new Map<string, Partial<Upload>>();
-  const begun: Upload[] = [];
-  for (const { file, name } of chosen) {
+  const started: Upload[] = [];
+  for (const { file, name } of selected) {
     const { size, lastModified: modified } = file;
-    const known = lost.get(fingerprint({ vaultId: vault.id, name, size, modified }));
-    const id = known?.id ?? crypto.randomUUID();
+    const existing = lost.get(fingerprint({ vaultId: vault.id, name, size, modified }));
+    const id = existing?.id ?? crypto.randomUUID();
     contents.set(id, file);
-    if (known) found.set(id, { state: "waiting" });
+    if (existing) found.set(id, { state: "waiting" });
     else {
       const target = { id, vaultId: vault.id, vault: vault.name, name, size, modified };
-      begun.push({ ...target, state: "waiting", sent: 0, perSecond: 0 });
+      started.push({ ...target, state: "waiting", sent: 0, perSecond: 0 });
     }
   }
   updateUploads(found);
-  useUploads.setState(({ uploads }) => ({ uploads: [...uploads, ...begun] }));
+  useUploads.setState(({ uploads }) => ({ uploads: [...uploads, ...started] }));
   startQueued();
 }
 
@@ -67,13 +67,13 @@ export function pause(ids: readonly string[]): void {
 
 /** Resumes paused uploads and retries failed ones. */
 export function resume(ids: readonly string[]): void {
-  const chosen = new Set(ids);
+  const selected = new Set(ids);
   const parts = useUploads.getState().uploads.flatMap((upload): [string, Partial<Upload>][] => {
-    if (!chosen.has(upload.id)) return [];
+    if (!selected.has(upload.id)) return [];
     const state = contents.has(upload.id) ? "waiting" : "lost";
     // A file that was uploaded but never stored must be sent again from the start.
-    const anew = upload.state === "sent" && { url: undefined, file: undefined, sent: 0 };
-    return [[upload.id, { state, problem: undefined, ...anew }]];
+    const restart = upload.state === "sent" && { url: undefined, file: undefined, sent: 0 };
+    return [[upload.id, { state, problem: undefined, ...restart }]];
   });
   updateUploads(new Map(parts));
   startQueued();
@@ -81,16 +81,16 @@ export function resume(ids: readonly string[]): void {
 
 /** Removes uploads from the list. Partial uploads are deleted on the server, and finished files are kept. */
 export function remove(ids: readonly string[]): void {
-  const gone = new Set(ids);
+  const removedIds = new Set(ids);
   const { uploads } = useUploads.getState();
   for (const { id, state, url } of uploads) {
-    if (!gone.has(id)) continue;
+    if (!removedIds.has(id)) continue;
     stop(id);
     contents.delete(id);
     // If this request fails, the partial upload expires after a day.
-    if (url && state !== "sent") transport.forget(url).catch(() => undefined);
+    if (url && state !== "sent") transport.terminate(url).catch(() => undefined);
   }
-  useUploads.setState({ uploads: uploads.filter(({ id }) => !gone.has(id)) });
+  useUploads.setState({ uploads: uploads.filter(({ id }) => !removedIds.has(id)) });
   startQueued();
 }
 
@@ -98,7 +98,9 @@ export function remove(ids: readonly string[]): void {
 export function updateUploads(parts: ReadonlyMap<string, Partial<Upload>>): void {
   if (parts.size === 0) return;
   useUploads.setState(({ uploads }) => ({
-    uploads: uploads.map((it) => (parts.has(it.id) ? { ...it, ...parts.get(it.id) } : it)),
+    uploads: uploads.map((upload) =>
+      parts.has(upload.id) ? { ...upload, ...parts.get(upload.id) } : upload,
+    ),
   }));
 }
 
@@ -117,7 +119,7 @@ function startUpload(upload: Upload): void {
     updateUploads(new Map([[id, { state: "lost" }]]));
     return;
   }
-  const ended = (part: Partial<Upload>) => {
+  const finish = (part: Partial<Upload>) => {
     stop(id);
     updateUploads(new Map([[id, { perSecond: 0, ...part }]]));
     startQueued();
@@ -125,16 +127,16 @@ function startUpload(upload: Upload): void {
   updateUploads(new Map([[id, { state: "sending" }]]));
   // Register a placeholder first, because `send` may report a rejection before it returns.
   aborters.set(id, () => {});
-  const stopIt = transport.send(file, upload, {
-    began: (url) => updateUploads(new Map([[id, { url }]])),
-    progress: (sent) => recordProgress(id, sent),
-    done: () => {
+  const abort = transport.send(file, upload, {
+    onUrl: (url) => updateUploads(new Map([[id, { url }]])),
+    onProgress: (sent) => recordProgress(id, sent),
+    onSuccess: () => {
       contents.delete(id);
-      ended({ state: "sent", sent: size });
+      finish({ state: "sent", sent: size });
     },
-    ended: (state, problem) => ended({ state, problem }),
+    onError: (state, problem) => finish({ state, problem }),
   });
-  if (aborters.has(id)) aborters.set(id, stopIt);
+  if (aborters.has(id)) aborters.set(id, abort);
 }
 
 function stop(id: string): void {
@@ -146,8 +148,8 @@ function stop(id: string): void {
 const pendingProgress = new Map<string, Partial<Upload>>();
 
 function recordProgress(id: string, sent: number): void {
-  const known = addSample(samples.get(id) ?? [], { at: Date.now(), sent });
-  samples.set(id, known);
+  const existing = addSample(samples.get(id) ?? [], { at: Date.now(), sent });
+  samples.set(id, existing);
   if (pendingProgress.size === 0) {
     setTimeout(() => {
       // Discard stale progress of uploads that have ended in the meantime.
@@ -156,11 +158,11 @@ function recordProgress(id: string, sent: number): void {
       updateUploads(new Map(parts));
     }, PROGRESS_THROTTLE_MS);
   }
-  pendingProgress.set(id, { sent, perSecond: speed(known) });
+  pendingProgress.set(id, { sent, perSecond: speed(existing) });
 }
 
-function fingerprint(of: Pick<Upload, "vaultId" | "name" | "size" | "modified">): string {
-  return JSON.stringify([of.vaultId, of.size, of.modified, of.name]);
+function fingerprint(value: Pick<Upload, "vaultId" | "name" | "size" | "modified">): string {
+  return JSON.stringify([value.vaultId, value.size, value.modified, value.name]);
 }
 
 /** Switches the queue to another API key, which must neither see nor pay for the previous key's uploads. */

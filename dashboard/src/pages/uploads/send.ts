@@ -6,11 +6,11 @@ import { storedKey } from "@/api/session";
 /** Callbacks for the events of one upload. */
 export interface Listener {
   /** Called with the URL at which the upload can be resumed. */
-  began: (url: string) => void;
-  progress: (sent: number) => void;
-  done: () => void;
+  onUrl: (url: string) => void;
+  onProgress: (sent: number) => void;
+  onSuccess: () => void;
   /** Called on failure: "refused" if the control plane rejected the upload, or "broken" if it did not respond. */
-  ended: (state: "refused" | "broken", problem: string) => void;
+  onError: (state: "refused" | "broken", problem: string) => void;
 }
 
 export interface Target {
@@ -23,11 +23,11 @@ export interface Transport {
   /** Starts or resumes an upload, and returns a function that aborts it. */
   send: (file: File, to: Target, listener: Listener) => () => void;
   /** Deletes a partial upload from the control plane. */
-  forget: (url: string) => Promise<void>;
+  terminate: (url: string) => Promise<void>;
 }
 
 /** Chunk size: small enough to pass through proxies, and the most that a retry sends again. */
-const PART_BYTES = 48 * 1024 * 1024;
+const CHUNK_BYTES = 48 * 1024 * 1024;
 
 /** Retry delays. They total one minute, which is longer than a control plane restart. */
 const RETRY_DELAYS_MS = [500, 1_000, 3_000, 5_000, 10_000, 20_000, 20_000];
@@ -39,31 +39,31 @@ const tus: Transport = {
       uploadUrl: url ?? null,
       metadata: { vault: vaultId, filename: name },
       headers: headers(),
-      chunkSize: PART_BYTES,
+      chunkSize: CHUNK_BYTES,
       retryDelays: RETRY_DELAYS_MS,
       // The dashboard stores each file's resume URL itself.
       storeFingerprintForResuming: false,
-      onUploadUrlAvailable: () => upload.url && listener.began(upload.url),
-      onProgress: (sent) => listener.progress(sent),
-      onSuccess: () => listener.done(),
+      onUploadUrlAvailable: () => upload.url && listener.onUrl(upload.url),
+      onProgress: (sent) => listener.onProgress(sent),
+      onSuccess: () => listener.onSuccess(),
       onError: (error) => {
         const response = error instanceof DetailedError ? error.originalResponse : null;
         if (response)
-          listener.ended("refused", parseErrorDetail(response.getBody()) ?? error.message);
-        else listener.ended("broken", "");
+          listener.onError("refused", parseErrorDetail(response.getBody()) ?? error.message);
+        else listener.onError("broken", "");
       },
     });
     upload.start();
     return () => void upload.abort();
   },
-  forget: (url) => Tus.terminate(url, { headers: headers(), retryDelays: null }),
+  terminate: (url) => Tus.terminate(url, { headers: headers(), retryDelays: null }),
 };
 
 /** The active upload transport. Demos and tests replace it with a simulator. */
 export let transport = tus;
 
-export function setTransport(instead: Transport): void {
-  transport = instead;
+export function setTransport(replacement: Transport): void {
+  transport = replacement;
 }
 
 function headers(): Record<string, string> {

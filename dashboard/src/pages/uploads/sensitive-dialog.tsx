@@ -33,10 +33,10 @@ export function SensitiveDialog({ selection: { vault, files }, close }: Props) {
   };
   const actions = (
     <>
-      <Button kind="bare" onClick={close}>
+      <Button kind="ghost" onClick={close}>
         {words.sensitive.cancel}
       </Button>
-      <Button kind="main" disabled={accepted.length === 0} onClick={upload}>
+      <Button kind="primary" disabled={accepted.length === 0} onClick={upload}>
         {words.sensitive.upload(accepted.length, files.length - accepted.length)}
       </Button>
     </>
@@ -49,8 +49,8 @@ export function SensitiveDialog({ selection: { vault, files }, close }: Props) {
           <LabeledCheckbox
             key={path}
             checked={included.includes(path)}
-            change={(isOn) =>
-              setIncluded(isOn ? [...included, path] : included.filter((it) => it !== path))
+            onCheckedChange={(isOn) =>
+              setIncluded(isOn ? [...included, path] : included.filter((value) => value !== path))
             }
           >
             <span className="wrap-anywhere">{escapeInvisible(path)}</span>{" "}

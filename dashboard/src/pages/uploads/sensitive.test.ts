@@ -19,13 +19,13 @@ it.each([".well-known/a", ".gitignore", "env.js", "id_rsa.pub", "monkey", "crede
 );
 
 it("has the same patterns as the CLI", () => {
-  const ofCli = (constant: string) => {
+  const cliNames = (constant: string) => {
     const table = cli.split(`const ${constant}:`)[1]?.split("\n];")[0] ?? "";
     const lists = table.slice(table.indexOf("=")).match(/&\[[^\]]*\]/g) ?? [];
     return lists.flatMap((list) => list.split('"').filter((_, at) => at % 2 === 1));
   };
   const ours = (patterns: typeof FILES) => patterns.flatMap(([, names]) => names.split(" "));
-  expect(ours(FOLDERS)).toEqual(ofCli("FOLDERS"));
+  expect(ours(FOLDERS)).toEqual(cliNames("FOLDERS"));
   // The CLI checks for this extension outside its table.
-  expect(ours(FILES)).toEqual([...ofCli("FILES"), "*.pem"]);
+  expect(ours(FILES)).toEqual([...cliNames("FILES"), "*.pem"]);
 });

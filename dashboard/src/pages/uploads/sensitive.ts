@@ -34,9 +34,9 @@ export interface Finding {
 export function findSensitive(path: string): Finding | undefined {
   const folders = path.split("/");
   const name = folders.pop()?.toLowerCase() ?? "";
-  for (const [at, folder] of folders.entries()) {
+  for (const [index, folder] of folders.entries()) {
     const reason = reasonFor(FOLDERS, folder.toLowerCase());
-    if (reason) return { path: `${folders.slice(0, at + 1).join("/")}/`, reason };
+    if (reason) return { path: `${folders.slice(0, index + 1).join("/")}/`, reason };
   }
   const reason = reasonFor(FILES, name);
   const isPublicKey = reason === "key" && name.endsWith(".pub");

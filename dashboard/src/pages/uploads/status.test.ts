@@ -21,12 +21,12 @@ const served = upload({ state: "sent", sent: 1_000, file: mockFile(1, "a.png", 1
 describe("the sentence of uploads", () => {
   it("says for how long the tab has to be there", () => {
     const two = [upload({ perSecond: 80 }), upload({ state: "waiting" })];
-    expect(uploadsStatus([...two, served]).sentence).toBe(
+    expect(uploadsStatus([...two, served]).summary).toBe(
       "2 files uploading, about 25 seconds left",
     );
     expect(uploadsStatus([upload({})])).toEqual({
       tone: "ok",
-      sentence: "1 file uploading",
+      summary: "1 file uploading",
       detail: "Keep this tab open until the uploads finish.",
     });
   });
@@ -35,17 +35,17 @@ describe("the sentence of uploads", () => {
     const refused = upload({ state: "refused", problem: "too large" });
     expect(uploadsStatus([refused, served])).toEqual({
       tone: "warn",
-      sentence: "1 file needs attention",
+      summary: "1 file needs attention",
     });
-    expect(uploadsStatus([refused, upload({})]).sentence).toContain("1 file needs attention");
+    expect(uploadsStatus([refused, upload({})]).summary).toContain("1 file needs attention");
   });
 
   it("says when the tab can be closed", () => {
     const stored = { ...served.file, status: "storing" } as never;
-    const going = upload({ state: "sent", file: stored });
-    expect(uploadsStatus([going, served]).detail).toMatch(/^You can close this tab/);
-    expect(uploadsStatus([served]).sentence).toBe("1 file uploaded and served in every region");
-    expect(uploadsStatus([]).sentence).toBe("No uploads in progress");
+    const active = upload({ state: "sent", file: stored });
+    expect(uploadsStatus([active, served]).detail).toMatch(/^You can close this tab/);
+    expect(uploadsStatus([served]).summary).toBe("1 file uploaded and served in every region");
+    expect(uploadsStatus([]).summary).toBe("No uploads in progress");
   });
 });
 
@@ -55,7 +55,7 @@ describe("an upload", () => {
     expect(describeUpload(upload({ state: "sent", file }))).toMatchObject({
       title: "Served in 1 of 4 regions",
       detail: "Waiting for asia-pacific, sa-east, us-west",
-      way: [1, 1, 0.25],
+      stages: [1, 1, 0.25],
     });
     expect(describeUpload(served).title).toBe("Served in 4 regions");
   });
@@ -68,9 +68,9 @@ describe("an upload", () => {
     const file = mockFile(1, "film.mp4", 2e7, refused);
     expect(describeStoreProblem(file, now)).toBe(`${problem}. Next retry in 40 seconds.`);
     expect(describeStoreProblem(file, new Date(nextTryAt))).toBe(`${problem}. Retrying now.`);
-    const heldUp = upload({ state: "sent", file });
-    expect(describeUpload(heldUp)).toMatchObject({ tone: "warn", title: "Stalled" });
-    expect(uploadsStatus([heldUp]).sentence).toBe("1 file needs attention");
+    const stalled = upload({ state: "sent", file });
+    expect(describeUpload(stalled)).toMatchObject({ tone: "warn", title: "Stalled" });
+    expect(uploadsStatus([stalled]).summary).toBe("1 file needs attention");
     const failed = { ...file, status: "failed", nextTryAt: null };
     expect(describeUpload(upload({ state: "sent", file: failed }))).toMatchObject({
       tone: "bad",
@@ -82,16 +82,16 @@ describe("an upload", () => {
     const problem = "main is asleep";
     const nextTryAt = "2026-12-22T03:12:40Z";
     const file = mockFile(1, "a.png", 1_000, { status: "received", problem, nextTryAt });
-    const going = upload({ state: "sent", file });
-    expect(uploadsStatus([going])).toEqual({
+    const active = upload({ state: "sent", file });
+    expect(uploadsStatus([active])).toEqual({
       tone: "ok",
-      sentence: "1 file processing",
+      summary: "1 file processing",
       detail: expect.stringMatching(/^You can close this tab/),
     });
-    expect(describeUpload(going)).toMatchObject({ tone: "ok", title: "Uploaded" });
-    expect(describeUpload(going).detail).toContain(problem);
-    const heldUp = upload({ state: "sent", file: { ...file, needsOperator: true } });
-    expect(uploadsStatus([heldUp]).sentence).toBe("1 file needs attention");
+    expect(describeUpload(active)).toMatchObject({ tone: "ok", title: "Uploaded" });
+    expect(describeUpload(active).detail).toContain(problem);
+    const stalled = upload({ state: "sent", file: { ...file, needsOperator: true } });
+    expect(uploadsStatus([stalled]).summary).toBe("1 file needs attention");
   });
 
   it("has the speed of the last seconds, not that of the whole time", () => {

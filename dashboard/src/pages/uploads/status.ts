@@ -5,30 +5,30 @@ import type { PageStatus } from "@/ui/page-header";
 import { secondsLeft, stageOf, type Upload } from "./upload";
 import { words } from "./words";
 
-const { say } = words;
+const { statusText } = words;
 
 export function uploadsStatus(uploads: readonly Upload[]): PageStatus {
-  const number = (is: (upload: Upload) => boolean) => uploads.filter(is).length;
-  const needing = number((it) => stageOf(it) === "needs you");
-  const sending = number(({ state }) => state === "sending" || state === "waiting");
-  const paused = number(({ state }) => state === "paused");
-  const going = number((it) => it.state === "sent" && stageOf(it) === "under way");
-  if (uploads.length === 0) return { tone: "ok", sentence: say.nothing };
+  const countOf = (is: (upload: Upload) => boolean) => uploads.filter(is).length;
+  const attentionCount = countOf((upload) => stageOf(upload) === "blocked");
+  const sending = countOf(({ state }) => state === "sending" || state === "waiting");
+  const paused = countOf(({ state }) => state === "paused");
+  const active = countOf((upload) => upload.state === "sent" && stageOf(upload) === "active");
+  if (uploads.length === 0) return { tone: "ok", summary: statusText.idle };
   const left = secondsLeft(uploads);
   const parts = [
-    sending > 0 && say.uploading(sending),
-    left !== undefined && say.left(formatDuration(left * 1_000)),
-    paused > 0 && say.paused(paused),
-    going > 0 && say.goesOn(going),
-    needing > 0 && say.need(needing),
+    sending > 0 && statusText.uploading(sending),
+    left !== undefined && statusText.timeLeft(formatDuration(left * 1_000)),
+    paused > 0 && statusText.paused(paused),
+    active > 0 && statusText.processing(active),
+    attentionCount > 0 && statusText.needAttention(attentionCount),
   ].filter(Boolean);
   const detail =
-    (sending > 0 && say.keepOpen) ||
-    (paused > 0 && say.pausedDetail) ||
-    (going > 0 && needing === 0 && say.goesOnDetail);
+    (sending > 0 && statusText.keepOpen) ||
+    (paused > 0 && statusText.pausedDetail) ||
+    (active > 0 && attentionCount === 0 && statusText.processingDetail);
   return {
-    tone: needing > 0 ? "warn" : "ok",
-    sentence: parts.join(", ") || say.served(uploads.length),
+    tone: attentionCount > 0 ? "warn" : "ok",
+    summary: parts.join(", ") || statusText.served(uploads.length),
     ...(detail && { detail }),
   };
 }

@@ -26,10 +26,10 @@ export function saveUploads(uploads: SavedUploads): void {
 /** Loads a key's saved uploads. The files of unfinished uploads must be chosen again. */
 export function loadUploads(owner: string): Upload[] {
   try {
-    const { owner: whose, uploads } = JSON.parse(
+    const { owner: savedOwner, uploads } = JSON.parse(
       sessionStorage.getItem(STORAGE_KEY) ?? "{}",
     ) as SavedUploads;
-    if (whose !== owner) return [];
+    if (savedOwner !== owner) return [];
     return uploads.map((upload) => {
       const isLost = upload.state !== "sent" && upload.state !== "refused";
       return { ...upload, perSecond: 0, ...(isLost && { state: "lost" as const }) };

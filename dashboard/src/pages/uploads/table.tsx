@@ -22,26 +22,26 @@ import { words } from "./words";
 /** Class that hides a button's label in narrow panels, leaving only its icon. */
 const LABEL_CLASS = "@max-[480px]:sr-only";
 
-const idOf = ({ id }: Upload) => id;
-const needsAttention = (upload: Upload) => stageOf(upload) === "needs you";
+const getId = ({ id }: Upload) => id;
+const needsAttention = (upload: Upload) => stageOf(upload) === "blocked";
 
 export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
   const columns = useMemo(
     (): Column<Upload>[] => [
       {
         id: "file",
-        head: words.file,
+        header: words.file,
         width: "40%",
-        sort: ({ name }) => name,
+        sortKey: ({ name }) => name,
         cell: ({ name, vault }) => {
           const [folder, last] = splitPath(name);
           return (
             <div className="min-w-28">
               <div className="w-0 min-w-full">
-                <UntrustedText fit="line" of={last} />
+                <UntrustedText truncate="line" text={last} />
                 <UntrustedText
-                  fit="line"
-                  of={`${vault}/${folder}`}
+                  truncate="line"
+                  text={`${vault}/${folder}`}
                   className="text-xs text-muted-foreground"
                 />
               </div>
@@ -51,19 +51,29 @@ export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
       },
       {
         id: "size",
-        head: words.size,
-        isFigure: true,
-        rank: 2,
-        sort: ({ size }) => size,
+        header: words.size,
+        isNumeric: true,
+        hidePriority: 2,
+        sortKey: ({ size }) => size,
         cell: ({ size }) => formatQuantity(bytes(size)),
       },
-      { id: "way", head: words.way, rank: 4, cell: (upload) => <StageProgress of={upload} /> },
-      { id: "state", head: words.state, width: "34%", cell: (upload) => <State of={upload} /> },
+      {
+        id: "way",
+        header: words.stages,
+        hidePriority: 4,
+        cell: (upload) => <StageProgress upload={upload} />,
+      },
+      {
+        id: "state",
+        header: words.state,
+        width: "34%",
+        cell: (upload) => <State upload={upload} />,
+      },
       {
         id: "actions",
-        head: "",
-        isFigure: true,
-        cell: (upload) => <Actions of={upload} />,
+        header: "",
+        isNumeric: true,
+        cell: (upload) => <Actions upload={upload} />,
       },
     ],
     [],
@@ -73,22 +83,22 @@ export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
       label={words.uploads}
       items={uploads}
       columns={columns}
-      idOf={idOf}
-      isUrgent={needsAttention}
+      getId={getId}
+      needsAttention={needsAttention}
     />
   );
 }
 
-function StageProgress({ of }: { of: Upload }) {
-  const { way, tone } = describeUpload(of);
+function StageProgress({ upload }: { upload: Upload }) {
+  const { stages, tone } = describeUpload(upload);
   const fill = { ok: "bg-chart-1", warn: "bg-warn-line", bad: "bg-destructive-line" }[tone];
   return (
     <div aria-hidden className="grid w-48 grid-cols-3 gap-[3px]">
-      {way.map((part, at) => (
+      {stages.map((part, index) => (
         // biome-ignore lint/suspicious/noArrayIndexKey: the three stages are fixed
-        <span key={at} className="h-1.5 overflow-hidden rounded-[1px] bg-muted">
+        <span key={index} className="h-1.5 overflow-hidden rounded-[1px] bg-muted">
           <span
-            className={cn("block h-full", of.state === "paused" ? "bg-chart-past" : fill)}
+            className={cn("block h-full", upload.state === "paused" ? "bg-chart-past" : fill)}
             style={{ width: `${part * 100}%` }}
           />
         </span>
@@ -97,10 +107,14 @@ function StageProgress({ of }: { of: Upload }) {
   );
 }
 
-function State({ of }: { of: Upload }) {
-  const { tone, title, detail, isBusy } = describeUpload(of);
+function State({ upload }: { upload: Upload }) {
+  const { tone, title, detail, isBusy } = describeUpload(upload);
   const icon =
-    of.state === "paused" ? Pause : isBusy || of.state === "waiting" ? CircleDashed : undefined;
+    upload.state === "paused"
+      ? Pause
+      : isBusy || upload.state === "waiting"
+        ? CircleDashed
+        : undefined;
   return (
     <div className="min-w-24">
       <Badge tone={tone} {...(icon && { icon })} className="whitespace-normal">
@@ -115,16 +129,17 @@ function State({ of }: { of: Upload }) {
   );
 }
 
-function Actions({ of }: { of: Upload }) {
-  const { id, state, file, name } = of;
-  const chosen = (file: File | undefined) => {
-    if (file && !resumeWithFile(of, file)) toast.failed(words.another(escapeInvisible(name)));
+function Actions({ upload }: { upload: Upload }) {
+  const { id, state, file, name } = upload;
+  const selected = (file: File | undefined) => {
+    if (file && !resumeWithFile(upload, file))
+      toast.error(words.fileMismatch(escapeInvisible(name)));
   };
   const isNotStored = file !== undefined && isFailedOrExpired(file);
   return (
     <div className="flex items-center justify-end gap-1">
       {(state === "sending" || state === "waiting") && (
-        <Button kind="bare" onClick={() => pause([id])}>
+        <Button kind="ghost" onClick={() => pause([id])}>
           <Pause /> <span className={LABEL_CLASS}>{words.pause}</span>
         </Button>
       )}
@@ -137,7 +152,7 @@ function Actions({ of }: { of: Upload }) {
         <RetryButton file={file} done={(file) => updateUploads(new Map([[id, { file }]]))} />
       )}
       {(state === "lost" || isNotStored) && (
-        <ChooseButton what="file" choose={([first]) => chosen(first?.file)}>
+        <ChooseButton pickerType="file" choose={([first]) => selected(first?.file)}>
           <FileUp /> <span className={LABEL_CLASS}>{words.chooseFile}</span>
         </ChooseButton>
       )}
@@ -147,12 +162,12 @@ function Actions({ of }: { of: Upload }) {
         </Button>
       )}
       {file?.status === "certified" && (
-        <CopyLinks files={[file]} isBare>
+        <CopyLinks files={[file]} isGhost>
           <span className={LABEL_CLASS}>{words.copyLink}</span>
         </CopyLinks>
       )}
-      {(needsAttention(of) || state === "paused") && (
-        <Button kind="bare" size="icon" aria-label={words.remove} onClick={() => remove([id])}>
+      {(needsAttention(upload) || state === "paused") && (
+        <Button kind="ghost" size="icon" aria-label={words.remove} onClick={() => remove([id])}>
           <X />
         </Button>
       )}

@@ -24,27 +24,28 @@ interface Props {
   /** Undefined if the key may not list vaults. The user then types the vault's name. */
   vaults: readonly Vault[] | undefined;
   /** The selected vault's ID or name. */
-  chosen: string | undefined;
+  selected: string | undefined;
   choose: (vault: string) => void;
 }
 
-export function UploadDestination({ vaults, chosen, choose }: Props) {
+export function UploadDestination({ vaults, selected, choose }: Props) {
   const [folder, setFolder] = useState("");
-  const known = vaults?.find(({ id, name }) => id === chosen || name === chosen);
-  const typed = vaults === undefined && chosen ? { id: chosen, name: chosen } : undefined;
-  const vault = known?.encrypted ? undefined : (known ?? typed);
+  const listedVault = vaults?.find(({ id, name }) => id === selected || name === selected);
+  const typedVault =
+    vaults === undefined && selected ? { id: selected, name: selected } : undefined;
+  const vault = listedVault?.encrypted ? undefined : (listedVault ?? typedVault);
   const path = folder.split("/").filter(Boolean).join("/");
   // The choice is kept per vault, because websites have a different default.
   const [choices, setChoices] = useState<ReadonlyMap<string | undefined, boolean>>(new Map());
-  const isContentsOnly = choices.get(vault?.id) ?? known?.site ?? false;
+  const isContentsOnly = choices.get(vault?.id) ?? listedVault?.site ?? false;
   const inFolder = (name: string) => (path ? `${path}/${name}` : name);
   const [unconfirmed, setUnconfirmed] = useState<readonly Selection[]>([]);
-  const take = (picked: SelectedFile[]) => {
+  const onFiles = (picked: SelectedFile[]) => {
     if (!vault) return;
     // The local path is checked, because the top folder may itself be sensitive.
     const findings = picked.map(({ name }) => findSensitive(name));
     const files = (isContentsOnly ? withoutTopFolder(picked) : picked).map(
-      ({ file, name }, at) => ({ file, name: inFolder(name), finding: findings[at] }),
+      ({ file, name }, index) => ({ file, name: inFolder(name), finding: findings[index] }),
     );
     if (!findings.some(Boolean)) return add(files, vault);
     const selection = { id: crypto.randomUUID(), vault, files };
@@ -53,7 +54,7 @@ export function UploadDestination({ vaults, chosen, choose }: Props) {
   if (vaults?.length === 0) return <NoVaults />;
   return (
     <>
-      <DropAnywhere vault={vault && escapeInvisible(vault.name)} take={take} />
+      <DropAnywhere vault={vault && escapeInvisible(vault.name)} onFiles={onFiles} />
       {unconfirmed[0] && (
         <SensitiveDialog
           key={unconfirmed[0].id}
@@ -62,15 +63,15 @@ export function UploadDestination({ vaults, chosen, choose }: Props) {
         />
       )}
       <section className="flex flex-wrap items-center gap-x-2 gap-y-2 rounded-md border border-dashed border-input px-4 py-3 max-sm:px-3">
-        <span className="text-muted-foreground">{words.into}</span>
+        <span className="text-muted-foreground">{words.uploadTo}</span>
         {vaults ? (
           <Select
             aria-label={words.vault}
-            value={known?.id ?? ""}
+            value={listedVault?.id ?? ""}
             onChange={({ target }) => choose(target.value)}
             className="max-w-56 max-sm:min-w-28 max-sm:flex-1"
           >
-            {!known && <option value="">{words.chooseVault}</option>}
+            {!listedVault && <option value="">{words.chooseVault}</option>}
             {vaults.map(({ id, name }) => (
               <option key={id} value={id}>
                 {escapeInvisible(name)}
@@ -81,7 +82,7 @@ export function UploadDestination({ vaults, chosen, choose }: Props) {
           <Input
             aria-label={words.vault}
             placeholder={words.vault}
-            value={chosen ?? ""}
+            value={selected ?? ""}
             onChange={({ target }) => choose(target.value)}
             className="w-44"
           />
@@ -100,10 +101,10 @@ export function UploadDestination({ vaults, chosen, choose }: Props) {
           <FileUp aria-hidden /> {words.drop}
         </span>
         <span className="flex flex-wrap gap-2 max-md:ml-auto max-sm:ml-0 max-sm:basis-full">
-          <ChooseButton what="files" kind="main" choose={take} disabled={!vault}>
+          <ChooseButton pickerType="files" kind="primary" choose={onFiles} disabled={!vault}>
             {words.chooseFiles}
           </ChooseButton>
-          <ChooseButton what="folder" choose={take} disabled={!vault}>
+          <ChooseButton pickerType="folder" choose={onFiles} disabled={!vault}>
             {words.chooseFolder}
           </ChooseButton>
         </span>
@@ -111,7 +112,7 @@ export function UploadDestination({ vaults, chosen, choose }: Props) {
           <LabeledCheckbox
             className="basis-full"
             checked={isContentsOnly}
-            change={(isOn) => setChoices(new Map(choices).set(vault.id, isOn))}
+            onCheckedChange={(isOn) => setChoices(new Map(choices).set(vault.id, isOn))}
           >
             {words.contentsOnly}{" "}
             <small className="block text-xs wrap-anywhere text-muted-foreground">
@@ -121,13 +122,13 @@ export function UploadDestination({ vaults, chosen, choose }: Props) {
             </small>
           </LabeledCheckbox>
         )}
-        {known && !known.encrypted && <StorageTerms of={known} />}
+        {listedVault && !listedVault.encrypted && <StorageTerms vault={listedVault} />}
       </section>
-      {known?.encrypted && (
+      {listedVault?.encrypted && (
         <Notice>
-          {words.encrypted(escapeInvisible(known.name))}
+          {words.encrypted(escapeInvisible(listedVault.name))}
           <div className="mt-1">
-            <CopyLine>{`wcdn upload --encrypt --vault=${shellQuote(known.name)} PATHS…`}</CopyLine>
+            <CopyLine>{`wcdn upload --encrypt --vault=${shellQuote(listedVault.name)} PATHS…`}</CopyLine>
           </div>
         </Notice>
       )}
@@ -135,7 +136,7 @@ export function UploadDestination({ vaults, chosen, choose }: Props) {
   );
 }
 
-function StorageTerms({ of: { epochs, renew, backend } }: { of: Vault }) {
+function StorageTerms({ vault: { epochs, renew, backend } }: { vault: Vault }) {
   return (
     <p className="basis-full text-xs text-muted-foreground">
       {!backend && (
@@ -154,7 +155,7 @@ function NoVaults() {
     <Notice
       action={
         <Link to="/files" hash="new-vault" className={button()}>
-          {words.makeVault}
+          {words.createVault}
         </Link>
       }
     >

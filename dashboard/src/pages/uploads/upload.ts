@@ -31,12 +31,12 @@ export interface Upload {
 }
 
 /** An upload's overall stage, which shows whether it will finish without the user's help. */
-export type Stage = "under way" | "needs you" | "served";
+export type Stage = "active" | "blocked" | "served";
 
 export function stageOf({ state, file }: Upload): Stage {
-  if (state === "lost" || state === "refused" || state === "broken") return "needs you";
-  if (file && (isStalled(file) || isFailedOrExpired(file))) return "needs you";
-  return state === "sent" && file && isServed(file) ? "served" : "under way";
+  if (state === "lost" || state === "refused" || state === "broken") return "blocked";
+  if (file && (isStalled(file) || isFailedOrExpired(file))) return "blocked";
+  return state === "sent" && file && isServed(file) ? "served" : "active";
 }
 
 /** Returns whether no publisher has accepted the file yet, so that it awaits a retry. */
@@ -55,21 +55,21 @@ export function isFailedOrExpired({ status }: Stored): boolean {
 }
 
 /** Returns the regions that should serve the file, and those that have fetched it. */
-export function regionsOf({ urls, served }: Stored): { all: string[]; there: string[] } {
+export function regionsOf({ urls, served }: Stored): { all: string[]; servedRegions: string[] } {
   const all = Object.keys(urls).sort();
-  return { all, there: all.filter((region) => served.includes(region)) };
+  return { all, servedRegions: all.filter((region) => served.includes(region)) };
 }
 
 function isServed(file: Stored): boolean {
-  const { all, there } = regionsOf(file);
-  return file.status === "certified" && there.length === all.length;
+  const { all, servedRegions } = regionsOf(file);
+  return file.status === "certified" && servedRegions.length === all.length;
 }
 
 /** Estimates the seconds needed to send the remaining bytes, or returns undefined if the speed is unknown. */
 export function secondsLeft(uploads: readonly Upload[]): number | undefined {
-  const going = uploads.filter(({ state }) => state === "waiting" || state === "sending");
-  const left = going.reduce((sum, { size, sent }) => sum + size - sent, 0);
-  const perSecond = going.reduce((sum, it) => sum + it.perSecond, 0);
+  const active = uploads.filter(({ state }) => state === "waiting" || state === "sending");
+  const left = active.reduce((sum, { size, sent }) => sum + size - sent, 0);
+  const perSecond = active.reduce((sum, upload) => sum + upload.perSecond, 0);
   return perSecond > 0 ? Math.max(1, Math.ceil(left / perSecond)) : undefined;
 }
 

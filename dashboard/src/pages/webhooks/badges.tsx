@@ -5,17 +5,17 @@ import { Badge } from "@/ui/badge";
 import type { State } from "./status";
 import { words } from "./words";
 
-export function StateBadge({ of }: { of: State }) {
-  if (of === "off") return <span className="text-muted-foreground">{words.states.off}</span>;
-  return <Badge tone={of === "on" ? "ok" : "warn"}>{words.states[of]}</Badge>;
+export function StateBadge({ state }: { state: State }) {
+  if (state === "off") return <span className="text-muted-foreground">{words.states.off}</span>;
+  return <Badge tone={state === "on" ? "ok" : "warn"}>{words.states[state]}</Badge>;
 }
 
 /** Shows a delivery's state. An unknown state from a newer control plane is shown verbatim. */
-export function ProgressBadge({ of }: { of: string }) {
-  const icon = of === "waiting" ? Send : undefined;
+export function ProgressBadge({ value }: { value: string }) {
+  const icon = value === "waiting" ? Send : undefined;
   return (
-    <Badge tone={of === "failed" ? "warn" : "ok"} {...(icon && { icon })}>
-      {words.deliveries.states[of as keyof typeof words.deliveries.states] ?? of}
+    <Badge tone={value === "failed" ? "warn" : "ok"} {...(icon && { icon })}>
+      {words.deliveries.states[value as keyof typeof words.deliveries.states] ?? value}
     </Badge>
   );
 }

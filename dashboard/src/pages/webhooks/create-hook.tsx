@@ -11,39 +11,43 @@ import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { OneTimeSecretDialog } from "@/ui/one-time-secret";
 import { words } from "./words";
 
-const { hooks, once } = words;
+const { hooks, secretDialog } = words;
 const { form } = hooks;
 
 export function CreateHookDialog({ close }: { close: () => void }) {
   const [name, setName] = useState("");
   const [all, setAll] = useState(false);
   const [force, setForce] = useState(false);
-  const make = useApiMutation("createHook", { outdates: ["listHooks"] });
-  if (make.data) {
-    const { path, secret } = make.data;
-    const secrets = [[once.path, path] as const, [once.secret, secret] as const];
+  const create = useApiMutation("createHook", { invalidates: ["listHooks"] });
+  if (create.data) {
+    const { path, secret } = create.data;
+    const secrets = [[secretDialog.path, path] as const, [secretDialog.secret, secret] as const];
     return (
-      <OneTimeSecretDialog title={hooks.once(inlineName(name))} secrets={secrets} stored={close}>
-        {once.hookWhy}
+      <OneTimeSecretDialog
+        title={hooks.secretTitle(inlineName(name))}
+        secrets={secrets}
+        onAcknowledge={close}
+      >
+        {secretDialog.hookExplanation}
       </OneTimeSecretDialog>
     );
   }
   const submit = () => {
-    make.mutate({ body: { name: name.trim(), all, force } });
+    create.mutate({ body: { name: name.trim(), all, force } });
   };
   return (
     <FormDialog
-      isBinding
+      preventDismiss
       title={form.title}
-      action={form.action}
+      submitLabel={form.action}
       close={close}
-      submit={submit}
-      change={make}
+      onSubmit={submit}
+      mutation={create}
       isReady={name.trim() !== ""}
-      line={wcdn("hooks create", [name.trim() || "NAME"], { all, force })}
+      command={wcdn("hooks create", [name.trim() || "NAME"], { all, force })}
     >
       <p>{hooks.explanation}</p>
-      <Field label={form.name} hint={form.nameHint} problem={fieldErrors(make.error).name}>
+      <Field label={form.name} hint={form.nameHint} problem={fieldErrors(create.error).name}>
         {(control) => (
           <Input
             {...control}
@@ -54,10 +58,10 @@ export function CreateHookDialog({ close }: { close: () => void }) {
           />
         )}
       </Field>
-      <LabeledCheckbox checked={all} change={setAll}>
+      <LabeledCheckbox checked={all} onCheckedChange={setAll}>
         {form.all}
       </LabeledCheckbox>
-      <LabeledCheckbox checked={force} change={setForce}>
+      <LabeledCheckbox checked={force} onCheckedChange={setForce}>
         {form.force}
       </LabeledCheckbox>
     </FormDialog>

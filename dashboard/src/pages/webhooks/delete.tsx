@@ -8,32 +8,32 @@ import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { words } from "./words";
 
 interface Props {
-  of: Webhook;
+  webhook: Webhook;
   close: () => void;
-  deleted: () => void;
+  onDeleted: () => void;
 }
 
-const { end } = words;
+const { deleteDialog } = words;
 
-export function DeleteWebhook({ of: { id, name, waiting }, close, deleted }: Props) {
+export function DeleteWebhook({ webhook: { id, name, waiting }, close, onDeleted }: Props) {
   const change = useApiMutation("deleteWebhook", {
-    outdates: ["listWebhooks"],
-    done: () => end.done(inlineName(name)),
-    failed: end.failed,
+    invalidates: ["listWebhooks"],
+    successMessage: () => deleteDialog.done(inlineName(name)),
+    errorMessage: deleteDialog.failed,
   });
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={end.title(inlineName(name))}
-      action={end.action}
-      run={() => change.mutate({ id }, { onSuccess: deleted })}
+      title={deleteDialog.title(inlineName(name))}
+      confirmLabel={deleteDialog.action}
+      onConfirm={() => change.mutate({ id }, { onSuccess: onDeleted })}
       isRunning={change.isPending}
-      harms
-      reach={[[end.waiting, formatInteger(waiting)]]}
-      line={`wcdn webhooks delete ${id}`}
+      isDestructive
+      impact={[[deleteDialog.waiting, formatInteger(waiting)]]}
+      command={`wcdn webhooks delete ${id}`}
     >
-      {end.detail}
+      {deleteDialog.detail}
     </ConfirmDialog>
   );
 }

@@ -5,11 +5,11 @@ import { Send } from "lucide-react";
 import { useState } from "react";
 import { useApiList } from "@/api/calls";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Time } from "@/ui/figure";
 import { Panel, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { ProgressBadge } from "./badges";
 import { DeliveryDialog } from "./delivery";
 import { words } from "./words";
@@ -17,32 +17,38 @@ import { words } from "./words";
 const { deliveries } = words;
 const { columns } = deliveries;
 
-type Progress = Exclude<keyof typeof deliveries.of, "all">;
+type Progress = Exclude<keyof typeof deliveries.filters, "all">;
 
 const COLUMNS: readonly Column<Delivery>[] = [
   {
     id: "event",
-    head: columns.event,
-    cell: ({ event }) => <UntrustedText fit="lines" of={event} />,
+    header: columns.event,
+    cell: ({ event }) => <UntrustedText truncate="lines" text={event} />,
   },
-  { id: "state", head: columns.state, cell: ({ state }) => <ProgressBadge of={state} /> },
+  { id: "state", header: columns.state, cell: ({ state }) => <ProgressBadge value={state} /> },
   {
     id: "status",
-    head: columns.status,
-    isFigure: true,
-    rank: 2,
+    header: columns.status,
+    isNumeric: true,
+    hidePriority: 2,
     cell: ({ status }) =>
-      status ?? <span className="text-muted-foreground">{deliveries.noAnswer}</span>,
+      status ?? <span className="text-muted-foreground">{deliveries.noResponse}</span>,
   },
-  { id: "tries", head: columns.tries, isFigure: true, rank: 3, cell: ({ tries }) => tries },
+  {
+    id: "tries",
+    header: columns.attempts,
+    isNumeric: true,
+    hidePriority: 3,
+    cell: ({ tries: attempts }) => attempts,
+  },
   {
     id: "tried",
-    head: columns.tried,
+    header: columns.lastAttempt,
     cell: ({ triedAt, createdAt }) => <Time at={triedAt ?? createdAt} />,
   },
 ];
 
-const idOf = ({ id }: Delivery) => id;
+const getId = ({ id }: Delivery) => id;
 
 interface Props {
   webhook: string;
@@ -51,29 +57,32 @@ interface Props {
 }
 
 export function Deliveries({ webhook, openId, open }: Props) {
-  const [shown, setShown] = useState<Progress | "all">("all");
-  const progress = shown === "all" ? {} : { progress: shown };
-  const list = useApiList("listDeliveries", { id: webhook, ...progress }, { every: 10 });
-  const opened = list.items?.find(({ id }) => id === openId);
+  const [stateFilter, setStateFilter] = useState<Progress | "all">("all");
+  const progress = stateFilter === "all" ? {} : { progress: stateFilter };
+  const list = useApiList("listDeliveries", { id: webhook, ...progress }, { pollSeconds: 10 });
+  const selected = list.items?.find(({ id }) => id === openId);
   return (
     <Panel
       title={deliveries.title}
       aside={
         <SegmentedControl
           label={deliveries.progress}
-          value={shown}
-          change={setShown}
-          of={Object.entries(deliveries.of) as [Progress | "all", string][]}
+          value={stateFilter}
+          onChange={setStateFilter}
+          options={Object.entries(deliveries.filters) as [Progress | "all", string][]}
         />
       }
     >
       <StateView
         query={{ ...list, data: list.items }}
-        what={deliveries.theDeliveries}
+        resourceName={deliveries.deliveriesNoun}
         empty={(items) =>
           items.length === 0 && (
-            <EmptyState icon={Send} title={shown === "all" ? deliveries.none : deliveries.noneSuch}>
-              {shown === "all" && deliveries.noneDetail}
+            <EmptyState
+              icon={Send}
+              title={stateFilter === "all" ? deliveries.none : deliveries.noMatches}
+            >
+              {stateFilter === "all" && deliveries.noneDetail}
             </EmptyState>
           )
         }
@@ -83,15 +92,15 @@ export function Deliveries({ webhook, openId, open }: Props) {
             label={deliveries.title}
             items={items}
             columns={COLUMNS}
-            idOf={idOf}
+            getId={getId}
             open={({ id }) => open(id)}
             openId={openId}
-            more={list}
+            pagination={list}
           />
         )}
       </StateView>
-      <PanelFoot>{deliveries.kept}</PanelFoot>
-      {opened && <DeliveryDialog of={opened} close={() => open(undefined)} />}
+      <PanelFoot>{deliveries.retentionNote}</PanelFoot>
+      {selected && <DeliveryDialog delivery={selected} close={() => open(undefined)} />}
     </Panel>
   );
 }

@@ -8,30 +8,30 @@ import { Button } from "@/ui/button";
 import { CopyButton, Id } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Dialog } from "@/ui/dialog";
-import { Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { ProgressBadge } from "./badges";
 import { words } from "./words";
 
 const { deliveries } = words;
 
-export function DeliveryDialog({ of: delivery, close }: { of: Delivery; close: () => void }) {
-  const { id, event, body, state, status, answer, problem } = delivery;
-  const again = useApiMutation("resendDelivery", {
-    outdates: ["listDeliveries", "listWebhooks"],
-    done: () => deliveries.resent(inlineName(event)),
-    failed: deliveries.notResent,
+export function DeliveryDialog({ delivery, close }: { delivery: Delivery; close: () => void }) {
+  const { id, event, body, state, status, answer: response, problem } = delivery;
+  const resend = useApiMutation("resendDelivery", {
+    invalidates: ["listDeliveries", "listWebhooks"],
+    successMessage: () => deliveries.resent(inlineName(event)),
+    errorMessage: deliveries.resendFailed,
   });
   const sent = JSON.stringify(body, null, 2);
   const actions = (
     <>
-      <Button kind="bare" onClick={close}>
+      <Button kind="ghost" onClick={close}>
         {deliveries.close}
       </Button>
       <Button
-        kind="main"
-        disabled={again.isPending || state === "waiting"}
-        onClick={() => again.mutate({ id }, { onSuccess: close })}
+        kind="primary"
+        disabled={resend.isPending || state === "waiting"}
+        onClick={() => resend.mutate({ id }, { onSuccess: close })}
       >
         {deliveries.resend}
       </Button>
@@ -40,31 +40,31 @@ export function DeliveryDialog({ of: delivery, close }: { of: Delivery; close: (
   return (
     <Dialog isOpen wide close={close} title={inlineName(event)} actions={actions}>
       <DescriptionList
-        of={[
-          ["webhook-id", <Id key="id" of={id} whole />],
+        items={[
+          ["webhook-id", <Id key="id" value={id} showFull />],
           [words.columns.state, badge(state)],
-          [deliveries.tries, delivery.tries],
-          [deliveries.columns.tried, time(delivery.triedAt)],
+          [deliveries.attempts, delivery.tries],
+          [deliveries.columns.lastAttempt, time(delivery.triedAt)],
           [deliveries.next, time(delivery.nextTryAt)],
         ]}
       />
-      <BodySection title={deliveries.request} copied={sent}>
+      <BodySection title={deliveries.request} copyText={sent}>
         {sent}
       </BodySection>
       <BodySection
-        title={deliveries.answer}
+        title={deliveries.response}
         note={status ? `${status}, ${delivery.tookMs.toLocaleString("en")} ms` : ""}
-        copied={answer ?? ""}
+        copyText={response ?? ""}
       >
-        {answer || (status ? deliveries.empty : deliveries.nobody)}
+        {response || (status ? deliveries.empty : deliveries.noResponseDetail)}
       </BodySection>
-      {problem && <UntrustedText of={problem} className="text-warn" />}
+      {problem && <UntrustedText text={problem} className="text-warn" />}
     </Dialog>
   );
 }
 
 function badge(state: string): ReactNode {
-  return <ProgressBadge of={state} />;
+  return <ProgressBadge value={state} />;
 }
 
 function time(at: string | null | undefined): ReactNode {
@@ -74,18 +74,18 @@ function time(at: string | null | undefined): ReactNode {
 interface BodySectionProps {
   title: string;
   note?: string;
-  copied: string;
+  copyText: string;
   children: string;
 }
 
 /** Shows an untrusted body as plain text, without interpreting it. */
-function BodySection({ title, note, copied, children }: BodySectionProps) {
+function BodySection({ title, note, copyText, children }: BodySectionProps) {
   return (
     <section className="grid grid-cols-[minmax(0,1fr)] gap-1">
       <h3 className="flex min-h-6 items-center gap-2">
         {title}
         {note && <span className="text-xs font-normal text-muted-foreground">{note}</span>}
-        {copied && <CopyButton text={copied} className="ml-auto" />}
+        {copyText && <CopyButton text={copyText} className="ml-auto" />}
       </h3>
       <pre
         // biome-ignore lint/a11y/noNoninteractiveTabindex: scrollable regions must be reachable by keyboard

@@ -7,11 +7,11 @@ import { inlineName } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
 import { Button, CloseButton } from "@/ui/button";
 import { DescriptionList } from "@/ui/description-list";
-import { Time } from "@/ui/figure";
 import { Notice } from "@/ui/notice";
 import { Panel, PanelBody } from "@/ui/panel";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { StateBadge } from "./badges";
 import { DeleteWebhook } from "./delete";
 import { WebhookForm } from "./form";
@@ -20,67 +20,72 @@ import { stateOf } from "./status";
 import { words } from "./words";
 
 interface Props {
-  of: Webhook;
+  webhook: Webhook;
   close: () => void;
   /** Opens the delivery of a test event. */
   openDelivery: (id: string) => void;
 }
 
-const { about, test } = words;
+const { properties: propertiesText, test } = words;
 
-export function WebhookDetails({ of: webhook, close, openDelivery }: Props) {
-  const [asked, setAsked] = useState<"change" | "rotate" | "delete">();
+export function WebhookDetails({ webhook, close, openDelivery }: Props) {
+  const [dialog, setDialog] = useState<"change" | "rotate" | "delete">();
   const { id, name } = webhook;
-  const leave = () => setAsked(undefined);
-  const outdates = ["listWebhooks", "listDeliveries"] as const;
+  const handleClose = () => setDialog(undefined);
+  const invalidates = ["listWebhooks", "listDeliveries"] as const;
   const change = useApiMutation("updateWebhook", {
-    outdates: [...outdates],
-    done: ({ enabled }) =>
-      enabled ? words.enabled(inlineName(name)) : words.isOff(inlineName(name)),
-    failed: words.notChanged,
+    invalidates: [...invalidates],
+    successMessage: ({ enabled }) =>
+      enabled ? words.enabled(inlineName(name)) : words.disabledToast(inlineName(name)),
+    errorMessage: words.updateFailed,
   });
-  const tries = useApiMutation("testWebhook", { outdates: [...outdates], failed: test.failed });
+  const testMutation = useApiMutation("testWebhook", {
+    invalidates: [...invalidates],
+    errorMessage: test.failed,
+  });
   const sendTest = () =>
-    tries.mutate(
+    testMutation.mutate(
       { id },
       {
         onSuccess: ({ id, state, status, tookMs, problem }) => {
-          const see = { label: test.see, run: () => openDelivery(id) };
-          if (state === "delivered") toast.done(test.taken(status ?? 0, tookMs), see);
-          else toast.failed(test.refused, new Error(problem ?? ""), see);
+          const viewAction = { label: test.viewDelivery, run: () => openDelivery(id) };
+          if (state === "delivered") toast.success(test.delivered(status ?? 0, tookMs), viewAction);
+          else toast.error(test.deliveryFailed, new Error(problem ?? ""), viewAction);
         },
       },
     );
   return (
     <Panel
-      title={<UntrustedText fit="lines" of={name} />}
-      note={<StateBadge of={stateOf(webhook)} />}
+      title={<UntrustedText truncate="lines" text={name} />}
+      note={<StateBadge state={stateOf(webhook)} />}
       aside={<CloseButton close={close} />}
     >
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-4">
-        <DisabledNotice of={webhook} />
-        <AboutWebhook of={webhook} />
+        <DisabledNotice webhook={webhook} />
+        <AboutWebhook webhook={webhook} />
         <div className="flex flex-wrap gap-2">
-          <Button onClick={sendTest} disabled={tries.isPending}>
+          <Button onClick={sendTest} disabled={testMutation.isPending}>
             {test.action}
           </Button>
           <Button
-            kind={stateOf(webhook) === "disabled" ? "main" : "plain"}
+            kind={stateOf(webhook) === "disabled" ? "primary" : "default"}
             disabled={change.isPending}
             onClick={() => change.mutate({ id, body: { enabled: !webhook.enabled } })}
           >
             {toggleLabel(webhook)}
           </Button>
-          <Button onClick={() => setAsked("change")}>{words.change}</Button>
-          <Button onClick={() => setAsked("rotate")}>{words.rotate.open}</Button>
-          <Button kind="risk" onClick={() => setAsked("delete")}>
-            {words.end.open}
+          <Button onClick={() => setDialog("change")}>{words.edit}</Button>
+          <Button onClick={() => setDialog("rotate")}>{words.rotate.open}</Button>
+          <Button kind="danger" onClick={() => setDialog("delete")}>
+            {words.deleteDialog.open}
           </Button>
         </div>
       </PanelBody>
-      {asked === "change" && <WebhookForm of={webhook} close={leave} />}
-      {asked === "rotate" && <RotateSecret of={webhook} close={leave} />}
-      {asked === "delete" && <DeleteWebhook of={webhook} close={leave} deleted={close} />}
+      {dialog === "change" && <WebhookForm webhook={webhook} close={handleClose} />}
+      {dialog === "rotate" && <RotateSecret webhook={webhook} close={handleClose} />}
+      {dialog === "delete" && (
+        <DeleteWebhook webhook={webhook} close={handleClose} onDeleted={close} />
+      )}
     </Panel>
   );
 }
@@ -90,44 +95,44 @@ function toggleLabel({ enabled, waiting }: Webhook): string {
   return waiting > 0 ? words.enableWaiting(waiting) : words.enable;
 }
 
-function DisabledNotice({ of: webhook }: { of: Webhook }) {
+function DisabledNotice({ webhook }: { webhook: Webhook }) {
   const state = stateOf(webhook);
   if (state === "off") return <Notice>{words.off}</Notice>;
   if (state !== "disabled") return null;
   return (
     <Notice tone="warn">
-      <b>{words.disabled}</b> <UntrustedText of={webhook.disabledReason ?? ""} />
+      <b>{words.disabled}</b> <UntrustedText text={webhook.disabledReason ?? ""} />
     </Notice>
   );
 }
 
-function AboutWebhook({ of: webhook }: { of: Webhook }) {
+function AboutWebhook({ webhook }: { webhook: Webhook }) {
   const { url, events, vaults, failures, waiting, createdBy } = webhook;
   return (
     <DescriptionList
-      of={[
-        [about.url, renderList([url])],
-        [about.events, renderList(events, about.allEvents)],
-        [about.vaults, renderList(vaults, about.allVaults)],
-        [about.success, time(webhook.lastSuccessAt) ?? words.notYet],
-        [about.failures, failures > 0 ? formatInteger(failures) : undefined],
-        [about.waiting, formatInteger(waiting)],
-        [about.created, time(webhook.createdAt, about.by(createdBy))],
+      items={[
+        [propertiesText.url, renderList([url])],
+        [propertiesText.events, renderList(events, propertiesText.allEvents)],
+        [propertiesText.vaults, renderList(vaults, propertiesText.allVaults)],
+        [propertiesText.success, time(webhook.lastSuccessAt) ?? words.never],
+        [propertiesText.failures, failures > 0 ? formatInteger(failures) : undefined],
+        [propertiesText.waiting, formatInteger(waiting)],
+        [propertiesText.created, time(webhook.createdAt, propertiesText.by(createdBy))],
       ]}
     />
   );
 }
 
-function renderList(of: readonly string[], none = ""): ReactNode {
-  if (of.length === 0) return none;
-  return of.map((it) => <UntrustedText key={it} of={it} className="block" />);
+function renderList(values: readonly string[], none = ""): ReactNode {
+  if (values.length === 0) return none;
+  return values.map((value) => <UntrustedText key={value} text={value} className="block" />);
 }
 
-function time(at: string | null | undefined, more = ""): ReactNode {
+function time(at: string | null | undefined, suffix = ""): ReactNode {
   if (!at) return undefined;
   return (
     <>
-      <Time at={at} /> <UntrustedText of={more} className="text-muted-foreground" />
+      <Time at={at} /> <UntrustedText text={suffix} className="text-muted-foreground" />
     </>
   );
 }

@@ -17,54 +17,54 @@ import { words } from "./words";
 
 interface Props {
   /** The webhook to edit. Omit it to create a new one. */
-  of?: Webhook;
+  webhook?: Webhook;
   close: () => void;
-  made?: (webhook: MadeWebhook) => void;
+  onCreated?: (webhook: MadeWebhook) => void;
 }
 
 const { form } = words;
 
-export function WebhookForm({ of: known, close, made }: Props) {
-  const [name, setName] = useState(known?.name ?? "");
-  const [url, setUrl] = useState(known?.url ?? "");
-  const [isAll, setAll] = useState(!known?.events.length);
-  const [events, setEvents] = useState(known?.events ?? []);
-  const [vaults, setVaults] = useState(known?.vaults ?? []);
-  const make = useApiMutation("createWebhook", { outdates: ["listWebhooks"] });
+export function WebhookForm({ webhook: existing, close, onCreated }: Props) {
+  const [name, setName] = useState(existing?.name ?? "");
+  const [url, setUrl] = useState(existing?.url ?? "");
+  const [isAll, setAll] = useState(!existing?.events.length);
+  const [events, setEvents] = useState(existing?.events ?? []);
+  const [vaults, setVaults] = useState(existing?.vaults ?? []);
+  const create = useApiMutation("createWebhook", { invalidates: ["listWebhooks"] });
   const all = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
-  const change = useApiMutation("updateWebhook", {
-    outdates: ["listWebhooks"],
-    done: ({ name }) => words.changed(inlineName(name)),
+  const update = useApiMutation("updateWebhook", {
+    invalidates: ["listWebhooks"],
+    successMessage: ({ name }) => words.updated(inlineName(name)),
   });
-  const asked = known ? change : make;
-  const problems = fieldErrors(asked.error);
+  const mutation = existing ? update : create;
+  const problems = fieldErrors(mutation.error);
   const submit = () => {
     const body = { name: name.trim(), url: url.trim(), events: isAll ? [] : events, vaults };
-    if (known) change.mutate({ id: known.id, body }, { onSuccess: close });
-    else make.mutate({ body }, { onSuccess: made });
+    if (existing) update.mutate({ id: existing.id, body }, { onSuccess: close });
+    else create.mutate({ body }, { onSuccess: onCreated });
   };
-  const wanted = { event: isAll ? [] : events, vault: vaults };
-  const line = known
-    ? wcdn("webhooks update", [known.id], {
-        name: name.trim() === known.name ? undefined : name.trim(),
-        url: url.trim() === known.url ? undefined : url.trim(),
-        ...wanted,
+  const filterOptions = { event: isAll ? [] : events, vault: vaults };
+  const command = existing
+    ? wcdn("webhooks update", [existing.id], {
+        name: name.trim() === existing.name ? undefined : name.trim(),
+        url: url.trim() === existing.url ? undefined : url.trim(),
+        ...filterOptions,
         "any-event": isAll,
         "any-vault": vaults.length === 0,
       })
-    : wcdn("webhooks create", [name.trim() || "NAME", url.trim() || "URL"], wanted);
+    : wcdn("webhooks create", [name.trim() || "NAME", url.trim() || "URL"], filterOptions);
   const isReady = name.trim() !== "" && url.trim() !== "" && (isAll || events.length > 0);
   return (
     <FormDialog
-      isBinding
+      preventDismiss
       wide
-      title={known ? form.changeTitle(inlineName(known.name)) : form.title}
-      action={known ? form.changeAction : form.action}
+      title={existing ? form.changeTitle(inlineName(existing.name)) : form.title}
+      submitLabel={existing ? form.changeAction : form.action}
       close={close}
-      submit={submit}
-      change={asked}
+      onSubmit={submit}
+      mutation={mutation}
       isReady={isReady}
-      line={line}
+      command={command}
     >
       <Field label={form.name} hint={form.nameHint} problem={problems.name}>
         {(control) => (
@@ -97,8 +97,8 @@ export function WebhookForm({ of: known, close, made }: Props) {
         hint={form.vaultsHint}
         problem={problems.vaults}
         value={vaults}
-        change={setVaults}
-        known={all.data?.items.map((vault) => vault.name) ?? []}
+        onChange={setVaults}
+        suggestions={all.data?.items.map((vault) => vault.name) ?? []}
       />
     </FormDialog>
   );
@@ -111,16 +111,16 @@ interface EventFilterProps {
   change: (events: string[]) => void;
 }
 
-function EventFilter({ isAll, setAll, events, change }: EventFilterProps) {
-  const isClass = (event: string) => event in words.classes;
+function EventFilter({ isAll, setAll, events, change: update }: EventFilterProps) {
+  const isClass = (event: string) => event in words.eventGroups;
   return (
     <fieldset className="grid gap-2">
       <legend className="mb-1 font-medium">{form.events}</legend>
       <SegmentedControl
         label={form.events}
         value={isAll ? "all" : "some"}
-        change={(choice) => setAll(choice === "all")}
-        of={[
+        onChange={(choice) => setAll(choice === "all")}
+        options={[
           ["all", form.allEvents],
           ["some", form.someEvents],
         ]}
@@ -128,23 +128,23 @@ function EventFilter({ isAll, setAll, events, change }: EventFilterProps) {
       {!isAll && (
         <>
           <div className="grid gap-x-4 sm:grid-cols-2">
-            {Object.entries(words.classes).map(([name, what]) => (
+            {Object.entries(words.eventGroups).map(([name, description]) => (
               <LabeledCheckbox
                 key={name}
                 checked={events.includes(name)}
-                change={(isOn) =>
-                  change(isOn ? [...events, name] : events.filter((it) => it !== name))
+                onCheckedChange={(isOn) =>
+                  update(isOn ? [...events, name] : events.filter((value) => value !== name))
                 }
               >
-                <ScopeLabel name={name}>{what}</ScopeLabel>
+                <ScopeLabel name={name}>{description}</ScopeLabel>
               </LabeledCheckbox>
             ))}
           </div>
           <MultiValueInput
             label={form.types}
             hint={form.typesHint}
-            value={events.filter((it) => !isClass(it))}
-            change={(types) => change([...events.filter(isClass), ...types])}
+            value={events.filter((value) => !isClass(value))}
+            onChange={(types) => update([...events.filter(isClass), ...types])}
           />
         </>
       )}

@@ -8,56 +8,57 @@ import { inlineName } from "@/format/escape";
 import { wcdn } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { Time } from "@/ui/figure";
 import { Panel, PanelFoot } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { CreateHookDialog } from "./create-hook";
 import { words } from "./words";
 
 const { hooks } = words;
 
-const columnsFor = (end: (hook: Hook) => void): readonly Column<Hook>[] => [
+const columnsFor = (onDelete: (hook: Hook) => void): readonly Column<Hook>[] => [
   {
     id: "name",
-    head: hooks.columns.name,
-    cell: ({ name }) => <UntrustedText fit="lines" of={name} />,
+    header: hooks.columns.name,
+    cell: ({ name }) => <UntrustedText truncate="lines" text={name} />,
   },
   {
     id: "may",
-    head: hooks.columns.may,
+    header: hooks.columns.permissions,
     cell: ({ all, force }) =>
-      (all ? hooks.may.all : hooks.may.ids) + (force ? hooks.may.force : ""),
+      (all ? hooks.permissions.all : hooks.permissions.ids) +
+      (force ? hooks.permissions.force : ""),
   },
   {
     id: "by",
-    head: hooks.columns.by,
-    rank: 3,
-    cell: ({ createdBy }) => <UntrustedText fit="lines" of={createdBy} />,
+    header: hooks.columns.by,
+    hidePriority: 3,
+    cell: ({ createdBy }) => <UntrustedText truncate="lines" text={createdBy} />,
   },
   {
     id: "used",
-    head: hooks.columns.used,
-    rank: 2,
+    header: hooks.columns.used,
+    hidePriority: 2,
     cell: ({ usedAt }) =>
       usedAt ? (
-        <Time at={usedAt} ago />
+        <Time at={usedAt} relative />
       ) : (
-        <span className="text-muted-foreground">{words.notYet}</span>
+        <span className="text-muted-foreground">{words.never}</span>
       ),
   },
   {
     id: "end",
-    head: hooks.columns.end,
-    isFigure: true,
+    header: hooks.columns.actions,
+    isNumeric: true,
     cell: (hook) => (
       <Button
-        kind="bare"
+        kind="ghost"
         size="icon"
-        aria-label={hooks.deleteIt(hook.name)}
+        aria-label={hooks.deleteLabel(hook.name)}
         title={hooks.delete}
-        onClick={() => end(hook)}
+        onClick={() => onDelete(hook)}
       >
         <Trash2 />
       </Button>
@@ -66,22 +67,22 @@ const columnsFor = (end: (hook: Hook) => void): readonly Column<Hook>[] => [
 ];
 
 export function PurgeHooks() {
-  const [isMaking, setMaking] = useState(false);
-  const [ending, setEnding] = useState<Hook>();
-  const list = useApiQuery("listHooks", {}, { every: 30 });
-  const make = (
-    <Button onClick={() => setMaking(true)}>
-      <Plus /> {hooks.make}
+  const [isCreating, setCreating] = useState(false);
+  const [deleting, setDeleting] = useState<Hook>();
+  const list = useApiQuery("listHooks", {}, { pollSeconds: 30 });
+  const createButton = (
+    <Button onClick={() => setCreating(true)}>
+      <Plus /> {hooks.create}
     </Button>
   );
   return (
-    <Panel title={hooks.title} note={hooks.note} aside={make}>
+    <Panel title={hooks.title} note={hooks.note} aside={createButton}>
       <StateView
         query={list}
-        what={hooks.theHooks}
+        resourceName={hooks.hooksNoun}
         empty={({ items }) =>
           items.length === 0 && (
-            <EmptyState icon={WebhookIcon} title={hooks.none} line="wcdn hooks create cms" />
+            <EmptyState icon={WebhookIcon} title={hooks.none} command="wcdn hooks create cms" />
           )
         }
       >
@@ -89,34 +90,34 @@ export function PurgeHooks() {
           <Table
             label={hooks.title}
             items={items}
-            columns={columnsFor(setEnding)}
-            idOf={({ id }) => id}
+            columns={columnsFor(setDeleting)}
+            getId={({ id }) => id}
           />
         )}
       </StateView>
       <PanelFoot>{hooks.explanation}</PanelFoot>
-      {isMaking && <CreateHookDialog close={() => setMaking(false)} />}
-      {ending && <DeleteHook of={ending} close={() => setEnding(undefined)} />}
+      {isCreating && <CreateHookDialog close={() => setCreating(false)} />}
+      {deleting && <DeleteHook hook={deleting} close={() => setDeleting(undefined)} />}
     </Panel>
   );
 }
 
-function DeleteHook({ of: { id, name }, close }: { of: Hook; close: () => void }) {
+function DeleteHook({ hook: { id, name }, close }: { hook: Hook; close: () => void }) {
   const change = useApiMutation("deleteHook", {
-    outdates: ["listHooks"],
-    done: () => hooks.done(inlineName(name)),
-    failed: hooks.failed,
+    invalidates: ["listHooks"],
+    successMessage: () => hooks.done(inlineName(name)),
+    errorMessage: hooks.failed,
   });
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={hooks.question(inlineName(name))}
-      action={hooks.action}
-      run={() => change.mutate({ id }, { onSuccess: close })}
+      title={hooks.deleteTitle(inlineName(name))}
+      confirmLabel={hooks.action}
+      onConfirm={() => change.mutate({ id }, { onSuccess: close })}
       isRunning={change.isPending}
-      harms
-      line={wcdn("hooks delete", [id])}
+      isDestructive
+      command={wcdn("hooks delete", [id])}
     >
       {hooks.detail}
     </ConfirmDialog>

@@ -2,8 +2,8 @@
 
 import type { Webhook } from "@wcdn/client";
 import { type Column, DataTable } from "@/ui/data-table";
-import { Time } from "@/ui/figure";
 import { UntrustedText } from "@/ui/untrusted-text";
+import { Time } from "@/ui/value";
 import { StateBadge } from "./badges";
 import { stateOf } from "./status";
 import { words } from "./words";
@@ -13,15 +13,15 @@ const { columns } = words;
 const COLUMNS: readonly Column<Webhook>[] = [
   {
     id: "name",
-    head: columns.name,
+    header: columns.name,
     width: "42%",
-    sort: ({ name }) => name,
+    sortKey: ({ name }) => name,
     cell: ({ name, url }) => (
       <>
-        <UntrustedText fit="lines" of={name} className="font-medium" />
+        <UntrustedText truncate="lines" text={name} className="font-medium" />
         <UntrustedText
-          fit="lines"
-          of={url}
+          truncate="lines"
+          text={url}
           className="line-clamp-1 text-xs text-muted-foreground"
         />
       </>
@@ -29,40 +29,40 @@ const COLUMNS: readonly Column<Webhook>[] = [
   },
   {
     id: "state",
-    head: columns.state,
-    sort: stateOf,
-    cell: (it) => <StateBadge of={stateOf(it)} />,
+    header: columns.state,
+    sortKey: stateOf,
+    cell: (webhook) => <StateBadge state={stateOf(webhook)} />,
   },
   {
     id: "events",
-    head: columns.events,
-    rank: 3,
-    cell: ({ events }) => <UntrustedText fit="lines" of={events.join(", ") || words.all} />,
+    header: columns.events,
+    hidePriority: 3,
+    cell: ({ events }) => <UntrustedText truncate="lines" text={events.join(", ") || words.all} />,
   },
   {
     id: "success",
-    head: columns.success,
-    rank: 4,
-    sort: ({ lastSuccessAt }) => lastSuccessAt ?? "",
+    header: columns.success,
+    hidePriority: 4,
+    sortKey: ({ lastSuccessAt }) => lastSuccessAt ?? "",
     cell: ({ lastSuccessAt }) =>
       lastSuccessAt ? (
-        <Time at={lastSuccessAt} ago />
+        <Time at={lastSuccessAt} relative />
       ) : (
-        <span className="text-muted-foreground">{words.notYet}</span>
+        <span className="text-muted-foreground">{words.never}</span>
       ),
   },
   {
     id: "waiting",
-    head: columns.waiting,
-    isFigure: true,
-    rank: 2,
-    sort: ({ waiting }) => waiting,
+    header: columns.waiting,
+    isNumeric: true,
+    hidePriority: 2,
+    sortKey: ({ waiting }) => waiting,
     cell: ({ waiting }) => waiting.toLocaleString("en"),
   },
 ];
 
-const idOf = ({ id }: Webhook) => id;
-const isUrgent = (it: Webhook) => ["disabled", "failing"].includes(stateOf(it));
+const getId = ({ id }: Webhook) => id;
+const needsAttention = (webhook: Webhook) => ["disabled", "failing"].includes(stateOf(webhook));
 
 interface Props {
   items: readonly Webhook[];
@@ -76,8 +76,8 @@ export function WebhookList({ items, openId, open }: Props) {
       label={words.list}
       items={items}
       columns={COLUMNS}
-      idOf={idOf}
-      isUrgent={isUrgent}
+      getId={getId}
+      needsAttention={needsAttention}
       open={open}
       openId={openId}
     />

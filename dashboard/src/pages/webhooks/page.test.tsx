@@ -15,10 +15,10 @@ describe("the page of webhooks", () => {
   });
 
   it("changes where events go, and which", async () => {
-    const asked = vi.fn();
+    const dialog = vi.fn();
     await visit("/webhooks?id=pager", {
       updateWebhook: ({ body }) => {
-        asked(body);
+        dialog(body);
         throw new MockApiError(400, "INVALID_ARGUMENT", "url: nobody is there");
       },
     });
@@ -28,7 +28,7 @@ describe("the page of webhooks", () => {
     await userEvent.type(url, "https://b.example/");
     await press("Save webhook");
     expect(await screen.findByText("url: nobody is there")).toBeTruthy();
-    expect(asked).toHaveBeenCalledWith({
+    expect(dialog).toHaveBeenCalledWith({
       name: "pager",
       url: "https://b.example/",
       events: ["system.*", "key.expiring"],

@@ -6,7 +6,7 @@ import { Plus, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { inlineName } from "@/format/escape";
-import { words as frame } from "@/shell/words";
+import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ListDetailLayout } from "@/ui/list-detail-layout";
 import { OneTimeSecretDialog } from "@/ui/one-time-secret";
@@ -24,37 +24,37 @@ import { words } from "./words";
 export function Webhooks() {
   const { id, delivery } = useSearch({ from: "/webhooks" });
   const navigate = useNavigate({ from: "/webhooks" });
-  const [isMaking, setMaking] = useState(false);
-  const [made, setMade] = useState<MadeWebhook>();
-  const list = useApiQuery("listWebhooks", {}, { every: 10 });
+  const [isCreating, setCreating] = useState(false);
+  const [created, setCreated] = useState<MadeWebhook>();
+  const list = useApiQuery("listWebhooks", {}, { pollSeconds: 10 });
   const items = list.data?.items;
-  const said = items && webhooksStatus(items);
+  const pageStatus = items && webhooksStatus(items);
   // A link may identify the webhook by name instead of by ID.
-  const opened = items?.find((it) => it.id === id || it.name === id);
+  const selected = items?.find((webhook) => webhook.id === id || webhook.name === id);
   const open = (id?: string, delivery?: string) =>
     void navigate({ search: (search) => ({ ...search, id, delivery }), replace: true });
   return (
     <>
       <PageHeader
-        name={frame.pages.webhooks}
-        tone={said?.tone ?? "ok"}
-        sentence={said?.sentence}
-        detail={said?.detail}
+        name={shellWords.pages.webhooks}
+        tone={pageStatus?.tone ?? "ok"}
+        summary={pageStatus?.summary}
+        detail={pageStatus?.detail}
         actions={
-          <Button kind="main" onClick={() => setMaking(true)}>
-            <Plus /> {words.make}
+          <Button kind="primary" onClick={() => setCreating(true)}>
+            <Plus /> {words.create}
           </Button>
         }
       />
       <ListDetailLayout
-        openId={opened?.id}
-        one={
-          opened && (
+        openId={selected?.id}
+        detail={
+          selected && (
             <WebhookDetails
-              key={opened.id}
-              of={opened}
+              key={selected.id}
+              webhook={selected}
               close={() => open()}
-              openDelivery={(delivery) => open(opened.id, delivery)}
+              openDelivery={(delivery) => open(selected.id, delivery)}
             />
           )
         }
@@ -62,13 +62,13 @@ export function Webhooks() {
         <Panel title={words.list} note={words.listNote}>
           <StateView
             query={list}
-            what={words.theWebhooks}
+            resourceName={words.webhooksNoun}
             empty={({ items }) =>
               items.length === 0 && (
                 <EmptyState
                   icon={WebhookIcon}
                   title={words.none}
-                  line="wcdn webhooks create cms https://cms.example.com/wcdn"
+                  command="wcdn webhooks create cms https://cms.example.com/wcdn"
                 >
                   {words.noneDetail}
                 </EmptyState>
@@ -78,39 +78,39 @@ export function Webhooks() {
             {({ items }) => (
               <WebhookList
                 items={items}
-                openId={opened?.id}
-                open={({ id }) => open(id === opened?.id ? undefined : id)}
+                openId={selected?.id}
+                open={({ id }) => open(id === selected?.id ? undefined : id)}
               />
             )}
           </StateView>
         </Panel>
-        {opened && (
+        {selected && (
           <Deliveries
-            key={opened.id}
-            webhook={opened.id}
+            key={selected.id}
+            webhook={selected.id}
             openId={delivery}
-            open={(delivery) => open(opened.id, delivery)}
+            open={(delivery) => open(selected.id, delivery)}
           />
         )}
         <PurgeHooks />
       </ListDetailLayout>
-      {isMaking && (
+      {isCreating && (
         <WebhookForm
-          close={() => setMaking(false)}
-          made={(webhook) => {
-            setMaking(false);
-            setMade(webhook);
+          close={() => setCreating(false)}
+          onCreated={(webhook) => {
+            setCreating(false);
+            setCreated(webhook);
             open(webhook.webhook?.id);
           }}
         />
       )}
-      {made && (
+      {created && (
         <OneTimeSecretDialog
-          title={words.once.title(inlineName(made.webhook?.name ?? ""))}
-          secrets={[[words.once.secret, made.secret]]}
-          stored={() => setMade(undefined)}
+          title={words.secretDialog.title(inlineName(created.webhook?.name ?? ""))}
+          secrets={[[words.secretDialog.secret, created.secret]]}
+          onAcknowledge={() => setCreated(undefined)}
         >
-          {words.once.why}
+          {words.secretDialog.explanation}
         </OneTimeSecretDialog>
       )}
     </>

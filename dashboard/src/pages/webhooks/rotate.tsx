@@ -9,19 +9,25 @@ import { Field, Select } from "@/ui/field";
 import { OneTimeSecretDialog } from "@/ui/one-time-secret";
 import { words } from "./words";
 
-const { rotate, once } = words;
+const { rotate, secretDialog } = words;
 
-export function RotateSecret({ of: { id, name }, close }: { of: Webhook; close: () => void }) {
+export function RotateSecret({
+  webhook: { id, name },
+  close,
+}: {
+  webhook: Webhook;
+  close: () => void;
+}) {
   const [grace, setGrace] = useState("");
-  const change = useApiMutation("rotateWebhookSecret", { failed: rotate.failed });
+  const change = useApiMutation("rotateWebhookSecret", { errorMessage: rotate.failed });
   if (change.data) {
     return (
       <OneTimeSecretDialog
-        title={once.title(inlineName(name))}
-        secrets={[[once.secret, change.data.secret]]}
-        stored={close}
+        title={secretDialog.title(inlineName(name))}
+        secrets={[[secretDialog.secret, change.data.secret]]}
+        onAcknowledge={close}
       >
-        {once.why}
+        {secretDialog.explanation}
       </OneTimeSecretDialog>
     );
   }
@@ -30,20 +36,20 @@ export function RotateSecret({ of: { id, name }, close }: { of: Webhook; close: 
       isOpen
       close={close}
       title={rotate.title(inlineName(name))}
-      action={rotate.action}
-      run={() => change.mutate({ id, body: grace === "" ? {} : { grace } })}
+      confirmLabel={rotate.action}
+      onConfirm={() => change.mutate({ id, body: grace === "" ? {} : { grace } })}
       isRunning={change.isPending}
-      harms={grace === "0s"}
-      line={`wcdn webhooks rotate ${id}${grace && ` --grace ${grace}`}`}
+      isDestructive={grace === "0s"}
+      command={`wcdn webhooks rotate ${id}${grace && ` --grace ${grace}`}`}
     >
       <div className="grid gap-3">
         <p>{rotate.detail}</p>
-        <Field label={rotate.grace} hint={grace === "0s" ? rotate.atOnce : undefined}>
+        <Field label={rotate.grace} hint={grace === "0s" ? rotate.immediateWarning : undefined}>
           {(control) => (
             <Select {...control} value={grace} onChange={(event) => setGrace(event.target.value)}>
-              {Object.entries(rotate.graces).map(([span, told]) => (
-                <option key={span} value={span}>
-                  {told}
+              {Object.entries(rotate.gracePeriods).map(([duration, text]) => (
+                <option key={duration} value={duration}>
+                  {text}
                 </option>
               ))}
             </Select>

@@ -18,9 +18,9 @@ const webhook = (name: string, more: Partial<Webhook> = {}): Webhook => ({
 
 describe("the sentence of webhooks", () => {
   it("is quiet when receivers take what they get", () => {
-    expect(webhooksStatus([]).sentence).toBe("No webhooks");
-    expect(webhooksStatus([webhook("a")]).sentence).toBe("1 active, none failing");
-    expect(webhooksStatus([webhook("a"), webhook("b")]).sentence).toBe("2 active, none failing");
+    expect(webhooksStatus([]).summary).toBe("No webhooks");
+    expect(webhooksStatus([webhook("a")]).summary).toBe("1 active, none failing");
+    expect(webhooksStatus([webhook("a"), webhook("b")]).summary).toBe("2 active, none failing");
   });
 
   it("names the one that was disabled, before those that fail", () => {
@@ -29,7 +29,7 @@ describe("the sentence of webhooks", () => {
     const failing = webhook("late", { failures: 3, waiting: 1 });
     expect(webhooksStatus([failing, webhook("cms", disabled)], NOW)).toEqual({
       tone: "warn",
-      sentence: "0 active, 1 failing, 1 auto-disabled",
+      summary: "0 active, 1 failing, 1 auto-disabled",
       detail:
         "Webhook cms was disabled automatically; its last successful delivery was 3 days ago. 12 deliveries are queued and will be sent when you enable the webhook.",
     });
@@ -41,7 +41,7 @@ describe("the sentence of webhooks", () => {
   it("does not blame one that somebody switched off", () => {
     expect(webhooksStatus([webhook("a", { enabled: false })])).toEqual({
       tone: "ok",
-      sentence: "0 active, 1 disabled",
+      summary: "0 active, 1 disabled",
     });
   });
 });

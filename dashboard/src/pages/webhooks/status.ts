@@ -14,31 +14,38 @@ export function stateOf({ enabled, disabledReason, failures }: Webhook): State {
   return failures > 0 ? "failing" : "on";
 }
 
-const { say } = words;
+const { statusText } = words;
 
 export function webhooksStatus(webhooks: readonly Webhook[], now = Date.now()): PageStatus {
-  if (webhooks.length === 0) return { tone: "ok", sentence: say.none };
-  const of = (state: State) => webhooks.filter((it) => stateOf(it) === state);
-  const [disabled, failing] = [of("disabled"), of("failing")];
+  if (webhooks.length === 0) return { tone: "ok", summary: statusText.none };
+  const getValue = (state: State) => webhooks.filter((webhook) => stateOf(webhook) === state);
+  const [disabled, failing] = [getValue("disabled"), getValue("failing")];
   const counts = (["on", "failing", "disabled", "off"] as const)
-    .filter((state) => state === "on" || of(state).length > 0)
-    .map((state) => say.counts[state](of(state).length));
-  const sentence = counts.join(", ");
-  const [ended] = disabled;
-  if (ended) {
-    const { name, lastSuccessAt: at } = ended;
-    const which = say.disabled(inlineName(name), at ? formatDuration(now - Date.parse(at)) : "");
-    const waiting = ended.waiting > 0 ? ` ${say.disabledWaiting(ended.waiting)}` : "";
-    return { tone: "warn", sentence, detail: which + waiting };
+    .filter((state) => state === "on" || getValue(state).length > 0)
+    .map((state) => statusText.counts[state](getValue(state).length));
+  const summary = counts.join(", ");
+  const [firstDisabled] = disabled;
+  if (firstDisabled) {
+    const { name, lastSuccessAt: at } = firstDisabled;
+    const description = statusText.disabled(
+      inlineName(name),
+      at ? formatDuration(now - Date.parse(at)) : "",
+    );
+    const waiting =
+      firstDisabled.waiting > 0 ? ` ${statusText.disabledWaiting(firstDisabled.waiting)}` : "";
+    return { tone: "warn", summary, detail: description + waiting };
   }
   const [first] = failing;
   if (first) {
-    const waiting = first.waiting > 0 ? ` ${say.waiting(first.waiting)}` : "";
+    const waiting = first.waiting > 0 ? ` ${statusText.waiting(first.waiting)}` : "";
     return {
       tone: "warn",
-      sentence,
-      detail: say.failing(inlineName(first.name), first.failures) + waiting,
+      summary,
+      detail: statusText.failing(inlineName(first.name), first.failures) + waiting,
     };
   }
-  return { tone: "ok", sentence: of("on").length > 0 ? `${sentence}, ${say.well}` : sentence };
+  return {
+    tone: "ok",
+    summary: getValue("on").length > 0 ? `${summary}, ${statusText.noneFailing}` : summary,
+  };
 }

@@ -8,8 +8,8 @@ export const words = translated({
   en: {
     list: "Webhooks",
     listNote: "Outbound: WCDN sends events to your URL",
-    theWebhooks: "webhooks",
-    make: "Create webhook…",
+    webhooksNoun: "webhooks",
+    create: "Create webhook…",
     none: "No webhooks yet",
     noneDetail:
       "A webhook sends an HTTP POST to your service when an event occurs, such as a finished upload, a purge or an API key becoming due for rotation.",
@@ -22,8 +22,8 @@ export const words = translated({
     },
     states: { on: "Active", off: "Disabled", disabled: "Auto-disabled", failing: "Failing" },
     all: "All events",
-    notYet: "Never",
-    about: {
+    never: "Never",
+    properties: {
       url: "Endpoint URL",
       events: "Events",
       allEvents: "All events visible to the API key that created this webhook",
@@ -41,16 +41,16 @@ export const words = translated({
     enableWaiting: (count: number) => `Enable and send ${plural(count, "1 event", "# events")}`,
     enabled: (name: string) => `Webhook ${name} enabled`,
     disable: "Disable webhook",
-    isOff: (name: string) => `Webhook ${name} disabled`,
-    notChanged: "Could not update the webhook",
-    change: "Edit webhook…",
-    changed: (name: string) => `Webhook ${name} updated`,
+    disabledToast: (name: string) => `Webhook ${name} disabled`,
+    updateFailed: "Could not update the webhook",
+    edit: "Edit webhook…",
+    updated: (name: string) => `Webhook ${name} updated`,
     test: {
       action: "Send test event",
-      taken: (status: number, ms: number) => `Test event delivered: HTTP ${status} in ${ms} ms`,
-      refused: "Test delivery failed",
+      delivered: (status: number, ms: number) => `Test event delivered: HTTP ${status} in ${ms} ms`,
+      deliveryFailed: "Test delivery failed",
       failed: "Could not send the test event",
-      see: "View delivery",
+      viewDelivery: "View delivery",
     },
     rotate: {
       open: "Rotate secret…",
@@ -58,12 +58,12 @@ export const words = translated({
       detail:
         "During the grace period, deliveries are signed with both the old and the new secret. Switch your endpoint to the new secret before the old secret expires.",
       grace: "Grace period",
-      graces: { "": "1 day", "1h": "1 hour", "168h": "7 days", "0s": "None" },
-      atOnce: "Your endpoint cannot verify deliveries until you give it the new secret.",
+      gracePeriods: { "": "1 day", "1h": "1 hour", "168h": "7 days", "0s": "None" },
+      immediateWarning: "Your endpoint cannot verify deliveries until you give it the new secret.",
       action: "Rotate secret",
       failed: "Could not rotate the secret",
     },
-    end: {
+    deleteDialog: {
       open: "Delete webhook…",
       title: (name: string) => `Delete webhook ${name}?`,
       detail: "The endpoint stops receiving events, and pending deliveries are discarded.",
@@ -72,12 +72,13 @@ export const words = translated({
       done: (name: string) => `Webhook ${name} deleted`,
       failed: "Could not delete the webhook",
     },
-    once: {
+    secretDialog: {
       title: (name: string) => `Signing secret for webhook ${name}`,
       secret: "Signing secret",
       path: "URL path",
-      why: "Your endpoint uses this secret to verify that deliveries come from WCDN. Keep the secret private: anyone who has it can forge deliveries.",
-      hookWhy:
+      explanation:
+        "Your endpoint uses this secret to verify that deliveries come from WCDN. Keep the secret private: anyone who has it can forge deliveries.",
+      hookExplanation:
         "To purge the cache, send a POST request to this path on the control plane. Sign the request with the secret, following the Standard Webhooks specification. Anyone who has this hook's URL and secret can purge the cache.",
     },
     form: {
@@ -99,7 +100,7 @@ export const words = translated({
       changeTitle: (name: string) => `Edit webhook ${name}`,
       changeAction: "Save webhook",
     },
-    classes: {
+    eventGroups: {
       "file.*": "File uploaded, certified, updated or expiring",
       "vault.*": "Vault created, updated or deleted",
       "cache.*": "Blob purged, pinned or blocked",
@@ -111,31 +112,31 @@ export const words = translated({
     },
     deliveries: {
       title: "Deliveries",
-      kept: "Delivery history is kept for 30 days.",
+      retentionNote: "Delivery history is kept for 30 days.",
       progress: "Delivery status",
-      of: { all: "All", waiting: "Pending", delivered: "Delivered", failed: "Failed" },
-      theDeliveries: "deliveries",
+      filters: { all: "All", waiting: "Pending", delivered: "Delivered", failed: "Failed" },
+      deliveriesNoun: "deliveries",
       none: "No deliveries yet",
       noneDetail: "Deliveries appear here after a matching event occurs or you send a test event.",
-      noneSuch: "No deliveries have this status",
+      noMatches: "No deliveries have this status",
       columns: {
         event: "Event",
         state: "Status",
         status: "HTTP status",
-        tries: "Attempts",
-        tried: "Last attempt",
+        attempts: "Attempts",
+        lastAttempt: "Last attempt",
       },
       states: { waiting: "Pending", delivered: "Delivered", failed: "Failed" },
-      noAnswer: "No response",
+      noResponse: "No response",
       request: "Request body",
-      answer: "Response",
+      response: "Response",
       empty: "The response had no body.",
-      nobody: "No response was received.",
-      tries: "Attempts",
+      noResponseDetail: "No response was received.",
+      attempts: "Attempts",
       next: "Next attempt",
       resend: "Resend event",
       resent: (event: string) => `The ${event} event will be resent with its original message ID`,
-      notResent: "Could not resend the event",
+      resendFailed: "Could not resend the event",
       close: "Close",
     },
     hooks: {
@@ -143,11 +144,21 @@ export const words = translated({
       note: "Inbound: your system calls WCDN to purge the cache",
       explanation:
         "A purge hook is a secret URL that lets another system, such as a CMS, purge the cache without an API key. A purge hook can only purge the cache.",
-      theHooks: "purge hooks",
-      make: "Create purge hook…",
+      hooksNoun: "purge hooks",
+      create: "Create purge hook…",
       none: "No purge hooks yet",
-      columns: { name: "Name", may: "Can purge", by: "Created by", used: "Last used", end: "" },
-      may: { ids: "Individual blobs", all: "Entire cache", force: ", including pinned blobs" },
+      columns: {
+        name: "Name",
+        permissions: "Can purge",
+        by: "Created by",
+        used: "Last used",
+        actions: "",
+      },
+      permissions: {
+        ids: "Individual blobs",
+        all: "Entire cache",
+        force: ", including pinned blobs",
+      },
       form: {
         title: "Create a purge hook",
         name: "Name",
@@ -157,16 +168,16 @@ export const words = translated({
         force: "Allow purging pinned blobs",
         action: "Create purge hook",
       },
-      once: (name: string) => `Path and secret for purge hook ${name}`,
+      secretTitle: (name: string) => `Path and secret for purge hook ${name}`,
       delete: "Delete purge hook…",
-      deleteIt: (name: string) => `Delete purge hook ${name}`,
-      question: (name: string) => `Delete purge hook ${name}?`,
+      deleteLabel: (name: string) => `Delete purge hook ${name}`,
+      deleteTitle: (name: string) => `Delete purge hook ${name}?`,
       detail: "After you delete the hook, requests to its URL are rejected.",
       action: "Delete purge hook",
       done: (name: string) => `Purge hook ${name} deleted`,
       failed: "Could not delete the purge hook",
     },
-    say: {
+    statusText: {
       none: "No webhooks",
       counts: {
         on: (count: number) => `${count} active`,
@@ -174,7 +185,7 @@ export const words = translated({
         disabled: (count: number) => `${count} auto-disabled`,
         off: (count: number) => `${count} disabled`,
       },
-      well: "none failing",
+      noneFailing: "none failing",
       disabled: (name: string, since: string) =>
         `Webhook ${name} was disabled automatically${since && `; its last successful delivery was ${since} ago`}.`,
       failing: (name: string, count: number) =>

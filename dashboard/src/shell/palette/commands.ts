@@ -50,7 +50,7 @@ export function useCommands(text: string): Group[] {
   const commands = useActions();
 
   return useMemo(() => {
-    const fits = ({ name }: Command) => name.toLowerCase().includes(text.toLowerCase());
+    const matches = ({ name }: Command) => name.toLowerCase().includes(text.toLowerCase());
     const pasted: Command[] = found
       ? [
           {
@@ -61,7 +61,7 @@ export function useCommands(text: string): Group[] {
           },
         ]
       : [];
-    const named = isName
+    const nameMatches = isName
       ? {
           nodes: (nodes.data?.items ?? []).slice(0, 100).map(({ node, region }) => ({
             id: `node ${node}`,
@@ -86,15 +86,15 @@ export function useCommands(text: string): Group[] {
         }
       : { nodes: [], vaults: [], files: [] };
     const groups: Group[] = [
-      { value: words.palette.pasted, items: pasted },
+      { value: words.palette.goTo, items: pasted },
       {
         value: words.palette.nodes,
-        items: named.nodes.filter(fits).slice(0, MAX_RESULTS_PER_GROUP),
+        items: nameMatches.nodes.filter(matches).slice(0, MAX_RESULTS_PER_GROUP),
       },
-      { value: words.palette.vaults, items: named.vaults },
-      { value: words.palette.files, items: named.files },
-      { value: words.palette.pages, items: found ? [] : pages.filter(fits) },
-      { value: words.palette.commands, items: found ? [] : commands.filter(fits) },
+      { value: words.palette.vaults, items: nameMatches.vaults },
+      { value: words.palette.files, items: nameMatches.files },
+      { value: words.palette.pages, items: found ? [] : pages.filter(matches) },
+      { value: words.palette.commands, items: found ? [] : commands.filter(matches) },
     ];
     return groups.filter(({ items }) => items.length > 0);
   }, [text, found, isName, files.data, vaults.data, nodes.data, pages, commands, navigate]);

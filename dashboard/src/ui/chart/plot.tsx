@@ -10,21 +10,21 @@ import type { ChartProps } from "./props";
 interface Props extends ChartProps {
   height: number;
   /** Called with the index of the hovered timestamp, or undefined when the cursor leaves. */
-  hover: (at: number | undefined) => void;
+  onHover: (at: number | undefined) => void;
 }
 
 export default function Plot(props: Props) {
-  const place = useRef<HTMLDivElement>(null);
+  const containerRef = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
   const latest = useRef(props);
   latest.current = props;
   const { times, series, height, marks } = props;
-  const shape = series.map(({ name, kind }) => `${name} ${kind}`).join();
+  const seriesKey = series.map(({ name, kind }) => `${name} ${kind}`).join();
   const { zone } = useZone();
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: the effect below updates the data; only a layout change recreates the plot
   useEffect(() => {
-    const element = place.current;
+    const element = containerRef.current;
     if (!element) return;
     const draw = () => {
       plot.current?.destroy();
@@ -32,25 +32,25 @@ export default function Plot(props: Props) {
       plot.current = new uPlot(options(latest.current, clientWidth), data(latest.current), element);
     };
     draw();
-    const sizes = new ResizeObserver(() => {
+    const resizeObserver = new ResizeObserver(() => {
       plot.current?.setSize({ width: element.clientWidth, height });
     });
-    sizes.observe(element);
+    resizeObserver.observe(element);
     const dark = matchMedia("(prefers-color-scheme: dark)");
     dark.addEventListener("change", draw);
     window.addEventListener("themechange", draw);
     return () => {
-      sizes.disconnect();
+      resizeObserver.disconnect();
       dark.removeEventListener("change", draw);
       window.removeEventListener("themechange", draw);
       plot.current?.destroy();
       plot.current = undefined;
     };
-  }, [shape, height, marks, zone]);
+  }, [seriesKey, height, marks, zone]);
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: the values are read through `latest`
   useEffect(() => plot.current?.setData(data(latest.current)), [times, series]);
-  return <div ref={place} />;
+  return <div ref={containerRef} />;
 }
 
 function data({ times, series }: ChartProps): uPlot.AlignedData {
@@ -58,12 +58,12 @@ function data({ times, series }: ChartProps): uPlot.AlignedData {
 }
 
 function options(
-  { series, format, marks = [], group, height, hover }: Props,
+  { series, format, marks = [], group, height, onHover }: Props,
   width: number,
 ): uPlot.Options {
-  const ink = colour("--muted-foreground");
+  const textColour = colour("--muted-foreground");
   const axis: uPlot.Axis = {
-    stroke: ink,
+    stroke: textColour,
     font: `11px ${getComputedStyle(document.body).fontFamily}`,
     grid: { stroke: colour("--chart-grid"), width: 1 },
     ticks: { show: false },
@@ -83,20 +83,20 @@ function options(
       drag: { x: false, y: false },
       ...(group && { sync: { key: group } }),
     },
-    scales: { y: { range: (_, least, most) => [Math.min(0, least), most * 1.08 || 1] } },
+    scales: { y: { range: (_, min, max) => [Math.min(0, min), max * 1.08 || 1] } },
     axes: [
       {
         ...axis,
         grid: { show: false },
         size: 22,
         space: 80,
-        values: (_, at) => at.map(formatTimeTick),
+        values: (_, ticks) => ticks.map(formatTimeTick),
       },
       {
         ...axis,
         size: 58,
         space: 32,
-        values: (_, at) => at.map((value) => formatQuantity(format(value))),
+        values: (_, ticks) => ticks.map((value) => formatQuantity(format(value))),
       },
     ],
     series: [
@@ -109,7 +109,7 @@ function options(
       })),
     ],
     hooks: {
-      setCursor: [({ cursor }) => hover(cursor.idx ?? undefined)],
+      setCursor: [({ cursor }) => onHover(cursor.idx ?? undefined)],
       draw: [(plot) => drawMarks(plot, marks, colour("--warn-line"), colour("--warn"))],
     },
   };
@@ -117,33 +117,33 @@ function options(
 
 /** Formats an axis tick as a time such as "03:00", or as the date at midnight. */
 function formatTimeTick(seconds: number): string {
-  const at = new Date(seconds * 1_000);
-  const time = formatClock(at);
-  return time === "00:00" ? formatDate(at) : time;
+  const date = new Date(seconds * 1_000);
+  const time = formatClock(date);
+  return time === "00:00" ? formatDate(date) : time;
 }
 
 function drawMarks(
   plot: uPlot,
   marks: NonNullable<ChartProps["marks"]>,
-  line: string,
-  ink: string,
+  lineColour: string,
+  textColour: string,
 ) {
   const { ctx, bbox } = plot;
-  const dots = devicePixelRatio;
+  const pixelRatio = devicePixelRatio;
   ctx.save();
-  ctx.font = `${11 * dots}px ${getComputedStyle(document.body).fontFamily}`;
+  ctx.font = `${11 * pixelRatio}px ${getComputedStyle(document.body).fontFamily}`;
   for (const { at, name } of marks) {
     const x = plot.valToPos(at / 1_000, "x", true);
     if (x < bbox.left || x > bbox.left + bbox.width) continue;
-    ctx.strokeStyle = line;
-    ctx.setLineDash([2 * dots, 2 * dots]);
+    ctx.strokeStyle = lineColour;
+    ctx.setLineDash([2 * pixelRatio, 2 * pixelRatio]);
     ctx.beginPath();
     ctx.moveTo(x, bbox.top);
     ctx.lineTo(x, bbox.top + bbox.height);
     ctx.stroke();
-    ctx.fillStyle = ink;
+    ctx.fillStyle = textColour;
     ctx.textAlign = "right";
-    ctx.fillText(name, x - 5 * dots, bbox.top + 11 * dots);
+    ctx.fillText(name, x - 5 * pixelRatio, bbox.top + 11 * pixelRatio);
   }
   ctx.restore();
 }

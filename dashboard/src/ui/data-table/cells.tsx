@@ -78,12 +78,12 @@ function HeadCell<Item>({ column, table }: { column: Column<Item>; table: TableA
           onClick={state.getToggleSortingHandler()}
           className="inline-flex min-h-6 items-center gap-0.5"
         >
-          {column.head}
+          {column.header}
           {order === "asc" && <ArrowUp aria-hidden className="size-3" />}
           {order === "desc" && <ArrowDown aria-hidden className="size-3" />}
         </button>
       ) : (
-        column.head
+        column.header
       )}
     </th>
   );

@@ -8,16 +8,19 @@ interface Options<Item> {
   body: RefObject<HTMLElement | null>;
   open: ((item: Item) => void) | undefined;
   /** Scrolls to a row, so that it is rendered even if it was off screen. */
-  goTo: (index: number) => void;
+  scrollToRow: (index: number) => void;
 }
 
 /** Listens for `j` and `k` on the whole page, and returns the key handler for the rows. */
-export function useRowKeys<Item>(rows: readonly Row<Item>[], { body, open, goTo }: Options<Item>) {
-  const at = useRef(-1);
-  const step = (by: number) => {
-    const next = Math.min(rows.length - 1, Math.max(0, at.current + by));
-    at.current = next;
-    goTo(next);
+export function useRowKeys<Item>(
+  rows: readonly Row<Item>[],
+  { body, open, scrollToRow }: Options<Item>,
+) {
+  const focusedIndex = useRef(-1);
+  const step = (offset: number) => {
+    const next = Math.min(rows.length - 1, Math.max(0, focusedIndex.current + offset));
+    focusedIndex.current = next;
+    scrollToRow(next);
     requestAnimationFrame(() => {
       body.current?.querySelector<HTMLElement>(`[data-index="${next}"]`)?.focus();
     });
@@ -25,23 +28,23 @@ export function useRowKeys<Item>(rows: readonly Row<Item>[], { body, open, goTo 
   const latest = useRef(step);
   latest.current = step;
   useEffect(() => {
-    const listen = (event: globalThis.KeyboardEvent) => {
+    const onKeyDown = (event: globalThis.KeyboardEvent) => {
       if (isTyping(event)) return;
       if (event.key === "j") latest.current(1);
       if (event.key === "k") latest.current(-1);
     };
-    document.addEventListener("keydown", listen);
-    return () => document.removeEventListener("keydown", listen);
+    document.addEventListener("keydown", onKeyDown);
+    return () => document.removeEventListener("keydown", onKeyDown);
   }, []);
 
   return (event: KeyboardEvent<HTMLElement>) => {
-    const line = event.target as HTMLElement;
-    const row = rows[Number(line.dataset.index ?? -1)];
+    const rowElement = event.target as HTMLElement;
+    const row = rows[Number(rowElement.dataset.index ?? -1)];
     if (!row) return;
     if (event.key === "Enter") {
       if (open) open(row.original);
-      else line.querySelector<HTMLElement>("a")?.click();
+      else rowElement.querySelector<HTMLElement>("a")?.click();
     }
-    if (event.key === "x") line.querySelector<HTMLElement>("[data-select]")?.click();
+    if (event.key === "x") rowElement.querySelector<HTMLElement>("[data-select]")?.click();
   };
 }

@@ -8,42 +8,50 @@ import { ITEM, POPUP } from "../menu";
 interface Props {
   label: string;
   /** The button that anchors the list, and that regains focus when it closes. */
-  place: RefObject<HTMLButtonElement | null>;
+  anchorRef: RefObject<HTMLButtonElement | null>;
   close: () => void;
   /** Whether the list was opened by keyboard, in which case the first option is focused. */
-  isByKey: boolean;
+  openedByKeyboard: boolean;
   value: string;
-  of: readonly { value: string; name: ReactNode; note?: ReactNode }[];
-  change: (value: string) => void;
+  options: readonly { value: string; name: ReactNode; note?: ReactNode }[];
+  onChange: (value: string) => void;
 }
 
 /** Focuses an item after the list has registered its items. Any earlier, the list would not track the focus. */
 const focus = (item: HTMLElement | null) => queueMicrotask(() => item?.focus());
 
-export default function Choices({ label, place, close, isByKey, value, of, change }: Props) {
+export default function Choices({
+  label,
+  anchorRef,
+  close,
+  openedByKeyboard,
+  value,
+  options,
+  onChange,
+}: Props) {
   return (
     <Base.Root
       open
       onOpenChange={(isOpen, { event }) => {
         // A press on the button closes the list through the button's own handler.
-        if (!isOpen && !place.current?.contains(event.target as Node)) close();
+        if (!isOpen && !anchorRef.current?.contains(event.target as Node)) close();
       }}
     >
       <Base.Portal>
-        <Base.Positioner anchor={place} sideOffset={4} align="end" className="z-30">
-          <Base.Popup aria-label={label} finalFocus={place} className={POPUP}>
-            <Base.RadioGroup value={value} onValueChange={change}>
-              {of.map((it, at) => (
+        <Base.Positioner anchor={anchorRef} sideOffset={4} align="end" className="z-30">
+          <Base.Popup aria-label={label} finalFocus={anchorRef} className={POPUP}>
+            <Base.RadioGroup value={value} onValueChange={onChange}>
+              {options.map((item, index) => (
                 <Base.RadioItem
-                  ref={isByKey && at === 0 ? focus : null}
-                  key={it.value}
-                  value={it.value}
+                  ref={openedByKeyboard && index === 0 ? focus : null}
+                  key={item.value}
+                  value={item.value}
                   closeOnClick
                   className={ITEM}
                 >
-                  {it.value === value ? <Check className="size-3.5" /> : <span />}
-                  {it.name}
-                  <span className="text-xs text-muted-foreground">{it.note}</span>
+                  {item.value === value ? <Check className="size-3.5" /> : <span />}
+                  {item.name}
+                  <span className="text-xs text-muted-foreground">{item.note}</span>
                 </Base.RadioItem>
               ))}
             </Base.RadioGroup>

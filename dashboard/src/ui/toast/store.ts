@@ -20,9 +20,9 @@ export interface ToastMessage {
 
 interface ToastStore {
   /** Messages that are waiting to be shown. */
-  said: readonly ToastMessage[];
+  queue: readonly ToastMessage[];
   /** The component that shows the messages, once it has loaded. */
-  Shown?: ComponentType;
+  Viewport?: ComponentType;
 }
 
-export const useToastStore = create<ToastStore>(() => ({ said: [] }));
+export const useToastStore = create<ToastStore>(() => ({ queue: [] }));

@@ -14,12 +14,14 @@ const manager = Toast.createToastManager();
 
 /** Moves queued messages to the toast manager. */
 function flushQueue() {
-  const { said } = useToastStore.getState();
-  if (said.length === 0) return;
-  useToastStore.setState({ said: [] });
-  for (const { action, ...rest } of said) {
-    const pressed = action && { actionProps: { children: action.label, onClick: action.run } };
-    manager.add({ ...rest, ...pressed });
+  const { queue } = useToastStore.getState();
+  if (queue.length === 0) return;
+  useToastStore.setState({ queue: [] });
+  for (const { action, ...rest } of queue) {
+    const actionOptions = action && {
+      actionProps: { children: action.label, onClick: action.run },
+    };
+    manager.add({ ...rest, ...actionOptions });
   }
 }
 
@@ -41,12 +43,12 @@ export default function ToastViewport() {
 
 function Toasts() {
   const { toasts } = Toast.useToastManager();
-  return toasts.map((it) => {
-    const hasFailed = it.type === "failed";
+  return toasts.map((item) => {
+    const hasFailed = item.type === "failed";
     return (
       <Toast.Root
-        key={it.id}
-        toast={it}
+        key={item.id}
+        toast={item}
         className={cn(
           "animate-appear rounded-md border bg-popover shadow-pop data-limited:hidden",
           hasFailed && "border-destructive-line",
@@ -62,8 +64,8 @@ function Toasts() {
             <Toast.Title className={cn("text-sm font-normal", hasFailed && "font-semibold")} />
             <Toast.Description className="text-xs text-muted-foreground" />
           </div>
-          <Toast.Action render={<Button kind="bare" className="text-primary" />} />
-          <Toast.Close render={<Button kind="bare" size="icon" aria-label={words.close} />}>
+          <Toast.Action render={<Button kind="ghost" className="text-primary" />} />
+          <Toast.Close render={<Button kind="ghost" size="icon" aria-label={words.close} />}>
             <X />
           </Toast.Close>
         </Toast.Content>

@@ -11,36 +11,36 @@ import { words } from "../words";
 import { type ActionProps, ActionRow } from "./row";
 
 export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps) {
-  const [isAsking, setAsking] = useState(false);
+  const [isConfirming, setConfirming] = useState(false);
   const [reason, setReason] = useState("");
-  const told = useReceiptToast();
-  const outdates = ["explain" as const, "listBlocks" as const];
-  const block = useApiMutation("block", { outdates, failed: words.notBlocked });
-  const unblock = useApiMutation("unblock", { outdates, failed: words.notUnblocked });
+  const showReceiptToast = useReceiptToast();
+  const invalidates = ["explain" as const, "listBlocks" as const];
+  const block = useApiMutation("block", { invalidates, errorMessage: words.blockFailed });
+  const unblock = useApiMutation("unblock", { invalidates, errorMessage: words.unblockFailed });
   if (blocked) {
     const run = () =>
       unblock.mutate(
         { id },
         {
-          onSuccess: ({ change }) => told(words.unblockDone, change),
-          onSettled: () => setAsking(false),
+          onSuccess: ({ change }) => showReceiptToast(words.unblockDone, change),
+          onSettled: () => setConfirming(false),
         },
       );
     return (
       <ActionRow
         title={words.unblock}
-        line={`wcdn unblock ${id} --wait`}
-        button={<Button onClick={() => setAsking(true)}>{words.unblock}…</Button>}
+        command={`wcdn unblock ${id} --wait`}
+        button={<Button onClick={() => setConfirming(true)}>{words.unblock}…</Button>}
       >
         {words.unblockDetail}
         <ConfirmDialog
-          isOpen={isAsking}
-          close={() => setAsking(false)}
-          title={words.unblockSure}
-          action={words.unblock}
-          run={run}
+          isOpen={isConfirming}
+          close={() => setConfirming(false)}
+          title={words.unblockTitle}
+          confirmLabel={words.unblock}
+          onConfirm={run}
           isRunning={unblock.isPending}
-          line={`wcdn unblock ${id} --wait`}
+          command={`wcdn unblock ${id} --wait`}
         >
           {words.unblockDetail}
         </ConfirmDialog>
@@ -51,30 +51,30 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
     block.mutate(
       { id, body: { reason } },
       {
-        onSuccess: ({ change }) => told(words.blockDone, change),
-        onSettled: () => setAsking(false),
+        onSuccess: ({ change }) => showReceiptToast(words.blockDone, change),
+        onSettled: () => setConfirming(false),
       },
     );
   return (
     <ActionRow
       title={words.block}
-      line={`wcdn block ${id} --wait`}
+      command={`wcdn block ${id} --wait`}
       button={
-        <Button kind="risk" onClick={() => setAsking(true)}>
+        <Button kind="danger" onClick={() => setConfirming(true)}>
           {words.block}…
         </Button>
       }
     >
       {words.blockDetail(nodes.length)} {words.blockUndo}
       <ConfirmDialog
-        isOpen={isAsking}
-        close={() => setAsking(false)}
-        title={words.blockSure}
-        action={words.blockIt}
-        run={run}
+        isOpen={isConfirming}
+        close={() => setConfirming(false)}
+        title={words.blockTitle}
+        confirmLabel={words.blockAction}
+        onConfirm={run}
         isRunning={block.isPending}
-        harms
-        line={wcdn("block", [id], { reason: reason || undefined, wait: true })}
+        isDestructive
+        command={wcdn("block", [id], { reason: reason || undefined, wait: true })}
       >
         <div className="grid gap-3">
           <p>

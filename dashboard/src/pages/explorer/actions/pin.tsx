@@ -7,9 +7,9 @@ import { words } from "../words";
 import { type ActionProps, ActionRow } from "./row";
 
 export function PinAction({ explanation: { id, pinned } }: ActionProps) {
-  const outdates = ["explain" as const, "getPin" as const, "listPins" as const];
-  const pin = useApiMutation("pin", { outdates, failed: words.notPinned });
-  const unpin = useApiMutation("unpin", { outdates, failed: words.notUnpinned });
+  const invalidates = ["explain" as const, "getPin" as const, "listPins" as const];
+  const pin = useApiMutation("pin", { invalidates, errorMessage: words.pinFailed });
+  const unpin = useApiMutation("unpin", { invalidates, errorMessage: words.unpinFailed });
   const undo = (run: () => void) => ({ label: words.undo, run });
   const isPending = pin.isPending || unpin.isPending;
   if (pinned) {
@@ -18,7 +18,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
         { id },
         {
           onSuccess: () =>
-            toast.done(
+            toast.success(
               words.unpinDone,
               undo(() => pin.mutate({ id })),
             ),
@@ -27,7 +27,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
     return (
       <ActionRow
         title={words.unpin}
-        line={`wcdn unpin ${id} --wait`}
+        command={`wcdn unpin ${id} --wait`}
         button={
           <Button disabled={isPending} onClick={run}>
             {words.unpin}
@@ -43,7 +43,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
       { id },
       {
         onSuccess: () =>
-          toast.done(
+          toast.success(
             words.pinDone,
             undo(() => unpin.mutate({ id })),
           ),
@@ -52,7 +52,7 @@ export function PinAction({ explanation: { id, pinned } }: ActionProps) {
   return (
     <ActionRow
       title={words.pin}
-      line={`wcdn pin ${id} --wait`}
+      command={`wcdn pin ${id} --wait`}
       button={
         <Button disabled={isPending} onClick={run}>
           {words.pin}

@@ -9,23 +9,28 @@ import { type ActionProps, ActionRow } from "./row";
 
 export function PreloadAction({ explanation }: ActionProps) {
   const { id } = explanation;
-  const { without } = summarizeCache(explanation);
-  const preload = useApiMutation("preload", { outdates: ["explain"], failed: words.notPreloaded });
+  const { uncachedRegions } = summarizeCache(explanation);
+  const preload = useApiMutation("preload", {
+    invalidates: ["explain"],
+    errorMessage: words.preloadError,
+  });
   const job = preload.data?.id;
   return (
     <ActionRow
       title={words.preload}
-      line={`wcdn preload ${id} --wait`}
+      command={`wcdn preload ${id} --wait`}
       button={
         <Button
-          disabled={without.length === 0 || preload.isPending}
-          onClick={() => preload.mutate({ body: { ids: [id], regions: without } })}
+          disabled={uncachedRegions.length === 0 || preload.isPending}
+          onClick={() => preload.mutate({ body: { ids: [id], regions: uncachedRegions } })}
         >
           {words.preload}
         </Button>
       }
     >
-      {without.length === 0 ? words.preloadAll : words.preloadSome(without.join(", "))}
+      {uncachedRegions.length === 0
+        ? words.preloadAll
+        : words.preloadSome(uncachedRegions.join(", "))}
       {job && <Progress job={job} />}
     </ActionRow>
   );
@@ -33,7 +38,7 @@ export function PreloadAction({ explanation }: ActionProps) {
 
 function Progress({ job }: { job: string }) {
   const [isSettled, setSettled] = useState(false);
-  const { data } = useApiQuery("getPreload", { id: job }, isSettled ? {} : { every: 1 });
+  const { data } = useApiQuery("getPreload", { id: job }, isSettled ? {} : { pollSeconds: 1 });
   if (data?.settled && !isSettled) setSettled(true);
   if (!data) return null;
   const done = data.regions.filter((region) => region.done >= region.wanted).length;

@@ -12,51 +12,56 @@ import { type ActionProps, ActionRow } from "./row";
 
 export function PurgeAction({ explanation, isPatch }: ActionProps) {
   const { id, pinned } = explanation;
-  const [isAsking, setAsking] = useState(false);
-  const told = useReceiptToast();
-  const purge = useApiMutation("purgeOne", { outdates: ["explain"], failed: words.notPurged });
+  const [isConfirming, setConfirming] = useState(false);
+  const showReceiptToast = useReceiptToast();
+  const purge = useApiMutation("purgeOne", {
+    invalidates: ["explain"],
+    errorMessage: words.purgeFailed,
+  });
   const { inMemory, length = 0, regions } = summarizeCache(explanation);
   const size = formatQuantity(bytes(inMemory * length));
-  const line = `wcdn purge ${id}${pinned ? " --force" : ""} --wait`;
-  const also = [pinned && words.purgePinned, isPatch && words.purgePatch].filter(Boolean).join(" ");
+  const command = `wcdn purge ${id}${pinned ? " --force" : ""} --wait`;
+  const extraNotes = [pinned && words.purgePinned, isPatch && words.purgePatch]
+    .filter(Boolean)
+    .join(" ");
   const run = () =>
     purge.mutate(
       { id, ...(pinned && { force: true }) },
       {
-        onSuccess: ({ purge }) => told(words.purgeDone, purge),
-        onSettled: () => setAsking(false),
+        onSuccess: ({ purge }) => showReceiptToast(words.purgeDone, purge),
+        onSettled: () => setConfirming(false),
       },
     );
   return (
     <ActionRow
       title={words.purge}
-      line={line}
+      command={command}
       button={
-        <Button kind="risk" onClick={() => setAsking(true)}>
+        <Button kind="danger" onClick={() => setConfirming(true)}>
           {words.purge}…
         </Button>
       }
     >
       {regions.length === 0
         ? words.purgeNone
-        : words.purgeSome(inMemory, size, words.regionsOf(regions.length))}{" "}
-      {also}
+        : words.purgeSome(inMemory, size, words.regionCount(regions.length))}{" "}
+      {extraNotes}
       <ConfirmDialog
-        isOpen={isAsking}
-        close={() => setAsking(false)}
-        title={words.purgeSure}
-        action={words.purgeIt}
-        run={run}
+        isOpen={isConfirming}
+        close={() => setConfirming(false)}
+        title={words.purgeTitle}
+        confirmLabel={words.purgeAction}
+        onConfirm={run}
         isRunning={purge.isPending}
-        harms
-        reach={[
-          [words.reach.nodes, formatInteger(inMemory)],
-          [words.reach.bytes, size],
-          [words.reach.regions, formatInteger(regions.length)],
+        isDestructive
+        impact={[
+          [words.impact.nodes, formatInteger(inMemory)],
+          [words.impact.bytes, size],
+          [words.impact.regions, formatInteger(regions.length)],
         ]}
-        line={line}
+        command={command}
       >
-        {also} {words.purgeBrowsers}
+        {extraNotes} {words.purgeBrowsers}
       </ConfirmDialog>
     </ActionRow>
   );

@@ -16,10 +16,10 @@ interface ActionRowProps {
   children: ReactNode;
   button: ReactNode;
   /** The equivalent CLI command. */
-  line: string;
+  command: string;
 }
 
-export function ActionRow({ title, children, button, line }: ActionRowProps) {
+export function ActionRow({ title, children, button, command }: ActionRowProps) {
   return (
     <li className="grid grid-cols-[minmax(0,1fr)_auto_auto] items-start gap-x-2 py-2.5 pr-3 pl-4 max-sm:pl-3">
       <div>
@@ -27,7 +27,7 @@ export function ActionRow({ title, children, button, line }: ActionRowProps) {
         <div className="break-words text-muted-foreground">{children}</div>
       </div>
       {button}
-      <CopyButton text={line} label={`${words.copyLine}: ${line}`} className="mt-0.5" />
+      <CopyButton text={command} label={`${words.copyCommand}: ${command}`} className="mt-0.5" />
     </li>
   );
 }

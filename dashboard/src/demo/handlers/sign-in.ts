@@ -1,8 +1,8 @@
 /** Mock sign-in, which accepts any key. */
 
 import type { MockHandlers } from "../control-plane";
-import { answers as overview } from "./overview";
+import { handlers as overview } from "./overview";
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   signIn: () => overview.getCaller?.({}) ?? {},
 };

@@ -174,13 +174,13 @@ const metric = (name: string, unit: string, by: string[], note: string) => ({
   note,
 });
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   // Query parameters arrive as strings.
   listAlerts: ({ ended }) => ({
     items: ALERTS.filter(({ endedAt }) => String(ended) === "true" || !endedAt),
   }),
   listRules: () => ({
-    items: rules.now,
+    items: rules.value,
     figures: [
       metric(
         "requests",
@@ -204,39 +204,39 @@ export const answers: MockHandlers = {
       );
     }
     const set = { ...body, builtIn: false };
-    const isKnown = rules.now.some(({ name }) => name === body.name);
-    rules.now = isKnown
-      ? rules.now.map((it) => (it.name === body.name ? set : it))
-      : [...rules.now, set];
+    const isLoaded = rules.value.some(({ name }) => name === body.name);
+    rules.value = isLoaded
+      ? rules.value.map((rule) => (rule.name === body.name ? set : rule))
+      : [...rules.value, set];
     return set;
   },
   deleteRule: ({ id }) => {
-    const came = BUILT_IN_RULES.find(({ name }) => name === id);
-    rules.now = rules.now.flatMap((it) => (it.name === id ? (came ?? []) : it));
+    const builtIn = BUILT_IN_RULES.find(({ name }) => name === id);
+    rules.value = rules.value.flatMap((rule) => (rule.name === id ? (builtIn ?? []) : rule));
     return undefined;
   },
-  listChannels: () => ({ items: channels.now }),
+  listChannels: () => ({ items: channels.value }),
   setChannel: ({ body }) => {
-    channels.now = [...channels.now.filter(({ name }) => name !== body.name), body];
+    channels.value = [...channels.value.filter(({ name }) => name !== body.name), body];
     return body;
   },
   deleteChannel: ({ id }) => {
-    channels.now = channels.now.filter(({ name }) => name !== id);
+    channels.value = channels.value.filter(({ name }) => name !== id);
     return undefined;
   },
   testChannel: ({ id }) =>
     id === "night"
       ? { delivered: false, answer: `PagerDuty returned 400: ${HOSTILE}` }
       : { delivered: true, answer: "200" },
-  listSilences: () => ({ items: silences.now }),
+  listSilences: () => ({ items: silences.value }),
   createSilence: ({ body: { reason, rule = null, subject = null } }) => {
-    const made = { rule, subject, reason, until: ago(-120 * MINUTE), createdBy: "ops-oncall" };
-    const silence = { id: `sil_${silences.now.length}`, ...made };
-    silences.now = [...silences.now, silence];
+    const created = { rule, subject, reason, until: ago(-120 * MINUTE), createdBy: "ops-oncall" };
+    const silence = { id: `sil_${silences.value.length}`, ...created };
+    silences.value = [...silences.value, silence];
     return silence;
   },
   deleteSilence: ({ id }) => {
-    silences.now = silences.now.filter((it) => it.id !== id);
+    silences.value = silences.value.filter((silence) => silence.id !== id);
     return undefined;
   },
 };

@@ -5,7 +5,7 @@ import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE } from "../hostile";
 import { mockState } from "../mock-state";
 import { ago, MINUTE, NODES, noise } from "../scenario";
-import { answers as log } from "./audit";
+import { handlers as log } from "./audit";
 
 const BLOBS = [
   "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8",
@@ -32,7 +32,7 @@ const purges = mockState((): MockChange[] => [
     some: [BLOBS[0]],
     force: true,
   }),
-  mockChange("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE.turned, 640, {
+  mockChange("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE.bidiOverride, 640, {
     files: `prefix ${JSON.stringify(HOSTILE.long)}`,
   }),
   mockChange("chg_06h9g5w9q1s3d5f7g9h1pene", 308, "ops-oncall", 0, { all: true }),
@@ -50,21 +50,28 @@ function mockChange(
 
 /** Records a change made in the demo, so that it has a receipt. */
 export function commit(kind: string, ids: number) {
-  const id = `chg_06h9j${purges.now.length.toString(36).padStart(2, "0")}x5d7f9h2k4m6p8r`;
-  purges.now.unshift({ id, minutes: 0, by: "ops-oncall", ids, kind, detail: { ids, some: BLOBS } });
+  const id = `chg_06h9j${purges.value.length.toString(36).padStart(2, "0")}x5d7f9h2k4m6p8r`;
+  purges.value.unshift({
+    id,
+    minutes: 0,
+    by: "ops-oncall",
+    ids,
+    kind,
+    detail: { ids, some: BLOBS },
+  });
   return changeOf(id);
 }
 
 function changeOf(id: string) {
-  const it = purges.now.find((made) => made.id === id);
-  if (!it) throw new MockApiError(404, "CHANGE_UNKNOWN", `change ${id} not found`);
-  const position = `1795733607446:${8_860 - purges.now.indexOf(it)}`;
+  const item = purges.value.find((created) => created.id === id);
+  if (!item) throw new MockApiError(404, "CHANGE_UNKNOWN", `change ${id} not found`);
+  const position = `1795733607446:${8_860 - purges.value.indexOf(item)}`;
   return {
     id,
-    kind: it.kind ?? "purge",
-    by: it.by,
-    ids: it.ids,
-    committedAt: ago(it.minutes * MINUTE),
+    kind: item.kind ?? "purge",
+    by: item.by,
+    ids: item.ids,
+    committedAt: ago(item.minutes * MINUTE),
     first: position,
     last: position,
   };
@@ -74,19 +81,19 @@ function receiptOf(id: string): Receipt {
   const change = changeOf(id);
   // The node became unreachable eight minutes ago, so it applied only earlier purges.
   const isLate = Date.parse(change.committedAt) > Date.now() - 8 * MINUTE;
-  const nodes = NODES.map(({ node, region, state }, at): NodeReceipt => {
+  const nodes = NODES.map(({ node, region, state }, index): NodeReceipt => {
     if (isLate && state !== "live") return { node, region, state: "unconfirmed" };
     const distance = { "eu-west": 31, "us-west": 84, "asia-pacific": 142, "sa-east": 118 }[region];
     return {
       node,
       region,
       state: "applied",
-      appliedAfterUs: Math.round(((distance ?? 50) + 9 * (1 + noise(at, change.ids))) * 1_000),
+      appliedAfterUs: Math.round(((distance ?? 50) + 9 * (1 + noise(index, change.ids))) * 1_000),
       outcome: {
         fillsMarked: 0,
-        memoryRemoved: 1 + (at % 3),
+        memoryRemoved: 1 + (index % 3),
         redis: "removed",
-        redisRemoved: at % 4 === 0 ? 3 : 0,
+        redisRemoved: index % 4 === 0 ? 3 : 0,
         readBack: "clean",
       },
     };
@@ -95,10 +102,10 @@ function receiptOf(id: string): Receipt {
   return { change, nodes, complete, settled: true };
 }
 
-export const answers: MockHandlers = {
-  listAudit: (takes) => {
-    if (takes.action === "purge") return { items: purges.now.map(entry) };
-    return log.listAudit?.(takes) ?? { items: [] };
+export const handlers: MockHandlers = {
+  listAudit: (params) => {
+    if (params.action === "purge") return { items: purges.value.map(entry) };
+    return log.listAudit?.(params) ?? { items: [] };
   },
   getReceipt: ({ id }) => receiptOf(id),
   getPurge: ({ id }) => receiptOf(id),

@@ -20,31 +20,32 @@ setTransport({
     const id = url.split("/").at(-1) ?? "";
     if (name.endsWith(".exe")) {
       const refuse = () =>
-        listener.ended("refused", "the content type application/x-msdownload is not allowed");
+        listener.onError("refused", "the content type application/x-msdownload is not allowed");
       const timer = setTimeout(refuse, TICK_MS);
       return () => clearTimeout(timer);
     }
     received.set(id, received.get(id) ?? 0);
-    listener.began(url);
+    listener.onUrl(url);
     const timer = setInterval(() => {
       const sent = Math.min(file.size, (received.get(id) ?? 0) + BYTES_PER_TICK);
       received.set(id, sent);
-      listener.progress(sent);
+      listener.onProgress(sent);
       if (sent < file.size) return;
       clearInterval(timer);
-      const vault = VAULTS.find((it) => it.id === vaultId)?.name ?? vaultId.replace("vlt_", "");
+      const vault =
+        VAULTS.find((vault) => vault.id === vaultId)?.name ?? vaultId.replace("vlt_", "");
       completed.set(id, {
         at: Date.now(),
         file: mockFile(900 + completed.size, name, file.size, { vault }),
       });
-      listener.done();
+      listener.onSuccess();
     }, TICK_MS);
     return () => clearInterval(timer);
   },
-  forget: async () => {},
+  terminate: async () => {},
 });
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   getUpload: ({ id }) => {
     const upload = completed.get(id);
     if (!upload) throw new MockApiError(404, "UPLOAD_UNKNOWN", "upload not found");

@@ -55,20 +55,22 @@ const files = mockState((): File[] => [
 const vaults = mockState(() => VAULTS.map((vault) => ({ ...vault })));
 
 const find = (id: string): File => {
-  const file = files.now.find((it) => it.id === id);
+  const file = files.value.find((file) => file.id === id);
   if (!file) throw new MockApiError(404, "FILE_UNKNOWN", "file not found");
   return file;
 };
 
 const findVault = (wanted: string): Vault => {
-  const vault = vaults.now.find(({ id, name }) => id === wanted || name === wanted);
+  const vault = vaults.value.find(({ id, name }) => id === wanted || name === wanted);
   if (!vault) throw new MockApiError(404, "VAULT_UNKNOWN", "vault not found");
   return vault;
 };
 
 /** Applies a change to files, and returns per-file results as the control plane does. */
 const updateFiles = (ids: readonly string[], change: (file: File) => File | undefined) => {
-  files.now = files.now.flatMap((file) => (ids.includes(file.id) ? (change(file) ?? []) : file));
+  files.value = files.value.flatMap((file) =>
+    ids.includes(file.id) ? (change(file) ?? []) : file,
+  );
   return ids.map((id) => ({ file: id, id }));
 };
 
@@ -80,35 +82,35 @@ const purge = {
   committedAt: ago(0),
 };
 
-export const answers: MockHandlers = {
-  listVaults: () => ({ items: vaults.now, next: null }),
+export const handlers: MockHandlers = {
+  listVaults: () => ({ items: vaults.value, next: null }),
   getVault: ({ id }) => findVault(id),
   createVault: ({ body }) => {
-    if (vaults.now.some(({ name }) => name === body.name)) {
+    if (vaults.value.some(({ name }) => name === body.name)) {
       throw new MockApiError(
         409,
         "VAULT_EXISTS",
         `a vault named ${JSON.stringify(body.name)} already exists`,
       );
     }
-    const made = vault(body.name, 0, 0, {
+    const created = vault(body.name, 0, 0, {
       access: body.access ?? "public",
       site: body.site ?? false,
       epochs: body.epochs ?? null,
     });
-    vaults.now.push(made);
-    return made;
+    vaults.value.push(created);
+    return created;
   },
   updateVault: ({ id, body }) => Object.assign(findVault(id), body),
   deleteVault: ({ id }) => {
     const { name, files: count } = findVault(id);
-    vaults.now = vaults.now.filter((vault) => vault.name !== name);
-    files.now = files.now.filter((file) => file.vault !== name);
+    vaults.value = vaults.value.filter((vault) => vault.name !== name);
+    files.value = files.value.filter((file) => file.vault !== name);
     return { files: count, changes: count > 0 ? [purge] : [] };
   },
   rotateLinkKey: () => ({ number: 2, change: { ...purge, kind: "names" } }),
   listFiles: ({ vault, q = "", tag, prefix = "", blobId, trashed, delimiter }) => {
-    const items = files.now.filter(
+    const items = files.value.filter(
       (file) =>
         (!vault || file.vault === vault || file.vaultId === vault) &&
         file.name.toLowerCase().includes(q.toLowerCase()) &&
@@ -126,10 +128,10 @@ export const answers: MockHandlers = {
   listVersions: ({ id }) => {
     const file = find(id);
     return {
-      items: Array.from({ length: file.versions }, (_, at): Version => {
-        const version = file.versions - at;
+      items: Array.from({ length: file.versions }, (_, index): Version => {
+        const version = file.versions - index;
         const blobId = `${version}${file.blobId?.slice(1)}`;
-        return { ...file, version, blobId, uploadedAt: ago(at * DAY + 4 * DAY) };
+        return { ...file, version, blobId, uploadedAt: ago(index * DAY + 4 * DAY) };
       }),
       next: null,
     };

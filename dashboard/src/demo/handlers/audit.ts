@@ -22,7 +22,7 @@ interface EntrySpec {
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
 const CHANGE = "chg_06h1m438dp3rqpac6ztgkdt5";
-const file = (at: number) => `fil_${String(at).padStart(24, "0")}`;
+const file = (index: number) => `fil_${String(index).padStart(24, "0")}`;
 
 const LAST = 1_842;
 const FIRST = 1_543;
@@ -110,30 +110,30 @@ function buildLog(): { entries: AuditEntry[]; lines: string[] } {
   const [entries, lines]: [AuditEntry[], string[]] = [[], []];
   let previous = FLOOR.hash;
   for (let seq = FIRST; seq <= LAST; seq += 1) {
-    const back = LAST - seq;
-    const done = LATEST[back] ?? FILLER[back % FILLER.length];
-    if (!done) continue;
-    const detail = JSON.stringify(done.detail ?? {});
+    const age = LAST - seq;
+    const spec = LATEST[age] ?? FILLER[age % FILLER.length];
+    if (!spec) continue;
+    const detail = JSON.stringify(spec.detail ?? {});
     const line = {
       seq,
-      atMs: Math.round(NOW - (done.ago ?? 2 + back * 2) * MINUTE),
-      class: done.kind ?? (done.by ? "operation" : "system"),
-      action: done.action,
-      outcome: done.outcome ?? "done",
-      keyId: done.by ? "80zvfasma4" : "",
-      keyName: done.by,
-      address: done.by || done.kind ? "10.4.0.17" : "",
-      requestId: done.by ? `req${seq}k3m5p7r9tvx2ah4d1` : "",
-      target: done.target,
-      count: done.count ?? 1,
+      atMs: Math.round(NOW - (spec.ago ?? 2 + age * 2) * MINUTE),
+      class: spec.kind ?? (spec.by ? "operation" : "system"),
+      action: spec.action,
+      outcome: spec.outcome ?? "done",
+      keyId: spec.by ? "80zvfasma4" : "",
+      keyName: spec.by,
+      address: spec.by || spec.kind ? "10.4.0.17" : "",
+      requestId: spec.by ? `req${seq}k3m5p7r9tvx2ah4d1` : "",
+      target: spec.target,
+      count: spec.count ?? 1,
     };
     const hash = digest({ ...line, previous }, detail);
     lines.push(
       `${JSON.stringify(line).slice(0, -1)},"detail":${detail},"previous":"${previous}","hash":"${hash}"}`,
     );
     const { atMs, ...rest } = line;
-    const at = new Date(atMs).toISOString();
-    entries.push({ ...rest, at, detail: done.detail ?? {}, previous, hash });
+    const index = new Date(atMs).toISOString();
+    entries.push({ ...rest, at: index, detail: spec.detail ?? {}, previous, hash });
     previous = hash;
   }
   lines.push(
@@ -149,19 +149,20 @@ function log() {
   return cachedLog;
 }
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   listAudit: ({ limit, cursor, action, outcome, class: kind, from, until, ...rest }) => {
-    const fits = (it: AuditEntry) =>
-      (!action || (action.endsWith(".") ? it.action.startsWith(action) : it.action === action)) &&
-      (!outcome || it.outcome === outcome) &&
-      (!kind || it.class === kind) &&
-      (!from || (it.at ?? "") >= from) &&
-      (!until || (it.at ?? "") < until) &&
-      (!rest.key || it.keyName === rest.key || it.keyId === rest.key) &&
-      (!rest.target || it.target === rest.target) &&
-      (!rest.requestId || it.requestId === rest.requestId) &&
-      (!cursor || it.seq < Number(cursor));
-    const found = log().entries.filter(fits).reverse();
+    const matches = (entry: AuditEntry) =>
+      (!action ||
+        (action.endsWith(".") ? entry.action.startsWith(action) : entry.action === action)) &&
+      (!outcome || entry.outcome === outcome) &&
+      (!kind || entry.class === kind) &&
+      (!from || (entry.at ?? "") >= from) &&
+      (!until || (entry.at ?? "") < until) &&
+      (!rest.key || entry.keyName === rest.key || entry.keyId === rest.key) &&
+      (!rest.target || entry.target === rest.target) &&
+      (!rest.requestId || entry.requestId === rest.requestId) &&
+      (!cursor || entry.seq < Number(cursor));
+    const found = log().entries.filter(matches).reverse();
     const items = found.slice(0, Number(limit ?? 100));
     return { items, next: found.length > items.length ? String(items.at(-1)?.seq) : null };
   },

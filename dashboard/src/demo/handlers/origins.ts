@@ -35,29 +35,31 @@ const pool = mockState(() => ({
   ),
 }));
 
-export const answers: MockHandlers = {
-  getOrigins: () => pool.now,
+export const handlers: MockHandlers = {
+  getOrigins: () => pool.value,
   setOrigins: ({ body }) => {
     const { origins, publishers = [] } = body;
-    pool.now = { revision: pool.now.revision + 1, origins, publishers };
+    pool.value = { revision: pool.value.revision + 1, origins, publishers };
     const change = {
       id: "chg_06h1m438dp3rqpac6ztgkdt5",
       kind: "origins",
       by: "ops-oncall",
       ids: 0,
     };
-    return { pool: pool.now, change };
+    return { pool: pool.value, change };
   },
   getOriginHealth: ({ name }) => ({
-    revision: pool.now.revision,
-    items: origins().filter((it) => !name || it.name === name),
+    revision: pool.value.revision,
+    items: origins().filter((origin) => !name || origin.name === name),
   }),
   probeOrigins: ({ body }) => ({
-    items: [...pool.now.origins, ...pool.now.publishers]
+    items: [...pool.value.origins, ...pool.value.publishers]
       .filter(({ name }) => !body?.names?.length || body.names.includes(name))
       .map(({ name }) => ({
         name,
-        kind: pool.now.origins.some((it) => it.name === name) ? "aggregator" : "publisher",
+        kind: pool.value.origins.some((origin) => origin.name === name)
+          ? "aggregator"
+          : "publisher",
         probe: {
           asked: "read",
           at: ago(0),
@@ -70,36 +72,47 @@ export const answers: MockHandlers = {
 
 export function origins(): OriginHealth[] {
   return [
-    ...pool.now.origins.map((origin, at) => health(origin, "aggregator", at)),
-    ...pool.now.publishers.map((origin, at) => health(origin, "publisher", at)),
+    ...pool.value.origins.map((origin, index) => health(origin, "aggregator", index)),
+    ...pool.value.publishers.map((origin, index) => health(origin, "publisher", index)),
   ];
 }
 
-function health({ name, url, ejected, reason }: Origin, kind: string, at: number): OriginHealth {
-  const isUnsteady = name === "sierra";
-  const isBroke = name === "quay";
-  const hasLied = name === "baltic";
-  const state = ejected ? "ejected" : isBroke ? "unhealthy" : isUnsteady ? "degraded" : "healthy";
-  const why = reason ?? (isUnsteady ? HOSTILE : isBroke ? "the wallet has no WAL left" : null);
-  const since = hasLied ? new Date(EJECTED_AT).toISOString() : ago(9_000 * MINUTE);
+function health(
+  { name, url, ejected, reason }: Origin,
+  kind: string,
+  position: number,
+): OriginHealth {
+  const isDegraded = name === "sierra";
+  const isOutOfFunds = name === "quay";
+  const returnedCorruptData = name === "baltic";
+  const state = ejected
+    ? "ejected"
+    : isOutOfFunds
+      ? "unhealthy"
+      : isDegraded
+        ? "degraded"
+        : "healthy";
+  const cause =
+    reason ?? (isDegraded ? HOSTILE : isOutOfFunds ? "the wallet has no WAL left" : null);
+  const since = returnedCorruptData ? new Date(EJECTED_AT).toISOString() : ago(9_000 * MINUTE);
   return {
     name,
     kind,
     url,
     state,
-    score: ejected ? 10 : isBroke ? 0 : isUnsteady ? 64 : 98 - at,
-    successPercent: hasLied ? 83 : isBroke ? 0 : isUnsteady ? 91 : 100,
-    reason: why,
+    score: ejected ? 10 : isOutOfFunds ? 0 : isDegraded ? 64 : 98 - position,
+    successPercent: returnedCorruptData ? 83 : isOutOfFunds ? 0 : isDegraded ? 91 : 100,
+    reason: cause,
     since,
-    liedAt: hasLied ? since : null,
-    p50Us: isBroke ? null : 41_000 + at * 6_000,
+    liedAt: returnedCorruptData ? since : null,
+    p50Us: isOutOfFunds ? null : 41_000 + position * 6_000,
     probedAt: ago(12_000),
-    probes: probes(name, why),
-    strip: healthTimeline(name, at),
-    regions: kind === "publisher" ? [] : traffic(hasLied, at),
+    probes: probes(name, cause),
+    strip: healthTimeline(name, position),
+    regions: kind === "publisher" ? [] : traffic(returnedCorruptData, position),
     changes:
-      hasLied || isBroke
-        ? [{ at: since, from: "healthy", to: state, reason: why }]
+      returnedCorruptData || isOutOfFunds
+        ? [{ at: since, from: "healthy", to: state, reason: cause }]
         : name === "mesa"
           ? [
               { at: ago(600 * MINUTE), from: "ejected", to: "healthy", reason: null },
@@ -115,40 +128,45 @@ function health({ name, url, ejected, reason }: Origin, kind: string, at: number
 }
 
 function probes(name: string, reason: string | null): Probe[] {
-  return Array.from({ length: 8 }, (_, at): Probe => {
+  return Array.from({ length: 8 }, (_, index): Probe => {
     const isPublisher = name === "quay" || name === "harbour";
-    const asked = isPublisher ? "alive" : (["read", "absent", "verify"][at % 3] ?? "read");
+    const probeType = isPublisher ? "alive" : (["read", "absent", "verify"][index % 3] ?? "read");
     const hasFailed =
-      (name === "baltic" && at === 2) || name === "quay" || (name === "sierra" && at === 4);
+      (name === "baltic" && index === 2) || name === "quay" || (name === "sierra" && index === 4);
     const result = !hasFailed ? "ok" : name === "baltic" ? "lied" : "error";
-    const probe = { asked, at: ago(12_000 + at * 150_000), result, tookUs: 41_000 + at * 7_300 };
+    const probe = {
+      asked: probeType,
+      at: ago(12_000 + index * 150_000),
+      result,
+      tookUs: 41_000 + index * 7_300,
+    };
     return hasFailed ? { ...probe, reason } : probe;
   });
 }
 
 /** Builds the health timeline. The last interval is still in progress. */
-function healthTimeline(name: string, at: number): Cell[] {
+function healthTimeline(name: string, position: number): Cell[] {
   return Array.from({ length: 96 }, (_, index) => {
     const from = ago((96 - index) * 15 * MINUTE);
     const isBad =
       (name === "baltic" && NOW - (95 - index) * 15 * MINUTE > EJECTED_AT) ||
       (name === "mesa" && index > 46 && index < 56) ||
       name === "quay";
-    const isUnsteady = name === "sierra" && [26, 30, 31, 52, 60, 61, 80].includes(index);
+    const isDegraded = name === "sierra" && [26, 30, 31, 52, 60, 61, 80].includes(index);
     if (name === "prairie" && index < 62) return { from, good: 0, bad: 0 };
     if (isBad) return { from, good: 0, bad: 6 };
-    return { from, good: 5, bad: isUnsteady || (at === 3 && index === 4) ? 1 : 0 };
+    return { from, good: 5, bad: isDegraded || (position === 3 && index === 4) ? 1 : 0 };
   });
 }
 
-function traffic(hasLied: boolean, at: number): OriginHealth["regions"] {
+function traffic(returnedCorruptData: boolean, position: number): OriginHealth["regions"] {
   return ["eu-west", "us-west", "asia-pacific", "sa-east"].map((region, index) => {
-    const requests = hasLied ? 3 : Math.round(9_400 / (at + 1) / (index + 1));
+    const requests = returnedCorruptData ? 3 : Math.round(9_400 / (position + 1) / (index + 1));
     return {
       region,
       requests,
       failures: Math.round(requests / 900),
-      lies: hasLied && index === 0 ? 2 : 0,
+      lies: returnedCorruptData && index === 0 ? 2 : 0,
       bytes: requests * 1_400_000,
       headP50Ms: 44 + index * 8,
       headP95Ms: 139 + index * 31,

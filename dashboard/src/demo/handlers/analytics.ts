@@ -33,7 +33,11 @@ const TOPS: Record<string, readonly (readonly [name: string, requests: number, b
       ["partner 'north'", 1_204_000, 7.9e11],
     ],
     region: REGIONS.map(({ name, rate }) => [name, rate * 3_600, rate * 3_600 * 85_000]),
-    node: NODES.map(({ node }, at) => [node, 5_400_000 - at * 210_000, (54 - at * 2) * 8.5e9]),
+    node: NODES.map(({ node }, index) => [
+      node,
+      5_400_000 - index * 210_000,
+      (54 - index * 2) * 8.5e9,
+    ]),
     referrer: [
       ["", 31_400_000],
       ["www.example.com", 19_200_000],
@@ -55,14 +59,14 @@ const TOPS: Record<string, readonly (readonly [name: string, requests: number, b
     ],
   };
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   listTop: ({ kind, limit = 20, format }) => {
     const items = kind === "content" ? contents() : (TOPS[kind] ?? []).map(top);
-    const shown = items.slice(0, Number(limit));
-    if (format !== "csv") return { items: shown };
+    const visible = items.slice(0, Number(limit));
+    if (format !== "csv") return { items: visible };
     return [
       "name,requests,bytes",
-      ...shown.map(({ name, requests, bytes }) => `${JSON.stringify(name)},${requests},${bytes}`),
+      ...visible.map(({ name, requests, bytes }) => `${JSON.stringify(name)},${requests},${bytes}`),
     ].join("\n");
   },
   getUsage: ({ month = new Date(NOW).toISOString().slice(0, 7), format }) => {
@@ -73,7 +77,12 @@ export const answers: MockHandlers = {
 
 function contents(): Top[] {
   const id = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b";
-  return CONTENTS.map(([file, requests, bytes], at) => ({ name: id + at, file, requests, bytes }));
+  return CONTENTS.map(([file, requests, bytes], index) => ({
+    name: id + index,
+    file,
+    requests,
+    bytes,
+  }));
 }
 
 function top([name, requests, bytes = 0]: readonly [string, number, number?]): Top {

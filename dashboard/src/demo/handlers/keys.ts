@@ -7,7 +7,7 @@ import { ago, MINUTE } from "../scenario";
 
 const DAY = 1_440 * MINUTE;
 
-const key = (id: string, name: string, more: Partial<Key> = {}): Key => ({
+const key = (id: string, name: string, overrides: Partial<Key> = {}): Key => ({
   id,
   name,
   scopes: ["*"],
@@ -21,7 +21,7 @@ const key = (id: string, name: string, more: Partial<Key> = {}): Key => ({
   createdBy: "first",
   usedAt: ago(40 * MINUTE),
   usedFrom: "10.4.0.17",
-  ...more,
+  ...overrides,
 });
 
 export const HOSTILE = `<img src=x onerror="alert(1)">'"\u202egnp.exe ${"long-".repeat(24)}end`;
@@ -62,21 +62,21 @@ const keys = mockState((): Key[] => [
 ]);
 
 const find = (id: string): Key => {
-  const found = keys.now.find((it) => it.id === id || it.name === id);
+  const found = keys.value.find((key) => key.id === id || key.name === id);
   if (!found) throw new MockApiError(404, "KEY_UNKNOWN", `API key ${JSON.stringify(id)} not found`);
   return found;
 };
 
 const patchKey = (id: string, part: Partial<Key>): Key => {
   const changed = { ...find(id), ...part };
-  keys.now = keys.now.map((it) => (it.id === changed.id ? changed : it));
+  keys.value = keys.value.map((key) => (key.id === changed.id ? changed : key));
   return changed;
 };
 
 const secretFor = (id: string) => `wcdn_${id}_demo0secret0that0is0not0valid0anywhere`;
 
 const buildKey = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
-  ...key(`n${keys.now.length}demo0key`, rest.name),
+  ...key(`n${keys.value.length}demo0key`, rest.name),
   ...rest,
   rotateEveryDays: days ?? null,
   rotateAt: days ? ago(-days * DAY) : null,
@@ -86,24 +86,24 @@ const buildKey = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
   usedFrom: null,
 });
 
-export const answers: MockHandlers = {
-  listKeys: ({ ended }) => ({ items: keys.now.filter((it) => ended || !it.revokedAt) }),
+export const handlers: MockHandlers = {
+  listKeys: ({ ended }) => ({ items: keys.value.filter((key) => ended || !key.revokedAt) }),
   getKey: ({ id }) => find(id),
   createKey: ({ body }) => {
-    if (keys.now.some(({ name }) => name === body.name))
+    if (keys.value.some(({ name }) => name === body.name))
       throw new MockApiError(
         409,
         "KEY_EXISTS",
         `the key name ${JSON.stringify(body.name)} is already taken`,
       );
     const about = buildKey(body);
-    keys.now = [...keys.now, about];
+    keys.value = [...keys.value, about];
     return { id: about.id, key: secretFor(about.id), about };
   },
   updateKey: ({ id, body }) => patchKey(id, body as Partial<Key>),
   rotateKey: ({ id, body }) => {
-    const isAtOnce = body?.grace === "0s";
-    const previousUntil = isAtOnce ? null : ago(-DAY);
+    const isImmediate = body?.grace === "0s";
+    const previousUntil = isImmediate ? null : ago(-DAY);
     const { rotateEveryDays: days } = find(id);
     const rotateAt = days ? ago(-days * DAY) : null;
     const about = patchKey(id, { rotatedAt: new Date().toISOString(), rotateAt, previousUntil });
@@ -113,7 +113,9 @@ export const answers: MockHandlers = {
     const { name } = patchKey(id, { revokedAt: new Date().toISOString() });
     return {
       change: { id: "chg_06h1m438dp3rqpac6ztgkdt5", kind: "key", by: "ops-oncall", ids: 1 },
-      made: keys.now.filter((it) => it.createdBy === name && !it.revokedAt).map((it) => it.name),
+      made: keys.value
+        .filter((key) => key.createdBy === name && !key.revokedAt)
+        .map((key) => key.name),
     };
   },
 };

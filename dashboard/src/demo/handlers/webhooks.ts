@@ -6,7 +6,7 @@ import { mockState } from "../mock-state";
 import { ago, MINUTE } from "../scenario";
 import { HOSTILE } from "./keys";
 
-const webhook = (id: string, name: string, more: Partial<Webhook> = {}): Webhook => ({
+const webhook = (id: string, name: string, overrides: Partial<Webhook> = {}): Webhook => ({
   id,
   name,
   url: `https://${id}.example.com/wcdn`,
@@ -18,7 +18,7 @@ const webhook = (id: string, name: string, more: Partial<Webhook> = {}): Webhook
   createdAt: ago(90_000 * MINUTE),
   createdBy: "ops-oncall",
   lastSuccessAt: ago(2 * MINUTE),
-  ...more,
+  ...overrides,
 });
 
 const webhooks = mockState((): Webhook[] => [
@@ -38,32 +38,32 @@ const webhooks = mockState((): Webhook[] => [
   }),
 ]);
 
-const delivery = (at: number, more: Partial<Delivery> = {}): Delivery => ({
-  id: `msg_06h9rvqz6zf12zykve91z${100 + at}`,
+const delivery = (index: number, overrides: Partial<Delivery> = {}): Delivery => ({
+  id: `msg_06h9rvqz6zf12zykve91z${100 + index}`,
   webhookId: "",
-  event: ["file.certified", "file.uploaded", "cache.purged"][at % 3] ?? "",
+  event: ["file.certified", "file.uploaded", "cache.purged"][index % 3] ?? "",
   state: "delivered",
   status: 204,
-  tookMs: 31 + at,
+  tookMs: 31 + index,
   tries: 1,
-  createdAt: ago(at * 7 * MINUTE),
-  triedAt: ago(at * 7 * MINUTE),
+  createdAt: ago(index * 7 * MINUTE),
+  triedAt: ago(index * 7 * MINUTE),
   nextTryAt: null,
   answer: "",
   problem: null,
   body: {
     type: "file.certified",
-    timestamp: ago(at * 7 * MINUTE),
-    data: { id: "fil_06h9rvqz", name: at === 3 ? HOSTILE : "handbook.pdf", by: "docs-bot" },
+    timestamp: ago(index * 7 * MINUTE),
+    data: { id: "fil_06h9rvqz", name: index === 3 ? HOSTILE : "handbook.pdf", by: "docs-bot" },
   },
-  ...more,
+  ...overrides,
 });
 
-const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, at) => {
-  if (at === 0) {
+const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, index) => {
+  if (index === 0) {
     const problem = "the endpoint timed out after 15 s";
     const nextTryAt = ago(-4 * MINUTE);
-    return delivery(at, {
+    return delivery(index, {
       state: "waiting",
       status: null,
       tries: 2,
@@ -72,19 +72,19 @@ const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, at) => {
       nextTryAt,
     });
   }
-  if (at !== 3) return delivery(at);
-  const answer = `<html><script>alert("${HOSTILE}")</script>`;
-  return delivery(at, {
+  if (index !== 3) return delivery(index);
+  const responseBody = `<html><script>alert("${HOSTILE}")</script>`;
+  return delivery(index, {
     state: "failed",
     status: 500,
     tries: 10,
-    answer,
+    answer: responseBody,
     problem: "the endpoint returned 500",
   });
 });
 
 const find = (id: string): Webhook => {
-  const found = webhooks.now.find((it) => it.id === id);
+  const found = webhooks.value.find((webhook) => webhook.id === id);
   if (!found) throw new MockApiError(404, "WEBHOOK_UNKNOWN", `webhook ${id} not found`);
   return found;
 };
@@ -104,38 +104,38 @@ const hooks = mockState(() => [
   { id: "hok_odd", name: HOSTILE, all: true, force: true, createdBy: "ci-deploy", networks: [] },
 ]);
 
-export const answers: MockHandlers = {
-  listWebhooks: () => ({ items: webhooks.now }),
+export const handlers: MockHandlers = {
+  listWebhooks: () => ({ items: webhooks.value }),
   getWebhook: ({ id }) => find(id),
   createWebhook: ({ body }) => {
     if (!body.url.startsWith("https://"))
       throw new MockApiError(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);
     const { name, url, events = [], vaults = [] } = body;
-    const made = webhook(`whk_${webhooks.now.length}`, name, {
+    const created = webhook(`whk_${webhooks.value.length}`, name, {
       url,
       events,
       vaults,
       lastSuccessAt: null,
     });
-    webhooks.now = [...webhooks.now, made];
-    return { secret: SECRET, webhook: made };
+    webhooks.value = [...webhooks.value, created];
+    return { secret: SECRET, webhook: created };
   },
   updateWebhook: ({ id, body }) => {
-    const known = find(id);
+    const base = find(id);
     const changed: Webhook = {
-      ...known,
-      name: body.name ?? known.name,
-      url: body.url ?? known.url,
-      events: body.events ?? known.events,
-      vaults: body.vaults ?? known.vaults,
-      enabled: body.enabled ?? known.enabled,
-      disabledReason: body.enabled ? null : (known.disabledReason ?? null),
+      ...base,
+      name: body.name ?? base.name,
+      url: body.url ?? base.url,
+      events: body.events ?? base.events,
+      vaults: body.vaults ?? base.vaults,
+      enabled: body.enabled ?? base.enabled,
+      disabledReason: body.enabled ? null : (base.disabledReason ?? null),
     };
-    webhooks.now = webhooks.now.map((it) => (it.id === id ? changed : it));
+    webhooks.value = webhooks.value.map((webhook) => (webhook.id === id ? changed : webhook));
     return changed;
   },
   deleteWebhook: ({ id }) => {
-    webhooks.now = webhooks.now.filter((it) => it.id !== id);
+    webhooks.value = webhooks.value.filter((webhook) => webhook.id !== id);
     return undefined;
   },
   rotateWebhookSecret: () => ({ secret: SECRET }),
@@ -144,21 +144,21 @@ export const answers: MockHandlers = {
     items: DELIVERIES.filter(({ state }) => !progress || state === progress),
   }),
   resendDelivery: ({ id }) => delivery(0, { id, state: "waiting" }),
-  listHooks: () => ({ items: hooks.now }),
+  listHooks: () => ({ items: hooks.value }),
   createHook: ({ body: { name, all = false, force = false } }) => {
     const hook = {
-      id: `hok_${hooks.now.length}`,
+      id: `hok_${hooks.value.length}`,
       name,
       all,
       force,
       createdBy: "ops-oncall",
       networks: [],
     };
-    hooks.now = [...hooks.now, hook];
+    hooks.value = [...hooks.value, hook];
     return { hook, path: "/hooks/demo-token", secret: SECRET };
   },
   deleteHook: ({ id }) => {
-    hooks.now = hooks.now.filter((it) => it.id !== id);
+    hooks.value = hooks.value.filter((item) => item.id !== id);
     return undefined;
   },
 };

@@ -6,7 +6,7 @@ import { MINUTE, NODES, NOW, REGIONS, type Region, sumMetrics, trafficMetrics } 
 
 const HEAD = "1795733607446:8851";
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   getCaller: () => ({
     address: "127.0.0.1",
     defaultEpochs: 26,
@@ -42,9 +42,9 @@ export const answers: MockHandlers = {
 
 /** Returns the node's region, scaled down to one node's share of the traffic. */
 function singleNodeRegion(node: string): Region[] {
-  const region = NODES.find((it) => it.node === node)?.region;
+  const region = NODES.find((candidate) => candidate.node === node)?.region;
   const found = REGIONS.filter(({ name }) => name === region);
-  return found.map((it) => ({ ...it, rate: it.rate / it.nodes }));
+  return found.map((region) => ({ ...region, rate: region.rate / region.nodes }));
 }
 
 function traffic(from: number, until: number, regions: readonly Region[]): Traffic {
@@ -55,7 +55,7 @@ function traffic(from: number, until: number, regions: readonly Region[]): Traff
       const at = begin + index * stepS * 1_000;
       return {
         at: new Date(at).toISOString(),
-        figures: sumMetrics(regions.map((it) => trafficMetrics(it, at, stepS))),
+        figures: sumMetrics(regions.map((region) => trafficMetrics(region, at, stepS))),
       };
     });
   const now = points(from);
@@ -71,13 +71,14 @@ function traffic(from: number, until: number, regions: readonly Region[]): Traff
 /** Totals a time series. Unique viewers and latency percentiles cannot be summed. */
 function total(points: Traffic["points"]) {
   const all = points.map((point) => point.figures);
-  const mean = (of: number[]) => Math.round(of.reduce((a, b) => a + b, 0) / Math.max(1, of.length));
+  const mean = (values: number[]) =>
+    Math.round(values.reduce((a, b) => a + b, 0) / Math.max(1, values.length));
   return {
     ...sumMetrics(all),
-    viewers: Math.max(0, ...all.map((it) => it.viewers)),
-    p50Us: mean(all.map((it) => it.p50Us)),
-    p95Us: mean(all.map((it) => it.p95Us)),
-    p99Us: mean(all.map((it) => it.p99Us)),
+    viewers: Math.max(0, ...all.map((figures) => figures.viewers)),
+    p50Us: mean(all.map((figures) => figures.p50Us)),
+    p95Us: mean(all.map((figures) => figures.p95Us)),
+    p99Us: mean(all.map((figures) => figures.p99Us)),
   };
 }
 
@@ -120,7 +121,7 @@ function liveSample(at: number): LiveTraffic {
   });
   return {
     at: new Date(at).toISOString(),
-    total: sumMetrics(nodes.map((it) => it.figures)),
+    total: sumMetrics(nodes.map((item) => item.figures)),
     nodes,
   };
 }

@@ -10,15 +10,15 @@ const HEAD = "1795733607446:8851";
 const nodes = mockState(() => new Map(NODES.map((node) => [node.node, node])));
 
 function patchNode(id: string, to: Pick<Node, "cordoned" | "cordonReason">): Node {
-  const node = nodes.now.get(id);
+  const node = nodes.value.get(id);
   if (!node) throw new MockApiError(404, "NODE_UNKNOWN", `node ${id} not found`);
   const changed = { ...node, ...to };
-  nodes.now.set(id, changed);
+  nodes.value.set(id, changed);
   return changed;
 }
 
-export const answers: MockHandlers = {
-  listNodes: () => ({ head: HEAD, items: [...nodes.now.values()] }),
+export const handlers: MockHandlers = {
+  listNodes: () => ({ head: HEAD, items: [...nodes.value.values()] }),
   cordonNode: ({ id, body }) =>
     patchNode(id, { cordoned: true, cordonReason: body?.reason || "cordoned manually" }),
   uncordonNode: ({ id }) => patchNode(id, { cordoned: false, cordonReason: null }),

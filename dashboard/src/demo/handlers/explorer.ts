@@ -11,11 +11,11 @@ const SIZE = 48_204_118;
 
 function holdingOf(node: string, region: string): Holding {
   const isFirst = node.endsWith("-1") || node.endsWith("-2");
-  const known = { blocked: false, pinned: false, length: SIZE, contentType: "video/webm" };
-  const fetched = { ...known, insertedAt: ago(64 * MINUTE) };
-  if (node === "asia-pacific-4") return { ...known, tier: "filling" };
+  const base = { blocked: false, pinned: false, length: SIZE, contentType: "video/webm" };
+  const fetched = { ...base, insertedAt: ago(64 * MINUTE) };
+  if (node === "asia-pacific-4") return { ...base, tier: "filling" };
   // The blob was never requested in this region.
-  if (region === "sa-east") return { ...known, length: 0, tier: null };
+  if (region === "sa-east") return { ...base, length: 0, tier: null };
   if (!isFirst || node === "asia-pacific-1") return { ...fetched, tier: "redis", verified: "full" };
   const verified = node === "eu-west-2" ? "full" : "attested";
   return { ...fetched, tier: "memory", verified };
@@ -66,7 +66,7 @@ setEdgeFetch(async (input) => {
   return new Response("w", { status: 206, headers });
 });
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   explain: ({ id }) => explain(id),
   getBlob: ({ id }) => ({
     id,

@@ -7,57 +7,57 @@ import { mockState } from "../mock-state";
 import { ago, MINUTE } from "../scenario";
 import { commit } from "./purges";
 
-const idOf = (at: number) =>
-  `${at.toString(36).padStart(3, "B")}kzPNKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCXA`;
+const getId = (index: number) =>
+  `${index.toString(36).padStart(3, "B")}kzPNKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCXA`;
 
 const REASONS = ["takedown 2026-311", "court order 2026/117", ...Object.values(HOSTILE), ""];
 
 const blocks = mockState(
   () =>
     new Map<string, Block>(
-      Array.from({ length: 1_204 }, (_, at): [string, Block] => {
-        const id = idOf(at);
-        const reason = at < 12 ? REASONS[at % REASONS.length] : "takedown 2026-311";
+      Array.from({ length: 1_204 }, (_, index): [string, Block] => {
+        const id = getId(index);
+        const reason = index < 12 ? REASONS[index % REASONS.length] : "takedown 2026-311";
         return [
           id,
-          { id, reason: reason ?? "", by: "trust-desk", blockedAt: ago((21 + at) * MINUTE) },
+          { id, reason: reason ?? "", by: "trust-desk", blockedAt: ago((21 + index) * MINUTE) },
         ];
       }),
     ),
 );
 
-export const isBlocked = (id: string) => blocks.now.has(id);
+export const isBlocked = (id: string) => blocks.value.has(id);
 
 const PAGE = 1_000;
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   listBlocks: ({ cursor }) => {
     const from = Number(cursor ?? 0);
-    const items = [...blocks.now.values()].slice(from, from + PAGE);
-    return { items, next: from + PAGE < blocks.now.size ? String(from + PAGE) : null };
+    const items = [...blocks.value.values()].slice(from, from + PAGE);
+    return { items, next: from + PAGE < blocks.value.size ? String(from + PAGE) : null };
   },
   importBlocks: ({ body, dryRun, lenient, reason }) => {
     const lines = String(body).split("\n").filter(Boolean);
-    const read = lines.map((text, at) => {
-      const [id = "", ...why] = text.trim().split(/\s+/);
-      return { id, why: why.join(" ") || reason || "", number: at + 1, text };
+    const read = lines.map((text, index) => {
+      const [id = "", ...cause] = text.trim().split(/\s+/);
+      return { id, why: cause.join(" ") || reason || "", number: index + 1, text };
     });
-    const good = read.filter(({ id }) => /^[\w-]{43}$/.test(id));
-    const damaged = read.filter((line) => !good.includes(line));
+    const valid = read.filter(({ id }) => /^[\w-]{43}$/.test(id));
+    const damaged = read.filter((line) => !valid.includes(line));
     if (damaged[0] && String(lenient) !== "true") {
       throw new MockApiError(400, "INVALID", `line ${damaged[0].number} does not contain an ID`);
     }
-    const fresh = good.filter(({ id }) => !blocks.now.has(id));
+    const fresh = valid.filter(({ id }) => !blocks.value.has(id));
     const isDry = String(dryRun) === "true";
     const blockedAt = new Date().toISOString();
     if (!isDry) {
-      for (const { id, why } of fresh)
-        blocks.now.set(id, { id, reason: why, by: "ops-oncall", blockedAt });
+      for (const { id, why: reason } of fresh)
+        blocks.value.set(id, { id, reason, by: "ops-oncall", blockedAt });
     }
     return {
       lines: lines.length,
       blocked: fresh.length,
-      already: good.length - fresh.length,
+      already: valid.length - fresh.length,
       allowed: 0,
       damaged: damaged.length,
       damagedLines: damaged.map(({ number, text }) => ({
@@ -71,11 +71,11 @@ export const answers: MockHandlers = {
   },
   block: ({ id, body }) => {
     const blockedAt = new Date().toISOString();
-    blocks.now.set(id, { id, reason: body?.reason ?? "", by: "ops-oncall", blockedAt });
+    blocks.value.set(id, { id, reason: body?.reason ?? "", by: "ops-oncall", blockedAt });
     return { change: commit("block", 1) };
   },
   unblock: ({ id }) => {
-    blocks.now.delete(id);
+    blocks.value.delete(id);
     return { change: commit("unblock", 1) };
   },
 };

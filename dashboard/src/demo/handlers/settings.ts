@@ -2,6 +2,6 @@
 
 import type { MockHandlers } from "../control-plane";
 
-export const answers: MockHandlers = {
+export const handlers: MockHandlers = {
   health: () => ({ status: "serving", version: "0.1.0" }),
 };
