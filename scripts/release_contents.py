@@ -5,7 +5,12 @@ import os
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
+
+# A JSON object, such as a package from `cargo metadata`.
+Json = dict[str, Any]
 
 PROGRAMS = ["wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev"]
 
@@ -21,7 +26,7 @@ PAGES_TEXT = re.compile(r"^## (\S+) - (\S+) \((.+)\)$", re.MULTILINE)
 STYLES_TEXT = re.compile(r"/\*! ((\S+) v(\S+) \| (.+?)(?: License)? \| .+?) \*/")
 
 
-def crates(arch):
+def crates(arch: str) -> dict[str, Json]:
     """The packages that programs for this architecture are built of, by their ids, as `cargo metadata` describes them.
     `needs` of each has the ids of those that it uses."""
     target = TARGETS[arch]
@@ -42,12 +47,15 @@ def crates(arch):
                 one["pkg"]
                 for one in node["deps"]
                 if one["pkg"] in found
-                and (found[one["pkg"]]["name"] == ARCHIVED or any(kind["kind"] is None for kind in one["dep_kinds"]))
+                and (
+                    found[one["pkg"]]["name"] == ARCHIVED
+                    or any(kind["kind"] is None for kind in one["dep_kinds"])
+                )
             ]
     return found
 
 
-def pages():
+def pages() -> Iterator[tuple[str, str, str, str]]:
     """Name, version, licence and its text of each package in the pages; none before these are built."""
     file = PAGES / "licenses.md"
     if not file.exists():
@@ -55,13 +63,13 @@ def pages():
     _, *parts = PAGES_TEXT.split(file.read_text("utf-8"))
     if not parts:
         sys.exit(f"{file} lists no packages; rebuild the dashboard")
-    for name, version, licence, text in zip(*[iter(parts)] * 4):
+    for name, version, licence, text in zip(*[iter(parts)] * 4, strict=True):
         yield name, version, licence, text.strip()
     for style in sorted(PAGES.glob("assets/*.css")):
         for text, name, version, licence in STYLES_TEXT.findall(style.read_text("utf-8")):
             yield name, version, licence, text
 
 
-def cargo(*words):
+def cargo(*words: str) -> str:
     command = [os.environ.get("CARGO", "cargo"), *words, "--locked"]
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout

@@ -42,6 +42,7 @@ byte() { printf '\\%03o' "$1"; }
 # Walrus cannot spend it. This is gRPC-Web by hand, GetBalance of sui.rpc.v2.StateService: a frame is a byte, a length in
 # four and a message, whose fields are a tag with a length and text, or with a number.
 held() {
+  # shellcheck disable=SC2059 # `byte` prints escapes, which must be in the format.
   printf "\\000\\000\\000\\000$(byte $((4 + ${#1} + ${#2})))\\012$(byte ${#1})$1\\022$(byte ${#2})$2" |
     curl -fsS --max-time 10 --data-binary @- -H 'content-type: application/grpc-web+proto' -H 'x-grpc-web: 1' \
       "$node/sui.rpc.v2.StateService/GetBalance" 2>/dev/null |

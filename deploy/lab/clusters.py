@@ -4,6 +4,9 @@ them, their viewers and Walrus.
 
 import asyncio
 import socket
+from collections.abc import Callable
+from pathlib import Path
+from typing import Optional
 
 from kubelet import Kubelet
 from machine import Machine
@@ -12,8 +15,10 @@ from names import Names
 from plan import Options, Unusable, walrus
 from pod import Pod
 from policies import Peer, lets
+from probe import Connect
 from region import Region
-from traffic import Traffic
+from traffic import Endpoint, Routes, Traffic
+from wan import Wan
 
 # Everybody reaches everybody: the private networks of clusters, and what stands for public ones (RFC 5737).
 NETMASK = "128.0.0.0"
@@ -29,7 +34,7 @@ FIRST_PORT = 4510
 class Viewers(Machine):
     """Where somebody stands who comes from outside; what comes in by its doors goes on to a service."""
 
-    def target(self, door) -> tuple:
+    def target(self, door: tuple[str, int]) -> tuple[str, int]:
         return door
 
 
@@ -37,7 +42,9 @@ class Clusters:
     """`connect` opens a connection to a port of a machine, `log` tells where one has its log, and `wan` is
     the network between all of them."""
 
-    def __init__(self, options: Options, connect, log, wan):
+    def __init__(
+        self, options: Options, connect: Connect, log: Callable[[Machine], Path], wan: Wan
+    ):
         hands = self._hire, self._dismiss, self._changed
         self.regions = {
             name: Region(name, number, options, manifests, *hands)
@@ -48,33 +55,36 @@ class Clusters:
         self._wan = wan
         self._options = options
         self._traffic = Traffic(self._lets)
-        self._names: dict = {}
-        self._pods: dict = {}
-        self._tasks: list = []
+        self._names: dict[str, dict[str, list[str]]] = {}
+        self._pods: dict[bytes, Pod] = {}
+        self._tasks: list[asyncio.Task[None]] = []
 
-    def ground(self) -> list:
+    def ground(self) -> list[Machine]:
         """What is there before pods are."""
         machines = [walrus(self._options, WALRUS)]
         machines[0].netmask = NETMASK
         for number, region in enumerate(self.regions.values()):
             machines.append(self._viewers(region, number))
             name_server = f"{region.name}/name-server"
-            machines.append(Machine(name_server, region.name, region.name_server, [], netmask=NETMASK))
+            machines.append(
+                Machine(name_server, region.name, region.name_server, [], netmask=NETMASK)
+            )
         return machines
 
-    def pods(self) -> list:
+    def pods(self) -> list[Pod]:
         return [pod for region in self.regions.values() for pod in region.pods()]
 
-    async def start(self, machines: list):
+    async def start(self, machines: list[Machine]) -> None:
         """Begins to keep pods, on the ground that is there now."""
-        self._wan.traffic = self._traffic
+        # `Wan` has no annotation for this attribute.
+        self._wan.traffic = self._traffic  # type: ignore[assignment]
         for region in self.regions.values():
             server = next(machine for machine in machines if machine.address == region.name_server)
             await self._answer_names(server, region)
             self._tasks.append(asyncio.ensure_future(region.keep()))
         self._publish()
 
-    def update(self, programs: str, *names: str):
+    def update(self, programs: str, *names: str) -> None:
         """Has these regions, or all, take manifests that have changed, and programs, if they are others."""
         given = taken(self._options.home)
         unknown = given.keys() - self.regions.keys()
@@ -89,33 +99,41 @@ class Clusters:
     def is_settled(self) -> bool:
         return all(region.is_settled() for region in self.regions.values())
 
-    async def kill(self):
+    async def kill(self) -> None:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*(region.kill() for region in self.regions.values()))
 
     def _viewers(self, region: Region, number: int) -> Machine:
         """With a door for each port of a balancer."""
-        doors = [
-            (port["port"], f"{service.manifest['metadata']['name']}:{port['name']}", service.outside)
+        ports = [
+            (
+                port["port"],
+                f"{service.manifest['metadata']['name']}:{port['name']}",
+                service.outside,
+            )
             for service in region.services()
             for port in service.manifest["spec"]["ports"]
             if service.outside and port.get("protocol", "TCP") == "TCP"
         ]
         doors = {
             name: ((address, port), FIRST_PORT + 10 * number + n)
-            for n, (port, name, address) in enumerate(sorted(doors))
+            for n, (port, name, address) in enumerate(sorted(ports))
         }
         address = f"192.0.2.{1 + number}"
-        return Viewers(f"{region.name}/viewers", region.name, address, [], doors=doors, netmask=NETMASK)
+        return Viewers(
+            f"{region.name}/viewers", region.name, address, [], doors=doors, netmask=NETMASK
+        )
 
-    async def _answer_names(self, machine: Machine, region: Region):
-        def addresses(name: str):
+    async def _answer_names(self, machine: Machine, region: Region) -> None:
+        def addresses(name: str) -> Optional[list[str]]:
             return self._names[region.name].get(name)
 
         own = machine.socket(socket.SOCK_DGRAM)
         own.bind((machine.address, 53))
-        await asyncio.get_running_loop().create_datagram_endpoint(lambda: Names(addresses), sock=own)
+        await asyncio.get_running_loop().create_datagram_endpoint(
+            lambda: Names(addresses), sock=own
+        )
 
     def _hire(self, pod: Pod) -> Kubelet:
         pod.boot()
@@ -124,23 +142,25 @@ class Clusters:
         self._wan.join(address, pod.place, pod.device)
         return Kubelet(pod, self._log(pod), self._connect, self._changed)
 
-    def _dismiss(self, pod: Pod):
+    def _dismiss(self, pod: Pod) -> None:
         # What its kernel still has to say to others must get out.
         asyncio.get_running_loop().call_later(LAG, self._remove, pod)
 
-    def _remove(self, pod: Pod):
+    def _remove(self, pod: Pod) -> None:
         address = socket.inet_aton(pod.address)
         del self._pods[address]
         self._traffic.forget(address)
         self._wan.leave(address)
         pod.remove()
 
-    def _changed(self):
+    def _changed(self) -> None:
         asyncio.get_running_loop().call_later(LAG, self._publish)
 
-    def _publish(self):
+    def _publish(self) -> None:
         """Has services lead to the pods that there are now."""
-        ways, inside, outside = {}, {}, {}
+        ways: Routes = {}
+        inside: dict[str, dict[str, list[str]]] = {}
+        outside: dict[str, list[str]] = {}
         for region in self.regions.values():
             own = inside[region.name] = {}
             for service in region.services():
@@ -151,7 +171,7 @@ class Clusters:
         self._traffic.ways = ways
         self._names = {region: {**outside, **own} for region, own in inside.items()}
 
-    def _lets(self, protocol: int, source: tuple, asked: tuple, target: tuple) -> bool:
+    def _lets(self, protocol: int, source: Endpoint, asked: Endpoint, target: Endpoint) -> bool:
         here, there = self._pods.get(source[0]), self._pods.get(target[0])
         is_near = here and there and here.place == there.place
         if there and not is_near and asked == target:
@@ -163,7 +183,14 @@ class Clusters:
             (there, "ingress", Peer(here if is_near else None, source[0]), target[1]),
         ]
         return all(
-            lets(self.regions[pod.place].policies(), pod, way, peer, protocol, int.from_bytes(port, "big"))
+            lets(
+                self.regions[pod.place].policies(),
+                pod,
+                way,
+                peer,
+                protocol,
+                int.from_bytes(port, "big"),
+            )
             for pod, way, peer, port in ends
             if pod
         )

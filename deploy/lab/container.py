@@ -30,7 +30,7 @@ class Volume:
     """What is mounted at a path: files with their texts, or a folder of this machine."""
 
     path: str
-    files: dict = field(default_factory=dict)
+    files: dict[str, bytes] = field(default_factory=dict)
     mode: int = 0o644
     folder: Optional[Path] = None
 
@@ -40,19 +40,19 @@ class Container:
     """`programs` are files of this machine by the names that the image gives them."""
 
     name: str
-    programs: dict
-    volumes: list
+    programs: dict[str, Path]
+    volumes: list[Volume]
     resolver: str
     user: int
     group: int
     is_read_only: bool
 
-    def enter(self, place: Path):
+    def enter(self, place: Path) -> None:
         """Makes all of it around this process, which then becomes its program. `place` is any folder:
         nobody else sees what is mounted there."""
         call("unshare", CLONE_NEWNS | CLONE_NEWUTS)
         call("sethostname", self.name.encode(), len(self.name))
-        mount(None, "/", MS_REC | MS_PRIVATE)
+        mount(None, Path("/"), MS_REC | MS_PRIVATE)
         mount_memory(place)
         self._lend(place)
         for volume in self.volumes:
@@ -73,7 +73,7 @@ class Container:
         """What a process of it has for itself, as a file for `join`."""
         return os.pidfd_open(process)
 
-    def _lend(self, place: Path):
+    def _lend(self, place: Path) -> None:
         for name in LENT:
             ours, theirs = Path("/", name), place / name
             theirs.parent.mkdir(exist_ok=True)
@@ -86,7 +86,7 @@ class Container:
         for name, file in self.programs.items():
             bind(file, place / PROGRAMS / name)
 
-    def _mount(self, there: Path, volume: Volume):
+    def _mount(self, there: Path, volume: Volume) -> None:
         if volume.folder:
             self._own(volume.folder, 0o2770)
             bind(volume.folder, there)
@@ -97,34 +97,34 @@ class Container:
             # As the kubelet does where there is an fsGroup.
             self._own(there / name, volume.mode | 0o440)
 
-    def _own(self, path: Path, mode: int):
+    def _own(self, path: Path, mode: int) -> None:
         if os.geteuid() == 0:
             shutil.chown(path, group=self.group)
         path.chmod(mode)
 
 
-def join(view: int, user: int, group: int):
+def join(view: int, user: int, group: int) -> None:
     """Sees from here on what a container sees, and may do what that may."""
     call("setns", view, CLONE_NEWNS | CLONE_NEWUTS)
     drop_privileges(user, group)
 
 
-def drop_privileges(user: int, group: int):
+def drop_privileges(user: int, group: int) -> None:
     call("prctl", PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
     # Who was not root to begin with is the only user there is.
     if os.geteuid() == 0:
         become(user, group, group)
 
 
-def mount_memory(target: Path):
+def mount_memory(target: Path) -> None:
     call("mount", b"tmpfs", bytes(target), b"tmpfs", 0, b"mode=755")
 
 
-def mount(source: Optional[Path], target: Path, flags: int):
+def mount(source: Optional[Path], target: Path, flags: int) -> None:
     call("mount", source and bytes(source), os.fsencode(target), None, flags, None)
 
 
-def bind(source: Path, target: Path):
+def bind(source: Path, target: Path) -> None:
     """Has a file or a folder appear at another place as well."""
     if source.is_dir():
         target.mkdir(parents=True, exist_ok=True)

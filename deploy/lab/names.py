@@ -2,6 +2,8 @@
 
 import asyncio
 import socket
+from collections.abc import Callable
+from typing import Optional, cast
 
 # The kind of record that has an IPv4 address.
 A = 1
@@ -11,25 +13,27 @@ TTL = 5
 
 ANSWER, NO_SUCH_NAME = 0x8180, 0x8183
 
+# Returns the addresses of a name, or None if the name does not exist.
+Resolver = Callable[[str], Optional[list[str]]]
+
 
 class Names(asyncio.DatagramProtocol):
     """Answers by `addresses`, a function that knows those of a name, or that there is no such name."""
 
-    def __init__(self, addresses):
+    def __init__(self, addresses: Resolver):
         self._addresses = addresses
-        self._transport = None
 
-    def connection_made(self, transport):
-        self._transport = transport
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.DatagramTransport, transport)
 
-    def datagram_received(self, data: bytes, addr: tuple):
+    def datagram_received(self, data: bytes, addr: tuple[str, int]) -> None:
         try:
             self._transport.sendto(answer(data, self._addresses), addr)
         except (IndexError, ValueError):
             return  # no question
 
 
-def answer(query: bytes, addresses) -> bytes:
+def answer(query: bytes, addresses: Resolver) -> bytes:
     """To a query with one question, such as all have (RFC 1035 §4.1)."""
     labels, at = [], 12
     while query[at]:

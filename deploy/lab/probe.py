@@ -4,19 +4,27 @@ import asyncio
 import contextlib
 import os
 import subprocess
+from collections.abc import Awaitable, Callable
+from typing import Optional
 
 from container import join
-from machine import enter
+from machine import Machine, enter
+from manifests import Json
 from plan import Unusable
 from pod import Pod
 
 GLANCE = 0.02
 
+# Opens a connection to a port of a machine.
+Connect = Callable[
+    [Machine, Optional[int]], Awaitable[tuple[asyncio.StreamReader, asyncio.StreamWriter]]
+]
+
 
 class Probe:
     """Counts answers. `connect` opens a connection to a port of a machine."""
 
-    def __init__(self, pod: Pod, settings: dict, connect):
+    def __init__(self, pod: Pod, settings: Json, connect: Connect):
         self._pod = pod
         self._settings = settings
         self._connect = connect
@@ -32,7 +40,7 @@ class Probe:
                 return True
         return False
 
-    async def until(self, answer: bool):
+    async def until(self, answer: bool) -> None:
         """Returns once enough answers in a row are this one."""
         in_a_row = 0
         while in_a_row < (self._successes if answer else self._failures):
@@ -50,7 +58,9 @@ class Probe:
         if "exec" in self._settings:
             return await run_inside(self._pod, self._settings["exec"]["command"]) == 0
         if "httpGet" not in self._settings:
-            raise Unusable(f"{self._pod.name} has a probe that the lab does not support: {self._settings}")
+            raise Unusable(
+                f"{self._pod.name} has a probe that the lab does not support: {self._settings}"
+            )
         question = self._settings["httpGet"]
         reader, writer = await self._connect(self._pod, self._pod.port(question["port"]))
         with contextlib.closing(writer):
@@ -60,22 +70,24 @@ class Probe:
             return b"200" <= status < b"400"
 
 
-async def run_inside(pod: Pod, command: list) -> int:
+async def run_inside(pod: Pod, command: list[str]) -> int:
     """Runs a program in the container, and returns how it ended."""
+    assert pod.process, "the container has been started"
     view = pod.container.view(pod.process.pid)
 
-    def inside():
+    def inside() -> None:
         enter(pod.namespace)
         join(view, pod.container.user, pod.container.group)
 
     try:
-        process = subprocess.Popen(
+        # The lab has one thread, and only the child may enter the container's namespaces.
+        process = subprocess.Popen(  # noqa: ASYNC220
             command,
             env=pod.environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
-            preexec_fn=inside,
+            preexec_fn=inside,  # noqa: PLW1509
         )
     finally:
         os.close(view)

@@ -5,13 +5,15 @@ that are old one after the other.
 import asyncio
 import hashlib
 import json
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-from manifests import Manifests
+from kubelet import Kubelet
+from manifests import Json, Manifests
 from plan import Options, Unusable
 from pod import Origin, Pod, programs
-from services import Services
+from services import Service, Services
 
 # How often it is looked whether there is something to do.
 TICK = 0.1
@@ -25,7 +27,14 @@ class Region:
     `changed` is called when services may lead elsewhere."""
 
     def __init__(
-        self, name: str, number: int, options: Options, manifests: Manifests, hire, dismiss, changed
+        self,
+        name: str,
+        number: int,
+        options: Options,
+        manifests: Manifests,
+        hire: Callable[[Pod], Kubelet],
+        dismiss: Callable[[Pod], None],
+        changed: Callable[[], None],
     ):
         self.name = name
         self.name_server = f"172.20.{number}.10"
@@ -35,19 +44,19 @@ class Region:
         self._hire = hire
         self._dismiss = dismiss
         self._changed = changed
-        self._kubelets: dict = {}
+        self._kubelets: dict[str, Kubelet] = {}
         self._pods_so_far = 0
-        self._endings: set = set()
+        self._endings: set[asyncio.Task[None]] = set()
         self._services = Services(number)
         self._manifests = known(manifests)
 
-    def update(self, manifests: Manifests, programs: str):
+    def update(self, manifests: Manifests, programs: str) -> None:
         """Takes others, and the programs of another folder if one is named."""
         self._manifests = known(manifests)
         self._options.programs = Path(programs or self._options.programs)
         self._changed()
 
-    async def keep(self):
+    async def keep(self) -> None:
         """Does what manifests want, for as long as it runs."""
         while True:
             try:
@@ -57,28 +66,30 @@ class Region:
                 self.problem = str(problem)
             await asyncio.sleep(TICK)
 
-    async def kill(self):
+    async def kill(self) -> None:
         """Ends all pods without a word."""
         await asyncio.gather(*(kubelet.kill() for kubelet in self._kubelets.values()))
 
-    def pods(self) -> list:
+    def pods(self) -> list[Pod]:
         return [kubelet.pod for kubelet in self._kubelets.values()]
 
-    def services(self) -> list:
+    def services(self) -> list[Service]:
         return self._services.all(self._manifests, self.pods())
 
-    def policies(self) -> list:
+    def policies(self) -> list[Json]:
         return self._manifests.all("NetworkPolicy")
 
     def is_settled(self) -> bool:
         """Whether all pods are there, ready, and as they should be."""
         workloads = self._manifests.all("StatefulSet")
-        wanted = {name: self._revision(workload) for workload in workloads for name in names(workload)}
+        wanted = {
+            name: self._revision(workload) for workload in workloads for name in names(workload)
+        }
         pods = self.pods()
         settled = all(pod.is_ready and not pod.is_ending for pod in pods)
         return settled and wanted == {pod.short_name: pod.revision for pod in pods}
 
-    def _look(self):
+    def _look(self) -> None:
         workloads = self._manifests.all("StatefulSet")
         wanted = {name for workload in workloads for name in names(workload)}
         for name in self._kubelets.keys() - wanted:
@@ -88,7 +99,7 @@ class Region:
         for kubelet in self._kubelets.values():
             kubelet.check()
 
-    def _keep(self, workload: dict):
+    def _keep(self, workload: Json) -> None:
         spec, revision = workload["spec"], self._revision(workload)
         is_parallel = spec.get("podManagementPolicy") == "Parallel"
         for index, name in enumerate(names(workload)):
@@ -104,14 +115,14 @@ class Region:
             if not self._kubelets[name].has_been_ready(spec.get("minReadySeconds", 0)):
                 return
 
-    def _revision(self, workload: dict) -> str:
+    def _revision(self, workload: Json) -> str:
         """Changes with the template, and with the programs of its image."""
         template = workload["spec"]["template"]
         files = programs(template["spec"]["containers"][0]["image"], self._options).values()
         parts = [template, [(str(file), file.stat().st_mtime_ns) for file in files]]
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:10]
 
-    def _begin(self, workload: dict, index: int, revision: str):
+    def _begin(self, workload: Json, index: int, revision: str) -> None:
         # A new pod has a new address.
         address = f"172.16.{self._number}.{10 + self._pods_so_far % 240}"
         self._pods_so_far += 1
@@ -120,13 +131,13 @@ class Region:
         self._kubelets[pod.short_name] = self._hire(pod)
         self._changed()
 
-    def _end(self, name: str):
+    def _end(self, name: str) -> None:
         kubelet = self._kubelets[name]
         if kubelet.pod.is_ending:
             return
         kubelet.pod.is_ending = True
 
-        async def end():
+        async def end() -> None:
             await kubelet.end()
             del self._kubelets[name]
             self._dismiss(kubelet.pod)
@@ -142,10 +153,14 @@ def known(manifests: Manifests) -> Manifests:
     for kind in LACKING:
         for one in manifests.all(kind):
             if "helm.sh/hook" not in one["metadata"].get("annotations", {}):
-                raise Unusable(f"{one['metadata']['name']} is a {kind}; the lab supports only StatefulSets")
+                raise Unusable(
+                    f"{one['metadata']['name']} is a {kind}; the lab supports only StatefulSets"
+                )
     return manifests
 
 
-def names(workload: dict) -> list:
+def names(workload: Json) -> list[str]:
     """Those of its pods."""
-    return [f"{workload['metadata']['name']}-{index}" for index in range(workload["spec"]["replicas"])]
+    return [
+        f"{workload['metadata']['name']}-{index}" for index in range(workload["spec"]["replicas"])
+    ]

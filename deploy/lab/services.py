@@ -4,9 +4,10 @@ import socket
 from dataclasses import dataclass
 from typing import Optional
 
-from manifests import NAMESPACE, Manifests
+from manifests import NAMESPACE, Json, Manifests
+from pod import Pod
 from policies import selects
-from traffic import TCP, UDP
+from traffic import TCP, UDP, Endpoint, Routes
 
 DOMAIN = f"{NAMESPACE}.svc.cluster.local"
 
@@ -18,24 +19,25 @@ HOSTNAME = "external-dns.alpha.kubernetes.io/hostname"
 class Service:
     """`inside` is its address in the cluster, `outside` that of its balancer; some have neither."""
 
-    manifest: dict
+    manifest: Json
     inside: Optional[str]
     outside: Optional[str]
-    pods: list
+    pods: list[Pod]
 
-    def ways(self) -> dict:
+    def ways(self) -> Routes:
         """By protocol, address and port: where a packet may go."""
-        found = {}
+        found: Routes = {}
         for port in self.manifest["spec"]["ports"]:
             protocol = port.get("protocol", "TCP")
             target = port.get("targetPort", port["port"])
             pods = [(pod.address, pod.port(target, protocol)) for pod in self.pods]
-            ends = [packed(*pod) for pod in pods if pod[1]]
+            ends = [packed(address, number) for address, number in pods if number]
             for address in filter(None, (self.inside, self.outside)):
-                found[TCP if protocol == "TCP" else UDP, *packed(address, port["port"])] = ends
+                key = (TCP if protocol == "TCP" else UDP, *packed(address, port["port"]))
+                found[key] = ends
         return found
 
-    def names(self) -> dict:
+    def names(self) -> dict[str, list[str]]:
         """Names in the cluster, and their addresses."""
         name = self.manifest["metadata"]["name"]
         if self.inside:
@@ -46,7 +48,7 @@ class Service:
             **{f"{pod.short_name}.{name}.{DOMAIN}": [pod.address] for pod in own},
         }
 
-    def names_outside(self) -> dict:
+    def names_outside(self) -> dict[str, list[str]]:
         """Those that external-dns makes, for everybody."""
         addresses = [self.outside] if self.outside else [pod.address for pod in self.pods]
         hostnames = self.manifest["metadata"].get("annotations", {}).get(HOSTNAME, "")
@@ -58,19 +60,22 @@ class Services:
 
     def __init__(self, region: int):
         self._region = region
-        self._given: dict = {}
+        self._given: dict[str, list[str]] = {}
 
-    def all(self, manifests: Manifests, pods: list) -> list:
+    def all(self, manifests: Manifests, pods: list[Pod]) -> list[Service]:
         return [self._service(one, pods) for one in manifests.all("Service")]
 
-    def _service(self, manifest: dict, pods: list) -> Service:
+    def _service(self, manifest: Json, pods: list[Pod]) -> Service:
         spec, name = manifest["spec"], manifest["metadata"]["name"]
         behind = [pod for pod in pods if selects({"matchLabels": spec["selector"]}, pod.labels)]
         if not spec.get("publishNotReadyAddresses"):
             ready = [pod for pod in behind if pod.is_ready]
             # Better one that is about to end than none.
             behind = [pod for pod in ready if not pod.is_ending] or ready
-        has_address, has_balancer = spec.get("clusterIP") != "None", spec.get("type") == "LoadBalancer"
+        has_address, has_balancer = (
+            spec.get("clusterIP") != "None",
+            spec.get("type") == "LoadBalancer",
+        )
         return Service(
             manifest,
             self._address(f"172.20.{self._region}", 20, name) if has_address else None,
@@ -85,6 +90,6 @@ class Services:
         return f"{network}.{first + given.index(name)}"
 
 
-def packed(address: str, port: int) -> tuple:
+def packed(address: str, port: int) -> Endpoint:
     """As they stand in packets."""
     return socket.inet_aton(address), port.to_bytes(2, "big")

@@ -7,7 +7,9 @@ no longer ready.
 
 import random
 import struct
+from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Optional
 
 TCP, UDP = 6, 17
 
@@ -19,12 +21,18 @@ SYN, ACK = 0x02, 0x10
 # Conversations that are remembered; the oldest make room.
 MAX_FLOWS = 100_000
 
+# An address and a port, in network byte order.
+Endpoint = tuple[bytes, bytes]
+
+# The pods behind each service, by protocol, address and port.
+Routes = dict[tuple[int, bytes, bytes], list[Endpoint]]
+
 
 @dataclass
 class Change:
     """One end of a packet is replaced by another address and port."""
 
-    end: tuple
+    end: tuple[int, int]
     address: bytes
     port: bytes
 
@@ -43,7 +51,7 @@ class Change:
         return bytes(changed)
 
 
-def _correct(packet: bytearray, at: int, before: bytes, after: bytes):
+def _correct(packet: bytearray, at: int, before: bytes, after: bytes) -> None:
     """Changes a checksum by what has changed (RFC 1624, equation 3)."""
     words = len(before) // 2
     total = ~int.from_bytes(packet[at : at + 2], "big") & 0xFFFF
@@ -58,13 +66,12 @@ class Traffic:
     """Called with each packet. `lets` is asked whether a conversation may begin: by its protocol, who
     begins it, whom that asked for, and whom it gets, each an address with a port."""
 
-    def __init__(self, lets):
-        # By protocol, address and port of a service: the addresses and ports behind it.
-        self.ways: dict = {}
+    def __init__(self, lets: Callable[[int, Endpoint, Endpoint, Endpoint], bool]):
+        self.ways: Routes = {}
         self._lets = lets
-        self._flows: dict = {}
+        self._flows: dict[bytes, Optional[Change]] = {}
 
-    def __call__(self, packet: bytes):
+    def __call__(self, packet: bytes) -> Optional[bytes]:
         """The packet as it goes on, or nothing."""
         protocol, ports_at = packet[9], 4 * (packet[0] & 0xF)
         # What follows the first fragment has no ports.
@@ -80,7 +87,7 @@ class Traffic:
         change = self._flows.get(flow)
         return change.of(packet, ports_at) if change else packet
 
-    def forget(self, address: bytes):
+    def forget(self, address: bytes) -> None:
         """Whoever talked with a pod that is gone finds another one."""
         self._flows = {
             flow: change
@@ -99,7 +106,7 @@ class Traffic:
         self._remember(back, Change(SOURCE, *asked) if is_service else None)
         return True
 
-    def _choose(self, flow: bytes, protocol: int, asked: tuple):
+    def _choose(self, flow: bytes, protocol: int, asked: Endpoint) -> Optional[Endpoint]:
         pods = self.ways.get((protocol, *asked))
         if pods is None:
             return asked
@@ -109,7 +116,7 @@ class Traffic:
             return before.address, before.port
         return random.choice(pods) if pods else None
 
-    def _remember(self, flow: bytes, change):
+    def _remember(self, flow: bytes, change: Optional[Change]) -> None:
         self._flows.pop(flow, None)
         if len(self._flows) >= MAX_FLOWS:
             del self._flows[next(iter(self._flows))]

@@ -12,4 +12,4 @@ with open(readme, encoding="utf-8") as page:
 assert examples, "it has no examples"
 known = {}
 for example in examples:
-    exec(compile(example.replace("http://127.0.0.1:4500", url), example, "exec"), known)
+    exec(compile(example.replace("http://127.0.0.1:4500", url), example, "exec"), known)  # noqa: S102

@@ -15,7 +15,12 @@ client = TusClient(endpoint, headers={"X-API-Key": key})
 
 def options(name):
     metadata = {"vault": vault, "filename": name}
-    return {"file_path": file, "chunk_size": 1_000_000, "upload_checksum": True, "metadata": metadata}
+    return {
+        "file_path": file,
+        "chunk_size": 1_000_000,
+        "upload_checksum": True,
+        "metadata": metadata,
+    }
 
 
 client.uploader(**options("with-checksums")).upload()

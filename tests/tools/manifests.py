@@ -1,8 +1,8 @@
 """Manifests of Kubernetes, as others read them.
 
-  manifests.py read FOLDER      prints those of all its files as a list of JSON
-  manifests.py check FOLDER     tells, a line each, what Kubernetes would refuse, by the schemas of all versions that a chart
-                                may meet
+manifests.py read FOLDER      prints those of all its files as a list of JSON
+manifests.py check FOLDER     tells, a line each, what Kubernetes would refuse, by the schemas of all versions that a chart
+                              may meet
 """
 
 import functools
@@ -10,7 +10,6 @@ import json
 import pathlib
 import sys
 
-import kubernetes_validate as schemas
 import yaml
 
 VERSIONS = ["1.30", "1.31", "1.32", "1.33", "1.34", "1.35", "1.36", "1.37"]
@@ -18,8 +17,15 @@ VERSIONS = ["1.30", "1.31", "1.32", "1.33", "1.34", "1.35", "1.36", "1.37"]
 # What others add to Kubernetes, and has schemas elsewhere.
 OTHERS = ["cert-manager.io/v1", "gateway.networking.k8s.io/v1", "monitoring.coreos.com/v1"]
 
-# It reads megabytes of definitions for each manifest.
-schemas.utils.schema_contents = functools.cache(schemas.utils.schema_contents)
+
+@functools.cache
+def load_schemas():
+    """Imports the validator on first use. The import takes longer than all of `read`."""
+    import kubernetes_validate as schemas
+
+    # It reads megabytes of definitions for each manifest.
+    schemas.utils.schema_contents = functools.cache(schemas.utils.schema_contents)
+    return schemas
 
 
 def read(folder):
@@ -28,6 +34,7 @@ def read(folder):
 
 
 def check(manifest):
+    schemas = load_schemas()
     for version in VERSIONS:
         try:
             schemas.validate(manifest, version, strict=True)

@@ -67,7 +67,7 @@ read_blob() {
   set -- --silent --show-error --max-time 60 --output /dev/null "$@" "$EDGE/cdn/$BLOB"
   # Edges require a PROXY header from trusted addresses and reject it from others. This pod may be either.
   for header in "" ${PROXY:+--haproxy-protocol}; do
-    status=$(curl --write-out '%{http_code}' $header "$@" 2>&1)
+    status=$(curl --write-out '%{http_code}' ${header:+"$header"} "$@" 2>&1)
     [ "$status" != "$expected" ] || return 0
   done
   echo "GET $EDGE/cdn/$BLOB: expected $expected, got $status"
@@ -78,7 +78,7 @@ read_blob() {
 # edge_returns PATH STATUS TEXT: checks the status of a response, and that its body contains the text.
 edge_returns() {
   for header in "" ${PROXY:+--haproxy-protocol}; do
-    reply=$(curl --silent --show-error --max-time 60 --write-out '\n%{http_code}' $header "$EDGE$1" 2>&1)
+    reply=$(curl --silent --show-error --max-time 60 --write-out '\n%{http_code}' ${header:+"$header"} "$EDGE$1" 2>&1)
     case $reply in *"$3"*"$2") return ;; esac
   done
   echo "GET $EDGE$1: expected $2 with \"$3\", got $(printf %s "$reply" | tail -n 1)"
