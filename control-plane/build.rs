@@ -9,16 +9,16 @@ use std::{
 
 fn main() {
     let crate_folder = env::var_os("CARGO_MANIFEST_DIR").expect("cargo says where it is");
-    let built = Path::new(&crate_folder).join("../dashboard/dist");
-    println!("cargo:rerun-if-changed={}", built.display());
+    let dist_dir = Path::new(&crate_folder).join("../dashboard/dist");
+    println!("cargo:rerun-if-changed={}", dist_dir.display());
     let mut files = Vec::new();
     // Without the folder, nothing is embedded and the control plane reports that the dashboard is missing.
-    if list(&built, &mut files).is_err() {
+    if list(&dist_dir, &mut files).is_err() {
         files.clear();
     }
     files.sort();
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo gives a folder"));
-    fs::write(out.join("dashboard.rs"), table(&built, &files)).expect("the folder is writable");
+    fs::write(out.join("dashboard.rs"), table(&dist_dir, &files)).expect("the folder is writable");
 }
 
 /// Collects the files in a folder recursively, except for hidden files.
@@ -37,17 +37,17 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
 }
 
 /// Generates a Rust array with each file's name, its bytes, and the bytes of its `.gz` sibling.
-fn table(built: &Path, files: &[PathBuf]) -> String {
+fn table(dist_dir: &Path, files: &[PathBuf]) -> String {
     let mut table = "[".to_owned();
     for file in files.iter().filter(|file| file.extension().is_none_or(|it| it != "gz")) {
-        let name = file.strip_prefix(built).expect("it is in the folder").to_string_lossy();
-        let mut packed = file.clone().into_os_string();
-        packed.push(".gz");
-        let packed = match files.contains(&PathBuf::from(&packed)) {
-            true => format!("include_bytes!({packed:?}).as_slice()"),
+        let name = file.strip_prefix(dist_dir).expect("it is in the folder").to_string_lossy();
+        let mut gzipped = file.clone().into_os_string();
+        gzipped.push(".gz");
+        let gzipped = match files.contains(&PathBuf::from(&gzipped)) {
+            true => format!("include_bytes!({gzipped:?}).as_slice()"),
             false => "b\"\".as_slice()".to_owned(),
         };
-        write!(table, "({name:?}, include_bytes!({file:?}).as_slice(), {packed}),")
+        write!(table, "({name:?}, include_bytes!({file:?}).as_slice(), {gzipped}),")
             .expect("writing to a string succeeds");
     }
     table.push(']');

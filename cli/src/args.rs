@@ -9,8 +9,8 @@ use wcdn_proto::Span;
 use self::help::examples;
 pub(crate) use self::{
     alerts::{
-        AlertsArgs, AlertsCommand, ChannelArgs, ChannelWord, ChannelsArgs, ChannelsCommand,
-        KindWord, RuleArgs, SeverityWord,
+        AlertsArgs, AlertsCommand, ChannelArgs, ChannelKindArg, ChannelsArgs, ChannelsCommand,
+        RuleArgs, RuleKindArg, SeverityArg,
     },
     audit::{AuditArgs, AuditCommand, FilterArgs, Format},
     blocks::{BlocksArgs, BlocksCommand, ImportArgs},
@@ -22,17 +22,17 @@ pub(crate) use self::{
     download::DownloadArgs,
     export::ExportArgs,
     files::{Destination, FilesArgs, FilesCommand, FilesListArgs, SelectorArgs, UploadArgs},
-    import::{AccountArgs, ListedArgs, MoveInArgs, MoveInCommand},
+    import::{ImportAccountArgs, ImportCommand, ImportFilesArgs, ImportListArgs},
     keys::{HooksArgs, HooksCommand, KeysArgs, KeysCommand, SettingsArgs},
-    leading_dash::shielded,
-    links::{LinkArgs, Linked, LinksArgs, LinksCommand},
+    leading_dash::escape_dash_ids,
+    links::{LinkArgs, LinkTarget, LinksArgs, LinksCommand},
     login::LoginArgs,
     members::{MembersArgs, MembersCommand, ShareArgs},
     nodes::{NodesArgs, NodesCommand},
     origins::{ListArgs, OneArgs, OriginsArgs, OriginsCommand},
-    stats::{StatsArgs, StatsOfArgs, TopWord},
-    vaults::{VaultChangeArgs, VaultsArgs, VaultsCommand, VaultsListArgs},
-    webhooks::{StateWord, WebhooksArgs, WebhooksCommand},
+    stats::{StatsArgs, StatsFilterArgs, TopKindArg},
+    vaults::{VaultSettingsArgs, VaultsArgs, VaultsCommand, VaultsListArgs},
+    webhooks::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
 };
 
 mod alerts;
@@ -225,7 +225,7 @@ pub(crate) enum Command {
     Links(LinksArgs),
     /// Import files from the Tusky storage service, or add files that are already on Walrus
     #[command(after_long_help = examples(&["wcdn import list files.csv --vault photos"]))]
-    Import(MoveInArgs),
+    Import(ImportFilesArgs),
     /// Export a vault's files, or a list of all their versions
     ///
     /// The exported list has one row per file version, oldest first, with the current version last. `wcdn import list`

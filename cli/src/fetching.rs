@@ -69,7 +69,7 @@ impl Fetcher {
         Self { http, keys: HashMap::new(), nearest: None, verifier, signer, needs_signing: false }
     }
 
-    /// Writes the current version of a file to `into`, and returns that writer. Only verified bytes are written.
+    /// Writes the current version of a file to `writer`, and returns it. Only verified bytes are written.
     ///
     /// Uses blob URLs until the edges reject them, and signed URLs from then on.
     ///
@@ -79,8 +79,8 @@ impl Fetcher {
         &mut self,
         client: &mut Client,
         file: &File,
-        wanted: DownloadRange,
-        mut into: W,
+        range: DownloadRange,
+        mut writer: W,
     ) -> Result<W, Failure> {
         let name = format!("{}/{}", file.vault, file.name);
         let current = file.current.clone().unwrap_or_default();
@@ -92,16 +92,16 @@ impl Fetcher {
         if self.nearest.is_none() {
             self.nearest = nearest(&current.urls).await;
         }
-        let is_to_come = matches!(current.state(), VersionState::Received | VersionState::Storing);
-        let waits = || {
+        let is_pending = matches!(current.state(), VersionState::Received | VersionState::Storing);
+        let pending_message = || {
             "the file is not stored on Walrus yet; check its state with `wcdn files show`"
                 .to_owned()
         };
         let problem = Some(current.problem.clone()).filter(|it| !it.is_empty());
-        let problem = problem.unwrap_or_else(waits);
+        let problem = problem.unwrap_or_else(pending_message);
         let mut urls = self.nearest_first(&current.urls);
         let mut is_signed = self.needs_signing;
-        let done = loop {
+        let result = loop {
             if is_signed && !urls.is_empty() {
                 let signed = self.signer.urls(client, file).await?;
                 urls = self.nearest_first(&signed);
@@ -115,47 +115,47 @@ impl Fetcher {
                 // Decryption authenticates every chunk, so a range does not need the rest of the file. It does not
                 // identify the version, though, and a name may resolve to another one.
                 let can_stream =
-                    !is_signed && (wanted != DownloadRange::All || current.digest.is_empty());
-                let done = match keys {
+                    !is_signed && (range != DownloadRange::All || current.digest.is_empty());
+                let result = match keys {
                     Some(keys) if can_stream => decrypt_range(
                         EdgeReader::new(http, urls, current.size),
                         &keys,
-                        wanted,
-                        &mut into,
+                        range,
+                        &mut writer,
                     ),
                     keys => verifier.download(urls, &current).and_then(|bytes| match keys {
-                        Some(keys) => decrypt_range(bytes, &keys, wanted, &mut into),
-                        None => copy_range(bytes, wanted, &mut into),
+                        Some(keys) => decrypt_range(bytes, &keys, range, &mut writer),
+                        None => copy_range(bytes, range, &mut writer),
                     }),
                 };
-                (done.map(drop), into)
+                (result.map(drop), writer)
             });
-            let done;
-            (done, into) = attempt.await.expect("fetching does not panic, and is not aborted");
-            match done {
-                Err(AttemptError::Broken(cause)) if !is_signed && is_restricted(&cause) => {
+            let result;
+            (result, writer) = attempt.await.expect("fetching does not panic, and is not aborted");
+            match result {
+                Err(AttemptError::Transfer(cause)) if !is_signed && is_restricted(&cause) => {
                     is_signed = true
                 }
-                done => break done,
+                result => break result,
             }
         };
-        self.needs_signing |= is_signed && done.is_ok();
-        done.map(|()| into).map_err(|trouble| match trouble {
+        self.needs_signing |= is_signed && result.is_ok();
+        result.map(|()| writer).map_err(|attempt_error| match attempt_error {
             AttemptError::Unwritable(cause) => Failure::Output(cause),
             // For a file that is not stored yet, edges report only that the blob does not exist.
-            AttemptError::Broken(_) if is_to_come => {
+            AttemptError::Transfer(_) if is_pending => {
                 FetchError::NotServed { file: name, problem }.into()
             }
             // The name still resolves to the previous version.
-            AttemptError::Mismatch if is_to_come && is_signed => {
+            AttemptError::Mismatch if is_pending && is_signed => {
                 FetchError::NotServed { file: name, problem }.into()
             }
-            AttemptError::Broken(cause) if is_signed => signed::explain(file, Some(cause)).into(),
+            AttemptError::Transfer(cause) if is_signed => signed::explain(file, Some(cause)).into(),
             AttemptError::Mismatch if is_signed => signed::explain(file, None).into(),
-            AttemptError::Broken(cause) => FetchError::Broken { file: name, cause }.into(),
+            AttemptError::Transfer(cause) => FetchError::Transfer { file: name, cause }.into(),
             AttemptError::Mismatch => FetchError::Mismatch { file: name }.into(),
-            AttemptError::Locked(error) => {
-                FetchError::Locked { file: name, problem: error.to_string() }.into()
+            AttemptError::Decrypt(error) => {
+                FetchError::Decrypt { file: name, problem: error.to_string() }.into()
             }
         })
     }
@@ -170,10 +170,10 @@ impl Fetcher {
 
 /// The failure of one download attempt.
 enum AttemptError {
-    Broken(io::Error),
+    Transfer(io::Error),
     /// The bytes do not match the file's digest or blob ID.
     Mismatch,
-    Locked(age::DecryptError),
+    Decrypt(age::DecryptError),
     /// A local I/O error, unrelated to the downloaded content.
     Unwritable(io::Error),
 }
@@ -181,43 +181,43 @@ enum AttemptError {
 fn decrypt_range<W: Write>(
     sealed: impl Read + Seek,
     keys: &[VaultKey],
-    wanted: DownloadRange,
-    into: W,
+    range: DownloadRange,
+    writer: W,
 ) -> Result<W, AttemptError> {
     let opened = Decryptor::new_buffered(BufReader::with_capacity(BUFFER_SIZE, sealed))
         .and_then(|file| file.decrypt(keys.iter().map(|opened| opened.key.as_identity())));
     match opened {
-        Ok(plain) => copy_range(plain, wanted, into),
-        Err(age::DecryptError::Io(cause)) => Err(AttemptError::Broken(cause)),
-        Err(error) => Err(AttemptError::Locked(error)),
+        Ok(plain) => copy_range(plain, range, writer),
+        Err(age::DecryptError::Io(cause)) => Err(AttemptError::Transfer(cause)),
+        Err(error) => Err(AttemptError::Decrypt(error)),
     }
 }
 
 fn copy_range<W: Write>(
     mut source: impl Read + Seek,
-    wanted: DownloadRange,
-    mut into: W,
+    range: DownloadRange,
+    mut writer: W,
 ) -> Result<W, AttemptError> {
-    let (from, to) = match wanted {
+    let (from, to) = match range {
         DownloadRange::All => (0, None),
         DownloadRange::Part { from, to } => (from, to),
     };
     if from > 0 {
-        source.seek(SeekFrom::Start(from)).map_err(AttemptError::Broken)?;
+        source.seek(SeekFrom::Start(from)).map_err(AttemptError::Transfer)?;
     }
     let mut source = source.take(to.map_or(u64::MAX, |to| to.saturating_sub(from)));
-    let mut piece = vec![0; BUFFER_SIZE];
+    let mut buffer = vec![0; BUFFER_SIZE];
     loop {
-        let read = match source.read(&mut piece) {
+        let read = match source.read(&mut buffer) {
             Ok(0) => break,
             Ok(read) => read,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(AttemptError::Broken(error)),
+            Err(error) => return Err(AttemptError::Transfer(error)),
         };
-        into.write_all(&piece[..read]).map_err(AttemptError::Unwritable)?;
+        writer.write_all(&buffer[..read]).map_err(AttemptError::Unwritable)?;
     }
-    into.flush().map_err(AttemptError::Unwritable)?;
-    Ok(into)
+    writer.flush().map_err(AttemptError::Unwritable)?;
+    Ok(writer)
 }
 
 /// Connects to every region's edge, and returns the region that accepts first.
@@ -226,8 +226,8 @@ async fn nearest(urls: &HashMap<String, String>) -> Option<String> {
         let (region, uri) = (region.clone(), url.parse::<Uri>());
         Box::pin(async move {
             let uri = uri.map_err(drop)?;
-            let is_encrypted = uri.scheme_str() == Some("https");
-            let port = uri.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 });
+            let is_https = uri.scheme_str() == Some("https");
+            let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
             let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
             let connected = timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await;
             connected.map_err(drop)?.map_err(drop)?;

@@ -17,10 +17,10 @@ pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     Ok(Box::new(File::open(path)?))
 }
 
-/// Reads at most `most` bytes of a text file, detecting its encoding.
-pub(crate) fn text(path: &Path, most: u64) -> io::Result<String> {
+/// Reads at most `max_bytes` of a text file, detecting its encoding.
+pub(crate) fn text(path: &Path, max_bytes: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
-    open(path)?.take(most).read_to_end(&mut bytes)?;
+    open(path)?.take(max_bytes).read_to_end(&mut bytes)?;
     let text = written::text(&bytes);
     text.map(|text| text.into_owned())
         .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
@@ -28,7 +28,7 @@ pub(crate) fn text(path: &Path, most: u64) -> io::Result<String> {
 
 /// Returns whether a file is world-readable.
 pub(crate) fn is_world_readable(path: &Path) -> bool {
-    std::fs::metadata(path).is_ok_and(|about| about.permissions().mode() & 0o004 != 0)
+    std::fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o004 != 0)
 }
 
 /// Returns the path of a temporary file next to `path`: its name plus `suffix`. A name that would be too long becomes a hash.

@@ -24,7 +24,7 @@ mod table;
 mod text;
 
 fn main() -> ExitCode {
-    let args = Args::parse_from(args::shielded(std::env::args_os()));
+    let args = Args::parse_from(args::escape_dash_ids(std::env::args_os()));
     match run(args) {
         Ok(outcome) => outcome.exit_code(),
         Err(failure) => {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_proto::{
-    ContentId, InvalidLine, InvalidMoment, Position, Removable, Span, VaultUrl, moment_ms,
+    ContentId, InvalidLine, InvalidMoment, Position, Removable, Span, VaultUrl, parse_time_ms,
     pb::event::v1 as event, written::is_invisible,
 };
 
@@ -91,7 +91,7 @@ impl Moment {
 
 /// A time, or a date, which begins it.
 pub(crate) fn parse_moment(text: &str) -> Result<Moment, InvalidMoment> {
-    moment_ms(text).map(Moment)
+    parse_time_ms(text).map(Moment)
 }
 
 /// A time, a span from now, or never.

@@ -62,12 +62,12 @@ pub(crate) struct Alerting(Arc<Shared>);
 struct Shared {
     records: Records,
     sealer: Sealer,
-    courier: OutboundClient,
+    client: OutboundClient,
     relay: Relay,
     /// Interval between rule evaluations.
     interval: Duration,
     /// Delay before notifying, so that alerts can be grouped.
-    gather: Duration,
+    group_wait: Duration,
     /// Time for which resolved alerts are kept.
     retention: Duration,
 }
@@ -78,7 +78,7 @@ pub(crate) struct AlertingDeps {
     pub(crate) records: Records,
     pub(crate) sources: Sources,
     pub(crate) sealer: Sealer,
-    pub(crate) courier: OutboundClient,
+    pub(crate) client: OutboundClient,
 }
 
 /// The result of a channel test: the provider's response, or a description of the failure.
@@ -86,17 +86,17 @@ pub(crate) type ChannelTestResult = Result<String, String>;
 
 impl Alerting {
     /// Starts the alerting job, which runs on one control plane at a time.
-    pub(crate) fn start(config: &config::Alerts, parts: AlertingDeps, jobs: &Jobs) -> Self {
-        let AlertingDeps { records, sources, sealer, courier } = parts;
+    pub(crate) fn start(config: &config::Alerts, deps: AlertingDeps, jobs: &Jobs) -> Self {
+        let AlertingDeps { records, sources, sealer, client: client } = deps;
         let relay = Relay::new(config.private_relay);
-        let [interval, gather, retention] =
+        let [interval, group_wait, retention] =
             [config.interval, config.gather, config.retention].map(Span::duration);
-        let shared = Shared { records, sealer, courier, relay, interval, gather, retention };
+        let shared = Shared { records, sealer, client, relay, interval, group_wait, retention };
         let (alerting, sources) = (Self(Arc::new(shared)), Arc::new(sources));
-        let of_turns = alerting.clone();
+        let job_alerting = alerting.clone();
         jobs.run_as_singleton("alerts", move |fence| {
-            let turn = AlertJob::new(of_turns.clone(), Arc::clone(&sources), fence);
-            async move { turn.run().await }
+            let job = AlertJob::new(job_alerting.clone(), Arc::clone(&sources), fence);
+            async move { job.run().await }
         });
         alerting
     }
@@ -149,14 +149,14 @@ impl Alerting {
     pub(crate) async fn test(
         &self,
         channel: &Channel,
-        by: &str,
+        sender: &str,
     ) -> Result<ChannelTestResult, StoreError> {
         let now = now_ms();
         let alert = |ended_at_ms| Alert {
             id: format!("test-{now}"),
             rule: "test".to_owned(),
             severity: Severity::Notice.into(),
-            summary: format!("test notification sent by {by}; no action is needed"),
+            summary: format!("test notification sent by {sender}; no action is needed"),
             began_at_ms: now,
             ended_at_ms,
             ..Alert::default()
@@ -168,34 +168,34 @@ impl Alerting {
         };
         let item = |alert| Item { alert, note: String::new() };
         let message = Message { items: alerts.into_iter().map(item).collect() };
-        let tried = match self.notifier(channel) {
-            Ok(way) => way.send(&message, &self.0.courier, &self.0.relay).await,
+        let result = match self.notifier(channel) {
+            Ok(notifier) => notifier.send(&message, &self.0.client, &self.0.relay).await,
             Err(problem) => Err(problem),
         };
-        let failing_since_ms = match (&tried, channel.failing_since_ms) {
+        let failing_since_ms = match (&result, channel.failing_since_ms) {
             (Ok(_), _) => 0,
             (Err(_), 0) => now,
             (Err(_), since) => since,
         };
-        let problem = tried.as_ref().err().map_or("", String::as_str);
+        let problem = result.as_ref().err().map_or("", String::as_str);
         let store = &self.0.records.store;
         store.in_time(store.set_channel_health(&channel.name, failing_since_ms, problem)).await?;
-        Ok(tried)
+        Ok(result)
     }
 
     /// Decrypts and parses a channel's settings.
     fn notifier(&self, channel: &Channel) -> Result<Notifier, String> {
         const LOST: &str = "the channel's settings cannot be decrypted because the cluster key changed; enter the settings again";
         let settings = self.settings(channel).ok_or_else(|| LOST.to_owned())?;
-        let way = Notifier::parse(channel.kind, &settings);
-        way.map_err(|_| {
+        let notifier = Notifier::parse(channel.kind, &settings);
+        notifier.map_err(|_| {
             "the channel's stored settings are invalid; enter the settings again".to_owned()
         })
     }
 
     fn timestamps(&self) -> AlertTimes {
-        let (now_ms, gather) = (now_ms(), u64::try_from(self.0.gather.as_millis()));
-        AlertTimes { now_ms, tell_ms: now_ms.saturating_add(gather.unwrap_or(u64::MAX)) }
+        let (now_ms, group_wait) = (now_ms(), u64::try_from(self.0.group_wait.as_millis()));
+        AlertTimes { now_ms, notify_at_ms: now_ms.saturating_add(group_wait.unwrap_or(u64::MAX)) }
     }
 
     /// Records a channel's permanent failure in the audit log.

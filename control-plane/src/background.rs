@@ -58,8 +58,8 @@ impl Background {
     }
 
     async fn sweep_nodes(&self, shutdown: &CancellationToken) {
-        let (mut round, mut epoch) = (every(SWEEP_INTERVAL), self.records.log.head().epoch);
-        while shutdown.run_until_cancelled(round.tick()).await.is_some() {
+        let (mut ticker, mut epoch) = (every(SWEEP_INTERVAL), self.records.log.head().epoch);
+        while shutdown.run_until_cancelled(ticker.tick()).await.is_some() {
             if let Some(gossip) = &self.nodes.gossip {
                 gossip.confirm(&self.nodes.tracker);
             }
@@ -84,19 +84,19 @@ impl Background {
     }
 
     async fn save_regularly(&self, shutdown: &CancellationToken) {
-        let (mut round, mut others, mut uses) =
+        let (mut ticker, mut node_sync, mut key_usage) =
             (every(SWEEP_INTERVAL), every(NODE_SYNC_INTERVAL), every(KEY_USAGE_INTERVAL));
         let mut audit = every(AUDIT_FLUSH_INTERVAL);
         loop {
             tokio::select! {
-                _ = round.tick() => self.save_tracker().await,
-                _ = uses.tick() => self.save_key_usage().await,
+                _ = ticker.tick() => self.save_tracker().await,
+                _ = key_usage.tick() => self.save_key_usage().await,
                 _ = audit.tick() => {
                     self.log_failure("audit", self.records.audit.write(false).await);
                     // This call also reports anything unexpected that it finds in the audit log.
                     self.log_failure("audit", self.records.audit.ends().await.map(drop));
                 }
-                _ = others.tick(), if self.records.store.is_shared() => self.sync_nodes().await,
+                _ = node_sync.tick(), if self.records.store.is_shared() => self.sync_nodes().await,
                 () = shutdown.cancelled() => break,
             }
         }
@@ -118,11 +118,11 @@ impl Background {
 
     /// Saves when keys were last used. A failed write is not retried: the key's next use records it again.
     async fn save_key_usage(&self) {
-        let uses = self.access.keyring.uses.take();
-        if !uses.is_empty() {
+        let key_usage = self.access.keyring.uses.take();
+        if !key_usage.is_empty() {
             self.log_failure(
                 "uses",
-                self.records.store.in_time(self.records.store.note_uses(&uses)).await,
+                self.records.store.in_time(self.records.store.note_uses(&key_usage)).await,
             );
         }
     }
@@ -136,11 +136,13 @@ impl Background {
     }
 
     /// Determines which changes were lost when a new log epoch began.
-    async fn find_lost_changes(&self, doubtful: &[String]) {
+    async fn find_lost_changes(&self, uncertain_ids: &[String]) {
         let epoch = self.nodes.tracker.lock().epoch();
-        for ids in doubtful.chunks(RECEIPT_BATCH) {
+        for ids in uncertain_ids.chunks(RECEIPT_BATCH) {
             match self.records.store.in_time(self.records.store.those_there(ids)).await {
-                Ok(there) => self.nodes.tracker.lock().found(ids, &there, epoch, Instant::now()),
+                Ok(existing) => {
+                    self.nodes.tracker.lock().found(ids, &existing, epoch, Instant::now())
+                }
                 Err(error) => return self.log_failure("receipts", Err(error)),
             }
         }
@@ -151,26 +153,26 @@ impl Background {
             return;
         }
         let store = &self.records.store;
-        let kept = store
+        let result = store
             .in_time(store.remember(&unsaved.registered, &unsaved.lost, &unsaved.departed))
             .await;
-        if kept.is_err() {
+        if result.is_err() {
             self.nodes.tracker.lock().put_back(unsaved);
         }
-        self.log_failure("nodes", kept);
+        self.log_failure("nodes", result);
     }
 
     async fn save_receipts(&self, receipts: &[Receipt]) {
-        let kept = self.records.store.in_time(self.records.store.keep_receipts(receipts)).await;
+        let result = self.records.store.in_time(self.records.store.keep_receipts(receipts)).await;
         // Receipts that were not saved stay in memory and are retried.
-        if kept.is_ok() {
+        if result.is_ok() {
             self.nodes.tracker.lock().kept(receipts);
         }
-        self.log_failure("receipts", kept);
+        self.log_failure("receipts", result);
     }
 
-    fn log_failure<E: Error + 'static>(&self, chore: &'static str, done: Result<(), E>) {
-        if let Err(error) = done {
+    fn log_failure<E: Error + 'static>(&self, chore: &'static str, result: Result<(), E>) {
+        if let Err(error) = result {
             self.metrics.chore_failed(chore);
             tracing::error!(
                 chore,
@@ -182,12 +184,12 @@ impl Background {
 
     /// Updates pin status: lost nodes no longer hold pins, and all other nodes are expected to.
     fn update_pin_status(&self, lost: &[(NodeId, u64)], nodes: &[NodeStatus]) {
-        let there = nodes.iter().filter(|node| node.state != State::Lost);
+        let present = nodes.iter().filter(|node| node.state != State::Lost);
         let counts = {
             let state = self.records.log.state().read();
             let mut pins = self.nodes.pins.lock();
             lost.iter().for_each(|(node, session)| pins.lost(node, *session));
-            pins.expect(there.map(|node| &node.who.region));
+            pins.expect(present.map(|node| &node.who.region));
             pins.settle(state.pins());
             pins.counts()
         };
@@ -209,9 +211,9 @@ impl Background {
 
     /// Periodically deletes old log frames, changes and audit entries.
     pub(crate) async fn prune(&self, log: config::Log, audit: config::Audit, fence: Fence) {
-        let mut round = every(PRUNE_INTERVAL);
+        let mut ticker = every(PRUNE_INTERVAL);
         loop {
-            round.tick().await;
+            ticker.tick().await;
             let now_ms = match self.records.store.in_time(self.records.store.head_and_time()).await
             {
                 Ok((_, now_ms)) => now_ms,
@@ -220,21 +222,21 @@ impl Background {
                     continue;
                 }
             };
-            let before = |age: Span| now_ms.saturating_sub(millis(age.duration()));
-            let before_ms = before(log.retention);
+            let cutoff = |age: Span| now_ms.saturating_sub(millis(age.duration()));
+            let before_ms = cutoff(log.retention);
             match self.records.store.in_time(self.records.store.beyond(log.max_frames)).await {
-                Ok(upto) => {
-                    let retention = Retention { before_ms, upto };
+                Ok(up_to) => {
+                    let retention = Retention { before_ms, upto: up_to };
                     self.log_failure("prune_log", self.prune_log(retention, fence).await);
                 }
                 Err(error) => self.log_failure("prune_log", Err(error)),
             }
             let changes = prune_old_changes(&self.records.store, before_ms, now_ms, fence).await;
             self.log_failure("prune_changes", changes);
-            let entries = self.prune_audit_log(before(audit.retention), fence).await;
+            let entries = self.prune_audit_log(cutoff(audit.retention), fence).await;
             self.log_failure("prune_audit", entries);
-            let telling = self.records.store.notify_expiring_keys(now_ms, fence);
-            self.log_failure("ends_of_keys", self.records.store.in_time(telling).await);
+            let notification = self.records.store.notify_expiring_keys(now_ms, fence);
+            self.log_failure("ends_of_keys", self.records.store.in_time(notification).await);
         }
     }
 
@@ -260,10 +262,10 @@ impl Background {
     }
 }
 
-fn every(pause: Duration) -> Interval {
-    let mut round = interval(pause);
-    round.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    round
+fn every(period: Duration) -> Interval {
+    let mut ticker = interval(period);
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticker
 }
 
 /// Prunes changes in small batches so that other writers are not starved.

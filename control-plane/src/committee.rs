@@ -42,16 +42,16 @@ pub(crate) struct Committees {
 
 #[derive(Debug)]
 struct Shared {
-    known: watch::Sender<CommitteeState>,
+    state: watch::Sender<CommitteeState>,
     /// Error of the last refresh; empty if it succeeded.
-    problem: Mutex<String>,
+    last_error: Mutex<String>,
     allow_private: bool,
     network: Option<Network>,
     /// Whether a committee source is configured.
-    is_read: bool,
+    has_source: bool,
     /// Settings for [`Committees::test_source`].
     source: (config::Walrus, Headers),
-    statuses: StatusClient,
+    status_client: StatusClient,
     metrics: CommitteeMetrics,
 }
 
@@ -59,8 +59,8 @@ struct Shared {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CommitteeState {
     /// The committee sent to edges. Its `read_at_ms` is 0 if there is nothing to send.
-    pub(crate) told: edge::Committee,
-    left_out: usize,
+    pub(crate) committee: edge::Committee,
+    omitted_nodes: usize,
     epoch: Epoch,
 }
 
@@ -77,7 +77,7 @@ struct Epoch {
 struct CommitteeMetrics {
     epoch: Gauge,
     nodes: Gauge,
-    read: Gauge,
+    last_read: Gauge,
     failures: Counter,
 }
 
@@ -102,19 +102,19 @@ impl Committees {
         if source.is_some() {
             metrics.register(registry);
         }
-        let mut known = CommitteeState::default();
+        let mut state = CommitteeState::default();
         if !config.walrus.proofs {
             // An empty committee makes edges stop querying storage nodes.
-            known.told.read_at_ms = now_ms();
+            state.committee.read_at_ms = now_ms();
         }
         let shared = Arc::new(Shared {
-            known: watch::Sender::new(known),
-            problem: Mutex::default(),
+            state: watch::Sender::new(state),
+            last_error: Mutex::default(),
             allow_private: config.health.allow_private,
             network: config.walrus.network.public(),
-            is_read: source.is_some(),
+            has_source: source.is_some(),
             source: (config.walrus.clone(), headers),
-            statuses: StatusClient::new(config.health.allow_private),
+            status_client: StatusClient::new(config.health.allow_private),
             metrics,
         });
         let this = Self { shared };
@@ -134,39 +134,44 @@ impl Committees {
 
     /// Subscribes to the committee that is sent to edges.
     pub(crate) fn watch(&self) -> watch::Receiver<CommitteeState> {
-        self.shared.known.subscribe()
+        self.shared.state.subscribe()
     }
 
     /// Returns the committee status for operators, or `None` if no source is configured.
     pub(crate) fn status(&self) -> Option<admin::Committee> {
-        let CommitteeState { told, left_out, .. } = &*self.shared.known.borrow();
-        self.shared.is_read.then(|| admin::Committee {
-            epoch: told.epoch,
-            nodes: told.nodes.len() as u64,
+        let CommitteeState { committee: committee, omitted_nodes: left_out, .. } =
+            &*self.shared.state.borrow();
+        self.shared.has_source.then(|| admin::Committee {
+            epoch: committee.epoch,
+            nodes: committee.nodes.len() as u64,
             left_out: *left_out as u64,
-            age_ms: if told.read_at_ms == 0 { 0 } else { now_ms().saturating_sub(told.read_at_ms) },
-            problem: self.shared.problem.lock().clone(),
+            age_ms: if committee.read_at_ms == 0 {
+                0
+            } else {
+                now_ms().saturating_sub(committee.read_at_ms)
+            },
+            problem: self.shared.last_error.lock().clone(),
         })
     }
 
     /// Reads the committee from its source without applying it. Returns the error, if any.
     pub(crate) async fn test_source(&self) -> Option<String> {
         let (walrus, headers) = &self.shared.source;
-        let read =
+        let snapshot =
             Source::from_config(walrus, headers.clone())?.read(self.shared.allow_private).await;
-        read.err().map(|error| wcdn_daemon::with_causes(&error))
+        snapshot.err().map(|error| wcdn_daemon::with_causes(&error))
     }
 
     /// Returns the current epoch, if known.
     pub(crate) fn epoch(&self) -> Option<u32> {
-        Some(self.shared.known.borrow().epoch.number).filter(|epoch| *epoch > 0)
+        Some(self.shared.state.borrow().epoch.number).filter(|epoch| *epoch > 0)
     }
 
     /// Estimates the start of `epoch` in Unix milliseconds. Returns `None` if the current epoch is unknown.
     pub(crate) fn begins_at_ms(&self, epoch: u32) -> Option<u64> {
-        let present = self.epoch().filter(|_| epoch > 0)?;
-        let ends_at_ms = self.shared.known.borrow().epoch.ends_at_ms;
-        Some(begins_at_ms(epoch, present, ends_at_ms, self.shared.epoch_ms()))
+        let current = self.epoch().filter(|_| epoch > 0)?;
+        let ends_at_ms = self.shared.state.borrow().epoch.ends_at_ms;
+        Some(begins_at_ms(epoch, current, ends_at_ms, self.shared.epoch_ms()))
     }
 
     /// Returns the length of an epoch in seconds. On a local network with a full node, this is the one day that
@@ -178,19 +183,19 @@ impl Committees {
     async fn poll_committee(self, mut source: Source) {
         let mut schedule = Schedule::default();
         loop {
-            let read = source.read(self.shared.allow_private).await;
-            let pause = match read {
-                Ok(read) => {
-                    let pause = schedule.after_success(read.ends_at_ms, now_ms());
-                    self.apply(&read);
-                    pause
+            let snapshot = source.read(self.shared.allow_private).await;
+            let delay = match snapshot {
+                Ok(snapshot) => {
+                    let delay = schedule.after_success(snapshot.ends_at_ms, now_ms());
+                    self.apply(&snapshot);
+                    delay
                 }
                 Err(error) => {
                     self.record_failure(&error);
                     schedule.after_failure()
                 }
             };
-            sleep(pause).await;
+            sleep(delay).await;
         }
     }
 
@@ -198,11 +203,11 @@ impl Committees {
     async fn poll_epochs(self, mut chain: Chain) {
         let mut schedule = Schedule::default();
         loop {
-            let pause = match chain.read().await {
-                Ok(read) => {
-                    let epoch = self.shared.epoch_of(&read);
-                    self.shared.known.send_if_modified(|known| known.set_epoch(epoch));
-                    schedule.after_success(read.ends_at_ms, now_ms())
+            let delay = match chain.read().await {
+                Ok(snapshot) => {
+                    let epoch = self.shared.epoch_of(&snapshot);
+                    self.shared.state.send_if_modified(|state| state.set_epoch(epoch));
+                    schedule.after_success(snapshot.ends_at_ms, now_ms())
                 }
                 Err(error) => {
                     let error = &error as &dyn Error;
@@ -213,35 +218,38 @@ impl Committees {
                     schedule.after_failure()
                 }
             };
-            sleep(pause).await;
+            sleep(delay).await;
         }
     }
 
-    fn apply(&self, read: &source::CommitteeSnapshot) {
-        let Shared { known, problem, allow_private, network, metrics, .. } = &*self.shared;
-        problem.lock().clear();
-        self.shared.statuses.set_members(read.committee.members());
-        let told = edge::Committee {
-            epoch: read.epoch,
-            read_at_ms: read.at_ms,
-            nodes: read.committee.members().iter().map(to_wire).collect(),
+    fn apply(&self, snapshot: &source::CommitteeSnapshot) {
+        let Shared {
+            state: state, last_error: last_error, allow_private, network, metrics, ..
+        } = &*self.shared;
+        last_error.lock().clear();
+        self.shared.status_client.set_members(snapshot.committee.members());
+        let committee = edge::Committee {
+            epoch: snapshot.epoch,
+            read_at_ms: snapshot.read_at_ms,
+            nodes: snapshot.committee.members().iter().map(to_wire).collect(),
             allow_private: *allow_private,
             network: network.map(|network| network.to_string()).unwrap_or_default(),
         };
-        metrics.record_read(&told);
-        let (left_out, epoch) = (read.committee.left_out(), self.shared.epoch_of(read));
+        metrics.record_read(&committee);
+        let (left_out, epoch) = (snapshot.committee.left_out(), self.shared.epoch_of(snapshot));
         // Notify edges only if the committee changed.
-        let is_new = known.send_if_modified(|known| {
-            let at = std::mem::replace(&mut known.told.read_at_ms, told.read_at_ms);
-            let is_new = at == 0 || known.told != told;
-            (known.told, known.left_out) = (told, left_out);
-            known.set_epoch(epoch);
+        let is_new = state.send_if_modified(|state| {
+            let previous_read_ms =
+                std::mem::replace(&mut state.committee.read_at_ms, committee.read_at_ms);
+            let is_new = previous_read_ms == 0 || state.committee != committee;
+            (state.committee, state.omitted_nodes) = (committee, left_out);
+            state.set_epoch(epoch);
             is_new
         });
         if is_new {
-            let nodes = read.committee.members().len();
+            let nodes = snapshot.committee.members().len();
             tracing::info!(
-                epoch = read.epoch,
+                epoch = snapshot.epoch,
                 nodes,
                 left_out,
                 "loaded the Walrus storage node committee"
@@ -252,8 +260,8 @@ impl Committees {
     fn record_failure(&self, error: &source::SourceError) {
         let error: &(dyn Error + 'static) = error;
         let causes = std::iter::successors(Some(error), |error| (*error).source());
-        let told: Vec<_> = causes.map(ToString::to_string).collect();
-        *self.shared.problem.lock() = told.join(": ");
+        let messages: Vec<_> = causes.map(ToString::to_string).collect();
+        *self.shared.last_error.lock() = messages.join(": ");
         self.shared.metrics.failures.inc();
         tracing::warn!(
             error,
@@ -274,10 +282,10 @@ impl CommitteeState {
 }
 
 impl Shared {
-    fn epoch_of(&self, read: &source::CommitteeSnapshot) -> Epoch {
+    fn epoch_of(&self, snapshot: &source::CommitteeSnapshot) -> Epoch {
         // During an epoch change the end is unknown, but the epoch has only just begun.
-        let ends_at_ms = read.ends_at_ms.unwrap_or(read.at_ms + self.epoch_ms());
-        Epoch { number: read.epoch, ends_at_ms }
+        let ends_at_ms = snapshot.ends_at_ms.unwrap_or(snapshot.read_at_ms + self.epoch_ms());
+        Epoch { number: snapshot.epoch, ends_at_ms }
     }
 
     fn epoch_ms(&self) -> u64 {
@@ -293,10 +301,10 @@ fn epoch_seconds(network: Option<Network>) -> Option<u64> {
 }
 
 /// Computes the start of `epoch` from the end of the current one, assuming equal lengths.
-fn begins_at_ms(epoch: u32, present: u32, ends_at_ms: u64, lasts_ms: u64) -> u64 {
-    let whole = |from: u32, to: u32| u64::from(to.saturating_sub(from)).saturating_mul(lasts_ms);
-    let next = present.saturating_add(1);
-    ends_at_ms.saturating_add(whole(next, epoch)).saturating_sub(whole(epoch, next))
+fn begins_at_ms(epoch: u32, current: u32, ends_at_ms: u64, epoch_ms: u64) -> u64 {
+    let span_ms = |from: u32, to: u32| u64::from(to.saturating_sub(from)).saturating_mul(epoch_ms);
+    let next = current.saturating_add(1);
+    ends_at_ms.saturating_add(span_ms(next, epoch)).saturating_sub(span_ms(epoch, next))
 }
 
 fn to_wire(member: &Member) -> edge::StorageNode {
@@ -315,15 +323,15 @@ impl CommitteeMetrics {
         let help = "Number of storage nodes in the committee sent to edges";
         registry.register("committee_nodes", help, self.nodes.clone());
         let help = "Unix time at which the storage node committee was last read";
-        registry.register_with_unit("committee_read", help, Unit::Seconds, self.read.clone());
+        registry.register_with_unit("committee_read", help, Unit::Seconds, self.last_read.clone());
         let help = "Failed attempts to read the storage node committee";
         registry.register("committee_failures", help, self.failures.clone());
     }
 
-    fn record_read(&self, told: &edge::Committee) {
-        self.epoch.set(told.epoch.into());
-        self.nodes.set(i64::try_from(told.nodes.len()).unwrap_or(i64::MAX));
-        self.read.set(i64::try_from(told.read_at_ms / 1_000).unwrap_or(i64::MAX));
+    fn record_read(&self, committee: &edge::Committee) {
+        self.epoch.set(committee.epoch.into());
+        self.nodes.set(i64::try_from(committee.nodes.len()).unwrap_or(i64::MAX));
+        self.last_read.set(i64::try_from(committee.read_at_ms / 1_000).unwrap_or(i64::MAX));
     }
 }
 

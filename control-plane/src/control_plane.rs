@@ -101,7 +101,7 @@ impl ControlPlane {
             tracing::warn!(after = ?deadline, "drain timeout reached; closing the remaining connections");
         }
         let Services { lifecycle, records, .. } = &*self.services;
-        lifecycle.cut.cancel();
+        lifecycle.close_connections.cancel();
         drain::finish(&self.serving, Duration::from_secs(1)).await;
         drain::finish(&lifecycle.tasks, Duration::from_secs(1)).await;
         self.rest.cancel();

@@ -68,9 +68,9 @@ impl Doctor {
         let Deployment { store, nodes, health, committees } = deployment;
         let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
         let blob = blob.or(health.prober.known_blob());
-        let known = nodes.tracker.lock().nodes(Instant::now());
+        let statuses = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
-        let edges = self_tests::describe(nodes, &known).await;
+        let edges = self_tests::describe(nodes, &statuses).await;
         let (regions, urls, publishers, database, committee, quilts) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
@@ -79,9 +79,9 @@ impl Doctor {
             storage_nodes::read_committee(committees),
             Box::pin(quilts::check(store)),
         );
-        let mut checks = fleet::nodes(&known, &stopped);
+        let mut checks = fleet::nodes(&statuses, &stopped);
         checks.extend(edges.skipped);
-        checks.extend(fleet::versions(&known));
+        checks.extend(fleet::versions(&statuses));
         checks.extend(regions.skipped);
         checks.extend(regions.tested.iter().map(|edge| aggregators::read(edge, blob)));
         checks.extend(aggregators::check_each(&regions.tested));

@@ -15,11 +15,11 @@ use crate::{
 };
 
 /// Name of the key generated at first start, and name prefix of configured keys.
-const FIRST_KEY: &str = "first";
-const FIXED_KEY: &str = "fixed";
+const FIRST_KEY_NAME: &str = "first";
+const FIXED_KEY_PREFIX: &str = "fixed";
 
 /// Author recorded for configured keys.
-const CONFIGURATION: &str = "configuration";
+const CONFIGURATION_AUTHOR: &str = "configuration";
 
 /// Ensures that an API key exists. Returns the key if this call generated it.
 pub(crate) async fn ensure_exists(
@@ -31,13 +31,13 @@ pub(crate) async fn ensure_exists(
         for key in keys {
             match store.presented(&pepper.hash(key.expose())).await? {
                 None => {
-                    let name = format!("{FIXED_KEY}-{}", key.id());
-                    let by = Author::internal(CONFIGURATION);
-                    store.add_key(&name, key, Scopes::ALL, &by).await?;
+                    let name = format!("{FIXED_KEY_PREFIX}-{}", key.id());
+                    let author = Author::internal(CONFIGURATION_AUTHOR);
+                    store.add_key(&name, key, Scopes::ALL, &author).await?;
                 }
-                Some(known) if known.key.revoked_at_ms > 0 || known.until_ms.is_some() => {
+                Some(stored) if stored.key.revoked_at_ms > 0 || stored.until_ms.is_some() => {
                     tracing::warn!(
-                        key = known.key.name,
+                        key = stored.key.name,
                         "an API key in keys.fixed_key_file was revoked or rotated and is not restored; put a \
                          new key in the file"
                     );
@@ -53,7 +53,7 @@ pub(crate) async fn ensure_exists(
     let key = ApiKey::generate();
     // Another control plane may have just created and printed the first key.
     Ok(store
-        .add_key(FIRST_KEY, &key, Scopes::ALL, &Author::internal("first start"))
+        .add_key(FIRST_KEY_NAME, &key, Scopes::ALL, &Author::internal("first start"))
         .await?
         .then_some(key))
 }
@@ -65,10 +65,10 @@ pub(crate) async fn revoke_removed(
     log: &Log,
     keys: Option<&[ApiKey]>,
 ) -> Result<(), StoreError> {
-    let mut former = store.keys_made_by(CONFIGURATION).await?;
-    former.retain(|key| !key.has_ended(now_ms()));
+    let mut configured_keys = store.keys_made_by(CONFIGURATION_AUTHOR).await?;
+    configured_keys.retain(|key| !key.has_ended(now_ms()));
     let Some(keys) = keys else {
-        for key in former {
+        for key in configured_keys {
             tracing::warn!(
                 key = key.name,
                 "keys.fixed_key_file is no longer set, but an API key created from it is still valid"
@@ -77,19 +77,19 @@ pub(crate) async fn revoke_removed(
         return Ok(());
     };
     let pepper = store.pepper().await?;
-    let (mut present, mut newest) = (Vec::new(), 0);
+    let (mut present_ids, mut newest_created_at_ms) = (Vec::new(), 0);
     for key in keys {
-        let Some(known) = store.presented(&pepper.hash(key.expose())).await? else {
+        let Some(stored) = store.presented(&pepper.hash(key.expose())).await? else {
             continue;
         };
-        if known.key.revoked_at_ms == 0 && known.until_ms.is_none() {
-            newest = newest.max(known.key.created_at_ms);
+        if stored.key.revoked_at_ms == 0 && stored.until_ms.is_none() {
+            newest_created_at_ms = newest_created_at_ms.max(stored.key.created_at_ms);
         }
-        present.push(known.key.id.clone());
+        present_ids.push(stored.key.id.clone());
     }
-    for key in former.into_iter().filter(|key| !present.contains(&key.id)) {
+    for key in configured_keys.into_iter().filter(|key| !present_ids.contains(&key.id)) {
         // An outdated file on a control plane that was not updated must not revoke newer keys.
-        if key.created_at_ms >= newest {
+        if key.created_at_ms >= newest_created_at_ms {
             tracing::warn!(
                 key = key.name,
                 "API key is missing from keys.fixed_key_file but newer than the keys in it, so it stays \
@@ -99,8 +99,8 @@ pub(crate) async fn revoke_removed(
         }
         let reason = "removed from keys.fixed_key_file".to_owned();
         let change = KeyChange::Revoke { id: key.id, replaces: Replaces::Any, reason };
-        let by = Author::internal(CONFIGURATION);
-        match log.append(Request { action: Action::Key(change), by, token: None }).await {
+        let author = Author::internal(CONFIGURATION_AUTHOR);
+        match log.append(Request { action: Action::Key(change), by: author, token: None }).await {
             Ok(_) => tracing::info!(
                 key = key.name,
                 "revoked an API key that was removed from keys.fixed_key_file"

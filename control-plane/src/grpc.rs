@@ -105,11 +105,12 @@ pub(crate) async fn serve(
         .add_service(health_service.accept_compressed(Gzip))
         .add_service(v1.accept_compressed(Gzip))
         .add_service(v1alpha.accept_compressed(Gzip));
-    services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.leaving.clone()));
+    services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.shutdown.clone()));
     let refused = refuse.cancelled_owned();
     let Port { listener, tls, clients } = port;
     let most = limits.max_connections;
-    let incoming = Incoming { listener, clients, most, cut: services.lifecycle.cut.clone() };
+    let incoming =
+        Incoming { listener, clients, most, cut: services.lifecycle.close_connections.clone() };
     match tls {
         None => {
             let incoming = connections::plain(incoming);

@@ -39,7 +39,7 @@ const AUDIT_AUTHOR: &str = "healing";
 
 /// Dependencies of self-healing.
 #[derive(Debug)]
-pub(crate) struct Parts {
+pub(crate) struct HealingDeps {
     pub(crate) records: Records,
     pub(crate) nodes: Arc<Nodes>,
     pub(crate) live: LiveTrafficStats,
@@ -59,11 +59,11 @@ struct Shared {
 /// Metrics for an external autoscaler. Only the control plane that runs the job exports them.
 #[derive(Debug, Default)]
 struct Metrics {
-    wanted: Family<ByRegion, Gauge>,
+    desired_nodes: Family<RegionLabels, Gauge>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ByRegion {
+struct RegionLabels {
     region: String,
 }
 
@@ -71,27 +71,32 @@ struct ByRegion {
 struct MetricsGuard<'a>(&'a Metrics);
 
 /// Starts the self-healing job. It runs here only while no other control plane runs it.
-pub(crate) fn start(config: &config::Healing, parts: Parts, registry: &mut Registry, jobs: &Jobs) {
-    let Parts { records, nodes, live, cordons } = parts;
+pub(crate) fn start(
+    config: &config::Healing,
+    deps: HealingDeps,
+    registry: &mut Registry,
+    jobs: &Jobs,
+) {
+    let HealingDeps { records, nodes, live, cordons } = deps;
     let metrics = Metrics::default();
     let help = "Recommended number of edges in a region, based on CPU usage";
-    registry.register("wanted_nodes", help, metrics.wanted.clone());
+    registry.register("wanted_nodes", help, metrics.desired_nodes.clone());
     let config = effective_config(config);
     let shared = Arc::new(Shared { config, records, nodes, live, cordons, metrics });
     jobs.run_as_singleton("healing", move |fence| {
-        let turn = HealingController::new(Arc::clone(&shared), fence);
-        async move { turn.run().await }
+        let controller = HealingController::new(Arc::clone(&shared), fence);
+        async move { controller.run().await }
     });
 }
 
 /// Applies the master switch to each feature. The job runs even when disabled, to lift cordons that a disabled feature
 /// left behind.
 fn effective_config(config: &config::Healing) -> config::Healing {
-    let is_on = config.enabled;
+    let enabled = config.enabled;
     config::Healing {
-        cordon: is_on && config.cordon,
-        warm: is_on && config.warm,
-        scale: is_on && config.scale,
+        cordon: enabled && config.cordon,
+        warm: enabled && config.warm,
+        scale: enabled && config.scale,
         ..config.clone()
     }
 }
@@ -99,9 +104,9 @@ fn effective_config(config: &config::Healing) -> config::Healing {
 /// Returns whether an operator or an enabled feature is responsible for lifting cordons with this cause.
 fn is_managed(config: &config::Healing, cause: Cause) -> bool {
     match cause {
-        Cause::Hand => true,
-        Cause::Cold => config.warm,
-        Cause::Erring => config.cordon,
+        Cause::Manual => true,
+        Cause::ColdCache => config.warm,
+        Cause::Errors => config.cordon,
     }
 }
 
@@ -110,18 +115,18 @@ impl Metrics {
         MetricsGuard(self)
     }
 
-    fn set_wanted(&self, regions: &[(Region, u32)]) {
-        self.wanted.clear();
+    fn set_desired_nodes(&self, regions: &[(Region, u32)]) {
+        self.desired_nodes.clear();
         for (region, nodes) in regions {
-            let region = ByRegion { region: region.to_string() };
-            self.wanted.get_or_create(&region).set(i64::from(*nodes));
+            let region = RegionLabels { region: region.to_string() };
+            self.desired_nodes.get_or_create(&region).set(i64::from(*nodes));
         }
     }
 }
 
 impl Drop for MetricsGuard<'_> {
     fn drop(&mut self) {
-        self.0.wanted.clear();
+        self.0.desired_nodes.clear();
     }
 }
 
@@ -133,7 +138,7 @@ mod tests {
     fn what_is_switched_off_does_nothing_and_leaves_no_node_without_viewers() {
         let done = |config: config::Healing| {
             let config = effective_config(&config);
-            let causes = [Cause::Hand, Cause::Cold, Cause::Erring];
+            let causes = [Cause::Manual, Cause::ColdCache, Cause::Errors];
             let is_kept = causes.map(|cause| is_managed(&config, cause));
             ([config.warm, config.cordon, config.scale], is_kept)
         };

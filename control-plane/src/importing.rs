@@ -27,7 +27,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use wcdn_proto::pb::admin::v1::ImportState;
-use wcdn_tusky::{Tusky, TuskyError, in_time};
+use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
 
 pub(crate) use self::linking::Linkable;
@@ -49,7 +49,7 @@ use crate::{
 pub(crate) struct Importer(Arc<Shared>);
 
 /// Dependencies of the import service.
-pub(crate) struct Parts {
+pub(crate) struct ImporterDeps {
     pub(crate) accounts: TuskyEndpoints,
     pub(crate) store: Store,
     pub(crate) intake: Intake,
@@ -62,7 +62,7 @@ struct Shared {
     accounts: TuskyEndpoints,
     store: Store,
     intake: Intake,
-    ends: EndEpochResolver,
+    end_epochs: EndEpochResolver,
     committees: Committees,
     encoding: Encoding,
     /// The value of `storing.epochs`.
@@ -104,9 +104,9 @@ const MAX_RETRY_TIME: Duration = Duration::from_secs(3_600);
 
 impl Importer {
     /// Starts the import job. It runs here only while no other control plane runs it.
-    pub(crate) fn start(config: &Config, parts: Parts, jobs: &Jobs) -> Self {
-        let Parts { accounts, store, intake, committees, nodes, health } = parts;
-        let (ends, sources) =
+    pub(crate) fn start(config: &Config, deps: ImporterDeps, jobs: &Jobs) -> Self {
+        let ImporterDeps { accounts, store, intake, committees, nodes, health } = deps;
+        let (end_epochs, sources) =
             (EndEpochResolver::new(committees.clone()), Sources::new(nodes, health));
         let wake = Notify::new();
         let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
@@ -114,19 +114,19 @@ impl Importer {
             accounts,
             store,
             intake,
-            ends,
+            end_epochs,
             committees,
             encoding,
             default_epochs,
             sources,
             wake,
         });
-        let importing = Self(Arc::clone(&shared));
+        let importer = Self(Arc::clone(&shared));
         jobs.run_as_singleton("importing", move |fence| {
-            let turn = ImportWorker { shared: Arc::clone(&shared), fence };
-            async move { turn.run().await }
+            let worker = ImportWorker { shared: Arc::clone(&shared), fence };
+            async move { worker.run().await }
         });
-        importing
+        importer
     }
 
     /// Returns the names of the accounts that can be imported.
@@ -175,7 +175,7 @@ impl ImportWorker {
         if import.state == ImportState::Reading {
             self.list_account(account, import).await?;
         }
-        if import.is_dry {
+        if import.is_dry_run {
             return Ok(());
         }
         self.record_state(import, ImportState::Moving, "").await?;
@@ -191,33 +191,33 @@ impl ImportWorker {
         &self,
         import: &Import,
         state: ImportState,
-        ask: impl Fn() -> W,
+        send_request: impl Fn() -> W,
     ) -> Result<Result<T, TuskyError>, Halt>
     where
         W: Future<Output = Result<T, TuskyError>>,
     {
-        let (begun, mut pause) = (Instant::now(), INITIAL_BACKOFF);
+        let (started, mut backoff) = (Instant::now(), INITIAL_BACKOFF);
         loop {
-            let error = match in_time(RESPONSE_TIMEOUT, ask()).await {
+            let error = match with_timeout(RESPONSE_TIMEOUT, send_request()).await {
                 Err(error) if error.may_succeed_later() => error,
-                answer => {
-                    if pause > INITIAL_BACKOFF {
+                result => {
+                    if backoff > INITIAL_BACKOFF {
                         self.record_state(import, state, "").await?;
                     }
-                    return match answer {
+                    return match result {
                         Err(error @ (TuskyError::Key { .. } | TuskyError::Quota { .. })) => {
                             Err(Halt::Account(error))
                         }
-                        answer => Ok(answer),
+                        result => Ok(result),
                     };
                 }
             };
-            if begun.elapsed() > MAX_RETRY_TIME {
+            if started.elapsed() > MAX_RETRY_TIME {
                 return Err(Halt::Account(error));
             }
             self.record_state(import, state, &error_chain(&error)).await?;
-            sleep(error.retry_after().unwrap_or(pause).min(MAX_BACKOFF)).await;
-            pause = (pause * 2).min(MAX_BACKOFF);
+            sleep(error.retry_after().unwrap_or(backoff).min(MAX_BACKOFF)).await;
+            backoff = (backoff * 2).min(MAX_BACKOFF);
         }
     }
 
@@ -228,8 +228,8 @@ impl ImportWorker {
         state: ImportState,
         problem: &str,
     ) -> Result<(), Halt> {
-        let noting = || self.store().set_import_state(self.fence, &import.id, state, problem);
-        if self.retry_forever(noting).await { Ok(()) } else { Err(Halt::Stopped) }
+        let update = || self.store().set_import_state(self.fence, &import.id, state, problem);
+        if self.retry_forever(update).await { Ok(()) } else { Err(Halt::Stopped) }
     }
 
     /// Retries a database operation until it succeeds. If another control plane has taken over the job, waits here to
@@ -240,7 +240,7 @@ impl ImportWorker {
     {
         loop {
             match self.store().in_time(work()).await {
-                Ok(done) => return done,
+                Ok(value) => return value,
                 Err(StoreError::Superseded { .. }) => pending().await,
                 Err(error) => {
                     tracing::warn!(

@@ -34,7 +34,7 @@ pub(crate) use self::{
 use self::{
     early_hashing::{EarlyHashing, PausedHashers},
     identity::UploadProgress,
-    media::{Detected, MediaRules},
+    media::{DetectedType, MediaRules},
     scanner::{MAX_SCANNABLE, Scanner},
     spool_writer::{SpoolWriter, next_chunk},
     writers::Writers,
@@ -63,28 +63,28 @@ pub(crate) struct Intake(Arc<Shared>);
 pub(crate) type OnIngested = Box<dyn Fn() + Send + Sync>;
 
 /// Dependencies of the upload pipeline.
-pub(crate) struct Parts {
+pub(crate) struct IntakeDeps {
     pub(crate) store: Store,
     pub(crate) spool: Spool,
     pub(crate) lifecycle: Lifecycle,
-    pub(crate) identifier: ContentHasher,
+    pub(crate) hasher: ContentHasher,
     /// How long a client may go without sending data.
-    pub(crate) patience: Duration,
-    pub(crate) on_taken: OnIngested,
+    pub(crate) stall_timeout: Duration,
+    pub(crate) on_ingested: OnIngested,
 }
 
 struct Shared {
     store: Store,
     spool: Spool,
     lifecycle: Lifecycle,
-    patience: Duration,
-    on_taken: OnIngested,
+    stall_timeout: Duration,
+    on_ingested: OnIngested,
     config: Uploads,
-    room: Arc<Semaphore>,
+    upload_slots: Arc<Semaphore>,
     media: MediaRules,
     scanner: Option<Scanner>,
-    identifier: ContentHasher,
-    paused: PausedHashers,
+    hasher: ContentHasher,
+    paused_hashers: PausedHashers,
     writers: Arc<Writers>,
 }
 
@@ -103,7 +103,7 @@ pub(crate) struct UploadSpec {
     pub(crate) media_type: String,
     /// Size in bytes, if known.
     pub(crate) size: Option<u64>,
-    pub(crate) by: Author,
+    pub(crate) author: Author,
     /// Fencing token, if the upload comes from a job that only one control plane may run.
     pub(crate) fence: Option<Fence>,
 }
@@ -127,20 +127,27 @@ impl From<SpoolError> for Refusal {
 
 impl Intake {
     /// Starts the pipeline, and the cleanup of abandoned uploads.
-    pub(crate) fn start(config: &Uploads, parts: Parts, jobs: &Jobs) -> Self {
-        let Parts { store, spool, lifecycle, identifier, patience, on_taken } = parts;
+    pub(crate) fn start(config: &Uploads, deps: IntakeDeps, jobs: &Jobs) -> Self {
+        let IntakeDeps {
+            store,
+            spool,
+            lifecycle,
+            hasher: hasher,
+            stall_timeout: stall_timeout,
+            on_ingested: on_ingested,
+        } = deps;
         let intake = Self(Arc::new(Shared {
             store,
             spool,
             lifecycle,
-            patience,
-            on_taken,
+            stall_timeout,
+            on_ingested,
             config: config.clone(),
-            room: Arc::new(Semaphore::new(config.max_at_once.min(Semaphore::MAX_PERMITS))),
+            upload_slots: Arc::new(Semaphore::new(config.max_at_once.min(Semaphore::MAX_PERMITS))),
             media: MediaRules::new(config),
             scanner: Scanner::new(config),
-            identifier,
-            paused: PausedHashers::default(),
+            hasher,
+            paused_hashers: PausedHashers::default(),
             writers: Arc::default(),
         }));
         jobs.spawn(intake.clone().sweep());
@@ -154,7 +161,7 @@ impl Intake {
 
     /// Returns how long a client may go without sending data.
     pub(crate) fn stall_timeout(&self) -> Duration {
-        self.0.patience
+        self.0.stall_timeout
     }
 
     /// Runs `work` in its own task, so that it completes even if the client disconnects. Only process exit interrupts
@@ -170,8 +177,8 @@ impl Intake {
         T: Send + 'static,
         E: From<Refusal> + Send + 'static,
     {
-        let done = self.0.lifecycle.tasks.spawn(work).await;
-        done.unwrap_or_else(|_| Err(Refusal::Draining.into()))
+        let joined = self.0.lifecycle.tasks.spawn(work).await;
+        joined.unwrap_or_else(|_| Err(Refusal::Draining.into()))
     }
 
     /// Receives a whole file and adds it to its vault. Nothing is kept of a rejected file.
@@ -180,61 +187,65 @@ impl Intake {
     /// The reason for the rejection.
     pub(crate) async fn ingest(
         &self,
-        head: &UploadSpec,
+        spec: &UploadSpec,
         mut bytes: UploadStream<'_>,
     ) -> Result<File, Refusal> {
-        let _room = self.acquire_slot()?;
-        let size = head.size.unwrap_or(0);
-        self.check_size_limits(&head.vault, head.max_file, size)?;
-        self.check_share(&head.vault, size).await?;
+        let _permit = self.acquire_slot()?;
+        let size = spec.size.unwrap_or(0);
+        self.check_size_limits(&spec.vault, spec.max_file, size)?;
+        self.check_share(&spec.vault, size).await?;
         if self.0.spool.free_bytes().await? < size {
             return Err(Refusal::SpoolFull);
         }
-        let (name, mut ahead) = (Spool::new_entry_name(), EarlyHashing::Possible);
-        let taken = match self.receive(head, &name, &mut bytes, &mut ahead).await {
-            Ok(length) => self.admit(head, &name, length, ahead.take(), None).await,
+        let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashing::Possible);
+        let result = match self.receive(spec, &name, &mut bytes, &mut early_hashing).await {
+            Ok(length) => self.admit(spec, &name, length, early_hashing.take(), None).await,
             Err(refusal) => Err(refusal),
         };
-        match &taken {
+        match &result {
             // After a database failure the version may still have been committed. Orphaned data is swept later.
             Ok(_) | Err(Refusal::StoreFailed) => {}
             Err(_) => self.remove(&name).await,
         }
-        taken
+        result
     }
 
     /// Writes the stream to the spool, and returns its length once it is durable.
     async fn receive(
         &self,
-        head: &UploadSpec,
+        spec: &UploadSpec,
         name: &str,
         bytes: &mut UploadStream<'_>,
-        ahead: &mut EarlyHashing,
+        early_hashing: &mut EarlyHashing,
     ) -> Result<u64, Refusal> {
-        let largest = self.size_limit(head.max_file);
-        let mut inlet = SpoolWriter::new(&self.0.spool, name, None, 0);
-        let mut is_known = false;
-        while let Some(some) = next_chunk(bytes, self.0.patience).await? {
-            self.check_size_limits(&head.vault, head.max_file, inlet.length() + some.len() as u64)?;
-            inlet.buffer(&some);
+        let max_length = self.size_limit(spec.max_file);
+        let mut writer = SpoolWriter::new(&self.0.spool, name, None, 0);
+        let mut type_checked = false;
+        while let Some(chunk) = next_chunk(bytes, self.0.stall_timeout).await? {
+            self.check_size_limits(
+                &spec.vault,
+                spec.max_file,
+                writer.length() + chunk.len() as u64,
+            )?;
+            writer.buffer(&chunk);
             // Check the media type early, so that a rejected file need not be sent in full.
-            if !is_known
-                && let Some(beginning) = inlet.beginning()
-                && beginning.len() >= media::SNIFF_LEN
+            if !type_checked
+                && let Some(prefix) = writer.prefix()
+                && prefix.len() >= media::SNIFF_LEN
             {
-                self.check_media_type(head, beginning)?;
-                is_known = true;
+                self.check_media_type(spec, prefix)?;
+                type_checked = true;
             }
-            inlet.write().await?;
-            ahead.on_progress(
+            writer.write().await?;
+            early_hashing.on_progress(
                 self,
                 name,
-                UploadProgress { there: inlet.written(), length: head.size, largest },
+                UploadProgress { written: writer.written(), length: spec.size, max_length },
             );
         }
-        inlet.flush().await?;
-        let length = inlet.written();
-        if head.size.is_some_and(|size| size != length) {
+        writer.flush().await?;
+        let length = writer.written();
+        if spec.size.is_some_and(|size| size != length) {
             return Err(Refusal::UploadBroken);
         }
         self.0.spool.sync(name).await?;
@@ -243,19 +254,19 @@ impl Intake {
 
     /// Acquires a permit for one more concurrent upload.
     fn acquire_slot(&self) -> Result<OwnedSemaphorePermit, Refusal> {
-        let room = Arc::clone(&self.0.room).try_acquire_owned();
-        room.map_err(|_| Refusal::Full { what: "uploads" })
+        let permit = Arc::clone(&self.0.upload_slots).try_acquire_owned();
+        permit.map_err(|_| Refusal::Full { what: "uploads" })
     }
 
     /// Checks `length` against the file size limit of an uploader whose own limit is `max_file`.
     fn check_file_size(&self, max_file: u64, length: u64) -> Result<(), Refusal> {
-        let most = self.size_limit(max_file);
-        if length <= most {
+        let max_bytes = self.size_limit(max_file);
+        if length <= max_bytes {
             Ok(())
-        } else if self.0.scanner.is_some() && most == MAX_SCANNABLE {
-            Err(Refusal::TooLargeToScan { most })
+        } else if self.0.scanner.is_some() && max_bytes == MAX_SCANNABLE {
+            Err(Refusal::TooLargeToScan { most: max_bytes })
         } else {
-            Err(Refusal::FileTooLarge { most })
+            Err(Refusal::FileTooLarge { most: max_bytes })
         }
     }
 
@@ -263,22 +274,22 @@ impl Intake {
     /// added, because duplicate content takes no space.
     fn check_size_limits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
         self.check_file_size(max_file, length)?;
-        let most = vault.settings.max_bytes;
-        match most > 0 && length > most {
-            true => Err(Refusal::VaultFull { most }),
+        let max_bytes = vault.settings.max_bytes;
+        match max_bytes > 0 && length > max_bytes {
+            true => Err(Refusal::VaultFull { most: max_bytes }),
             false => Ok(()),
         }
     }
 
     /// Detects the media type from the first bytes, and checks that it is allowed for this vault and name.
-    fn check_media_type(&self, head: &UploadSpec, beginning: &[u8]) -> Result<Detected, Refusal> {
-        if head.vault.settings.is_encrypted && !is_sealed(beginning) {
-            return Err(Refusal::NotEncrypted { vault: head.vault.name.clone() });
+    fn check_media_type(&self, spec: &UploadSpec, prefix: &[u8]) -> Result<DetectedType, Refusal> {
+        if spec.vault.settings.is_encrypted && !is_sealed(prefix) {
+            return Err(Refusal::NotEncrypted { vault: spec.vault.name.clone() });
         }
-        match head.vault.settings.is_encrypted {
+        match spec.vault.settings.is_encrypted {
             // The name and the declared type describe the plaintext, not these bytes.
-            true => self.0.media.admit(beginning, "", ""),
-            false => self.0.media.admit(beginning, &head.media_type, head.name.as_str()),
+            true => self.0.media.admit(prefix, "", ""),
+            false => self.0.media.admit(prefix, &spec.media_type, spec.name.as_str()),
         }
     }
 
@@ -308,7 +319,7 @@ impl Intake {
 
     /// Deletes spooled data that is no longer needed. If that fails, the sweep deletes it later.
     async fn remove(&self, name: &str) {
-        self.0.paused.forget(name);
+        self.0.paused_hashers.forget(name);
         if let Err(error) = self.0.spool.remove(name).await {
             tracing::warn!(
                 error = &error as &dyn std::error::Error,

@@ -8,17 +8,17 @@ pub(crate) struct Lifecycle {
     /// Streams and sessions.
     pub(crate) tasks: TaskTracker,
     /// Cancelled when shutdown begins.
-    pub(crate) leaving: CancellationToken,
+    pub(crate) shutdown: CancellationToken,
     /// Cancelled when streams and sessions must end.
-    pub(crate) ending: CancellationToken,
+    pub(crate) end_streams: CancellationToken,
     /// Cancelled when remaining connections must be closed.
-    pub(crate) cut: CancellationToken,
+    pub(crate) close_connections: CancellationToken,
 }
 
 impl Lifecycle {
-    /// Creates a lifecycle whose shutdown begins when `leaving` is cancelled.
-    pub(crate) fn new(leaving: CancellationToken) -> Self {
-        let (ending, cut) = Default::default();
-        Self { tasks: TaskTracker::new(), leaving, ending, cut }
+    /// Creates a lifecycle whose shutdown begins when `shutdown` is cancelled.
+    pub(crate) fn new(shutdown: CancellationToken) -> Self {
+        let (end_streams, close_connections) = Default::default();
+        Self { tasks: TaskTracker::new(), shutdown, end_streams, close_connections }
     }
 }

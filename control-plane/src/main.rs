@@ -146,12 +146,12 @@ async fn serve(config: Config, signals: Signals) -> Result<(), Failure> {
         StartError::Config(problems) => Failure::Problems(problems),
         other => Failure::other(other),
     })?;
-    let supervisor = Supervisor::tell(plane.health(), &shutdown);
+    let supervisor = Supervisor::start(plane.health(), &shutdown);
     if let Some(key) = plane.first_key() {
         show_first(key, &store);
     }
     plane.join().await;
-    supervisor.told().await;
+    supervisor.join().await;
     Ok(())
 }
 

@@ -65,9 +65,9 @@ impl Nodes {
     }
 
     /// Passes a position reported over a session to gossip, so that those frames are not resent.
-    pub(crate) fn record_applied(&self, who: &NodeRegistration, applied: Position) {
+    pub(crate) fn record_applied(&self, registration: &NodeRegistration, applied: Position) {
         if let Some(gossip) = &self.gossip {
-            gossip.heard(who, applied);
+            gossip.heard(registration, applied);
         }
     }
 }

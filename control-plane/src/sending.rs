@@ -38,11 +38,11 @@ use crate::{
 /// The webhook delivery service. Clones share its state.
 #[derive(Debug, Clone)]
 pub(crate) struct WebhookSender {
-    courier: OutboundClient,
-    custom: CustomEventQueue,
+    client: OutboundClient,
+    custom_events: CustomEventQueue,
     /// The root key from which webhook secrets are derived.
-    root: Root,
-    tries: Family<AttemptLabels, Counter>,
+    root_key: Root,
+    attempts: Family<AttemptLabels, Counter>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -55,53 +55,53 @@ impl WebhookSender {
     pub(crate) fn start(
         config: &Outgoing,
         store: Store,
-        root: Root,
+        root_key: Root,
         registry: &mut Registry,
         jobs: &Jobs,
     ) -> Self {
-        let (custom, writing) = CustomEventQueue::new(store.clone());
-        jobs.spawn(writing);
-        let (courier, tries) = (OutboundClient::new(config), Family::default());
-        let sending = Self { courier, custom, root, tries };
+        let (custom_events, writer_task) = CustomEventQueue::new(store.clone());
+        jobs.spawn(writer_task);
+        let (client, attempts) = (OutboundClient::new(config), Family::default());
+        let sender = Self { client, custom_events, root_key, attempts };
         let help = "Webhook delivery attempts, by result";
-        registry.register("webhook_tries", help, sending.tries.clone());
-        let shared = sending.clone();
+        registry.register("webhook_tries", help, sender.attempts.clone());
+        let shared = sender.clone();
         jobs.run_as_singleton("webhooks", move |fence| {
-            let turn = DeliveryWorker { sending: shared.clone(), store: store.clone(), fence };
-            async move { turn.run().await }
+            let worker = DeliveryWorker { sender: shared.clone(), store: store.clone(), fence };
+            async move { worker.run().await }
         });
-        sending
+        sender
     }
 
     /// Returns the outbound HTTP client, for other components to use.
     pub(crate) fn outbound_client(&self) -> &OutboundClient {
-        &self.courier
+        &self.client
     }
 
     /// Queues a custom event. Returns the number of webhooks that will receive it.
     pub(crate) async fn queue_custom_event(&self, event: Event) -> Result<u32, StoreError> {
-        self.custom.enqueue(event).await
+        self.custom_events.enqueue(event).await
     }
 
     /// Returns a webhook's signing secret, to show to its owner.
     pub(crate) fn secret(&self, webhook: &Webhook) -> String {
-        signing::secret(&self.root, &webhook.id, webhook.secret).expose()
+        signing::secret(&self.root_key, &webhook.id, webhook.secret_version).expose()
     }
 
     /// Makes one delivery attempt and returns its result.
     pub(crate) async fn send(
         &self,
-        to: &Webhook,
+        webhook: &Webhook,
         delivery: &Delivery,
-        patience: Duration,
+        timeout: Duration,
     ) -> (AttemptRecord, Option<OutboundResponse>) {
         let at_ms = now_ms();
-        let headers = signing::headers(&self.root, to, delivery, at_ms);
+        let headers = signing::headers(&self.root_key, webhook, delivery, at_ms);
         let body = delivery.body.clone().into();
-        let answered = self.courier.post(&to.url, headers, body, patience).await;
-        let tried = retry::attempt_record(at_ms, &answered);
-        let result = if tried.problem.is_empty() { "delivered" } else { "failed" };
-        self.tries.get_or_create(&AttemptLabels { result }).inc();
-        (tried, answered.ok())
+        let response = self.client.post(&webhook.url, headers, body, timeout).await;
+        let attempt = retry::attempt_record(at_ms, &response);
+        let result = if attempt.problem.is_empty() { "delivered" } else { "failed" };
+        self.attempts.get_or_create(&AttemptLabels { result }).inc();
+        (attempt, response.ok())
     }
 }

@@ -48,15 +48,15 @@ pub(crate) struct Services {
     pub(crate) doctor: Doctor,
     pub(crate) streams: Streams,
     /// Renders files for API responses.
-    pub(crate) view: Arc<FileView>,
+    pub(crate) file_view: Arc<FileView>,
     pub(crate) intake: Intake,
-    pub(crate) importing: Importer,
+    pub(crate) importer: Importer,
     /// Webhook delivery and outbound HTTP.
-    pub(crate) sending: WebhookSender,
+    pub(crate) webhook_sender: WebhookSender,
     /// Tusky endpoints that vaults can use instead of Walrus publishers.
     pub(crate) tusky: TuskyEndpoints,
     /// Live traffic metrics from the edges.
-    pub(crate) live: LiveTrafficStats,
+    pub(crate) live_traffic: LiveTrafficStats,
     /// Retention settings for analytics.
-    pub(crate) keeps: Analytics,
+    pub(crate) retention: Analytics,
 }

@@ -22,14 +22,14 @@ use crate::{
 /// Storage for pending uploads. Clones share it.
 #[derive(Debug, Clone)]
 pub(crate) struct Spool {
-    place: SpoolBackend,
+    backend: SpoolBackend,
     store: Store,
 }
 
 #[derive(Debug, Clone)]
 enum SpoolBackend {
     Folder(Arc<Folder>),
-    Rows(Arc<TableSpool>),
+    Table(Arc<TableSpool>),
 }
 
 /// An error from reading or writing the spool.
@@ -68,14 +68,14 @@ impl Spool {
         location: &Location,
         store: &Store,
     ) -> io::Result<Self> {
-        let most = config.max_spool.bytes();
-        let place = match location.file() {
-            Ok(path) => SpoolBackend::Folder(Arc::new(Folder::open(path, most)?)),
-            Err(_) => SpoolBackend::Rows(Arc::new(TableSpool::new(store.clone(), most))),
+        let max_bytes = config.max_spool.bytes();
+        let backend = match location.file() {
+            Ok(path) => SpoolBackend::Folder(Arc::new(Folder::open(path, max_bytes)?)),
+            Err(_) => SpoolBackend::Table(Arc::new(TableSpool::new(store.clone(), max_bytes))),
         };
-        let spool = Self { place, store: store.clone() };
+        let spool = Self { backend, store: store.clone() };
         // The table needs no reconciliation: other control planes may be using it, and database copies include it.
-        if let SpoolBackend::Folder(folder) = &spool.place {
+        if let SpoolBackend::Folder(folder) = &spool.backend {
             spool.reconcile(folder).await.map_err(io::Error::other)?;
         }
         Ok(spool)
@@ -84,8 +84,8 @@ impl Spool {
     /// Reconciles the database with the directory. One may have been restored without the other, and a killed process
     /// may have left files behind.
     async fn reconcile(&self, folder: &Folder) -> Result<(), SpoolError> {
-        let kept = folder.files()?.into_iter().collect();
-        let gone = self.store.in_time(self.store.reconcile_spool(&kept)).await?;
+        let on_disk = folder.files()?.into_iter().collect();
+        let gone = self.store.in_time(self.store.reconcile_spool(&on_disk)).await?;
         if gone > 0 {
             tracing::warn!(
                 gone,
@@ -103,9 +103,14 @@ impl Spool {
         encode_entry_name(now_ms(), rand::random())
     }
 
-    /// Appends bytes to an entry whose current length is `at`.
-    pub(crate) async fn append(&self, name: &str, at: u64, bytes: Bytes) -> Result<(), SpoolError> {
-        self.add(name, at, bytes, None).await
+    /// Appends bytes to an entry whose current length is `offset`.
+    pub(crate) async fn append(
+        &self,
+        name: &str,
+        offset: u64,
+        bytes: Bytes,
+    ) -> Result<(), SpoolError> {
+        self.add(name, offset, bytes, None).await
     }
 
     /// Appends bytes to a resumable upload, provided that the writer still holds its lease.
@@ -114,90 +119,95 @@ impl Spool {
     /// [`SpoolError::Superseded`] if another writer holds the lease.
     pub(crate) async fn append_with_lease(
         &self,
-        turn: &UploadLease,
+        lease: &UploadLease,
         name: &str,
-        at: u64,
+        offset: u64,
         bytes: Bytes,
     ) -> Result<(), SpoolError> {
-        self.add(name, at, bytes, Some(turn)).await
+        self.add(name, offset, bytes, Some(lease)).await
     }
 
     async fn add(
         &self,
         name: &str,
-        at: u64,
+        offset: u64,
         bytes: Bytes,
-        turn: Option<&UploadLease>,
+        lease: Option<&UploadLease>,
     ) -> Result<(), SpoolError> {
-        match &self.place {
+        match &self.backend {
             // Only one process uses the directory, and it serializes its own writers.
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.append(&name, at, &bytes)).await
+                blocking(move || folder.append(&name, offset, &bytes)).await
             }
-            SpoolBackend::Rows(rows) => rows.append(name, at, &bytes, turn).await,
+            SpoolBackend::Table(rows) => rows.append(name, offset, &bytes, lease).await,
         }
     }
 
     /// Waits until the appended bytes are durable.
     pub(crate) async fn sync(&self, name: &str) -> Result<(), SpoolError> {
-        match &self.place {
+        match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.sync(&name)).await
             }
             // Committed rows are already durable.
-            SpoolBackend::Rows(_) => Ok(()),
+            SpoolBackend::Table(_) => Ok(()),
         }
     }
 
-    /// Reads up to `most` bytes at offset `at`. The result is empty at the end.
-    pub(crate) async fn read(&self, name: &str, at: u64, most: usize) -> Result<Bytes, SpoolError> {
-        match &self.place {
+    /// Reads up to `max_len` bytes at `offset`. The result is empty at the end.
+    pub(crate) async fn read(
+        &self,
+        name: &str,
+        offset: u64,
+        max_len: usize,
+    ) -> Result<Bytes, SpoolError> {
+        match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.read(&name, at, most)).await
+                blocking(move || folder.read(&name, offset, max_len)).await
             }
-            SpoolBackend::Rows(rows) => rows.read(name, at, most).await,
+            SpoolBackend::Table(rows) => rows.read(name, offset, max_len).await,
         }
     }
 
-    /// Truncates an upload to `at`, dropping bytes that were never acknowledged. Returns the new length, which is less
-    /// than `at` if bytes were lost.
+    /// Truncates an upload to `offset`, dropping bytes that were never acknowledged. Returns the new length, which is less
+    /// than `offset` if bytes were lost.
     ///
     /// # Errors
     /// [`SpoolError::Superseded`] if another writer holds the lease.
     pub(crate) async fn truncate(
         &self,
-        turn: &UploadLease,
+        lease: &UploadLease,
         name: &str,
-        at: u64,
+        offset: u64,
     ) -> Result<u64, SpoolError> {
-        match &self.place {
+        match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.truncate(&name, at)).await
+                blocking(move || folder.truncate(&name, offset)).await
             }
-            SpoolBackend::Rows(rows) => rows.truncate(name, at, Some(turn)).await,
+            SpoolBackend::Table(rows) => rows.truncate(name, offset, Some(lease)).await,
         }
     }
 
     /// Deletes an entry, if it exists.
     pub(crate) async fn remove(&self, name: &str) -> Result<(), SpoolError> {
-        match &self.place {
+        match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.remove(&name)).await
             }
-            SpoolBackend::Rows(rows) => rows.truncate(name, 0, None).await.map(drop),
+            SpoolBackend::Table(rows) => rows.truncate(name, 0, None).await.map(drop),
         }
     }
 
     /// Returns the remaining capacity in bytes.
     pub(crate) async fn free_bytes(&self) -> Result<u64, SpoolError> {
-        match &self.place {
+        match &self.backend {
             SpoolBackend::Folder(folder) => Ok(folder.free_bytes()),
-            SpoolBackend::Rows(rows) => rows.free_bytes().await,
+            SpoolBackend::Table(rows) => rows.free_bytes().await,
         }
     }
 
@@ -211,12 +221,12 @@ impl Spool {
     /// Returns a file for an entry that is still growing. Only ranges that were [filled](Self::fill) are sure to be
     /// present.
     pub(crate) async fn open_growing(&self, name: &str) -> Result<File, SpoolError> {
-        match &self.place {
+        match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
                 blocking(move || folder.file(&name)).await
             }
-            SpoolBackend::Rows(_) => self.temp_file().await,
+            SpoolBackend::Table(_) => self.temp_file().await,
         }
     }
 
@@ -227,17 +237,17 @@ impl Spool {
         file: &File,
         bytes: Range<u64>,
     ) -> Result<(), SpoolError> {
-        match &self.place {
+        match &self.backend {
             SpoolBackend::Folder(_) => Ok(()),
-            SpoolBackend::Rows(rows) => rows.copy(name, bytes, file).await,
+            SpoolBackend::Table(rows) => rows.copy(name, bytes, file).await,
         }
     }
 
     /// Creates an anonymous temporary file that is deleted on close.
     pub(crate) async fn temp_file(&self) -> Result<File, SpoolError> {
-        let folder = match &self.place {
+        let folder = match &self.backend {
             SpoolBackend::Folder(folder) => folder.path().to_owned(),
-            SpoolBackend::Rows(_) => std::env::temp_dir(),
+            SpoolBackend::Table(_) => std::env::temp_dir(),
         };
         blocking(move || Ok(folder::temp_file(&folder)?)).await
     }
@@ -245,12 +255,12 @@ impl Spool {
     /// Lists entries created before `before_ms` that no upload or pending blob refers to.
     pub(crate) async fn orphans(&self, before_ms: u64) -> Result<Vec<String>, SpoolError> {
         let before = encode_entry_name(before_ms, [0; 14]);
-        let mut names = match &self.place {
+        let mut names = match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let folder = Arc::clone(folder);
                 blocking(move || folder.names(&before)).await?
             }
-            SpoolBackend::Rows(rows) => rows.names(&before).await?,
+            SpoolBackend::Table(rows) => rows.names(&before).await?,
         };
         if !names.is_empty() {
             let needed = self.store.in_time(self.store.needed_in_spool(&names)).await?;

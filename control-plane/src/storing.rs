@@ -103,7 +103,7 @@ type Wake = Arc<[Notify; 2]>;
 pub(crate) struct StoringDeps {
     pub(crate) records: Records,
     pub(crate) spool: Spool,
-    pub(crate) identifier: ContentHasher,
+    pub(crate) hasher: ContentHasher,
     pub(crate) health: Monitor,
     pub(crate) nodes: Arc<Nodes>,
     pub(crate) committees: Committees,
@@ -119,10 +119,10 @@ struct Shared {
     batching: Batching,
     records: Records,
     spool: Spool,
-    identifier: ContentHasher,
+    hasher: ContentHasher,
     nodes: Arc<Nodes>,
     committees: Committees,
-    ends: EndEpochResolver,
+    end_epochs: EndEpochResolver,
     publishers: Publishers,
     tusky: TuskyEndpoints,
     price: Mutex<Price>,
@@ -138,23 +138,31 @@ struct StoringLeader {
     /// One queue per [`BackendKind`], each with its own workers.
     queues: [AsyncMutex<JobQueue>; 2],
     /// The uploads and quilts that workers are processing.
-    under_way: Mutex<BTreeSet<BlobKey>>,
+    in_flight: Mutex<BTreeSet<BlobKey>>,
     /// Held while a quilt is unpacked, which needs several times its size in memory.
-    opening: AsyncMutex<()>,
-    regions: PreloadQueues,
-    remotes: TuskyState,
+    unpack_lock: AsyncMutex<()>,
+    preloads: PreloadQueues,
+    tusky_state: TuskyState,
 }
 
 impl Storing {
     /// Starts the publishing job, which runs on one control plane at a time.
     pub(crate) fn start(
         config: &Config,
-        parts: StoringDeps,
+        deps: StoringDeps,
         registry: &mut Registry,
         jobs: &Jobs,
     ) -> Self {
-        let StoringDeps { records, spool, identifier, health, nodes, committees, secrets, tusky } =
-            parts;
+        let StoringDeps {
+            records,
+            spool,
+            hasher: hasher,
+            health,
+            nodes,
+            committees,
+            secrets,
+            tusky,
+        } = deps;
         let (metrics, wake) = (StoringMetrics::default(), Wake::default());
         metrics.register(registry);
         let encoding = config.walrus.encoding();
@@ -166,9 +174,9 @@ impl Storing {
             batching,
             records,
             spool,
-            identifier,
+            hasher,
             nodes,
-            ends: EndEpochResolver::new(committees.clone()),
+            end_epochs: EndEpochResolver::new(committees.clone()),
             committees,
             publishers: Publishers::new(config, health, secrets),
             tusky,
@@ -177,8 +185,8 @@ impl Storing {
             wake: Arc::clone(&wake),
         });
         jobs.run_as_singleton("storing", move |fence| {
-            let turn = StoringLeader::new(Arc::clone(&shared), fence);
-            async move { turn.run().await }
+            let leader = StoringLeader::new(Arc::clone(&shared), fence);
+            async move { leader.run().await }
         });
         Self { wake }
     }
@@ -196,26 +204,26 @@ fn batching(config: &config::Storing, encoding: Encoding) -> Batching {
     let delay_ms = u64::try_from(config.quilt_delay.duration().as_millis());
     Batching {
         delay_ms: delay_ms.unwrap_or(u64::MAX),
-        bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
-        files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
-        epochs: config.epochs,
+        max_bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
+        max_files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
+        default_epochs: config.epochs,
         encoding,
     }
 }
 
 impl StoringLeader {
     fn new(shared: Arc<Shared>, fence: Fence) -> Self {
-        let (queues, under_way, opening, regions, remotes) = Default::default();
-        Self { shared, fence, queues, under_way, opening, regions, remotes }
+        let (queues, in_flight, unpack_lock, preloads, tusky_state) = Default::default();
+        Self { shared, fence, queues, in_flight, unpack_lock, preloads, tusky_state }
     }
 
     async fn run(self) {
         self.retry_forever("take over storing", || self.store().take_over_storing(self.fence))
             .await;
-        let (turn, at_once) = (&self, self.shared.config.at_once);
+        let (leader, concurrency) = (&self, self.shared.config.at_once);
         let workers = [BackendKind::Publishers, BackendKind::Tusky]
             .into_iter()
-            .flat_map(move |at| (0..at_once).map(move |_| turn.run_worker(at)));
+            .flat_map(move |kind| (0..concurrency).map(move |_| leader.run_worker(kind)));
         tokio::join!(
             join_all(workers),
             self.run_preloads(),
@@ -232,16 +240,16 @@ impl StoringLeader {
 
     /// Runs a database operation, and retries until it succeeds. If leadership was lost, it never returns and waits to
     /// be cancelled.
-    async fn retry_forever<T, W>(&self, what: &'static str, work: impl Fn() -> W) -> T
+    async fn retry_forever<T, W>(&self, operation: &'static str, work: impl Fn() -> W) -> T
     where
         W: Future<Output = Result<T, StoreError>> + Send,
     {
         loop {
             match self.store().in_time(work()).await {
-                Ok(done) => return done,
+                Ok(value) => return value,
                 Err(StoreError::Superseded { .. }) => pending().await,
                 Err(error) => {
-                    log_store_error(what, &error);
+                    log_store_error(operation, &error);
                     sleep(RETRY_DELAY).await;
                 }
             }
@@ -250,8 +258,8 @@ impl StoringLeader {
 
     async fn update_pending_gauge(&self) {
         loop {
-            let open = self.retry_forever("count", || self.store().count_pending_blobs()).await;
-            self.shared.metrics.open.set(i64::try_from(open).unwrap_or(i64::MAX));
+            let count = self.retry_forever("count", || self.store().count_pending_blobs()).await;
+            self.shared.metrics.pending_blobs.set(i64::try_from(count).unwrap_or(i64::MAX));
             sleep(METRICS_INTERVAL).await;
         }
     }
@@ -260,7 +268,7 @@ impl StoringLeader {
 impl Drop for StoringLeader {
     fn drop(&mut self) {
         // The next leader reports these metrics, and will have newer information about the publishers.
-        self.shared.metrics.open.set(0);
+        self.shared.metrics.pending_blobs.set(0);
         self.shared.metrics.set_expiry(ExpiryCounts::default());
         self.shared.metrics.clear_failing();
         self.shared.publishers.clear_history();

@@ -100,7 +100,7 @@ pub(crate) fn upstream_uri(endpoint: &Endpoint, path: &str, query: Option<&str>)
     }
     let query = query.map(|query| format!("?{query}")).unwrap_or_default();
     let content = path.strip_prefix("cdn/");
-    let known: &[&str] = match (endpoint.dialect, content) {
+    let allowed: &[&str] = match (endpoint.dialect, content) {
         (Dialect::V1, Some(id)) => return Some(endpoint.cdn.join(&format!("/{id}{query}"))),
         (Dialect::V2, Some(id)) => {
             return Some(endpoint.api.join(&format!("/files/{id}/download{query}")));
@@ -108,55 +108,58 @@ pub(crate) fn upstream_uri(endpoint: &Endpoint, path: &str, query: Option<&str>)
         (Dialect::V1, None) => &PATHS_V1,
         (Dialect::V2, None) => &PATHS_V2,
     };
-    let passes = path.split('/').next().is_some_and(|first| known.contains(&first));
-    passes.then(|| endpoint.api.join(&format!("/{path}{query}")))
+    let is_allowed = path.split('/').next().is_some_and(|first| allowed.contains(&first));
+    is_allowed.then(|| endpoint.api.join(&format!("/{path}{query}")))
 }
 
 /// Returns whether a path segment is a plain ID or word that is not blocked and cannot traverse to another path.
 fn is_safe_segment(part: &str) -> bool {
-    let is_usual = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    let is_kept = BLOCKED_SEGMENTS.iter().any(|kept| part.eq_ignore_ascii_case(kept));
-    !is_kept && part.bytes().all(is_usual) && part.bytes().any(|byte| byte != b'.')
+    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
+    let is_blocked = BLOCKED_SEGMENTS.iter().any(|blocked| part.eq_ignore_ascii_case(blocked));
+    !is_blocked && part.bytes().all(is_unreserved) && part.bytes().any(|byte| byte != b'.')
 }
 
 /// Builds the upstream request headers: adds the operator's key and drops headers meant for the control plane.
 pub(crate) fn upstream_request_headers(endpoint: &Endpoint, headers: &HeaderMap) -> HeaderMap {
-    let mut passed = filter_headers(headers, &FORWARDED_REQUEST_HEADERS);
+    let mut forwarded = filter_headers(headers, &FORWARDED_REQUEST_HEADERS);
     let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
     let cookies = cookies::upstream_cookies(cookies);
     if let Some(cookies) = HeaderValue::try_from(cookies).ok().filter(|it| !it.is_empty()) {
-        passed.insert(COOKIE, cookies);
+        forwarded.insert(COOKIE, cookies);
     }
     let (name, key) = endpoint.key.header();
-    passed.insert(name, key);
-    passed
+    forwarded.insert(name, key);
+    forwarded
 }
 
-/// Builds the response headers for the client. `home` is the endpoint's proxy prefix, such as `/tusky/main`.
+/// Builds the response headers for the client. `proxy_prefix` is the endpoint's proxy prefix, such as `/tusky/main`.
 pub(crate) fn client_response_headers(
     endpoint: &Endpoint,
-    home: &str,
+    proxy_prefix: &str,
     status: StatusCode,
     headers: &HeaderMap,
 ) -> HeaderMap {
-    let mut passed = filter_headers(headers, &FORWARDED_RESPONSE_HEADERS);
+    let mut forwarded = filter_headers(headers, &FORWARDED_RESPONSE_HEADERS);
     for cookie in headers.get_all(SET_COOKIE) {
-        let cookie = cookie.to_str().ok().and_then(|text| cookies::rewrite_set_cookie(text, home));
+        let cookie =
+            cookie.to_str().ok().and_then(|text| cookies::rewrite_set_cookie(text, proxy_prefix));
         if let Some(cookie) = cookie.and_then(|text| HeaderValue::try_from(text).ok()) {
-            passed.append(SET_COOKIE, cookie);
+            forwarded.append(SET_COOKIE, cookie);
         }
     }
     if let Some(location) = headers.get(LOCATION) {
-        let led = location.to_str().ok().and_then(|text| api_relative_path(endpoint, status, text));
-        let led = led.and_then(|path| HeaderValue::try_from(format!("{home}/{path}")).ok());
-        passed.insert(LOCATION, led.unwrap_or_else(|| location.clone()));
+        let rewritten =
+            location.to_str().ok().and_then(|text| api_relative_path(endpoint, status, text));
+        let rewritten =
+            rewritten.and_then(|path| HeaderValue::try_from(format!("{proxy_prefix}/{path}")).ok());
+        forwarded.insert(LOCATION, rewritten.unwrap_or_else(|| location.clone()));
     }
-    passed
+    forwarded
 }
 
 fn filter_headers(headers: &HeaderMap, names: &[&str]) -> HeaderMap {
-    let known = headers.iter().filter(|(name, _)| names.contains(&name.as_str()));
-    known.map(|(name, value)| (name.clone(), value.clone())).collect()
+    let allowed = headers.iter().filter(|(name, _)| names.contains(&name.as_str()));
+    allowed.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// Returns a `Location` as a path relative to the API root, or `None` if it points elsewhere or is already relative.
@@ -169,8 +172,8 @@ fn api_relative_path<'a>(
     let path = match location.split_once("://") {
         Some((_, rest)) => {
             let (host, path) = rest.split_once('/')?;
-            let is_here = status == StatusCode::CREATED || host == endpoint.api.authority();
-            Some(path).filter(|_| is_here)?
+            let is_api_host = status == StatusCode::CREATED || host == endpoint.api.authority();
+            Some(path).filter(|_| is_api_host)?
         }
         None => location.strip_prefix('/')?,
     };

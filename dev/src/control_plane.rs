@@ -55,7 +55,7 @@ pub(crate) struct ControlPlaneFiles {
     /// This control plane's directory.
     pub(crate) home: PathBuf,
     /// The first control plane's directory, which holds the shared secrets.
-    pub(crate) first: PathBuf,
+    pub(crate) shared_dir: PathBuf,
     pub(crate) cluster_key: PathBuf,
     /// The API key to accept. If `None`, one is generated and saved.
     pub(crate) key: Option<String>,
@@ -80,20 +80,37 @@ impl ControlPlane {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub async fn start(place: Sockets, mut config: Config, key: String) -> anyhow::Result<Self> {
-        config.gossip.advertise = Some(place.advertise);
-        let (grpc, gossip) = (place.grpc.local_addr()?, place.advertise);
-        let (http, admin) = (place.http.local_addr()?, place.admin.local_addr()?);
-        let Sockets { grpc: calls, http: rest, admin: probes, gossip: socket, .. } = place;
-        let listeners = Listeners { grpc: calls, http: rest, admin: probes, gossip: Some(socket) };
+    pub async fn start(sockets: Sockets, mut config: Config, key: String) -> anyhow::Result<Self> {
+        config.gossip.advertise = Some(sockets.advertise);
+        let (grpc, gossip) = (sockets.grpc.local_addr()?, sockets.advertise);
+        let (http, admin) = (sockets.http.local_addr()?, sockets.admin.local_addr()?);
+        let Sockets {
+            grpc: grpc_listener,
+            http: http_listener,
+            admin: admin_listener,
+            gossip: socket,
+            ..
+        } = sockets;
+        let listeners = Listeners {
+            grpc: grpc_listener,
+            http: http_listener,
+            admin: admin_listener,
+            gossip: Some(socket),
+        };
         let shutdown = CancellationToken::new();
         let plane = wcdn_control_plane::start(config, listeners, shutdown.clone()).await?;
         Ok(Self { grpc, http, admin, gossip, key, shutdown, plane })
     }
 
     /// Configures an edge to follow only this control plane.
-    pub fn introduce(&self, edge: &mut wcdn_node::Config) {
+    pub fn connect_edge(&self, edge: &mut wcdn_node::Config) {
         configure_edge(edge, &[self.connection_info()]);
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `connect_edge`")]
+    pub fn introduce(&self, edge: &mut wcdn_node::Config) {
+        self.connect_edge(edge)
     }
 
     pub(crate) fn connection_info(&self) -> ConnectionInfo {
@@ -133,15 +150,15 @@ impl ControlPlaneFiles {
     /// # Errors
     /// Fails if the directory is not writable.
     pub(crate) fn prepare(&self, config: &mut Config) -> anyhow::Result<String> {
-        for folder in [&self.home, &self.first] {
+        for folder in [&self.home, &self.shared_dir] {
             std::fs::create_dir_all(folder)
                 .with_context(|| format!("cannot create {}", folder.display()))?;
         }
-        let key_file = self.first.join("api.key");
+        let key_file = self.shared_dir.join("api.key");
         let key = api_key(&key_file, self.key.as_deref())?;
         config.store.path = self.home.join("control-plane.db");
         config.cluster.key_file.clone_from(&self.cluster_key);
-        config.cluster.signing_key_file = self.first.join("signing.key");
+        config.cluster.signing_key_file = self.shared_dir.join("signing.key");
         config.keys.fixed_key_file = Some(key_file);
         config.limits.drain_delay = Span::secs(0);
         Ok(key)
@@ -152,7 +169,7 @@ impl ControlPlaneFiles {
 fn api_key(file: &Path, given: Option<&str>) -> anyhow::Result<String> {
     let key = match (given, std::fs::read_to_string(file)) {
         (Some(given), _) => given.to_owned(),
-        (None, Ok(kept)) => return Ok(kept.trim().to_owned()),
+        (None, Ok(saved)) => return Ok(saved.trim().to_owned()),
         (None, Err(_)) => ApiKey::generate().expose().to_owned(),
     };
     secret_file::write(file, &key)?;

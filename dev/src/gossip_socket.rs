@@ -33,7 +33,7 @@ impl GossipSocket {
     ///
     /// # Errors
     /// Fails if the port is in use.
-    pub async fn beside(port: u16) -> anyhow::Result<(TcpListener, Self)> {
+    pub async fn bind_with_tcp(port: u16) -> anyhow::Result<(TcpListener, Self)> {
         let mut tries = if port == 0 { MAX_BIND_ATTEMPTS } else { 1 };
         loop {
             tries -= 1;
@@ -43,6 +43,12 @@ impl GossipSocket {
                 bound => return Ok((listener, bound?)),
             }
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `bind_with_tcp`")]
+    pub async fn beside(port: u16) -> anyhow::Result<(TcpListener, Self)> {
+        Self::bind_with_tcp(port).await
     }
 }
 

@@ -20,8 +20,8 @@ const PROBE_CONCURRENCY: usize = 16;
 pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
     let http = HttpClient::new(HttpOptions::default());
     let operators = network.aggregators();
-    let asked = operators.len();
-    let mut answers = stream::iter(operators)
+    let count = operators.len();
+    let mut results = stream::iter(operators)
         .map(|operator| {
             let aggregator = Aggregator::new(http.clone(), operator.url.clone());
             async move {
@@ -34,15 +34,16 @@ pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
         })
         .buffer_unordered(PROBE_CONCURRENCY);
     let mut example = None;
-    while let Some(answer) = answers.next().await {
-        match answer {
+    while let Some(result) = results.next().await {
+        match result {
             Ok(()) => return Ok(()),
             Err(failure) => example = Some(failure),
         }
     }
-    let (url, why) = example.map_or_else(Default::default, |(url, why)| (url.to_string(), why));
+    let (url, cause) =
+        example.map_or_else(Default::default, |(url, cause)| (url.to_string(), cause));
     bail!(
-        "none of the {asked} {network} aggregators can be reached (for example, {url}: {why}); check the \
+        "none of the {count} {network} aggregators can be reached (for example, {url}: {cause}); check the \
          internet connection, or omit --network and WCDN_NETWORK to use the local Walrus simulator"
     )
 }

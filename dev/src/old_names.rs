@@ -11,21 +11,21 @@ use crate::{
 impl Cluster {
     pub async fn start_among(
         topology: &Topology,
-        places: Vec<GossipSocket>,
+        sockets: Vec<GossipSocket>,
     ) -> anyhow::Result<Self> {
-        Self::start_at(topology, places).await
+        Self::start_at(topology, sockets).await
     }
 
-    pub async fn start_desk(&mut self, place: Option<GossipSocket>) -> anyhow::Result<()> {
-        self.start_control_plane(place).await
+    pub async fn start_desk(&mut self, gossip: Option<GossipSocket>) -> anyhow::Result<()> {
+        self.start_control_plane(gossip).await
     }
 
     pub async fn start_desk_at(
         &mut self,
         n: usize,
-        place: Option<GossipSocket>,
+        gossip: Option<GossipSocket>,
     ) -> anyhow::Result<()> {
-        self.start_control_plane_at(n, place).await
+        self.start_control_plane_at(n, gossip).await
     }
 
     pub fn reconfigure_desk(&mut self, change: impl FnOnce(&mut Config)) {

@@ -82,20 +82,20 @@ impl ProcessCluster {
     /// Fails if a port is in use or a process cannot start. Anything already started is stopped.
     pub async fn start(topology: &Topology) -> anyhow::Result<Self> {
         let infrastructure = Cluster::start_infrastructure(topology).await?;
-        let place = infrastructure.home.path.join("processes");
-        std::fs::create_dir_all(&place)
-            .with_context(|| format!("cannot create {}", place.display()))?;
+        let dir = infrastructure.home.path.join("processes");
+        std::fs::create_dir_all(&dir)
+            .with_context(|| format!("cannot create {}", dir.display()))?;
         let (processes, shutdown) = (TaskTracker::new(), CancellationToken::new());
         let control_planes = Vec::new();
         let mut cluster =
             Self { infrastructure, control_planes, edges: Vec::new(), processes, shutdown };
         let guard = cluster.shutdown.clone().drop_guard();
         for n in cluster.infrastructure.control_plane_numbers() {
-            let control_plane = cluster.start_control_plane(&place, n).await?;
+            let control_plane = cluster.start_control_plane(&dir, n).await?;
             cluster.control_planes.push(control_plane);
         }
         for (region, number, port) in topology.edges() {
-            let edge = cluster.start_edge(&place, region, number, port).await?;
+            let edge = cluster.start_edge(&dir, region, number, port).await?;
             cluster.edges.push(edge);
         }
         guard.disarm();
@@ -104,7 +104,7 @@ impl ProcessCluster {
 
     async fn start_control_plane(
         &self,
-        place: &Path,
+        dir: &Path,
         n: usize,
     ) -> anyhow::Result<ControlPlaneProcess> {
         let (ports, documented) =
@@ -125,7 +125,7 @@ impl ProcessCluster {
             0 => ("control-plane".to_owned(), "control plane".to_owned()),
             n => (format!("control-plane-{}", n + 1), format!("control plane {}", n + 1)),
         };
-        let file = write_config(place, &file, &config)?;
+        let file = write_config(dir, &file, &config)?;
         let process = Process::start("wcdn-control-plane", &file, "control plane started").await?;
         let issuer_key =
             process.said("issuer_key").context("the control plane did not log its issuer key")?;
@@ -136,7 +136,7 @@ impl ProcessCluster {
 
     async fn start_edge(
         &self,
-        place: &Path,
+        dir: &Path,
         region: Region,
         number: u16,
         port: u16,
@@ -156,7 +156,7 @@ impl ProcessCluster {
             issuer_key: control_plane.issuer_key.clone(),
         });
         control_plane::configure_edge(&mut config, &control_planes.collect::<Vec<_>>());
-        let file = write_config(place, &name, &config)?;
+        let file = write_config(dir, &name, &config)?;
         let process = Process::start("wcdn-node", &file, "edge started").await?;
         let run = supervise(&name, process, &self.processes, &self.shutdown);
         let (url, admin_url) = (format!("http://{edge}"), format!("http://{admin}"));
@@ -234,8 +234,8 @@ fn local_address(ports: Ports, documented: u16) -> anyhow::Result<SocketAddr> {
 }
 
 /// Writes a configuration file and returns its absolute path, so that the process can start from any directory.
-fn write_config(place: &Path, name: &str, config: &impl Serialize) -> anyhow::Result<PathBuf> {
-    let file = std::path::absolute(place.join(format!("{name}.toml")))?;
+fn write_config(dir: &Path, name: &str, config: &impl Serialize) -> anyhow::Result<PathBuf> {
+    let file = std::path::absolute(dir.join(format!("{name}.toml")))?;
     let text = toml::to_string(config).context("cannot serialize the configuration as TOML")?;
     std::fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
     Ok(file)

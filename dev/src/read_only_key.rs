@@ -21,21 +21,21 @@ use crate::secret_file;
 pub(crate) async fn load_or_create(grpc: &str, key: &str, file: &Path) -> anyhow::Result<String> {
     let mut keys = client(grpc).await?;
     let scopes = scopes();
-    if let Ok(kept) = std::fs::read_to_string(file)
+    if let Ok(saved) = std::fs::read_to_string(file)
         // A truncated or overwritten key is also replaced.
-        && let Ok(request) = authenticated_request(GetCallerRequest {}, kept.trim())
-        && let Ok(told) = keys.get_caller(request).await
+        && let Ok(request) = authenticated_request(GetCallerRequest {}, saved.trim())
+        && let Ok(caller) = keys.get_caller(request).await
         // The key may have been granted more scopes since.
-        && told.into_inner().key.and_then(|key| key.settings).is_some_and(|it| it.scopes == scopes)
+        && caller.into_inner().key.and_then(|key| key.settings).is_some_and(|it| it.scopes == scopes)
     {
-        return Ok(kept.trim().to_owned());
+        return Ok(saved.trim().to_owned());
     }
     // Key names cannot be reused.
     let name = format!("read-only-{:08x}", rand::random::<u32>());
     let settings = Some(KeySettings { scopes, ..KeySettings::default() });
-    let made =
+    let created =
         keys.create_key(authenticated_request(CreateKeyRequest { name, settings }, key)?).await?;
-    let text = made.into_inner().text;
+    let text = created.into_inner().text;
     secret_file::write(file, &text)?;
     Ok(text)
 }

@@ -50,7 +50,7 @@ pub struct Tuskys {
     pub v1: Endpoint,
     /// The v2 endpoint.
     pub v2: Endpoint,
-    first: Arc<Account>,
+    v1_account: Arc<Account>,
     tasks: TaskTracker,
 }
 
@@ -80,12 +80,12 @@ impl Tuskys {
         let api = serve(0, v1::router(Arc::clone(&v1))).await?;
         let cdn = serve(1, content::router(Arc::clone(&v1))).await?;
         let (dialect, key) = (Dialect::V1, Key::new(KEY_V1)?);
-        let with_cdn = Endpoint { api, cdn, dialect, key };
+        let v1_endpoint = Endpoint { api, cdn, dialect, key };
         let root = serve(2, v2::router(v2)).await?;
         let api: BaseUrl = format!("{root}/v2").parse()?;
         let (dialect, key) = (Dialect::V2, Key::new(KEY_V2)?);
-        let at_one_place = Endpoint { cdn: api.clone(), api, dialect, key };
-        Ok(Self { v1: with_cdn, v2: at_one_place, first: v1, tasks })
+        let v2_endpoint = Endpoint { cdn: api.clone(), api, dialect, key };
+        Ok(Self { v1: v1_endpoint, v2: v2_endpoint, v1_account: v1, tasks })
     }
 
     /// Adds `files` sample files to the v1 account and stores them on Walrus.
@@ -93,7 +93,7 @@ impl Tuskys {
     /// # Errors
     /// Fails if the publisher rejects them.
     pub async fn seed(&self, files: usize) -> anyhow::Result<()> {
-        seed::fill(&self.first, files)
+        seed::fill(&self.v1_account, files)
             .await
             .context("cannot create sample files in the Tusky simulator")
     }

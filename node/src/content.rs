@@ -15,7 +15,7 @@ use self::{media_type::MediaType, owner_headers::OwnerHeaders};
 pub enum Source {
     /// The memory of this node.
     Memory = 0,
-    /// Another node in the region.
+    /// The region's Redis.
     Redis = 1,
     /// Another node of the region.
     Peer = 2,

@@ -64,12 +64,12 @@ pub struct Log {
     pub metrics: Arc<EventMetrics>,
     lease: Option<Lease>,
     /// Whether the node has enough state to serve requests.
-    has_begun: AtomicBool,
+    is_serving: AtomicBool,
     /// Block generation. Responses in progress compare it before each chunk.
-    blocks: AtomicU64,
+    generation: AtomicU64,
     /// Token that is cancelled and replaced on every block. Each connection waits on its own child token, to avoid lock
     /// contention.
-    blocking: Mutex<CancellationToken>,
+    block_signal: Mutex<CancellationToken>,
 }
 
 /// Whether and how a node follows an event log.
@@ -102,22 +102,22 @@ pub enum Confirmation {
 }
 
 impl Log {
-    /// Creates the log state, restoring `kept` if present.
-    pub fn new(follows: Follows, kept: Option<&Kept>, metrics: Arc<EventMetrics>) -> Self {
-        let position = kept.map_or(Position::ORIGIN, |kept| kept.position);
+    /// Creates the log state, restoring `saved` if present.
+    pub fn new(follows: Follows, saved: Option<&Kept>, metrics: Arc<EventMetrics>) -> Self {
+        let position = saved.map_or(Position::ORIGIN, |saved| saved.position);
         let (removed, blocked, pins) = (Removed::default(), Blocked::default(), Pins::default());
-        if let Some(kept) = kept {
+        if let Some(saved) = saved {
             removed.begin(position.epoch);
-            removed.merge(&kept.removals);
-            for (id, word) in &kept.words {
-                blocked.hear(&[*id], *word);
+            removed.merge(&saved.removals);
+            for (id, event) in &saved.words {
+                blocked.hear(&[*id], *event);
             }
-            for (id, word) in &kept.pins {
-                pins.hear(&[*id], *word);
+            for (id, event) in &saved.pins {
+                pins.hear(&[*id], *event);
             }
         }
         // Purges are saved out of order. Anything fetched from now on is newer than all of them.
-        let latest = kept.map_or(0, |kept| kept.removals.latest());
+        let latest = saved.map_or(0, |saved| saved.removals.latest());
         let lease = match follows {
             Follows::Log(lease) => Some(lease),
             Follows::None => None,
@@ -132,9 +132,9 @@ impl Log {
             positions,
             metrics,
             lease,
-            has_begun: AtomicBool::new(lease.is_none() || position > Position::ORIGIN),
-            blocks: AtomicU64::new(0),
-            blocking: Mutex::default(),
+            is_serving: AtomicBool::new(lease.is_none() || position > Position::ORIGIN),
+            generation: AtomicU64::new(0),
+            block_signal: Mutex::default(),
         }
     }
 
@@ -163,35 +163,53 @@ impl Log {
     }
 
     /// Returns whether the content is blocked.
-    pub fn withholds(&self, content: &ContentId) -> bool {
+    pub fn is_blocked(&self, content: &ContentId) -> bool {
         self.blocked.is_content_blocked(content)
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `is_blocked`")]
+    pub fn withholds(&self, content: &ContentId) -> bool {
+        self.is_blocked(content)
+    }
+
     /// Aborts responses in progress whose content is now blocked.
-    pub fn cut(&self) {
+    pub fn abort_blocked_responses(&self) {
         // Must follow the update of the blocked set, which readers check when they see the new generation.
-        self.blocks.fetch_add(1, SeqCst);
-        std::mem::take(&mut *self.blocking.lock()).cancel();
+        self.generation.fetch_add(1, SeqCst);
+        std::mem::take(&mut *self.block_signal.lock()).cancel();
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `abort_blocked_responses`")]
+    pub fn cut(&self) {
+        self.abort_blocked_responses()
     }
 
     /// Returns the block generation. A response reads it before its block check, and rechecks when it changes.
+    pub fn block_generation(&self) -> u64 {
+        self.generation.load(SeqCst)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `block_generation`")]
     pub fn blocks(&self) -> u64 {
-        self.blocks.load(SeqCst)
+        self.block_generation()
     }
 
     /// Returns a token that is cancelled at the next block.
     pub fn next_block(&self) -> CancellationToken {
-        self.blocking.lock().child_token()
+        self.block_signal.lock().child_token()
     }
 
     /// Starts serving, because the node has enough state or cannot obtain it.
     pub fn begin(&self) {
-        self.has_begun.store(true, Release);
+        self.is_serving.store(true, Release);
     }
 
     /// Returns whether the node has started serving.
     pub fn has_begun(&self) -> bool {
-        self.has_begun.load(Acquire)
+        self.is_serving.load(Acquire)
     }
 
     /// Returns whether this node's view of the log is fresh enough to serve.

@@ -33,7 +33,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node};
-pub(crate) use wcdn_proto::ipfs::{block_id, id, withheld_by};
+pub(crate) use wcdn_proto::ipfs::{block_id, blocking_ids, id};
 use wcdn_proto::{OriginName, Position};
 use wcdn_walrus::HttpClient;
 
@@ -65,18 +65,18 @@ struct Shared {
     /// Cached nodes of folders and multi-block files.
     nodes: Cache<Cid, CachedNode>,
     /// Negative cache of recent failures, so that other requests fail fast.
-    missing: Cache<Cid, IpfsError>,
+    recent_failures: Cache<Cid, IpfsError>,
     single_flight: SingleFlight<Cid>,
     /// Memory budget for blocks being received, in KiB. A holder never waits for another holder.
-    room: Semaphore,
+    receive_budget: Semaphore,
     /// Memory budget for prefetched blocks, in KiB. Never waited for.
-    ahead: Arc<Semaphore>,
+    prefetch_budget: Arc<Semaphore>,
     /// Limit on concurrent CAR streams.
     archives: Arc<Semaphore>,
     /// Gateways recently found not to support CAR.
     without_archives: Cache<OriginName, ()>,
     /// Rate limit for file blocks that are requested individually.
-    parts: Mutex<RateLimit>,
+    block_rate_limit: Mutex<RateLimit>,
     copies: Copies,
     metrics: Arc<IpfsMetrics>,
 }
@@ -129,25 +129,26 @@ impl Ipfs {
         let (gateways, fetch) = (config.gateways(), config.ipfs.fetch(&config.fetch));
         // A quarter each for cached nodes, CAR streams, blocks in transit and prefetched blocks.
         let quarter = usize::try_from(config.ipfs.memory.bytes() / 4).unwrap_or(usize::MAX / 4);
-        let room = || Semaphore::new((quarter / KIB).min(Semaphore::MAX_PERMITS));
+        let new_budget = || Semaphore::new((quarter / KIB).min(Semaphore::MAX_PERMITS));
         let nodes = Cache::builder().max_capacity(quarter as u64);
-        let missing = Cache::builder().max_capacity(MAX_MISSING).time_to_live(MISSING_TTL);
+        let recent_failures = Cache::builder().max_capacity(MAX_MISSING).time_to_live(MISSING_TTL);
         // Leave half of the gateways' request rate for new content.
         let count = u32::try_from(gateways.len()).unwrap_or(u32::MAX);
-        let parts = RateLimit::new(fetch.origin_rate.saturating_mul(count) / 2, Instant::now());
+        let block_rate_limit =
+            RateLimit::new(fetch.origin_rate.saturating_mul(count) / 2, Instant::now());
         let shared = Shared {
             has_gateways: !gateways.is_empty(),
             pool: Pool::new(gateways, http, fetch, &metrics.gateways),
             http: http.clone(),
             log,
-            nodes: nodes.weigher(|_, known: &CachedNode| known.weight).build(),
-            missing: missing.build(),
+            nodes: nodes.weigher(|_, cached: &CachedNode| cached.weight).build(),
+            recent_failures: recent_failures.build(),
             single_flight: SingleFlight::new(MAX_NODE_LOOKUPS),
-            room: room(),
-            ahead: Arc::new(room()),
+            receive_budget: new_budget(),
+            prefetch_budget: Arc::new(new_budget()),
             archives: Arc::new(Semaphore::new((quarter / MAX_BLOCK).min(Semaphore::MAX_PERMITS))),
             without_archives: Cache::builder().time_to_live(NO_ARCHIVES_TTL).build(),
-            parts: Mutex::new(parts),
+            block_rate_limit: Mutex::new(block_rate_limit),
             copies: Copies::new(config.control.is_given()),
             metrics: Arc::clone(metrics),
         };
@@ -181,9 +182,9 @@ impl Ipfs {
 
     /// Returns a node from the cache, unless it was purged.
     pub(crate) fn cached_node(&self, cid: &Cid) -> Option<Arc<Node>> {
-        let known = self.shared.nodes.get(cid)?;
-        let is_removed = self.shared.log.removed.covers(&id(cid), known.token);
-        (!is_removed).then_some(known.node)
+        let cached = self.shared.nodes.get(cid)?;
+        let is_removed = self.shared.log.removed.covers(&id(cid), cached.token);
+        (!is_removed).then_some(cached.node)
     }
 
     /// Returns the node for a CID: a folder, a folder shard, or one block of a file.
@@ -194,19 +195,20 @@ impl Ipfs {
         if let Some(node) = self.cached_node(cid) {
             return Ok(node);
         }
-        let permit = self.shared.single_flight.permit(cid.clone()).ok_or(IpfsError::Full)?;
-        let _first = permit.lock().await;
+        let permit =
+            self.shared.single_flight.permit(cid.clone()).ok_or(IpfsError::TooManyLookups)?;
+        let _guard = permit.lock().await;
         if let Some(node) = self.cached_node(cid) {
             return Ok(node);
         }
-        if let Some(error) = self.shared.missing.get(cid) {
+        if let Some(error) = self.shared.recent_failures.get(cid) {
             return Err(error);
         }
-        let read = self.fetch_node(cid).await;
-        if let Err(error) = &read {
-            self.shared.missing.insert(cid.clone(), error.clone());
+        let result = self.fetch_node(cid).await;
+        if let Err(error) = &result {
+            self.shared.recent_failures.insert(cid.clone(), error.clone());
         }
-        read
+        result
     }
 
     async fn fetch_node(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
@@ -227,14 +229,16 @@ impl Ipfs {
 
     /// Fetches a later block of a file. Retries while gateways are busy, because failing would abort a response in
     /// progress.
-    async fn fetch_file_block(&self, cid: &Cid, most: usize) -> Result<Bytes, IpfsError> {
-        while cid.inline().is_none() && !self.shared.parts.lock().take(Instant::now()) {
+    async fn fetch_file_block(&self, cid: &Cid, max_bytes: usize) -> Result<Bytes, IpfsError> {
+        while cid.inline().is_none() && !self.shared.block_rate_limit.lock().take(Instant::now()) {
             sleep(RETRY_INTERVAL).await;
         }
-        let end = Instant::now() + BUSY_TIMEOUT;
+        let deadline = Instant::now() + BUSY_TIMEOUT;
         loop {
-            match self.block(cid, most).await {
-                Err(IpfsError::Exhausted(refusals)) if refusals.is_busy && Instant::now() < end => {
+            match self.block(cid, max_bytes).await {
+                Err(IpfsError::Exhausted(failures))
+                    if failures.is_busy && Instant::now() < deadline =>
+                {
                     sleep(RETRY_INTERVAL).await;
                 }
                 block => return block,
@@ -242,46 +246,48 @@ impl Ipfs {
         }
     }
 
-    /// Fetches a block of at most `most` bytes from the first gateway that returns it. A slow request stays open while
+    /// Fetches a block of at most `max_bytes` bytes from the first gateway that returns it. A slow request stays open while
     /// the next gateway is tried.
-    async fn block(&self, cid: &Cid, most: usize) -> Result<Bytes, IpfsError> {
+    async fn block(&self, cid: &Cid, max_bytes: usize) -> Result<Bytes, IpfsError> {
         if let Some(bytes) = cid.inline() {
             return Ok(bytes);
         }
         cid.verifiable().map_err(|cause| IpfsError::unreadable(cid, cause))?;
-        let Shared { pool, room, metrics, .. } = &*self.shared;
+        let Shared { pool, receive_budget: receive_budget, metrics, .. } = &*self.shared;
         let id = id(cid);
-        let mut course = GatewayFailover::new(id, pool.ranked(&id, None));
-        let patience = pool
+        let mut failover = GatewayFailover::new(id, pool.ranked(&id, None));
+        let hedge_delay = pool
             .patience()
             .unwrap_or(HEDGE_DELAY_RANGE.1)
             .clamp(HEDGE_DELAY_RANGE.0, HEDGE_DELAY_RANGE.1);
-        let came = AtomicUsize::new(0);
-        let mut asked = FuturesUnordered::new();
-        let mut asks_next = true;
+        let bytes_received = AtomicUsize::new(0);
+        let mut in_flight = FuturesUnordered::new();
+        let mut should_try_next = true;
         loop {
-            if asks_next {
-                match course.next() {
-                    Some(permit) => asked.push(self.request_block(permit, cid, most, &came)),
-                    None if asked.is_empty() => return Err(course.exhausted()),
+            if should_try_next {
+                match failover.next() {
+                    Some(permit) => {
+                        in_flight.push(self.request_block(permit, cid, max_bytes, &bytes_received))
+                    }
+                    None if in_flight.is_empty() => return Err(failover.exhausted()),
                     None => {}
                 }
             }
-            asks_next = match timeout(patience, asked.next()).await {
+            should_try_next = match timeout(hedge_delay, in_flight.next()).await {
                 Ok(Some((origin, Ok(block)))) => {
-                    course.record_success(&origin);
+                    failover.record_success(&origin);
                     metrics.record_verified_block(block.len());
                     return Ok(block);
                 }
                 Ok(Some((origin, Err(error)))) => {
-                    course.record_failure(&origin, &error)?;
+                    failover.record_failure(&origin, &error)?;
                     true
                 }
                 Ok(None) => true,
                 // Do not hedge while a gateway is making progress, or when there is no memory for another response.
                 Err(_) => {
-                    came.swap(0, Relaxed) < MIN_PROGRESS_BYTES
-                        && room.available_permits() * KIB >= most
+                    bytes_received.swap(0, Relaxed) < MIN_PROGRESS_BYTES
+                        && receive_budget.available_permits() * KIB >= max_bytes
                 }
             };
         }
@@ -291,27 +297,28 @@ impl Ipfs {
         &self,
         permit: Permit,
         cid: &Cid,
-        most: usize,
-        came: &AtomicUsize,
+        max_bytes: usize,
+        bytes_received: &AtomicUsize,
     ) -> (Arc<Origin>, Result<Bytes, AttemptError>) {
         let origin = Arc::clone(permit.origin());
-        (origin, self.receive(permit, cid, most, came).await)
+        (origin, self.receive(permit, cid, max_bytes, bytes_received).await)
     }
 
     async fn receive(
         &self,
         permit: Permit,
         cid: &Cid,
-        most: usize,
-        came: &AtomicUsize,
+        max_bytes: usize,
+        bytes_received: &AtomicUsize,
     ) -> Result<Bytes, AttemptError> {
-        let Shared { http, pool, room, .. } = &*self.shared;
+        let Shared { http, pool, receive_budget: receive_budget, .. } = &*self.shared;
         let path = format!("/ipfs/{cid}?format=raw");
-        let answer = GatewayResponse::open(http, permit, &path, gateway::RAW, pool.fetch()).await?;
-        let most = answer.checked_length(most)?;
+        let response =
+            GatewayResponse::open(http, permit, &path, gateway::RAW, pool.fetch()).await?;
+        let max_bytes = response.checked_length(max_bytes)?;
         // Reserve memory only after the headers arrive, so that searches for missing content hold none.
-        let _room = room.acquire_many(kib(most)).await;
-        let block = answer.read_to_end(most, came).await?;
+        let _reservation = receive_budget.acquire_many(kib(max_bytes)).await;
+        let block = response.read_to_end(max_bytes, bytes_received).await?;
         if cid.verifies(&block) { Ok(block) } else { Err(AttemptError::Lied) }
     }
 }

@@ -14,10 +14,10 @@ use tokio::time::Instant;
 /// A sampler of the host's resource usage.
 #[derive(Debug)]
 pub(crate) struct Machine {
-    began: Instant,
+    started_at: Instant,
     /// A directory on the file system to monitor.
     dir: Option<PathBuf>,
-    seen: Mutex<Sample>,
+    latest: Mutex<Sample>,
 }
 
 /// The latest sample and its time.
@@ -25,15 +25,15 @@ pub(crate) struct Machine {
 struct Sample {
     at: Instant,
     /// CPU time since the process started.
-    time: Duration,
-    load: ResourceUsage,
+    cpu_time: Duration,
+    usage: ResourceUsage,
 }
 
 /// Resource usage and limits of a node. Unknown values are 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct ResourceUsage {
     /// CPU usage in thousandths of all CPUs.
-    pub(crate) processors: u32,
+    pub(crate) cpu_thousandths: u32,
     pub(crate) memory_bytes: u64,
     pub(crate) memory_limit_bytes: u64,
     /// Total and free bytes of the file system.
@@ -44,49 +44,54 @@ pub(crate) struct ResourceUsage {
 impl Machine {
     /// Creates a sampler for this process, whose data directory is `dir`.
     pub(crate) fn new(dir: Option<PathBuf>) -> Self {
-        let began = Instant::now();
-        let seen = Sample { at: began, time: processor_time(), load: ResourceUsage::default() };
-        Self { began, dir, seen: Mutex::new(seen) }
+        let started_at = Instant::now();
+        let latest = Sample {
+            at: started_at,
+            cpu_time: process_cpu_time(),
+            usage: ResourceUsage::default(),
+        };
+        Self { started_at, dir, latest: Mutex::new(latest) }
     }
 
     /// Returns the time since the node started.
     pub(crate) fn uptime(&self) -> Duration {
-        self.began.elapsed()
+        self.started_at.elapsed()
     }
 
     /// Returns the latest sample.
     pub(crate) fn load(&self) -> ResourceUsage {
-        self.seen.lock().load
+        self.latest.lock().usage
     }
 
     /// Takes a new sample. May block on disk I/O.
     pub(crate) fn sample(&self) {
-        let (at, time) = (Instant::now(), processor_time());
+        let (at, cpu_time) = (Instant::now(), process_cpu_time());
         let disk = self.dir.as_ref().and_then(|dir| rustix::fs::statvfs(dir).ok());
         let disk = disk.map(|disk| [disk.f_blocks, disk.f_bavail].map(|it| it * disk.f_frsize));
         let [disk_bytes, disk_free_bytes] = disk.unwrap_or_default();
         let (memory_bytes, memory_limit_bytes) = (resident_bytes(), memory_limit());
-        let mut seen = self.seen.lock();
-        let processors = cpu_permille(time.saturating_sub(seen.time), at - seen.at);
-        let load = ResourceUsage {
-            processors,
+        let mut latest = self.latest.lock();
+        let cpu_thousandths =
+            cpu_permille(cpu_time.saturating_sub(latest.cpu_time), at - latest.at);
+        let usage = ResourceUsage {
+            cpu_thousandths,
             memory_bytes,
             memory_limit_bytes,
             disk_bytes,
             disk_free_bytes,
         };
-        *seen = Sample { at, time, load };
+        *latest = Sample { at, cpu_time, usage };
     }
 }
 
 /// Returns CPU usage in thousandths of all CPUs.
-fn cpu_permille(time: Duration, passed: Duration) -> u32 {
-    let processors = available_parallelism().map_or(1, usize::from) as u128;
-    let all = passed.as_nanos().max(1) * processors;
-    u32::try_from(time.as_nanos() * 1_000 / all).unwrap_or(u32::MAX)
+fn cpu_permille(cpu_time: Duration, elapsed: Duration) -> u32 {
+    let cpus = available_parallelism().map_or(1, usize::from) as u128;
+    let available_ns = elapsed.as_nanos().max(1) * cpus;
+    u32::try_from(cpu_time.as_nanos() * 1_000 / available_ns).unwrap_or(u32::MAX)
 }
 
-fn processor_time() -> Duration {
+fn process_cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     let seconds = u64::try_from(time.tv_sec).unwrap_or_default();
     Duration::new(seconds, u32::try_from(time.tv_nsec).unwrap_or_default())
@@ -101,12 +106,12 @@ fn resident_bytes() -> u64 {
 
 /// Returns the smaller of the host's memory and the lowest enclosing cgroup limit.
 fn memory_limit() -> u64 {
-    let all =
+    let host_bytes =
         fs::read_to_string("/proc/meminfo").ok().and_then(|it| parse_kb_field(&it, "MemTotal:"));
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     // A cgroup without a limit contains "max".
     let read = |file: PathBuf| fs::read_to_string(file).ok()?.trim().parse::<u64>().ok();
-    cgroup_limit_files(&groups).filter_map(read).chain(all).min().unwrap_or(0)
+    cgroup_limit_files(&groups).filter_map(read).chain(host_bytes).min().unwrap_or(0)
 }
 
 /// Parses a field given in kB, and returns bytes.

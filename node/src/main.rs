@@ -73,11 +73,11 @@ fn main() -> ExitCode {
         let binding = listen::when_free(|| Listeners::bind(&config));
         let doors = binding.await.map_err(Failure::other)?;
         let node = start(config, doors, shutdown.clone()).map_err(Failure::other)?;
-        let supervisor = Supervisor::tell(node.health(), &shutdown);
+        let supervisor = Supervisor::start(node.health(), &shutdown);
         let reloading = reload_when_asked(&node, &args, reload);
         shutdown.run_until_cancelled(reloading).await;
         node.join().await;
-        supervisor.told().await;
+        supervisor.join().await;
         Ok(())
     })
 }

@@ -61,19 +61,19 @@ use crate::{config, event_log::Log};
 pub struct Names {
     log: Arc<Log>,
     /// Whether a control plane is configured.
-    are_told: bool,
+    is_control_plane_configured: bool,
     files: Files,
     /// Vaults by ID or name.
     vaults: RecentCache<Box<str>, CachedVault>,
     /// Read permissions, by a hash of the vault and the API key.
-    readers: RecentCache<NameKey, ReadPermission>,
+    read_permissions: RecentCache<NameKey, ReadPermission>,
     /// Entries that are valid only up to an earlier position are stale.
-    proven_from: ArcSwap<Position>,
-    questions: PendingLookups,
-    contact: Reachability,
+    min_fresh_position: ArcSwap<Position>,
+    lookups: PendingLookups,
+    reachability: Reachability,
     clock: Clock,
     /// Whether a lookup added entries that are not saved to disk yet.
-    has_learned: AtomicBool,
+    is_dirty: AtomicBool,
     metrics: Arc<NameMetrics>,
 }
 
@@ -103,7 +103,7 @@ impl Names {
     /// Creates an empty cache that starts at the log's applied position.
     pub fn new(
         config: &config::Names,
-        are_told: bool,
+        is_control_plane_configured: bool,
         log: Arc<Log>,
         metrics: Arc<NameMetrics>,
     ) -> Self {
@@ -111,24 +111,24 @@ impl Names {
         let vaults =
             usize::try_from(memory / VAULT_MEMORY_DIVISOR / BYTES_PER_VAULT).unwrap_or(usize::MAX);
         // Before its first snapshot, a node must treat all saved entries as stale.
-        let proven_from = log.positions.applied().max(Position { epoch: 0, seq: 1 });
+        let min_fresh_position = log.positions.applied().max(Position { epoch: 0, seq: 1 });
         Self {
             log,
-            are_told,
+            is_control_plane_configured,
             files: Files::new(memory - memory / VAULT_MEMORY_DIVISOR),
             vaults: RecentCache::new(vaults),
-            readers: RecentCache::new(vaults),
-            proven_from: ArcSwap::from_pointee(proven_from),
-            questions: PendingLookups::new(),
-            contact: Reachability::default(),
+            read_permissions: RecentCache::new(vaults),
+            min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
+            lookups: PendingLookups::new(),
+            reachability: Reachability::default(),
             clock: Clock::default(),
-            has_learned: AtomicBool::new(false),
+            is_dirty: AtomicBool::new(false),
             metrics,
         }
     }
 
     /// Applies the name changes of an event. Must be called before the event is marked as applied.
-    pub fn hear(&self, names: &[Name], at: Position) {
+    pub fn apply_event(&self, names: &[Name], at: Position) {
         let mut changed = HashSet::new();
         for Name { key, leads_to } in names {
             let leads_to = match leads_to {
@@ -144,28 +144,40 @@ impl Names {
         }
         if !changed.is_empty() {
             // The watermarks are already set, so no lookup can reinsert a vault that is removed here.
-            self.vaults.remove_if(|_, known| {
-                known.at < at && known.keys.iter().any(|key| changed.contains(key))
+            self.vaults.remove_if(|_, cached| {
+                cached.at < at && cached.keys.iter().any(|key| changed.contains(key))
             });
         }
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `apply_event`")]
+    pub fn hear(&self, names: &[Name], at: Position) {
+        self.apply_event(names, at)
+    }
+
     /// Marks all entries from before `at` as stale, because the log advanced to `at` without individual events.
-    pub fn unprove(&self, at: Position) {
-        self.proven_from.store(Arc::new(at.max(self.fresh_from())));
+    pub fn mark_stale_before(&self, at: Position) {
+        self.min_fresh_position.store(Arc::new(at.max(self.fresh_from())));
         // The control plane that sent the update is reachable for lookups too.
-        self.contact.record_response();
+        self.reachability.record_response();
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `mark_stale_before`")]
+    pub fn unprove(&self, at: Position) {
+        self.mark_stale_before(at)
     }
 
     /// Records the start of a control plane session. `now_ms` is its Unix time in milliseconds, or 0 if it sent none.
     pub(crate) fn on_session_start(&self, now_ms: u64) {
         self.clock.sync(now_ms);
-        self.contact.record_response();
+        self.reachability.record_response();
     }
 
     /// Returns whether a control plane is configured to resolve names.
     pub(crate) fn has_control_plane(&self) -> bool {
-        self.are_told
+        self.is_control_plane_configured
     }
 
     /// Returns the secret that verifies signed URLs, once a session has provided it.
@@ -184,12 +196,12 @@ impl Names {
     }
 
     fn fresh_from(&self) -> Position {
-        **self.proven_from.load()
+        **self.min_fresh_position.load()
     }
 
     /// Returns whether no control plane is responding, in which case stale entries are used.
     pub(crate) fn is_control_plane_down(&self) -> bool {
-        self.contact.is_unreachable()
+        self.reachability.is_unreachable()
     }
 
     /// Returns whether an entry that was valid up to `at` is still current. That is unknown until the node has caught
@@ -199,50 +211,52 @@ impl Names {
     }
 
     /// Returns whether no known event supersedes a lookup result.
-    fn is_answer_current(&self, answer: &LookupResponse) -> bool {
-        let LookupResponse { asked, at, vault, .. } = answer;
-        let key = asked.key_id.parse::<KeyId>().ok();
-        let of_vault = vault.iter().flat_map(|vault| vault_keys(&asked.vault, vault));
-        let mut keys = answer.entries().map(|(key, _)| key).chain(of_vault);
+    fn is_response_current(&self, response: &LookupResponse) -> bool {
+        let LookupResponse { request: request, at, vault, .. } = response;
+        let key = request.key_id.parse::<KeyId>().ok();
+        let keys_of_vault = vault.iter().flat_map(|vault| vault_keys(&request.vault, vault));
+        let mut keys = response.entries().map(|(key, _)| key).chain(keys_of_vault);
         *at >= self.fresh_from()
             && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
             && keys.all(|key| self.files.is_unchanged_since(&key, *at))
     }
 
     /// Returns whether a lookup result contains a file that was not cached.
-    fn has_new_file(&self, answer: &LookupResponse) -> bool {
-        let is_known = |key: &NameKey| {
-            let known = self.files.find(key);
-            known.is_some_and(|known| known.leads_to.is_some() && self.is_fresh(known.at))
+    fn has_new_file(&self, response: &LookupResponse) -> bool {
+        let is_cached = |key: &NameKey| {
+            let cached = self.files.find(key);
+            cached.is_some_and(|cached| cached.leads_to.is_some() && self.is_fresh(cached.at))
         };
-        answer.entries().any(|(key, word)| word.leads_to.is_some() && !is_known(&key))
+        response.entries().any(|(key, entry)| entry.leads_to.is_some() && !is_cached(&key))
     }
 
     /// Caches a lookup result, except where newer entries exist.
-    fn cache_answer(&self, answer: &LookupResponse) {
-        let LookupResponse { asked, at, vault, .. } = answer;
-        self.has_learned.store(true, Relaxed);
+    fn cache_response(&self, response: &LookupResponse) {
+        let LookupResponse { request: request, at, vault, .. } = response;
+        self.is_dirty.store(true, Relaxed);
         // No event announces that a version now exists, so missing versions are not cached.
-        let version = NameKey::of_version(&asked.file, asked.version);
-        for (key, word) in answer.entries() {
-            if word.leads_to.is_some() || key != version {
-                self.files.insert_if_current(key, word);
+        let version = NameKey::of_version(&request.file, request.version);
+        for (key, entry) in response.entries() {
+            if entry.leads_to.is_some() || key != version {
+                self.files.insert_if_current(key, entry);
             }
         }
         let Some(vault) = vault else {
-            self.vaults.remove(&*asked.vault);
+            self.vaults.remove(&*request.vault);
             return;
         };
-        let keys = vault_keys(&asked.vault, vault);
-        let known = CachedVault { at: *at, keys, vault: Arc::clone(vault) };
+        let keys = vault_keys(&request.vault, vault);
+        let cached = CachedVault { at: *at, keys, vault: Arc::clone(vault) };
         // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
-        self.vaults.put(asked.vault.as_str().into(), known, |there| {
-            there.is_none_or(|there| there.at <= *at)
+        self.vaults.put(request.vault.as_str().into(), cached, |existing| {
+            existing.is_none_or(|existing| existing.at <= *at)
                 && keys.iter().all(|key| self.files.is_unchanged_since(key, *at))
         });
-        if let Some(reader) = answer.read_permission() {
-            let key = reader_key(vault, &asked.key_id);
-            self.readers.put(key, reader, |there| there.is_none_or(|there| there.at <= *at));
+        if let Some(permission) = response.read_permission() {
+            let key = reader_key(vault, &request.key_id);
+            self.read_permissions.put(key, permission, |existing| {
+                existing.is_none_or(|existing| existing.at <= *at)
+            });
         }
     }
 }
@@ -253,6 +267,6 @@ fn reader_key(vault: &Vault, key: &str) -> NameKey {
 }
 
 /// Returns the keys under which events announce changes to a vault: the requested name, and its ID.
-fn vault_keys(called: &str, vault: &Vault) -> [NameKey; 2] {
-    [called, vault.id()].map(NameKey::of_vault)
+fn vault_keys(name: &str, vault: &Vault) -> [NameKey; 2] {
+    [name, vault.id()].map(NameKey::of_vault)
 }

@@ -109,7 +109,7 @@ impl Said {
     fn by(object: &ResolvedObject) -> Self {
         let said = || object.attributes.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let media = object.content_type.as_deref().and_then(MediaType::declared);
-        let owner_headers = OwnerHeaders::by(said());
+        let owner_headers = OwnerHeaders::from_attributes(said());
         let mut lines = blake3::Hasher::new();
         let fields = owner_headers.fields().map(|(_, value)| value.as_bytes());
         for part in media.iter().map(MediaType::as_bytes).chain([&b""[..]]).chain(fields) {

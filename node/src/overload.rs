@@ -74,7 +74,7 @@ impl Overload {
     }
 
     /// Registers the counters.
-    pub fn register(&self, to: &mut Registry) {
-        to.register("shed", "Connections, requests and cache fills rejected by load shedding or rate limits, by reason", self.shed.clone());
+    pub fn register(&self, registry: &mut Registry) {
+        registry.register("shed", "Connections, requests and cache fills rejected by load shedding or rate limits, by reason", self.shed.clone());
     }
 }

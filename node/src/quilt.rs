@@ -221,11 +221,11 @@ impl Quilts {
         if !matches!(self.cache().lookup(&whole(*id)), Lookup::Miss) {
             return Some(Strategy::Whole);
         }
-        if let Some(indexed) = self.kept(id).filter(|indexed| indexed.matrix.is_some()) {
+        if let Some(indexed) = self.kept(id).filter(|indexed| indexed.layout.is_some()) {
             return Some(Strategy::Columns(indexed));
         }
         let is_small =
-            length::known(self.cache(), *id).is_some_and(|(length, _)| length <= self.small());
+            length::cached(self.cache(), *id).is_some_and(|(length, _)| length <= self.small());
         is_small.then_some(Strategy::Whole)
     }
 

@@ -10,16 +10,16 @@ use tokio::{sync::OwnedMutexGuard, time::timeout};
 pub(crate) struct SingleFlight<K> {
     permits: Mutex<HashMap<K, Permit>>,
     /// Maximum number of keys in progress.
-    most: usize,
+    max_keys: usize,
 }
 
 /// The lock that serializes work on one key.
 pub(crate) type Permit = Arc<tokio::sync::Mutex<()>>;
 
 impl<K: Eq + Hash> SingleFlight<K> {
-    /// Creates a table for at most `most` concurrent keys.
-    pub(crate) fn new(most: usize) -> Self {
-        Self { permits: Mutex::default(), most }
+    /// Creates a table for at most `max_keys` concurrent keys.
+    pub(crate) fn new(max_keys: usize) -> Self {
+        Self { permits: Mutex::default(), max_keys }
     }
 
     /// Returns the lock for `key`, which may be held, or `None` if too many keys are in progress.
@@ -28,15 +28,15 @@ impl<K: Eq + Hash> SingleFlight<K> {
         if let Some(permit) = permits.get(&key) {
             return Some(Arc::clone(permit));
         }
-        if permits.len() >= self.most {
+        if permits.len() >= self.max_keys {
             permits.retain(|_, permit| Arc::strong_count(permit) > 1);
         }
-        (permits.len() < self.most).then(|| Arc::clone(permits.entry(key).or_default()))
+        (permits.len() < self.max_keys).then(|| Arc::clone(permits.entry(key).or_default()))
     }
 
-    /// Locks `key`. Returns `None` after `patience`, or if too many keys are in progress.
-    pub(crate) async fn acquire(&self, key: K, patience: Duration) -> Option<OwnedMutexGuard<()>> {
-        timeout(patience, self.permit(key)?.lock_owned()).await.ok()
+    /// Locks `key`. Returns `None` after `max_wait`, or if too many keys are in progress.
+    pub(crate) async fn acquire(&self, key: K, max_wait: Duration) -> Option<OwnedMutexGuard<()>> {
+        timeout(max_wait, self.permit(key)?.lock_owned()).await.ok()
     }
 }
 

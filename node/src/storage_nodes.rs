@@ -34,8 +34,8 @@ use crate::storage_nodes::metrics::ProofMetrics;
 #[derive(Debug, Clone)]
 pub struct StorageNodes {
     nodes: Arc<Nodes>,
-    kept: Arc<HashCache>,
-    room: Arc<Semaphore>,
+    hash_cache: Arc<HashCache>,
+    request_permits: Arc<Semaphore>,
     encoding: Encoding,
     metrics: Arc<ProofMetrics>,
     tasks: TaskTracker,
@@ -45,9 +45,9 @@ pub struct StorageNodes {
 /// Handle to a request for a blob's hashes.
 #[derive(Debug, Clone)]
 pub struct PendingHashes {
-    told: watch::Receiver<HashesResult>,
+    receiver: watch::Receiver<HashesResult>,
     /// When a healthy node should have responded, by the measured latency.
-    due: Instant,
+    overdue_at: Instant,
 }
 
 /// Result of a hash request: `None` while pending, `Some(None)` if no node has the hashes.
@@ -67,10 +67,18 @@ impl StorageNodes {
         metrics: &Arc<ProofMetrics>,
         (tasks, shutdown): (TaskTracker, CancellationToken),
     ) -> Self {
-        let (nodes, room) =
+        let (nodes, request_permits) =
             (Arc::new(Nodes::new(nodes)), Arc::new(Semaphore::new(MAX_HASH_REQUESTS)));
-        let kept = Arc::default();
-        Self { nodes, kept, room, encoding, metrics: Arc::clone(metrics), tasks, shutdown }
+        let hash_cache = Arc::default();
+        Self {
+            nodes,
+            hash_cache,
+            request_permits,
+            encoding,
+            metrics: Arc::clone(metrics),
+            tasks,
+            shutdown,
+        }
     }
 
     /// Returns the set of storage nodes.
@@ -80,47 +88,56 @@ impl StorageNodes {
 
     /// Starts fetching a blob's hashes. Returns `None` if there are no nodes or too many requests are in flight. The
     /// request is cancelled when all its handles are dropped.
-    pub fn ask(&self, id: BlobId) -> Option<PendingHashes> {
-        if let Some(hashes) = self.kept.get(&id) {
+    pub fn request_hashes(&self, id: BlobId) -> Option<PendingHashes> {
+        if let Some(hashes) = self.hash_cache.get(&id) {
             return Some(PendingHashes {
-                told: watch::channel(Some(Some(hashes))).1,
-                due: Instant::now(),
+                receiver: watch::channel(Some(Some(hashes))).1,
+                overdue_at: Instant::now(),
             });
         }
         if self.nodes.is_empty() {
             return None;
         }
-        let permit = Arc::clone(&self.room).try_acquire_owned().ok()?;
-        let (tell, told) = watch::channel(None);
+        let permit = Arc::clone(&self.request_permits).try_acquire_owned().ok()?;
+        let (sender, receiver) = watch::channel(None);
         let (this, shutdown) = (self.clone(), self.shutdown.clone());
         self.tasks.spawn(shutdown.run_until_cancelled_owned(async move {
             let _permit = permit;
             let found = tokio::select! {
                 found = this.fetch_hashes(&id) => found.map(Arc::new),
-                () = tell.closed() => return,
+                () = sender.closed() => return,
             };
-            found.iter().for_each(|hashes| this.kept.add(id, hashes));
+            found.iter().for_each(|hashes| this.hash_cache.add(id, hashes));
             this.metrics.record_hash_request(if found.is_some() { "given" } else { "missing" });
-            let _nobody_waits = tell.send(Some(found)).is_err();
+            let _no_receivers = sender.send(Some(found)).is_err();
         }));
-        Some(PendingHashes { told, due: Instant::now() + self.nodes.latency().overdue_after(0) })
+        Some(PendingHashes {
+            receiver,
+            overdue_at: Instant::now() + self.nodes.latency().overdue_after(0),
+        })
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `request_hashes`")]
+    pub fn ask(&self, id: BlobId) -> Option<PendingHashes> {
+        self.request_hashes(id)
     }
 
     /// Tries nodes in turn, starting the next as soon as one fails or is slow. The first success wins.
     async fn fetch_hashes(&self, id: &BlobId) -> Option<SliverHashes> {
-        let mut waiting = self.nodes.pick(MAX_NODES_PER_BLOB).into_iter();
-        let mut asked = FuturesUnordered::new();
-        asked.push(self.fetch_hashes_from(waiting.next()?, id));
+        let mut untried = self.nodes.pick(MAX_NODES_PER_BLOB).into_iter();
+        let mut in_flight = FuturesUnordered::new();
+        in_flight.push(self.fetch_hashes_from(untried.next()?, id));
         loop {
             let next = tokio::select! {
                 biased;
-                found = asked.next() => match found? {
+                found = in_flight.next() => match found? {
                     Some(hashes) => return Some(hashes),
-                    None => waiting.next(),
+                    None => untried.next(),
                 },
-                () = sleep(self.nodes.latency().hedge_delay()), if waiting.len() > 0 => waiting.next(),
+                () = sleep(self.nodes.latency().hedge_delay()), if untried.len() > 0 => untried.next(),
             };
-            asked.extend(next.map(|node| self.fetch_hashes_from(node, id)));
+            in_flight.extend(next.map(|node| self.fetch_hashes_from(node, id)));
         }
     }
 
@@ -145,13 +162,13 @@ impl StorageNodes {
         let url = node.client.url();
         match timeout(limit, request).await {
             Ok(Ok(response)) => {
-                node.answered();
+                node.record_success();
                 return Some(response);
             }
             Ok(Err(error))
                 if error.is_about_blob() || matches!(error, StorageNodeError::Elsewhere) =>
             {
-                node.answered();
+                node.record_success();
                 return None;
             }
             Ok(Err(error)) => {
@@ -171,17 +188,17 @@ impl StorageNodes {
 impl PendingHashes {
     /// Returns the hashes if they have arrived.
     pub fn now(&self) -> Option<Arc<SliverHashes>> {
-        self.told.borrow().clone().flatten()
+        self.receiver.borrow().clone().flatten()
     }
 
-    /// Waits up to `patience` for the hashes. Returns `None` early if no node has them.
+    /// Waits up to `max_wait` for the hashes. Returns `None` early if no node has them.
     ///
     /// # Cancel safety
     /// Cancel safe.
-    pub async fn within(&self, patience: Duration) -> Option<Arc<SliverHashes>> {
-        let mut told = self.told.clone();
-        let told = timeout(patience, told.wait_for(Option::is_some)).await.ok()?.ok()?;
-        told.clone().flatten()
+    pub async fn within(&self, max_wait: Duration) -> Option<Arc<SliverHashes>> {
+        let mut receiver = self.receiver.clone();
+        let receiver = timeout(max_wait, receiver.wait_for(Option::is_some)).await.ok()?.ok()?;
+        receiver.clone().flatten()
     }
 
     /// Like [`Self::within`], but waits longer than `at_least` while a healthy node can still be expected to respond.
@@ -189,7 +206,7 @@ impl PendingHashes {
     /// # Cancel safety
     /// Cancel safe.
     pub async fn until_overdue(&self, at_least: Duration) -> Option<Arc<SliverHashes>> {
-        self.within(at_least.max(self.due.duration_since(Instant::now()))).await
+        self.within(at_least.max(self.overdue_at.duration_since(Instant::now()))).await
     }
 }
 

@@ -88,11 +88,16 @@ impl Counters {
         }
     }
 
-    /// Records the start of a response. `before` is the number of earlier responses of its kind, used for sampling.
-    pub(crate) fn record_response(&self, before: u64, status: StatusCode, asker: &ViewerInfo<'_>) {
-        self.viewers.observe(asker.client);
-        if self.samples.should_sample(before) {
-            self.samples.record(status, asker);
+    /// Records the start of a response. `previous_count` is the number of earlier responses of its kind, used for sampling.
+    pub(crate) fn record_response(
+        &self,
+        previous_count: u64,
+        status: StatusCode,
+        viewer: &ViewerInfo<'_>,
+    ) {
+        self.viewers.observe(viewer.client);
+        if self.samples.should_sample(previous_count) {
+            self.samples.record(status, viewer);
         }
     }
 
@@ -108,7 +113,7 @@ impl Counters {
         if let Some(NamedTarget { vault, file, content, tally }) = named {
             let id = || NamedKey { vault: vault.into(), file: file.into(), content };
             // A cached version keeps its counter when its file moves to another vault.
-            self.names.add_lazily(tally, id, |known| *known.vault == *vault, count);
+            self.names.add_lazily(tally, id, |counted| *counted.vault == *vault, count);
         } else if let Some(content) = content {
             self.contents.add(content, count);
         }
@@ -117,8 +122,8 @@ impl Counters {
         }
     }
 
-    /// Moves everything counted since the last call into `told`, which already holds the totals from the metrics.
-    pub(crate) fn drain_into(&self, told: &mut Traffic) {
+    /// Moves everything counted since the last call into `traffic`, which already holds the totals from the metrics.
+    pub(crate) fn drain_into(&self, traffic: &mut Traffic) {
         let entry = |content: ContentId, vault, Count { requests, bytes }| ContentTraffic {
             content: content.to_vec().into(),
             requests,
@@ -126,21 +131,21 @@ impl Counters {
             vault,
         };
         let by_id = self.contents.take().map(|(id, count)| entry(id, String::new(), count));
-        (told.contents, told.names) = (by_id.collect(), Vec::new());
+        (traffic.contents, traffic.names) = (by_id.collect(), Vec::new());
         for (NamedKey { vault, file, content }, count) in self.names.take() {
             let Count { requests, bytes } = count;
-            told.contents.push(entry(content, vault.into(), count));
-            told.names.push(NameTraffic { file: file.into(), requests, bytes });
+            traffic.contents.push(entry(content, vault.into(), count));
+            traffic.names.push(NameTraffic { file: file.into(), requests, bytes });
         }
-        told.has_vaults = !told.names.is_empty();
+        traffic.has_vaults = !traffic.names.is_empty();
         let keys = self.keys.take().map(|(key, Count { requests, bytes })| KeyTraffic {
             id: key.to_string(),
             requests,
             bytes,
         });
-        told.keys = keys.collect();
-        told.viewers = self.viewers.take().pack();
-        self.samples.drain_into(told);
+        traffic.keys = keys.collect();
+        traffic.viewers = self.viewers.take().pack();
+        self.samples.drain_into(traffic);
     }
 }
 

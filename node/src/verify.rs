@@ -100,7 +100,7 @@ impl Verifier {
 
     /// Asks for the hashes of a blob that is to be checked soon; `None` where there is nobody to ask.
     pub fn ask(&self, id: BlobId) -> Option<PendingHashes> {
-        self.storage_nodes.as_ref().filter(|_| self.mode != Mode::Off)?.ask(id)
+        self.storage_nodes.as_ref().filter(|_| self.mode != Mode::Off)?.request_hashes(id)
     }
 
     /// Who gives what blobs are proved by.

@@ -1,5 +1,6 @@
 //! What version 0.1 offers is still found under the names that it has there. That this compiles is the test.
 #![allow(unused_imports, reason = "they are only looked for")]
+#![allow(deprecated, reason = "the old names are the subject of this test")]
 
 mod root {
     use wcdn_node::{BindError, Doors, Following, Node, Reloaded, Secrets, StartError, start};

@@ -8,20 +8,23 @@ use serde::de::{Error, Visitor};
 pub(crate) fn scale_decimal(number: &str, unit: u64) -> Option<u64> {
     /// Maximum fractional digits. More would exceed the precision of a `u64`.
     const MAX_FRACTION_DIGITS: usize = 18;
-    let (whole, part) = match number.split_once('.') {
-        Some((whole, part)) if !part.is_empty() => (whole, part),
+    let (whole, fraction) = match number.split_once('.') {
+        Some((whole, fraction)) if !fraction.is_empty() => (whole, fraction),
         Some(_) => return None,
         None => (number, ""),
     };
     let is_number = |digits: &str| digits.bytes().all(|digit| digit.is_ascii_digit());
-    if whole.is_empty() || !is_number(whole) || !is_number(part) || part.len() > MAX_FRACTION_DIGITS
+    if whole.is_empty()
+        || !is_number(whole)
+        || !is_number(fraction)
+        || fraction.len() > MAX_FRACTION_DIGITS
     {
         return None;
     }
     let whole = u128::from(whole.parse::<u64>().ok()?).checked_mul(unit.into())?;
-    let parts = 10_u128.pow(u32::try_from(part.len()).ok()?);
-    let part = part.parse::<u128>().unwrap_or(0) * u128::from(unit) / parts;
-    u64::try_from(whole.checked_add(part)?).ok()
+    let denominator = 10_u128.pow(u32::try_from(fraction.len()).ok()?);
+    let fraction = fraction.parse::<u128>().unwrap_or(0) * u128::from(unit) / denominator;
+    u64::try_from(whole.checked_add(fraction)?).ok()
 }
 
 /// Splits a text into its leading number and the rest.

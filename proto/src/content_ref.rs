@@ -7,7 +7,7 @@ use crate::{ContentId, InvalidLine, Removable, written};
 /// A parsed reference to content.
 pub(crate) enum ContentRef {
     Content(Removable),
-    Elsewhere(UnsupportedRef),
+    Unsupported(UnsupportedRef),
 }
 
 /// The kind of a reference that does not identify content on an edge.
@@ -33,9 +33,9 @@ impl Removable {
     pub fn named(text: &str) -> Result<Self, InvalidLine> {
         match parse_ref(written::bare(text))? {
             ContentRef::Content(content) => Ok(content),
-            ContentRef::Elsewhere(UnsupportedRef::IpfsPath) => Err(InvalidLine::IpfsPath),
-            ContentRef::Elsewhere(UnsupportedRef::Cid(problem)) => Err(InvalidLine::Cid(problem)),
-            ContentRef::Elsewhere(UnsupportedRef::Ipns | UnsupportedRef::Hashed) => {
+            ContentRef::Unsupported(UnsupportedRef::IpfsPath) => Err(InvalidLine::IpfsPath),
+            ContentRef::Unsupported(UnsupportedRef::Cid(problem)) => Err(InvalidLine::Cid(problem)),
+            ContentRef::Unsupported(UnsupportedRef::Ipns | UnsupportedRef::Hashed) => {
                 Err(InvalidLine::Elsewhere)
             }
         }
@@ -55,8 +55,8 @@ impl Removable {
 
     /// Finds the references in free text. Yields `None` for a word that looks like a damaged ID.
     pub fn within(text: &str) -> impl Iterator<Item = Option<Self>> {
-        let around = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '_' | '/');
-        words(text).map(move |word| word.trim_matches(around)).flat_map(|word| {
+        let is_punctuation = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '_' | '/');
+        words(text).map(move |word| word.trim_matches(is_punctuation)).flat_map(|word| {
             match Self::named(word) {
                 Ok(content) => vec![Some(content)],
                 Err(_) if is_damaged_id(word) => vec![None],
@@ -109,27 +109,27 @@ fn is_separator(c: char) -> bool {
 
 /// Finds references inside a longer word, such as `id=ID`, `ID.jpg` or `[why](https://a.example/cdn/ID)`.
 fn embedded_refs(word: &str) -> impl Iterator<Item = Removable> {
-    let is_digit = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+    let is_id_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     // A page's slug can be as long as an ID, but is lowercase.
-    word.split(move |c: char| !is_digit(c))
+    word.split(move |c: char| !is_id_char(c))
         .filter(|part| has_mixed_case(part) || part.starts_with("baf"))
         .filter_map(|part| Removable::named(part).ok())
 }
 
 /// Returns whether a word looks like a damaged ID: 30 or more characters in mixed case.
 fn is_damaged_id(word: &str) -> bool {
-    let is_digit = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
+    let is_id_char = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
     DAMAGED_ID_LENGTHS.contains(&word.len())
-        && word.bytes().all(is_digit)
+        && word.bytes().all(is_id_char)
         && has_mixed_case(word)
         && !is_cid(word)
 }
 
 /// Returns whether an uppercase letter follows a lowercase one.
 fn has_mixed_case(word: &str) -> bool {
-    let rises =
+    let is_lower_then_upper =
         |pair: &[u8]| matches!(pair, [a, b] if a.is_ascii_lowercase() && b.is_ascii_uppercase());
-    word.as_bytes().windows(2).any(rises)
+    word.as_bytes().windows(2).any(is_lower_then_upper)
 }
 
 /// Parses one list item.
@@ -147,7 +147,7 @@ pub(crate) fn parse_ref(item: &str) -> Result<ContentRef, InvalidLine> {
     if let Some(hash) = item.strip_prefix("//") {
         let is_hash = !hash.is_empty() && hash.bytes().all(|byte| byte.is_ascii_alphanumeric());
         return if is_hash {
-            Ok(ContentRef::Elsewhere(UnsupportedRef::Hashed))
+            Ok(ContentRef::Unsupported(UnsupportedRef::Hashed))
         } else {
             Err(InvalidLine::Unknown)
         };
@@ -155,7 +155,7 @@ pub(crate) fn parse_ref(item: &str) -> Result<ContentRef, InvalidLine> {
     if item.starts_with('/') {
         return parse_path(item);
     }
-    let of_address = |rest: &str| match rest.split_once('/') {
+    let parse_address = |rest: &str| match rest.split_once('/') {
         Some((host, path)) if is_host(host) => match host.split_once(".ipfs.") {
             // Subdomain gateways put the CID in the host, but a host such as gateway.ipfs.io has none.
             Some((cid, _)) if cid.parse::<Cid>().is_ok() || is_cid(cid) => {
@@ -167,14 +167,16 @@ pub(crate) fn parse_ref(item: &str) -> Result<ContentRef, InvalidLine> {
     };
     match item.split_once("://") {
         // A URL without a scheme, as browsers display it.
-        None if item.contains('/') => of_address(item),
+        None if item.contains('/') => parse_address(item),
         None => parse_id(item),
         Some(("ipfs", name)) if !name.is_empty() => parse_ipfs_path(name),
-        Some(("ipns", name)) if !name.is_empty() => Ok(ContentRef::Elsewhere(UnsupportedRef::Ipns)),
+        Some(("ipns", name)) if !name.is_empty() => {
+            Ok(ContentRef::Unsupported(UnsupportedRef::Ipns))
+        }
         Some((scheme, rest))
             if scheme.eq_ignore_ascii_case("http") || scheme.eq_ignore_ascii_case("https") =>
         {
-            of_address(rest)
+            parse_address(rest)
         }
         Some(_) => Err(InvalidLine::Unknown),
     }
@@ -182,17 +184,17 @@ pub(crate) fn parse_ref(item: &str) -> Result<ContentRef, InvalidLine> {
 
 /// Returns whether `text` can be a host with an optional port. Any other prefix of a path means something else.
 fn is_host(text: &str) -> bool {
-    let has = |byte: u8| byte.is_ascii_alphanumeric() || b".-:[]_@%".contains(&byte);
-    !text.is_empty() && text.bytes().all(has)
+    let is_host_byte = |byte: u8| byte.is_ascii_alphanumeric() || b".-:[]_@%".contains(&byte);
+    !text.is_empty() && text.bytes().all(is_host_byte)
 }
 
 fn parse_path(path: &str) -> Result<ContentRef, InvalidLine> {
-    let is_named = |rest: &&str| !rest.is_empty();
-    if let Some(rest) = path.strip_prefix("/ipfs/").filter(is_named) {
+    let is_non_empty = |rest: &&str| !rest.is_empty();
+    if let Some(rest) = path.strip_prefix("/ipfs/").filter(is_non_empty) {
         return parse_ipfs_path(rest);
     }
-    if path.strip_prefix("/ipns/").filter(is_named).is_some() {
-        return Ok(ContentRef::Elsewhere(UnsupportedRef::Ipns));
+    if path.strip_prefix("/ipns/").filter(is_non_empty).is_some() {
+        return Ok(ContentRef::Unsupported(UnsupportedRef::Ipns));
     }
     let path = without_query(path);
     if let Some(rest) = path.strip_prefix("/cdn/")
@@ -209,8 +211,8 @@ fn parse_path(path: &str) -> Result<ContentRef, InvalidLine> {
     if path.starts_with("/cdn/n/") || path.starts_with("/cdn/l/") {
         return Err(InvalidLine::VaultName);
     }
-    let forms = ["/walrus/", "/cdn/", "/v1/blobs/by-quilt-patch-id/", "/v1/blobs/"];
-    let id = forms.iter().find_map(|form| path.strip_prefix(form));
+    let prefixes = ["/walrus/", "/cdn/", "/v1/blobs/by-quilt-patch-id/", "/v1/blobs/"];
+    let id = prefixes.iter().find_map(|prefix| path.strip_prefix(prefix));
     let id = id.ok_or(InvalidLine::Unknown)?;
     // A trailing wildcard is redundant: blocking a quilt also blocks its files.
     let id = id.strip_suffix('*').unwrap_or(id);
@@ -242,7 +244,7 @@ fn parse_ipfs_path(path: &str) -> Result<ContentRef, InvalidLine> {
     let (cid, names) = path.split_once('/').unwrap_or((path, ""));
     match parse_cid(cid)? {
         ContentRef::Content(_) if !names.trim_matches('/').is_empty() => {
-            Ok(ContentRef::Elsewhere(UnsupportedRef::IpfsPath))
+            Ok(ContentRef::Unsupported(UnsupportedRef::IpfsPath))
         }
         named => Ok(named),
     }
@@ -252,7 +254,7 @@ fn parse_cid(cid: &str) -> Result<ContentRef, InvalidLine> {
     match cid.parse() {
         Ok(cid) => Ok(ContentRef::Content(Removable::Ipfs(cid))),
         Err(problem @ (InvalidCid::Function(_) | InvalidCid::Digest { .. })) => {
-            Ok(ContentRef::Elsewhere(UnsupportedRef::Cid(problem)))
+            Ok(ContentRef::Unsupported(UnsupportedRef::Cid(problem)))
         }
         Err(problem) => Err(InvalidLine::Cid(problem)),
     }

@@ -16,13 +16,19 @@ pub fn id(cid: &Cid) -> BlobId {
 
 /// Returns the IDs whose blocking blocks a CID: its own, and those of the same hash with the raw and dag-pb codecs.
 /// Blocking a hash blocks its bytes under any codec (IPIP-383).
-pub fn withheld_by(cid: &Cid) -> [BlobId; 3] {
+pub fn blocking_ids(cid: &Cid) -> [BlobId; 3] {
     let bytes = cid.to_bytes();
     // Layout: one version byte, the codec, the hash. The codec's varint ends at its first byte below 0x80.
     let codec = bytes.split_inclusive(|byte| *byte < 0x80).nth(1).map_or(0, <[u8]>::len);
     let hash = bytes.get(1 + codec..).unwrap_or_default();
-    let by = |codec: u8| derived(CONTENT, &[&[1, codec][..], hash].concat());
-    [id(cid), by(0x55), by(0x70)]
+    let with_codec = |codec: u8| derived(CONTENT, &[&[1, codec][..], hash].concat());
+    [id(cid), with_codec(0x55), with_codec(0x70)]
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `blocking_ids`")]
+pub fn withheld_by(cid: &Cid) -> [BlobId; 3] {
+    blocking_ids(cid)
 }
 
 /// Returns the ID of a CID's single block. For the raw codec, this is the file's ID.
@@ -50,7 +56,7 @@ mod tests {
         let (raw, other) = (by(&[0x55]), by(&[0x85, 1]));
         assert_eq!((raw.codec(), other.codec()), (Codec::Raw, Codec::Other(0x85)));
         for cid in [&file, &raw, &other] {
-            assert_eq!(withheld_by(cid), [id(cid), id(&raw), id(&file)]);
+            assert_eq!(blocking_ids(cid), [id(cid), id(&raw), id(&file)]);
         }
     }
 

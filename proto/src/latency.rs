@@ -35,11 +35,11 @@ pub fn middle(class: usize) -> u64 {
 /// Returns the `share` quantile in microseconds, or 0 if there are no samples.
 pub fn quantile(counts: impl Iterator<Item = (usize, u64)> + Clone, share: f64) -> u64 {
     let total: u64 = counts.clone().fold(0, |sum, (_, count)| sum.saturating_add(count));
-    let wanted = total as f64 * share;
-    let mut below = 0_u64;
+    let rank = total as f64 * share;
+    let mut cumulative = 0_u64;
     for (class, count) in counts {
-        below = below.saturating_add(count);
-        if count > 0 && below as f64 >= wanted {
+        cumulative = cumulative.saturating_add(count);
+        if count > 0 && cumulative as f64 >= rank {
             return middle(class);
         }
     }

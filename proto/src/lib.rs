@@ -14,7 +14,7 @@
 //! - [`latency`]: how long viewers wait, so that it can be added up
 //! - [`head_class`]: how long origins let nodes wait, so that it can be added up
 //! - [`ByteSize`], [`Span`]: sizes and durations as people write them (`"2 GiB"`, `"30s"`)
-//! - [`written`], [`moment_ms`]: texts and times as people leave them
+//! - [`written`], [`parse_time_ms`]: texts and times as people leave them
 //! - [`pb`]: the gRPC services, and what travels
 //! - [`codec`]: the limit on list entries in a request
 
@@ -57,9 +57,9 @@ pub use denylist::{
 pub use event::{Change, Event, Events, InvalidEvents, Purge};
 pub use heads::{HEAD_BOUNDS_MS, HEAD_CLASSES, head_class, head_quantile_ms};
 pub use key::{InvalidKey, InvalidKeyId, KeyId, KeySecret, KeyState};
-pub use moment::{InvalidMoment, moment_ms};
+pub use moment::{InvalidMoment, parse_time_ms};
 pub use name::{InvalidName, NodeId, OriginName, Region};
-pub use named::{LeadsTo, Name, NameKey, NamedFile, composed};
+pub use named::{LeadsTo, Name, NameKey, NamedFile, normalize_nfc};
 pub use object::{InvalidObjectId, ObjectId};
 pub use patch::{InvalidPatchId, QuiltPatchId};
 pub use position::Position;
@@ -69,3 +69,5 @@ pub use size::{ByteSize, InvalidByteSize};
 pub use slot::{REMOVAL_SLOTS, removal_slot};
 pub use span::{InvalidSpan, Span};
 pub use vault_url::VaultUrl;
+#[allow(deprecated)]
+pub use {moment::moment_ms, named::composed};

@@ -233,7 +233,7 @@ impl<'a> SignedLink<'a> {
     pub fn check(
         &self,
         path: &str,
-        asked: LinkUse,
+        request: LinkUse,
         secret: impl FnOnce(u32) -> Option<LinkSecret>,
     ) -> Result<Link, LinkRefused> {
         let link: Link = self.fields.parse()?;
@@ -242,13 +242,13 @@ impl<'a> SignedLink<'a> {
         let covered = link.covers.signed_prefix(path).ok_or(LinkRefused::Changed)?;
         let mac = secret.mac(self.fields, covered);
         mac.verify_slice(&signature).map_err(|_| LinkRefused::Changed)?;
-        if asked.now_s >= link.until_s {
+        if request.now_s >= link.until_s {
             return Err(LinkRefused::Ended);
         }
-        if link.network.is_some_and(|network| !network.contains(&asked.client.to_canonical())) {
+        if link.network.is_some_and(|network| !network.contains(&request.client.to_canonical())) {
             return Err(LinkRefused::Network);
         }
-        if link.is_head_only && !asked.is_head {
+        if link.is_head_only && !request.is_head {
             return Err(LinkRefused::HeadOnly);
         }
         Ok(link)

@@ -98,8 +98,14 @@ impl fmt::Debug for NameKey {
 }
 
 /// Normalizes a path to Unicode NFC.
-pub fn composed(path: &str) -> Cow<'_, str> {
+pub fn normalize_nfc(path: &str) -> Cow<'_, str> {
     if path.is_ascii() || is_nfc(path) { path.into() } else { path.nfc().collect() }
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `normalize_nfc`")]
+pub fn composed(path: &str) -> Cow<'_, str> {
+    normalize_nfc(path)
 }
 
 impl Name {
@@ -163,7 +169,7 @@ mod tests {
 
     #[test]
     fn a_letter_is_one_however_it_is_written() {
-        assert_eq!(composed("u\u{308}.txt"), "\u{fc}.txt");
-        assert!(matches!(composed("\u{fc}/a b"), Cow::Borrowed(_)));
+        assert_eq!(normalize_nfc("u\u{308}.txt"), "\u{fc}.txt");
+        assert!(matches!(normalize_nfc("\u{fc}/a b"), Cow::Borrowed(_)));
     }
 }

@@ -33,12 +33,18 @@ impl Removable {
     }
 
     /// Returns the sorted, deduplicated IDs under which these items are cached. Each item has one or two.
-    pub fn kept_under<'a>(all: impl IntoIterator<Item = &'a Self>) -> Vec<BlobId> {
-        let ids = all.into_iter().flat_map(|content| match content {
+    pub fn cache_ids<'a>(items: impl IntoIterator<Item = &'a Self>) -> Vec<BlobId> {
+        let ids = items.into_iter().flat_map(|content| match content {
             Self::Walrus(content) => [content.blob(); 2],
             Self::Ipfs(cid) => [ipfs::id(cid), ipfs::block_id(cid)],
         });
         ids.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `cache_ids`")]
+    pub fn kept_under<'a>(items: impl IntoIterator<Item = &'a Self>) -> Vec<BlobId> {
+        Self::cache_ids(items)
     }
 }
 

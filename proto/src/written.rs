@@ -29,25 +29,25 @@ const MAX_BOM_LEN: usize = 3;
 /// [`NotText`] for other encodings such as Windows-1252, which cannot be detected reliably.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let line = |before: &[u8]| 1 + before.iter().filter(|byte| **byte == b'\n').count();
-    let (form, mark) = TextEncoding::detect(bytes);
-    let body = bytes.get(mark..).unwrap_or_default();
-    let text = match form {
+    let (encoding, bom_len) = TextEncoding::detect(bytes);
+    let body = bytes.get(bom_len..).unwrap_or_default();
+    let text = match encoding {
         TextEncoding::Utf8 => std::str::from_utf8(body).map(Cow::Borrowed),
         TextEncoding::Utf16Le | TextEncoding::Utf16Be => {
-            let mut decoder = Decoder { form: Some(form), held: body.to_vec() };
-            let mut text = decoder.decode_utf16(form);
+            let mut decoder = Decoder { encoding: Some(encoding), buffer: body.to_vec() };
+            let mut text = decoder.decode_utf16(encoding);
             text.extend(decoder.end());
-            let wrong = std::str::from_utf8(&text).map_err(|error| error.valid_up_to());
-            match wrong {
+            let validity = std::str::from_utf8(&text).map_err(|error| error.valid_up_to());
+            match validity {
                 Ok(_) => Ok(Cow::Owned(String::from_utf8(text).expect("it was just looked at"))),
                 Err(at) => return Err(NotText { line: line(text.get(..at).unwrap_or_default()) }),
             }
         }
     };
-    let damaged = |error: std::str::Utf8Error| NotText {
+    let to_error = |error: std::str::Utf8Error| NotText {
         line: line(body.get(..error.valid_up_to()).unwrap_or_default()),
     };
-    let text = text.map_err(damaged)?;
+    let text = text.map_err(to_error)?;
     let is_plain = !text.contains('\r');
     Ok(if is_plain { text } else { text.replace("\r\n", "\n").replace('\r', "\n").into() })
 }
@@ -56,12 +56,12 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
 ///
 /// Use it only for values that cannot start or end with those, such as IDs and URLs.
 pub fn bare(text: &str) -> &str {
-    let around = |c: char| {
+    let is_trimmed = |c: char| {
         c.is_whitespace()
             || is_invisible(c)
             || matches!(c, '"' | '\'' | '`' | '<' | '>' | '“' | '”' | '„' | '‘' | '’' | '«' | '»')
     };
-    text.trim_matches(around)
+    text.trim_matches(is_trimmed)
 }
 
 /// Prefixes a quote to each part that a spreadsheet would run as a formula. Parts start at every possible cell
@@ -79,11 +79,11 @@ pub fn without_formulas(text: &str) -> String {
 
 /// Reverses [`without_formulas`].
 pub fn with_formulas(safe: &str) -> String {
-    let own = |part| match str::strip_prefix(part, '\'') {
-        Some(own) if is_formula(own) => own,
+    let original = |part| match str::strip_prefix(part, '\'') {
+        Some(original) if is_formula(original) => original,
         _ => part,
     };
-    cells(safe).map(own).collect()
+    cells(safe).map(original).collect()
 }
 
 /// Splits a text wherever a spreadsheet might start a cell.
@@ -157,52 +157,57 @@ impl TextEncoding {
 #[derive(Debug, Default)]
 pub(crate) struct Decoder {
     /// The encoding, once the first bytes have arrived.
-    form: Option<TextEncoding>,
+    encoding: Option<TextEncoding>,
     /// Buffered input: the first bytes, or an incomplete UTF-16 character.
-    held: Vec<u8>,
+    buffer: Vec<u8>,
 }
 
 impl Decoder {
     /// Decodes as much of the input as possible. Invalid input stays invalid: it becomes a byte that is illegal in
     /// UTF-8.
     pub(crate) fn push<'a>(&mut self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
-        match self.form {
+        match self.encoding {
             Some(TextEncoding::Utf8) => Cow::Borrowed(bytes),
-            Some(form) => {
-                self.held.extend_from_slice(bytes);
-                self.decode_utf16(form).into()
+            Some(encoding) => {
+                self.buffer.extend_from_slice(bytes);
+                self.decode_utf16(encoding).into()
             }
             None => {
-                self.held.extend_from_slice(bytes);
-                if self.held.len() < MAX_BOM_LEN { Cow::default() } else { self.begin().into() }
+                self.buffer.extend_from_slice(bytes);
+                if self.buffer.len() < MAX_BOM_LEN { Cow::default() } else { self.begin().into() }
             }
         }
     }
 
     /// Flushes the remaining input.
     pub(crate) fn end(&mut self) -> Vec<u8> {
-        let mut rest = if self.form.is_none() { self.begin() } else { Vec::new() };
+        let mut rest = if self.encoding.is_none() { self.begin() } else { Vec::new() };
         // An incomplete character.
-        rest.extend(self.held.drain(..).take(1).map(|_| 0xff));
+        rest.extend(self.buffer.drain(..).take(1).map(|_| 0xff));
         rest
     }
 
     fn begin(&mut self) -> Vec<u8> {
-        let (form, mark) = TextEncoding::detect(&self.held);
-        self.form = Some(form);
-        self.held.drain(..mark);
-        if form == TextEncoding::Utf8 { mem::take(&mut self.held) } else { self.decode_utf16(form) }
+        let (encoding, bom_len) = TextEncoding::detect(&self.buffer);
+        self.encoding = Some(encoding);
+        self.buffer.drain(..bom_len);
+        if encoding == TextEncoding::Utf8 {
+            mem::take(&mut self.buffer)
+        } else {
+            self.decode_utf16(encoding)
+        }
     }
 
-    fn decode_utf16(&mut self, form: TextEncoding) -> Vec<u8> {
-        let (pairs, odd) = self.held.as_chunks::<2>();
-        let unit = |pair: &[u8; 2]| match form {
+    fn decode_utf16(&mut self, encoding: TextEncoding) -> Vec<u8> {
+        let (pairs, odd) = self.buffer.as_chunks::<2>();
+        let unit = |pair: &[u8; 2]| match encoding {
             TextEncoding::Utf16Be => u16::from_be_bytes(*pair),
             _ => u16::from_le_bytes(*pair),
         };
         // Keep a trailing high surrogate, whose pair may still arrive.
-        let is_half = pairs.last().is_some_and(|pair| (0xd800..0xdc00).contains(&unit(pair)));
-        let whole = pairs.get(..pairs.len() - usize::from(is_half)).unwrap_or_default();
+        let has_lone_surrogate =
+            pairs.last().is_some_and(|pair| (0xd800..0xdc00).contains(&unit(pair)));
+        let whole = pairs.get(..pairs.len() - usize::from(has_lone_surrogate)).unwrap_or_default();
         let mut text = Vec::with_capacity(whole.len());
         for read in char::decode_utf16(whole.iter().map(unit)) {
             match read {
@@ -210,8 +215,8 @@ impl Decoder {
                 Err(_unpaired) => text.push(0xff),
             }
         }
-        let left = odd.len() + 2 * usize::from(is_half);
-        self.held.drain(..self.held.len() - left);
+        let remaining = odd.len() + 2 * usize::from(has_lone_surrogate);
+        self.buffer.drain(..self.buffer.len() - remaining);
         text
     }
 }

@@ -98,7 +98,7 @@ pub(crate) struct RuleArgs {
     pub(crate) name: String,
     /// Rule type [default for a new rule: threshold]
     #[arg(long, value_enum)]
-    pub(crate) kind: Option<KindWord>,
+    pub(crate) kind: Option<RuleKindArg>,
     /// Metric to watch, from `wcdn alerts metrics`. For a rule that counts audit log entries (--kind pattern), give the
     /// action to count, such as key.refused
     #[arg(long = "metric", alias = "figure", value_name = "METRIC")]
@@ -121,7 +121,7 @@ pub(crate) struct RuleArgs {
     pub(crate) time: Option<Span>,
     /// Severity of the rule's alerts [default for a new rule: warning]
     #[arg(long, value_enum)]
-    pub(crate) severity: Option<SeverityWord>,
+    pub(crate) severity: Option<SeverityArg>,
     /// Channel to notify, from `wcdn alerts channels`; can be repeated [default for a new rule: all channels]
     #[arg(long = "channel", value_name = "NAME")]
     pub(crate) channels: Vec<String>,
@@ -178,14 +178,14 @@ pub(crate) struct ChannelArgs {
     pub(crate) name: String,
     /// Channel type, which determines the NAME=VALUE settings to provide; required for a new channel
     #[arg(long, value_enum)]
-    pub(crate) kind: Option<ChannelWord>,
+    pub(crate) kind: Option<ChannelKindArg>,
     /// Channel settings, such as url=https://…. To keep a secret out of the shell history, read the secret from a file
     /// (NAME=@FILE) or from standard input (NAME=@-)
     #[arg(value_name = "NAME=VALUE", value_parser = parse_setting)]
     pub(crate) settings: Vec<(String, String)>,
     /// Lowest severity that is sent to this channel [default for a new channel: notice]
     #[arg(long = "min-severity", alias = "least", value_name = "SEVERITY", value_enum)]
-    pub(crate) least: Option<SeverityWord>,
+    pub(crate) least: Option<SeverityArg>,
     /// Enable the channel
     #[arg(long)]
     pub(crate) enable: bool,
@@ -195,7 +195,7 @@ pub(crate) struct ChannelArgs {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum KindWord {
+pub(crate) enum RuleKindArg {
     /// Fires when the metric is above or below a fixed value
     Threshold,
     /// Fires when the metric is unusual compared with the same weekday and hour in the last four weeks. Anomaly rules
@@ -208,14 +208,14 @@ pub(crate) enum KindWord {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum SeverityWord {
+pub(crate) enum SeverityArg {
     Notice,
     Warning,
     Critical,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum ChannelWord {
+pub(crate) enum ChannelKindArg {
     /// Posts to Slack. Set `url` to a Slack incoming webhook URL
     Slack,
     /// Posts to Discord. Set `url` to a Discord webhook URL

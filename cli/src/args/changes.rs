@@ -8,7 +8,7 @@ use wcdn_proto::{Position, Span};
 use super::SelectorArgs;
 use crate::text;
 
-/// Which ids.
+/// Content IDs, given as arguments or in a file.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct IdArgs {
     /// Content to act on, given as VAULT/NAME, a URL (signed or not), or the Walrus ID of a blob or batched file. The
@@ -21,7 +21,7 @@ pub(crate) struct IdArgs {
     pub(crate) from_file: Option<PathBuf>,
 }
 
-/// Whether to wait for the nodes.
+/// Options for waiting until edges have applied a change.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct WaitArgs {
     /// Wait until every edge has applied the change or is considered unreachable, then print each edge's result
@@ -32,7 +32,7 @@ pub(crate) struct WaitArgs {
     pub(crate) timeout: Span,
 }
 
-/// What makes it safe to send a change again.
+/// The idempotency token option.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct TokenArgs {
     /// Token that makes retries safe: requests with the same token take effect only once [default: a random token,
@@ -42,10 +42,10 @@ pub(crate) struct TokenArgs {
 }
 
 impl TokenArgs {
-    /// As it is sent.
+    /// Returns the given token, or a random one.
     pub(crate) fn text(&self) -> String {
-        let made_up = || format!("cli-{:032x}", rand::random::<u128>());
-        self.idempotency_token.clone().unwrap_or_else(made_up)
+        let generate = || format!("cli-{:032x}", rand::random::<u128>());
+        self.idempotency_token.clone().unwrap_or_else(generate)
     }
 }
 

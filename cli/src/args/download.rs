@@ -13,20 +13,20 @@ pub(crate) struct DownloadArgs {
     #[arg(long, short, value_name = "PATH")]
     pub(crate) output: Option<PathBuf>,
     /// Write only this byte range: 0-99 is the first 100 bytes, and 100- is everything after them
-    #[arg(long, value_name = "FROM-TO", value_parser = span)]
+    #[arg(long, value_name = "FROM-TO", value_parser = parse_byte_range)]
     pub(crate) range: Option<(u64, Option<u64>)>,
 }
 
-/// The first byte, and the one behind the last.
-fn span(text: &str) -> Result<(u64, Option<u64>), String> {
-    let wrong = || "expected a byte range FROM-TO or FROM-, such as 0-99".to_owned();
-    let (from, to) = text.split_once('-').ok_or_else(wrong)?;
-    let from = from.parse::<u64>().map_err(|_| wrong())?;
+/// Parses an inclusive byte range into its start and exclusive end.
+fn parse_byte_range(text: &str) -> Result<(u64, Option<u64>), String> {
+    let invalid = || "expected a byte range FROM-TO or FROM-, such as 0-99".to_owned();
+    let (from, to) = text.split_once('-').ok_or_else(invalid)?;
+    let from = from.parse::<u64>().map_err(|_| invalid())?;
     if to.is_empty() {
         return Ok((from, None));
     }
     let end = to.parse::<u64>().ok().and_then(|to| to.checked_add(1)).filter(|end| *end > from);
-    Ok((from, Some(end.ok_or_else(wrong)?)))
+    Ok((from, Some(end.ok_or_else(invalid)?)))
 }
 
 #[cfg(test)]
@@ -35,9 +35,12 @@ mod tests {
 
     #[test]
     fn a_range_has_a_first_byte_and_may_have_a_last() {
-        assert_eq!((span("0-99"), span("7-")), (Ok((0, Some(100))), Ok((7, None))));
+        assert_eq!(
+            (parse_byte_range("0-99"), parse_byte_range("7-")),
+            (Ok((0, Some(100))), Ok((7, None)))
+        );
         for wrong in ["", "7", "-7", "9-7", "a-b", "0-18446744073709551615"] {
-            assert!(span(wrong).is_err(), "{wrong}");
+            assert!(parse_byte_range(wrong).is_err(), "{wrong}");
         }
     }
 }

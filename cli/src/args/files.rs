@@ -80,7 +80,7 @@ pub(crate) enum FilesCommand {
         /// File ID or VAULT/NAME
         file: String,
         /// Destination vault and file name. Use VAULT/ to keep the current name
-        #[arg(value_name = "VAULT/NAME", value_parser = destination)]
+        #[arg(value_name = "VAULT/NAME", value_parser = parse_destination)]
         to: Destination,
         #[command(flatten)]
         wait: WaitArgs,
@@ -144,16 +144,16 @@ pub(crate) enum FilesCommand {
     },
 }
 
-/// Where a file goes.
+/// The destination of `wcdn files mv`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Destination {
     /// Name or ID of the destination vault.
     pub(crate) vault: String,
-    /// None if it keeps the one that it has.
+    /// `None` keeps the current name.
     pub(crate) name: Option<String>,
 }
 
-fn destination(text: &str) -> Result<Destination, String> {
+fn parse_destination(text: &str) -> Result<Destination, String> {
     match text.split_once('/') {
         Some((vault, name)) if !vault.is_empty() => {
             let name = Some(name.to_owned()).filter(|name| !name.is_empty());
@@ -163,29 +163,29 @@ fn destination(text: &str) -> Result<Destination, String> {
     }
 }
 
-/// Files by what they have in common. None of it may be empty: a script whose variable is not set would remove more than it meant.
+/// File filters for a purge. Empty values are rejected, so that an unset shell variable cannot widen the purge.
 #[derive(Debug, Clone, Default, ClapArgs)]
 pub(crate) struct SelectorArgs {
     /// Purge the files in this vault
-    #[arg(long, value_name = "VAULT", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "VAULT", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) vault: Option<String>,
     /// Purge the files in this tenant's vaults
-    #[arg(long, value_name = "OWNER", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "OWNER", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) owner: Option<String>,
     /// Purge the files that have this tag, and all files in vaults that have this tag
-    #[arg(long, value_name = "TAG", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "TAG", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) tag: Option<String>,
     /// Purge the files whose names start with this text
-    #[arg(long, value_name = "TEXT", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) prefix: Option<String>,
     /// Purge the files whose names match this pattern, ignoring case. "*" matches any number of characters, and "?"
     /// matches one character
-    #[arg(long, value_name = "PATTERN", conflicts_with_all = IDS, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "PATTERN", conflicts_with_all = ID_ARGS, value_parser = NonEmptyStringValueParser::new())]
     pub(crate) pattern: Option<String>,
 }
 
 /// Purge arguments that conflict with the file filters.
-const IDS: [&str; 3] = ["ids", "from_file", "all"];
+const ID_ARGS: [&str; 3] = ["ids", "from_file", "all"];
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct UploadArgs {

@@ -7,13 +7,13 @@ use clap::{Args as ClapArgs, Subcommand};
 use super::help::{self, examples};
 
 #[derive(Debug, ClapArgs)]
-pub(crate) struct MoveInArgs {
+pub(crate) struct ImportFilesArgs {
     #[command(subcommand)]
-    pub(crate) command: MoveInCommand,
+    pub(crate) command: ImportCommand,
 }
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum MoveInCommand {
+pub(crate) enum ImportCommand {
     /// Import the vaults, folders, files and versions from an account at the Tusky storage service
     ///
     /// Files that are already on Walrus are added by their IDs, without transferring data. Files that the Tusky storage
@@ -23,12 +23,12 @@ pub(crate) enum MoveInCommand {
         "wcdn import tusky old-account --dry-run",
         "wcdn import tusky old-account --vault-prefix tusky-",
     ]) + help::IMPORT_TUSKY)]
-    Tusky(AccountArgs),
+    Tusky(ImportAccountArgs),
     /// Add files that are already on Walrus to a vault, from a list of names and IDs
     ///
     /// If a file name already exists in the vault, that file gets a new version. To add local files, use `wcdn upload`.
     #[command(after_long_help = examples(&["wcdn import list files.csv --vault photos --dry-run"]) + help::IMPORT_LIST)]
-    List(ListedArgs),
+    List(ImportListArgs),
     /// Cancel a running import. Files that were already imported are kept
     #[command(after_long_help = examples(&["wcdn import stop \"$IMPORT_ID\""]))]
     Stop {
@@ -37,9 +37,9 @@ pub(crate) enum MoveInCommand {
     },
 }
 
-/// An account, and how its vaults are called here.
+/// The account to import, and the naming of its vaults.
 #[derive(Debug, ClapArgs)]
-pub(crate) struct AccountArgs {
+pub(crate) struct ImportAccountArgs {
     /// Tusky account to import from. Give the name under which the control plane's configuration lists the account, in a
     /// `[[publisher]]` section
     #[arg(value_name = "PUBLISHER")]
@@ -53,7 +53,7 @@ pub(crate) struct AccountArgs {
 }
 
 #[derive(Debug, ClapArgs)]
-pub(crate) struct ListedArgs {
+pub(crate) struct ImportListArgs {
     /// File that contains the list, or "-" for standard input
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,

@@ -4,11 +4,11 @@ use std::ffi::OsString;
 
 use wcdn_proto::ContentId;
 
-/// The same arguments, with ids that look like options put behind "--".
+/// Returns the arguments with IDs that look like options moved after "--".
 ///
-/// One id in 64 begins with "-", and nobody who pastes it should have to know. No option can be
-/// taken for an id: none has 43 or 50 characters of base64url.
-pub(crate) fn shielded(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
+/// One ID in 64 starts with "-", and pasting it should work. An option cannot be
+/// mistaken for an ID: none has 43 or 50 characters of base64url.
+pub(crate) fn escape_dash_ids(args: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut args: Vec<OsString> = args.into_iter().collect();
     let end = args.iter().position(|arg| arg == "--").unwrap_or(args.len());
     // The value of --blob stays with its option.

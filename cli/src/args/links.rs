@@ -9,8 +9,8 @@ use crate::text::{self, Moment};
 #[derive(Debug, ClapArgs)]
 pub(crate) struct LinkArgs {
     /// File to share (VAULT/NAME), or a folder (VAULT/FOLDER/), or a whole vault (VAULT/)
-    #[arg(value_name = "VAULT/NAME", value_parser = linked)]
-    pub(crate) to: Linked,
+    #[arg(value_name = "VAULT/NAME", value_parser = parse_link_target)]
+    pub(crate) to: LinkTarget,
     /// How long the URL stays valid, such as 30m or 7d [default: 1h]
     ///
     /// A signed URL can be valid for up to ten years. To create a URL that lasts longer than one day, your API key must
@@ -33,23 +33,23 @@ pub(crate) struct LinkArgs {
 
 /// Target of a signed URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Linked {
+pub(crate) struct LinkTarget {
     pub(crate) vault: String,
-    /// A folder has "/" at its end; empty for the whole vault.
+    /// File or folder path. A folder ends with "/"; empty means the whole vault.
     pub(crate) path: String,
 }
 
-impl Linked {
-    /// Whether it is a folder, or the whole vault.
+impl LinkTarget {
+    /// Returns whether the target is a folder or the whole vault.
     pub(crate) fn is_folder(&self) -> bool {
         self.path.is_empty() || self.path.ends_with('/')
     }
 }
 
-fn linked(text: &str) -> Result<Linked, String> {
+fn parse_link_target(text: &str) -> Result<LinkTarget, String> {
     match text.split_once('/') {
         Some((vault, path)) if !vault.is_empty() => {
-            Ok(Linked { vault: vault.to_owned(), path: path.to_owned() })
+            Ok(LinkTarget { vault: vault.to_owned(), path: path.to_owned() })
         }
         _ => Err("expected VAULT/NAME, VAULT/FOLDER/ or VAULT/".to_owned()),
     }
@@ -96,12 +96,12 @@ mod tests {
             ("photos/2026/", "photos", "2026/", true),
             ("photos/", "photos", "", true),
         ] {
-            let linked = linked(text).unwrap();
+            let linked = parse_link_target(text).unwrap();
             assert_eq!((linked.vault.as_str(), linked.path.as_str()), (vault, path));
             assert_eq!(linked.is_folder(), is_folder, "{text}");
         }
         for text in ["photos", "/cat.jpg", "/", ""] {
-            assert!(linked(text).is_err(), "{text}");
+            assert!(parse_link_target(text).is_err(), "{text}");
         }
     }
 }

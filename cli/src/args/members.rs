@@ -72,13 +72,13 @@ pub(crate) enum MembersCommand {
     },
 }
 
-/// As what a vault is shared, and until when.
+/// The role and expiry of a vault membership.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ShareArgs {
     /// The member's role in the vault. A role never allows more than the scopes of the member's API key [default:
     /// viewer]
     #[arg(long, value_name = "ROLE")]
-    pub(crate) role: Option<RoleWord>,
+    pub(crate) role: Option<RoleArg>,
     /// When the membership expires: a timestamp, a duration such as 90d, or "never" [default: never]
     #[arg(long, value_name = "TIME", value_parser = text::parse_end)]
     pub(crate) until: Option<Moment>,
@@ -86,7 +86,7 @@ pub(crate) struct ShareArgs {
 
 /// Role of a vault member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum RoleWord {
+pub(crate) enum RoleArg {
     /// Can list and download files
     Viewer,
     /// Can list, download, upload, update and trash files
@@ -95,8 +95,8 @@ pub(crate) enum RoleWord {
     Owner,
 }
 
-impl RoleWord {
-    pub(crate) fn wire(self) -> MemberRole {
+impl RoleArg {
+    pub(crate) fn to_wire(self) -> MemberRole {
         match self {
             Self::Viewer => MemberRole::Viewer,
             Self::Contributor => MemberRole::Contributor,

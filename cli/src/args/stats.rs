@@ -18,13 +18,13 @@ pub(crate) struct StatsArgs {
     #[arg(long, value_name = "TIME", value_parser = text::parse_past)]
     pub(crate) until: Option<Moment>,
     /// Show one UTC day and its most requested content: "today", "yesterday", or a date such as 2026-12-21
-    #[arg(long, value_name = "DAY", value_parser = day, conflicts_with_all = ["from", "until", "usage"])]
+    #[arg(long, value_name = "DAY", value_parser = parse_day, conflicts_with_all = ["from", "until", "usage"])]
     pub(crate) day: Option<u64>,
     #[command(flatten)]
-    pub(crate) of: StatsOfArgs,
+    pub(crate) of: StatsFilterArgs,
     /// Instead of totals, rank content, vaults, countries or another dimension by number of requests
     #[arg(long, value_name = "KIND", value_enum, conflicts_with = "usage")]
-    pub(crate) top: Option<TopWord>,
+    pub(crate) top: Option<TopKindArg>,
     /// Sort the --top ranking by bytes served instead of by requests
     #[arg(long, requires = "top")]
     pub(crate) by_bytes: bool,
@@ -42,7 +42,7 @@ pub(crate) struct StatsArgs {
 
 /// Traffic filters, of which at most one may be set. Empty values are rejected.
 #[derive(Debug, Clone, ClapArgs)]
-pub(crate) struct StatsOfArgs {
+pub(crate) struct StatsFilterArgs {
     /// Count only traffic in this region
     #[arg(long, value_name = "REGION", value_parser = NonEmptyStringValueParser::new())]
     pub(crate) region: Option<String>,
@@ -62,7 +62,7 @@ pub(crate) struct StatsOfArgs {
 
 /// Dimension that `--top` ranks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum TopWord {
+pub(crate) enum TopKindArg {
     /// Rank the most requested content, identified by its Walrus ID
     Content,
     /// Rank files that were requested by name
@@ -83,15 +83,15 @@ pub(crate) enum TopWord {
     Node,
 }
 
-/// When a day begins, in UTC.
-fn day(text: &str) -> Result<u64, String> {
-    let begin = |at_ms: u64| at_ms - at_ms % DAY_MS;
+/// Parses a day, and returns its start (UTC) as Unix time in milliseconds.
+fn parse_day(text: &str) -> Result<u64, String> {
+    let day_start = |at_ms: u64| at_ms - at_ms % DAY_MS;
     let now_ms = Moment::now().unix_ms();
     match text {
-        "today" => Ok(begin(now_ms)),
-        "yesterday" => Ok(begin(now_ms.saturating_sub(DAY_MS))),
+        "today" => Ok(day_start(now_ms)),
+        "yesterday" => Ok(day_start(now_ms.saturating_sub(DAY_MS))),
         _ => match text::parse_moment(text) {
-            Ok(moment) => Ok(begin(moment.unix_ms())),
+            Ok(moment) => Ok(day_start(moment.unix_ms())),
             Err(error) => Err(format!("{error}; \"today\" and \"yesterday\" are also accepted")),
         },
     }
@@ -103,9 +103,9 @@ mod tests {
 
     #[test]
     fn a_day_begins_at_midnight() {
-        assert_eq!(day("2026-12-21"), day("2026-12-21T13:00:00Z"));
-        assert_eq!(day("2026-12-21"), Ok(1_797_811_200_000));
-        assert!(day("today").unwrap() > day("yesterday").unwrap());
-        assert!(day("tomorrow").is_err());
+        assert_eq!(parse_day("2026-12-21"), parse_day("2026-12-21T13:00:00Z"));
+        assert_eq!(parse_day("2026-12-21"), Ok(1_797_811_200_000));
+        assert!(parse_day("today").unwrap() > parse_day("yesterday").unwrap());
+        assert!(parse_day("tomorrow").is_err());
     }
 }

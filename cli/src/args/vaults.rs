@@ -60,7 +60,7 @@ pub(crate) enum VaultsCommand {
         #[arg(long, value_name = "FILE", requires = "encrypted")]
         recovery_file: Option<PathBuf>,
         #[command(flatten)]
-        change: VaultChangeArgs,
+        change: VaultSettingsArgs,
     },
     /// Show a vault's settings and size
     #[command(after_long_help = examples(&["wcdn vaults show photos"]))]
@@ -86,7 +86,7 @@ pub(crate) enum VaultsCommand {
         #[arg(long, conflicts_with = "tags")]
         no_tags: bool,
         #[command(flatten)]
-        change: VaultChangeArgs,
+        change: VaultSettingsArgs,
         #[command(flatten)]
         wait: WaitArgs,
     },
@@ -156,7 +156,7 @@ pub(crate) enum VaultsCommand {
 
 /// Settings shared by `vaults create` and `vaults update`.
 #[derive(Debug, ClapArgs)]
-pub(crate) struct VaultChangeArgs {
+pub(crate) struct VaultSettingsArgs {
     /// Tag for the vault; can be repeated. The given tags replace the vault's existing tags
     #[arg(long = "tag", value_name = "TAG")]
     pub(crate) tags: Vec<String>,
@@ -182,7 +182,7 @@ pub(crate) struct VaultChangeArgs {
     /// Who can fetch the vault's files by name. Even in a private vault, anyone who knows a file's Walrus ID can read
     /// the file, unless the vault is encrypted [default for a new vault: public]
     #[arg(long, value_name = "MODE")]
-    pub(crate) access: Option<AccessWord>,
+    pub(crate) access: Option<AccessArg>,
     /// How long browsers may cache files that they fetch by name, such as 5m. With the default, 0, browsers revalidate
     /// on every request
     #[arg(long, value_name = "DURATION")]
@@ -195,7 +195,7 @@ pub(crate) struct VaultChangeArgs {
 
 /// Access mode of a vault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum AccessWord {
+pub(crate) enum AccessArg {
     /// Anyone can fetch the files
     Public,
     /// Fetching a file needs a signed URL, or an API key that can read the vault
@@ -204,12 +204,12 @@ pub(crate) enum AccessWord {
     Private,
 }
 
-impl From<AccessWord> for VaultAccess {
-    fn from(word: AccessWord) -> Self {
-        match word {
-            AccessWord::Public => Self::Public,
-            AccessWord::Key => Self::Key,
-            AccessWord::Private => Self::Private,
+impl From<AccessArg> for VaultAccess {
+    fn from(arg: AccessArg) -> Self {
+        match arg {
+            AccessArg::Public => Self::Public,
+            AccessArg::Key => Self::Key,
+            AccessArg::Private => Self::Private,
         }
     }
 }

@@ -23,7 +23,7 @@ pub(crate) enum WebhooksCommand {
         /// URL that receives events as POST requests
         url: String,
         #[command(flatten)]
-        wanted: WantedArgs,
+        wanted: EventFilterArgs,
     },
     /// Show a webhook's settings and delivery status
     #[command(after_long_help = examples(&["wcdn webhooks show cms"]))]
@@ -46,7 +46,7 @@ pub(crate) enum WebhooksCommand {
         #[arg(long, value_name = "URL")]
         url: Option<String>,
         #[command(flatten)]
-        wanted: WantedArgs,
+        wanted: EventFilterArgs,
         /// Remove the --event filter, so that all event types are sent
         #[arg(long, conflicts_with = "events")]
         any_event: bool,
@@ -90,7 +90,7 @@ pub(crate) enum WebhooksCommand {
         webhook: String,
         /// List only deliveries in this state
         #[arg(long, value_enum)]
-        state: Option<StateWord>,
+        state: Option<DeliveryStateArg>,
         /// Maximum number of deliveries to list
         #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1_000))]
         limit: u32,
@@ -117,7 +117,7 @@ pub(crate) enum WebhooksCommand {
 
 /// Event filters of a webhook.
 #[derive(Debug, ClapArgs)]
-pub(crate) struct WantedArgs {
+pub(crate) struct EventFilterArgs {
     /// Send only this event type, such as file.certified, or a group, such as "file.*"; can be repeated [default: all
     /// events]
     #[arg(long = "event", value_name = "EVENT")]
@@ -127,9 +127,9 @@ pub(crate) struct WantedArgs {
     pub(crate) vaults: Vec<String>,
 }
 
-/// How far a message is.
+/// State of a webhook delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum StateWord {
+pub(crate) enum DeliveryStateArg {
     /// The delivery is queued for its first attempt or for a retry
     Waiting,
     /// The receiving server accepted the delivery

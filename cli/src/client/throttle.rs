@@ -11,7 +11,7 @@ const MAX_WAIT: Duration = Duration::from_secs(300);
 const MIN_DELAY: Duration = Duration::from_millis(20);
 
 /// Shortest delay that the user is notified of.
-const NOTICEABLE: Duration = Duration::from_secs(5);
+const NOTICE_THRESHOLD: Duration = Duration::from_secs(5);
 
 /// The retries of one request. A rate-limited request has changed nothing, so any request can be retried.
 #[derive(Debug, Default)]
@@ -23,14 +23,15 @@ impl Throttle {
     /// Returns the delay before the retry; `None` for other failures, and once [`MAX_WAIT`] is used up.
     pub(crate) fn delay(&mut self, failure: &Failure) -> Option<Duration> {
         static NOTICE: Once = Once::new();
-        let wanted = failure.retry_after().filter(|_| failure.is_refused_for("RATE_LIMITED"))?;
+        let retry_after =
+            failure.retry_after().filter(|_| failure.is_refused_for("RATE_LIMITED"))?;
         // With jitter, parallel requests take turns instead of the same one losing every time.
-        let delay = wanted.saturating_add(MIN_DELAY.mul_f64(rand::random_range(1.0..3.0)));
+        let delay = retry_after.saturating_add(MIN_DELAY.mul_f64(rand::random_range(1.0..3.0)));
         self.waited = self.waited.saturating_add(delay);
         if self.waited > MAX_WAIT {
             return None;
         }
-        if delay >= NOTICEABLE {
+        if delay >= NOTICE_THRESHOLD {
             NOTICE.call_once(|| complain("the API key reached its rate limit; waiting to retry"));
         }
         Some(delay)

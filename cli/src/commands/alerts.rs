@@ -12,7 +12,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use self::save_mode::SaveMode;
 use crate::{
-    args::{AlertsArgs, AlertsCommand, SeverityWord},
+    args::{AlertsArgs, AlertsCommand, SeverityArg},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -80,13 +80,13 @@ pub(super) async fn run(
             let (rule, subject) = (rule.unwrap_or_default(), subject.unwrap_or_default());
             let request = CreateSilenceRequest { rule, subject, until_ms, reason };
             let rpc = async |admin: &mut Admin, request| admin.alerts.create_silence(request).await;
-            let told = client.call(SILENCE, request, rpc).await?;
-            print_silences(output, vec![client.present(SILENCE, told.silence, "no silence")?])
+            let response = client.call(SILENCE, request, rpc).await?;
+            print_silences(output, vec![client.present(SILENCE, response.silence, "no silence")?])
         }
         Some(C::Silences) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.list_silences(request).await;
-            let told = client.call("the silence list", ListSilencesRequest {}, rpc).await?;
-            print_silences(output, told.silences)
+            let response = client.call("the silence list", ListSilencesRequest {}, rpc).await?;
+            print_silences(output, response.silences)
         }
         Some(C::Unsilence { id }) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_silence(request).await;
@@ -100,13 +100,13 @@ pub(super) async fn run(
 async fn list(
     client: &mut Client,
     output: &Output,
-    ended: bool,
+    include_resolved: bool,
     limit: u32,
 ) -> Result<Outcome, Failure> {
     let (mut alerts, mut page_token) = (Vec::new(), String::new());
     // A page is also limited in bytes, so it can be shorter than requested.
     while let Ok(page_size @ 1..) = u32::try_from((limit as usize).saturating_sub(alerts.len())) {
-        let request = ListAlertsRequest { ended, page_size, page_token };
+        let request = ListAlertsRequest { ended: include_resolved, page_size, page_token };
         let rpc = async |admin: &mut Admin, request| admin.alerts.list_alerts(request).await;
         let page = client.call("the alert list", request, rpc).await?;
         alerts.extend(page.alerts.into_iter().map(AlertDocument::from));
@@ -121,23 +121,23 @@ async fn list(
     }
     let mut table = Table::new(["SEVERITY", "STARTED", "RESOLVED", "RULE", "NOTIFIED", "SUMMARY"]);
     for alert in &alerts {
-        let told = match alert.told.join(" ") {
+        let notified = match alert.told.join(" ") {
             _ if alert.silenced => "silenced".to_owned(),
-            told if told.is_empty() => NOTHING.to_owned(),
-            told => told,
+            notified if notified.is_empty() => NOTHING.to_owned(),
+            notified => notified,
         };
         table.row([
             alert.severity(),
             alert.began_at.as_deref().unwrap_or(NOTHING).into(),
             alert.ended_at.as_deref().unwrap_or(NOTHING).into(),
             (&alert.rule).into(),
-            told.into(),
+            notified.into(),
             (&alert.summary).into(),
         ]);
     }
     output.table(&table)?;
     if alerts.is_empty() {
-        output.remark(if ended { "no alerts found" } else { "no alerts are firing" })?;
+        output.remark(if include_resolved { "no alerts found" } else { "no alerts are firing" })?;
     }
     Ok(Outcome::Done)
 }
@@ -207,12 +207,12 @@ impl From<Silence> for SilenceDocument {
     }
 }
 
-impl From<SeverityWord> for Severity {
-    fn from(word: SeverityWord) -> Self {
-        match word {
-            SeverityWord::Notice => Self::Notice,
-            SeverityWord::Warning => Self::Warning,
-            SeverityWord::Critical => Self::Critical,
+impl From<SeverityArg> for Severity {
+    fn from(arg: SeverityArg) -> Self {
+        match arg {
+            SeverityArg::Notice => Self::Notice,
+            SeverityArg::Warning => Self::Warning,
+            SeverityArg::Critical => Self::Critical,
         }
     }
 }

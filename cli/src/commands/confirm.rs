@@ -7,8 +7,8 @@ use crate::{failure::Failure, text::plain};
 /// Prompts for confirmation on a terminal. Succeeds without a prompt when not interactive.
 ///
 /// # Errors
-/// [`Failure::Declined`] with the message `otherwise` if the user declines.
-pub(super) fn confirm(question: &str, otherwise: &str) -> Result<(), Failure> {
+/// [`Failure::Declined`] with `decline_message` if the user declines.
+pub(super) fn confirm(question: &str, decline_message: &str) -> Result<(), Failure> {
     let (stdin, mut stderr) = (io::stdin(), io::stderr());
     if !stdin.is_terminal() || !stderr.is_terminal() {
         return Ok(());
@@ -19,6 +19,6 @@ pub(super) fn confirm(question: &str, otherwise: &str) -> Result<(), Failure> {
     stdin.read_line(&mut answer)?;
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => Ok(()),
-        _ => Err(Failure::Declined { told: otherwise.to_owned() }),
+        _ => Err(Failure::Declined { told: decline_message.to_owned() }),
     }
 }

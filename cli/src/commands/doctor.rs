@@ -47,10 +47,11 @@ pub(super) async fn run(
     if let Some(vault) = args.upload {
         checks.push(upload::check(client, vault, args.timeout).await);
     }
-    let with = |status| checks.iter().filter(|check| check.status() == status).count();
-    let (passed, warnings) = (with(CheckStatus::Pass), with(CheckStatus::Warn));
+    let count_with_status = |status| checks.iter().filter(|check| check.status() == status).count();
+    let (passed, warnings) =
+        (count_with_status(CheckStatus::Pass), count_with_status(CheckStatus::Warn));
     let failed = checks.len() - passed - warnings;
-    let of = checks.len();
+    let total = checks.len();
     checks.retain(|check| !output.is_quiet() || check.status() != CheckStatus::Pass);
     if output.is_json() {
         output
@@ -63,7 +64,7 @@ pub(super) async fn run(
     }
     match failed {
         0 => Ok(Outcome::Done),
-        _ => Err(Failure::NotAll { failed, of, what: "checks failed" }),
+        _ => Err(Failure::NotAll { failed, of: total, what: "checks failed" }),
     }
 }
 

@@ -35,30 +35,30 @@ pub(super) async fn run(
     args: DownloadArgs,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
-    let told = client.call(FILE, GetFileRequest { file: args.file }, rpc).await?;
-    let file = client.present(FILE, told.file, "no file")?;
-    let wanted =
+    let response = client.call(FILE, GetFileRequest { file: args.file }, rpc).await?;
+    let file = client.present(FILE, response.file, "no file")?;
+    let range =
         args.range.map_or(DownloadRange::All, |(from, to)| DownloadRange::Part { from, to });
     if args.output.as_deref().is_some_and(|path| path.as_os_str() == "-") {
         let mut fetcher = Fetcher::new(env::temp_dir(), SigningScope::File);
-        fetcher.fetch(client, &file, wanted, output::data()).await?;
+        fetcher.fetch(client, &file, range, output::data()).await?;
         return Ok(Outcome::Done);
     }
     let path = destination(args.output, &file.name)?;
-    let part = files::with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
+    let partial_path = files::with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
     let mut fetcher =
         Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)), SigningScope::File);
-    let bytes = write(&mut fetcher, client, &file, wanted, &part).await;
+    let bytes = write(&mut fetcher, client, &file, range, &partial_path).await;
     let unwritable = |cause| FetchError::Unwritable { path: path.clone(), cause };
-    let done = bytes.and_then(|bytes| {
-        fs::rename(&part, &path).map_err(unwritable)?;
+    let result = bytes.and_then(|bytes| {
+        fs::rename(&partial_path, &path).map_err(unwritable)?;
         Ok(bytes)
     });
-    let bytes = match done {
+    let bytes = match result {
         Ok(bytes) => bytes,
         Err(failure) => {
             // A partial download could be mistaken for the file.
-            drop(fs::remove_file(&part));
+            drop(fs::remove_file(&partial_path));
             return Err(failure);
         }
     };
@@ -85,23 +85,23 @@ fn destination(output: Option<PathBuf>, name: &str) -> Result<PathBuf, FetchErro
     };
     let path = folder.join(Path::new(name).file_name().unwrap_or("download".as_ref()));
     // The uploader chose this name, so it must not overwrite a local file.
-    if path.symlink_metadata().is_ok() { Err(FetchError::Taken { path }) } else { Ok(path) }
+    if path.symlink_metadata().is_ok() { Err(FetchError::AlreadyExists { path }) } else { Ok(path) }
 }
 
 async fn write(
     fetcher: &mut Fetcher,
     client: &mut Client,
     file: &File,
-    wanted: DownloadRange,
+    range: DownloadRange,
     path: &Path,
 ) -> Result<u64, Failure> {
     let unwritable = |cause| FetchError::Unwritable { path: path.to_owned(), cause };
-    let into = OpenOptions::new().write(true).create_new(true).open(path).map_err(unwritable)?;
-    let into =
-        fetcher.fetch(client, file, wanted, into).await.map_err(|failure| match failure {
+    let writer = OpenOptions::new().write(true).create_new(true).open(path).map_err(unwritable)?;
+    let writer =
+        fetcher.fetch(client, file, range, writer).await.map_err(|failure| match failure {
             Failure::Output(cause) => unwritable(cause).into(),
             failure => failure,
         })?;
-    into.sync_all().map_err(unwritable)?;
-    Ok(into.metadata().map_err(unwritable)?.len())
+    writer.sync_all().map_err(unwritable)?;
+    Ok(writer.metadata().map_err(unwritable)?.len())
 }

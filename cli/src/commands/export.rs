@@ -45,32 +45,32 @@ pub(super) async fn run(
     args: ExportArgs,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
-    let told = client.call(VAULT, GetVaultRequest { vault: args.vault }, rpc).await?;
-    let vault = client.present(VAULT, told.vault, "no vault")?;
+    let response = client.call(VAULT, GetVaultRequest { vault: args.vault }, rpc).await?;
+    let vault = client.present(VAULT, response.vault, "no vault")?;
     let open = |path: &Path| Folder::open(path).map_err(|failure| failure.at(path));
     let mut folder = args.to.as_deref().map(open).transpose()?;
-    let mut list = match (&args.list, &folder) {
+    let mut manifest = match (&args.list, &folder) {
         (None, Some(_)) => None,
         (None, None) => Some(ManifestWriter::create(None, output.is_json())?),
         (Some(path), _) => {
-            let begun = ManifestWriter::create(Some(path.as_path()), output.is_json());
-            Some(begun.map_err(|cause| Failure::from(cause).at(path))?)
+            let writer = ManifestWriter::create(Some(path.as_path()), output.is_json());
+            Some(writer.map_err(|cause| Failure::from(cause).at(path))?)
         }
     };
     let progress = Progress::new(output.is_quiet());
-    let exporting = export(client, &vault, &mut list, &mut folder, &progress);
-    let done = tokio::select! {
-        done = exporting => Some(done),
+    let exporting = export(client, &vault, &mut manifest, &mut folder, &progress);
+    let result = tokio::select! {
+        result = exporting => Some(result),
         signal = tokio::signal::ctrl_c() => signal.map(|()| None)?,
     };
     progress.clear();
-    let Some(done) = done else {
+    let Some(result) = result else {
         complain("interrupted; run the same command again to resume");
         return Ok(Outcome::Interrupted);
     };
-    let ExportCounts { files, failed } = done?;
-    if let Some(list) = list {
-        list.finish()?;
+    let ExportCounts { files, failed } = result?;
+    if let Some(manifest) = manifest {
+        manifest.finish()?;
     }
     if failed > 0 {
         return Err(Failure::NotAll { failed, of: files, what: "files could not be downloaded" });
@@ -85,23 +85,23 @@ pub(super) async fn run(
 async fn export(
     client: &mut Client,
     vault: &Vault,
-    list: &mut Option<ManifestWriter>,
+    manifest: &mut Option<ManifestWriter>,
     folder: &mut Option<Folder>,
     progress: &Progress,
 ) -> Result<ExportCounts, Failure> {
-    let (mut done, mut page_token) = (ExportCounts::default(), String::new());
+    let (mut counts, mut page_token) = (ExportCounts::default(), String::new());
     loop {
-        let question = ListFilesRequest {
+        let req = ListFilesRequest {
             page_size: PAGE_SIZE,
             page_token,
             vault: vault.id.clone(),
             ..ListFilesRequest::default()
         };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-        let page = client.call(FILES, question, rpc).await?;
+        let page = client.call(FILES, req, rpc).await?;
         for file in page.files {
-            if let Some(list) = list
-                && let Err(failure) = add_versions(client, list, &file).await
+            if let Some(manifest) = manifest
+                && let Err(failure) = add_versions(client, manifest, &file).await
             {
                 // The file was deleted after it was listed.
                 if failure.is_refused_for("FILE_UNKNOWN") {
@@ -118,14 +118,18 @@ async fn export(
                 }
                 progress.clear();
                 complain(&format!("{}: {}", file.name, failure.line()));
-                done.failed += 1;
+                counts.failed += 1;
             }
-            done.files += 1;
-            progress.changed(&format!("exported {} of {}", done.files, count(vault.files, "file")));
+            counts.files += 1;
+            progress.changed(&format!(
+                "exported {} of {}",
+                counts.files,
+                count(vault.files, "file")
+            ));
         }
         page_token = page.next_page_token;
         if page_token.is_empty() {
-            return Ok(done);
+            return Ok(counts);
         }
     }
 }
@@ -134,7 +138,7 @@ async fn export(
 /// current version.
 async fn add_versions(
     client: &mut Client,
-    list: &mut ManifestWriter,
+    manifest: &mut ManifestWriter,
     file: &File,
 ) -> Result<(), Failure> {
     let mut versions = match (&file.current, file.versions) {
@@ -144,7 +148,7 @@ async fn add_versions(
     let current = file.current.as_ref().map(|current| current.number);
     versions.sort_by_key(|version| (Some(version.number) == current, version.number));
     for version in &versions {
-        list.add(file, version)?;
+        manifest.add(file, version)?;
     }
     Ok(())
 }

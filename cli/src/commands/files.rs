@@ -50,20 +50,20 @@ pub(super) async fn run(
             Ok(print::versions(output, &file, versions)?)
         }
         C::Use { file, version, wait } => {
-            let question = UseVersionRequest { file, number: version };
+            let req = UseVersionRequest { file, number: version };
             let rpc = async |admin: &mut Admin, request| admin.files.use_version(request).await;
-            let told = client.call(FILE, question, rpc).await?;
-            report_update(client, output, told.file, told.change, &wait).await
+            let response = client.call(FILE, req, rpc).await?;
+            report_update(client, output, response.file, response.change, &wait).await
         }
         C::Mv { file, to: Destination { vault, name }, wait } => {
             let vault = Some(vault);
-            let question = UpdateFileRequest { file, name, vault, ..UpdateFileRequest::default() };
-            let told = update(client, question).await?;
-            report_update(client, output, told.file, told.change, &wait).await
+            let req = UpdateFileRequest { file, name, vault, ..UpdateFileRequest::default() };
+            let response = update(client, req).await?;
+            report_update(client, output, response.file, response.change, &wait).await
         }
         C::Tag { file, add, remove } => {
-            let told = tag(client, file, &add, &remove).await?;
-            let file = client.present(FILE, told.file, "no file")?;
+            let response = tag(client, file, &add, &remove).await?;
+            let file = client.present(FILE, response.file, "no file")?;
             let extras = extras(client, output, &file).await;
             print::file_details(output, file, None, &extras)?;
             Ok(Outcome::Done)
@@ -80,12 +80,12 @@ async fn list(
     output: &Output,
     args: FilesListArgs,
 ) -> Result<Outcome, Failure> {
-    let most = args.limit.map_or(usize::MAX, |limit| limit as usize);
+    let max_files = args.limit.map_or(usize::MAX, |limit| limit as usize);
     let (mut files, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
-        let left = u32::try_from(most.saturating_sub(files.len())).unwrap_or(PAGE_SIZE);
-        let question = ListFilesRequest {
-            page_size: left.min(PAGE_SIZE),
+        let remaining = u32::try_from(max_files.saturating_sub(files.len())).unwrap_or(PAGE_SIZE);
+        let req = ListFilesRequest {
+            page_size: remaining.min(PAGE_SIZE),
             page_token,
             vault: args.vault.clone().unwrap_or_default(),
             prefix: args.prefix.clone().unwrap_or_default(),
@@ -96,10 +96,10 @@ async fn list(
             ids: Vec::new(),
         };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-        let page = client.call(LIST, question, rpc).await?;
+        let page = client.call(LIST, req, rpc).await?;
         files.extend(page.files);
         page_token = page.next_page_token;
-        if page_token.is_empty() || files.len() >= most {
+        if page_token.is_empty() || files.len() >= max_files {
             return Ok(print::list(output, files, !page_token.is_empty())?);
         }
     }
@@ -108,18 +108,17 @@ async fn list(
 
 async fn get(client: &mut Client, file: String) -> Result<File, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
-    let told = client.call(FILE, GetFileRequest { file }, rpc).await?;
-    client.present(FILE, told.file, "no file")
+    let response = client.call(FILE, GetFileRequest { file }, rpc).await?;
+    client.present(FILE, response.file, "no file")
 }
 
 pub(super) async fn versions(client: &mut Client, file: &str) -> Result<Vec<Version>, Failure> {
     const CALL_LABEL: &str = "the list of versions";
     let (mut versions, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
-        let question =
-            ListVersionsRequest { file: file.to_owned(), page_size: PAGE_SIZE, page_token };
+        let req = ListVersionsRequest { file: file.to_owned(), page_size: PAGE_SIZE, page_token };
         let rpc = async |admin: &mut Admin, request| admin.files.list_versions(request).await;
-        let page = client.call(CALL_LABEL, question, rpc).await?;
+        let page = client.call(CALL_LABEL, req, rpc).await?;
         versions.extend(page.versions);
         if page.next_page_token.is_empty() {
             return Ok(versions);
@@ -131,10 +130,10 @@ pub(super) async fn versions(client: &mut Client, file: &str) -> Result<Vec<Vers
 
 async fn update(
     client: &mut Client,
-    question: UpdateFileRequest,
+    req: UpdateFileRequest,
 ) -> Result<UpdateFileResponse, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.update_file(request).await;
-    client.call(FILE, question, rpc).await
+    client.call(FILE, req, rpc).await
 }
 
 /// Signs a URL and checks for a block, but only if the output has a place for them.
@@ -168,7 +167,7 @@ async fn tag(
     add: &[String],
     remove: &[String],
 ) -> Result<UpdateFileResponse, Failure> {
-    let mut tries = MAX_ATTEMPTS;
+    let mut attempts_left = MAX_ATTEMPTS;
     loop {
         let File { id, revision, mut tags, .. } = get(client, file.clone()).await?;
         tags.retain(|tag| !remove.contains(tag));
@@ -177,15 +176,15 @@ async fn tag(
                 tags.push(tag.clone());
             }
         }
-        let question = UpdateFileRequest {
+        let request = UpdateFileRequest {
             file: id,
             revision,
             tags: Some(Tags { tags }),
             ..UpdateFileRequest::default()
         };
-        match update(client, question).await {
-            Err(failure) if tries > 1 && failure.is_conflict() => tries -= 1,
-            done => return done,
+        match update(client, request).await {
+            Err(failure) if attempts_left > 1 && failure.is_conflict() => attempts_left -= 1,
+            result => return result,
         }
     }
 }

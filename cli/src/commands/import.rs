@@ -10,7 +10,7 @@ mod table;
 
 use self::listed::ListImport;
 use crate::{
-    args::{AccountArgs, MoveInArgs, MoveInCommand},
+    args::{ImportAccountArgs, ImportCommand, ImportFilesArgs},
     client::Client,
     failure::Failure,
     list::InvalidList,
@@ -20,18 +20,18 @@ use crate::{
 
 /// A parsed import command.
 pub(super) enum ImportAction {
-    Account(AccountArgs),
-    Listed(ListImport),
+    Account(ImportAccountArgs),
+    List(ListImport),
     Stop(String),
 }
 
 impl ImportAction {
     /// Parses the arguments, and reads the file list if the command has one.
-    pub(super) fn read(args: MoveInArgs) -> Result<Self, InvalidList> {
+    pub(super) fn read(args: ImportFilesArgs) -> Result<Self, InvalidList> {
         Ok(match args.command {
-            MoveInCommand::Tusky(args) => Self::Account(args),
-            MoveInCommand::List(args) => Self::Listed(ListImport::read(args)?),
-            MoveInCommand::Stop { import } => Self::Stop(import),
+            ImportCommand::Tusky(args) => Self::Account(args),
+            ImportCommand::List(args) => Self::List(ListImport::read(args)?),
+            ImportCommand::Stop { import } => Self::Stop(import),
         })
     }
 
@@ -42,7 +42,7 @@ impl ImportAction {
     ) -> Result<Outcome, Failure> {
         match self {
             Self::Account(args) => account::import(client, output, args).await,
-            Self::Listed(listed) => listed.execute(client, output).await,
+            Self::List(listed) => listed.execute(client, output).await,
             Self::Stop(import) => account::stop(client, output, import).await,
         }
     }

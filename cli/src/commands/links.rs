@@ -14,7 +14,7 @@ use wcdn_proto::{
 
 use super::{files::signed, propagation};
 use crate::{
-    args::{LinkArgs, Linked, LinksArgs, LinksCommand, WaitArgs},
+    args::{LinkArgs, LinkTarget, LinksArgs, LinksCommand, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -52,25 +52,26 @@ pub(super) async fn create(
     output: &Output,
     args: LinkArgs,
 ) -> Result<Outcome, Failure> {
-    let LinkArgs { to, span, until, region, network, head_only } = args;
-    let after = |span: Span| Moment::now().unix_ms().saturating_add(text::millis(span.duration()));
+    let LinkArgs { to: target, span, until, region, network, head_only } = args;
+    let expiry_after =
+        |span: Span| Moment::now().unix_ms().saturating_add(text::millis(span.duration()));
     let request = CreateLinkRequest {
-        vault: to.vault.clone(),
-        path: to.path.clone(),
-        until_ms: until.map(Moment::unix_ms).or(span.map(after)).unwrap_or(0),
+        vault: target.vault.clone(),
+        path: target.path.clone(),
+        until_ms: until.map(Moment::unix_ms).or(span.map(expiry_after)).unwrap_or(0),
         network: network.unwrap_or_default(),
         head_only,
     };
     let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
     let link = client.call(LINK, request, rpc).await?;
-    if is_target_missing(client, &to).await {
-        let Linked { vault, path } = &to;
+    if is_target_missing(client, &target).await {
+        let LinkTarget { vault, path } = &target;
         complain(&format!(
             "warning: {vault}/{path} does not exist yet; the signed URL will work once it is uploaded"
         ));
     }
-    if !output.is_json() && !output.is_quiet() && is_public(client, &to.vault).await {
-        let vault = text::quoted(&to.vault);
+    if !output.is_json() && !output.is_quiet() && is_public(client, &target.vault).await {
+        let vault = text::quoted(&target.vault);
         complain(&format!(
             "warning: vault {vault} is public, so edges ignore this URL's expiry and restrictions; to enforce them, \
              run `wcdn vaults update {vault} --access private`"
@@ -86,21 +87,18 @@ async fn is_public(client: &mut Client, vault: &str) -> bool {
 
 /// Returns whether the target file or folder does not exist. Other errors are ignored, because the URL is already
 /// created.
-async fn is_target_missing(client: &mut Client, to: &Linked) -> bool {
+async fn is_target_missing(client: &mut Client, target: &LinkTarget) -> bool {
     const CALL_LABEL: &str = "the signed URL's target";
-    let Linked { vault, path } = to.clone();
-    if to.is_folder() {
-        let question =
+    let LinkTarget { vault, path } = target.clone();
+    if target.is_folder() {
+        let req =
             ListFilesRequest { vault, prefix: path, page_size: 1, ..ListFilesRequest::default() };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-        return client
-            .call(CALL_LABEL, question, rpc)
-            .await
-            .is_ok_and(|page| page.files.is_empty());
+        return client.call(CALL_LABEL, req, rpc).await.is_ok_and(|page| page.files.is_empty());
     }
-    let question = GetFileRequest { file: format!("{vault}/{path}") };
+    let req = GetFileRequest { file: format!("{vault}/{path}") };
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
-    client.call(CALL_LABEL, question, rpc).await.is_err_and(|failure| failure.is_unknown())
+    client.call(CALL_LABEL, req, rpc).await.is_err_and(|failure| failure.is_unknown())
 }
 
 fn print(
@@ -112,10 +110,11 @@ fn print(
     let until = text::time(link.until_ms);
     if let Some(region) = region {
         let Some(url) = urls.get(region.as_str()) else {
-            let known: Vec<&str> = urls.keys().map(String::as_str).collect();
-            let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-            let told = format!("no edge is known in region {region}; available regions: {known}");
-            return Err(Failure::Declined { told });
+            let regions: Vec<&str> = urls.keys().map(String::as_str).collect();
+            let regions = if regions.is_empty() { "none".to_owned() } else { regions.join(", ") };
+            let message =
+                format!("no edge is known in region {region}; available regions: {regions}");
+            return Err(Failure::Declined { told: message });
         };
         if !output.is_json() {
             output.line(&text::plain(url))?;
@@ -173,21 +172,21 @@ async fn rotate(
         if output.is_quiet() {
             return output.line(&number.to_string());
         }
-        let end = Moment::now().unix_ms().saturating_add(grace_s.saturating_mul(1_000));
-        let former = match text::time(end).filter(|_| grace_s > 0) {
-            Some(end) => format!("existing signed URLs stop working by {end}"),
+        let grace_end = Moment::now().unix_ms().saturating_add(grace_s.saturating_mul(1_000));
+        let old_urls_note = match text::time(grace_end).filter(|_| grace_s > 0) {
+            Some(grace_end) => format!("existing signed URLs stop working by {grace_end}"),
             None => "existing signed URLs are revoked now".to_owned(),
         };
-        output.remark(&format!("vault {vault} now signs URLs with key {number}; {former}"))
+        output.remark(&format!("vault {vault} now signs URLs with key {number}; {old_urls_note}"))
     };
     propagation::report_change(client, output, rotated.change, wait, show).await
 }
 
 async fn secret(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.links.get_link_secret(request).await;
-    let told = client.call(KEY, GetLinkSecretRequest { vault }, rpc).await?;
-    let secret = HEXLOWER.encode(&told.secret);
-    let number = told.number;
+    let response = client.call(KEY, GetLinkSecretRequest { vault }, rpc).await?;
+    let secret = HEXLOWER.encode(&response.secret);
+    let number = response.number;
     if output.is_json() {
         output.document(&SecretDocument { secret, number })?;
         return Ok(Outcome::Done);

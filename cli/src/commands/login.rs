@@ -39,7 +39,7 @@ pub(super) async fn run(
 ) -> Result<Outcome, Failure> {
     let name = flags.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
     let profile = Profile::locate(name, |name| env::var_os(name))?;
-    let ca_file = flags.ca_file.clone().or_else(|| variable("WCDN_CA_FILE").map(PathBuf::from));
+    let ca_file = flags.ca_file.clone().or_else(|| env_var("WCDN_CA_FILE").map(PathBuf::from));
     let ca_file = ca_file.map(|path| path::absolute(&path).unwrap_or(path));
     let (endpoint, link_key) = split_link(&args.url);
     let saved_ca_file = profile.ca_file(&endpoint)?;
@@ -47,8 +47,8 @@ pub(super) async fn run(
         return Ok(Outcome::Interrupted);
     };
 
-    let (trusted, timeout) = (ca_file.clone().or(saved_ca_file), flags.call_timeout.duration());
-    let connection = Connection::new(&endpoint, trusted, key.clone(), timeout)?;
+    let (trusted_ca, timeout) = (ca_file.clone().or(saved_ca_file), flags.call_timeout.duration());
+    let connection = Connection::new(&endpoint, trusted_ca, key.clone(), timeout)?;
     let mut client = Client::connect(connection).await?;
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
     let caller = client.call(LOGIN, GetCallerRequest {}, rpc).await?;
@@ -74,12 +74,12 @@ pub(super) async fn run(
     Ok(Outcome::Done)
 }
 
-fn variable(name: &str) -> Option<String> {
+fn env_var(name: &str) -> Option<String> {
     env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 fn warn_of_override(name: &str, saved: &[u8]) {
-    if variable(name).is_some_and(|value| value.trim().as_bytes() != saved) {
+    if env_var(name).is_some_and(|value| value.trim().as_bytes() != saved) {
         complain(&format!("{name} is set and overrides this login; run `unset {name}`"));
     }
 }
@@ -102,7 +102,7 @@ fn split_link(url: &str) -> (String, Option<String>) {
 ///
 /// Saved keys are never used: they belong to other control planes.
 async fn read_key(link: Option<String>, file: Option<&Path>) -> Result<Option<ApiKey>, Failure> {
-    let key = match (link, file, variable("WCDN_API_KEY")) {
+    let key = match (link, file, env_var("WCDN_API_KEY")) {
         (Some(text), ..) => ApiKey::parse(&text, "the URL".to_owned()),
         (None, Some(path), _) => ApiKey::read(path),
         (None, None, Some(text)) => ApiKey::parse(&text, "WCDN_API_KEY".to_owned()),
@@ -122,9 +122,9 @@ async fn read_key(link: Option<String>, file: Option<&Path>) -> Result<Option<Ap
 async fn prompt() -> io::Result<Option<String>> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let original = tcgetattr(io::stdin())?;
-    let mut silent = original.clone();
-    silent.local_modes.remove(LocalModes::ECHO);
-    tcsetattr(io::stdin(), OptionalActions::Now, &silent)?;
+    let mut no_echo = original.clone();
+    no_echo.local_modes.remove(LocalModes::ECHO);
+    tcsetattr(io::stdin(), OptionalActions::Now, &no_echo)?;
     let line = async {
         write!(io::stderr(), "API key: ")?;
         tokio::select! {

@@ -93,22 +93,22 @@ pub(super) async fn run(
         Some(C::Leave) => leave(client, output, vault).await,
         Some(C::Invite { share, expires, uses }) => {
             let expires_at_ms = expires.map_or(0, Moment::unix_ms);
-            let asked = CreateInvitationRequest {
+            let req = CreateInvitationRequest {
                 vault,
-                role: share.role.map_or(MemberRole::Viewer, |word| word.wire()).into(),
+                role: share.role.map_or(MemberRole::Viewer, |arg| arg.to_wire()).into(),
                 until_ms: share.until.map_or(0, Moment::unix_ms),
                 expires_at_ms,
                 uses,
                 recipient: String::new(),
             };
-            invite(client, output, asked).await
+            invite(client, output, req).await
         }
         Some(C::Invitations) => invitations(client, output, vault).await,
         Some(C::Uninvite { id }) => {
-            let question = DeleteInvitationRequest { vault, invitation: id };
+            let delete_request = DeleteInvitationRequest { vault, invitation: id };
             let rpc =
                 async |admin: &mut Admin, request| admin.members.delete_invitation(request).await;
-            client.call(INVITATION, question, rpc).await?;
+            client.call(INVITATION, delete_request, rpc).await?;
             Ok(Outcome::Done)
         }
     }
@@ -118,24 +118,25 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
     let members = secrets::members(client, vault).await?;
     let keys = encryption::secrets(client, vault, None).await?;
     let sealed_to = keys.secrets.first().map(|latest| &latest.sealed_to);
-    let opens = |member: &Member| sealed_to.map(|all| all.contains(&member.recipient));
+    let can_decrypt = |member: &Member| sealed_to.map(|all| all.contains(&member.recipient));
     if output.is_json() {
         let members = members.into_iter().map(|member| {
-            let opens = opens(&member);
-            MemberDocument::new(member, opens)
+            let can_decrypt = can_decrypt(&member);
+            MemberDocument::new(member, can_decrypt)
         });
         output.document(&Document { members: members.collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["KEY", "ID", "ROLE", "EXPIRES", "CAN DECRYPT", "ADDED BY"]);
     for member in &members {
-        let opens = opens(member).map_or(NOTHING, |opens| if opens { "yes" } else { "no" });
+        let can_decrypt = can_decrypt(member)
+            .map_or(NOTHING, |can_decrypt| if can_decrypt { "yes" } else { "no" });
         table.row([
             (&member.key).into(),
             (&member.key_id).into(),
             role(member.role()).into(),
             format_time(member.until_ms).unwrap_or_else(|| "never".to_owned()).into(),
-            opens.into(),
+            can_decrypt.into(),
             (&member.created_by).into(),
         ]);
     }
@@ -155,8 +156,8 @@ async fn add(
     recipient: Option<String>,
 ) -> Result<Outcome, Failure> {
     let recipient = recipient.map(|text| text.parse::<PublicKey>()).transpose();
-    let recipient = recipient.map_err(|_| EncryptionError::NoPublicKey)?;
-    let before = match share {
+    let recipient = recipient.map_err(|_| EncryptionError::InvalidRecipient)?;
+    let existing = match share {
         ShareArgs { role: Some(_), until: Some(_) } => None,
         // Adding a member again, for example with a new public key, keeps the role and expiry unless they are given.
         _ => {
@@ -165,24 +166,24 @@ async fn add(
         }
     };
     let (role_before, until_before) =
-        before.map_or((MemberRole::Viewer, 0), |member| (member.role(), member.until_ms));
-    let question = SetMemberRequest {
+        existing.map_or((MemberRole::Viewer, 0), |member| (member.role(), member.until_ms));
+    let req = SetMemberRequest {
         vault: vault.clone(),
         key,
-        role: share.role.map_or(role_before, |word| word.wire()).into(),
+        role: share.role.map_or(role_before, |arg| arg.to_wire()).into(),
         until_ms: share.until.map_or(until_before, Moment::unix_ms),
         recipient: recipient.as_ref().map(PublicKey::to_string).unwrap_or_default(),
     };
     let rpc = async |admin: &mut Admin, request| admin.members.set_member(request).await;
-    let told = client.call(MEMBERS, question, rpc).await?;
-    let member = client.present(MEMBERS, told.member, "no member")?;
+    let result = client.call(MEMBERS, req, rpc).await?;
+    let member = client.present(MEMBERS, result.member, "no member")?;
     // Prefer the key that the user typed and verified. The control plane could substitute its own and decrypt the
     // vault.
-    let opens = match recipient.or_else(|| member.recipient.parse().ok()) {
-        Some(known) => secrets::share(client, &vault, &known).await?.then_some(true),
+    let can_decrypt = match recipient.or_else(|| member.recipient.parse().ok()) {
+        Some(public_key) => secrets::share(client, &vault, &public_key).await?.then_some(true),
         None => encryption::secrets(client, &vault, None).await?.encrypted.then_some(false),
     };
-    if opens == Some(false) {
+    if can_decrypt == Some(false) {
         complain(&format!(
             "vault {vault:?} is encrypted, so {} can list its files but not decrypt them; add the member \
              again with --recipient and the public key that `wcdn identity` prints on their computer",
@@ -190,10 +191,11 @@ async fn add(
         ));
     }
     if output.is_json() {
-        output.document(&MemberDocument::new(member, opens))?;
+        output.document(&MemberDocument::new(member, can_decrypt))?;
     } else {
-        let told = format!("shared vault {vault:?} with {} as {}", member.key, role(member.role()));
-        output.remark(&told)?;
+        let result =
+            format!("shared vault {vault:?} with {} as {}", member.key, role(member.role()));
+        output.remark(&result)?;
     }
     Ok(Outcome::Done)
 }
@@ -214,19 +216,19 @@ async fn remove(
     if !encryption::secrets(client, &vault, None).await?.encrypted {
         return Ok(Outcome::Done);
     }
-    let kept = format!(
+    let warning = format!(
         "{key} still has the vault's encryption keys; replace them with `wcdn vaults rotate {vault}`"
     );
     if keep_keys {
-        complain(&kept);
+        complain(&warning);
         return Ok(Outcome::Done);
     }
     let question = format!(
         "{key} still has the vault's encryption keys. This creates new keys for future uploads."
     );
-    match confirm(&question, &kept) {
+    match confirm(&question, &warning) {
         Ok(()) => return secrets::rotate(client, output, &vault, None).await,
-        Err(Failure::Declined { told }) => complain(&told),
+        Err(Failure::Declined { told: message }) => complain(&message),
         Err(failure) => return Err(failure),
     }
     Ok(Outcome::Done)
@@ -247,18 +249,18 @@ async fn leave(client: &mut Client, output: &Output, vault: String) -> Result<Ou
 async fn invite(
     client: &mut Client,
     output: &Output,
-    asked: CreateInvitationRequest,
+    req: CreateInvitationRequest,
 ) -> Result<Outcome, Failure> {
-    let vault = asked.vault.clone();
+    let vault = req.vault.clone();
     // A temporary guest key lets the holder of the code decrypt the vault's keys and seal them to their own identity.
     let keys =
         unlock_with_identity(client, &vault).await?.map(|keys| (keys, PrivateKey::generate()));
     let recipient = keys.as_ref().map(|(_, guest)| guest.public().to_string()).unwrap_or_default();
-    let asked = CreateInvitationRequest { recipient, ..asked };
+    let req = CreateInvitationRequest { recipient, ..req };
     let rpc = async |admin: &mut Admin, request| admin.members.create_invitation(request).await;
-    let made = client.call(INVITATION, asked, rpc).await?;
-    let invitation = client.present(INVITATION, made.invitation, "no invitation")?;
-    let mut code = made.code;
+    let response = client.call(INVITATION, req, rpc).await?;
+    let invitation = client.present(INVITATION, response.invitation, "no invitation")?;
+    let mut code = response.code;
     if let Some((keys, guest)) = keys {
         secrets::seal(client, &vault, &keys, &guest.public()).await?;
         let text = guest.expose();
@@ -282,9 +284,9 @@ async fn invitations(
     vault: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.members.list_invitations(request).await;
-    let told = client.call(INVITATION, ListInvitationsRequest { vault }, rpc).await?;
+    let response = client.call(INVITATION, ListInvitationsRequest { vault }, rpc).await?;
     let invitations: Vec<InvitationDocument> =
-        told.invitations.into_iter().map(InvitationDocument::from).collect();
+        response.invitations.into_iter().map(InvitationDocument::from).collect();
     if output.is_json() {
         output.document(&InvitationsDocument { invitations })?;
         return Ok(Outcome::Done);
@@ -314,14 +316,17 @@ pub(super) async fn join(
         None => (code, None),
         Some((code, guest)) => {
             let guest: Result<PrivateKey, _> = format!("{PRIVATE_KEY_PREFIX}{guest}").parse();
-            (code, Some((guest.map_err(|_| EncryptionError::NoInvitation)?, Identity::open()?)))
+            (
+                code,
+                Some((guest.map_err(|_| EncryptionError::InvalidInvitation)?, Identity::open()?)),
+            )
         }
     };
     let recipient =
         guest.as_ref().map(|(_, identity)| identity.public().to_string()).unwrap_or_default();
-    let question = AcceptInvitationRequest { code: code.to_owned(), recipient };
+    let req = AcceptInvitationRequest { code: code.to_owned(), recipient };
     let rpc = async |admin: &mut Admin, request| admin.members.accept_invitation(request).await;
-    let joined = client.call(INVITATION, question, rpc).await?;
+    let joined = client.call(INVITATION, req, rpc).await?;
     if let Some((guest, identity)) = guest
         && let Some(keys) = unlock_with_key(client, &joined.vault_id, &guest).await?
     {
@@ -351,14 +356,14 @@ fn format_time(unix_ms: u64) -> Option<String> {
 }
 
 impl MemberDocument {
-    fn new(member: Member, opens: Option<bool>) -> Self {
+    fn new(member: Member, can_decrypt: Option<bool>) -> Self {
         Self {
             role: role(member.role()),
             key_id: member.key_id,
             key: member.key,
             until: format_time(member.until_ms),
             recipient: Some(member.recipient).filter(|key| !key.is_empty()),
-            opens,
+            opens: can_decrypt,
             created_at: format_time(member.created_at_ms),
             created_by: member.created_by,
         }

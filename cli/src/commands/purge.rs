@@ -18,7 +18,7 @@ use crate::{
 
 /// A validated purge command.
 pub(super) struct Purge {
-    asked: Asked,
+    change: Asked,
     args: PurgeArgs,
 }
 
@@ -39,7 +39,7 @@ impl Purge {
     /// # Errors
     /// If the IDs are invalid.
     pub(super) fn read(args: PurgeArgs) -> Result<Self, InvalidIds> {
-        Ok(Self { asked: Asked::purge(&args)?, args })
+        Ok(Self { change: Asked::purge(&args)?, args })
     }
 
     /// Prompts for confirmation on a terminal before purging everything.
@@ -65,45 +65,45 @@ impl Purge {
         if self.args.dry_run {
             return self.preview(client, output).await;
         }
-        self.asked.make(client, output, &self.args.wait).await
+        self.change.make(client, output, &self.args.wait).await
     }
 
     async fn preview(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
-        if let Asked::Purge(request) = &self.asked
+        if let Asked::Purge(request) = &self.change
             && (request.files.is_some()
                 || request.ids.iter().any(|id| VaultUrl::parse(id).is_some()))
         {
             return count_files(client, output, request.clone()).await;
         }
-        let ids = self.asked.ids();
-        let named: HashSet<_> =
+        let ids = self.change.ids();
+        let blob_ids: HashSet<_> =
             ids.iter().filter_map(|id| id.parse::<ContentId>().ok()).map(|id| id.blob()).collect();
-        let is_meant = |id: &str| {
-            self.args.all || id.parse::<ContentId>().is_ok_and(|id| named.contains(&id.blob()))
+        let is_targeted = |id: &str| {
+            self.args.all || id.parse::<ContentId>().is_ok_and(|id| blob_ids.contains(&id.blob()))
         };
         let pinned = match pins::all(client, None).await {
-            Ok(pins) => Some(pins.iter().filter(|pin| is_meant(&pin.id)).count()),
+            Ok(pins) => Some(pins.iter().filter(|pin| is_targeted(&pin.id)).count()),
             Err(failure) if failure.is_forbidden() => None,
             Err(failure) => return Err(failure),
         };
-        let what = match self.args.all {
+        let scope = match self.args.all {
             true => "everything".to_owned(),
             false => count(ids.len() as u64, "ID"),
         };
         if let Some(pinned @ 1..) = pinned.filter(|_| !self.args.force) {
             let blobs = count(pinned as u64, "pinned blob");
-            let told = format!(
-                "a purge of {what} would be rejected because it includes {blobs}; add --force to purge pinned \
+            let message = format!(
+                "a purge of {scope} would be rejected because it includes {blobs}; add --force to purge pinned \
                  content"
             );
-            return Err(Failure::Declined { told });
+            return Err(Failure::Declined { told: message });
         }
         if output.is_json() {
             let (dry_run, all) = (true, self.args.all);
             output.document(&Document { dry_run, all, ids: ids.len() as u64, pinned })?;
         } else {
-            let unknown = if pinned.is_none() { ", unless pinned content is included" } else { "" };
-            output.remark(&format!("{what} would be purged from every edge{unknown}"))?;
+            let caveat = if pinned.is_none() { ", unless pinned content is included" } else { "" };
+            output.remark(&format!("{scope} would be purged from every edge{caveat}"))?;
         }
         Ok(Outcome::Done)
     }
@@ -121,9 +121,9 @@ async fn count_files(
     if output.is_json() {
         output.document(&Document { dry_run: true, all: false, ids, pinned: None })?;
     } else {
-        let unknown = if force { "" } else { ", unless pinned content is included" };
+        let caveat = if force { "" } else { ", unless pinned content is included" };
         output
-            .remark(&format!("{} would be purged from every edge{unknown}", count(ids, "blob")))?;
+            .remark(&format!("{} would be purged from every edge{caveat}", count(ids, "blob")))?;
     }
     Ok(Outcome::Done)
 }

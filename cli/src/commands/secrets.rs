@@ -50,11 +50,11 @@ pub(super) async fn create(
     recovery::deliver_code(&recovery, recovery_file)?;
     let request = CreateVaultRequest { encrypted: true, ..request };
     let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
-    let made = client.call(VAULT, request, rpc).await?;
-    let vault = client.present(VAULT, made.vault, "no vault")?;
+    let response = client.call(VAULT, request, rpc).await?;
+    let vault = client.present(VAULT, response.vault, "no vault")?;
     register_identity(client, &vault.id, &identity).await?;
-    let to = BTreeSet::from([identity.public()]);
-    add_key_pair(client, &vault.id, 0, &recovery.public(), to).await?;
+    let recipients = BTreeSet::from([identity.public()]);
+    add_key_pair(client, &vault.id, 0, &recovery.public(), recipients).await?;
     Ok(vault)
 }
 
@@ -67,13 +67,13 @@ pub(super) async fn rotate(
     recovery_file: Option<&Path>,
 ) -> Result<Outcome, Failure> {
     let identity = Identity::open()?;
-    let told = secrets(client, vault, None).await?;
-    if !told.encrypted {
+    let response = secrets(client, vault, None).await?;
+    if !response.encrypted {
         return Err(EncryptionError::NotEncrypted { vault: vault.to_owned() }.into());
     }
-    let (after, recovery) = match told.secrets.first() {
+    let (previous_number, recovery) = match response.secrets.first() {
         Some(latest) => {
-            let unusable = |_| EncryptionError::Unusable { vault: vault.to_owned() };
+            let unusable = |_| EncryptionError::InvalidVaultKey { vault: vault.to_owned() };
             (latest.number, latest.recovery.parse().map_err(unusable)?)
         }
         // Vault creation was interrupted before the first key was added.
@@ -84,32 +84,33 @@ pub(super) async fn rotate(
         }
     };
     let members = register_identity(client, vault, &identity).await?;
-    let mut to: BTreeSet<PublicKey> =
+    let mut recipients: BTreeSet<PublicKey> =
         members.iter().filter_map(|member| member.recipient.parse().ok()).collect();
-    to.insert(identity.public());
-    add_key_pair(client, vault, after, &recovery, to).await?;
-    let (with, without): (Vec<&Member>, Vec<&Member>) =
+    recipients.insert(identity.public());
+    add_key_pair(client, vault, previous_number, &recovery, recipients).await?;
+    let (with_key, without_key): (Vec<&Member>, Vec<&Member>) =
         members.iter().partition(|member| !member.recipient.is_empty());
-    let without: Vec<&str> = without.into_iter().map(|member| member.key.as_str()).collect();
-    if !without.is_empty() {
-        let without = without.join(", ");
+    let without_key: Vec<&str> =
+        without_key.into_iter().map(|member| member.key.as_str()).collect();
+    if !without_key.is_empty() {
+        let without_key = without_key.join(", ");
         complain(&format!(
-            "these members have no public key and cannot decrypt new uploads: {without}"
+            "these members have no public key and cannot decrypt new uploads: {without_key}"
         ));
     }
     if output.is_json() {
-        let holders = with
+        let holders = with_key
             .into_iter()
             .map(|member| HolderDocument { key: &member.key, recipient: &member.recipient });
         let (recovery, sealed_to) = (recovery.as_str(), holders.collect());
         output.document(&RotatedDocument { vault, recovery, sealed_to })?;
         return Ok(Outcome::Done);
     }
-    let sealed = count(with.len() as u64, "member");
+    let sealed = count(with_key.len() as u64, "member");
     output.remark(&format!(
         "rotated the encryption keys of vault {vault:?} and shared them with {sealed}:"
     ))?;
-    for Member { key, recipient, .. } in with {
+    for Member { key, recipient, .. } in with_key {
         output.remark(&format!("{recipient}  {key}"))?;
     }
     output.remark(&format!("{recovery}  (recovery code)"))?;
@@ -125,19 +126,19 @@ pub(super) async fn recover(
     let (identity, code) = (Identity::open()?, recovery::read_code()?);
     let keys = match unlock_with_key(client, vault, &code).await {
         Err(Failure::Secrecy(EncryptionError::Locked { vault, .. })) => {
-            return Err(EncryptionError::WrongCode { vault }.into());
+            return Err(EncryptionError::RecoveryCodeMismatch { vault }.into());
         }
         keys => keys?.ok_or_else(|| EncryptionError::NotEncrypted { vault: vault.to_owned() })?,
     };
     match register_identity(client, vault, &identity).await {
         // A non-owner is already a member, with the public key that an owner or an invitation registered.
         Err(failure) if failure.is_forbidden() => {}
-        introduced => drop(introduced?),
+        registered => drop(registered?),
     }
     match seal(client, vault, &keys, &identity.public()).await {
         Err(failure) if failure.is_forbidden() => {
             let (vault, recipient) = (vault.to_owned(), identity.public().to_string());
-            return Err(EncryptionError::NewIdentity { vault, recipient }.into());
+            return Err(EncryptionError::UnregisteredIdentity { vault, recipient }.into());
         }
         sealed => sealed?,
     }
@@ -150,10 +151,10 @@ pub(super) async fn recover(
 pub(super) async fn share(
     client: &mut Client,
     vault: &str,
-    to: &PublicKey,
+    recipient: &PublicKey,
 ) -> Result<bool, Failure> {
     let Some(keys) = unlock_with_identity(client, vault).await? else { return Ok(false) };
-    seal(client, vault, &keys, to).await?;
+    seal(client, vault, &keys, recipient).await?;
     Ok(true)
 }
 
@@ -162,20 +163,20 @@ pub(super) async fn seal(
     client: &mut Client,
     vault: &str,
     keys: &[VaultKey],
-    to: &PublicKey,
+    recipient: &PublicKey,
 ) -> Result<(), Failure> {
-    let copy = |VaultKey { number, key }: &VaultKey| copy(*number, key, to);
+    let copy = |VaultKey { number, key }: &VaultKey| sealed_copy(*number, key, recipient);
     let copies = keys.iter().map(copy).collect();
-    let question = SealVaultSecretsRequest { vault: vault.to_owned(), copies };
+    let req = SealVaultSecretsRequest { vault: vault.to_owned(), copies };
     let rpc = async |admin: &mut Admin, request| admin.members.seal_vault_secrets(request).await;
-    client.call(KEYS, question, rpc).await.map(drop)
+    client.call(KEYS, req, rpc).await.map(drop)
 }
 
 /// Lists a vault's members.
 pub(super) async fn members(client: &mut Client, vault: &str) -> Result<Vec<Member>, Failure> {
-    let question = ListMembersRequest { vault: vault.to_owned() };
+    let req = ListMembersRequest { vault: vault.to_owned() };
     let rpc = async |admin: &mut Admin, request| admin.members.list_members(request).await;
-    Ok(client.call(MEMBERS, question, rpc).await?.members)
+    Ok(client.call(MEMBERS, req, rpc).await?.members)
 }
 
 /// Registers the user's public key as a member, so that future keys are sealed to it. Returns the updated members.
@@ -190,45 +191,48 @@ async fn register_identity(
         return Ok(members);
     }
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
-    let told = client.call("the API key", GetCallerRequest {}, rpc).await?;
-    let key = client.present("the API key", told.key, "no key")?;
+    let response = client.call("the API key", GetCallerRequest {}, rpc).await?;
+    let key = client.present("the API key", response.key, "no key")?;
     let (role, until_ms) = match members.iter().find(|member| member.key_id == key.id) {
-        Some(known) => (known.role, known.until_ms),
+        Some(existing) => (existing.role, existing.until_ms),
         // No expiry of its own: membership lasts as long as the API key, whose expiry can change.
         None => (MemberRole::Owner.into(), 0),
     };
     let vault = vault.to_owned();
-    let question = SetMemberRequest { vault, key: key.id, role, until_ms, recipient };
+    let req = SetMemberRequest { vault, key: key.id, role, until_ms, recipient };
     let rpc = async |admin: &mut Admin, request| admin.members.set_member(request).await;
-    let told = client.call(MEMBERS, question, rpc).await?;
-    let own = client.present(MEMBERS, told.member, "no member")?;
+    let response = client.call(MEMBERS, req, rpc).await?;
+    let own_member = client.present(MEMBERS, response.member, "no member")?;
     // Replace the old entry: its public key may be compromised.
-    members.retain(|member| member.key_id != own.key_id);
-    members.push(own);
+    members.retain(|member| member.key_id != own_member.key_id);
+    members.push(own_member);
     Ok(members)
 }
 
-/// Adds a new vault key pair, sealed to `to` and to the recovery key.
+/// Adds a new vault key pair, sealed to `recipients` and to the recovery key.
 async fn add_key_pair(
     client: &mut Client,
     vault: &str,
-    after: u32,
+    previous_number: u32,
     recovery: &PublicKey,
-    mut to: BTreeSet<PublicKey>,
+    mut recipients: BTreeSet<PublicKey>,
 ) -> Result<(), Failure> {
     let pair = PrivateKey::generate();
-    to.insert(recovery.clone());
-    let question = AddVaultSecretRequest {
+    recipients.insert(recovery.clone());
+    let req = AddVaultSecretRequest {
         vault: vault.to_owned(),
-        after,
+        after: previous_number,
         recipient: pair.public().to_string(),
         recovery: recovery.to_string(),
-        copies: to.iter().map(|to| copy(after + 1, &pair, to)).collect(),
+        copies: recipients
+            .iter()
+            .map(|recipients| sealed_copy(previous_number + 1, &pair, recipients))
+            .collect(),
     };
     let rpc = async |admin: &mut Admin, request| admin.members.add_vault_secret(request).await;
-    client.call(KEYS, question, rpc).await.map(drop)
+    client.call(KEYS, req, rpc).await.map(drop)
 }
 
-fn copy(number: u32, key: &PrivateKey, to: &PublicKey) -> SealedCopy {
-    SealedCopy { number, recipient: to.to_string(), sealed: to.seal(key).into() }
+fn sealed_copy(number: u32, key: &PrivateKey, recipient: &PublicKey) -> SealedCopy {
+    SealedCopy { number, recipient: recipient.to_string(), sealed: recipient.seal(key).into() }
 }

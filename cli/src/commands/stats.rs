@@ -15,7 +15,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use self::amounts::{describe_change, format_count, hit_rate, percentage, sparkline};
 use crate::{
-    args::{StatsArgs, StatsOfArgs, TopWord},
+    args::{StatsArgs, StatsFilterArgs, TopKindArg},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -42,38 +42,38 @@ pub(super) async fn run(
     if args.live {
         return live::watch(client, output, &args.of).await;
     }
-    let form = tables::ReportFormat::new(output, args.csv);
+    let format = tables::ReportFormat::new(output, args.csv);
     if let Some(month) = args.usage {
-        let question = GetUsageRequest { month, owner: String::new() };
+        let req = GetUsageRequest { month, owner: String::new() };
         let rpc = async |admin: &mut Admin, request| admin.analytics.get_usage(request).await;
-        let usage = client.call(USAGE, question, rpc).await?;
-        tables::usage(output, form, usage)?;
+        let usage = client.call(USAGE, req, rpc).await?;
+        tables::usage(output, format, usage)?;
         return Ok(Outcome::Done);
     }
     let (from_ms, until_ms) = match args.day {
         Some(day_ms) => (day_ms, day_ms.saturating_add(DAY_MS)),
         None => (args.from.map_or(0, Moment::unix_ms), args.until.map_or(0, Moment::unix_ms)),
     };
-    let times = (from_ms, until_ms);
-    if let Some(word) = args.top {
-        let (kind, limit) = (kind(word), args.limit);
-        let top = fetch_top(client, kind, times, &args.of, args.by_bytes, limit).await?;
-        tables::top(output, form, &top)?;
+    let time_range = (from_ms, until_ms);
+    if let Some(arg) = args.top {
+        let (kind, limit) = (top_kind(arg), args.limit);
+        let top = fetch_top(client, kind, time_range, &args.of, args.by_bytes, limit).await?;
+        tables::top(output, format, &top)?;
         return Ok(Outcome::Done);
     }
-    let filter = Some(filter(&args.of));
-    let question = GetTrafficRequest { from_ms, until_ms, step_ms: 0, filter };
+    let filter = Some(traffic_filter(&args.of));
+    let req = GetTrafficRequest { from_ms, until_ms, step_ms: 0, filter };
     let rpc = async |admin: &mut Admin, request| admin.analytics.get_traffic(request).await;
-    let traffic = client.call(TRAFFIC, question, rpc).await?;
-    if form != tables::ReportFormat::People {
-        tables::traffic(output, form, traffic)?;
+    let traffic = client.call(TRAFFIC, req, rpc).await?;
+    if format != tables::ReportFormat::Table {
+        tables::traffic(output, format, traffic)?;
         return Ok(Outcome::Done);
     }
     print_summary(output, &traffic)?;
     if args.day.is_some() {
         for kind in daily_top_kinds(&args.of).iter().copied() {
-            let top = fetch_top(client, kind, times, &args.of, false, DAILY_TOP_LIMIT).await?;
-            tables::top(output, form, &top)?;
+            let top = fetch_top(client, kind, time_range, &args.of, false, DAILY_TOP_LIMIT).await?;
+            tables::top(output, format, &top)?;
         }
     }
     Ok(Outcome::Done)
@@ -83,19 +83,19 @@ async fn fetch_top(
     client: &mut Client,
     kind: TopKind,
     (from_ms, until_ms): (u64, u64),
-    of: &StatsOfArgs,
+    filter_args: &StatsFilterArgs,
     by_bytes: bool,
     limit: u32,
 ) -> Result<Vec<Top>, Failure> {
-    let (kind, filter) = (kind.into(), Some(filter(of)));
-    let question = ListTopRequest { kind, from_ms, until_ms, filter, by_bytes, limit };
+    let (kind, filter) = (kind.into(), Some(traffic_filter(filter_args)));
+    let req = ListTopRequest { kind, from_ms, until_ms, filter, by_bytes, limit };
     let rpc = async |admin: &mut Admin, request| admin.analytics.list_top(request).await;
-    Ok(client.call(TOP, question, rpc).await?.top)
+    Ok(client.call(TOP, req, rpc).await?.top)
 }
 
 /// Returns the top lists that a daily report can show under the given filter.
-fn daily_top_kinds(of: &StatsOfArgs) -> &'static [TopKind] {
-    let StatsOfArgs { region, node, vault, content, key } = of;
+fn daily_top_kinds(filter_args: &StatsFilterArgs) -> &'static [TopKind] {
+    let StatsFilterArgs { region, node, vault, content, key } = filter_args;
     match [region, vault].iter().all(|it| it.is_none()) {
         _ if [node, content, key].iter().any(|it| it.is_some()) => &[],
         true => &[TopKind::Content, TopKind::Vault],
@@ -103,48 +103,49 @@ fn daily_top_kinds(of: &StatsOfArgs) -> &'static [TopKind] {
     }
 }
 
-fn filter(of: &StatsOfArgs) -> TrafficFilter {
-    let StatsOfArgs { region, node, vault, content, key } = of.clone();
+fn traffic_filter(filter_args: &StatsFilterArgs) -> TrafficFilter {
+    let StatsFilterArgs { region, node, vault, content, key } = filter_args.clone();
     let [region, node, vault, content, key] =
         [region, node, vault, content, key].map(Option::unwrap_or_default);
     TrafficFilter { region, node, vault, content, key }
 }
 
-fn kind(word: TopWord) -> TopKind {
-    match word {
-        TopWord::Content => TopKind::Content,
-        TopWord::Name => TopKind::Name,
-        TopWord::Vault => TopKind::Vault,
-        TopWord::Key => TopKind::Key,
-        TopWord::Referrer => TopKind::Referrer,
-        TopWord::Country => TopKind::Country,
-        TopWord::Status => TopKind::Status,
-        TopWord::Region => TopKind::Region,
-        TopWord::Node => TopKind::Node,
+fn top_kind(arg: TopKindArg) -> TopKind {
+    match arg {
+        TopKindArg::Content => TopKind::Content,
+        TopKindArg::Name => TopKind::Name,
+        TopKindArg::Vault => TopKind::Vault,
+        TopKindArg::Key => TopKind::Key,
+        TopKindArg::Referrer => TopKind::Referrer,
+        TopKindArg::Country => TopKind::Country,
+        TopKindArg::Status => TopKind::Status,
+        TopKindArg::Region => TopKind::Region,
+        TopKindArg::Node => TopKind::Node,
     }
 }
 
 /// Prints the human-readable traffic summary.
 fn print_summary(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Failure> {
     let total = traffic.total.unwrap_or_default();
-    let before = traffic.before.unwrap_or_default();
-    output.line(&health(output, &total))?;
+    let previous = traffic.before.unwrap_or_default();
+    output.line(&health_summary(output, &total))?;
     let counts = traffic.points.iter().map(|point| point.figures.unwrap_or_default().requests);
     output.line(&sparkline(&counts.collect::<Vec<_>>(), SPARKLINE_WIDTH))?;
-    for (what, value) in lines(output, &total, &before) {
-        output.line(&format!("{what:<10} {value}"))?;
+    for (label, value) in summary_lines(output, &total, &previous) {
+        output.line(&format!("{label:<10} {value}"))?;
     }
     let from = traffic.points.first().and_then(|point| text::time(point.at_ms));
-    let whole = text::time(traffic.complete_until_ms);
-    let [from, whole] = [from, whole].map(|time| time.unwrap_or_else(|| NOTHING.to_owned()));
-    output.remark(&format!("data since {from}; complete up to {whole}"))?;
+    let complete_until = text::time(traffic.complete_until_ms);
+    let [from, complete_until] =
+        [from, complete_until].map(|time| time.unwrap_or_else(|| NOTHING.to_owned()));
+    output.remark(&format!("data since {from}; complete up to {complete_until}"))?;
     Ok(())
 }
 
 /// Summarizes the success rate and the cache hit rate in one sentence.
-fn health(output: &Output, total: &Figures) -> String {
-    let good = total.requests.saturating_sub(total.server_errors);
-    let Some(good) = percentage(good, total.requests) else {
+fn health_summary(output: &Output, total: &Figures) -> String {
+    let successes = total.requests.saturating_sub(total.server_errors);
+    let Some(successes) = percentage(successes, total.requests) else {
         return output
             .wording("No requests in this period.", "Nobody asked for anything.")
             .to_owned();
@@ -157,22 +158,27 @@ fn health(output: &Output, total: &Figures) -> String {
     });
     let result = output.wording("completed without a server error", "were answered well");
     format!(
-        "{good} of {} requests {result}{}.",
+        "{successes} of {} requests {result}{}.",
         format_count(total.requests),
         hits.unwrap_or_default()
     )
 }
 
-fn lines(output: &Output, total: &Figures, before: &Figures) -> Vec<(&'static str, String)> {
-    let compared =
-        |now, before| describe_change(now, before).map(|it| format!(", {it}")).unwrap_or_default();
+fn summary_lines(
+    output: &Output,
+    total: &Figures,
+    previous: &Figures,
+) -> Vec<(&'static str, String)> {
+    let change_suffix = |now, previous| {
+        describe_change(now, previous).map(|it| format!(", {it}")).unwrap_or_default()
+    };
     let mut lines = vec![
         (
             "requests",
             format!(
                 "{}{}",
                 format_count(total.requests),
-                compared(total.requests, before.requests)
+                change_suffix(total.requests, previous.requests)
             ),
         ),
         (
@@ -180,21 +186,21 @@ fn lines(output: &Output, total: &Figures, before: &Figures) -> Vec<(&'static st
             format!(
                 "{}{}; {} from origins",
                 bytes(total.bytes),
-                compared(total.bytes, before.bytes),
+                change_suffix(total.bytes, previous.bytes),
                 bytes(total.origin_bytes)
             ),
         ),
     ];
     if total.p99_us > 0 {
-        let [half, most, nearly_all] = [total.p50_us, total.p95_us, total.p99_us].map(text::after);
-        let times = format!("half within {half}, 95 % within {most}, 99 % within {nearly_all}");
-        let latency = format!("p50 {half}, p95 {most}, p99 {nearly_all}");
+        let [p50, p95, p99] = [total.p50_us, total.p95_us, total.p99_us].map(text::after);
+        let times = format!("half within {p50}, 95 % within {p95}, 99 % within {p99}");
+        let latency = format!("p50 {p50}, p95 {p95}, p99 {p99}");
         lines.push(output.wording(("latency", latency), ("times", times)));
     }
     let (client, server) = (format_count(total.client_errors), format_count(total.server_errors));
-    let [ours, theirs] =
+    let [server_label, client_label] =
         output.wording(["server errors", "client errors"], ["by edges", "by viewers"]);
-    lines.push(("errors", format!("{client} {theirs} (4xx), {server} {ours} (5xx)")));
+    lines.push(("errors", format!("{client} {client_label} (4xx), {server} {server_label} (5xx)")));
     if total.viewers > 0 {
         lines.push(("viewers", format!("about {}", text::count(total.viewers, "network"))));
     }
@@ -215,7 +221,7 @@ mod tests {
 
     #[test]
     fn health_is_a_sentence_that_never_says_more_than_there_was() {
-        assert_eq!(health(&output(), &Figures::default()), "No requests in this period.");
+        assert_eq!(health_summary(&output(), &Figures::default()), "No requests in this period.");
         let figures = Figures {
             requests: 10_000,
             server_errors: 1,
@@ -226,10 +232,10 @@ mod tests {
         };
         let told =
             "99.9 % of 10,000 requests completed without a server error; cache hit rate 95.0 %.";
-        assert_eq!(health(&output(), &figures), told);
+        assert_eq!(health_summary(&output(), &figures), told);
         let redirects = Figures { requests: 5, ..Figures::default() };
         assert_eq!(
-            health(&output(), &redirects),
+            health_summary(&output(), &redirects),
             "100.0 % of 5 requests completed without a server error."
         );
     }
@@ -238,8 +244,14 @@ mod tests {
     fn of_a_day_no_first_ones_are_asked_for_that_nobody_knows() {
         let of = |region: Option<&str>, node: Option<&str>| {
             let (region, node) = (region.map(str::to_owned), node.map(str::to_owned));
-            daily_top_kinds(&StatsOfArgs { region, node, vault: None, content: None, key: None })
-                .len()
+            daily_top_kinds(&StatsFilterArgs {
+                region,
+                node,
+                vault: None,
+                content: None,
+                key: None,
+            })
+            .len()
         };
         assert_eq!([of(None, None), of(Some("eu"), None), of(None, Some("a"))], [2, 1, 0]);
     }
@@ -247,7 +259,7 @@ mod tests {
     #[test]
     fn what_is_not_known_has_no_line() {
         let names = |figures: &Figures| {
-            let lines = lines(&output(), figures, &Figures::default());
+            let lines = summary_lines(&output(), figures, &Figures::default());
             lines.iter().map(|(name, _)| *name).collect::<Vec<_>>()
         };
         assert_eq!(names(&Figures::default()), ["requests", "bytes", "errors"]);

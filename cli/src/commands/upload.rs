@@ -66,20 +66,20 @@ struct UploadResults {
     /// Failed uploads, each with its file name.
     failed: Vec<(String, Failure)>,
     /// Names of the pages that were not sent because their assets are not live.
-    withheld: Vec<String>,
+    held_pages: Vec<String>,
     /// Present with `--delete`.
     trashed: Option<Vec<StaleFile>>,
     /// IDs of the files that Walrus had before this command.
-    stored_before: HashSet<String>,
+    already_stored: HashSet<String>,
     /// Upload tokens by file ID.
     tokens: HashMap<String, String>,
     terms: Option<UploadTerms>,
     /// The signed URL to offer, if the vault is not public.
-    signed: Option<String>,
+    signed_url: Option<String>,
     /// Bytes of the files that were sent or rejected.
-    passed: u64,
+    processed_bytes: u64,
     /// Whether every upload was attempted.
-    is_sent: bool,
+    all_attempted: bool,
 }
 
 impl Upload {
@@ -88,7 +88,7 @@ impl Upload {
         // The old pages need the old files until the new pages are live.
         args.wait |= args.delete;
         let selection = scan::find(&args)?;
-        let inspection = inspect::inspect(selection.found.values());
+        let inspection = inspect::inspect(selection.files.values());
         Ok(Self { args, selection, inspection })
     }
 
@@ -101,41 +101,42 @@ impl Upload {
         if self.args.dry_run {
             return self.preview(client, output).await;
         }
-        let target = EncryptionKeys::load(client, &self.args).await?;
+        let keys = EncryptionKeys::load(client, &self.args).await?;
         let vault = signed::vault(client, &self.args.vault).await;
         let can_read = !vault.as_ref().is_err_and(Failure::is_forbidden);
         // Only `--delete` requires the vault. Otherwise the upload itself reports the error.
         let vault = if self.args.delete { Some(vault?) } else { vault.ok() };
-        if self.warn(target.is_some(), vault.as_ref()) && !self.args.yes {
+        if self.warn(keys.is_some(), vault.as_ref()) && !self.args.yes {
             confirm(
                 "These files will be public, and cannot be removed from Walrus.",
                 "cancelled; nothing was uploaded",
             )?;
         }
-        let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.found);
+        let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
         let pool = Pool {
             args: &self.args,
-            target: target.as_ref(),
+            keys: keys.as_ref(),
             needs_tokens: !can_read && !self.inspection.pages.is_empty(),
             progress: &progress,
             total: (files.len(), files.values().map(LocalFile::size).sum()),
         };
         let (terms, trashed) = (vault.as_ref().map(terms), self.args.delete.then(Vec::new));
-        let mut done = UploadResults { terms, trashed, ..UploadResults::default() };
+        let mut results = UploadResults { terms, trashed, ..UploadResults::default() };
         let work = Box::pin(async {
-            let ended = self.run(client, pool, &mut done).await;
-            if !output.is_quiet() && done.terms.is_some_and(|it| signed::is_needed(it.access())) {
-                done.files.sort_by(|one, other| one.name.cmp(&other.name));
-                done.signed = Some(signed::url_or_hint(client, &done.files).await);
+            let outcome = self.run(client, pool, &mut results).await;
+            if !output.is_quiet() && results.terms.is_some_and(|it| signed::is_needed(it.access()))
+            {
+                results.files.sort_by(|one, other| one.name.cmp(&other.name));
+                results.signed_url = Some(signed::url_or_hint(client, &results.files).await);
             }
-            ended
+            outcome
         });
-        let ended = tokio::select! {
-            ended = work => ended,
+        let outcome = tokio::select! {
+            outcome = work => outcome,
             _signal = tokio::signal::ctrl_c() => Ok(Outcome::Interrupted),
         };
         progress.clear();
-        self.report(output, done, ended)
+        self.report(output, results, outcome)
     }
 
     async fn preview(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
@@ -179,33 +180,40 @@ impl Upload {
         &self,
         client: &mut Client,
         pool: Pool<'_>,
-        done: &mut UploadResults,
+        results: &mut UploadResults,
     ) -> Result<Outcome, Failure> {
         let Inspection { assets, pages, .. } = &self.inspection;
-        let (progress, mut limit) = (pool.progress, self.args.timeout.duration());
-        pool.send(client, assets, done).await?;
+        let (progress, mut timeout) = (pool.progress, self.args.timeout.duration());
+        pool.send(client, assets, results).await?;
         // No browser loads the files of an encrypted vault.
-        if !pages.is_empty() && !assets.is_empty() && pool.target.is_none() {
-            let began = Instant::now();
-            let may_send = self.hold_pages(client, pool, done).await?;
-            limit = limit.saturating_sub(began.elapsed());
+        if !pages.is_empty() && !assets.is_empty() && pool.keys.is_none() {
+            let started = Instant::now();
+            let may_send = self.hold_pages(client, pool, results).await?;
+            timeout = timeout.saturating_sub(started.elapsed());
             if !may_send {
-                done.withheld = pages.iter().map(|page| page.name.clone()).collect();
+                results.held_pages = pages.iter().map(|page| page.name.clone()).collect();
             }
         }
-        if done.withheld.is_empty() {
-            Pool { needs_tokens: false, ..pool }.send(client, pages, done).await?;
+        if results.held_pages.is_empty() {
+            Pool { needs_tokens: false, ..pool }.send(client, pages, results).await?;
         }
-        done.is_sent = true;
+        results.all_attempted = true;
         if !self.args.wait {
-            return Ok(if done.withheld.is_empty() { Outcome::Done } else { Outcome::Incomplete });
+            return Ok(if results.held_pages.is_empty() {
+                Outcome::Done
+            } else {
+                Outcome::Incomplete
+            });
         }
-        let wait = Wait { tokens: None, progress, limit, stall: Duration::MAX };
-        let is_in_time = wait.run(client, &mut done.files).await?;
-        if !is_in_time || !done.files.iter().all(is_stored) || !done.withheld.is_empty() {
+        let wait = Wait { tokens: None, progress, timeout, stall_timeout: Duration::MAX };
+        let finished_in_time = wait.run(client, &mut results.files).await?;
+        if !finished_in_time
+            || !results.files.iter().all(is_stored)
+            || !results.held_pages.is_empty()
+        {
             return Ok(Outcome::Incomplete);
         }
-        if let Some(trashed) = done.trashed.as_mut().filter(|_| done.failed.is_empty()) {
+        if let Some(trashed) = results.trashed.as_mut().filter(|_| results.failed.is_empty()) {
             let stale = prune::stale(client, &self.args.vault, &self.selection).await?;
             prune::trash(client, &stale, trashed).await?;
         }
@@ -219,29 +227,29 @@ impl Upload {
         &self,
         client: &mut Client,
         pool: Pool<'_>,
-        done: &mut UploadResults,
+        results: &mut UploadResults,
     ) -> Result<bool, Failure> {
-        let is_site = done.terms.is_some_and(|terms| terms.site);
-        if is_site && !done.failed.is_empty() {
+        let is_site = results.terms.is_some_and(|terms| terms.site);
+        if is_site && !results.failed.is_empty() {
             return Ok(false);
         }
         let wait = Wait {
-            tokens: pool.needs_tokens.then_some(&done.tokens),
+            tokens: pool.needs_tokens.then_some(&results.tokens),
             progress: pool.progress,
-            limit: self.args.timeout.duration(),
-            stall: if self.args.wait { Duration::MAX } else { STALL_TIMEOUT },
+            timeout: self.args.timeout.duration(),
+            stall_timeout: if self.args.wait { Duration::MAX } else { STALL_TIMEOUT },
         };
-        let is_settled = match wait.run(client, &mut done.files).await {
+        let is_settled = match wait.run(client, &mut results.files).await {
             Err(failure) if self.args.wait => return Err(failure),
             Err(failure) => {
                 complain(&format!("warning: {}", failure.line()));
                 false
             }
-            Ok(is_in_time) => is_in_time,
+            Ok(finished_in_time) => finished_in_time,
         };
         // An upload token does not report a failed state: the file only leaves the wait without being stored.
-        let has_failed = done.files.iter().any(is_failed) || is_settled && pool.needs_tokens;
-        match done.files.iter().filter(|file| !is_stored(file)).count() {
+        let has_failed = results.files.iter().any(is_failed) || is_settled && pool.needs_tokens;
+        match results.files.iter().filter(|file| !is_stored(file)).count() {
             0 => {}
             _ if is_site && (self.args.wait || has_failed) => return Ok(false),
             missing => complain(&format!(
@@ -258,42 +266,43 @@ impl Upload {
     fn report(
         &self,
         output: &Output,
-        mut done: UploadResults,
-        ended: Result<Outcome, Failure>,
+        mut results: UploadResults,
+        outcome: Result<Outcome, Failure>,
     ) -> Result<Outcome, Failure> {
-        done.files.sort_by(|one, other| one.name.cmp(&other.name));
-        done.failed.sort_by(|one, other| one.0.cmp(&other.0));
-        let is_interrupted = matches!(ended, Ok(Outcome::Interrupted));
-        summary::print_signed_url(output, &done);
-        print::results(output, &done)?;
-        if is_interrupted && !done.is_sent {
+        results.files.sort_by(|one, other| one.name.cmp(&other.name));
+        results.failed.sort_by(|one, other| one.0.cmp(&other.0));
+        let is_interrupted = matches!(outcome, Ok(Outcome::Interrupted));
+        summary::print_signed_url(output, &results);
+        print::results(output, &results)?;
+        if is_interrupted && !results.all_attempted {
             complain("interrupted; run the same command again to resume");
-        } else if ended.is_ok() && (self.args.wait || done.files.iter().any(is_failed)) {
-            report_unstored(&done.files);
+        } else if outcome.is_ok() && (self.args.wait || results.files.iter().any(is_failed)) {
+            report_unstored(&results.files);
         }
-        if !done.withheld.is_empty() {
+        if !results.held_pages.is_empty() {
             complain(&format!(
                 "{} not uploaded, because other files of the website are not live yet; run the same command \
                  again to retry",
-                count(done.withheld.len() as u64, "HTML or rule file")
+                count(results.held_pages.len() as u64, "HTML or rule file")
             ));
         }
-        let is_complete = matches!(ended, Ok(Outcome::Done)) && done.failed.is_empty();
-        if !is_complete && done.trashed.as_ref().is_some_and(Vec::is_empty) {
+        let is_complete = matches!(outcome, Ok(Outcome::Done)) && results.failed.is_empty();
+        if !is_complete && results.trashed.as_ref().is_some_and(Vec::is_empty) {
             complain("--delete moved nothing to the trash, because the command did not complete");
         }
         if !output.is_quiet() {
-            for file in done.trashed.iter().flatten() {
+            for file in results.trashed.iter().flatten() {
                 complain(&format!("moved to the trash: {}", file.name));
             }
-            summary::print(output, &done, self.selection.excluded.len());
+            summary::print(output, &results, self.selection.excluded.len());
         }
-        let (failed, of) = (done.failed.len() + done.withheld.len(), self.selection.found.len());
-        match ended {
-            Ok(_) if !done.failed.is_empty() && (done.is_sent || !is_interrupted) => {
-                Err(Failure::NotAll { failed, of, what: "files were not uploaded" })
+        let (failed, total) =
+            (results.failed.len() + results.held_pages.len(), self.selection.files.len());
+        match outcome {
+            Ok(_) if !results.failed.is_empty() && (results.all_attempted || !is_interrupted) => {
+                Err(Failure::NotAll { failed, of: total, what: "files were not uploaded" })
             }
-            ended => ended,
+            outcome => outcome,
         }
     }
 }
@@ -312,9 +321,9 @@ fn report_unstored(files: &[File]) {
     }
     let settled = files.iter().filter(|file| waiting::is_settled(file)).count();
     if settled < files.len() {
-        let of = count(files.len() as u64, "file");
+        let total = count(files.len() as u64, "file");
         complain(&format!(
-            "{settled} of {of} finished; the rest continue in the background; to check them, run: wcdn files"
+            "{settled} of {total} finished; the rest continue in the background; to check them, run: wcdn files"
         ));
     }
 }

@@ -15,7 +15,7 @@ use wcdn_proto::{
 
 use super::{confirm::confirm, propagation, secrets};
 use crate::{
-    args::{VaultChangeArgs, VaultsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
+    args::{VaultSettingsArgs, VaultsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -86,8 +86,8 @@ pub(super) async fn run(
         None => list(client, output, args.list).await,
         Some(C::List { list: args }) => list(client, output, args).await,
         Some(C::Create { name, owner, encrypted, recovery_file, change }) => {
-            let secrecy = encrypted.then_some(recovery_file);
-            create(client, output, name, owner, secrecy, change).await
+            let encryption = encrypted.then_some(recovery_file);
+            create(client, output, name, owner, encryption, change).await
         }
         Some(C::Rotate { vault, recovery_file }) => {
             secrets::rotate(client, output, &vault, recovery_file.as_deref()).await
@@ -111,15 +111,15 @@ pub(super) async fn run(
                 batch: change.batch,
                 owner,
                 backend: change.backend,
-                access: change.access.map(|word| VaultAccess::from(word).into()),
+                access: change.access.map(|arg| VaultAccess::from(arg).into()),
                 max_age_s: change.max_age.map(seconds),
                 site: change.site,
             };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
-            let told = client.call(VAULT, request, rpc).await?;
-            let vault = client.present(VAULT, told.vault, "no vault")?;
+            let response = client.call(VAULT, request, rpc).await?;
+            let vault = client.present(VAULT, response.vault, "no vault")?;
             let show = |change: Option<&Change>| show(output, vault, change);
-            propagation::report_change(client, output, told.change, &wait, show).await
+            propagation::report_change(client, output, response.change, &wait, show).await
         }
         Some(C::Reserved { owner }) => {
             reserved_names::list(client, output, owner.unwrap_or_default()).await
@@ -166,7 +166,7 @@ async fn fetch_all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vaul
     let (mut vaults, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
         let VaultsListArgs { search, owner, tag } = &args;
-        let question = ListVaultsRequest {
+        let req = ListVaultsRequest {
             page_size: PAGE_SIZE,
             page_token,
             query: search.clone().unwrap_or_default(),
@@ -174,7 +174,7 @@ async fn fetch_all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vaul
             tag: tag.clone().unwrap_or_default(),
         };
         let rpc = async |admin: &mut Admin, request| admin.vaults.list_vaults(request).await;
-        let page = client.call(LIST, question, rpc).await?;
+        let page = client.call(LIST, req, rpc).await?;
         vaults.extend(page.vaults);
         if page.next_page_token.is_empty() {
             return Ok(vaults);
@@ -184,14 +184,14 @@ async fn fetch_all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vaul
     client.present(LIST, None, "no last page")
 }
 
-/// Creates a vault. It is encrypted if `secrecy` is set, whose inner value is the file for the recovery code.
+/// Creates a vault. It is encrypted if `encryption` is set, whose inner value is the file for the recovery code.
 async fn create(
     client: &mut Client,
     output: &Output,
     name: String,
     owner: String,
-    secrecy: Option<Option<PathBuf>>,
-    args: VaultChangeArgs,
+    encryption: Option<Option<PathBuf>>,
+    args: VaultSettingsArgs,
 ) -> Result<Outcome, Failure> {
     let request = CreateVaultRequest {
         name,
@@ -207,12 +207,12 @@ async fn create(
         max_age_s: args.max_age.map_or(0, seconds),
         site: args.site.unwrap_or(false),
     };
-    let vault = match secrecy {
+    let vault = match encryption {
         Some(recovery_file) => secrets::create(client, request, recovery_file.as_deref()).await?,
         None => {
             let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
-            let made = client.call(VAULT, request, rpc).await?;
-            client.present(VAULT, made.vault, "no vault")?
+            let response = client.call(VAULT, request, rpc).await?;
+            client.present(VAULT, response.vault, "no vault")?
         }
     };
     show(output, vault, None)?;
@@ -226,8 +226,8 @@ fn seconds(span: Span) -> u32 {
 
 async fn get(client: &mut Client, vault: String) -> Result<Vault, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
-    let told = client.call(VAULT, GetVaultRequest { vault }, rpc).await?;
-    client.present(VAULT, told.vault, "no vault")
+    let response = client.call(VAULT, GetVaultRequest { vault }, rpc).await?;
+    client.present(VAULT, response.vault, "no vault")
 }
 
 async fn empty(
@@ -239,20 +239,20 @@ async fn empty(
 ) -> Result<Outcome, Failure> {
     let Vault { id, name, files, .. } = get(client, vault).await?;
     if files > 0 && !yes {
-        let all = count(files, "file");
+        let file_count = count(files, "file");
         confirm(
-            &format!("This permanently deletes {all} in vault {name:?}."),
+            &format!("This permanently deletes {file_count} in vault {name:?}."),
             "cancelled; nothing was deleted",
         )?;
     }
     let rpc = async |admin: &mut Admin, request| admin.vaults.empty_vault(request).await;
-    let done = client.call(VAULT, EmptyVaultRequest { vault: id }, rpc).await?;
-    let files = count(done.files, "file");
-    let told = match is_running(&done.changes) {
+    let response = client.call(VAULT, EmptyVaultRequest { vault: id }, rpc).await?;
+    let files = count(response.files, "file");
+    let message = match is_running(&response.changes) {
         true => format!("emptying vault {name:?} in the background: {files} to delete"),
         false => format!("emptied vault {name:?}: {files} deleted"),
     };
-    report_deletion(client, output, &told, done.files, done.changes, wait).await
+    report_deletion(client, output, &message, response.files, response.changes, wait).await
 }
 
 async fn remove(
@@ -266,16 +266,16 @@ async fn remove(
     let Vault { id, name, files, .. } = get(client, vault).await?;
     // The control plane rejects deleting a non-empty vault, unless its files are deleted too.
     if !yes && (files == 0 || with_files) {
-        let all = count(files, "file");
-        let question = format!("This permanently deletes vault {name:?} and its {all}.");
-        confirm(&question, "cancelled; nothing was deleted")?;
+        let file_count = count(files, "file");
+        let prompt = format!("This permanently deletes vault {name:?} and its {file_count}.");
+        confirm(&prompt, "cancelled; nothing was deleted")?;
     }
     let request = DeleteVaultRequest { vault: id, files: with_files };
     let rpc = async |admin: &mut Admin, request| admin.vaults.delete_vault(request).await;
-    let done = client.call(VAULT, request, rpc).await?;
-    let state = if is_running(&done.changes) { "started deleting" } else { "deleted" };
-    let told = format!("{state} vault {name:?} and its {}", count(done.files, "file"));
-    report_deletion(client, output, &told, done.files, done.changes, wait).await
+    let response = client.call(VAULT, request, rpc).await?;
+    let state = if is_running(&response.changes) { "started deleting" } else { "deleted" };
+    let message = format!("{state} vault {name:?} and its {}", count(response.files, "file"));
+    report_deletion(client, output, &message, response.files, response.changes, wait).await
 }
 
 /// Whether the deletion continues in the background.
@@ -288,7 +288,7 @@ fn is_running(changes: &[Change]) -> bool {
 async fn report_deletion(
     client: &mut Client,
     output: &Output,
-    told: &str,
+    message: &str,
     files: u64,
     changes: Vec<Change>,
     wait: &WaitArgs,
@@ -300,7 +300,7 @@ async fn report_deletion(
         return Ok(Outcome::Done);
     }
     if !output.is_json() {
-        output.remark(told)?;
+        output.remark(message)?;
     }
     match last {
         Some(last) => receipt::committed(client, output, last, wait).await,
@@ -321,36 +321,37 @@ fn show(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()
 }
 
 fn print_fields(output: &Output, vault: &VaultDocument) -> io::Result<()> {
-    let most =
-        vault.max_bytes.map_or_else(String::new, |most| format!(" (quota: {})", output.size(most)));
-    let yes = |is| if is { "yes" } else { "no" }.to_owned();
+    let quota = vault
+        .max_bytes
+        .map_or_else(String::new, |quota| format!(" (quota: {})", output.size(quota)));
+    let yes_no = |flag| if flag { "yes" } else { "no" }.to_owned();
     let max_age = match vault.max_age {
         0 => String::new(),
         seconds => Span::secs(seconds.into()).to_string(),
     };
-    for (what, value) in [
+    for (label, value) in [
         ("id", vault.id.clone()),
         ("name", vault.name.clone()),
         ("owner", vault.owner.clone()),
         ("tags", vault.tags.join(", ")),
         ("files", vault.files.to_string()),
-        ("size", format!("{}{most}", output.size(vault.bytes))),
+        ("size", format!("{}{quota}", output.size(vault.bytes))),
         (
             "storage epochs",
             vault.epochs.map_or("server default".to_owned(), |epochs| epochs.to_string()),
         ),
-        ("auto-renew", yes(vault.renew)),
-        ("batching", yes(vault.batch)),
+        ("auto-renew", yes_no(vault.renew)),
+        ("batching", yes_no(vault.batch)),
         ("backend", vault.backend.clone().unwrap_or_else(|| "Walrus publishers".to_owned())),
-        ("encrypted", yes(vault.encrypted)),
+        ("encrypted", yes_no(vault.encrypted)),
         ("access", vault.access.unwrap_or_default().to_owned()),
         ("max age", max_age),
-        ("website", yes(vault.site)),
+        ("website", yes_no(vault.site)),
         ("created", vault.created_at.clone().unwrap_or_default()),
         ("created by", vault.created_by.clone()),
     ] {
         let value = if value.is_empty() { NOTHING } else { &value };
-        output.line(&text::plain(&format!("{what:<15} {value}")))?;
+        output.line(&text::plain(&format!("{label:<15} {value}")))?;
     }
     Ok(())
 }

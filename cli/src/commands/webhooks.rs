@@ -9,7 +9,7 @@ use wcdn_proto::pb::admin::v1::{
 };
 
 use crate::{
-    args::{StateWord, WebhooksArgs, WebhooksCommand},
+    args::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -90,16 +90,25 @@ pub(super) async fn run(
     use WebhooksCommand as C;
     match args.command {
         None => list(client, output).await,
-        Some(C::Create { name, url, wanted }) => {
-            let (events, vaults) = (wanted.events, wanted.vaults);
+        Some(C::Create { name, url, wanted: filters }) => {
+            let (events, vaults) = (filters.events, filters.vaults);
             create(client, output, CreateWebhookRequest { name, url, events, vaults }).await
         }
         Some(C::Show { webhook }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.get_webhook(request).await;
-            let told = client.call(WEBHOOK, GetWebhookRequest { webhook }, rpc).await?;
-            show(output, client.present(WEBHOOK, told.webhook, "no webhook")?)
+            let response = client.call(WEBHOOK, GetWebhookRequest { webhook }, rpc).await?;
+            show(output, client.present(WEBHOOK, response.webhook, "no webhook")?)
         }
-        Some(C::Set { webhook, name, url, wanted, any_event, any_vault, enable, disable }) => {
+        Some(C::Set {
+            webhook,
+            name,
+            url,
+            wanted: filters,
+            any_event,
+            any_vault,
+            enable,
+            disable,
+        }) => {
             let list = |items: Vec<String>, is_any: bool| {
                 (is_any || !items.is_empty()).then_some(WebhookEvents { items })
             };
@@ -107,14 +116,14 @@ pub(super) async fn run(
                 webhook,
                 name,
                 url,
-                events: list(wanted.events, any_event),
-                vaults: list(wanted.vaults, any_vault),
+                events: list(filters.events, any_event),
+                vaults: list(filters.vaults, any_vault),
                 enabled: (enable || disable).then_some(enable),
             };
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.update_webhook(request).await;
-            let told = client.call(WEBHOOK, request, rpc).await?;
-            show(output, client.present(WEBHOOK, told.webhook, "no webhook")?)
+            let response = client.call(WEBHOOK, request, rpc).await?;
+            show(output, client.present(WEBHOOK, response.webhook, "no webhook")?)
         }
         Some(C::Delete { webhook }) => {
             let rpc =
@@ -135,8 +144,8 @@ pub(super) async fn run(
         Some(C::Resend { id }) => {
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.resend_delivery(request).await;
-            let told = client.call(MESSAGE, ResendDeliveryRequest { id }, rpc).await?;
-            print(output, vec![client.present(MESSAGE, told.delivery, "no delivery")?])
+            let response = client.call(MESSAGE, ResendDeliveryRequest { id }, rpc).await?;
+            print(output, vec![client.present(MESSAGE, response.delivery, "no delivery")?])
         }
         Some(C::Send { name, data, vault }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.send_event(request).await;
@@ -179,8 +188,8 @@ async fn deliveries(
 
 async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.list_webhooks(request).await;
-    let told = client.call("the list of webhooks", ListWebhooksRequest {}, rpc).await?;
-    let webhooks: Vec<_> = told.webhooks.into_iter().map(WebhookDocument::from).collect();
+    let response = client.call("the list of webhooks", ListWebhooksRequest {}, rpc).await?;
+    let webhooks: Vec<_> = response.webhooks.into_iter().map(WebhookDocument::from).collect();
     if output.is_json() {
         output.document(&Document { webhooks })?;
         return Ok(Outcome::Done);
@@ -209,26 +218,26 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
 async fn create(
     client: &mut Client,
     output: &Output,
-    question: CreateWebhookRequest,
+    req: CreateWebhookRequest,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.create_webhook(request).await;
-    let made = client.call(WEBHOOK, question, rpc).await?;
+    let response = client.call(WEBHOOK, req, rpc).await?;
     if output.is_json() {
-        let webhook = made.webhook.map(WebhookDocument::from);
-        output.document(&CreatedDocument { secret: made.secret, webhook })?;
+        let webhook = response.webhook.map(WebhookDocument::from);
+        output.document(&CreatedDocument { secret: response.secret, webhook })?;
         return Ok(Outcome::Done);
     }
-    print_secret(output, &made.secret)
+    print_secret(output, &response.secret)
 }
 
 async fn rotate(
     client: &mut Client,
     output: &Output,
-    question: RotateWebhookSecretRequest,
+    req: RotateWebhookSecretRequest,
 ) -> Result<Outcome, Failure> {
     let rpc =
         async |admin: &mut Admin, request| admin.webhooks.rotate_webhook_secret(request).await;
-    let secret = client.call("the secret", question, rpc).await?.secret;
+    let secret = client.call("the secret", req, rpc).await?.secret;
     if output.is_json() {
         output.document(&SecretDocument { secret })?;
         return Ok(Outcome::Done);
@@ -246,14 +255,14 @@ fn print_secret(output: &Output, secret: &str) -> Result<Outcome, Failure> {
 async fn test(
     client: &mut Client,
     output: &Output,
-    question: TestWebhookRequest,
+    req: TestWebhookRequest,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.test_webhook(request).await;
-    let told = client.call(WEBHOOK, question, rpc).await?;
-    let delivery = client.present(WEBHOOK, told.delivery, "no delivery")?;
-    let has_arrived = delivery.state() == DeliveryState::Delivered;
+    let response = client.call(WEBHOOK, req, rpc).await?;
+    let delivery = client.present(WEBHOOK, response.delivery, "no delivery")?;
+    let is_delivered = delivery.state() == DeliveryState::Delivered;
     print(output, vec![delivery])?;
-    Ok(if has_arrived { Outcome::Done } else { Outcome::Incomplete })
+    Ok(if is_delivered { Outcome::Done } else { Outcome::Incomplete })
 }
 
 fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
@@ -268,7 +277,7 @@ fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
     };
     let or_nothing = |text: &Option<String>| text.as_deref().unwrap_or(NOTHING).to_owned();
     let state = if webhook.enabled { "enabled" } else { "disabled" };
-    for (what, value) in [
+    for (label, value) in [
         ("id", webhook.id.clone()),
         ("name", webhook.name.clone()),
         ("url", webhook.url.clone()),
@@ -282,7 +291,7 @@ fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
         ("created", or_nothing(&webhook.created_at)),
         ("created by", webhook.created_by.clone()),
     ] {
-        output.line(&text::plain(&format!("{what:<15} {value}")))?;
+        output.line(&text::plain(&format!("{label:<15} {value}")))?;
     }
     Ok(Outcome::Done)
 }
@@ -328,12 +337,12 @@ impl WebhookDocument {
     }
 }
 
-impl From<StateWord> for DeliveryState {
-    fn from(word: StateWord) -> Self {
-        match word {
-            StateWord::Waiting => Self::Waiting,
-            StateWord::Delivered => Self::Delivered,
-            StateWord::Failed => Self::Failed,
+impl From<DeliveryStateArg> for DeliveryState {
+    fn from(arg: DeliveryStateArg) -> Self {
+        match arg {
+            DeliveryStateArg::Waiting => Self::Waiting,
+            DeliveryStateArg::Delivered => Self::Delivered,
+            DeliveryStateArg::Failed => Self::Failed,
         }
     }
 }

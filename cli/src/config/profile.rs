@@ -26,7 +26,7 @@ impl Profile {
     /// Validates the name, and locates the configuration file.
     pub(crate) fn locate(
         name: &str,
-        variable: impl Fn(&str) -> Option<OsString>,
+        env_var: impl Fn(&str) -> Option<OsString>,
     ) -> Result<Self, ConfigError> {
         let name = name.to_owned();
         // The name becomes a file name and a bare TOML key.
@@ -34,15 +34,15 @@ impl Profile {
         if name.is_empty() || !name.chars().all(is_safe) {
             return Err(ConfigError::ProfileName { name });
         }
-        Ok(Self { name, path: file_path(variable).ok_or(ConfigError::NoHome)? })
+        Ok(Self { name, path: file_path(env_var).ok_or(ConfigError::NoHome)? })
     }
 
     /// Returns the CA file that the configuration file already sets for this profile at `endpoint`, or at its top level.
     pub(crate) fn ca_file(&self, endpoint: &str) -> Result<Option<PathBuf>, ConfigError> {
         let (_, mut file) = self.read()?;
-        let own = file.profile.remove(&self.name);
-        let own = own.filter(|profile| profile.endpoint.as_deref() == Some(endpoint));
-        let path = own.and_then(|profile| profile.ca_file).or(file.ca_file);
+        let saved = file.profile.remove(&self.name);
+        let saved = saved.filter(|profile| profile.endpoint.as_deref() == Some(endpoint));
+        let path = saved.and_then(|profile| profile.ca_file).or(file.ca_file);
         Ok(path.map(|path| self.path.with_file_name("").join(path)))
     }
 

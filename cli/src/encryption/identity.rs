@@ -44,7 +44,7 @@ impl Identity {
         let text = files::text(&path, MAX_FILE);
         let text = text.map_err(|cause| EncryptionError::Identity { path: path.clone(), cause })?;
         let key = text.lines().find_map(|line| line.parse().ok());
-        let key = key.ok_or_else(|| EncryptionError::NoIdentity { path: path.clone() })?;
+        let key = key.ok_or_else(|| EncryptionError::InvalidIdentity { path: path.clone() })?;
         Ok(Self { key, path })
     }
 
@@ -60,8 +60,8 @@ impl Identity {
 
 /// Returns the identity file's path, next to the configuration file.
 fn path() -> Option<PathBuf> {
-    let set = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    let folder = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")))?;
+    let env_path = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let folder = env_path("XDG_CONFIG_HOME").or_else(|| Some(env_path("HOME")?.join(".config")))?;
     Some(folder.join("wcdn/identity"))
 }
 
@@ -70,19 +70,19 @@ fn create(path: &Path) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     let key = PrivateKey::generate();
-    let written = folder.join(format!(".identity-{:016x}", rand::random::<u64>()));
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&written)?;
+    let temp_path = folder.join(format!(".identity-{:016x}", rand::random::<u64>()));
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temp_path)?;
     let text = format!(
         "# This private key decrypts the vaults that are shared with you. Back it up in a safe place.\n# \
          public key: {}\n{}\n",
         key.public(),
         key.expose()
     );
-    let done = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
-    let done = done.and_then(|()| match fs::hard_link(&written, path) {
+    let result = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
+    let result = result.and_then(|()| match fs::hard_link(&temp_path, path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
         linked => linked,
     });
-    fs::remove_file(&written)?;
-    done
+    fs::remove_file(&temp_path)?;
+    result
 }

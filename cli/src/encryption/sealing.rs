@@ -32,8 +32,8 @@ use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
 use super::PublicKey;
 
 /// Plaintext bytes per chunk, and the size of each chunk's authentication tag.
-const CHUNK: usize = 64 << 10;
-const TAG: usize = 16;
+const CHUNK_LEN: usize = 64 << 10;
+const TAG_LEN: usize = 16;
 
 /// Length of the header and nonce that precede the first chunk.
 const HEADER_LEN: u64 = 282;
@@ -54,24 +54,24 @@ pub(crate) struct Seed([u8; 32]);
 
 /// The age header and payload key for encrypting one file.
 pub(crate) struct FileEncryptor {
-    head: Vec<u8>,
+    header: Vec<u8>,
     key: LessSafeKey,
 }
 
 /// A reader that encrypts its source on the fly.
 pub(crate) struct EncryptingReader<R> {
-    sealer: Arc<FileEncryptor>,
+    encryptor: Arc<FileEncryptor>,
     source: R,
     /// Index of the next chunk.
-    number: u64,
+    chunk_index: u64,
     /// Plaintext already read for the next chunk.
-    plain: Vec<u8>,
-    /// Ciphertext to return next, starting at `at`.
-    ready: Vec<u8>,
-    at: usize,
+    plaintext: Vec<u8>,
+    /// Ciphertext to return next, starting at `position`.
+    ciphertext: Vec<u8>,
+    position: usize,
     /// Bytes to skip at the start of the next chunk.
     skip: usize,
-    is_over: bool,
+    is_finished: bool,
 }
 
 impl Seed {
@@ -84,12 +84,12 @@ impl Seed {
     /// upload yields the same blob and is paid for once.
     pub(crate) fn from_content(
         root: &[u8; 32],
-        to: &Recipients,
+        recipients: &Recipients,
         name: &str,
         content: &blake3::Hash,
     ) -> Self {
         let mut hash = blake3::Hasher::new_keyed(root);
-        hash.update(&to.vault.bytes()).update(&to.recovery.bytes());
+        hash.update(&recipients.vault.bytes()).update(&recipients.recovery.bytes());
         hash.update(content.as_bytes()).update(name.as_bytes());
         Self(*hash.finalize().as_bytes())
     }
@@ -107,25 +107,27 @@ impl Seed {
 impl FileEncryptor {
     /// Builds the header and payload key. Returns `None` if a recipient key is a low-order point, which would expose
     /// the file key.
-    pub(crate) fn new(to: &Recipients, seed: Seed) -> Option<Self> {
+    pub(crate) fn new(recipients: &Recipients, seed: Seed) -> Option<Self> {
         let file_key = seed.derive_subkey("wcdn 2026 encrypted upload: file key");
         let nonce = seed.derive_subkey("wcdn 2026 encrypted upload: nonce");
         let (file_key, nonce) = (&file_key[..16], &nonce[..16]);
-        let own = seed.derive_subkey("wcdn 2026 encrypted upload: share");
-        let vault = stanza(&to.vault, &own, file_key)?;
-        let own = seed.derive_subkey("wcdn 2026 encrypted upload: recovery share");
-        let recovery = stanza(&to.recovery, &own, file_key)?;
-        let mut head = format!("age-encryption.org/v1\n{vault}{recovery}---");
+        let ephemeral_key = seed.derive_subkey("wcdn 2026 encrypted upload: share");
+        let vault = stanza(&recipients.vault, &ephemeral_key, file_key)?;
+        let ephemeral_key = seed.derive_subkey("wcdn 2026 encrypted upload: recovery share");
+        let recovery = stanza(&recipients.recovery, &ephemeral_key, file_key)?;
+        let mut header = format!("age-encryption.org/v1\n{vault}{recovery}---");
         let mac = hmac::Key::new(hmac::HMAC_SHA256, &hkdf_sha256(&[], b"header", file_key));
-        let mac = hmac::sign(&mac, head.as_bytes());
-        head = format!("{head} {}\n", STANDARD_NO_PAD.encode(mac.as_ref()));
+        let mac = hmac::sign(&mac, header.as_bytes());
+        header = format!("{header} {}\n", STANDARD_NO_PAD.encode(mac.as_ref()));
         let key = cipher(&hkdf_sha256(nonce, b"payload", file_key));
-        Some(Self { head: [head.as_bytes(), nonce].concat(), key })
+        Some(Self { header: [header.as_bytes(), nonce].concat(), key })
     }
 
     /// Returns the ciphertext length for a plaintext length.
-    pub(crate) fn length(plain: u64) -> u64 {
-        HEADER_LEN + plain + plain.div_ceil(CHUNK as u64).max(1) * TAG as u64
+    pub(crate) fn ciphertext_len(plaintext_len: u64) -> u64 {
+        HEADER_LEN
+            + plaintext_len
+            + plaintext_len.div_ceil(CHUNK_LEN as u64).max(1) * TAG_LEN as u64
     }
 
     /// Returns a reader of the ciphertext from offset `from`. `open` opens the plaintext at a given offset.
@@ -134,46 +136,56 @@ impl FileEncryptor {
         from: u64,
         open: impl FnOnce(u64) -> Result<R, E>,
     ) -> Result<EncryptingReader<R>, E> {
-        let sealed_chunk = (CHUNK + TAG) as u64;
-        let (ready, behind) = match from.checked_sub(HEADER_LEN) {
-            Some(behind) => (Vec::new(), behind),
-            None => (self.head.iter().skip(to_usize(from)).copied().collect(), 0),
+        let sealed_chunk = (CHUNK_LEN + TAG_LEN) as u64;
+        let (ciphertext, payload_offset) = match from.checked_sub(HEADER_LEN) {
+            Some(payload_offset) => (Vec::new(), payload_offset),
+            None => (self.header.iter().skip(to_usize(from)).copied().collect(), 0),
         };
-        let (number, skip) = (behind / sealed_chunk, to_usize(behind % sealed_chunk));
-        let source = open(number * CHUNK as u64)?;
-        let (plain, at, is_over) = (Vec::new(), 0, false);
-        Ok(EncryptingReader { sealer: self, source, number, plain, ready, at, skip, is_over })
+        let (chunk_index, skip) =
+            (payload_offset / sealed_chunk, to_usize(payload_offset % sealed_chunk));
+        let source = open(chunk_index * CHUNK_LEN as u64)?;
+        let (plaintext, position, is_finished) = (Vec::new(), 0, false);
+        Ok(EncryptingReader {
+            encryptor: self,
+            source,
+            chunk_index,
+            plaintext,
+            ciphertext,
+            position,
+            skip,
+            is_finished,
+        })
     }
 }
 
 impl<R: Read> EncryptingReader<R> {
     /// Encrypts the next chunk. Reads one byte ahead, because the last chunk must be marked as final.
     fn encrypt_next_chunk(&mut self) -> io::Result<()> {
-        let most = (CHUNK + 1).saturating_sub(self.plain.len()) as u64;
-        self.source.by_ref().take(most).read_to_end(&mut self.plain)?;
-        let rest = self.plain.split_off(self.plain.len().min(CHUNK));
-        self.is_over = rest.is_empty();
-        self.ready = mem::replace(&mut self.plain, rest);
+        let max_bytes = (CHUNK_LEN + 1).saturating_sub(self.plaintext.len()) as u64;
+        self.source.by_ref().take(max_bytes).read_to_end(&mut self.plaintext)?;
+        let rest = self.plaintext.split_off(self.plaintext.len().min(CHUNK_LEN));
+        self.is_finished = rest.is_empty();
+        self.ciphertext = mem::replace(&mut self.plaintext, rest);
         let mut nonce = [0; 12];
-        nonce[3..11].copy_from_slice(&self.number.to_be_bytes());
-        nonce[11] = self.is_over.into();
-        seal(&self.sealer.key, nonce, &mut self.ready);
-        self.number += 1;
-        self.at = mem::take(&mut self.skip).min(self.ready.len());
+        nonce[3..11].copy_from_slice(&self.chunk_index.to_be_bytes());
+        nonce[11] = self.is_finished.into();
+        seal(&self.encryptor.key, nonce, &mut self.ciphertext);
+        self.chunk_index += 1;
+        self.position = mem::take(&mut self.skip).min(self.ciphertext.len());
         Ok(())
     }
 }
 
 impl<R: Read> Read for EncryptingReader<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        while self.at == self.ready.len() {
-            if self.is_over {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        while self.position == self.ciphertext.len() {
+            if self.is_finished {
                 return Ok(0);
             }
             self.encrypt_next_chunk()?;
         }
-        let read = (&self.ready[self.at..]).read(into)?;
-        self.at += read;
+        let read = (&self.ciphertext[self.position..]).read(buf)?;
+        self.position += read;
         Ok(read)
     }
 }
@@ -192,17 +204,17 @@ impl fmt::Debug for FileEncryptor {
 
 impl<R> fmt::Debug for EncryptingReader<R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sealed").field("number", &self.number).finish_non_exhaustive()
+        f.debug_struct("Sealed").field("number", &self.chunk_index).finish_non_exhaustive()
     }
 }
 
 /// Builds a header stanza: the file key, wrapped for one recipient with a single-use private key.
-fn stanza(to: &PublicKey, own: &[u8; 32], file_key: &[u8]) -> Option<String> {
-    let own = PrivateKey::from_private_key(&X25519, own).ok()?;
-    let (share, to) = (own.compute_public_key().ok()?, to.bytes());
-    let salt = [share.as_ref(), &to[..]].concat();
-    let peer = UnparsedPublicKey::new(&X25519, &to);
-    let wrapping = agree(&own, peer, (), |shared| {
+fn stanza(recipient: &PublicKey, ephemeral_key: &[u8; 32], file_key: &[u8]) -> Option<String> {
+    let ephemeral_key = PrivateKey::from_private_key(&X25519, ephemeral_key).ok()?;
+    let (share, recipient) = (ephemeral_key.compute_public_key().ok()?, recipient.bytes());
+    let salt = [share.as_ref(), &recipient[..]].concat();
+    let peer = UnparsedPublicKey::new(&X25519, &recipient);
+    let wrapping = agree(&ephemeral_key, peer, (), |shared| {
         Ok(hkdf_sha256(&salt, b"age-encryption.org/v1/X25519", shared))
     });
     let mut sealed = file_key.to_vec();
@@ -213,8 +225,8 @@ fn stanza(to: &PublicKey, own: &[u8; 32], file_key: &[u8]) -> Option<String> {
 
 fn hkdf_sha256(salt: &[u8], info: &[u8], secret: &[u8]) -> [u8; 32] {
     let mut key = [0; 32];
-    let (from, info) = (Salt::new(HKDF_SHA256, salt).extract(secret), [info]);
-    let filled = from.expand(&info, HKDF_SHA256).and_then(|long| long.fill(&mut key));
+    let (prk, info) = (Salt::new(HKDF_SHA256, salt).extract(secret), [info]);
+    let filled = prk.expand(&info, HKDF_SHA256).and_then(|okm| okm.fill(&mut key));
     filled.expect("32 bytes are what a key of SHA-256 has");
     key
 }
@@ -229,8 +241,8 @@ fn seal(key: &LessSafeKey, nonce: [u8; 12], bytes: &mut Vec<u8>) {
 }
 
 /// Converts an offset within a chunk or the header to `usize`.
-fn to_usize(place: u64) -> usize {
-    usize::try_from(place).expect("a chunk fits into memory")
+fn to_usize(offset: u64) -> usize {
+    usize::try_from(offset).expect("a chunk fits into memory")
 }
 
 #[cfg(test)]
@@ -252,9 +264,9 @@ mod tests {
     const OPENED: [(usize, &str); 5] = [
         (0, "ae2438369262b2d3409ee6b129f2e3a0873419838fac35c8dc3c4cf6b79c62a6"),
         (1, "67eb9c43fd14ecd1793f3e5d572545611e17ffc9fba62b19f008ebb4b21d5a45"),
-        (CHUNK, "40c1fcc1b196f318d7fdf2e122cf4e58fb2d619fe25157d95e20a016492ce8bb"),
-        (CHUNK + 1, "f92c271efd998752cc87528bce54de0785b308d6d5f4a252e1e3318397818001"),
-        (3 * CHUNK + 5, "47859a97bb8cfdde5eaea331bade03f7e50bc563149392ee95657ff784d275ca"),
+        (CHUNK_LEN, "40c1fcc1b196f318d7fdf2e122cf4e58fb2d619fe25157d95e20a016492ce8bb"),
+        (CHUNK_LEN + 1, "f92c271efd998752cc87528bce54de0785b308d6d5f4a252e1e3318397818001"),
+        (3 * CHUNK_LEN + 5, "47859a97bb8cfdde5eaea331bade03f7e50bc563149392ee95657ff784d275ca"),
     ];
 
     /// The key of a vault, and that of its recovery code.
@@ -292,10 +304,16 @@ mod tests {
     #[test]
     fn the_library_opens_what_is_sealed_here_whatever_its_length() {
         let keys = keys();
-        for length in [0, 1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 3 * CHUNK + 5] {
+        for length in
+            [0, 1, CHUNK_LEN - 1, CHUNK_LEN, CHUNK_LEN + 1, 2 * CHUNK_LEN, 3 * CHUNK_LEN + 5]
+        {
             let plain = plain(length);
             let sealed = sealed(&keys, &plain, 0);
-            assert_eq!(sealed.len() as u64, FileEncryptor::length(length as u64), "{length}");
+            assert_eq!(
+                sealed.len() as u64,
+                FileEncryptor::ciphertext_len(length as u64),
+                "{length}"
+            );
             for key in &keys {
                 let file = age::Decryptor::new_buffered(&sealed[..]).unwrap();
                 let mut opened = Vec::new();
@@ -322,7 +340,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(32))]
 
         #[test]
-        fn a_file_can_be_read_from_any_of_its_bytes_on(length in 0..3 * CHUNK, at: prop::sample::Index) {
+        fn a_file_can_be_read_from_any_of_its_bytes_on(length in 0..3 * CHUNK_LEN, at: prop::sample::Index) {
             let (keys, plain) = (keys(), plain(length));
             let whole = sealed(&keys, &plain, 0);
             let at = at.index(whole.len());

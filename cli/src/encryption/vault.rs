@@ -26,13 +26,13 @@ pub(crate) async fn secrets(
     sealed_to: Option<&PublicKey>,
 ) -> Result<ListVaultSecretsResponse, Failure> {
     let recipient = sealed_to.map(|key| key.as_str().to_owned()).unwrap_or_default();
-    let question = ListVaultSecretsRequest { vault: vault.to_owned(), recipient };
+    let req = ListVaultSecretsRequest { vault: vault.to_owned(), recipient };
     let rpc = async |admin: &mut Admin, request| admin.members.list_vault_secrets(request).await;
-    match client.call(CALL_LABEL, question, rpc).await {
+    match client.call(CALL_LABEL, req, rpc).await {
         Err(Failure::Refused { status, .. }) if status.code() == Code::Unimplemented => {
             Ok(ListVaultSecretsResponse::default())
         }
-        told => told,
+        result => result,
     }
 }
 
@@ -41,11 +41,11 @@ pub(crate) async fn fetch_recipients(
     client: &mut Client,
     vault: &str,
 ) -> Result<Option<Recipients>, Failure> {
-    let told = secrets(client, vault, None).await?;
-    match told.secrets.first() {
-        _ if !told.encrypted => Ok(None),
+    let response = secrets(client, vault, None).await?;
+    match response.secrets.first() {
+        _ if !response.encrypted => Ok(None),
         Some(latest) => {
-            let unusable = |_| EncryptionError::Unusable { vault: vault.to_owned() };
+            let unusable = |_| EncryptionError::InvalidVaultKey { vault: vault.to_owned() };
             let recovery = latest.recovery.parse().map_err(unusable)?;
             Ok(Some(Recipients { vault: latest.recipient.parse().map_err(unusable)?, recovery }))
         }
@@ -68,28 +68,28 @@ pub(crate) async fn unlock_with_identity(
     }
 }
 
-/// Decrypts the vault keys that are sealed to `by`, newest first. Returns `None` for an unencrypted vault.
+/// Decrypts the vault keys that are sealed to `private_key`, newest first. Returns `None` for an unencrypted vault.
 ///
 /// # Errors
-/// [`EncryptionError::Locked`] if `by` decrypts none of them.
+/// [`EncryptionError::Locked`] if `private_key` decrypts none of them.
 pub(crate) async fn unlock_with_key(
     client: &mut Client,
     vault: &str,
-    by: &PrivateKey,
+    private_key: &PrivateKey,
 ) -> Result<Option<Vec<VaultKey>>, Failure> {
-    let public = by.public();
-    let told = secrets(client, vault, Some(&public)).await?;
-    if !told.encrypted {
+    let public = private_key.public();
+    let response = secrets(client, vault, Some(&public)).await?;
+    if !response.encrypted {
         return Ok(None);
     }
     let open = |secret: &VaultSecret| {
-        let key = by.open(&secret.sealed)?;
+        let key = private_key.open(&secret.sealed)?;
         (key.public().as_str() == secret.recipient)
             .then_some(VaultKey { number: secret.number, key })
     };
-    let opened: Vec<VaultKey> = told.secrets.iter().filter_map(open).collect();
+    let opened: Vec<VaultKey> = response.secrets.iter().filter_map(open).collect();
     let (vault, recipient) = (vault.to_owned(), public.to_string());
-    match (told.secrets.is_empty(), opened.is_empty()) {
+    match (response.secrets.is_empty(), opened.is_empty()) {
         (true, _) => Err(EncryptionError::NoKeys { vault }.into()),
         (false, true) => Err(EncryptionError::Locked { vault, recipient }.into()),
         (false, false) => Ok(Some(opened)),

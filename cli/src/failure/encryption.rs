@@ -16,7 +16,7 @@ pub(crate) enum EncryptionError {
         cause: io::Error,
     },
     #[error("{} contains no private key: expected a line that starts with AGE-SECRET-KEY-1", path.display())]
-    NoIdentity { path: PathBuf },
+    InvalidIdentity { path: PathBuf },
     #[error(
         "you do not have the encryption keys of vault {vault:?}; ask a vault owner to run `wcdn members \
          {vault} add KEY --recipient {recipient}`, or run `wcdn vaults recover {vault}` with the recovery \
@@ -31,33 +31,33 @@ pub(crate) enum EncryptionError {
     #[error("the control plane reports that vault {vault:?} is not encrypted")]
     NotEncrypted { vault: String },
     #[error("the current encryption key of vault {vault:?} is invalid")]
-    Unusable { vault: String },
+    InvalidVaultKey { vault: String },
     #[error(
         "cannot show the recovery code without a terminal; save it to a new file with --recovery-file"
     )]
     NoTerminal,
     #[error("cannot write the recovery code to {}", path.display())]
-    NotWritten {
+    RecoveryCodeWrite {
         path: PathBuf,
         #[source]
         cause: io::Error,
     },
     #[error("invalid recovery code; check for typos, and that it starts with AGE-SECRET-KEY-1")]
-    NoCode,
+    InvalidRecoveryCode,
     #[error("the recovery code does not belong to vault {vault:?}")]
-    WrongCode { vault: String },
+    RecoveryCodeMismatch { vault: String },
     #[error(
         "the recovery code is correct, but your new public key is not registered with the vault; ask a vault \
          owner to run: wcdn members {vault} add KEY --recipient {recipient}"
     )]
-    NewIdentity { vault: String, recipient: String },
+    UnregisteredIdentity { vault: String, recipient: String },
     #[error("invalid invitation code; check that you copied all of it")]
-    NoInvitation,
+    InvalidInvitation,
     #[error(
         "invalid --recipient: expected a public key that starts with age1; the member can print their public \
          key with `wcdn identity`"
     )]
-    NoPublicKey,
+    InvalidRecipient,
 }
 
 impl EncryptionError {
@@ -67,9 +67,9 @@ impl EncryptionError {
             self,
             Self::NoHome
                 | Self::NoTerminal
-                | Self::NoCode
-                | Self::NoInvitation
-                | Self::NoPublicKey
+                | Self::InvalidRecoveryCode
+                | Self::InvalidInvitation
+                | Self::InvalidRecipient
                 | Self::NotEncrypted { .. }
         )
     }

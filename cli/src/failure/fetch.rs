@@ -8,7 +8,7 @@ pub(crate) enum FetchError {
     #[error("{file} is not available yet: {problem}")]
     NotServed { file: String, problem: String },
     #[error("cannot download {file}")]
-    Broken {
+    Transfer {
         file: String,
         #[source]
         cause: io::Error,
@@ -27,9 +27,9 @@ pub(crate) enum FetchError {
         reason: Restriction,
     },
     #[error("cannot decrypt {file}: {problem}")]
-    Locked { file: String, problem: String },
+    Decrypt { file: String, problem: String },
     #[error("{} already exists; choose another path with --output", path.display())]
-    Taken { path: PathBuf },
+    AlreadyExists { path: PathBuf },
     #[error("the folder {} does not exist; create it, or choose another path with --output", path.display())]
     NoFolder { path: PathBuf },
     #[error("cannot write {}", path.display())]
@@ -57,7 +57,7 @@ pub(crate) enum Restriction {
     #[error(
         "a website does not serve its _headers and _redirects files; download {id} from a Walrus aggregator instead"
     )]
-    Rules { id: String },
+    SiteRuleFile { id: String },
     #[error(
         "the download from the file's signed URL failed its integrity check and was discarded; the file may \
          have just been replaced, a website rule may have rewritten the URL, or the data may be corrupt"

@@ -14,24 +14,27 @@ pub(crate) enum PoolError {
         cause: io::Error,
     },
     #[error("{} is not in the format that `wcdn origins get --json` prints", path.display())]
-    Nonsense {
+    InvalidFormat {
         path: PathBuf,
         #[source]
         cause: serde_json::Error,
     },
     #[error("invalid origin URL {url:?}: expected http://host or https://host")]
-    Url { url: String },
+    InvalidUrl { url: String },
     #[error("origin {name} already exists with URL {url}; remove the existing origin first")]
-    Taken { name: OriginName, url: String },
+    AlreadyExists { name: OriginName, url: String },
     #[error("origin {name} not found; run `wcdn origins` to list origins")]
     Missing { name: OriginName },
     #[error("cannot remove {name}, because it is the only origin; add another origin first")]
-    Last { name: OriginName },
+    LastOrigin { name: OriginName },
 }
 
 impl PoolError {
     /// Returns whether the arguments or the input file are invalid, regardless of the current origins.
     pub(crate) fn is_usage(&self) -> bool {
-        matches!(self, Self::Unreadable { .. } | Self::Nonsense { .. } | Self::Url { .. })
+        matches!(
+            self,
+            Self::Unreadable { .. } | Self::InvalidFormat { .. } | Self::InvalidUrl { .. }
+        )
     }
 }

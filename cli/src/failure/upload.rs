@@ -16,9 +16,9 @@ pub(crate) enum UploadError {
          NAME",
         path.display()
     )]
-    NoFile { path: PathBuf },
+    NotRegularFile { path: PathBuf },
     #[error("no files found in the given paths")]
-    Nothing,
+    NoFiles,
     #[error("every file is excluded; check --exclude and .wcdnignore")]
     AllExcluded,
     #[error("invalid pattern in {place}: {problem}")]
@@ -30,9 +30,9 @@ pub(crate) enum UploadError {
     )]
     EmptySource { path: PathBuf },
     #[error("--delete works only when you upload a folder, such as dist/")]
-    NoFolder,
+    DeleteNeedsFolder,
     #[error("the name of {} is not valid UTF-8; rename the file", path.display())]
-    NoText { path: PathBuf },
+    NonUtf8Name { path: PathBuf },
     #[error("uploading standard input requires a file name; set one with --name")]
     NoName,
     #[error(
@@ -41,9 +41,9 @@ pub(crate) enum UploadError {
     )]
     EmptyInput,
     #[error("--name applies only to a single file; for several files or a folder, use --prefix")]
-    ManyNames,
+    NameNeedsSingleFile,
     #[error("{} and {} would both be named {name:?}; upload them separately, each with its own --prefix", one.display(), other.display())]
-    SameName { name: String, one: PathBuf, other: PathBuf },
+    DuplicateName { name: String, one: PathBuf, other: PathBuf },
     #[error("{} changed during the upload; upload it again", path.display())]
     Changed { path: PathBuf },
 }

@@ -14,25 +14,25 @@ pub(crate) enum VerifyError {
         cause: io::Error,
     },
     #[error("line {line} of {file} is not a valid audit log entry")]
-    Line {
+    InvalidLine {
         file: String,
         line: u64,
         #[source]
         cause: Option<serde_json::Error>,
     },
     #[error("{file} failed verification at line {line}: {broken}")]
-    Broken { file: String, line: u64, broken: BrokenChain },
+    BrokenChain { file: String, line: u64, broken: BrokenChain },
     #[error("line {line} of {file} follows the signature, which must be the last line")]
-    AfterHead { file: String, line: u64 },
+    AfterSignature { file: String, line: u64 },
     #[error(
         "the audit log export {file} has no signature line and may be incomplete; export the log again \
          without a filter, because filtered exports are not signed"
     )]
-    NoHead { file: String },
+    MissingSignature { file: String },
     #[error("{file} was signed at {at}, more than {most} ago; export the log again")]
-    Old { file: String, at: String, most: Span },
+    TooOld { file: String, at: String, most: Span },
     #[error("{file} was not signed by {key}")]
     Signature { file: String, key: String },
     #[error("invalid public key {key:?}: expected 64 hexadecimal digits")]
-    Key { key: String },
+    InvalidKey { key: String },
 }

@@ -44,10 +44,10 @@ pub(super) struct EdgeReader {
     /// Index in `urls` of the current edge.
     edge: usize,
     length: u64,
-    at: u64,
+    position: u64,
     body: Option<Incoming>,
     /// Bytes received but not read yet.
-    rest: Bytes,
+    buffered: Bytes,
 }
 
 /// Creates an HTTP client.
@@ -68,7 +68,7 @@ pub(super) fn is_restricted(error: &io::Error) -> bool {
 }
 
 /// Picks the error to report. A rejection takes priority, because that edge is up and may accept a signed URL.
-fn most_useful(earlier: io::Error, later: io::Error) -> io::Error {
+fn preferred_error(earlier: io::Error, later: io::Error) -> io::Error {
     if is_restricted(&earlier) { earlier } else { later }
 }
 
@@ -86,14 +86,15 @@ async fn error_code(body: Incoming) -> Option<String> {
 impl EdgeReader {
     /// Creates a reader bound to the current runtime. It must be read on a thread that may block.
     pub(super) fn new(http: Http, urls: Vec<Uri>, length: u64) -> Self {
-        let (runtime, edge, at, body, rest) = (Handle::current(), 0, 0, None, Bytes::new());
-        Self { http, runtime, urls, edge, length, at, body, rest }
+        let (runtime, edge, position, body, buffered) =
+            (Handle::current(), 0, 0, None, Bytes::new());
+        Self { http, runtime, urls, edge, length, position, body, buffered }
     }
 
     /// Opens a blob of unknown length, and takes the length from the first edge that serves it. Blocks.
     pub(super) fn open_unknown_length(http: Http, urls: Vec<Uri>) -> io::Result<Self> {
         let mut remote = Self::new(http, urls, 0);
-        let mut failed = io::Error::other("no edge is known");
+        let mut last_error = io::Error::other("no edge is known");
         for edge in 0..remote.urls.len() {
             remote.edge = edge;
             match remote
@@ -101,16 +102,16 @@ impl EdgeReader {
                 .block_on(async { timeout(READ_TIMEOUT, remote.send_request()).await })
             {
                 Ok(Ok((body, length))) => return Ok(Self { body: Some(body), length, ..remote }),
-                Ok(Err(error)) => failed = most_useful(failed, error),
-                Err(elapsed) => failed = most_useful(failed, elapsed.into()),
+                Ok(Err(error)) => last_error = preferred_error(last_error, error),
+                Err(elapsed) => last_error = preferred_error(last_error, elapsed.into()),
             }
         }
-        Err(failed)
+        Err(last_error)
     }
 
     /// Returns the next bytes, failing over between edges.
     async fn next_with_failover(&mut self) -> io::Result<Bytes> {
-        let mut failed = io::Error::other("no edge is known");
+        let mut last_error = io::Error::other("no edge is known");
         for _ in 0..ATTEMPTS_PER_EDGE * self.urls.len() {
             let error = match timeout(READ_TIMEOUT, self.next_chunk()).await {
                 Ok(Ok(bytes)) => return Ok(bytes),
@@ -119,16 +120,16 @@ impl EdgeReader {
                     io::Error::new(io::ErrorKind::TimedOut, "timed out waiting for the edge")
                 }
             };
-            failed = most_useful(failed, error);
+            last_error = preferred_error(last_error, error);
             (self.body, self.edge) = (None, (self.edge + 1) % self.urls.len());
         }
-        Err(failed)
+        Err(last_error)
     }
 
     async fn next_chunk(&mut self) -> io::Result<Bytes> {
         if self.body.is_none() {
             let (body, length) = self.send_request().await?;
-            if length != self.length - self.at {
+            if length != self.length - self.position {
                 let url = redacted(&self.urls[self.edge]);
                 return Err(io::Error::other(format!(
                     "the length of the response from {url} does not match the file's size"
@@ -153,15 +154,15 @@ impl EdgeReader {
     async fn send_request(&self) -> io::Result<(Incoming, u64)> {
         let url = &self.urls[self.edge];
         let (mut request, mut expected) = (Request::get(url), StatusCode::OK);
-        if self.at > 0 {
-            request = request.header(RANGE, format!("bytes={}-", self.at));
+        if self.position > 0 {
+            request = request.header(RANGE, format!("bytes={}-", self.position));
             expected = StatusCode::PARTIAL_CONTENT;
         }
         let request = request.body(Empty::new()).map_err(io::Error::other)?;
-        let answer = self.http.request(request).await.map_err(io::Error::other)?;
-        let (url, status) = (redacted(url), answer.status());
-        if status == StatusCode::FORBIDDEN && self.at == 0 {
-            return Err(match error_code(answer.into_body()).await.as_deref() {
+        let response = self.http.request(request).await.map_err(io::Error::other)?;
+        let (url, status) = (redacted(url), response.status());
+        if status == StatusCode::FORBIDDEN && self.position == 0 {
+            return Err(match error_code(response.into_body()).await.as_deref() {
                 Some("NOT_SERVED_HERE") => io::Error::other(Restricted),
                 _ => io::Error::other(format!("{url} returned {status}")),
             });
@@ -169,47 +170,47 @@ impl EdgeReader {
         if status != expected {
             return Err(io::Error::other(format!("{url} returned {status}")));
         }
-        let length = answer.body().size_hint().exact();
+        let length = response.body().size_hint().exact();
         let length =
             length.ok_or_else(|| io::Error::other(format!("{url} returned no Content-Length")))?;
-        Ok((answer.into_body(), length))
+        Ok((response.into_body(), length))
     }
 }
 
 impl Read for EdgeReader {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let left = self.length.saturating_sub(self.at);
-        if left == 0 || into.is_empty() {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        let remaining = self.length.saturating_sub(self.position);
+        if remaining == 0 || buf.is_empty() {
             return Ok(0);
         }
-        if self.rest.is_empty() {
+        if self.buffered.is_empty() {
             let runtime = self.runtime.clone();
-            self.rest = runtime.block_on(self.next_with_failover())?;
+            self.buffered = runtime.block_on(self.next_with_failover())?;
         }
-        let left = usize::try_from(left).unwrap_or(usize::MAX);
-        let read = self.rest.len().min(into.len()).min(left);
-        into[..read].copy_from_slice(&self.rest[..read]);
-        self.rest.advance(read);
-        self.at += read as u64;
+        let remaining = usize::try_from(remaining).unwrap_or(usize::MAX);
+        let read = self.buffered.len().min(buf.len()).min(remaining);
+        buf[..read].copy_from_slice(&self.buffered[..read]);
+        self.buffered.advance(read);
+        self.position += read as u64;
         Ok(read)
     }
 }
 
 impl Seek for EdgeReader {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        let at = match to {
-            SeekFrom::Start(at) => Some(at),
-            SeekFrom::Current(by) => self.at.checked_add_signed(by),
-            SeekFrom::End(by) => self.length.checked_add_signed(by),
+        let position = match to {
+            SeekFrom::Start(position) => Some(position),
+            SeekFrom::Current(delta) => self.position.checked_add_signed(delta),
+            SeekFrom::End(delta) => self.length.checked_add_signed(delta),
         };
-        let before = || {
+        let before_start = || {
             io::Error::new(io::ErrorKind::InvalidInput, "cannot seek before the start of the file")
         };
-        let at = at.ok_or_else(before)?;
-        if at != self.at {
-            (self.at, self.body, self.rest) = (at, None, Bytes::new());
+        let position = position.ok_or_else(before_start)?;
+        if position != self.position {
+            (self.position, self.body, self.buffered) = (position, None, Bytes::new());
         }
-        Ok(at)
+        Ok(position)
     }
 }
 
@@ -217,7 +218,7 @@ impl fmt::Debug for EdgeReader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Remote")
             .field("urls", &self.urls.iter().map(redacted).collect::<Vec<_>>())
-            .field("at", &self.at)
+            .field("at", &self.position)
             .finish_non_exhaustive()
     }
 }

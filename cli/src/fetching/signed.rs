@@ -34,7 +34,7 @@ pub(crate) enum SigningScope {
 
 /// Requests signed URLs from the control plane, and reuses the latest one.
 pub(super) struct Signer {
-    signing: SigningScope,
+    scope: SigningScope,
     latest: Option<Link>,
 }
 
@@ -46,8 +46,8 @@ struct Link {
 }
 
 impl Signer {
-    pub(super) fn new(signing: SigningScope) -> Self {
-        Self { signing, latest: None }
+    pub(super) fn new(scope: SigningScope) -> Self {
+        Self { scope, latest: None }
     }
 
     /// Returns the file's signed URL in each region.
@@ -68,7 +68,7 @@ impl Signer {
         {
             return Err(restricted(file, Restriction::Quilt { id: version.content_id }).into());
         }
-        let (path, suffix) = match self.signing {
+        let (path, suffix) = match self.scope {
             SigningScope::File => (file.name.clone(), String::new()),
             SigningScope::Vault => {
                 (String::new(), utf8_percent_encode(&file.name, ENCODED).to_string())
@@ -98,7 +98,7 @@ impl Signer {
 
 impl fmt::Debug for Signer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Signer").field("signing", &self.signing).finish_non_exhaustive()
+        f.debug_struct("Signer").field("signing", &self.scope).finish_non_exhaustive()
     }
 }
 
@@ -107,7 +107,9 @@ pub(super) fn explain(file: &File, cause: Option<io::Error>) -> FetchError {
     let id = file.current.as_ref().map(|version| version.content_id.clone()).unwrap_or_default();
     let reason = match cause {
         Some(cause) if is_restricted(&cause) => Restriction::Unpinned { id },
-        _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => Restriction::Rules { id },
+        _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => {
+            Restriction::SiteRuleFile { id }
+        }
         Some(cause) => Restriction::Failed(cause),
         None => Restriction::Mismatch,
     };

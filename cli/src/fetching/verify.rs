@@ -24,10 +24,10 @@ use super::{
 };
 
 /// Size above which a download moves from memory to an unnamed temporary file.
-const IN_MEMORY: usize = 16 << 20;
+const MAX_IN_MEMORY_BYTES: usize = 16 << 20;
 
 /// Number of verified quilts that are kept for their other files.
-const KEPT_QUILTS: usize = 8;
+const MAX_CACHED_QUILTS: usize = 8;
 
 /// Downloads and verifies files. Its methods block, and clones share the kept quilts.
 #[derive(Debug, Clone)]
@@ -41,7 +41,7 @@ pub(super) struct Verifier {
 #[derive(Debug)]
 struct Workspace {
     blob: SpooledTempFile,
-    room: SpooledTempFile,
+    scratch: SpooledTempFile,
     /// The first I/O error, after which the computed ID means nothing.
     error: Option<io::Error>,
 }
@@ -64,7 +64,7 @@ impl Verifier {
         while matches!(result, Err(AttemptError::Mismatch)) && urls.len() > 1 {
             urls.remove(0);
             result = match self.attempt(&urls, version) {
-                Err(AttemptError::Broken(_)) => return Err(AttemptError::Mismatch),
+                Err(AttemptError::Transfer(_)) => return Err(AttemptError::Mismatch),
                 result => result,
             };
         }
@@ -79,8 +79,8 @@ impl Verifier {
             let mut bytes = self.spool(remote)?;
             let mut hasher = blake3::Hasher::new();
             hasher.update_reader(&mut bytes).map_err(AttemptError::Unwritable)?;
-            let is_right = hasher.finalize().as_bytes()[..] == version.digest[..];
-            return if is_right { Ok(bytes) } else { Err(AttemptError::Mismatch) };
+            let is_valid = hasher.finalize().as_bytes()[..] == version.digest[..];
+            return if is_valid { Ok(bytes) } else { Err(AttemptError::Mismatch) };
         }
         // An older control plane does not report the number of shards.
         let shards = u16::try_from(version.n_shards).unwrap_or(0);
@@ -88,7 +88,7 @@ impl Verifier {
         match version
             .content_id
             .parse()
-            .map_err(|error| AttemptError::Broken(io::Error::other(error)))?
+            .map_err(|error| AttemptError::Transfer(io::Error::other(error)))?
         {
             ContentId::Blob(id) => self.blob(remote, encoding, id),
             ContentId::Patch(id) => self.patch(urls, encoding, id),
@@ -102,7 +102,7 @@ impl Verifier {
     }
 
     fn temporary(&self) -> SpooledTempFile {
-        SpooledTempFile::new_in(IN_MEMORY, &self.scratch)
+        SpooledTempFile::new_in(MAX_IN_MEMORY_BYTES, &self.scratch)
     }
 
     fn blob(
@@ -113,11 +113,11 @@ impl Verifier {
     ) -> Result<SpooledTempFile, AttemptError> {
         let mut blob = self.spool(remote)?;
         let length = blob.seek(SeekFrom::End(0)).map_err(AttemptError::Unwritable)?;
-        let workspace = Workspace { blob, room: self.temporary(), error: None };
+        let workspace = Workspace { blob, scratch: self.temporary(), error: None };
         let workspace = Arc::new(Mutex::new(workspace));
-        let place = Box::new(SharedWorkspace(Arc::clone(&workspace)));
+        let storage = Box::new(SharedWorkspace(Arc::clone(&workspace)));
         let hashing =
-            Hashing::elsewhere(encoding, place, length).map_err(|_| AttemptError::Mismatch)?;
+            Hashing::elsewhere(encoding, storage, length).map_err(|_| AttemptError::Mismatch)?;
         let computed = loop {
             if let Turn::Done(hashes) = hashing.turn(&mut || {}) {
                 break hashes.blob_id();
@@ -138,14 +138,14 @@ impl Verifier {
         id: QuiltPatchId,
     ) -> Result<SpooledTempFile, AttemptError> {
         let mut quilts = lock(&self.quilts);
-        let kept = quilts.iter().position(|(quilt, _)| *quilt == id.quilt());
-        let mut quilt = match kept.and_then(|at| quilts.remove(at)) {
+        let cached_index = quilts.iter().position(|(quilt, _)| *quilt == id.quilt());
+        let mut quilt = match cached_index.and_then(|at| quilts.remove(at)) {
             Some((_, quilt)) => quilt,
             None => self.blob(self.open_quilt(urls, id)?, encoding, id.quilt())?,
         };
-        let data = extract(&mut quilt, encoding, id).map_err(AttemptError::Broken);
+        let data = extract(&mut quilt, encoding, id).map_err(AttemptError::Transfer);
         quilts.push_front((id.quilt(), quilt));
-        quilts.truncate(KEPT_QUILTS);
+        quilts.truncate(MAX_CACHED_QUILTS);
         let mut bytes = self.temporary();
         bytes.write_all(&data?).map_err(AttemptError::Unwritable)?;
         Ok(bytes)
@@ -157,12 +157,12 @@ impl Verifier {
             urls.iter().filter_map(|url| url.to_string().replace(&patch, &quilt).parse().ok());
         EdgeReader::open_unknown_length(self.http.clone(), urls.collect()).map_err(|error| {
             if is_restricted(&error) {
-                return AttemptError::Broken(error);
+                return AttemptError::Transfer(error);
             }
             let problem = format!(
                 "verifying this file requires downloading its whole quilt, which failed: {error}"
             );
-            AttemptError::Broken(io::Error::other(problem))
+            AttemptError::Transfer(io::Error::other(problem))
         })
     }
 }
@@ -202,29 +202,29 @@ impl SharedWorkspace {
 }
 
 impl Place for SharedWorkspace {
-    fn read(&self, offset: u64, to: &mut [u8]) {
-        self.with(|workspace| fill(&mut workspace.blob, offset, to));
+    fn read(&self, offset: u64, buf: &mut [u8]) {
+        self.with(|workspace| fill(&mut workspace.blob, offset, buf));
     }
 
     fn keep(&self, offset: u64, bytes: &[u8]) {
         self.with(|workspace| {
-            workspace.room.seek(SeekFrom::Start(offset))?;
-            workspace.room.write_all(bytes)
+            workspace.scratch.seek(SeekFrom::Start(offset))?;
+            workspace.scratch.write_all(bytes)
         });
     }
 
-    fn kept(&self, offset: u64, to: &mut [u8]) {
-        self.with(|workspace| fill(&mut workspace.room, offset, to));
+    fn kept(&self, offset: u64, buf: &mut [u8]) {
+        self.with(|workspace| fill(&mut workspace.scratch, offset, buf));
     }
 }
 
-/// Fills `to` from `offset` on, with zeros after the end of the file.
-fn fill(file: &mut SpooledTempFile, offset: u64, mut to: &mut [u8]) -> io::Result<()> {
+/// Fills `buf` from `offset` on, with zeros after the end of the file.
+fn fill(file: &mut SpooledTempFile, offset: u64, mut buf: &mut [u8]) -> io::Result<()> {
     file.seek(SeekFrom::Start(offset))?;
-    while let read @ 1.. = file.read(to)? {
-        to = &mut to[read..];
+    while let read @ 1.. = file.read(buf)? {
+        buf = &mut buf[read..];
     }
-    to.fill(0);
+    buf.fill(0);
     Ok(())
 }
 

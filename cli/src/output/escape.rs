@@ -13,12 +13,12 @@ use wcdn_proto::written::is_invisible;
 pub(super) struct Escaper<W: Write> {
     inner: W,
     /// The start of a character or line end that the next write may complete.
-    held: Vec<u8>,
+    pending: Vec<u8>,
 }
 
 impl<W: Write> Escaper<W> {
     pub(super) fn new(inner: W) -> Self {
-        Self { inner, held: Vec::new() }
+        Self { inner, pending: Vec::new() }
     }
 
     fn emit(&mut self, bytes: &[u8]) -> io::Result<()> {
@@ -38,13 +38,13 @@ impl<W: Write> Escaper<W> {
 
 impl<W: Write> Write for Escaper<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let mut ready = mem::take(&mut self.held);
+        let mut ready = mem::take(&mut self.pending);
         ready.extend_from_slice(bytes);
         let incomplete = match ready.ends_with(b"\r") {
             true => 1,
             false => ready.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len()),
         };
-        self.held = ready.split_off(ready.len() - incomplete);
+        self.pending = ready.split_off(ready.len() - incomplete);
         self.emit(&ready).map(|()| bytes.len())
     }
 
@@ -55,8 +55,8 @@ impl<W: Write> Write for Escaper<W> {
 
 impl<W: Write> Drop for Escaper<W> {
     fn drop(&mut self) {
-        let held = mem::take(&mut self.held);
-        drop(self.emit(&held).and_then(|()| self.inner.flush()));
+        let pending = mem::take(&mut self.pending);
+        drop(self.emit(&pending).and_then(|()| self.inner.flush()));
     }
 }
 

@@ -19,16 +19,19 @@ const MAD_TO_STDDEV: f64 = 1.4826;
 const MIN_RELATIVE_SPREAD: f64 = 0.1;
 
 impl Baseline {
-    /// Computes a baseline from each week's values at this hour and the adjacent ones. The spread is at least `least`.
+    /// Computes a baseline from each week's values at this hour and the adjacent ones. The spread is at least `min_spread`.
     /// Returns `None` until two weeks have data.
-    pub(crate) fn from_weeks(weeks: &[Vec<f64>], least: f64) -> Option<Self> {
+    pub(crate) fn from_weeks(weeks: &[Vec<f64>], min_spread: f64) -> Option<Self> {
         if weeks.iter().filter(|week| !week.is_empty()).count() < MIN_WEEKS {
             return None;
         }
         let median = median(weeks.concat())?;
         let distances = weeks.concat().into_iter().map(|value| (value - median).abs()).collect();
         let spread = self::median(distances)? * MAD_TO_STDDEV;
-        Some(Self { median, spread: spread.max(median.abs() * MIN_RELATIVE_SPREAD).max(least) })
+        Some(Self {
+            median,
+            spread: spread.max(median.abs() * MIN_RELATIVE_SPREAD).max(min_spread),
+        })
     }
 
     /// Returns how many deviations a value is above the median.

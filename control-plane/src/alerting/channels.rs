@@ -70,19 +70,19 @@ impl Notifier {
     /// # Errors
     /// All validation failures.
     pub(crate) fn parse(kind: ChannelKind, settings: &Settings) -> Result<Self, Vec<Violation>> {
-        let mut read = settings::SettingsReader::new(kind, settings);
-        let way = match kind {
-            ChannelKind::Slack => read.url("url").map(Self::Slack),
+        let mut reader = settings::SettingsReader::new(kind, settings);
+        let notifier = match kind {
+            ChannelKind::Slack => reader.url("url").map(Self::Slack),
             ChannelKind::Discord => {
-                read.url("url").map(discord::with_confirmation).map(Self::Discord)
+                reader.url("url").map(discord::with_confirmation).map(Self::Discord)
             }
-            ChannelKind::Email => email::Mail::read(&mut read).map(Box::new).map(Self::Email),
-            ChannelKind::Sms => sms::Gateway::read(&mut read).map(Box::new).map(Self::Sms),
-            ChannelKind::Pagerduty => pagerduty::Service::read(&mut read).map(Self::PagerDuty),
-            ChannelKind::Webhook => webhook::Receiver::read(&mut read).map(Self::Webhook),
+            ChannelKind::Email => email::Mail::read(&mut reader).map(Box::new).map(Self::Email),
+            ChannelKind::Sms => sms::Gateway::read(&mut reader).map(Box::new).map(Self::Sms),
+            ChannelKind::Pagerduty => pagerduty::Service::read(&mut reader).map(Self::PagerDuty),
+            ChannelKind::Webhook => webhook::Receiver::read(&mut reader).map(Self::Webhook),
             ChannelKind::Unspecified => None,
         };
-        read.finish(way)
+        reader.finish(notifier)
     }
 
     /// Returns the distinct recipients. A channel with a single destination has one, with an empty name.
@@ -107,9 +107,9 @@ impl Notifier {
                     message: Message { items: vec![item] },
                 }));
             } else if let Self::Email(_) = self
-                && let Some(same) = batches.iter_mut().find(|batch| batch.message == message)
+                && let Some(existing) = batches.iter_mut().find(|batch| batch.message == message)
             {
-                same.recipients.push(recipient);
+                existing.recipients.push(recipient);
             } else {
                 batches.push(Batch { recipients: vec![recipient], message });
             }
@@ -129,7 +129,7 @@ impl Notifier {
     pub(crate) async fn send_batch(
         &self,
         batch: &Batch,
-        courier: &OutboundClient,
+        client: &OutboundClient,
         relay: &Relay,
     ) -> Vec<Result<String, Failure>> {
         let Batch { recipients, message } = batch;
@@ -141,8 +141,8 @@ impl Notifier {
             Self::PagerDuty(service) => service.build_request(&message.items[0]),
             Self::Webhook(receiver) => receiver.build_request(message),
         };
-        let answer = courier.post(&url, headers, body, REQUEST_TIMEOUT).await;
-        vec![answer.map_err(Failure::from).and_then(|answer| accepted(&answer))]
+        let response = client.post(&url, headers, body, REQUEST_TIMEOUT).await;
+        vec![response.map_err(Failure::from).and_then(|response| check_response(&response))]
     }
 
     /// Sends a message to every recipient once, without retries. Returns the last response.
@@ -152,14 +152,14 @@ impl Notifier {
     pub(crate) async fn send(
         &self,
         message: &Message,
-        courier: &OutboundClient,
+        client: &OutboundClient,
         relay: &Relay,
     ) -> Result<String, String> {
         let messages = self.recipients().into_iter().map(|to| (to, message.clone())).collect();
         let (mut response, mut problems) = (String::new(), Vec::new());
         let started = Instant::now();
         for batch in self.batches(messages) {
-            let results = self.send_batch(&batch, courier, relay).await;
+            let results = self.send_batch(&batch, client, relay).await;
             for (recipient, result) in batch.recipients.iter().zip(results) {
                 match result {
                     Ok(accepted) => response = accepted,
@@ -183,32 +183,32 @@ impl ProviderRequest {
     }
 }
 
-fn accepted(answer: &OutboundResponse) -> Result<String, Failure> {
-    let plain = answer.body.chars().map(|c| if c.is_control() { ' ' } else { c });
+fn check_response(response: &OutboundResponse) -> Result<String, Failure> {
+    let plain = response.body.chars().map(|c| if c.is_control() { ' ' } else { c });
     let body: String = plain.take(MAX_RESPONSE_CHARS).collect();
-    let status = answer.status.as_u16();
-    if answer.status.is_success() {
+    let status = response.status.as_u16();
+    if response.status.is_success() {
         Ok(format!("{status} {body}").trim_end().to_owned())
     } else {
         Err(Failure {
             problem: format!("the provider returned {status}: {body}"),
-            retry: Retry::from_response(answer),
+            retry: Retry::from_response(response),
         })
     }
 }
 
-/// Escapes each character with `escaped`, and truncates the result to at most `most` characters.
-fn escape_and_truncate(text: &str, most: usize, escaped: impl Fn(char) -> String) -> String {
-    let (mut whole, mut count) = (String::new(), 0);
-    for written in text.chars().map(escaped) {
-        count += written.chars().count();
-        if count >= most {
-            whole.push('…');
+/// Escapes each character with `escaped`, and truncates the result to at most `max_chars` characters.
+fn escape_and_truncate(text: &str, max_chars: usize, escaped: impl Fn(char) -> String) -> String {
+    let (mut output, mut count) = (String::new(), 0);
+    for piece in text.chars().map(escaped) {
+        count += piece.chars().count();
+        if count >= max_chars {
+            output.push('…');
             break;
         }
-        whole.push_str(&written);
+        output.push_str(&piece);
     }
-    whole
+    output
 }
 
 #[cfg(test)]

@@ -53,7 +53,7 @@ pub(crate) fn rules() -> Vec<Rule> {
         rule(
             "origins-failing",
             Warning,
-            below(AlertMetric::OriginsHealthy, GroupBy::Nothing, 50.0, 10 * MINUTE),
+            below(AlertMetric::OriginsHealthy, GroupBy::Ungrouped, 50.0, 10 * MINUTE),
             "Run `wcdn origins` to see why origins are failing. Edges keep serving cached content. If the \
              problem persists, add your own aggregator.",
         ),
@@ -80,35 +80,35 @@ pub(crate) fn rules() -> Vec<Rule> {
         rule(
             "uploads-waiting",
             Warning,
-            above(AlertMetric::UploadsWaiting, GroupBy::Nothing, 1_000.0, 15 * MINUTE),
+            above(AlertMetric::UploadsWaiting, GroupBy::Ungrouped, 1_000.0, 15 * MINUTE),
             "Run `wcdn origins` to check that the publishers are healthy, and check whether the daily budget \
              (storing.max_frost_per_day) is used up.",
         ),
         rule(
             "uploads-failed",
             Warning,
-            above(AlertMetric::UploadsFailed, GroupBy::Nothing, 0.0, 0),
+            above(AlertMetric::UploadsFailed, GroupBy::Ungrouped, 0.0, 0),
             "Run `wcdn files` to see why the uploads failed. Fix the cause, then run `wcdn files retry \
              --vault VAULT`.",
         ),
         rule(
             "uploads-retained",
             Warning,
-            above(AlertMetric::UploadsRetained, GroupBy::Nothing, 0.0, HOUR),
+            above(AlertMetric::UploadsRetained, GroupBy::Ungrouped, 0.0, HOUR),
             "Failed uploads use spool space until you retry them with `wcdn files retry` or delete them with \
              `wcdn files rm`.",
         ),
         rule(
             "files-expiring",
             Warning,
-            above(AlertMetric::FilesExpiring, GroupBy::Nothing, 0.0, 0),
+            above(AlertMetric::FilesExpiring, GroupBy::Ungrouped, 0.0, 0),
             "Run `wcdn audit --action vault.expiring` to list the affected vaults. To keep the files, run \
              `wcdn vaults update VAULT --renew`.",
         ),
         rule(
             "renewals-overdue",
             Critical,
-            above(AlertMetric::RenewalsOverdue, GroupBy::Nothing, 0.0, 0),
+            above(AlertMetric::RenewalsOverdue, GroupBy::Ungrouped, 0.0, 0),
             "These files expire at the end of the current Walrus epoch. Check the publishers (`wcdn \
              origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
         ),
@@ -122,7 +122,7 @@ pub(crate) fn rules() -> Vec<Rule> {
         rule(
             "certificate-ends",
             Warning,
-            below(AlertMetric::CertificateDays, GroupBy::Nothing, 14.0, 0),
+            below(AlertMetric::CertificateDays, GroupBy::Ungrouped, 14.0, 0),
             "Renew the certificate in tls.certificate. The control plane reloads the file automatically.",
         ),
         rule(
@@ -135,7 +135,7 @@ pub(crate) fn rules() -> Vec<Rule> {
         rule(
             "audit-rewritten",
             Critical,
-            above(AlertMetric::AuditRewritten, GroupBy::Nothing, 0.0, 0),
+            above(AlertMetric::AuditRewritten, GroupBy::Ungrouped, 0.0, 0),
             "The audit log was modified, or the database was restored from a backup that lacks the latest \
              entries. Compare a new audit export with an earlier one.",
         ),
@@ -149,45 +149,52 @@ pub(crate) fn rules() -> Vec<Rule> {
     ]
 }
 
-fn rule(name: &str, severity: Severity, on: RuleCondition, note: &str) -> Rule {
+fn rule(name: &str, severity: Severity, condition: RuleCondition, note: &str) -> Rule {
     let (name, note) = (name.to_owned(), note.to_owned());
-    Rule { name, on, severity, channels: Vec::new(), enabled: true, note }
+    Rule { name, condition, severity, channels: Vec::new(), enabled: true, note }
 }
 
 fn metric_condition(
-    how: DetectionMethod,
-    figure: AlertMetric,
-    by: GroupBy,
+    method: DetectionMethod,
+    metric: AlertMetric,
+    group_by: GroupBy,
     below: bool,
-    bound: f64,
+    threshold: f64,
     seconds: u64,
 ) -> RuleCondition {
-    let time = Duration::from_secs(seconds);
-    RuleCondition::Figure(MetricCondition { how, figure, by, below, bound, time })
+    let duration = Duration::from_secs(seconds);
+    RuleCondition::Metric(MetricCondition { method, metric, group_by, below, threshold, duration })
 }
 
-fn above(it: AlertMetric, by: GroupBy, bound: f64, seconds: u64) -> RuleCondition {
-    metric_condition(DetectionMethod::Threshold, it, by, false, bound, seconds)
+fn above(metric: AlertMetric, group_by: GroupBy, threshold: f64, seconds: u64) -> RuleCondition {
+    metric_condition(DetectionMethod::Threshold, metric, group_by, false, threshold, seconds)
 }
 
-fn below(it: AlertMetric, by: GroupBy, bound: f64, seconds: u64) -> RuleCondition {
-    metric_condition(DetectionMethod::Threshold, it, by, true, bound, seconds)
+fn below(metric: AlertMetric, group_by: GroupBy, threshold: f64, seconds: u64) -> RuleCondition {
+    metric_condition(DetectionMethod::Threshold, metric, group_by, true, threshold, seconds)
 }
 
-fn trend(it: AlertMetric, by: GroupBy, bound: f64, seconds: u64) -> RuleCondition {
-    metric_condition(DetectionMethod::Trend, it, by, false, bound, seconds)
+fn trend(metric: AlertMetric, group_by: GroupBy, threshold: f64, seconds: u64) -> RuleCondition {
+    metric_condition(DetectionMethod::Trend, metric, group_by, false, threshold, seconds)
 }
 
-/// Builds an anomaly condition: `spreads` deviations below the baseline.
-fn anomaly_below(it: AlertMetric, spreads: f64, seconds: u64) -> RuleCondition {
-    metric_condition(DetectionMethod::Anomaly, it, GroupBy::Nothing, true, spreads, seconds)
+/// Builds an anomaly condition: the given number of deviations below the baseline.
+fn anomaly_below(metric: AlertMetric, deviations: f64, seconds: u64) -> RuleCondition {
+    metric_condition(
+        DetectionMethod::Anomaly,
+        metric,
+        GroupBy::Ungrouped,
+        true,
+        deviations,
+        seconds,
+    )
 }
 
 fn audit_pattern(action: &str, count: f64, seconds: u64) -> RuleCondition {
-    RuleCondition::Entries {
+    RuleCondition::AuditEntries {
         action: action.to_owned(),
         count,
-        within: Duration::from_secs(seconds),
+        window: Duration::from_secs(seconds),
     }
 }
 

@@ -17,12 +17,12 @@ use super::{
     summary,
     trend::Trend,
 };
-use crate::model::alert::{AlertChanges, AlertId, EndedAlert, RuleSubject};
+use crate::model::alert::{AlertChanges, AlertId, ResolvedAlert, RuleSubject};
 
 /// The state of each rule and subject. It mirrors the store, and is reloaded if the two may differ.
 #[derive(Debug, Default)]
 pub(crate) struct AlertEvaluator {
-    standings: BTreeMap<RuleSubject, AlertState>,
+    states: BTreeMap<RuleSubject, AlertState>,
 }
 
 /// The inputs of one evaluation.
@@ -34,9 +34,9 @@ pub(crate) struct EvaluationInput<'a> {
     pub(crate) readings: &'a Readings,
     pub(crate) trends: &'a HashMap<(AlertMetric, GroupBy, String), Trend>,
     /// Anomaly baselines by metric and region. An empty region means the whole network.
-    pub(crate) usual: &'a HashMap<(AlertMetric, String), Baseline>,
+    pub(crate) baselines: &'a HashMap<(AlertMetric, String), Baseline>,
     /// Matching audit log entries, by rule name.
-    pub(crate) entries: &'a HashMap<String, AuditMatches>,
+    pub(crate) audit_matches: &'a HashMap<String, AuditMatches>,
     pub(crate) now_ms: u64,
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct EvaluationInput<'a> {
 pub(crate) struct ChannelFilter {
     pub(crate) name: String,
     /// Minimum severity of the alerts that the channel receives.
-    pub(crate) least: admin::Severity,
+    pub(crate) min_severity: admin::Severity,
     pub(crate) enabled: bool,
 }
 
@@ -62,12 +62,12 @@ pub(crate) struct AuditMatches {
 pub(crate) struct Evaluation {
     /// Changes to store before calling [`AlertEvaluator::commit`].
     pub(crate) changes: AlertChanges,
-    after: Vec<(RuleSubject, AlertState)>,
+    new_states: Vec<(RuleSubject, AlertState)>,
 }
 
 /// The result of checking one rule against one subject.
 struct Observation {
-    sight: ConditionStatus,
+    status: ConditionStatus,
     value: f64,
     summary: String,
 }
@@ -81,78 +81,80 @@ const TREND_HOLD_TIME: Duration = Duration::from_secs(600);
 impl AlertEvaluator {
     /// Loads the stored states, skipping any that this version cannot parse.
     pub(crate) fn from_stored(stored: Vec<(RuleSubject, String)>) -> Self {
-        let standing = |(watched, text): (RuleSubject, String)| {
-            Some((watched, serde_json::from_str::<AlertState>(&text).ok()?))
+        let state = |(key, text): (RuleSubject, String)| {
+            Some((key, serde_json::from_str::<AlertState>(&text).ok()?))
         };
-        Self { standings: stored.into_iter().filter_map(standing).collect() }
+        Self { states: stored.into_iter().filter_map(state).collect() }
     }
 
     /// Evaluates all rules. The result takes effect only once it is stored.
-    pub(crate) fn evaluate(&self, seen: &EvaluationInput<'_>) -> Evaluation {
-        let mut look = Evaluation { changes: AlertChanges::default(), after: Vec::new() };
-        let rules: Vec<&Rule> = seen.rules.iter().filter(|rule| rule.enabled).collect();
+    pub(crate) fn evaluate(&self, input: &EvaluationInput<'_>) -> Evaluation {
+        let mut evaluation =
+            Evaluation { changes: AlertChanges::default(), new_states: Vec::new() };
+        let rules: Vec<&Rule> = input.rules.iter().filter(|rule| rule.enabled).collect();
         for rule in &rules {
-            self.evaluate_rule(rule, seen, &mut look);
+            self.evaluate_rule(rule, input, &mut evaluation);
         }
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
-        for (watched, standing) in &self.standings {
-            if !names.contains(watched.rule.as_str()) {
-                let over =
-                    standing.alert.clone().map(|id| (id, "the alert rule was deleted or disabled"));
-                look.record_change(watched.clone(), standing, AlertState::default(), over);
+        for (key, state) in &self.states {
+            if !names.contains(key.rule.as_str()) {
+                let resolution =
+                    state.alert.clone().map(|id| (id, "the alert rule was deleted or disabled"));
+                evaluation.record_change(key.clone(), state, AlertState::default(), resolution);
             }
         }
-        look
+        evaluation
     }
 
     /// Applies an evaluation after its changes have been stored.
-    pub(crate) fn commit(&mut self, look: Evaluation) {
-        for (watched, standing) in look.after {
-            if standing == AlertState::default() {
-                self.standings.remove(&watched);
+    pub(crate) fn commit(&mut self, evaluation: Evaluation) {
+        for (key, state) in evaluation.new_states {
+            if state == AlertState::default() {
+                self.states.remove(&key);
             } else {
-                self.standings.insert(watched, standing);
+                self.states.insert(key, state);
             }
         }
     }
 
-    fn evaluate_rule(&self, rule: &Rule, seen: &EvaluationInput<'_>, look: &mut Evaluation) {
-        let mut things = observe_subjects(rule, seen);
+    fn evaluate_rule(&self, rule: &Rule, input: &EvaluationInput<'_>, evaluation: &mut Evaluation) {
+        let mut observations = observe_subjects(rule, input);
         let first = RuleSubject { rule: rule.name.clone(), subject: String::new() };
-        let known = self.standings.range(first..).take_while(|(it, _)| it.rule == rule.name);
-        let mut going = 0;
-        for (watched, standing) in known {
-            going += usize::from(standing.alert.is_some());
+        let tracked = self.states.range(first..).take_while(|(it, _)| it.rule == rule.name);
+        let mut firing = 0;
+        for (key, state) in tracked {
+            firing += usize::from(state.alert.is_some());
             // A subject without a current reading has no data.
-            things.entry(watched.subject.clone()).or_insert_with(Observation::unknown);
+            observations.entry(key.subject.clone()).or_insert_with(Observation::unknown);
         }
-        for (subject, seeing) in things {
-            let watched = RuleSubject { rule: rule.name.clone(), subject };
-            let before = self.standings.get(&watched).cloned().unwrap_or_default();
+        for (subject, observation) in observations {
+            let key = RuleSubject { rule: rule.name.clone(), subject };
+            let before = self.states.get(&key).cloned().unwrap_or_default();
             let mut after = before.clone();
-            let mut over = None;
-            match after.observe(seeing.sight, rule.hold_time(), seen.now_ms) {
-                Some(AlertTransition::Begins { .. }) if going >= MAX_FIRING_PER_RULE => continue,
-                Some(AlertTransition::Begins { comes_and_goes }) => {
-                    going += 1;
-                    let alert = rule.alert(&watched, seeing, comes_and_goes, seen.now_ms);
+            let mut resolution = None;
+            match after.observe(observation.status, rule.hold_time(), input.now_ms) {
+                Some(AlertTransition::Fires { .. }) if firing >= MAX_FIRING_PER_RULE => continue,
+                Some(AlertTransition::Fires { is_flapping: is_flapping }) => {
+                    firing += 1;
+                    let alert = rule.alert(&key, observation, is_flapping, input.now_ms);
                     (after.alert, after.is_untold) = (Some(alert.id.clone()), true);
-                    look.changes.begun.push(alert);
+                    evaluation.changes.fired.push(alert);
                 }
-                Some(AlertTransition::Ends(end)) => {
-                    over = before.alert.clone().map(|id| (id, end.reason()))
+                Some(AlertTransition::Resolves(cause)) => {
+                    resolution = before.alert.clone().map(|id| (id, cause.reason()))
                 }
                 None => {}
             }
             if let (Some(id), true) = (&after.alert, after.is_untold)
-                && !seen.is_silenced(&watched)
+                && !input.is_silenced(&key)
             {
                 after.is_untold = false;
-                look.changes
-                    .told
-                    .push((id.clone(), seen.channels_to_notify(rule, &watched.subject)));
+                evaluation
+                    .changes
+                    .channels
+                    .push((id.clone(), input.channels_to_notify(rule, &key.subject)));
             }
-            look.record_change(watched, &before, after, over);
+            evaluation.record_change(key, &before, after, resolution);
         }
     }
 }
@@ -160,81 +162,76 @@ impl AlertEvaluator {
 impl Evaluation {
     fn record_change(
         &mut self,
-        watched: RuleSubject,
+        key: RuleSubject,
         before: &AlertState,
         after: AlertState,
-        over: Option<(String, &'static str)>,
+        resolution: Option<(String, &'static str)>,
     ) {
-        if let Some((id, why)) = over {
-            self.changes.ended.push(EndedAlert { id, watched: watched.clone(), why });
+        if let Some((id, reason)) = resolution {
+            self.changes.resolved.push(ResolvedAlert { id, rule_subject: key.clone(), reason });
         }
         if after == *before {
             return;
         }
-        let is_plain = after == AlertState::default();
-        let text = (!is_plain).then(|| serde_json::to_string(&after).expect("it is plain data"));
-        self.changes.standings.push((watched.clone(), text));
-        self.after.push((watched, after));
+        let is_default = after == AlertState::default();
+        let text = (!is_default).then(|| serde_json::to_string(&after).expect("it is plain data"));
+        self.changes.states.push((key.clone(), text));
+        self.new_states.push((key, after));
     }
 }
 
 impl EvaluationInput<'_> {
-    fn is_silenced(&self, watched: &RuleSubject) -> bool {
-        self.silences.iter().any(|silence| silence_applies(silence, watched, self.now_ms))
+    fn is_silenced(&self, key: &RuleSubject) -> bool {
+        self.silences.iter().any(|silence| silence_applies(silence, key, self.now_ms))
     }
 
     /// Returns the channels to notify. An alert about a failing channel goes only to the other channels.
     fn channels_to_notify(&self, rule: &Rule, subject: &str) -> Vec<String> {
-        let is_of_channels =
-            matches!(&rule.on, RuleCondition::Figure(on) if on.by == GroupBy::Channel);
-        let hears = |channel: &&ChannelFilter| {
+        let is_channel_rule = matches!(&rule.condition, RuleCondition::Metric(condition) if condition.group_by == GroupBy::Channel);
+        let is_notified = |channel: &&ChannelFilter| {
             let is_named = rule.channels.is_empty() || rule.channels.contains(&channel.name);
-            let is_itself = is_of_channels && channel.name == subject;
-            channel.enabled && is_named && channel.least <= rule.severity && !is_itself
+            let is_itself = is_channel_rule && channel.name == subject;
+            channel.enabled && is_named && channel.min_severity <= rule.severity && !is_itself
         };
-        self.channels.iter().filter(hears).map(|channel| channel.name.clone()).collect()
+        self.channels.iter().filter(is_notified).map(|channel| channel.name.clone()).collect()
     }
 }
 
 /// Returns whether a silence is active and matches this rule and subject.
-pub(crate) fn silence_applies(
-    silence: &admin::Silence,
-    watched: &RuleSubject,
-    now_ms: u64,
-) -> bool {
-    let is_of = |wanted: &str, it: &str| wanted.is_empty() || wanted == it;
+pub(crate) fn silence_applies(silence: &admin::Silence, key: &RuleSubject, now_ms: u64) -> bool {
+    let matches_filter = |wanted: &str, it: &str| wanted.is_empty() || wanted == it;
     silence.until_ms > now_ms
-        && is_of(&silence.rule, &watched.rule)
-        && is_of(&silence.subject, &watched.subject)
+        && matches_filter(&silence.rule, &key.rule)
+        && matches_filter(&silence.subject, &key.subject)
 }
 
 impl Rule {
     /// Returns how long the condition must hold before the alert fires or resolves.
     fn hold_time(&self) -> Duration {
-        match &self.on {
-            RuleCondition::Figure(MetricCondition { how: DetectionMethod::Trend, .. }) => {
+        match &self.condition {
+            RuleCondition::Metric(MetricCondition { method: DetectionMethod::Trend, .. }) => {
                 TREND_HOLD_TIME
             }
-            RuleCondition::Figure(on) => on.time,
-            RuleCondition::Entries { .. } => Duration::ZERO,
+            RuleCondition::Metric(condition) => condition.duration,
+            RuleCondition::AuditEntries { .. } => Duration::ZERO,
         }
     }
 
     fn alert(
         &self,
-        watched: &RuleSubject,
-        seeing: Observation,
-        comes_and_goes: bool,
+        key: &RuleSubject,
+        observation: Observation,
+        is_flapping: bool,
         now_ms: u64,
     ) -> admin::Alert {
-        let more = if comes_and_goes { summary::FLAPPING_SUFFIX } else { "" };
+        let suffix = if is_flapping { summary::FLAPPING_SUFFIX } else { "" };
         admin::Alert {
             id: AlertId::new(now_ms).as_str().to_owned(),
             rule: self.name.clone(),
-            subject: watched.subject.clone(),
+            subject: key.subject.clone(),
             severity: self.severity.into(),
-            summary: seeing.summary + more,
-            value: seeing.value,
+            summary: observation.summary + suffix,
+            value: observation.value,
             began_at_ms: now_ms,
             ..admin::Alert::default()
         }
@@ -243,85 +240,105 @@ impl Rule {
 
 impl Observation {
     fn unknown() -> Self {
-        Self { sight: ConditionStatus::Unknown, value: 0.0, summary: String::new() }
+        Self { status: ConditionStatus::Unknown, value: 0.0, summary: String::new() }
     }
 }
 
 impl ResolveReason {
     fn reason(self) -> &'static str {
         match self {
-            Self::Well => "the alert condition is no longer met",
-            Self::Forgotten => "the metric had no data for an hour",
+            Self::Recovered => "the alert condition is no longer met",
+            Self::NoData => "the metric had no data for an hour",
         }
     }
 }
 
 /// Checks a rule against each of its subjects.
-fn observe_subjects(rule: &Rule, seen: &EvaluationInput<'_>) -> BTreeMap<String, Observation> {
-    let on = match &rule.on {
-        RuleCondition::Figure(on) => on,
-        RuleCondition::Entries { action, count, within } => {
-            let Some(entries) = seen.entries.get(&rule.name) else { return BTreeMap::new() };
-            let sight = if entries.count >= *count {
-                ConditionStatus::Wrong
+fn observe_subjects(rule: &Rule, input: &EvaluationInput<'_>) -> BTreeMap<String, Observation> {
+    let condition = match &rule.condition {
+        RuleCondition::Metric(condition) => condition,
+        RuleCondition::AuditEntries { action, count, window: within } => {
+            let Some(entries) = input.audit_matches.get(&rule.name) else { return BTreeMap::new() };
+            let status = if entries.count >= *count {
+                ConditionStatus::Breached
             } else {
-                ConditionStatus::Well
+                ConditionStatus::Healthy
             };
             let summary = summary::audit_summary(action, entries.count, *within, &entries.latest);
-            let seeing = Observation { sight, value: entries.count, summary };
-            return BTreeMap::from([(String::new(), seeing)]);
+            let observation = Observation { status, value: entries.count, summary };
+            return BTreeMap::from([(String::new(), observation)]);
         }
     };
-    let each = seen.readings.values(on.figure, on.by);
-    each.map(|(subject, value)| (subject.to_owned(), observe_metric(on, subject, value, seen)))
+    let values = input.readings.values(condition.metric, condition.group_by);
+    values
+        .map(|(subject, value)| {
+            (subject.to_owned(), observe_metric(condition, subject, value, input))
+        })
         .collect()
 }
 
 fn observe_metric(
-    on: &MetricCondition,
+    condition: &MetricCondition,
     subject: &str,
     value: f64,
-    seen: &EvaluationInput<'_>,
+    input: &EvaluationInput<'_>,
 ) -> Observation {
-    let (mut usual, mut soon) = (None, None);
-    let sight = match on.how {
-        DetectionMethod::Threshold => {
-            compare_to_threshold(value, on.below, on.bound, on.figure.margin(on.bound))
-        }
+    let (mut baseline, mut time_to_breach) = (None, None);
+    let status = match condition.method {
+        DetectionMethod::Threshold => compare_to_threshold(
+            value,
+            condition.below,
+            condition.threshold,
+            condition.metric.margin(condition.threshold),
+        ),
         DetectionMethod::Anomaly => {
-            usual = seen.usual.get(&(on.figure, subject.to_owned()));
-            let off = usual
-                .map(|usual| usual.deviations_above(value) * if on.below { -1.0 } else { 1.0 });
-            off.map_or(ConditionStatus::Unknown, |off| {
-                compare_to_threshold(off, false, on.bound, on.bound * 0.25)
+            baseline = input.baselines.get(&(condition.metric, subject.to_owned()));
+            let deviations = baseline.map(|baseline| {
+                baseline.deviations_above(value) * if condition.below { -1.0 } else { 1.0 }
+            });
+            deviations.map_or(ConditionStatus::Unknown, |deviations| {
+                compare_to_threshold(
+                    deviations,
+                    false,
+                    condition.threshold,
+                    condition.threshold * 0.25,
+                )
             })
         }
         DetectionMethod::Trend => {
-            let trend = seen.trends.get(&(on.figure, on.by, subject.to_owned()));
-            let reaches = trend.and_then(|trend| trend.time_to_threshold(on.bound, on.below));
-            soon = reaches.flatten();
-            match reaches {
+            let trend =
+                input.trends.get(&(condition.metric, condition.group_by, subject.to_owned()));
+            let forecast = trend
+                .and_then(|trend| trend.time_to_threshold(condition.threshold, condition.below));
+            time_to_breach = forecast.flatten();
+            match forecast {
                 None => ConditionStatus::Unknown,
-                Some(Some(soon)) if soon <= on.time => ConditionStatus::Wrong,
-                Some(Some(soon)) if soon <= on.time * 3 / 2 => ConditionStatus::Between,
-                Some(_) => ConditionStatus::Well,
+                Some(Some(time_to_breach)) if time_to_breach <= condition.duration => {
+                    ConditionStatus::Breached
+                }
+                Some(Some(time_to_breach)) if time_to_breach <= condition.duration * 3 / 2 => {
+                    ConditionStatus::WithinMargin
+                }
+                Some(_) => ConditionStatus::Healthy,
             }
         }
     };
-    let summary = match sight {
-        ConditionStatus::Wrong => summary::metric_summary(on, subject, value, usual, soon),
+    let summary = match status {
+        ConditionStatus::Breached => {
+            summary::metric_summary(condition, subject, value, baseline, time_to_breach)
+        }
         _ => String::new(),
     };
-    Observation { sight, value, summary }
+    Observation { status, value, summary }
 }
 
 /// Compares a value with a threshold. It counts as healthy only once it clears the threshold by `margin`.
-fn compare_to_threshold(value: f64, below: bool, bound: f64, margin: f64) -> ConditionStatus {
-    let over = if below { bound - value } else { value - bound };
-    match over {
-        _ if over > 0.0 => ConditionStatus::Wrong,
-        _ if over > -margin => ConditionStatus::Between,
-        _ => ConditionStatus::Well,
+fn compare_to_threshold(value: f64, below: bool, threshold: f64, margin: f64) -> ConditionStatus {
+    let excess = if below { threshold - value } else { value - threshold };
+    match excess {
+        _ if excess > 0.0 => ConditionStatus::Breached,
+        _ if excess > -margin => ConditionStatus::WithinMargin,
+        _ => ConditionStatus::Healthy,
     }
 }
 

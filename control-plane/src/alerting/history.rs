@@ -14,9 +14,9 @@ use crate::store::{Store, StoreError};
 #[derive(Debug, Default)]
 pub(crate) struct BaselineCache {
     hour: u64,
-    wanted: BTreeSet<(AlertMetric, GroupBy)>,
+    metrics: BTreeSet<(AlertMetric, GroupBy)>,
     regions: BTreeSet<String>,
-    pub(crate) usual: HashMap<(AlertMetric, String), Baseline>,
+    pub(crate) baselines: HashMap<(AlertMetric, String), Baseline>,
 }
 
 const HOUR_MS: u64 = 3_600_000;
@@ -32,20 +32,22 @@ impl BaselineCache {
         now_ms: u64,
     ) -> Result<(), StoreError> {
         let hour = now_ms / HOUR_MS;
-        let wanted: BTreeSet<(AlertMetric, GroupBy)> =
+        let metrics: BTreeSet<(AlertMetric, GroupBy)> =
             rules.iter().filter_map(anomaly_metric).collect();
-        if (hour, &wanted, &regions) == (self.hour, &self.wanted, &self.regions) {
+        if (hour, &metrics, &regions) == (self.hour, &self.metrics, &self.regions) {
             return Ok(());
         }
-        let of_regions =
-            regions.iter().filter(|_| wanted.iter().any(|(_, by)| *by == GroupBy::Region));
-        let mut usual = HashMap::new();
-        let everywhere = String::new();
-        for region in std::iter::once(&everywhere).chain(of_regions) {
-            let by = if region.is_empty() { GroupBy::Nothing } else { GroupBy::Region };
-            let figures = wanted.iter().filter(|(_, it)| *it == by).map(|(figure, _)| *figure);
-            let figures: Vec<AlertMetric> = figures.collect();
-            if figures.is_empty() {
+        let needed_regions = regions
+            .iter()
+            .filter(|_| metrics.iter().any(|(_, group_by)| *group_by == GroupBy::Region));
+        let mut baselines = HashMap::new();
+        let all_regions = String::new();
+        for region in std::iter::once(&all_regions).chain(needed_regions) {
+            let group_by = if region.is_empty() { GroupBy::Ungrouped } else { GroupBy::Region };
+            let region_metrics =
+                metrics.iter().filter(|(_, it)| *it == group_by).map(|(metric, _)| *metric);
+            let region_metrics: Vec<AlertMetric> = region_metrics.collect();
+            if region_metrics.is_empty() {
                 continue;
             }
             let mut weeks = Vec::new();
@@ -56,23 +58,25 @@ impl BaselineCache {
                 let hours = store.hourly_totals(from_ms, from_ms + 3 * HOUR_MS, name, None);
                 weeks.push(store.in_time(hours).await?);
             }
-            for figure in figures {
-                let value = |(_, counted): &(u64, _)| traffic_metric(figure, counted, 3_600.0);
+            for metric in region_metrics {
+                let value = |(_, counters): &(u64, _)| traffic_metric(metric, counters, 3_600.0);
                 let weeks: Vec<Vec<f64>> =
                     weeks.iter().map(|hours| hours.iter().filter_map(value).collect()).collect();
-                let known = Baseline::from_weeks(&weeks, figure.min_spread());
-                usual.extend(known.map(|known| ((figure, region.clone()), known)));
+                let baseline = Baseline::from_weeks(&weeks, metric.min_spread());
+                baselines.extend(baseline.map(|baseline| ((metric, region.clone()), baseline)));
             }
         }
-        *self = Self { hour, wanted, regions, usual };
+        *self = Self { hour, metrics, regions, baselines };
         Ok(())
     }
 }
 
 fn anomaly_metric(rule: &Rule) -> Option<(AlertMetric, GroupBy)> {
-    match &rule.on {
-        RuleCondition::Figure(on) if on.how == DetectionMethod::Anomaly && rule.enabled => {
-            Some((on.figure, on.by))
+    match &rule.condition {
+        RuleCondition::Metric(condition)
+            if condition.method == DetectionMethod::Anomaly && rule.enabled =>
+        {
+            Some((condition.metric, condition.group_by))
         }
         _ => None,
     }
@@ -92,13 +96,13 @@ mod tests {
     #[tokio::test]
     async fn what_is_usual_is_of_the_same_hour_of_former_weeks() {
         let (_fresh, store) = Backend::Sqlite.store().await;
-        let now = wcdn_proto::moment_ms("2026-12-22T12:30:00Z").unwrap();
+        let now = wcdn_proto::parse_time_ms("2026-12-22T12:30:00Z").unwrap();
         let usual_after = async |number, at_ms, per_second: u64| {
             let records = vec![record(number, at_ms, &[(1, 3_600 * per_second)])];
             store.add_traffic(told("a", 1, records), at_ms).await.unwrap();
             let mut history = BaselineCache::default();
             history.refresh(&store, &defaults::rules(), BTreeSet::new(), now).await.unwrap();
-            history.usual.get(&(AlertMetric::Requests, String::new())).map(|usual| usual.median)
+            history.baselines.get(&(AlertMetric::Requests, String::new())).map(|usual| usual.median)
         };
         assert_eq!(usual_after(1, now - 2 * WEEK_MS, 10).await, None, "one week says nothing");
         assert_eq!(usual_after(2, now - WEEK_MS - 5 * HOUR_MS, 900).await, None, "another hour");

@@ -31,9 +31,9 @@ pub(super) struct AlertJob {
 #[derive(Debug, Default)]
 struct EvaluationState {
     /// Reloaded after a failure, because it is then unknown what was stored.
-    book: Option<AlertEvaluator>,
+    evaluator: Option<AlertEvaluator>,
     trends: HashMap<(AlertMetric, GroupBy, String), Trend>,
-    history: BaselineCache,
+    baseline_cache: BaselineCache,
 }
 
 /// Interval between checks for due notifications.
@@ -56,19 +56,19 @@ impl AlertJob {
     }
 
     async fn evaluate_loop(&self) {
-        let (mut round, mut memory) = (every(self.alerting.0.interval), EvaluationState::default());
+        let (mut ticker, mut state) = (every(self.alerting.0.interval), EvaluationState::default());
         loop {
-            round.tick().await;
-            if let Err(error) = self.evaluate(&mut memory).await {
-                memory.book = None;
+            ticker.tick().await;
+            if let Err(error) = self.evaluate(&mut state).await {
+                state.evaluator = None;
                 report("look", &error);
             }
         }
     }
 
-    async fn evaluate(&self, memory: &mut EvaluationState) -> Result<(), StoreError> {
-        let (store, at) = (self.store(), self.alerting.timestamps());
-        let now_ms = at.now_ms;
+    async fn evaluate(&self, state: &mut EvaluationState) -> Result<(), StoreError> {
+        let (store, times) = (self.store(), self.alerting.timestamps());
+        let now_ms = times.now_ms;
         let rules = self.alerting.rules().await?;
         let rules: Vec<Rule> = rules.into_values().map(|(rule, _)| rule).collect();
         let channels = store.in_time(store.channels()).await?;
@@ -79,30 +79,30 @@ impl AlertJob {
             .values(AlertMetric::Requests, GroupBy::Region)
             .map(|(region, _)| region.to_owned())
             .collect();
-        memory.history.refresh(store, &rules, regions, now_ms).await?;
-        memory.record_trends(&rules, &readings, now_ms);
-        if memory.book.is_none() {
-            memory.book =
+        state.baseline_cache.refresh(store, &rules, regions, now_ms).await?;
+        state.record_trends(&rules, &readings, now_ms);
+        if state.evaluator.is_none() {
+            state.evaluator =
                 Some(AlertEvaluator::from_stored(store.in_time(store.alert_rule_states()).await?));
         }
-        let book = memory.book.as_mut().expect("it was read");
-        let listener = |channel: &Channel| ChannelFilter {
+        let evaluator = state.evaluator.as_mut().expect("it was read");
+        let to_filter = |channel: &Channel| ChannelFilter {
             name: channel.name.clone(),
-            least: channel.least,
+            min_severity: channel.min_severity,
             enabled: channel.enabled,
         };
-        let look = book.evaluate(&EvaluationInput {
+        let evaluation = evaluator.evaluate(&EvaluationInput {
             rules: &rules,
-            channels: &channels.iter().map(listener).collect::<Vec<_>>(),
+            channels: &channels.iter().map(to_filter).collect::<Vec<_>>(),
             silences: &silences,
             readings: &readings,
-            trends: &memory.trends,
-            usual: &memory.history.usual,
-            entries: &entries,
+            trends: &state.trends,
+            baselines: &state.baseline_cache.baselines,
+            audit_matches: &entries,
             now_ms,
         });
-        if !look.changes.is_empty() {
-            for alert in &look.changes.begun {
+        if !evaluation.changes.is_empty() {
+            for alert in &evaluation.changes.fired {
                 tracing::warn!(
                     rule = alert.rule,
                     subject = alert.subject,
@@ -110,9 +110,9 @@ impl AlertJob {
                     "alert"
                 );
             }
-            store.in_time(store.save_alert_changes(&look.changes, at, self.fence)).await?;
+            store.in_time(store.save_alert_changes(&evaluation.changes, times, self.fence)).await?;
         }
-        book.commit(look);
+        evaluator.commit(evaluation);
         Ok(())
     }
 
@@ -122,20 +122,22 @@ impl AlertJob {
         rules: &[Rule],
         now_ms: u64,
     ) -> Result<HashMap<String, AuditMatches>, StoreError> {
-        let (store, mut found) = (self.store(), HashMap::new());
+        let (store, mut matches) = (self.store(), HashMap::new());
         for rule in rules.iter().filter(|rule| rule.enabled) {
-            let RuleCondition::Entries { action, within, .. } = &rule.on else { continue };
-            let counting = store.count_audit_entries(action, *within, now_ms);
+            let RuleCondition::AuditEntries { action, window: window, .. } = &rule.condition else {
+                continue;
+            };
+            let counting = store.count_audit_entries(action, *window, now_ms);
             let (count, latest) = store.in_time(counting).await?;
-            found.insert(rule.name.clone(), AuditMatches { count: count as f64, latest });
+            matches.insert(rule.name.clone(), AuditMatches { count: count as f64, latest });
         }
-        Ok(found)
+        Ok(matches)
     }
 
     async fn notify_loop(&self) {
-        let mut round = every(NOTIFY_INTERVAL);
+        let mut ticker = every(NOTIFY_INTERVAL);
         loop {
-            round.tick().await;
+            ticker.tick().await;
             if let Err(error) = self.alerting.send_notifications(self.fence).await {
                 report("tell", &error);
             }
@@ -143,9 +145,9 @@ impl AlertJob {
     }
 
     async fn cleanup_loop(&self) {
-        let mut round = every(CLEANUP_INTERVAL);
+        let mut ticker = every(CLEANUP_INTERVAL);
         loop {
-            round.tick().await;
+            ticker.tick().await;
             if let Err(error) = self.reseal().await {
                 report("seal", &error);
             }
@@ -163,7 +165,7 @@ impl AlertJob {
         let (store, sealer) = (self.store(), &self.alerting.0.sealer);
         for channel in store.in_time(store.channels()).await? {
             let opened = sealer.open(&channel.name, &channel.settings);
-            if let Some(opened) = opened.filter(|opened| opened.is_old) {
+            if let Some(opened) = opened.filter(|opened| opened.needs_reseal) {
                 let sealed = sealer.seal(&channel.name, &opened.bytes);
                 store.in_time(store.reseal_channel(&channel, &sealed)).await?;
             }
@@ -175,22 +177,26 @@ impl AlertJob {
 impl EvaluationState {
     fn record_trends(&mut self, rules: &[Rule], readings: &Readings, now_ms: u64) {
         for rule in rules.iter().filter(|rule| rule.enabled) {
-            let RuleCondition::Figure(on) = &rule.on else { continue };
-            if on.how == DetectionMethod::Trend {
-                for (subject, value) in readings.values(on.figure, on.by) {
-                    let trend = self.trends.entry((on.figure, on.by, subject.to_owned()));
+            let RuleCondition::Metric(condition) = &rule.condition else { continue };
+            if condition.method == DetectionMethod::Trend {
+                for (subject, value) in readings.values(condition.metric, condition.group_by) {
+                    let trend = self.trends.entry((
+                        condition.metric,
+                        condition.group_by,
+                        subject.to_owned(),
+                    ));
                     trend.or_default().record(value, now_ms);
                 }
             }
         }
-        self.trends.retain(|_, trend| !trend.is_old(now_ms));
+        self.trends.retain(|_, trend| !trend.is_stale(now_ms));
     }
 }
 
-fn every(pause: Duration) -> Interval {
-    let mut round = interval(pause);
-    round.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    round
+fn every(period: Duration) -> Interval {
+    let mut ticker = interval(period);
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticker
 }
 
 fn report(what: &'static str, error: &StoreError) {

@@ -54,8 +54,8 @@ impl Item {
         if !self.is_resolved() {
             return format!("{}: {summary}", self.severity());
         }
-        let lasted = self.alert.ended_at_ms.saturating_sub(self.alert.began_at_ms);
-        format!("resolved after {}; while firing: {summary}", format_duration(lasted))
+        let duration_ms = self.alert.ended_at_ms.saturating_sub(self.alert.began_at_ms);
+        format!("resolved after {}; while firing: {summary}", format_duration(duration_ms))
     }
 
     /// Returns the line, followed by the details.
@@ -96,8 +96,8 @@ pub(crate) fn severity(severity: Severity) -> &'static str {
     }
 }
 
-fn format_duration(lasted_ms: u64) -> String {
-    match lasted_ms / 60_000 {
+fn format_duration(duration_ms: u64) -> String {
+    match duration_ms / 60_000 {
         0 => "less than a minute".to_owned(),
         minutes @ 1..120 => format!("{minutes} min"),
         minutes => format!("{} h", minutes / 60),

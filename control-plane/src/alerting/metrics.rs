@@ -6,7 +6,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum GroupBy {
     /// Ungrouped: one value for the whole network.
-    Nothing,
+    Ungrouped,
     Region,
     Node,
     Origin,
@@ -120,7 +120,7 @@ figures! {
 
 impl AlertMetric {
     pub(crate) fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|figure| figure.name() == name)
+        Self::ALL.iter().copied().find(|metric| metric.name() == name)
     }
 
     /// Returns whether hourly values from previous weeks exist, in total and per region.
@@ -138,8 +138,8 @@ impl AlertMetric {
     }
 
     /// Returns the hysteresis margin by which a value must clear the threshold to count as healthy.
-    pub(crate) fn margin(self, bound: f64) -> f64 {
-        if self.unit() == Unit::Count { 0.0 } else { bound.abs() * 0.05 }
+    pub(crate) fn margin(self, threshold: f64) -> f64 {
+        if self.unit() == Unit::Count { 0.0 } else { threshold.abs() * 0.05 }
     }
 
     /// Returns the minimum deviation of an anomaly baseline. Smaller week-to-week differences are noise.
@@ -165,7 +165,7 @@ impl GroupBy {
     /// Returns the name that rules use.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Self::Nothing => "",
+            Self::Ungrouped => "",
             Self::Region => "region",
             Self::Node => "node",
             Self::Origin => "origin",

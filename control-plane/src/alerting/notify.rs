@@ -40,11 +40,11 @@ impl Alerting {
         let rules = self.rules().await?;
         let notes = rules.into_iter().map(|(name, (rule, _))| (name, rule.note));
         let notes: BTreeMap<String, String> = notes.collect();
-        let telling = due.into_iter().map(|(name, notices)| {
+        let sends = due.into_iter().map(|(name, notices)| {
             let channel = channels.iter().find(|channel| channel.name == name && channel.enabled);
             self.notify_channel(name, channel, notices, &notes, fence)
         });
-        join_all(telling).await.into_iter().collect()
+        join_all(sends).await.into_iter().collect()
     }
 
     async fn notify_channel(
@@ -62,11 +62,12 @@ impl Alerting {
                 notices.into_iter().map(|it| (it, NoticeDisposition::Done)).collect();
             return store.in_time(store.settle_notices(&name, &dropped, fence)).await;
         };
-        let way = self.notifier(channel);
-        let recipients = way.as_ref().map_or_else(|_| vec![String::new()], Notifier::recipients);
+        let notifier = self.notifier(channel);
+        let recipients =
+            notifier.as_ref().map_or_else(|_| vec![String::new()], Notifier::recipients);
         let deliveries = store.in_time(store.alert_deliveries(&name)).await?;
         let mut outbox = Outbox::new(notices, notes, recipients, deliveries);
-        let problems = self.send_due(&name, &way, &mut outbox, fence).await?;
+        let problems = self.send_due(&name, &notifier, &mut outbox, fence).await?;
         self.update_status(channel, problems, &outbox).await?;
         store.in_time(store.settle_notices(&name, &outbox.dispositions(now_ms()), fence)).await
     }
@@ -75,15 +76,15 @@ impl Alerting {
     async fn send_due(
         &self,
         name: &str,
-        way: &Result<Notifier, String>,
+        notifier: &Result<Notifier, String>,
         outbox: &mut Outbox,
         fence: Fence,
     ) -> Result<Problems, StoreError> {
         let (store, started) = (&self.0.records.store, Instant::now());
         let mut problems = Problems::default();
         let messages = outbox.messages(now_ms());
-        let batches = match way {
-            Ok(way) => way.batches(messages),
+        let batches = match notifier {
+            Ok(notifier) => notifier.batches(messages),
             Err(_) => {
                 let batch = |(to, message)| Batch { recipients: vec![to], message };
                 messages.into_iter().map(batch).collect()
@@ -93,23 +94,23 @@ impl Alerting {
             if !outbox.is_due(&batch, now_ms()) {
                 continue;
             }
-            let results = match way {
-                Ok(way) => way.send_batch(&batch, &self.0.courier, &self.0.relay).await,
+            let results = match notifier {
+                Ok(notifier) => notifier.send_batch(&batch, &self.0.client, &self.0.relay).await,
                 // During an upgrade or a key rotation, another control plane may be able to read the settings.
                 Err(problem) => {
                     vec![Err(Failure { problem: problem.clone(), retry: Retry::Backoff })]
                 }
             };
-            let (at, mut deliveries) = (self.timestamps(), Vec::new());
+            let (times, mut deliveries) = (self.timestamps(), Vec::new());
             for (recipient, result) in batch.recipients.iter().zip(results) {
                 let retry = result.as_ref().err().map(|failure| failure.retry);
-                let recorded = outbox.record(recipient, &batch.message, retry, at.now_ms);
+                let recorded = outbox.record(recipient, &batch.message, retry, times.now_ms);
                 if let Err(failure) = result {
                     let problem = failure.describe(recipient);
                     let is_final = recorded.iter().any(|it| it.outcome == Outcome::Failed);
                     tracing::warn!(channel = name, problem, is_final, "alert delivery failed");
                     if is_final {
-                        problems.failed_at_ms.get_or_insert(at.now_ms);
+                        problems.failed_at_ms.get_or_insert(times.now_ms);
                         problems.permanent.push(problem);
                     } else {
                         problems.transient.push(problem);
@@ -117,9 +118,9 @@ impl Alerting {
                 }
                 deliveries.extend(recorded);
             }
-            store.in_time(store.record_alert_deliveries(name, &deliveries, at, fence)).await?;
-            if let Ok(way) = way {
-                sleep(way.request_interval()).await;
+            store.in_time(store.record_alert_deliveries(name, &deliveries, times, fence)).await?;
+            if let Ok(notifier) = notifier {
+                sleep(notifier.request_interval()).await;
             }
             if started.elapsed() >= ROUND_BUDGET {
                 break;

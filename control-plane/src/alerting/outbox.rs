@@ -26,14 +26,14 @@ pub(super) struct Outbox {
     /// By alert id.
     alerts: BTreeMap<String, Queued>,
     recipients: Vec<String>,
-    /// End of the pause that the provider asked for, by recipient.
+    /// End of the provider's throttling period, by recipient.
     throttled_until_ms: BTreeMap<String, u64>,
 }
 
 #[derive(Debug)]
 struct Queued {
     item: Item,
-    /// Two if the alert resolved before every recipient knew that it fired.
+    /// Two if the alert resolved before every recipient was notified that it fired.
     notices: Vec<Notice>,
     /// Attempts to deliver the alert's current state, by recipient.
     deliveries: BTreeMap<String, Delivery>,
@@ -65,14 +65,15 @@ impl Outbox {
 
     /// Returns the alerts that each recipient still needs. Throttled recipients are omitted.
     pub(super) fn messages(&self, now_ms: u64) -> Vec<(String, Message)> {
-        let message = |to: &String| {
-            let pending = self.alerts.values().filter(|queued| self.due_at(queued, to).is_some());
+        let message = |recipient: &String| {
+            let pending =
+                self.alerts.values().filter(|queued| self.due_at(queued, recipient).is_some());
             let items: Vec<Item> = pending.map(|queued| queued.item.clone()).collect();
-            (!items.is_empty()).then(|| (to.clone(), Message { items }.sorted()))
+            (!items.is_empty()).then(|| (recipient.clone(), Message { items }.sorted()))
         };
         self.recipients
             .iter()
-            .filter(|to| self.throttled_until(to) <= now_ms)
+            .filter(|recipient| self.throttled_until(recipient) <= now_ms)
             .filter_map(message)
             .collect()
     }
@@ -82,7 +83,10 @@ impl Outbox {
         let mut alerts =
             batch.message.items.iter().filter_map(|item| self.alerts.get(&item.alert.id));
         alerts.any(|queued| {
-            batch.recipients.iter().any(|to| self.due_at(queued, to).is_some_and(|at| at <= now_ms))
+            batch
+                .recipients
+                .iter()
+                .any(|recipient| self.due_at(queued, recipient).is_some_and(|at| at <= now_ms))
         })
     }
 
@@ -120,22 +124,29 @@ impl Outbox {
 
     /// Returns the notices to remove or postpone. Notices that are still due are omitted.
     pub(super) fn dispositions(&self, now_ms: u64) -> Vec<(Notice, NoticeDisposition)> {
-        let mut fates = Vec::new();
+        let mut dispositions = Vec::new();
         for queued in self.alerts.values() {
-            let fate = match self.recipients.iter().filter_map(|to| self.due_at(queued, to)).min() {
+            let disposition = match self
+                .recipients
+                .iter()
+                .filter_map(|recipient| self.due_at(queued, recipient))
+                .min()
+            {
                 None => NoticeDisposition::Done,
-                Some(at_ms) if at_ms > now_ms => NoticeDisposition::Later(at_ms),
+                Some(at_ms) if at_ms > now_ms => NoticeDisposition::RetryAt(at_ms),
                 Some(_) => continue,
             };
-            fates.extend(queued.notices.iter().map(|notice| (notice.clone(), fate)));
+            dispositions.extend(queued.notices.iter().map(|notice| (notice.clone(), disposition)));
         }
-        fates
+        dispositions
     }
 
     /// Checks whether an alert that was queued at or after this time has reached every recipient.
     pub(super) fn has_delivered_alert_queued_since(&self, since_ms: u64) -> bool {
         self.alerts.values().filter(|queued| queued.queued_at_ms() >= since_ms).any(|queued| {
-            self.recipients.iter().all(|to| queued.outcome(to) == Some(Outcome::Delivered))
+            self.recipients
+                .iter()
+                .all(|recipient| queued.outcome(recipient) == Some(Outcome::Delivered))
         })
     }
 

@@ -14,34 +14,40 @@ pub(crate) struct Readings(HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>
 const MIN_REQUESTS: u64 = 20;
 
 impl Readings {
-    pub(crate) fn put(&mut self, figure: AlertMetric, by: GroupBy, subject: &str, value: f64) {
+    pub(crate) fn put(
+        &mut self,
+        metric: AlertMetric,
+        group_by: GroupBy,
+        subject: &str,
+        value: f64,
+    ) {
         if value.is_finite() {
-            self.0.entry((figure, by)).or_default().insert(subject.to_owned(), value);
+            self.0.entry((metric, group_by)).or_default().insert(subject.to_owned(), value);
         }
     }
 
     /// Sets a metric's ungrouped value.
-    pub(crate) fn put_total(&mut self, figure: AlertMetric, value: f64) {
-        self.put(figure, GroupBy::Nothing, "", value);
+    pub(crate) fn put_total(&mut self, metric: AlertMetric, value: f64) {
+        self.put(metric, GroupBy::Ungrouped, "", value);
     }
 
     /// Counts `(region, node, is_counted)` items in total, per region and per node.
     pub(crate) fn count<'a>(
         &mut self,
-        figure: AlertMetric,
-        things: impl IntoIterator<Item = (&'a str, &'a str, bool)>,
+        metric: AlertMetric,
+        items: impl IntoIterator<Item = (&'a str, &'a str, bool)>,
     ) {
-        let mut add = |by, subject: &str, value: f64| {
-            let known = self.0.entry((figure, by)).or_default();
-            *known.entry(subject.to_owned()).or_default() += value;
+        let mut add = |group_by, subject: &str, value: f64| {
+            let by_subject = self.0.entry((metric, group_by)).or_default();
+            *by_subject.entry(subject.to_owned()).or_default() += value;
         };
-        add(GroupBy::Nothing, "", 0.0);
-        for (region, thing, counts) in things {
-            let value = f64::from(u8::from(counts));
-            add(GroupBy::Nothing, "", value);
+        add(GroupBy::Ungrouped, "", 0.0);
+        for (region, node, is_counted) in items {
+            let value = f64::from(u8::from(is_counted));
+            add(GroupBy::Ungrouped, "", value);
             add(GroupBy::Region, region, value);
-            if figure.by().contains(&GroupBy::Node) {
-                add(GroupBy::Node, thing, value);
+            if metric.by().contains(&GroupBy::Node) {
+                add(GroupBy::Node, node, value);
             }
         }
     }
@@ -49,32 +55,32 @@ impl Readings {
     /// Returns a metric's value for each subject of a grouping.
     pub(crate) fn values(
         &self,
-        figure: AlertMetric,
-        by: GroupBy,
+        metric: AlertMetric,
+        group_by: GroupBy,
     ) -> impl Iterator<Item = (&str, f64)> {
-        let known = self.0.get(&(figure, by)).into_iter().flatten();
-        known.map(|(subject, value)| (subject.as_str(), *value))
+        let by_subject = self.0.get(&(metric, group_by)).into_iter().flatten();
+        by_subject.map(|(subject, value)| (subject.as_str(), *value))
     }
 
     /// Records the traffic and host load metrics for a window of `seconds`.
     pub(crate) fn traffic(&mut self, nodes: &[LiveNode], seconds: f64) {
         let mut sums: BTreeMap<(GroupBy, &str), (Figures, Vec<NodeLoad>)> = BTreeMap::new();
         for node in nodes {
-            for of in [
-                (GroupBy::Nothing, ""),
+            for key in [
+                (GroupBy::Ungrouped, ""),
                 (GroupBy::Region, &*node.region),
                 (GroupBy::Node, &*node.node),
             ] {
-                let (figures, loads) = sums.entry(of).or_default();
-                add(figures, &node.figures.unwrap_or_default());
+                let (counters, loads) = sums.entry(key).or_default();
+                add(counters, &node.figures.unwrap_or_default());
                 loads.extend(node.load);
             }
         }
-        for ((by, subject), (figures, loads)) in sums {
-            for figure in AlertMetric::ALL.iter().copied() {
+        for ((group_by, subject), (counters, loads)) in sums {
+            for metric in AlertMetric::ALL.iter().copied() {
                 let value =
-                    traffic_metric(figure, &figures, seconds).or(load_metric(figure, &loads));
-                value.into_iter().for_each(|value| self.put(figure, by, subject, value));
+                    traffic_metric(metric, &counters, seconds).or(load_metric(metric, &loads));
+                value.into_iter().for_each(|value| self.put(metric, group_by, subject, value));
             }
         }
     }
@@ -82,30 +88,30 @@ impl Readings {
 
 /// Computes a traffic metric from counters that cover `seconds`. Returns `None` for other metrics, or with too few
 /// requests.
-pub(crate) fn traffic_metric(figure: AlertMetric, counted: &Figures, seconds: f64) -> Option<f64> {
-    let hits = counted.memory_hits.saturating_add(counted.redis_hits);
-    let looked_up = hits.saturating_add(counted.misses);
-    let is_known = counted.requests >= MIN_REQUESTS;
-    match figure {
-        AlertMetric::Requests => Some(counted.requests as f64 / seconds),
-        AlertMetric::Bytes => Some(counted.bytes as f64 / seconds),
-        AlertMetric::OriginBytes => Some(counted.origin_bytes as f64 / seconds),
-        AlertMetric::HitRate => percent(hits, looked_up).filter(|_| looked_up >= MIN_REQUESTS),
+pub(crate) fn traffic_metric(metric: AlertMetric, counters: &Figures, seconds: f64) -> Option<f64> {
+    let hits = counters.memory_hits.saturating_add(counters.redis_hits);
+    let lookups = hits.saturating_add(counters.misses);
+    let has_enough_requests = counters.requests >= MIN_REQUESTS;
+    match metric {
+        AlertMetric::Requests => Some(counters.requests as f64 / seconds),
+        AlertMetric::Bytes => Some(counters.bytes as f64 / seconds),
+        AlertMetric::OriginBytes => Some(counters.origin_bytes as f64 / seconds),
+        AlertMetric::HitRate => percent(hits, lookups).filter(|_| lookups >= MIN_REQUESTS),
         AlertMetric::ErrorRate => {
-            percent(counted.server_errors, counted.requests).filter(|_| is_known)
+            percent(counters.server_errors, counters.requests).filter(|_| has_enough_requests)
         }
-        AlertMetric::P95 => is_known.then_some(counted.p95_us as f64 / 1e3),
-        AlertMetric::P99 => is_known.then_some(counted.p99_us as f64 / 1e3),
+        AlertMetric::P95 => has_enough_requests.then_some(counters.p95_us as f64 / 1e3),
+        AlertMetric::P99 => has_enough_requests.then_some(counters.p99_us as f64 / 1e3),
         _ => None,
     }
 }
 
-fn load_metric(figure: AlertMetric, loads: &[NodeLoad]) -> Option<f64> {
-    let fullest = |of: fn(&NodeLoad) -> (u64, u64)| {
-        let shares = loads.iter().filter_map(|load| percent(of(load).0, of(load).1));
+fn load_metric(metric: AlertMetric, loads: &[NodeLoad]) -> Option<f64> {
+    let max_percent = |usage: fn(&NodeLoad) -> (u64, u64)| {
+        let shares = loads.iter().filter_map(|load| percent(usage(load).0, usage(load).1));
         shares.reduce(f64::max)
     };
-    match figure {
+    match metric {
         AlertMetric::Connections if !loads.is_empty() => {
             Some(loads.iter().map(|load| load.connections as f64).sum())
         }
@@ -113,11 +119,11 @@ fn load_metric(figure: AlertMetric, loads: &[NodeLoad]) -> Option<f64> {
             let sum: f64 = loads.iter().map(|load| f64::from(load.cpu) / 10.0).sum();
             Some(sum / loads.len() as f64)
         }
-        AlertMetric::Memory => fullest(|load| (load.memory_bytes, load.memory_limit_bytes)),
-        AlertMetric::CacheFull => fullest(|load| (load.cache_bytes, load.cache_limit_bytes)),
-        AlertMetric::Disk => {
-            fullest(|load| (load.disk_bytes.saturating_sub(load.disk_free_bytes), load.disk_bytes))
-        }
+        AlertMetric::Memory => max_percent(|load| (load.memory_bytes, load.memory_limit_bytes)),
+        AlertMetric::CacheFull => max_percent(|load| (load.cache_bytes, load.cache_limit_bytes)),
+        AlertMetric::Disk => max_percent(|load| {
+            (load.disk_bytes.saturating_sub(load.disk_free_bytes), load.disk_bytes)
+        }),
         _ => None,
     }
 }
@@ -131,8 +137,9 @@ pub(crate) fn percent(part: u64, whole: u64) -> Option<f64> {
 fn add(sum: &mut Figures, more: &Figures) {
     let requests = sum.requests.saturating_add(more.requests);
     let mean = |a: u64, b: u64| {
-        let both = a.saturating_mul(sum.requests).saturating_add(b.saturating_mul(more.requests));
-        both.checked_div(requests).unwrap_or(0)
+        let weighted_sum =
+            a.saturating_mul(sum.requests).saturating_add(b.saturating_mul(more.requests));
+        weighted_sum.checked_div(requests).unwrap_or(0)
     };
     *sum = Figures {
         requests,
@@ -181,7 +188,7 @@ mod tests {
         let mut readings = Readings::default();
         let nodes = [node("a-1", "a", 60, 0), node("a-2", "a", 20, 20), node("b-1", "b", 10, 10)];
         readings.traffic(&nodes, 10.0);
-        assert_eq!(read(&readings, AlertMetric::Requests, GroupBy::Nothing), [("", 9.0)]);
+        assert_eq!(read(&readings, AlertMetric::Requests, GroupBy::Ungrouped), [("", 9.0)]);
         assert_eq!(read(&readings, AlertMetric::ErrorRate, GroupBy::Region), [("a", 25.0)]);
         assert_eq!(
             read(&readings, AlertMetric::ErrorRate, GroupBy::Node),
@@ -189,7 +196,7 @@ mod tests {
         );
         assert_eq!(read(&readings, AlertMetric::P95, GroupBy::Region), [("a", 5.0)]);
         assert_eq!(read(&readings, AlertMetric::Disk, GroupBy::Region), [("a", 60.0), ("b", 10.0)]);
-        assert_eq!(read(&readings, AlertMetric::Cpu, GroupBy::Nothing), [("", 50.0)]);
+        assert_eq!(read(&readings, AlertMetric::Cpu, GroupBy::Ungrouped), [("", 50.0)]);
         assert!(
             read(&readings, AlertMetric::Memory, GroupBy::Node).is_empty(),
             "nobody told of a limit"
@@ -201,12 +208,12 @@ mod tests {
         let mut readings = Readings::default();
         let nodes = [("a", "a-1", true), ("a", "a-2", true), ("b", "b-1", false)];
         readings.count(AlertMetric::NodesLost, nodes);
-        assert_eq!(read(&readings, AlertMetric::NodesLost, GroupBy::Nothing), [("", 2.0)]);
+        assert_eq!(read(&readings, AlertMetric::NodesLost, GroupBy::Ungrouped), [("", 2.0)]);
         assert_eq!(
             read(&readings, AlertMetric::NodesLost, GroupBy::Region),
             [("a", 2.0), ("b", 0.0)]
         );
         readings.count(AlertMetric::NodesLive, []);
-        assert_eq!(read(&readings, AlertMetric::NodesLive, GroupBy::Nothing), [("", 0.0)]);
+        assert_eq!(read(&readings, AlertMetric::NodesLive, GroupBy::Ungrouped), [("", 0.0)]);
     }
 }

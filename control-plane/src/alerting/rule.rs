@@ -14,7 +14,7 @@ use crate::{model::audit::ACTIONS, refusal::Violation};
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Rule {
     pub(crate) name: String,
-    pub(crate) on: RuleCondition,
+    pub(crate) condition: RuleCondition,
     pub(crate) severity: Severity,
     /// Channel names; empty means all channels.
     pub(crate) channels: Vec<String>,
@@ -26,26 +26,26 @@ pub(crate) struct Rule {
 /// The condition under which a rule fires.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum RuleCondition {
-    Figure(MetricCondition),
+    Metric(MetricCondition),
     /// At least `count` audit log entries with this action within the window.
-    Entries {
+    AuditEntries {
         action: String,
         count: f64,
-        within: Duration,
+        window: Duration,
     },
 }
 
 /// A condition on a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct MetricCondition {
-    pub(crate) how: DetectionMethod,
-    pub(crate) figure: AlertMetric,
-    pub(crate) by: GroupBy,
+    pub(crate) method: DetectionMethod,
+    pub(crate) metric: AlertMetric,
+    pub(crate) group_by: GroupBy,
     /// Whether the rule fires below the threshold instead of above it.
     pub(crate) below: bool,
-    pub(crate) bound: f64,
+    pub(crate) threshold: f64,
     /// Time for which the condition must hold; for a trend, the forecast horizon.
-    pub(crate) time: Duration,
+    pub(crate) duration: Duration,
 }
 
 /// The way a metric is compared with the threshold.
@@ -67,13 +67,13 @@ const MAX_NOTE: usize = 500;
 const MAX_CHANNELS: usize = 50;
 
 /// The maximum duration, and the minimum for a pattern's window or a trend's horizon.
-const MAX_TIME: Duration = Duration::from_secs(30 * 86_400);
+const MAX_DURATION: Duration = Duration::from_secs(30 * 86_400);
 const MIN_WINDOW: Duration = Duration::from_secs(60);
 
 /// Returns whether `text` is a valid rule or channel name.
 pub(crate) fn is_valid_name(text: &str) -> bool {
-    let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-    (1..=MAX_NAME).contains(&text.len()) && text.bytes().all(fits)
+    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    (1..=MAX_NAME).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
 impl Rule {
@@ -89,9 +89,11 @@ impl Rule {
                 format!("is {shown:?}; use 1 to {MAX_NAME} lowercase letters, digits or hyphens");
             problems.push("name", problem);
         }
-        let on = parse_condition(&rule, &mut problems);
-        let wrong = rule.channels.iter().position(|name| !is_valid_name(name));
-        if let Some(n) = wrong.or((rule.channels.len() > MAX_CHANNELS).then_some(MAX_CHANNELS)) {
+        let condition = parse_condition(&rule, &mut problems);
+        let invalid_index = rule.channels.iter().position(|name| !is_valid_name(name));
+        if let Some(n) =
+            invalid_index.or((rule.channels.len() > MAX_CHANNELS).then_some(MAX_CHANNELS))
+        {
             let problem = "is not a valid channel; run `wcdn alerts channels` to list the channels";
             problems.push(&format!("channels[{n}]"), problem);
         }
@@ -103,8 +105,8 @@ impl Rule {
             severity => severity,
         };
         let admin::AlertRule { name, channels, enabled, note, .. } = rule;
-        match on.filter(|_| problems.0.is_empty()) {
-            Some(on) => Ok(Self { name, on, severity, channels, enabled, note }),
+        match condition.filter(|_| problems.0.is_empty()) {
+            Some(condition) => Ok(Self { name, condition, severity, channels, enabled, note }),
             None => Err(problems.0),
         }
     }
@@ -119,17 +121,24 @@ impl Rule {
             built_in,
             ..admin::AlertRule::default()
         };
-        match &self.on {
-            RuleCondition::Figure(on) => {
-                let MetricCondition { how, figure, by, below, bound, time } = on;
-                rule.kind = how.to_wire().into();
-                (rule.figure, rule.by) = (figure.name().to_owned(), by.as_str().to_owned());
-                (rule.below, rule.bound, rule.for_ms) = (*below, *bound, millis(*time));
+        match &self.condition {
+            RuleCondition::Metric(condition) => {
+                let MetricCondition {
+                    method: method,
+                    metric: metric,
+                    group_by: group_by,
+                    below,
+                    threshold: threshold,
+                    duration: duration,
+                } = condition;
+                rule.kind = method.to_wire().into();
+                (rule.figure, rule.by) = (metric.name().to_owned(), group_by.as_str().to_owned());
+                (rule.below, rule.bound, rule.for_ms) = (*below, *threshold, millis(*duration));
             }
-            RuleCondition::Entries { action, count, within } => {
+            RuleCondition::AuditEntries { action, count, window: window } => {
                 rule.kind = RuleKind::Pattern.into();
                 rule.figure.clone_from(action);
-                (rule.bound, rule.for_ms) = (*count, millis(*within));
+                (rule.bound, rule.for_ms) = (*count, millis(*window));
             }
         }
         rule
@@ -156,24 +165,24 @@ impl Problems {
 }
 
 fn parse_condition(rule: &admin::AlertRule, problems: &mut Problems) -> Option<RuleCondition> {
-    let time = Duration::from_millis(rule.for_ms);
-    if time > MAX_TIME {
+    let duration = Duration::from_millis(rule.for_ms);
+    if duration > MAX_DURATION {
         problems.push("for_ms", format!("is {}; the maximum is 30d", Span::millis(rule.for_ms)));
     }
     if !rule.bound.is_finite() {
         problems.push("bound", "must be a finite number");
     }
-    let how = match rule.kind() {
+    let method = match rule.kind() {
         RuleKind::Threshold => DetectionMethod::Threshold,
         RuleKind::Anomaly => DetectionMethod::Anomaly,
         RuleKind::Trend => DetectionMethod::Trend,
-        RuleKind::Pattern => return parse_pattern(rule, time, problems),
+        RuleKind::Pattern => return parse_pattern(rule, duration, problems),
         RuleKind::Unspecified => {
             problems.push("kind", "is required; use threshold, anomaly, trend or pattern");
             return None;
         }
     };
-    let Some(figure) = AlertMetric::from_name(&rule.figure) else {
+    let Some(metric) = AlertMetric::from_name(&rule.figure) else {
         let shown: String = rule.figure.chars().take(MAX_NAME).collect();
         let problem = format!(
             "is {shown:?}, which is not a known metric; run `wcdn alerts metrics` to list the metrics"
@@ -181,22 +190,25 @@ fn parse_condition(rule: &admin::AlertRule, problems: &mut Problems) -> Option<R
         problems.push("figure", problem);
         return None;
     };
-    let by =
-        [GroupBy::Nothing].iter().chain(figure.by()).find(|by| by.as_str() == rule.by).copied();
-    if by.is_none() {
-        let ways: Vec<&str> = figure.by().iter().map(|by| by.as_str()).collect();
-        let ways = if ways.is_empty() {
+    let group_by = [GroupBy::Ungrouped]
+        .iter()
+        .chain(metric.by())
+        .find(|group_by| group_by.as_str() == rule.by)
+        .copied();
+    if group_by.is_none() {
+        let groupings: Vec<&str> = metric.by().iter().map(|group_by| group_by.as_str()).collect();
+        let groupings = if groupings.is_empty() {
             "omit it".to_owned()
         } else {
-            format!("use {}", ways.join(" or "))
+            format!("use {}", groupings.join(" or "))
         };
         problems.push(
             "by",
-            format!("is not a supported grouping for the metric {}; {ways}", figure.name()),
+            format!("is not a supported grouping for the metric {}; {groupings}", metric.name()),
         );
     }
-    if how == DetectionMethod::Anomaly
-        && !(figure.has_history() && by.is_none_or(|by| by <= GroupBy::Region))
+    if method == DetectionMethod::Anomaly
+        && !(metric.has_history() && group_by.is_none_or(|group_by| group_by <= GroupBy::Region))
     {
         problems.push(
             "figure",
@@ -204,20 +216,27 @@ fn parse_condition(rule: &admin::AlertRule, problems: &mut Problems) -> Option<R
              region",
         );
     }
-    if how == DetectionMethod::Anomaly && rule.bound <= 0.0 {
+    if method == DetectionMethod::Anomaly && rule.bound <= 0.0 {
         problems.push("bound", "must be greater than 0; in an anomaly rule it is the number of deviations from the usual value");
     }
-    if how == DetectionMethod::Trend && time < MIN_WINDOW {
+    if method == DetectionMethod::Trend && duration < MIN_WINDOW {
         problems
             .push("for_ms", "must be at least 1m; in a trend rule it is how far ahead to forecast");
     }
-    let (below, bound) = (rule.below, rule.bound);
-    Some(RuleCondition::Figure(MetricCondition { how, figure, by: by?, below, bound, time }))
+    let (below, threshold) = (rule.below, rule.bound);
+    Some(RuleCondition::Metric(MetricCondition {
+        method,
+        metric,
+        group_by: group_by?,
+        below,
+        threshold,
+        duration,
+    }))
 }
 
 fn parse_pattern(
     rule: &admin::AlertRule,
-    within: Duration,
+    window: Duration,
     problems: &mut Problems,
 ) -> Option<RuleCondition> {
     if !ACTIONS.contains(&rule.figure.as_str()) {
@@ -231,14 +250,14 @@ fn parse_pattern(
     if rule.bound < 1.0 {
         problems.push("bound", "must be at least 1; in a pattern rule it is the number of audit log entries that fires the alert");
     }
-    if within < MIN_WINDOW {
+    if window < MIN_WINDOW {
         problems.push("for_ms", "must be at least 1m; in a pattern rule it is the window in which audit log entries are counted");
     }
-    Some(RuleCondition::Entries { action: rule.figure.clone(), count: rule.bound, within })
+    Some(RuleCondition::AuditEntries { action: rule.figure.clone(), count: rule.bound, window })
 }
 
-fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

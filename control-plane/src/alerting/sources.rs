@@ -84,15 +84,15 @@ impl Sources {
         };
         let lost = self.lost(&nodes).await?;
         // Skip lost nodes that the store no longer lists as lost.
-        let is_there =
+        let is_listed =
             |node: &&NodeStatus| node.state != State::Lost || lost.contains_key(&node.who.node);
-        let nodes: Vec<&NodeStatus> = nodes.iter().filter(is_there).collect();
-        let mut count = |figure, counts: &dyn Fn(&NodeStatus) -> bool| {
-            let things = nodes.iter().map(|node| {
-                let who = &node.who;
-                (who.region.as_str(), who.node.as_str(), counts(node))
+        let nodes: Vec<&NodeStatus> = nodes.iter().filter(is_listed).collect();
+        let mut count = |metric, counts: &dyn Fn(&NodeStatus) -> bool| {
+            let items = nodes.iter().map(|node| {
+                let identity = &node.who;
+                (identity.region.as_str(), identity.node.as_str(), counts(node))
             });
-            readings.count(figure, things);
+            readings.count(metric, items);
         };
         count(AlertMetric::NodesLive, &|node| {
             node.state == State::Live && !self.cordons.is_cordoned(&node.who.node)
@@ -107,9 +107,9 @@ impl Sources {
         });
         readings.put_total(AlertMetric::ReceiptsOpen, receipts as f64);
         let pins = self.nodes.pins.lock().counts().named();
-        let troubled = pins.iter().filter(|(state, _)| ["degraded", "over_budget"].contains(state));
+        let degraded = pins.iter().filter(|(state, _)| ["degraded", "over_budget"].contains(state));
         readings
-            .put_total(AlertMetric::PinsDegraded, troubled.map(|(_, count)| *count as f64).sum());
+            .put_total(AlertMetric::PinsDegraded, degraded.map(|(_, count)| *count as f64).sum());
         Ok(())
     }
 
@@ -121,63 +121,63 @@ impl Sources {
         if nodes.iter().all(|node| node.state != State::Lost) {
             return Ok(HashMap::new());
         }
-        let known = self.store.in_time(self.store.nodes()).await?;
-        let lost = known.into_iter().filter(|known| known.lost_ago.is_some());
-        Ok(lost.map(|known| (known.who.node.clone(), known)).collect())
+        let stored = self.store.in_time(self.store.nodes()).await?;
+        let lost = stored.into_iter().filter(|stored| stored.lost_ago.is_some());
+        Ok(lost.map(|stored| (stored.registration.node.clone(), stored)).collect())
     }
 
     async fn read_origins(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {
-        let known = self.store.in_time(self.store.origins()).await?;
+        let stored = self.store.in_time(self.store.origins()).await?;
         let targets = Target::all(&self.health.pools.now());
         let mut serving: BTreeMap<Kind, (u64, u64)> = BTreeMap::new();
         for target in &targets {
-            let state = known.get(&target.key).map(|origin| origin.state);
-            let is_ill =
+            let state = stored.get(&target.key).map(|origin| origin.state);
+            let is_unhealthy =
                 state == Some(record::State::At(Level::Unhealthy)) || target.origin.ejected;
-            let (serves, all) = serving.entry(target.key.kind).or_default();
-            (*serves, *all) = (*serves + u64::from(!is_ill), *all + 1);
+            let (healthy, total) = serving.entry(target.key.kind).or_default();
+            (*healthy, *total) = (*healthy + u64::from(!is_unhealthy), *total + 1);
         }
-        for (kind, figure) in [
+        for (kind, metric) in [
             (Kind::Aggregator, AlertMetric::OriginsHealthy),
             (Kind::Publisher, AlertMetric::PublishersHealthy),
         ] {
-            let share = serving.get(&kind).and_then(|(serves, all)| percent(*serves, *all));
-            share.into_iter().for_each(|share| readings.put_total(figure, share));
+            let share = serving.get(&kind).and_then(|(healthy, total)| percent(*healthy, *total));
+            share.into_iter().for_each(|share| readings.put_total(metric, share));
         }
         let mut sums: BTreeMap<(GroupBy, String), Counts> = BTreeMap::new();
         let (traffic, mut lost) = (self.health.traffic.lock(), 0.0);
         for target in targets.iter().filter(|target| target.key.kind == Kind::Aggregator) {
             let name = &target.key.name;
-            let probes = known.get(&target.key).map_or(&[][..], |origin| &origin.probes[..]);
+            let probes = stored.get(&target.key).map_or(&[][..], |origin| &origin.probes[..]);
             // The operator already knows about a manually ejected origin.
-            let is_by_hand = target.origin.ejected && !target.origin.automatic;
-            let is_lost = match is_by_hand {
+            let is_manually_ejected = target.origin.ejected && !target.origin.automatic;
+            let is_lost = match is_manually_ejected {
                 true => Some(false),
-                false => traffic.words.is_lost(name, probes, Instant::now(), now_ms),
+                false => traffic.words.is_unreachable(name, probes, Instant::now(), now_ms),
             };
             if let Some(is_lost) = is_lost {
                 let count = f64::from(u8::from(is_lost));
                 readings.put(AlertMetric::OriginsLost, GroupBy::Origin, name.as_str(), count);
                 lost += count;
             }
-            for (region, seen) in traffic.of(name, Instant::now()) {
-                let of = [
-                    (GroupBy::Nothing, String::new()),
+            for (region, observed) in traffic.of(name, Instant::now()) {
+                let keys = [
+                    (GroupBy::Ungrouped, String::new()),
                     (GroupBy::Region, region.to_string()),
                     (GroupBy::Origin, name.to_string()),
                 ];
-                for it in of {
+                for it in keys {
                     let sum = sums.entry(it).or_default();
-                    *sum = sum.plus(&seen.counts);
+                    *sum = sum.plus(&observed.counts);
                 }
             }
         }
         drop(traffic);
         readings.put_total(AlertMetric::OriginsLost, lost);
-        for ((by, subject), counts) in sums {
+        for ((group_by, subject), counts) in sums {
             let share = percent(counts.failures(), counts.requests);
             if let Some(share) = share.filter(|_| counts.requests >= MIN_ORIGIN_REQUESTS) {
-                readings.put(AlertMetric::OriginErrors, by, &subject, share);
+                readings.put(AlertMetric::OriginErrors, group_by, &subject, share);
             }
         }
         Ok(())
@@ -193,14 +193,14 @@ impl Sources {
         readings.put_total(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
         spent.into_iter().for_each(|spent| readings.put_total(AlertMetric::BudgetSpent, spent));
-        for (figure, by, all) in [
+        for (metric, group_by, statuses) in [
             (AlertMetric::ChannelsFailing, GroupBy::Channel, &stored.channels),
             (AlertMetric::WebhooksFailing, GroupBy::Webhook, &stored.webhooks),
         ] {
-            let failing = all.iter().filter(|(_, fails)| *fails).count();
-            readings.put_total(figure, failing as f64);
-            for (name, fails) in all {
-                readings.put(figure, by, name, f64::from(u8::from(*fails)));
+            let failing = statuses.iter().filter(|(_, is_failing)| *is_failing).count();
+            readings.put_total(metric, failing as f64);
+            for (name, is_failing) in statuses {
+                readings.put(metric, group_by, name, f64::from(u8::from(*is_failing)));
             }
         }
         Ok(())

@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 /// The result of checking a rule's condition for one subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ConditionStatus {
-    Wrong,
+    Breached,
     /// Neither breached nor healthy: within the margin around the threshold.
-    Between,
-    Well,
+    WithinMargin,
+    Healthy,
     /// No data.
     Unknown,
 }
@@ -22,19 +22,19 @@ pub(crate) enum ConditionStatus {
 /// A change in an alert's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AlertTransition {
-    /// The alert fires. `comes_and_goes` is set if it is flapping.
-    Begins {
-        comes_and_goes: bool,
+    /// The alert fires. `is_flapping` is set if it has fired repeatedly within an hour.
+    Fires {
+        is_flapping: bool,
     },
-    Ends(ResolveReason),
+    Resolves(ResolveReason),
 }
 
 /// The reason that an alert resolves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ResolveReason {
-    Well,
+    Recovered,
     /// The metric had no data for too long.
-    Forgotten,
+    NoData,
 }
 
 /// The state of one rule for one subject. Times are Unix time in milliseconds.
@@ -71,50 +71,52 @@ impl AlertState {
     /// Records an observation and returns any transition. When an alert fires, the caller sets its ID.
     pub(crate) fn observe(
         &mut self,
-        sight: ConditionStatus,
+        status: ConditionStatus,
         hold: Duration,
         now_ms: u64,
     ) -> Option<AlertTransition> {
-        let lasts = |since: &mut Option<u64>, hold: Duration| {
+        let has_lasted = |since: &mut Option<u64>, hold: Duration| {
             let since = *since.get_or_insert(now_ms);
             Duration::from_millis(now_ms.saturating_sub(since)) >= hold
         };
-        let is_on = self.alert.is_some();
-        if sight == ConditionStatus::Unknown {
+        let is_firing = self.alert.is_some();
+        if status == ConditionStatus::Unknown {
             self.other_since_ms = None;
-            let is_forgotten = is_on && lasts(&mut self.unknown_since_ms, NO_DATA_TIMEOUT);
-            return is_forgotten.then(|| self.resolve(ResolveReason::Forgotten));
+            let has_timed_out =
+                is_firing && has_lasted(&mut self.unknown_since_ms, NO_DATA_TIMEOUT);
+            return has_timed_out.then(|| self.resolve(ResolveReason::NoData));
         }
         self.unknown_since_ms = None;
-        let is_other = sight == if is_on { ConditionStatus::Well } else { ConditionStatus::Wrong };
-        if !is_other {
+        let is_transitioning =
+            status == if is_firing { ConditionStatus::Healthy } else { ConditionStatus::Breached };
+        if !is_transitioning {
             self.other_since_ms = None;
-            self.began_ms.retain(|began| is_within_flap_window(*began, now_ms) || is_on);
+            self.began_ms.retain(|began| is_within_flap_window(*began, now_ms) || is_firing);
             return None;
         }
-        let calm = if self.began_ms.len() >= FLAP_THRESHOLD {
+        let resolve_hold = if self.began_ms.len() >= FLAP_THRESHOLD {
             hold.max(FLAP_WINDOW)
         } else {
             hold.max(MIN_RESOLVE_TIME)
         };
-        if !lasts(&mut self.other_since_ms, if is_on { calm } else { hold }) {
+        if !has_lasted(&mut self.other_since_ms, if is_firing { resolve_hold } else { hold }) {
             return None;
         }
-        if is_on {
-            return Some(self.resolve(ResolveReason::Well));
+        if is_firing {
+            return Some(self.resolve(ResolveReason::Recovered));
         }
         self.other_since_ms = None;
         self.began_ms.retain(|began| is_within_flap_window(*began, now_ms));
         self.began_ms.push(now_ms);
-        Some(AlertTransition::Begins { comes_and_goes: self.began_ms.len() >= FLAP_THRESHOLD })
+        Some(AlertTransition::Fires { is_flapping: self.began_ms.len() >= FLAP_THRESHOLD })
     }
 
-    fn resolve(&mut self, end: ResolveReason) -> AlertTransition {
+    fn resolve(&mut self, reason: ResolveReason) -> AlertTransition {
         let began_ms = std::mem::take(&mut self.began_ms);
         // A flapping alert has been calm for an hour, so reset its history.
         let began_ms = if began_ms.len() >= FLAP_THRESHOLD { Vec::new() } else { began_ms };
         *self = Self { began_ms, ..Self::default() };
-        AlertTransition::Ends(end)
+        AlertTransition::Resolves(reason)
     }
 }
 
@@ -138,53 +140,64 @@ mod tests {
                 continue;
             };
             standing.alert =
-                matches!(turn, AlertTransition::Begins { .. }).then(|| "alr_1".to_owned());
+                matches!(turn, AlertTransition::Fires { .. }).then(|| "alr_1".to_owned());
             turns.push((minute, turn));
         }
         turns
     }
 
-    const BEGINS: AlertTransition = AlertTransition::Begins { comes_and_goes: false };
-    const ENDS: AlertTransition = AlertTransition::Ends(ResolveReason::Well);
+    const BEGINS: AlertTransition = AlertTransition::Fires { is_flapping: false };
+    const ENDS: AlertTransition = AlertTransition::Resolves(ResolveReason::Recovered);
 
     #[test]
     fn an_alert_begins_and_ends_after_as_long_a_time() {
-        let sights = [Wrong, Wrong, Wrong, Wrong, Well, Well, Well, Well];
+        let sights = [Breached, Breached, Breached, Breached, Healthy, Healthy, Healthy, Healthy];
         assert_eq!(turns(sights), [(2, BEGINS), (6, ENDS)]);
-        let brief = [Wrong, Wrong, Well, Wrong, Wrong, Well];
+        let brief = [Breached, Breached, Healthy, Breached, Breached, Healthy];
         assert!(turns(brief).is_empty(), "it never lasted");
-        let noisy = [Wrong, Wrong, Wrong, Well, Well, Between, Well, Wrong, Well, Well];
+        let noisy = [
+            Breached,
+            Breached,
+            Breached,
+            Healthy,
+            Healthy,
+            WithinMargin,
+            Healthy,
+            Breached,
+            Healthy,
+            Healthy,
+        ];
         assert_eq!(turns(noisy), [(2, BEGINS)], "it is never well for long");
     }
 
     #[test]
     fn what_comes_and_goes_is_told_as_such_once_and_ends_after_an_hour_of_calm() {
-        let rhythm = [[Wrong; 3], [Well; 3]].concat();
-        let sights = rhythm.into_iter().cycle().take(60).chain([Well; 90]);
+        let rhythm = [[Breached; 3], [Healthy; 3]].concat();
+        let sights = rhythm.into_iter().cycle().take(60).chain([Healthy; 90]);
         let turns = turns(sights);
         assert_eq!(turns.len(), 6, "{turns:?}");
-        assert_eq!(turns[4], (14, AlertTransition::Begins { comes_and_goes: true }));
+        assert_eq!(turns[4], (14, AlertTransition::Fires { is_flapping: true }));
         assert_eq!(turns[5], (57 + 60, ENDS));
     }
 
     #[test]
     fn an_alert_goes_on_while_nothing_is_known_and_is_forgotten_after_an_hour() {
-        let seen = [Wrong, Wrong, Wrong].into_iter();
+        let seen = [Breached, Breached, Breached].into_iter();
         assert_eq!(turns(seen.clone().chain([Unknown; 59])), [(2, BEGINS)]);
         let turns = turns(seen.chain([Unknown; 70]));
-        assert_eq!(turns, [(2, BEGINS), (63, AlertTransition::Ends(ResolveReason::Forgotten))]);
+        assert_eq!(turns, [(2, BEGINS), (63, AlertTransition::Resolves(ResolveReason::NoData))]);
     }
 
     proptest! {
         #[test]
         fn however_it_goes_turns_alternate_and_are_few(
             sights in prop::collection::vec(
-                prop::sample::select(vec![Wrong, Wrong, Between, Well, Well, Unknown]), 0..1_440,
+                prop::sample::select(vec![Breached, Breached, WithinMargin, Healthy, Healthy, Unknown]), 0..1_440,
             ),
         ) {
             let turns = turns(sights);
             for pair in turns.windows(2) {
-                let begins = |turn: &AlertTransition| matches!(turn, AlertTransition::Begins { .. });
+                let begins = |turn: &AlertTransition| matches!(turn, AlertTransition::Fires { .. });
                 prop_assert!(begins(&pair[0].1) != begins(&pair[1].1));
             }
             // Three beginnings, then an hour of calm.

@@ -16,46 +16,57 @@ pub(super) const FLAPPING_SUFFIX: &str =
 
 /// Returns the summary of an alert on a metric.
 pub(super) fn metric_summary(
-    on: &MetricCondition,
+    condition: &MetricCondition,
     subject: &str,
     value: f64,
-    usual: Option<&Baseline>,
-    soon: Option<Duration>,
+    baseline: Option<&Baseline>,
+    time_to_breach: Option<Duration>,
 ) -> String {
-    let MetricCondition { how, figure, below, bound, time, .. } = *on;
-    let show = |value| figure.unit().format_value(value);
-    let what = format!("{}: {}", metric_label(figure, subject), show(value));
-    let side = if below { "below" } else { "above" };
-    match how {
-        DetectionMethod::Threshold if time.is_zero() => {
-            format!("{what}, {side} the threshold of {}", show(bound))
+    let MetricCondition {
+        method: method,
+        metric: metric,
+        below,
+        threshold: threshold,
+        duration: duration,
+        ..
+    } = *condition;
+    let show = |value| metric.unit().format_value(value);
+    let reading = format!("{}: {}", metric_label(metric, subject), show(value));
+    let direction = if below { "below" } else { "above" };
+    match method {
+        DetectionMethod::Threshold if duration.is_zero() => {
+            format!("{reading}, {direction} the threshold of {}", show(threshold))
         }
         DetectionMethod::Threshold => {
-            format!("{what}, {side} the threshold of {} for {}", show(bound), format_duration(time))
+            format!(
+                "{reading}, {direction} the threshold of {} for {}",
+                show(threshold),
+                format_duration(duration)
+            )
         }
         DetectionMethod::Anomaly => {
-            let usual = usual.map_or(0.0, |usual| usual.median);
-            format!("{what}; the usual value at this hour of the week is {}", show(usual))
+            let baseline = baseline.map_or(0.0, |baseline| baseline.median);
+            format!("{reading}; the usual value at this hour of the week is {}", show(baseline))
         }
         DetectionMethod::Trend => {
-            let soon = soon.map_or_else(
+            let time_to_breach = time_to_breach.map_or_else(
                 || "soon".to_owned(),
-                |soon| format!("in about {}", format_rough_duration(soon)),
+                |time_to_breach| format!("in about {}", format_rough_duration(time_to_breach)),
             );
-            format!("{what}, projected to be {side} {} {soon}", show(bound))
+            format!("{reading}, projected to be {direction} {} {time_to_breach}", show(threshold))
         }
     }
 }
 
 /// Returns the summary of an alert on the number of audit events.
-pub(super) fn audit_summary(action: &str, count: f64, within: Duration, latest: &str) -> String {
+pub(super) fn audit_summary(action: &str, count: f64, window: Duration, latest: &str) -> String {
     let latest = if latest.is_empty() { String::new() } else { format!("; most recent: {latest}") };
-    format!("{action} audit events in the last {}: {count:.0}{latest}", format_duration(within))
+    format!("{action} audit events in the last {}: {count:.0}{latest}", format_duration(window))
 }
 
-fn metric_label(figure: AlertMetric, subject: &str) -> String {
-    let called = figure.display_name();
-    if subject.is_empty() { called.to_owned() } else { format!("{called} ({subject})") }
+fn metric_label(metric: AlertMetric, subject: &str) -> String {
+    let name = metric.display_name();
+    if subject.is_empty() { name.to_owned() } else { format!("{name} ({subject})") }
 }
 
 fn format_duration(time: Duration) -> String {
@@ -77,19 +88,19 @@ mod tests {
     #[test]
     fn an_alert_says_what_is_wrong_and_by_how_much() {
         let on = MetricCondition {
-            how: DetectionMethod::Threshold,
-            figure: AlertMetric::ErrorRate,
-            by: GroupBy::Region,
+            method: DetectionMethod::Threshold,
+            metric: AlertMetric::ErrorRate,
+            group_by: GroupBy::Region,
             below: false,
-            bound: 5.0,
-            time: Duration::from_secs(120),
+            threshold: 5.0,
+            duration: Duration::from_secs(120),
         };
         let told = metric_summary(&on, "eu-west", 12.54, None, None);
         assert_eq!(told, "error rate (eu-west): 12.5%, above the threshold of 5% for 2m");
         let on = MetricCondition {
-            how: DetectionMethod::Trend,
-            figure: AlertMetric::Disk,
-            bound: 95.0,
+            method: DetectionMethod::Trend,
+            metric: AlertMetric::Disk,
+            threshold: 95.0,
             ..on
         };
         let told =

@@ -32,19 +32,23 @@ impl Trend {
     }
 
     /// Returns whether no sample was recorded for an hour.
-    pub(crate) fn is_old(&self, now_ms: u64) -> bool {
+    pub(crate) fn is_stale(&self, now_ms: u64) -> bool {
         let last = self.points.back().map_or(0, |(at, _)| *at);
         now_ms.saturating_sub(last) > SAMPLE_INTERVAL_MS * MAX_SAMPLES as u64
     }
 
-    /// Forecasts the time until the metric crosses `bound`: `Some(None)` for never, and `None` with too few samples.
-    pub(crate) fn time_to_threshold(&self, bound: f64, below: bool) -> Option<Option<Duration>> {
+    /// Forecasts the time until the metric crosses `threshold`: `Some(None)` for never, and `None` with too few samples.
+    pub(crate) fn time_to_threshold(
+        &self,
+        threshold: f64,
+        below: bool,
+    ) -> Option<Option<Duration>> {
         if self.points.len() < MIN_SAMPLES {
             return None;
         }
         let (last, value) = *self.points.back()?;
-        let is_there = if below { value < bound } else { value > bound };
-        if is_there {
+        let is_breached = if below { value < threshold } else { value > threshold };
+        if is_breached {
             return Some(Some(Duration::ZERO));
         }
         let count = self.points.len() as f64;
@@ -52,17 +56,17 @@ impl Trend {
         let xy = || self.points.iter().map(|(at, y)| (-((last - at) as f64) / 1e3, *y));
         let (mean_x, mean_y) =
             xy().fold((0.0, 0.0), |(a, b), (x, y)| (a + x / count, b + y / count));
-        let (mut xx, mut both, mut yy) = (0.0, 0.0, 0.0);
+        let (mut sum_xx, mut sum_xy, mut sum_yy) = (0.0, 0.0, 0.0);
         for (x, y) in xy().map(|(x, y)| (x - mean_x, y - mean_y)) {
-            (xx, both, yy) = (xx + x * x, both + x * y, yy + y * y);
+            (sum_xx, sum_xy, sum_yy) = (sum_xx + x * x, sum_xy + x * y, sum_yy + y * y);
         }
-        let goes_there = if below { both < 0.0 } else { both > 0.0 };
-        if !goes_there || both * both < MIN_R_SQUARED * xx * yy {
+        let is_approaching = if below { sum_xy < 0.0 } else { sum_xy > 0.0 };
+        if !is_approaching || sum_xy * sum_xy < MIN_R_SQUARED * sum_xx * sum_yy {
             return Some(None);
         }
-        let slope = both / xx;
+        let slope = sum_xy / sum_xx;
         let now = mean_y - slope * mean_x;
-        let seconds = ((bound - now) / slope).max(0.0);
+        let seconds = ((threshold - now) / slope).max(0.0);
         Some(Duration::try_from_secs_f64(seconds).ok())
     }
 }
@@ -103,7 +107,7 @@ mod tests {
             Some(None),
             "it has been the same for an hour"
         );
-        assert!(!disk.is_old(200 * 60_000) && disk.is_old(300 * 60_000));
+        assert!(!disk.is_stale(200 * 60_000) && disk.is_stale(300 * 60_000));
     }
 
     proptest! {

@@ -28,15 +28,15 @@ pub(super) async fn record_summary(
     if store.in_time(store.reported_day()).await? >= day_ms {
         return Ok(());
     }
-    let of = |subject| TrafficFilter::all(subject, Step::Day, day_ms, today_ms);
-    let days = sum_by_time(store.in_time(store.traffic_rows(&of(Subject::Region))).await?);
+    let filter = |subject| TrafficFilter::all(subject, Step::Day, day_ms, today_ms);
+    let days = sum_by_time(store.in_time(store.traffic_rows(&filter(Subject::Region))).await?);
     let Some(tally) = days.get(&day_ms) else { return Ok(()) };
     let mut contents =
-        store.in_time(store.top_contents(&of(Subject::RegionContents), false)).await?;
-    contents.sort_by_key(|taken| Reverse(taken.requests));
-    let contents = contents.iter().take(TOP_CONTENTS).filter_map(|taken| {
-        let id = ContentId::try_from(&taken.content[..]).ok()?;
-        Some(json!({"id": id.to_string(), "requests": taken.requests}))
+        store.in_time(store.top_contents(&filter(Subject::RegionContents), false)).await?;
+    contents.sort_by_key(|entry| Reverse(entry.requests));
+    let contents = contents.iter().take(TOP_CONTENTS).filter_map(|entry| {
+        let id = ContentId::try_from(&entry.content[..]).ok()?;
+        Some(json!({"id": id.to_string(), "requests": entry.requests}))
     });
     let detail = summary_json(tally, contents.collect());
     let day = jiff::Timestamp::from_millisecond(i64::try_from(day_ms).unwrap_or(0));
@@ -45,21 +45,21 @@ pub(super) async fn record_summary(
 }
 
 fn summary_json(tally: &Tally, contents: Vec<Value>) -> Value {
-    let figures = tally.figures();
+    let metrics = tally.to_metrics();
     json!({
-        "requests": figures.requests,
-        "hits": figures.memory_hits.saturating_add(figures.redis_hits),
-        "misses": figures.misses,
-        "clientErrors": figures.client_errors,
-        "serverErrors": figures.server_errors,
-        "bytes": figures.bytes,
-        "originBytes": figures.origin_bytes,
-        "p50Us": figures.p50_us,
-        "p99Us": figures.p99_us,
-        "viewers": figures.viewers,
-        "uploads": figures.uploads,
-        "uploadBytes": figures.upload_bytes,
-        "apiCalls": figures.api_calls,
+        "requests": metrics.requests,
+        "hits": metrics.memory_hits.saturating_add(metrics.redis_hits),
+        "misses": metrics.misses,
+        "clientErrors": metrics.client_errors,
+        "serverErrors": metrics.server_errors,
+        "bytes": metrics.bytes,
+        "originBytes": metrics.origin_bytes,
+        "p50Us": metrics.p50_us,
+        "p99Us": metrics.p99_us,
+        "viewers": metrics.viewers,
+        "uploads": metrics.uploads,
+        "uploadBytes": metrics.upload_bytes,
+        "apiCalls": metrics.api_calls,
         "contents": contents,
     })
 }
@@ -76,7 +76,7 @@ mod tests {
     async fn webhooks_hear_of_a_day_once_when_nodes_have_told_all_of_it() {
         let (_fresh, store) = Backend::Sqlite.store().await;
         store.run("UPDATE audit_head SET wanted = 'report.*'").await;
-        let at = |time: &str| wcdn_proto::moment_ms(time).unwrap();
+        let at = |time: &str| wcdn_proto::parse_time_ms(time).unwrap();
         let (noon, fence) = (at("2026-12-22T12:00:00Z"), turn(&store).await);
         let records = vec![record(1, noon, &[(1, 5), (2, 7)])];
         store.add_traffic(told("a", 1, records), noon).await.unwrap();

@@ -35,10 +35,10 @@ pub(crate) struct LiveTrafficStats(Arc<Mutex<HashMap<NodeId, Arc<Mutex<Node>>>>>
 #[derive(Debug)]
 struct Node {
     region: Region,
-    last: edge::Live,
-    heard: Instant,
+    last_report: edge::Live,
+    last_report_at: Instant,
     /// Samples, oldest first.
-    seconds: VecDeque<(Instant, Tally)>,
+    samples: VecDeque<(Instant, Tally)>,
 }
 
 impl LiveTrafficStats {
@@ -50,23 +50,24 @@ impl LiveTrafficStats {
         live: &edge::Live,
         now: Instant,
     ) {
-        let known = self.0.lock().get(node).cloned();
-        let Some(known) = known else {
-            let (region, last) = (region.clone(), live.clone());
-            let new = Node { region, last, heard: now, seconds: VecDeque::new() };
+        let entry = self.0.lock().get(node).cloned();
+        let Some(entry) = entry else {
+            let (region, last_report) = (region.clone(), live.clone());
+            let new = Node { region, last_report, last_report_at: now, samples: VecDeque::new() };
             let mut nodes = self.0.lock();
             // Evict nodes that have stopped reporting.
             nodes.retain(|_, node| node.lock().reported_within(now, MAX_SAMPLES as u64));
             nodes.insert(node.clone(), Arc::new(Mutex::new(new)));
             return;
         };
-        let mut known = known.lock();
-        let second = delta(&known.last, live).unwrap_or_default();
-        known.seconds.push_back((now, second));
-        if known.seconds.len() > MAX_SAMPLES {
-            known.seconds.pop_front();
+        let mut entry = entry.lock();
+        let sample = delta(&entry.last_report, live).unwrap_or_default();
+        entry.samples.push_back((now, sample));
+        if entry.samples.len() > MAX_SAMPLES {
+            entry.samples.pop_front();
         }
-        (known.region, known.last, known.heard) = (region.clone(), live.clone(), now);
+        (entry.region, entry.last_report, entry.last_report_at) =
+            (region.clone(), live.clone(), now);
     }
 
     /// Returns each node's totals for the last `seconds` seconds, up to 300.
@@ -74,9 +75,9 @@ impl LiveTrafficStats {
         let now = Instant::now();
         let sum = |id: &NodeId, node: &Node| {
             let mut sum = Tally::default();
-            let young =
-                node.seconds.iter().rev().take_while(|(at, _)| is_within(*at, now, seconds));
-            young.for_each(|(_, second)| sum.add(second));
+            let recent =
+                node.samples.iter().rev().take_while(|(at, _)| is_within(*at, now, seconds));
+            recent.for_each(|(_, sample)| sum.add(sample));
             node.reported_within(now, seconds).then(|| node.to_wire(id, &sum))
         };
         self.nodes().iter().filter_map(|(id, node)| sum(id, &node.lock())).collect()
@@ -85,22 +86,22 @@ impl LiveTrafficStats {
     /// Returns the latest sample of each node, and their total.
     pub(crate) fn snapshot(&self) -> WatchTrafficResponse {
         let (mut total, mut nodes) = (Tally::default(), Vec::new());
-        for (node, second) in self.latest_samples() {
-            total.add(&second);
+        for (node, sample) in self.latest_samples() {
+            total.add(&sample);
             nodes.push(node);
         }
-        WatchTrafficResponse { at_ms: now_ms(), total: Some(total.figures()), nodes }
+        WatchTrafficResponse { at_ms: now_ms(), total: Some(total.to_metrics()), nodes }
     }
 
     fn latest_samples(&self) -> Vec<(LiveNode, Tally)> {
         let now = Instant::now();
-        let second = |(id, node): (NodeId, Arc<Mutex<Node>>)| {
+        let sample = |(id, node): (NodeId, Arc<Mutex<Node>>)| {
             let node = node.lock();
-            let (_, second) = node.seconds.back()?;
+            let (_, sample) = node.samples.back()?;
             let is_live = node.reported_within(now, STALE_AFTER.as_secs());
-            is_live.then(|| (node.to_wire(&id, second), second.clone()))
+            is_live.then(|| (node.to_wire(&id, sample), sample.clone()))
         };
-        self.nodes().into_iter().filter_map(second).collect()
+        self.nodes().into_iter().filter_map(sample).collect()
     }
 
     /// Returns the nodes sorted by name. Each has its own lock, so reading one does not block the others.
@@ -117,25 +118,25 @@ impl LiveTrafficStats {
 impl Node {
     /// Returns whether the node has reported in the last `seconds` seconds.
     fn reported_within(&self, now: Instant, seconds: u64) -> bool {
-        is_within(self.heard, now, seconds)
+        is_within(self.last_report_at, now, seconds)
     }
 
     fn to_wire(&self, id: &NodeId, tally: &Tally) -> LiveNode {
-        let last = &self.last;
+        let last_report = &self.last_report;
         LiveNode {
             node: id.to_string(),
             region: self.region.to_string(),
-            figures: Some(tally.figures()),
+            figures: Some(tally.to_metrics()),
             load: Some(NodeLoad {
-                cpu: last.cpu,
-                memory_bytes: last.memory_bytes,
-                memory_limit_bytes: last.memory_limit_bytes,
-                disk_bytes: last.disk_bytes,
-                disk_free_bytes: last.disk_free_bytes,
-                cache_bytes: last.cache_bytes,
-                cache_limit_bytes: last.cache_limit_bytes,
-                connections: last.connections,
-                uptime_s: last.uptime_s,
+                cpu: last_report.cpu,
+                memory_bytes: last_report.memory_bytes,
+                memory_limit_bytes: last_report.memory_limit_bytes,
+                disk_bytes: last_report.disk_bytes,
+                disk_free_bytes: last_report.disk_free_bytes,
+                cache_bytes: last_report.cache_bytes,
+                cache_limit_bytes: last_report.cache_limit_bytes,
+                connections: last_report.connections,
+                uptime_s: last_report.uptime_s,
             }),
         }
     }
@@ -147,21 +148,23 @@ fn is_within(at: Instant, now: Instant, seconds: u64) -> bool {
 
 /// Returns the difference between two reports, or `None` if the node restarted or reports in between were missed.
 fn delta(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
-    let more = |of: fn(&edge::Live) -> u64| of(live).checked_sub(of(before));
-    if more(|it| it.uptime_s)? > STALE_AFTER.as_secs() {
+    let increase = |counter: fn(&edge::Live) -> u64| counter(live).checked_sub(counter(before));
+    if increase(|it| it.uptime_s)? > STALE_AFTER.as_secs() {
         return None;
     }
-    let counted = |live: &edge::Live| {
+    let class_counts = |live: &edge::Live| {
         let mut counts = [0_u64; CLASSES];
         for (class, count) in live.head_classes.iter().zip(&live.heads) {
-            if let Some(known) = counts.get_mut(*class as usize) {
-                *known = *count;
+            if let Some(slot) = counts.get_mut(*class as usize) {
+                *slot = *count;
             }
         }
         counts
     };
     let (mut head_classes, mut heads) = (Vec::new(), Vec::new());
-    for (class, (now, before)) in (0..).zip(counted(live).into_iter().zip(counted(before))) {
+    for (class, (now, before)) in
+        (0..).zip(class_counts(live).into_iter().zip(class_counts(before)))
+    {
         let count = now.checked_sub(before)?;
         if count > 0 {
             head_classes.push(class);
@@ -169,17 +172,17 @@ fn delta(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
         }
     }
     Some(Tally {
-        requests: more(|it| it.requests)?,
-        memory_hits: more(|it| it.memory_hits)?,
-        redis_hits: more(|it| it.redis_hits)?,
-        misses: more(|it| it.misses)?,
-        redirects: more(|it| it.redirects)?,
-        client_errors: more(|it| it.client_errors)?,
-        server_errors: more(|it| it.server_errors)?,
-        bytes: more(|it| it.bytes)?,
-        origin_bytes: more(|it| it.origin_bytes)?,
-        head_classes,
-        heads,
+        requests: increase(|it| it.requests)?,
+        memory_hits: increase(|it| it.memory_hits)?,
+        redis_hits: increase(|it| it.redis_hits)?,
+        misses: increase(|it| it.misses)?,
+        redirects: increase(|it| it.redirects)?,
+        client_errors: increase(|it| it.client_errors)?,
+        server_errors: increase(|it| it.server_errors)?,
+        bytes: increase(|it| it.bytes)?,
+        origin_bytes: increase(|it| it.origin_bytes)?,
+        latency_classes: head_classes,
+        latency_counts: heads,
         ..Tally::default()
     })
 }

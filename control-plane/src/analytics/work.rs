@@ -20,8 +20,13 @@ const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Starts the maintenance job. It runs here only while no other control plane runs it.
-pub(crate) fn start(jobs: &Jobs, store: Store, metrics: Arc<Metrics>, keeps: &config::Analytics) {
-    let work = Maintenance { store, metrics, keeps: keeps.clone() };
+pub(crate) fn start(
+    jobs: &Jobs,
+    store: Store,
+    metrics: Arc<Metrics>,
+    retention: &config::Analytics,
+) {
+    let work = Maintenance { store, metrics, retention: retention.clone() };
     jobs.run_as_singleton("analytics", move |fence| work.clone().run(fence));
 }
 
@@ -29,20 +34,20 @@ pub(crate) fn start(jobs: &Jobs, store: Store, metrics: Arc<Metrics>, keeps: &co
 struct Maintenance {
     store: Store,
     metrics: Arc<Metrics>,
-    keeps: config::Analytics,
+    retention: config::Analytics,
 }
 
 impl Maintenance {
     async fn run(self, fence: Fence) {
-        let (mut news, mut minute, mut hour) =
+        let (mut activity, mut minute, mut hour) =
             (every(ACTIVITY_INTERVAL), every(MINUTE), every(HOUR));
         loop {
-            let (chore, done) = tokio::select! {
-                _ = news.tick() => ("traffic_news", self.ingest_activity(fence).await),
+            let (chore, result) = tokio::select! {
+                _ = activity.tick() => ("traffic_news", self.ingest_activity(fence).await),
                 _ = minute.tick() => ("traffic_contents", self.roll_up(fence).await),
                 _ = hour.tick() => ("traffic_old", self.prune_old(fence).await),
             };
-            if let Err(error) = done {
+            if let Err(error) = result {
                 self.metrics.chore_failed(chore);
                 let error = &error as &dyn std::error::Error;
                 tracing::error!(chore, error, "analytics maintenance failed; retrying");
@@ -63,14 +68,14 @@ impl Maintenance {
     async fn prune_old(&self, fence: Fence) -> Result<(), StoreError> {
         self.store.snapshot_stored_bytes(now_ms(), fence).await?;
         // Prune in small batches so that other writers are not starved.
-        let prune = || self.store.prune_analytics(&self.keeps, now_ms(), fence);
+        let prune = || self.store.prune_analytics(&self.retention, now_ms(), fence);
         while self.store.in_time(prune()).await? {}
         Ok(())
     }
 }
 
-fn every(pause: Duration) -> Interval {
-    let mut round = interval(pause);
-    round.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    round
+fn every(period: Duration) -> Interval {
+    let mut ticker = interval(period);
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticker
 }

@@ -99,9 +99,10 @@ impl Access {
             ..Author::default()
         };
         let admitted = match self.authenticate(records, headers, address, &mut author).await {
-            Ok((presented, changes)) => {
+            Ok((presented, key_changes)) => {
                 let Presented { key, hash, until_ms } = &*presented;
-                let grant = Grant { hash: *hash, until_ms: *until_ms, changes, operation };
+                let grant =
+                    Grant { hash: *hash, until_ms: *until_ms, changes: key_changes, operation };
                 let (key, request_id) = (Arc::clone(key), author.request_id.clone());
                 let budget = self.limiter.key(&key.id, key.settings.per_minute).await;
                 let grant = Some(grant);
@@ -139,10 +140,10 @@ impl Access {
         if api_key::is_damaged(shown) {
             return Err(self.limit_anonymous(address).await.err().unwrap_or(Refusal::KeyDamaged));
         }
-        let changes = records.log.key_changes();
-        let turn =
+        let key_changes = records.log.key_changes();
+        let limit_attempt =
             || self.limiter.attempt(address).map_err(|wait| Refusal::TooManyFailures { wait });
-        let found = self.keyring.find(&records.store, changes, shown, turn).await?;
+        let found = self.keyring.find(&records.store, key_changes, shown, limit_attempt).await?;
         let presented = found.ok_or(Refusal::KeyUnknown)?;
         author.key_id = presented.key.id.to_string();
         author.name.clone_from(&presented.key.name);
@@ -150,7 +151,7 @@ impl Access {
         check_key_valid(&presented, address, now_ms)?;
         let key = &presented.key;
         self.keyring.uses.note(&key.id, &key.name, address, now_ms);
-        Ok((presented, changes))
+        Ok((presented, key_changes))
     }
 
     /// Applies the rate limit for unauthenticated requests.
@@ -210,12 +211,12 @@ pub(super) fn check_key_valid(
 
 /// Returns the client's `X-Request-Id` if it is well-formed, otherwise a random ID.
 pub(crate) fn request_id(headers: &HeaderMap) -> String {
-    let is_harmless = |id: &&str| {
+    let is_well_formed = |id: &&str| {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
         (1..=MAX_REQUEST_ID).contains(&id.len()) && id.bytes().all(is_plain)
     };
     let given = headers.get("x-request-id").and_then(|value| value.to_str().ok());
-    match given.filter(is_harmless) {
+    match given.filter(is_well_formed) {
         Some(given) => given.to_owned(),
         None => base32::encode(&rand::random::<[u8; 15]>()),
     }

@@ -21,8 +21,8 @@ impl Caller {
             return Ok(VaultScope::All);
         };
         let shared = self.memberships(store).await?;
-        let may = shared.into_iter().filter(|shared| shared.role >= self.required_role());
-        vaults.extend(may.map(|shared| shared.vault));
+        let permitted = shared.into_iter().filter(|shared| shared.role >= self.required_role());
+        vaults.extend(permitted.map(|shared| shared.vault));
         Ok(VaultScope::Only { owners, vaults })
     }
 
@@ -36,7 +36,7 @@ impl Caller {
         }
         match self.membership(store, vault).await? {
             None => Ok(false),
-            Some(shared) if shared.role >= self.required_role() => Ok(true),
+            Some(membership) if membership.role >= self.required_role() => Ok(true),
             Some(_) => Err(Refusal::RoleMissing {
                 vault: vault.name.clone(),
                 role: self.required_role().as_str(),
@@ -54,7 +54,7 @@ impl Caller {
     /// # Errors
     /// Database errors.
     pub(crate) async fn is_owner(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
-        let is_owner = |shared: Membership| shared.role == Role::Owner;
+        let is_owner = |membership: Membership| membership.role == Role::Owner;
         Ok(self.owns(vault) || self.membership(store, vault).await?.is_some_and(is_owner))
     }
 

@@ -40,10 +40,10 @@ pub(crate) async fn list(
         page.extend(alerts.into_iter().map(|alert| (alert.id.clone().into_bytes(), alert)));
     }
     let (mut alerts, next_page_token) = page.finish();
-    let (known, now) = (store.in_time(store.silences()).await?, now_ms());
+    let (silences, now) = (store.in_time(store.silences()).await?, now_ms());
     for alert in alerts.iter_mut().filter(|alert| alert.ended_at_ms == 0) {
-        let watched = RuleSubject { rule: alert.rule.clone(), subject: alert.subject.clone() };
-        alert.silenced = known.iter().any(|silence| silence_applies(silence, &watched, now));
+        let key = RuleSubject { rule: alert.rule.clone(), subject: alert.subject.clone() };
+        alert.silenced = silences.iter().any(|silence| silence_applies(silence, &key, now));
     }
     Ok(admin::ListAlertsResponse { alerts, next_page_token })
 }
@@ -56,7 +56,7 @@ pub(crate) async fn list_rules(
     let rules = alerting.rules().await?;
     Ok(admin::ListRulesResponse {
         rules: rules.values().map(|(rule, built_in)| rule.to_wire(*built_in)).collect(),
-        figures: AlertMetric::ALL.iter().map(|figure| figure.to_wire()).collect(),
+        figures: AlertMetric::ALL.iter().map(|metric| metric.to_wire()).collect(),
     })
 }
 
@@ -69,8 +69,8 @@ pub(crate) async fn set_rule(
     let rule = Rule::parse(rule).map_err(|violations| Refusal::Invalid { violations })?;
     let store = &records.store;
     let channels = store.in_time(store.channels()).await?;
-    let is_none = |name: &String| channels.iter().all(|channel| channel.name != *name);
-    let unknown = rule.channels.iter().enumerate().filter(|(_, name)| is_none(name));
+    let is_unknown = |name: &String| channels.iter().all(|channel| channel.name != *name);
+    let unknown = rule.channels.iter().enumerate().filter(|(_, name)| is_unknown(name));
     let violations: Vec<Violation> = unknown
         .map(|(n, name)| Violation {
             field: format!("rule.channels[{n}]"),
@@ -80,9 +80,12 @@ pub(crate) async fn set_rule(
     if !violations.is_empty() {
         return Err(Refusal::Invalid { violations });
     }
-    let (rule, by) = (rule.to_wire(false), caller.author());
-    let set = store.in_time(store.set_alert_rule(&rule, &by)).await?;
-    set.map_err(|RowLimitReached(most)| Refusal::LimitReached { what: "alert rules", most })?;
+    let (rule, author) = (rule.to_wire(false), caller.author());
+    let set = store.in_time(store.set_alert_rule(&rule, &author)).await?;
+    set.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
+        what: "alert rules",
+        most: limit,
+    })?;
     Ok(admin::SetRuleResponse { rule: Some(rule) })
 }
 
@@ -92,8 +95,8 @@ pub(crate) async fn delete_rule(
     caller: &Caller,
     request: admin::DeleteRuleRequest,
 ) -> Result<admin::DeleteRuleResponse, Refusal> {
-    let (store, by) = (&records.store, caller.author());
-    if store.in_time(store.remove_alert_rule(&request.name, &by)).await? {
+    let (store, author) = (&records.store, caller.author());
+    if store.in_time(store.remove_alert_rule(&request.name, &author)).await? {
         return Ok(admin::DeleteRuleResponse {});
     }
     if Alerting::is_built_in(&request.name) {
@@ -111,8 +114,8 @@ pub(crate) async fn create_silence(
 ) -> Result<admin::CreateSilenceResponse, Refusal> {
     let admin::CreateSilenceRequest { rule, subject, until_ms, reason } = request;
     let now = now_ms();
-    let longest = u64::try_from(MAX_SILENCE.as_millis()).unwrap_or(u64::MAX);
-    if until_ms <= now || until_ms - now > longest {
+    let max_ms = u64::try_from(MAX_SILENCE.as_millis()).unwrap_or(u64::MAX);
+    if until_ms <= now || until_ms - now > max_ms {
         return Err(Refusal::invalid("until_ms", "must be within the next 30 days"));
     }
     if !rule.is_empty() && !alerting.rules().await?.contains_key(&rule) {
@@ -131,9 +134,12 @@ pub(crate) async fn create_silence(
         reason,
         created_by: caller.key.name.clone(),
     };
-    let (store, by) = (&records.store, caller.author());
-    let added = store.in_time(store.add_silence(&silence, &by)).await?;
-    added.map_err(|RowLimitReached(most)| Refusal::LimitReached { what: "silences", most })?;
+    let (store, author) = (&records.store, caller.author());
+    let added = store.in_time(store.add_silence(&silence, &author)).await?;
+    added.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
+        what: "silences",
+        most: limit,
+    })?;
     Ok(admin::CreateSilenceResponse { silence: Some(silence) })
 }
 
@@ -151,8 +157,8 @@ pub(crate) async fn delete_silence(
     caller: &Caller,
     request: admin::DeleteSilenceRequest,
 ) -> Result<admin::DeleteSilenceResponse, Refusal> {
-    let (store, by) = (&records.store, caller.author());
-    match store.in_time(store.remove_silence(&request.id, &by)).await? {
+    let (store, author) = (&records.store, caller.author());
+    match store.in_time(store.remove_silence(&request.id, &author)).await? {
         true => Ok(admin::DeleteSilenceResponse {}),
         false => Err(Refusal::NoSilence),
     }

@@ -26,21 +26,21 @@ pub(crate) async fn find(
             let id = BlobId::try_from(&id[..]);
             let id =
                 id.map_err(|_| Refusal::invalid("blob", "is not a blob ID; expected 32 bytes"))?;
-            store.in_time(store.copy_of_blob(&id)).await?
+            store.in_time(store.cid_for_blob(&id)).await?
         }
         Some(Content::Cid(cid)) => {
             let cid = Cid::try_from(&cid[..]);
             let cid =
                 cid.map_err(|error| Refusal::invalid("cid", format!("is invalid: {error}")))?;
-            store.in_time(store.copy_of_cid(&cid)).await?
+            store.in_time(store.blob_for_cid(&cid)).await?
         }
         None => return Err(Refusal::invalid("content", "is missing; specify a blob ID or a CID")),
     };
-    let is_withheld = |id| records.log.state().read().blocks().contains(&ContentId::Blob(id));
-    let is_free = |found: &BlobWithCid| {
-        !is_withheld(found.blob) && !ipfs::withheld_by(&found.cid).into_iter().any(is_withheld)
+    let is_blocked = |id| records.log.state().read().blocks().contains(&ContentId::Blob(id));
+    let is_allowed = |found: &BlobWithCid| {
+        !is_blocked(found.blob) && !ipfs::blocking_ids(&found.cid).into_iter().any(is_blocked)
     };
-    let found = found.filter(is_free).ok_or(Refusal::NoCopy)?;
+    let found = found.filter(is_allowed).ok_or(Refusal::NoCopy)?;
     let BlobWithCid { blob, cid, length } = found;
     Ok(edge::FindCopyResponse {
         blob: blob.as_bytes().to_vec().into(),

@@ -51,29 +51,29 @@ pub(crate) async fn find(
     caller: &Caller,
     id_or_path: &str,
 ) -> Result<File, Refusal> {
-    let unknown = || Refusal::NoFile { file: id_or_path.chars().take(200).collect() };
+    let not_found = || Refusal::NoFile { file: id_or_path.chars().take(200).collect() };
     // Stored text never contains NUL.
     if id_or_path.contains('\0') {
-        return Err(unknown());
+        return Err(not_found());
     }
     let found = match (id_or_path.parse::<FileId>(), id_or_path.split_once('/')) {
         (Ok(id), _) => records.store.in_time(records.store.file(&id)).await?,
         (_, Some((vault, name))) => {
-            let name = FileName::parse(name).map_err(|_| unknown())?;
+            let name = FileName::parse(name).map_err(|_| not_found())?;
             match records.store.in_time(records.store.vault(vault)).await? {
                 Some(vault) => {
-                    let finding = records.store.file_named(vault.id.as_str(), &name);
-                    records.store.in_time(finding).await?
+                    let lookup = records.store.file_named(vault.id.as_str(), &name);
+                    records.store.in_time(lookup).await?
                 }
                 None => None,
             }
         }
         (Err(()), None) => None,
     };
-    let Some(file) = found else { return Err(unknown()) };
+    let Some(file) = found else { return Err(not_found()) };
     // Do not reveal anything about the file's vault.
     vaults::find(records, caller, file.vault.as_str()).await.map_err(|refusal| match refusal {
-        Refusal::NoVault { .. } => unknown(),
+        Refusal::NoVault { .. } => not_found(),
         other => other,
     })?;
     Ok(file)
@@ -110,9 +110,9 @@ pub(crate) async fn update(
     let metadata = request.metadata.map(|all| parse::replaced_metadata(all.metadata, fields));
     let change =
         FileChange { name, vault, tags: tags.transpose()?, metadata: metadata.transpose()? };
-    let by = caller.author();
-    let updating = records.store.update_file(&before.id, request.revision, change, &by);
-    let file = records.store.in_time(updating).await??;
+    let author = caller.author();
+    let update = records.store.update_file(&before.id, request.revision, change, &author);
+    let file = records.store.in_time(update).await??;
     let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name);
     let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UpdateFileResponse { file: Some(view.file(&file)), change })
@@ -129,8 +129,8 @@ async fn check_rename(
     let vault = store.in_time(store.vault(file.vault.as_str())).await?;
     // The vault was deleted concurrently.
     let vault = vault.ok_or_else(|| Refusal::NoFile { file: file.id.to_string() })?;
-    let kinds = store.in_time(store.media_types(&file.id)).await?;
-    kinds.iter().try_for_each(|media| intake.check_rename(&vault, media, &file.name, name))
+    let media_types = store.in_time(store.media_types(&file.id)).await?;
+    media_types.iter().try_for_each(|media| intake.check_rename(&vault, media, &file.name, name))
 }
 
 /// Notifies edges if a name changed, and returns the change. Trashed files have no name that resolves.
@@ -192,9 +192,9 @@ pub(crate) async fn use_version(
     request: admin::UseVersionRequest,
 ) -> Result<admin::UseVersionResponse, Refusal> {
     let before = find(records, caller, &request.file).await?;
-    let by = caller.author();
-    let using = records.store.use_version(&before.id, request.number, &by);
-    let file = records.store.in_time(using).await??;
+    let author = caller.author();
+    let rollback = records.store.use_version(&before.id, request.number, &author);
+    let file = records.store.in_time(rollback).await??;
     let is_moved = file.current.number != before.current.number;
     let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UseVersionResponse { file: Some(view.file(&file)), change })
@@ -225,14 +225,14 @@ pub(crate) async fn delete(
 ) -> Result<admin::DeleteFilesResponse, Refusal> {
     check_file_count(&request.files)?;
     let (mut results, mut ids) = (Vec::new(), Vec::new());
-    for asked in request.files {
-        let found = find(records, caller, &asked).await;
+    for id_or_path in request.files {
+        let found = find(records, caller, &id_or_path).await;
         if let Ok(file) = &found
             && !ids.contains(&file.id)
         {
             ids.push(file.id.clone());
         }
-        results.push(file_result(asked, found.map(|file| file.id))?);
+        results.push(file_result(id_or_path, found.map(|file| file.id))?);
     }
     let change = match ids.is_empty() {
         true => None,
@@ -248,11 +248,11 @@ pub(crate) async fn watch(
     caller: &Caller,
     request: admin::WatchFileRequest,
 ) -> Result<Responses<admin::WatchFileResponse>, Refusal> {
-    let room = streams.permit(caller)?;
+    let permit = streams.permit(caller)?;
     let file = find(records, caller, &request.file).await?;
-    let (records, view, by) = (records.clone(), Arc::clone(view), caller.clone());
-    Ok(streams.begin(room, caller, |sender| async move {
-        stream_updates(&records, &view, &by, &sender, &file.id).await
+    let (records, view, watcher) = (records.clone(), Arc::clone(view), caller.clone());
+    Ok(streams.begin(permit, caller, |sender| async move {
+        stream_updates(&records, &view, &watcher, &sender, &file.id).await
     }))
 }
 
@@ -266,7 +266,7 @@ async fn stream_updates(
     let (mut heads, mut sent) = (records.log.heads(), None);
     loop {
         heads.mark_unchanged();
-        let began = Instant::now();
+        let started = Instant::now();
         let file = view.file(&find(records, caller, id.as_str()).await?);
         let is_settled = view.is_settled(&file);
         if sent.as_ref() != Some(&file) {
@@ -277,7 +277,7 @@ async fn stream_updates(
             return Ok(());
         }
         // Certification appears in the log, but fetches by regions do not, so also poll.
-        drop(timeout(WATCH_POLL_INTERVAL.saturating_sub(began.elapsed()), heads.changed()).await);
+        drop(timeout(WATCH_POLL_INTERVAL.saturating_sub(started.elapsed()), heads.changed()).await);
     }
 }
 
@@ -289,19 +289,19 @@ async fn set_trashed_all(
     is_trashed: bool,
 ) -> Result<(Vec<admin::FileResult>, Option<admin::Change>), Refusal> {
     check_file_count(&files)?;
-    let (mut results, mut is_moved, by) = (Vec::new(), false, caller.author());
-    for asked in files {
-        let done = match find(records, caller, &asked).await {
+    let (mut results, mut is_moved, author) = (Vec::new(), false, caller.author());
+    for id_or_path in files {
+        let outcome = match find(records, caller, &id_or_path).await {
             Ok(file) => {
-                let setting = records.store.set_trashed(&file.id, is_trashed, &by);
-                let set: Result<_, StoreError> = records.store.in_time(setting).await;
-                let set = set?.map_err(|refused: FileRefused| refused.into());
+                let update = records.store.set_trashed(&file.id, is_trashed, &author);
+                let set: Result<_, StoreError> = records.store.in_time(update).await;
+                let set = set?.map_err(|error: FileRefused| error.into());
                 is_moved |= set.is_ok() && (file.trashed_at_ms > 0) != is_trashed;
                 set.map(|()| file.id)
             }
             Err(refusal) => Err(refusal),
         };
-        results.push(file_result(asked, done)?);
+        results.push(file_result(id_or_path, outcome)?);
     }
     let change = notify_if_moved(records, caller, is_moved).await;
     Ok((results, change))
@@ -329,16 +329,19 @@ fn check_file_count(files: &[String]) -> Result<(), Refusal> {
 }
 
 /// Builds the result for one file of a batch. A database failure fails the whole batch.
-fn file_result(file: String, done: Result<FileId, Refusal>) -> Result<admin::FileResult, Refusal> {
-    let told = |id: String, reason: &str, message| admin::FileResult {
+fn file_result(
+    file: String,
+    outcome: Result<FileId, Refusal>,
+) -> Result<admin::FileResult, Refusal> {
+    let build_result = |id: String, reason: &str, message| admin::FileResult {
         file,
         id,
         reason: reason.to_owned(),
         message,
     };
-    match done {
-        Ok(id) => Ok(told(id.to_string(), "", String::new())),
+    match outcome {
+        Ok(id) => Ok(build_result(id.to_string(), "", String::new())),
         Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),
-        Err(refusal) => Ok(told(String::new(), refusal.reason(), refusal.message())),
+        Err(refusal) => Ok(build_result(String::new(), refusal.reason(), refusal.message())),
     }
 }

@@ -49,12 +49,12 @@ pub(crate) async fn begin(
         id: ImportId::new(now_ms()),
         publisher,
         prefix: prefix(vault_prefix)?,
-        is_dry: dry_run,
+        is_dry_run: dry_run,
         state: ImportState::Reading,
         problem: String::new(),
-        begun_at_ms: now_ms(),
+        started_at_ms: now_ms(),
         ended_at_ms: 0,
-        by: caller.author(),
+        author: caller.author(),
         counts: Counts::default(),
     };
     let begun = records.store.in_time(records.store.begin_import(&import)).await?;
@@ -92,7 +92,7 @@ pub(crate) async fn files(
         let after = page.text_cursor()?;
         let listing = records.store.import_files(&import.id, outcome, &after, rows);
         let files = records.store.in_time(listing).await?;
-        page.extend(files.iter().map(|file| (file.remote.as_bytes().to_vec(), file.to_wire())));
+        page.extend(files.iter().map(|file| (file.remote_id.as_bytes().to_vec(), file.to_wire())));
     }
     let (files, next_page_token) = page.finish();
     Ok(admin::ListImportFilesResponse { files, next_page_token })
@@ -168,10 +168,10 @@ async fn found(
         max_file: 0,
         media_type: media_type(file.media_type)?,
         size: None,
-        by: caller.author(),
+        author: caller.author(),
         fence: None,
     };
-    let linkable = importing.look_up(&head.vault, content).await?;
+    let linkable = importing.resolve_content(&head.vault, content).await?;
     // An imported file is stored again when its vault renews, so a tenant's file size limit applies.
     let most = caller.key.settings.max_file;
     if caller.key.settings.is_bound() && most > 0 && linkable.bytes > most {

@@ -50,21 +50,22 @@ pub(crate) async fn create(
         "" => None,
         text => Some(keys::network("network", text)?),
     };
-    let may_withdraw =
+    let can_revoke =
         caller.is_owner(&records.store, &vault).await? && caller.needs(Scope::FilesWrite).is_ok();
-    let own_end_ms = match may_withdraw {
+    let access_expiry_ms = match can_revoke {
         true => None,
         false => Some(access_expiry(records, caller, &vault).await?),
     };
-    let until_s = url_expiry(now_ms(), request.until_ms, own_end_ms)?;
+    let expires_at_s = url_expiry(now_ms(), request.until_ms, access_expiry_ms)?;
     let (key, secret) = current_signing_key(records, access, &vault).await?;
-    let link = Link { until_s, key, covers, is_head_only: request.head_only, network };
+    let link =
+        Link { until_s: expires_at_s, key, covers, is_head_only: request.head_only, network };
     let signed = link.sign(&secret, &path);
     let path = signed_url_path(&signed, vault_segment(&vault, &request.vault), &path, covers);
     record_audit(records, caller, "link.create", &vault);
     let url = |(region, base): (String, String)| (region, format!("{base}{path}"));
     let urls = view.regions().into_iter().map(url).collect();
-    Ok(admin::CreateLinkResponse { path, urls, until_ms: until_s.saturating_mul(1_000) })
+    Ok(admin::CreateLinkResponse { path, urls, until_ms: expires_at_s.saturating_mul(1_000) })
 }
 
 pub(crate) async fn secret(
@@ -88,10 +89,10 @@ pub(crate) async fn rotate(
     let vault = find(records, caller, &request.vault).await?;
     // No signed URL is valid for longer.
     let grace_ms = request.grace_s.saturating_mul(1_000).min(millis(MAX_TTL));
-    let by = caller.author();
-    let rotating = records.store.rotate_link_key(&vault.id, grace_ms, &by);
-    let rotated = records.store.in_time(rotating).await?;
-    let number = rotated.map_err(|refused| match refused {
+    let author = caller.author();
+    let rotation = records.store.rotate_link_key(&vault.id, grace_ms, &author);
+    let rotated = records.store.in_time(rotation).await?;
+    let number = rotated.map_err(|error| match error {
         // The vault was deleted concurrently.
         LinkKeyRefused::NoVault => Refusal::NoVault { vault: vault.name },
         LinkKeyRefused::Full => {
@@ -113,8 +114,8 @@ async fn current_signing_key(
 ) -> Result<(u32, LinkSecret), Refusal> {
     let keys = records.store.in_time(records.store.link_keys(&vault.id)).await?;
     // The vault was deleted concurrently.
-    let gone = || Refusal::NoVault { vault: vault.name.clone() };
-    let number = keys.last().ok_or_else(gone)?.number;
+    let not_found = || Refusal::NoVault { vault: vault.name.clone() };
+    let number = keys.last().ok_or_else(not_found)?.number;
     let pepper = access.keyring.edge_pepper().as_bytes();
     Ok((number, LinkSecret::new(pepper, vault.id.as_str(), number)))
 }
@@ -128,70 +129,75 @@ fn record_audit(records: &Records, caller: &Caller, action: &str, vault: &Vault)
 
 /// Parses the requested path into the path to sign and what the signature covers.
 fn parse_path(text: &str) -> Result<(String, Covers), Refusal> {
-    let named = |text: &str| match FileName::parse(text) {
+    let parse_name = |text: &str| match FileName::parse(text) {
         Ok(name) => Ok(name.to_string()),
         Err(error) => Err(Refusal::invalid("path", format!("is invalid: {error}"))),
     };
     if text.is_empty() || text == "/" {
         return Ok((String::new(), Covers::Folder(0)));
     }
-    let Some(folder) = text.strip_suffix('/') else { return Ok((named(text)?, Covers::File)) };
-    let folder = named(folder)?;
+    let Some(folder) = text.strip_suffix('/') else { return Ok((parse_name(text)?, Covers::File)) };
+    let folder = parse_name(folder)?;
     let parts = folder.split('/').count();
-    let deep = |_| {
+    let too_deep = |_| {
         let problem = format!("is {parts} folders deep; the maximum is {}", u8::MAX);
         Refusal::invalid("path", problem)
     };
-    let covers = Covers::Folder(u8::try_from(parts).map_err(deep)?);
+    let covers = Covers::Folder(u8::try_from(parts).map_err(too_deep)?);
     Ok((folder, covers))
 }
 
 /// Returns when the caller's own read access to the vault is currently due to expire, in Unix milliseconds.
 async fn access_expiry(records: &Records, caller: &Caller, vault: &Vault) -> Result<u64, Refusal> {
-    let shared_ms = match caller.owns(vault) {
+    let membership_expiry_ms = match caller.owns(vault) {
         true => 0,
         false => caller.membership(&records.store, vault).await?.map_or(0, |it| it.until_ms),
     };
-    let ends = [caller.key.settings.expires_at_ms, shared_ms];
-    Ok(ends.into_iter().filter(|end| *end > 0).min().unwrap_or(u64::MAX))
+    let expiries = [caller.key.settings.expires_at_ms, membership_expiry_ms];
+    Ok(expiries.into_iter().filter(|expiry| *expiry > 0).min().unwrap_or(u64::MAX))
 }
 
 /// Returns the URL's expiry in Unix seconds, never later than requested. For a caller who cannot revoke signed URLs,
-/// `own_end_ms` is when its own access expires.
-fn url_expiry(now_ms: u64, asked_ms: u64, own_end_ms: Option<u64>) -> Result<u64, Refusal> {
-    let after = |span: Duration| now_ms.saturating_add(millis(span));
-    let latest_ms = own_end_ms.map_or(u64::MAX, |own| own.min(after(MAX_UNREVOCABLE_TTL)));
-    let asked_ms = if asked_ms == 0 { after(DEFAULT_TTL).min(latest_ms) } else { asked_ms };
-    let until_s = asked_ms / 1_000;
-    if until_s.saturating_mul(1_000) <= now_ms || asked_ms > after(MAX_TTL) {
+/// `access_expiry_ms` is when its own access expires.
+fn url_expiry(
+    now_ms: u64,
+    requested_ms: u64,
+    access_expiry_ms: Option<u64>,
+) -> Result<u64, Refusal> {
+    let after = |duration: Duration| now_ms.saturating_add(millis(duration));
+    let latest_ms = access_expiry_ms.map_or(u64::MAX, |own| own.min(after(MAX_UNREVOCABLE_TTL)));
+    let requested_ms =
+        if requested_ms == 0 { after(DEFAULT_TTL).min(latest_ms) } else { requested_ms };
+    let expires_at_s = requested_ms / 1_000;
+    if expires_at_s.saturating_mul(1_000) <= now_ms || requested_ms > after(MAX_TTL) {
         return Err(Refusal::invalid("until_ms", "must be within the next ten years"));
     }
-    if asked_ms > latest_ms {
+    if requested_ms > latest_ms {
         let what = "its signed URLs must expire within 24 hours, and no later than its access to the vault; a longer \
             expiry requires permission to revoke signed URLs (files:write, as an owner of the vault)";
         return Err(Refusal::BeyondCaller { what: what.to_owned() });
     }
-    Ok(until_s)
+    Ok(expires_at_s)
 }
 
 /// Returns the vault segment of the URL: the name, or the ID if the request used it, so that the URL survives a rename.
-fn vault_segment<'a>(vault: &'a Vault, asked: &str) -> &'a str {
+fn vault_segment<'a>(vault: &'a Vault, requested: &str) -> &'a str {
     match vault.name.as_str() {
         // URL normalization removes these segments, even when encoded.
         "." | ".." => vault.id.as_str(),
-        _ if asked == vault.id.as_str() => vault.id.as_str(),
+        _ if requested == vault.id.as_str() => vault.id.as_str(),
         name => name,
     }
 }
 
 /// Returns the path of a signed URL, which is the same on every edge.
 fn signed_url_path(link: &str, vault: &str, path: &str, covers: Covers) -> String {
-    let end = if covers == Covers::File { "" } else { "/" };
-    format!("/cdn/l/{link}{}{end}", encode_path(vault, path))
+    let suffix = if covers == Covers::File { "" } else { "/" };
+    format!("/cdn/l/{link}{}{suffix}", encode_path(vault, path))
 }
 
-fn millis(span: Duration) -> u64 {
-    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// Key derivation context for hashing invitation codes.
-const CONTEXT: &str = "wcdn 2026 vault invitation";
+const INVITATION_HASH_CONTEXT: &str = "wcdn 2026 vault invitation";
 
 /// Default and maximum lifetime of an invitation.
 const DEFAULT_INVITATION_TTL: Duration = Duration::from_secs(7 * 86_400);
@@ -35,13 +35,15 @@ const MAX_INVITATION_TTL: Duration = Duration::from_secs(31 * 86_400);
 const MAX_USES: u32 = 1_000;
 
 impl From<MemberRefused> for Refusal {
-    fn from(refused: MemberRefused) -> Self {
-        match refused {
+    fn from(error: MemberRefused) -> Self {
+        match error {
             // The vault was deleted concurrently.
             MemberRefused::NoVault => Self::NoVault { vault: String::new() },
-            MemberRefused::Full { what, most } => Self::MembersFull { what, most },
+            MemberRefused::LimitReached { resource: what, limit: max } => {
+                Self::MembersFull { what, most: max }
+            }
             MemberRefused::NoInvitation => Self::NoInvitation,
-            MemberRefused::Secret { latest } => Self::SecretChanged { latest },
+            MemberRefused::SecretMismatch { latest } => Self::SecretChanged { latest },
         }
     }
 }
@@ -81,8 +83,9 @@ pub(crate) async fn set(
         created_at_ms: now_ms(),
         created_by: caller.key.name.clone(),
     };
-    let by = caller.author();
-    let member = records.store.in_time(records.store.set_member(&vault.id, &member, &by)).await??;
+    let author = caller.author();
+    let member =
+        records.store.in_time(records.store.set_member(&vault.id, &member, &author)).await??;
     // Edges also cache whether a member may read the vault.
     try_notify_edges(records, caller).await;
     Ok(admin::SetMemberResponse {
@@ -103,9 +106,9 @@ pub(crate) async fn remove(
             (vault, find_member_key(records, caller, &request.key).await?.id)
         }
     };
-    let by = caller.author();
-    let removing = records.store.remove_member(&vault.id, &key, &by);
-    if !records.store.in_time(removing).await? {
+    let author = caller.author();
+    let removal = records.store.remove_member(&vault.id, &key, &author);
+    if !records.store.in_time(removal).await? {
         return Err(Refusal::NoMember { key: request.key });
     }
     try_notify_edges(records, caller).await;
@@ -125,7 +128,7 @@ pub(crate) async fn invite(
         return Err(Refusal::invalid("uses", problem));
     }
     let now = now_ms();
-    let (code, by) = (base32::encode(&rand::random::<[u8; 20]>()), caller.author());
+    let (code, author) = (base32::encode(&rand::random::<[u8; 20]>()), caller.author());
     let invitation = Invitation {
         id: InvitationId::new(now),
         vault: vault.id,
@@ -137,9 +140,9 @@ pub(crate) async fn invite(
         created_at_ms: now,
         created_by: caller.key.name.clone(),
     };
-    let hashed = hash(&code);
-    let adding = records.store.add_invitation(&invitation, &hashed, &by);
-    records.store.in_time(adding).await??;
+    let hashed = hash_code(&code);
+    let insert = records.store.add_invitation(&invitation, &hashed, &author);
+    records.store.in_time(insert).await??;
     Ok(admin::CreateInvitationResponse { invitation: Some(invitation.to_wire()), code })
 }
 
@@ -154,16 +157,16 @@ pub(crate) async fn invitations(
     Ok(admin::ListInvitationsResponse { invitations })
 }
 
-pub(crate) async fn uninvite(
+pub(crate) async fn delete_invitation(
     records: &Records,
     caller: &Caller,
     request: admin::DeleteInvitationRequest,
 ) -> Result<admin::DeleteInvitationResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let id: InvitationId = request.invitation.parse().map_err(|()| Refusal::NoInvitation)?;
-    let by = caller.author();
-    let removing = records.store.remove_invitation(&vault.id, &id, &by);
-    match records.store.in_time(removing).await? {
+    let author = caller.author();
+    let removal = records.store.remove_invitation(&vault.id, &id, &author);
+    match records.store.in_time(removal).await? {
         true => Ok(admin::DeleteInvitationResponse {}),
         false => Err(Refusal::NoInvitation),
     }
@@ -175,13 +178,14 @@ pub(crate) async fn accept(
     request: admin::AcceptInvitationRequest,
 ) -> Result<admin::AcceptInvitationResponse, Refusal> {
     let recipient = secrets::recipient_or_none(request.recipient)?;
-    let (hash, by) = (hash(&request.code), caller.author());
-    let who = (&caller.key.id, recipient.as_str());
-    let accepting = records.store.accept_invitation(&hash, who, &by);
-    let accepted = records.store.in_time(accepting).await?.map_err(Refusal::from);
+    let (hash, author) = (hash_code(&request.code), caller.author());
+    let invitee = (&caller.key.id, recipient.as_str());
+    let acceptance = records.store.accept_invitation(&hash, invitee, &author);
+    let accepted = records.store.in_time(acceptance).await?.map_err(Refusal::from);
     // Audit failures so that code guessing is visible.
-    let (vault, member) = accepted
-        .inspect_err(|refusal| note_refused(records, "invitation.accept", by.clone(), refusal))?;
+    let (vault, member) = accepted.inspect_err(|refusal| {
+        note_refused(records, "invitation.accept", author.clone(), refusal)
+    })?;
     try_notify_edges(records, caller).await;
     Ok(admin::AcceptInvitationResponse {
         vault_id: vault.id.to_string(),
@@ -234,12 +238,12 @@ async fn find_member_key(
     caller: &Caller,
     id_or_name: &str,
 ) -> Result<Key, Refusal> {
-    let unknown = || Refusal::NoKey { key: id_or_name.chars().take(100).collect() };
+    let not_found = || Refusal::NoKey { key: id_or_name.chars().take(100).collect() };
     let is_hidden = caller.key.settings.is_bound() && id_or_name.parse::<KeyId>().is_err();
     if is_hidden || id_or_name.contains('\0') {
-        return Err(unknown());
+        return Err(not_found());
     }
-    records.store.in_time(records.store.key(id_or_name)).await?.ok_or_else(unknown)
+    records.store.in_time(records.store.key(id_or_name)).await?.ok_or_else(not_found)
 }
 
 fn parse_role(number: i32) -> Result<Role, Refusal> {
@@ -254,41 +258,41 @@ async fn membership_expiry(
     caller: &Caller,
     vault: &Vault,
     key: Option<&KeyId>,
-    asked_ms: u64,
+    requested_ms: u64,
 ) -> Result<u64, Refusal> {
-    if asked_ms > 0 && asked_ms <= now_ms() {
+    if requested_ms > 0 && requested_ms <= now_ms() {
         return Err(Refusal::invalid("until_ms", "is in the past"));
     }
-    let shared_ms = match caller.owns(vault) {
+    let membership_expiry_ms = match caller.owns(vault) {
         true => 0,
         false => caller.membership(&records.store, vault).await?.map_or(0, |it| it.until_ms),
     };
-    let key_ms = match key == Some(&caller.key.id) {
+    let key_expiry_ms = match key == Some(&caller.key.id) {
         true => 0,
         false => caller.key.settings.expires_at_ms,
     };
-    let ends = [key_ms, shared_ms];
-    match ends.into_iter().filter(|end| *end > 0).min() {
-        Some(end) if asked_ms == 0 || asked_ms > end => Err(Refusal::BeyondCaller {
+    let expiries = [key_expiry_ms, membership_expiry_ms];
+    match expiries.into_iter().filter(|expiry| *expiry > 0).min() {
+        Some(expiry) if requested_ms == 0 || requested_ms > expiry => Err(Refusal::BeyondCaller {
             what: "the membership would outlast your own access; set an earlier expiry".to_owned(),
         }),
-        _ => Ok(asked_ms),
+        _ => Ok(requested_ms),
     }
 }
 
 /// Validates an invitation's expiry, or returns the default.
-fn invitation_expiry(now_ms: u64, asked_ms: u64) -> Result<u64, Refusal> {
-    let within = |span: Duration| now_ms.saturating_add(span.as_secs() * 1_000);
-    match asked_ms {
+fn invitation_expiry(now_ms: u64, requested_ms: u64) -> Result<u64, Refusal> {
+    let within = |duration: Duration| now_ms.saturating_add(duration.as_secs() * 1_000);
+    match requested_ms {
         0 => Ok(within(DEFAULT_INVITATION_TTL)),
-        asked if asked > now_ms && asked <= within(MAX_INVITATION_TTL) => Ok(asked),
+        requested if requested > now_ms && requested <= within(MAX_INVITATION_TTL) => Ok(requested),
         _ => Err(Refusal::invalid("expires_at_ms", "must be within the next 31 days")),
     }
 }
 
 /// Hashes an invitation code for storage, ignoring case and surrounding whitespace.
-fn hash(code: &str) -> [u8; 32] {
-    blake3::derive_key(CONTEXT, code.trim().to_ascii_lowercase().as_bytes())
+fn hash_code(code: &str) -> [u8; 32] {
+    blake3::derive_key(INVITATION_HASH_CONTEXT, code.trim().to_ascii_lowercase().as_bytes())
 }
 
 #[cfg(test)]
@@ -310,7 +314,7 @@ mod tests {
 
     #[test]
     fn a_code_is_known_however_it_was_copied() {
-        assert_eq!(hash(" 4F8K2M\n"), hash("4f8k2m"));
-        assert_ne!(hash("4f8k2m"), hash("4f8k2n"));
+        assert_eq!(hash_code(" 4F8K2M\n"), hash_code("4f8k2m"));
+        assert_ne!(hash_code("4f8k2m"), hash_code("4f8k2n"));
     }
 }

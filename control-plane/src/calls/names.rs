@@ -24,10 +24,10 @@ use crate::{
 const MAX_PATHS: usize = 16;
 
 /// Maximum size of a string in a lookup, in bytes. A valid name is shorter in any Unicode normalization form.
-const MAX_TEXT: usize = 4_096;
+const MAX_TEXT_BYTES: usize = 4_096;
 
 /// The operation whose permissions define read access to files.
-const READ: Operation = Operation::GetFile;
+const READ_OPERATION: Operation = Operation::GetFile;
 
 /// Publishes pending name changes to edges. An edge that has applied the returned change resolves the new names.
 ///
@@ -55,9 +55,9 @@ pub(crate) async fn find(
     let key = match key_id.as_str() {
         "" => None,
         text => {
-            let wrong =
+            let invalid =
                 |_| Refusal::invalid("key_id", "is not an API key ID; expected ten characters");
-            Some(text.parse::<KeyId>().map_err(wrong)?)
+            Some(text.parse::<KeyId>().map_err(invalid)?)
         }
     };
     let store = &records.store;
@@ -97,9 +97,10 @@ fn check_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
         return Err(Refusal::invalid("paths", problem));
     }
     let mut texts = paths.iter().map(String::as_str).chain([vault]);
-    match texts.find(|text| text.len() > MAX_TEXT) {
+    match texts.find(|text| text.len() > MAX_TEXT_BYTES) {
         Some(text) => {
-            let problem = format!("has a value of {} bytes; the maximum is {MAX_TEXT}", text.len());
+            let problem =
+                format!("has a value of {} bytes; the maximum is {MAX_TEXT_BYTES}", text.len());
             Err(Refusal::invalid("paths", problem))
         }
         None => Ok(()),
@@ -128,28 +129,31 @@ async fn read_access(
     let Some(key) = store.in_time(store.key(key.as_str())).await? else {
         return Ok(edge::KeyReads::default());
     };
-    let shared = store.in_time(store.memberships(&key.id)).await?;
-    Ok(may_read(&key, vault, &shared, now_ms()))
+    let memberships = store.in_time(store.memberships(&key.id)).await?;
+    Ok(may_read(&key, vault, &memberships, now_ms()))
 }
 
 /// Decides whether a key may read a vault, from its settings and memberships.
-fn may_read(key: &Key, vault: &Vault, shared: &[Membership], now_ms: u64) -> edge::KeyReads {
+fn may_read(key: &Key, vault: &Vault, memberships: &[Membership], now_ms: u64) -> edge::KeyReads {
     let settings = &key.settings;
-    let is_good = key.revoked_at_ms == 0
+    let is_key_valid = key.revoked_at_ms == 0
         && (settings.expires_at_ms == 0 || settings.expires_at_ms > now_ms)
-        && READ.admits(settings.scopes)
+        && READ_OPERATION.admits(settings.scopes)
         // The client address is unknown here.
         && settings.admits(None);
-    let is_here = |shared: &&Membership| shared.vault == vault.id && shared.role >= READ.role();
+    let grants_read = |memberships: &&Membership| {
+        memberships.vault == vault.id && memberships.role >= READ_OPERATION.role()
+    };
     let until_ms = match VaultScope::of(settings).includes(vault) {
         true => Some(0),
-        false => shared.iter().find(is_here).map(|shared| shared.until_ms),
+        false => memberships.iter().find(grants_read).map(|memberships| memberships.until_ms),
     };
-    match until_ms.filter(|_| is_good) {
+    match until_ms.filter(|_| is_key_valid) {
         None => edge::KeyReads::default(),
         Some(until_ms) => {
-            let ends = [until_ms, settings.expires_at_ms].into_iter().filter(|end| *end > 0);
-            edge::KeyReads { reads: true, until_ms: ends.min().unwrap_or(0) }
+            let expiries =
+                [until_ms, settings.expires_at_ms].into_iter().filter(|expiry| *expiry > 0);
+            edge::KeyReads { reads: true, until_ms: expiries.min().unwrap_or(0) }
         }
     }
 }
@@ -240,9 +244,9 @@ mod tests {
     #[test]
     fn a_question_has_few_paths_and_none_without_end() {
         let paths = |count, length| vec!["x".repeat(length); count];
-        assert!(check_limits("photos", &paths(MAX_PATHS, MAX_TEXT)).is_ok());
+        assert!(check_limits("photos", &paths(MAX_PATHS, MAX_TEXT_BYTES)).is_ok());
         assert!(check_limits("photos", &paths(MAX_PATHS + 1, 1)).is_err());
-        assert!(check_limits("photos", &paths(1, MAX_TEXT + 1)).is_err());
-        assert!(check_limits(&"x".repeat(MAX_TEXT + 1), &[]).is_err());
+        assert!(check_limits("photos", &paths(1, MAX_TEXT_BYTES + 1)).is_err());
+        assert!(check_limits(&"x".repeat(MAX_TEXT_BYTES + 1), &[]).is_err());
     }
 }

@@ -67,8 +67,8 @@ pub(crate) async fn cordon(
             return Err(Refusal::invalid("node", problem));
         }
         let (node, by_name) = (id.clone(), caller.key.name.clone());
-        let cause = Cause::Hand;
-        let cordon = Cordon { node, cause, reason, by: by_name, since_ms: now_ms() };
+        let cause = Cause::Manual;
+        let cordon = Cordon { node, cause, reason, created_by: by_name, since_ms: now_ms() };
         store.in_time(store.cordon(&cordon, &by, None)).await?;
     } else {
         store.in_time(store.uncordon(&id, &reason, &by, None)).await?;

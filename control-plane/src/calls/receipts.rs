@@ -94,7 +94,7 @@ fn unknown(id: &str) -> Refusal {
 /// The receipt of a change that is no longer open.
 async fn kept(records: &Records, nodes: &Nodes, id: &str) -> Result<admin::Receipt, Refusal> {
     // In this order: the transaction that records the change also deletes the job.
-    if let Some(change) = bulk::running(records, id).await? {
+    if let Some(change) = bulk::provisional_change(records, id).await? {
         return Ok(pending(nodes, change));
     }
     match records.store.change(id).await? {

@@ -14,8 +14,8 @@ pub(crate) async fn list(
     parse::search_terms([("owner", &request.owner)])?;
     while let Some(rows) = page.next_batch() {
         let after = page.text_cursor()?;
-        let listing = records.store.reserved_names(&request.owner, &after, rows);
-        let names = records.store.in_time(listing).await?;
+        let query = records.store.reserved_names(&request.owner, &after, rows);
+        let names = records.store.in_time(query).await?;
         page.extend(names.into_iter().map(|name| (name.name.clone().into_bytes(), name)));
     }
     let (names, next_page_token) = page.finish();

@@ -25,9 +25,9 @@ pub(crate) async fn uploads(
             (file.vault.clone(), Some(file))
         }
     };
-    let (store, by) = (&records.store, caller.author());
+    let (store, author) = (&records.store, caller.author());
     let queued =
-        store.in_time(store.retry_uploads(&vault, file.as_ref().map(|it| &it.id), &by)).await?;
+        store.in_time(store.retry_uploads(&vault, file.as_ref().map(|it| &it.id), &author)).await?;
     match file {
         Some(file) if queued == 0 && file.current.stored.state == VersionState::Failed => {
             Err(Refusal::NotRetained { name: file.name.to_string() })

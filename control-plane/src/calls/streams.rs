@@ -39,25 +39,25 @@ pub(crate) struct Streams {
     metrics: Arc<Metrics>,
     lifecycle: Lifecycle,
     /// How long a client may go without reading a message.
-    stall: Duration,
-    watches: Arc<Semaphore>,
+    stall_timeout: Duration,
+    watch_permits: Arc<Semaphore>,
     /// Limit on open streams per API key.
-    watches_of: Arc<ConcurrencyLimits<KeyId>>,
-    reads: Arc<Semaphore>,
+    watches_per_key: Arc<ConcurrencyLimits<KeyId>>,
+    read_permits: Arc<Semaphore>,
 }
 
 /// Permit for one operator stream, released on drop.
 #[derive(Debug)]
 pub(crate) struct StreamPermit {
-    _room: OwnedSemaphorePermit,
-    _of_key: Permit<KeyId>,
+    _global: OwnedSemaphorePermit,
+    _per_key: Permit<KeyId>,
 }
 
 /// The sending end of a response stream.
 #[derive(Debug)]
 pub(crate) struct Sender<T> {
     sender: mpsc::Sender<Result<T, Refusal>>,
-    stall: Duration,
+    stall_timeout: Duration,
     metrics: Arc<Metrics>,
 }
 
@@ -75,33 +75,38 @@ impl Streams {
             access,
             metrics,
             lifecycle,
-            stall: limits.stall_timeout.duration(),
-            watches: Arc::new(Semaphore::new(limits.max_watches)),
-            watches_of: ConcurrencyLimits::new(limits.max_watches_per_key),
-            reads: Arc::new(Semaphore::new(MAX_READS)),
+            stall_timeout: limits.stall_timeout.duration(),
+            watch_permits: Arc::new(Semaphore::new(limits.max_watches)),
+            watches_per_key: ConcurrencyLimits::new(limits.max_watches_per_key),
+            read_permits: Arc::new(Semaphore::new(MAX_READS)),
         }
     }
 
     /// Acquires a permit for an event, receipt, pin or preload stream.
     pub(crate) fn permit(&self, caller: &Caller) -> Result<StreamPermit, Refusal> {
-        let of_key = self.watches_of.acquire(caller.key.id.clone());
-        let of_key = of_key.ok_or(Refusal::Full { what: "open streams for this API key" })?;
-        let room = Arc::clone(&self.watches).try_acquire_owned();
+        let key_permit = self.watches_per_key.acquire(caller.key.id.clone());
+        let key_permit =
+            key_permit.ok_or(Refusal::Full { what: "open streams for this API key" })?;
+        let permit = Arc::clone(&self.watch_permits).try_acquire_owned();
         let what = "open event, receipt, pin and preload streams";
-        let room = room.map_err(|_| Refusal::Full { what })?;
-        Ok(StreamPermit { _room: room, _of_key: of_key })
+        let permit = permit.map_err(|_| Refusal::Full { what })?;
+        Ok(StreamPermit { _global: permit, _per_key: key_permit })
     }
 
     /// Acquires a permit for a replay or snapshot.
     pub(crate) fn read_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
-        let room = Arc::clone(&self.reads).try_acquire_owned();
-        room.map_err(|_| Refusal::Full { what: "concurrent replays and snapshots" })
+        let permit = Arc::clone(&self.read_permits).try_acquire_owned();
+        permit.map_err(|_| Refusal::Full { what: "concurrent replays and snapshots" })
     }
 
     /// Creates both ends of a stream.
     pub(crate) fn channel<T>(&self) -> (Sender<T>, Responses<T>) {
         let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
-        let sender = Sender { sender, stall: self.stall, metrics: Arc::clone(&self.metrics) };
+        let sender = Sender {
+            sender,
+            stall_timeout: self.stall_timeout,
+            metrics: Arc::clone(&self.metrics),
+        };
         (sender, ReceiverStream::new(receiver))
     }
 
@@ -137,17 +142,17 @@ impl Streams {
         let (sender, responses) = self.channel();
         let sender = Arc::new(sender);
         let work = work(Arc::clone(&sender));
-        let ending = self.lifecycle.ending.clone();
+        let shutdown = self.lifecycle.end_streams.clone();
         self.lifecycle.tasks.spawn(async move {
-            let ended = tokio::select! {
+            let result = tokio::select! {
                 biased;
-                () = ending.cancelled() => Err(Refusal::Draining),
+                () = shutdown.cancelled() => Err(Refusal::Draining),
                 () = wait_for_deadline(deadline) => Err(Refusal::Deadline),
-                () = sender.abandoned() => Ok(()),
+                () = sender.closed() => Ok(()),
                 refusal = reason => Err(refusal),
-                ended = work => ended,
+                result = work => result,
             };
-            if let (Err(refusal), Some(sender)) = (ended, Arc::into_inner(sender)) {
+            if let (Err(refusal), Some(sender)) = (result, Arc::into_inner(sender)) {
                 sender.end(refusal).await;
             }
             drop(permit);
@@ -162,7 +167,7 @@ impl<T> Sender<T> {
     /// # Errors
     /// [`Refusal::Stalled`] if the client has disconnected or stopped reading.
     pub(crate) async fn send(&self, message: T) -> Result<(), Refusal> {
-        match timeout(self.stall, self.sender.send(Ok(message))).await {
+        match timeout(self.stall_timeout, self.sender.send(Ok(message))).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(Refusal::Stalled),
         }
@@ -177,7 +182,7 @@ impl<T> Sender<T> {
     }
 
     /// Waits until the client disconnects.
-    pub(crate) async fn abandoned(&self) {
+    pub(crate) async fn closed(&self) {
         self.sender.closed().await;
     }
 }

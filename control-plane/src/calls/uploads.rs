@@ -44,22 +44,22 @@ use crate::{
     refusal::Refusal,
     store::{
         uploads::{Kind, Upload},
-        vaults::composed,
+        vaults::normalize_nfc,
     },
 };
 
 /// Key derivation context for upload IDs that are derived from a token.
-const CONTEXT: &str = "wcdn 2026 upload token";
+const UPLOAD_ID_CONTEXT: &str = "wcdn 2026 upload token";
 
 /// Receives and stores a file. Rejected uploads are recorded in the audit log.
 pub(crate) async fn ingest(
     records: &Records,
     intake: &Intake,
-    head: &UploadSpec,
+    spec: &UploadSpec,
     bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
-    let taken = intake.ingest(head, bytes).await;
-    taken.inspect_err(|refusal| note_refused(records, "file.upload", head.by.clone(), refusal))
+    let result = intake.ingest(spec, bytes).await;
+    result.inspect_err(|refusal| note_refused(records, "file.upload", spec.author.clone(), refusal))
 }
 
 pub(crate) async fn stream(
@@ -69,22 +69,22 @@ pub(crate) async fn stream(
     caller: &Caller,
     messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<admin::UploadFileResponse, Refusal> {
-    let (records, taking, by) = (records.clone(), intake.clone(), caller.clone());
-    let work = async move { receive(&records, &taking, &by, messages).await };
-    let (head, file) = intake.run_detached(work).await?;
-    let (file, terms) = (Some(uploader_view(view, caller, &file)), Some(view.terms(&head)));
+    let (records, task_intake, task_caller) = (records.clone(), intake.clone(), caller.clone());
+    let work = async move { receive(&records, &task_intake, &task_caller, messages).await };
+    let (spec, file) = intake.run_detached(work).await?;
+    let (file, terms) = (Some(uploader_view(view, caller, &file)), Some(view.terms(&spec)));
     Ok(admin::UploadFileResponse { file, terms })
 }
 
 /// Returns the file as its uploader may see it. The upload may have replaced an existing file, so tags and metadata are
 /// hidden from callers without read access.
 pub(crate) fn uploader_view(view: &FileView, caller: &Caller, file: &File) -> admin::File {
-    let mut shown = view.file(file);
+    let mut visible = view.file(file);
     if caller.needs(Scope::FilesRead).is_err() {
-        shown.tags.clear();
-        shown.metadata.clear();
+        visible.tags.clear();
+        visible.metadata.clear();
     }
-    shown
+    visible
 }
 
 /// Returns the progress of the upload with the given token.
@@ -98,7 +98,7 @@ pub(crate) async fn get(
     let token = parse::token(request.token)?.ok_or(Refusal::NoUpload)?;
     let upload =
         intake.upload(&token_upload_id(&caller.key.id, &token), caller.key.id.as_str()).await?;
-    let file = match &upload.became {
+    let file = match &upload.version {
         Some(_) => Some(finished_file(records, intake, caller, &upload).await?),
         None => None,
     };
@@ -130,7 +130,7 @@ pub(crate) async fn check_current(
     caller: &Caller,
     upload: &Upload,
 ) -> Result<(), Refusal> {
-    if upload.became.is_some() && current_file(records, caller, upload).await?.is_none() {
+    if upload.version.is_some() && current_file(records, caller, upload).await?.is_none() {
         return Err(Refusal::NoUpload);
     }
     Ok(())
@@ -142,14 +142,14 @@ async fn current_file(
     caller: &Caller,
     upload: &Upload,
 ) -> Result<Option<File>, Refusal> {
-    let became = upload.became.as_ref().ok_or(Refusal::NoUpload)?;
+    let uploaded = upload.version.as_ref().ok_or(Refusal::NoUpload)?;
     // Checked first: a job that deletes the file between the two reads is then noticed by the second.
-    if records.store.in_time(records.store.is_being_deleted(&became.file)).await? {
+    if records.store.in_time(records.store.is_being_deleted(&uploaded.file)).await? {
         return Ok(None);
     }
-    match files::find(records, caller, became.file.as_str()).await {
+    match files::find(records, caller, uploaded.file.as_str()).await {
         Ok(file)
-            if file.current.number == became.version && matches_upload(&file, &upload.head) =>
+            if file.current.number == uploaded.version && matches_upload(&file, &upload.head) =>
         {
             Ok(Some(file))
         }
@@ -159,12 +159,12 @@ async fn current_file(
 }
 
 /// Returns whether the file is still at the uploaded path, and is on Walrus or queued for it.
-fn matches_upload(file: &File, said: &admin::UploadHead) -> bool {
+fn matches_upload(file: &File, description: &admin::UploadHead) -> bool {
     let is_lost = matches!(file.current.stored.state, VersionState::Failed | VersionState::Expired);
-    let is_in_vault =
-        file.vault.as_str() == said.vault || composed(&file.vault_name) == composed(&said.vault);
-    let is_named = FileName::parse(&said.name).is_ok_and(|name| name == file.name);
-    is_in_vault && is_named && file.trashed_at_ms == 0 && !is_lost
+    let is_in_vault = file.vault.as_str() == description.vault
+        || normalize_nfc(&file.vault_name) == normalize_nfc(&description.vault);
+    let name_matches = FileName::parse(&description.name).is_ok_and(|name| name == file.name);
+    is_in_vault && name_matches && file.trashed_at_ms == 0 && !is_lost
 }
 
 async fn receive(
@@ -174,21 +174,21 @@ async fn receive(
     mut messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<(UploadSpec, File), Refusal> {
     let first = timeout(intake.stall_timeout(), messages.message()).await;
-    let first = first.map_err(|_| Refusal::UploadBroken)?.map_err(|status| unreadable(&status))?;
-    let Some(Message::Head(said)) = first.and_then(|first| first.part) else {
+    let first = first.map_err(|_| Refusal::UploadBroken)?.map_err(|status| read_error(&status))?;
+    let Some(Message::Head(description)) = first.and_then(|first| first.part) else {
         return Err(Refusal::invalid(
             "head",
             "is missing; the first message must describe the file",
         ));
     };
-    let (token, offset) = (parse::token(said.token.clone())?, said.offset);
-    let head = head::read(records, caller, said.clone()).await?;
+    let (token, offset) = (parse::token(description.token.clone())?, description.offset);
+    let spec = head::read(records, caller, description.clone()).await?;
     let bytes = pin!(stream::unfold(messages, |mut messages| async move {
         next_bytes(&mut messages).await.transpose().map(|next| (next, messages))
     }));
     let Some(token) = token else {
         return match offset {
-            0 => ingest(records, intake, &head, bytes).await.map(|file| (head, file)),
+            0 => ingest(records, intake, &spec, bytes).await.map(|file| (spec, file)),
             _ => Err(Refusal::invalid(
                 "token",
                 "is missing; an upload without a token must start at offset 0",
@@ -199,19 +199,19 @@ async fn receive(
         records,
         intake,
         caller,
-        &head.vault,
-        (token.as_str(), said),
+        &spec.vault,
+        (token.as_str(), description),
         offset,
         bytes,
     );
-    file.await.map(|file| (head, file))
+    file.await.map(|file| (spec, file))
 }
 
 /// Reads the next bytes of an upload. Empty messages are skipped, so they do not reset the stall timeout.
 async fn next_bytes(
     messages: &mut Streaming<admin::UploadFileRequest>,
 ) -> Result<Option<Bytes>, Refusal> {
-    while let Some(message) = messages.message().await.map_err(|status| unreadable(&status))? {
+    while let Some(message) = messages.message().await.map_err(|status| read_error(&status))? {
         let Some(Message::Bytes(bytes)) = message.part else {
             return Err(Refusal::invalid("head", "must be sent once, before any data"));
         };
@@ -224,7 +224,7 @@ async fn next_bytes(
 }
 
 /// Returns the refusal for a message of an upload that could not be read.
-fn unreadable(status: &Status) -> Refusal {
+fn read_error(status: &Status) -> Refusal {
     parse::entries::from_status(status).unwrap_or(Refusal::UploadBroken)
 }
 
@@ -234,14 +234,14 @@ async fn receive_resumable(
     intake: &Intake,
     caller: &Caller,
     vault: &Vault,
-    (token, said): (&str, admin::UploadHead),
-    at: u64,
+    (token, description): (&str, admin::UploadHead),
+    offset: u64,
     bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
     let (id, key) = (token_upload_id(&caller.key.id, token), caller.key.id.as_str());
     let max_file = caller.key.settings.max_file;
-    let known = match intake.upload(&id, key).await {
-        Ok(upload) if upload.became.is_some() => {
+    let existing = match intake.upload(&id, key).await {
+        Ok(upload) if upload.version.is_some() => {
             match finished_file(records, intake, caller, &upload).await {
                 Err(Refusal::NoUpload) => None,
                 file => return file,
@@ -251,8 +251,11 @@ async fn receive_resumable(
         Err(Refusal::UploadExpired | Refusal::NoUpload) => None,
         Err(refusal) => return Err(refusal),
     };
-    let writing = match known {
-        Some(upload) if (&upload.head.vault, &upload.head.name) != (&said.vault, &said.name) => {
+    let writer = match existing {
+        Some(upload)
+            if (&upload.head.vault, &upload.head.name)
+                != (&description.vault, &description.name) =>
+        {
             return Err(Refusal::invalid(
                 "token",
                 "belongs to the upload of another file; use a new token",
@@ -260,18 +263,19 @@ async fn receive_resumable(
         }
         Some(upload) => intake.resume(&upload.id, max_file).await?,
         None => {
-            head::check_fits_quota(vault, said.size)?;
-            let (length, metadata, kind) = (said.size, String::new(), Kind::Whole);
+            head::check_fits_quota(vault, description.size)?;
+            let (length, metadata, kind) = (description.size, String::new(), Kind::Whole);
             let key = key.to_owned();
-            let new = NewUpload { id, key, head: said, metadata, length, kind, max_file };
-            intake.begin(new).await?.ok_or(Refusal::UploadBusy)?
+            let new_upload =
+                NewUpload { id, key, head: description, metadata, length, kind, max_file };
+            intake.begin(new_upload).await?.ok_or(Refusal::UploadBusy)?
         }
     };
-    let part = intake::Part { at, is_last: true, ..intake::Part::default() };
-    match append_part(records, caller, writing, part, bytes).await? {
+    let part = intake::Part { offset, is_last: true, ..intake::Part::default() };
+    match append_part(records, caller, writer, part, bytes).await? {
         // Return the file as stored: another client may already have uploaded a newer version.
         (_, Some(file)) => Ok(file),
-        (upload, None) if upload.became.is_some() => {
+        (upload, None) if upload.version.is_some() => {
             finished_file(records, intake, caller, &upload).await
         }
         // The stream ended before the declared size.
@@ -281,7 +285,7 @@ async fn receive_resumable(
 
 /// Derives the upload ID from a key and a token, so that any control plane can find the upload but no other key can.
 fn token_upload_id(key: &KeyId, token: &str) -> String {
-    let mut hasher = blake3::Hasher::new_derive_key(CONTEXT);
+    let mut hasher = blake3::Hasher::new_derive_key(UPLOAD_ID_CONTEXT);
     hasher.update(key.as_str().as_bytes()).update(b"\n").update(token.as_bytes());
     base32::encode(&hasher.finalize().as_bytes()[..20])
 }

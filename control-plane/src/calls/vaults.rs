@@ -13,7 +13,7 @@ use crate::{
     refusal::Refusal,
     store::{
         now_ms,
-        vaults::{VaultChange, VaultQuery, composed, folded},
+        vaults::{VaultChange, VaultQuery, folded, normalize_nfc},
     },
     storing::TuskyEndpoints,
 };
@@ -34,14 +34,14 @@ pub(crate) async fn find(
     caller: &Caller,
     id_or_name: &str,
 ) -> Result<Vault, Refusal> {
-    let unknown = || Refusal::NoVault { vault: id_or_name.chars().take(100).collect() };
+    let not_found = || Refusal::NoVault { vault: id_or_name.chars().take(100).collect() };
     // Stored text never contains NUL.
     if id_or_name.contains('\0') {
-        return Err(unknown());
+        return Err(not_found());
     }
     let found = records.store.in_time(records.store.vault(id_or_name)).await?;
-    let vault = found.ok_or_else(unknown)?;
-    if caller.can_access(&records.store, &vault).await? { Ok(vault) } else { Err(unknown()) }
+    let vault = found.ok_or_else(not_found)?;
+    if caller.can_access(&records.store, &vault).await? { Ok(vault) } else { Err(not_found()) }
 }
 
 /// Creates a vault after checking that its backend is configured.
@@ -119,7 +119,7 @@ pub(crate) async fn list(
         ("tag", &request.tag),
     ])?;
     let query = VaultQuery {
-        reach: caller.accessible_vaults(&records.store).await?,
+        scope: caller.accessible_vaults(&records.store).await?,
         text: folded(&request.query),
         owner: request.owner,
         tag: request.tag,
@@ -166,9 +166,9 @@ pub(crate) async fn update(
         max_age_s: request.max_age_s.map(max_age).transpose()?,
         is_site: request.site,
     };
-    let by = caller.author();
-    let updating = records.store.update_vault(&before.id, request.revision, change, &by);
-    let vault = records.store.in_time(updating).await??;
+    let author = caller.author();
+    let update = records.store.update_vault(&before.id, request.revision, change, &author);
+    let vault = records.store.in_time(update).await??;
     let change = match vault.needs_edge_update(&before) {
         true => try_notify_edges(records, caller).await,
         false => None,
@@ -216,8 +216,8 @@ pub(crate) async fn delete(
     if running || request.files && store.in_time(store.vault(vault.id.as_str())).await?.is_none() {
         return Ok(admin::DeleteVaultResponse { files: vault.files, changes });
     }
-    let by = caller.author();
-    records.store.in_time(records.store.remove_vault(&vault.id, &by)).await??;
+    let author = caller.author();
+    records.store.in_time(records.store.remove_vault(&vault.id, &author)).await??;
     try_notify_edges(records, caller).await;
     let files = if request.files { vault.files } else { 0 };
     Ok(admin::DeleteVaultResponse { files, changes })
@@ -233,9 +233,9 @@ async fn delete_all_files(
     if vault.files == 0 {
         return Ok(Vec::new());
     }
-    let (deletion, removes) =
+    let (deletion, vault_to_delete) =
         (Deletion::OfVault(vault.id.clone()), removes_vault.then(|| vault.id.clone()));
-    Ok(vec![bulk::delete_files(records, caller, deletion, removes).await?])
+    Ok(vec![bulk::delete_files(records, caller, deletion, vault_to_delete).await?])
 }
 
 /// Checks a backend name. An empty name selects Walrus publishers.
@@ -246,17 +246,17 @@ fn check_backend(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
     if backend.is_empty() || tusky.get(backend).is_some() {
         return Ok(());
     }
-    let shown: String = backend.chars().take(80).collect();
+    let quoted: String = backend.chars().take(80).collect();
     let names: Vec<&str> = tusky.names().collect();
-    let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+    let configured = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     let problem = format!(
-        "is {shown:?}, which is not a configured Tusky endpoint; configured endpoints: {known}"
+        "is {quoted:?}, which is not a configured Tusky endpoint; configured endpoints: {configured}"
     );
     Err(Refusal::invalid("backend", problem))
 }
 
 fn parse_name(text: String) -> Result<String, Refusal> {
-    let name = parse::name(composed(&text))?;
+    let name = parse::name(normalize_nfc(&text))?;
     // The vault name is a segment of paths and URLs, where "." and ".." are normalized away.
     let is_dots = name == "." || name == "..";
     if is_dots || name.contains('/') || name.parse::<VaultId>().is_ok() {
@@ -282,13 +282,13 @@ fn max_age(seconds: u32) -> Result<u32, Refusal> {
 }
 
 /// Determines the owner of a new vault.
-fn resolve_owner(caller: &Caller, asked: String) -> Result<String, Refusal> {
+fn resolve_owner(caller: &Caller, requested: String) -> Result<String, Refusal> {
     let settings = &caller.key.settings;
-    match (settings.is_bound(), asked.is_empty()) {
+    match (settings.is_bound(), requested.is_empty()) {
         (false, true) => Ok(caller.key.name.clone()),
-        (false, false) => parse::display_name("owner", asked),
+        (false, false) => parse::display_name("owner", requested),
         (true, true) if settings.owners.len() == 1 => Ok(settings.owners[0].clone()),
-        (true, _) if settings.owners.contains(&asked) => Ok(asked),
+        (true, _) if settings.owners.contains(&requested) => Ok(requested),
         (true, true) if !settings.owners.is_empty() => {
             let owners = settings.owners.join(", ");
             Err(Refusal::invalid(

@@ -34,15 +34,15 @@ use crate::{
 const MAX_FILTER_ENTRIES: usize = 100;
 
 /// Default and maximum time for which the previous secret also signs deliveries after a rotation.
-const GRACE: Duration = Duration::from_secs(86_400);
+const DEFAULT_GRACE: Duration = Duration::from_secs(86_400);
 const MAX_GRACE: Duration = Duration::from_secs(30 * 86_400);
 
 /// Maximum size of a custom event's payload, in bytes.
-const MAX_DATA: usize = 16 << 10;
+const MAX_DATA_BYTES: usize = 16 << 10;
 
 pub(crate) async fn create(
     records: &Records,
-    sending: &WebhookSender,
+    sender: &WebhookSender,
     caller: &Caller,
     request: admin::CreateWebhookRequest,
 ) -> Result<admin::CreateWebhookResponse, Refusal> {
@@ -50,8 +50,8 @@ pub(crate) async fn create(
     let webhook = Webhook {
         id: WebhookId::new(now),
         name: parse::name(request.name)?,
-        url: url(sending, &request.url)?,
-        events: patterns(caller, &request.events)?,
+        url: parse_url(sender, &request.url)?,
+        events: parse_patterns(caller, &request.events)?,
         vaults: resolve_vaults(records, caller, &request.vaults).await?,
         enabled: true,
         disabled_reason: String::new(),
@@ -60,14 +60,14 @@ pub(crate) async fn create(
         last_success_at_ms: 0,
         failures: 0,
         failing_since_ms: 0,
-        waiting: 0,
-        secret: 1,
-        former_until_ms: 0,
+        pending_deliveries: 0,
+        secret_version: 1,
+        previous_secret_until_ms: 0,
     };
-    let by = caller.author();
-    let adding = records.store.in_time(records.store.add_webhook(&webhook, &by)).await?;
-    adding.map_err(|refused| to_refusal(refused, &webhook))?;
-    let secret = sending.secret(&webhook);
+    let author = caller.author();
+    let inserted = records.store.in_time(records.store.add_webhook(&webhook, &author)).await?;
+    inserted.map_err(|error| to_refusal(error, &webhook))?;
+    let secret = sender.secret(&webhook);
     Ok(admin::CreateWebhookResponse { webhook: Some(webhook.to_wire()), secret })
 }
 
@@ -85,14 +85,14 @@ pub(crate) async fn list(
     caller: &Caller,
     _: admin::ListWebhooksRequest,
 ) -> Result<admin::ListWebhooksResponse, Refusal> {
-    let of = caller.key.settings.is_bound().then_some(caller.key.name.as_str());
-    let webhooks = records.store.in_time(records.store.webhooks(of)).await?;
+    let creator = caller.key.settings.is_bound().then_some(caller.key.name.as_str());
+    let webhooks = records.store.in_time(records.store.webhooks(creator)).await?;
     Ok(admin::ListWebhooksResponse { webhooks: webhooks.iter().map(Webhook::to_wire).collect() })
 }
 
 pub(crate) async fn update(
     records: &Records,
-    sending: &WebhookSender,
+    sender: &WebhookSender,
     caller: &Caller,
     request: admin::UpdateWebhookRequest,
 ) -> Result<admin::UpdateWebhookResponse, Refusal> {
@@ -100,19 +100,19 @@ pub(crate) async fn update(
     check_event_scopes(caller, &before)?;
     let change = WebhookChange {
         name: request.name.map(parse::name).transpose()?,
-        url: request.url.map(|text| url(sending, &text)).transpose()?,
-        events: request.events.map(|events| patterns(caller, &events.items)).transpose()?,
+        url: request.url.map(|text| parse_url(sender, &text)).transpose()?,
+        events: request.events.map(|events| parse_patterns(caller, &events.items)).transpose()?,
         vaults: match request.vaults {
             Some(vaults) => Some(resolve_vaults(records, caller, &vaults.items).await?),
             None => None,
         },
         enabled: request.enabled,
     };
-    let asked = Webhook { name: change.name.clone().unwrap_or_default(), ..before };
-    let by = caller.author();
-    let updating = records.store.update_webhook(&asked.id, change, &by);
-    let updated = records.store.in_time(updating).await?;
-    let webhook = updated.map_err(|refused| to_refusal(refused, &asked))?;
+    let requested = Webhook { name: change.name.clone().unwrap_or_default(), ..before };
+    let author = caller.author();
+    let update = records.store.update_webhook(&requested.id, change, &author);
+    let updated = records.store.in_time(update).await?;
+    let webhook = updated.map_err(|error| to_refusal(error, &requested))?;
     Ok(admin::UpdateWebhookResponse { webhook: Some(webhook.to_wire()) })
 }
 
@@ -122,9 +122,9 @@ pub(crate) async fn delete(
     request: admin::DeleteWebhookRequest,
 ) -> Result<admin::DeleteWebhookResponse, Refusal> {
     let webhook = find(records, caller, &request.webhook).await?;
-    let by = caller.author();
-    let removing = records.store.remove_webhook(&webhook.id, &by);
-    match records.store.in_time(removing).await? {
+    let author = caller.author();
+    let removal = records.store.remove_webhook(&webhook.id, &author);
+    match records.store.in_time(removal).await? {
         true => Ok(admin::DeleteWebhookResponse {}),
         false => Err(not_found(&request.webhook)),
     }
@@ -132,37 +132,37 @@ pub(crate) async fn delete(
 
 pub(crate) async fn rotate(
     records: &Records,
-    sending: &WebhookSender,
+    sender: &WebhookSender,
     caller: &Caller,
     request: admin::RotateWebhookSecretRequest,
 ) -> Result<admin::RotateWebhookSecretResponse, Refusal> {
     let webhook = find(records, caller, &request.webhook).await?;
     check_event_scopes(caller, &webhook)?;
-    let grace_ms = request.grace_ms.unwrap_or_else(|| millis(GRACE));
+    let grace_ms = request.grace_ms.unwrap_or_else(|| millis(DEFAULT_GRACE));
     if grace_ms > millis(MAX_GRACE) {
-        let [grace, most] = [grace_ms, millis(MAX_GRACE)].map(Span::millis);
-        let problem = format!("is {grace}; the maximum is {most}");
+        let [grace, max] = [grace_ms, millis(MAX_GRACE)].map(Span::millis);
+        let problem = format!("is {grace}; the maximum is {max}");
         return Err(Refusal::invalid("grace_ms", problem));
     }
-    let by = caller.author();
-    let former_until_ms = now_ms().saturating_add(grace_ms);
-    let rotating = records.store.rotate_webhook(&webhook.id, former_until_ms, &by);
-    let rotated = records.store.in_time(rotating).await?;
+    let author = caller.author();
+    let previous_secret_until_ms = now_ms().saturating_add(grace_ms);
+    let rotation = records.store.rotate_webhook(&webhook.id, previous_secret_until_ms, &author);
+    let rotated = records.store.in_time(rotation).await?;
     let webhook = rotated.ok_or_else(|| not_found(&request.webhook))?;
-    Ok(admin::RotateWebhookSecretResponse { secret: sending.secret(&webhook) })
+    Ok(admin::RotateWebhookSecretResponse { secret: sender.secret(&webhook) })
 }
 
 pub(crate) async fn send_event(
     records: &Records,
-    sending: &WebhookSender,
+    sender: &WebhookSender,
     caller: &Caller,
     request: admin::SendEventRequest,
 ) -> Result<admin::SendEventResponse, Refusal> {
     let kind = events::custom(&request.name).ok_or_else(|| {
         Refusal::invalid("name", "must be 1 to 60 characters from a-z, 0-9, \"_\" and \".\"")
     })?;
-    if request.data.len() > MAX_DATA {
-        let problem = format!("has {} bytes; the maximum is {MAX_DATA}", request.data.len());
+    if request.data.len() > MAX_DATA_BYTES {
+        let problem = format!("has {} bytes; the maximum is {MAX_DATA_BYTES}", request.data.len());
         return Err(Refusal::invalid("data", problem));
     }
     let text = if request.data.is_empty() { "{}".to_owned() } else { request.data };
@@ -193,7 +193,7 @@ pub(crate) async fn send_event(
     if let Some(vault) = vault {
         (event.vault, event.owner) = (vault.id.to_string(), vault.settings.owner);
     }
-    let webhooks = records.store.in_time(sending.queue_custom_event(event)).await?;
+    let webhooks = records.store.in_time(sender.queue_custom_event(event)).await?;
     Ok(admin::SendEventResponse { webhooks })
 }
 
@@ -204,8 +204,8 @@ async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Result<We
         return Err(not_found(id_or_name));
     }
     let found = records.store.in_time(records.store.webhook(id_or_name)).await?;
-    let is_bound = caller.key.settings.is_bound();
-    let found = found.filter(|webhook| !is_bound || webhook.created_by == caller.key.name);
+    let is_tenant = caller.key.settings.is_bound();
+    let found = found.filter(|webhook| !is_tenant || webhook.created_by == caller.key.name);
     found.ok_or_else(|| not_found(id_or_name))
 }
 
@@ -213,12 +213,14 @@ fn not_found(id_or_name: &str) -> Refusal {
     Refusal::NoWebhook { webhook: id_or_name.chars().take(100).collect() }
 }
 
-fn to_refusal(refused: WebhookRefused, webhook: &Webhook) -> Refusal {
-    match refused {
-        WebhookRefused::Unknown => not_found(webhook.id.as_str()),
+fn to_refusal(error: WebhookRefused, webhook: &Webhook) -> Refusal {
+    match error {
+        WebhookRefused::NotFound => not_found(webhook.id.as_str()),
         WebhookRefused::NameTaken => Refusal::WebhookNameTaken { name: webhook.name.clone() },
-        WebhookRefused::Full { what, most } => Refusal::LimitReached { what, most },
-        WebhookRefused::MakerEnded => {
+        WebhookRefused::LimitReached { resource: what, limit: max } => {
+            Refusal::LimitReached { what, most: max }
+        }
+        WebhookRefused::CreatorKeyInvalid => {
             let problem = format!(
                 "cannot be true, because the API key {:?} that created the webhook expired or was revoked; \
                  create a new webhook",
@@ -235,28 +237,30 @@ fn check_event_scopes(caller: &Caller, webhook: &Webhook) -> Result<(), Refusal>
     if webhook.created_by == caller.key.name {
         return Ok(());
     }
-    let wants = |kind: &&str| {
+    let is_subscribed = |kind: &&str| {
         webhook.events.is_empty() || webhook.events.iter().any(|pattern| pattern.matches(kind))
     };
-    let mut needed =
-        events::builtin_types().into_iter().filter(wants).filter_map(events::required_scope);
+    let mut needed = events::builtin_types()
+        .into_iter()
+        .filter(is_subscribed)
+        .filter_map(events::required_scope);
     needed.try_for_each(|scope| caller.needs(scope))
 }
 
-fn url(sending: &WebhookSender, text: &str) -> Result<Url, Refusal> {
-    let wrong = |problem: String| Refusal::invalid("url", format!("is invalid: {problem}"));
-    let url: Url = text.parse().map_err(|error| wrong(format!("{error}")))?;
-    sending.outbound_client().check_url(&url).map_err(|error| wrong(error.to_string()))?;
+fn parse_url(sender: &WebhookSender, text: &str) -> Result<Url, Refusal> {
+    let invalid = |problem: String| Refusal::invalid("url", format!("is invalid: {problem}"));
+    let url: Url = text.parse().map_err(|error| invalid(format!("{error}")))?;
+    sender.outbound_client().check_url(&url).map_err(|error| invalid(error.to_string()))?;
     Ok(url)
 }
 
 /// Parses event patterns and checks that the caller may see those events. A key always receives events about itself.
-fn patterns(caller: &Caller, texts: &[String]) -> Result<Vec<Pattern>, Refusal> {
+fn parse_patterns(caller: &Caller, texts: &[String]) -> Result<Vec<Pattern>, Refusal> {
     check_count("events", texts.len())?;
     let pattern = |(n, text): (usize, &String)| {
-        let wrong =
+        let invalid =
             |error| Refusal::invalid(format!("events[{n}]"), format!("is invalid: {error}"));
-        let pattern: Pattern = text.parse().map_err(wrong)?;
+        let pattern: Pattern = text.parse().map_err(invalid)?;
         match pattern.required_scope().filter(|scope| *scope != Scope::KeysAdmin) {
             Some(scope) => caller.needs(scope).map(|()| pattern),
             None => Ok(pattern),

@@ -12,7 +12,7 @@ use wcdn_walrus::{BlobStatus, HttpClient, HttpOptions, Member, StorageNode};
 use super::Committees;
 
 /// Storage nodes queried for one blob. A status carries no proof, so more than half of them must agree.
-const SAMPLE: usize = 9;
+const SAMPLE_SIZE: usize = 9;
 
 /// Timeout of one lookup, including connection setup.
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -38,27 +38,27 @@ impl StatusClient {
     }
 
     fn sample(&self) -> Vec<StorageNode> {
-        self.nodes.lock().sample(&mut rand::rng(), SAMPLE).cloned().collect()
+        self.nodes.lock().sample(&mut rand::rng(), SAMPLE_SIZE).cloned().collect()
     }
 }
 
 impl Committees {
     /// Checks whether a source of storage nodes is configured.
     pub(crate) fn has_storage_nodes(&self) -> bool {
-        self.shared.is_read
+        self.shared.has_source
     }
 
     /// Queries storage nodes for the status of a blob. Returns `None` if there are none, or no majority agrees before the timeout.
     pub(crate) async fn blob_status(&self, blob: &BlobId) -> Option<BlobStatus> {
         let query = |node: StorageNode| async move { node.status(blob).await.ok() };
         let queries: FuturesUnordered<_> =
-            self.shared.statuses.sample().into_iter().map(query).collect();
+            self.shared.status_client.sample().into_iter().map(query).collect();
         let count = queries.len();
         timeout(TIMEOUT, majority(queries, count)).await.ok()?
     }
 
     /// Returns the epoch until which a blob is certain to be stored. A deletable blob has none.
-    pub(crate) fn guaranteed_end(&self, status: BlobStatus) -> Option<u32> {
+    pub(crate) fn guaranteed_end_epoch(&self, status: BlobStatus) -> Option<u32> {
         let BlobStatus::Permanent { end_epoch, is_certified: true } = status else { return None };
         (end_epoch > self.epoch().unwrap_or(0)).then_some(end_epoch)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 /// Backoff state: the number of consecutive reads that failed or did not show the new epoch.
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
-    in_vain: u32,
+    failed_attempts: u32,
 }
 
 /// Refresh interval within an epoch. Addresses and keys can change at any time.
@@ -23,13 +23,13 @@ const JITTER: f64 = 0.1;
 impl Schedule {
     /// Returns the delay after a successful read. `ends_at_ms` is `None` during an epoch change.
     pub(super) fn after_success(&mut self, ends_at_ms: Option<u64>, now_ms: u64) -> Duration {
-        let left = ends_at_ms.map_or(0, |end| end.saturating_sub(now_ms));
-        if left == 0 {
+        let remaining_ms = ends_at_ms.map_or(0, |end| end.saturating_sub(now_ms));
+        if remaining_ms == 0 {
             return jittered(self.next_backoff().min(MAX_EPOCH_CHANGE_BACKOFF));
         }
-        self.in_vain = 0;
+        self.failed_attempts = 0;
         // No jitter on the epoch's end: an earlier read would find nothing new.
-        jittered(REFRESH_INTERVAL).min(Duration::from_millis(left))
+        jittered(REFRESH_INTERVAL).min(Duration::from_millis(remaining_ms))
     }
 
     /// Returns the delay after a failed read.
@@ -38,14 +38,14 @@ impl Schedule {
     }
 
     fn next_backoff(&mut self) -> Duration {
-        let pause = INITIAL_BACKOFF * (1 << self.in_vain);
-        self.in_vain = (self.in_vain + 1).min(12);
-        pause
+        let delay = INITIAL_BACKOFF * (1 << self.failed_attempts);
+        self.failed_attempts = (self.failed_attempts + 1).min(12);
+        delay
     }
 }
 
-fn jittered(pause: Duration) -> Duration {
-    pause.mul_f64(rand::random_range(1.0 - JITTER..1.0 + JITTER))
+fn jittered(delay: Duration) -> Duration {
+    delay.mul_f64(rand::random_range(1.0 - JITTER..1.0 + JITTER))
 }
 
 #[cfg(test)]

@@ -37,7 +37,7 @@ pub(super) struct CommitteeSnapshot {
     /// Epoch number; 0 if unknown.
     pub(super) epoch: u32,
     /// Time of the data, in Unix milliseconds.
-    pub(super) at_ms: u64,
+    pub(super) read_at_ms: u64,
     /// When the next committee is due; `None` during an epoch change.
     pub(super) ends_at_ms: Option<u64>,
 }
@@ -50,10 +50,10 @@ pub(super) enum SourceError {
     FullNode(#[from] FullNodeError),
     /// The data is older than before. Several full nodes may share an address, and some may lag.
     #[error("the Sui blockchain node is lagging: it returned older data than it did before")]
-    Behind,
+    Lagging,
     /// The full node belongs to a different network.
     #[error("walrus.n_shards is set to {expected}, but the Walrus network has {found} shards")]
-    Shards { found: u16, expected: u16 },
+    ShardCountMismatch { found: u16, expected: u16 },
     /// The committee has no usable storage node.
     #[error("invalid storage node committee")]
     Committee(#[from] InvalidCommittee),
@@ -66,7 +66,7 @@ pub(super) enum SourceError {
     },
     /// The file does not contain a valid committee.
     #[error("invalid committee in {} (walrus.committee_file)", path.display())]
-    Content {
+    InvalidFile {
         path: PathBuf,
         #[source]
         cause: InvalidCommittee,
@@ -93,14 +93,14 @@ impl Source {
         &mut self,
         allow_private: bool,
     ) -> Result<CommitteeSnapshot, SourceError> {
-        let mut read = match self {
+        let mut snapshot = match self {
             Self::Chain(chain) => chain.read().await?,
             Self::File(path) => read_file(path).await?,
         };
         if !allow_private {
-            read.committee = read.committee.public_only()?;
+            snapshot.committee = snapshot.committee.public_only()?;
         }
-        Ok(read)
+        Ok(snapshot)
     }
 }
 
@@ -116,26 +116,35 @@ impl Chain {
     pub(super) async fn read(&mut self) -> Result<CommitteeSnapshot, SourceError> {
         let found = self.full_node.committee(&self.staking).await?;
         if found.n_shards != self.n_shards {
-            return Err(SourceError::Shards { found: found.n_shards, expected: self.n_shards });
+            return Err(SourceError::ShardCountMismatch {
+                found: found.n_shards,
+                expected: self.n_shards,
+            });
         }
         if found.version < self.version {
-            return Err(SourceError::Behind);
+            return Err(SourceError::Lagging);
         }
         self.version = found.version;
         let (committee, ends_at_ms) = (found.committee, found.ends_at_ms);
-        Ok(CommitteeSnapshot { committee, epoch: found.epoch, at_ms: now_ms(), ends_at_ms })
+        Ok(CommitteeSnapshot { committee, epoch: found.epoch, read_at_ms: now_ms(), ends_at_ms })
     }
 }
 
 async fn read_file(path: &Path) -> Result<CommitteeSnapshot, SourceError> {
-    let failed = |cause| SourceError::File { path: path.to_owned(), cause };
-    let written = tokio::fs::metadata(path).await.and_then(|it| it.modified()).map_err(failed)?;
-    let text = tokio::fs::read(path).await.map_err(failed)?;
+    let file_error = |cause| SourceError::File { path: path.to_owned(), cause };
+    let modified =
+        tokio::fs::metadata(path).await.and_then(|it| it.modified()).map_err(file_error)?;
+    let text = tokio::fs::read(path).await.map_err(file_error)?;
     let committee = Committee::parse(&text);
     let committee =
-        committee.map_err(|cause| SourceError::Content { path: path.to_owned(), cause })?;
-    let written = written.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-    let at_ms = u64::try_from(written).unwrap_or(u64::MAX).max(1);
-    let look = u64::try_from(FILE_POLL_INTERVAL.as_millis()).unwrap_or(u64::MAX);
-    Ok(CommitteeSnapshot { committee, epoch: 0, at_ms, ends_at_ms: Some(now_ms() + look) })
+        committee.map_err(|cause| SourceError::InvalidFile { path: path.to_owned(), cause })?;
+    let modified = modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+    let read_at_ms = u64::try_from(modified).unwrap_or(u64::MAX).max(1);
+    let poll_interval_ms = u64::try_from(FILE_POLL_INTERVAL.as_millis()).unwrap_or(u64::MAX);
+    Ok(CommitteeSnapshot {
+        committee,
+        epoch: 0,
+        read_at_ms,
+        ends_at_ms: Some(now_ms() + poll_interval_ms),
+    })
 }

@@ -26,13 +26,13 @@ impl Default for Analytics {
 impl Analytics {
     pub(super) fn check(&self, problems: &mut Problems) {
         let day = Span::secs(86_400);
-        for (key, span, least, why) in [
+        for (key, span, min, min_source) in [
             ("analytics.minutes", self.minutes, day, "one day"),
             ("analytics.hours", self.hours, self.minutes, "analytics.minutes"),
             ("analytics.days", self.days, self.hours, "analytics.hours"),
         ] {
-            if span < least {
-                problems.push(key, format!("is {span}; the minimum is {least} ({why})"));
+            if span < min {
+                problems.push(key, format!("is {span}; the minimum is {min} ({min_source})"));
             }
         }
     }

@@ -116,8 +116,9 @@ impl FromStr for MediaRange {
 
     fn from_str(text: &str) -> Result<Self, InvalidMediaRange> {
         let is_token = |text: &str| {
-            let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"!#$&-^_.+".contains(&byte);
-            !text.is_empty() && text.bytes().all(is_plain)
+            let is_token_char =
+                |byte: u8| byte.is_ascii_alphanumeric() || b"!#$&-^_.+".contains(&byte);
+            !text.is_empty() && text.bytes().all(is_token_char)
         };
         let invalid = || InvalidMediaRange { text: text.chars().take(80).collect() };
         let (kind, subtype) = text.split_once('/').ok_or_else(invalid)?;
@@ -144,17 +145,17 @@ impl FromStr for Scanner {
             let path = PathBuf::from(path);
             return if path.is_absolute() { Ok(Self::Unix(path)) } else { Err(invalid()) };
         }
-        let place = text.strip_prefix("tcp://").ok_or_else(invalid)?;
-        let (host, port) = place.rsplit_once(':').ok_or_else(invalid)?;
-        let is_place = !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
-        if is_place { Ok(Self::Tcp(place.to_owned())) } else { Err(invalid()) }
+        let address = text.strip_prefix("tcp://").ok_or_else(invalid)?;
+        let (host, port) = address.rsplit_once(':').ok_or_else(invalid)?;
+        let is_valid = !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
+        if is_valid { Ok(Self::Tcp(address.to_owned())) } else { Err(invalid()) }
     }
 }
 
 impl fmt::Display for Scanner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Tcp(place) => write!(f, "tcp://{place}"),
+            Self::Tcp(address) => write!(f, "tcp://{address}"),
             Self::Unix(path) => write!(f, "unix:{}", path.display()),
         }
     }

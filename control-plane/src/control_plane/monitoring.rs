@@ -22,7 +22,7 @@ use crate::{
 
 /// Dependencies of self-healing and alerting.
 #[derive(Debug)]
-pub(super) struct Parts<'a> {
+pub(super) struct MonitoringDeps<'a> {
     pub(super) config: &'a Config,
     pub(super) records: &'a Records,
     pub(super) nodes: &'a Arc<Nodes>,
@@ -31,7 +31,7 @@ pub(super) struct Parts<'a> {
     pub(super) metrics: &'a Arc<Metrics>,
     pub(super) tls: Option<&'a ServerTls>,
     pub(super) sealer: Sealer,
-    pub(super) courier: &'a OutboundClient,
+    pub(super) outbound_client: &'a OutboundClient,
 }
 
 /// Starts self-healing and alerting.
@@ -39,31 +39,33 @@ pub(super) struct Parts<'a> {
 /// # Errors
 /// Database errors.
 pub(super) async fn start(
-    parts: Parts<'_>,
+    deps: MonitoringDeps<'_>,
     registry: &mut Registry,
     jobs: &Jobs,
 ) -> Result<(Cordons, Alerting), StoreError> {
-    let Parts { config, records, nodes, live, .. } = parts;
+    let MonitoringDeps { config, records, nodes, live, .. } = deps;
     let cordons = Cordons::start(&config.healing, records.store.clone(), jobs).await?;
-    let mending = healing::Parts {
+    let healing_deps = healing::HealingDeps {
         records: records.clone(),
         nodes: Arc::clone(nodes),
         live: live.clone(),
         cordons: cordons.clone(),
     };
-    let registered = registry.sub_registry_with_prefix("wcdn_control");
-    healing::start(&config.healing, mending, registered, jobs);
+    let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
+    healing::start(&config.healing, healing_deps, sub_registry, jobs);
     let sources = Sources {
         store: records.store.clone(),
         nodes: Arc::clone(nodes),
         cordons: cordons.clone(),
-        health: parts.health.clone(),
+        health: deps.health.clone(),
         live: live.clone(),
-        metrics: Arc::clone(parts.metrics),
-        certificates: parts.tls.map(|tls| tls.certificates.clone()),
+        metrics: Arc::clone(deps.metrics),
+        certificates: deps.tls.map(|tls| tls.certificates.clone()),
         max_frost: config.storing.max_frost_per_day,
     };
-    let (records, sealer, courier) = (records.clone(), parts.sealer, parts.courier.clone());
-    let telling = alerting::AlertingDeps { records, sources, sealer, courier };
-    Ok((cordons, Alerting::start(&config.alerts, telling, jobs)))
+    let (records, sealer, outbound_client) =
+        (records.clone(), deps.sealer, deps.outbound_client.clone());
+    let alerting_deps =
+        alerting::AlertingDeps { records, sources, sealer, client: outbound_client };
+    Ok((cordons, Alerting::start(&config.alerts, alerting_deps, jobs)))
 }

@@ -13,13 +13,13 @@ pub(super) async fn open_with_retry(
     shutdown: &CancellationToken,
 ) -> Result<Store, StoreError> {
     const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-    let mut is_told = false;
+    let mut has_warned = false;
     loop {
         let error = match Store::open(location).await {
             Err(error) if location.is_shared() && error.is_absence() => error,
             opened => return opened,
         };
-        if !std::mem::replace(&mut is_told, true) {
+        if !std::mem::replace(&mut has_warned, true) {
             tracing::warn!(
                 store = %location, error = &error as &dyn std::error::Error,
                 "the database is unavailable; waiting for it"

@@ -81,7 +81,7 @@ pub enum StartError {
 }
 
 /// Maximum age and number of changes whose unsettled receipts are reopened after a restart.
-const REOPEN_MS: u64 = 10 * 60 * 1_000;
+const MAX_REOPEN_AGE_MS: u64 = 10 * 60 * 1_000;
 const MAX_REOPENED: u32 = 16_384;
 
 /// Interval between checks of the certificate files for changes.
@@ -102,54 +102,55 @@ pub async fn start(
     let location = Location::of(&config.store)?;
     let lock = location.lock().await?;
     let store = open_with_retry(&location, &shutdown).await?;
-    let opening = Box::pin(Spool::open(&config.uploads, &location, &store));
-    let spool = opening.await.map_err(system_error("the spool"))?;
+    let open_spool = Box::pin(Spool::open(&config.uploads, &location, &store));
+    let spool = open_spool.await.map_err(system_error("the spool"))?;
     let first_key = first_key::ensure_exists(&store, &secrets).await?;
     let (metrics, mut registry) = Metrics::new();
-    let (background, writing) = (TaskTracker::new(), TaskTracker::new());
+    let (background, writer_tasks) = (TaskTracker::new(), TaskTracker::new());
     let close = CancellationToken::new();
-    let rest = close.child_token();
-    let unfinished = close.clone().drop_guard();
+    let stop_background = close.child_token();
+    let cancel_guard = close.clone().drop_guard();
 
     let tracker = Arc::new(Mutex::new(restore_tracker(&config, &store).await?));
     let gossip = match (listeners.gossip, secrets.sealing) {
         (Some(socket), Some(keys)) => {
             let (signing, store) = (Arc::clone(&secrets.signing), store.clone());
             let issuers = secrets.issuers.clone();
-            let parts = gossip::Parts { config: &config, socket, keys, signing, issuers, store };
+            let deps = gossip::Parts { config: &config, socket, keys, signing, issuers, store };
             let registry = registry.sub_registry_with_prefix("wcdn");
-            let gossip = Gossip::start(parts, registry, &close, &background);
+            let gossip = Gossip::start(deps, registry, &close, &background);
             Some(gossip.map_err(system_error("gossip"))?)
         }
         _ => None,
     };
     let Limits { max_blocks, max_pins, max_keys, max_sessions, .. } = config.limits;
-    let most = Most { blocks: max_blocks, pins: max_pins, keys: max_keys };
+    let max_counts = Most { blocks: max_blocks, pins: max_pins, keys: max_keys };
     let log = Log::start(
         store.clone(),
         Arc::clone(&secrets.signing),
-        LogLimits { max_waiting: config.log.max_waiting, most },
+        LogLimits { max_waiting: config.log.max_waiting, most: max_counts },
         on_commit(&tracker, gossip.clone()),
         Arc::clone(&metrics),
         close.clone(),
-        &writing,
+        &writer_tasks,
     )
     .await?;
     first_key::revoke_removed(&store, &log, secrets.fixed_keys.as_deref()).await?;
 
-    let registered = registry.sub_registry_with_prefix("wcdn");
-    let jobs = Jobs::new(store.clone(), &config.gossip.node, background.clone(), rest.clone());
+    let sub_registry = registry.sub_registry_with_prefix("wcdn");
+    let jobs =
+        Jobs::new(store.clone(), &config.gossip.node, background.clone(), stop_background.clone());
     jobs.spawn(log.clone().run_background(store.clone()));
     jobs.spawn(store.clone().build_indexes());
-    let health = Monitor::start(&config, store.clone(), log.clone(), registered, &jobs);
-    let registered = registry.sub_registry_with_prefix("wcdn_control");
-    let committees = Committees::start(&config, secrets.full_node, registered, &jobs);
+    let health = Monitor::start(&config, store.clone(), log.clone(), sub_registry, &jobs);
+    let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
+    let committees = Committees::start(&config, secrets.full_node, sub_registry, &jobs);
 
     let limiter = Limiter::new(&config.limits, &secrets.limits);
     let limiter = Arc::new(limiter.map_err(|cause| StartError::Limits { cause })?);
     limiter.register(registry.sub_registry_with_prefix("wcdn_control"));
-    let (counting, resting) = (Arc::clone(&limiter), rest.clone());
-    background.spawn(async move { counting.keep_connected(resting).await });
+    let (task_limiter, stop_limiter) = (Arc::clone(&limiter), stop_background.clone());
+    background.spawn(async move { task_limiter.keep_connected(stop_limiter).await });
     let access = Access {
         keyring: Keyring::new(store.pepper().await?),
         limiter,
@@ -174,29 +175,29 @@ pub async fn start(
     let nodes = Arc::new(Nodes::new(tracker, gossip, secrets.issuers, max_sessions));
     let live = LiveTrafficStats::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
-    let identifier = ContentHasher::new(config.walrus.encoding(), &config.uploads);
-    let parts = storing::StoringDeps {
+    let hasher = ContentHasher::new(config.walrus.encoding(), &config.uploads);
+    let deps = storing::StoringDeps {
         records: records.clone(),
         spool: spool.clone(),
-        identifier: identifier.clone(),
+        hasher: hasher.clone(),
         health: health.clone(),
         nodes: Arc::clone(&nodes),
         committees: committees.clone(),
         secrets: secrets.publishers,
         tusky: tusky.clone(),
     };
-    let registered = registry.sub_registry_with_prefix("wcdn");
-    let storing = Storing::start(&config, parts, registered, &jobs);
-    let parts = intake::Parts {
+    let sub_registry = registry.sub_registry_with_prefix("wcdn");
+    let storing = Storing::start(&config, deps, sub_registry, &jobs);
+    let deps = intake::IntakeDeps {
         store: records.store.clone(),
         spool,
         lifecycle: lifecycle.clone(),
-        identifier,
-        patience: config.limits.stall_timeout.duration(),
-        on_taken: Box::new(move || storing.wake()),
+        hasher,
+        stall_timeout: config.limits.stall_timeout.duration(),
+        on_ingested: Box::new(move || storing.wake()),
     };
-    let intake = Intake::start(&config.uploads, parts, &jobs);
-    let parts = importing::Parts {
+    let intake = Intake::start(&config.uploads, deps, &jobs);
+    let deps = importing::ImporterDeps {
         accounts: tusky.clone(),
         store: records.store.clone(),
         intake: intake.clone(),
@@ -204,12 +205,17 @@ pub async fn start(
         nodes: Arc::clone(&nodes),
         health: health.clone(),
     };
-    let importing = Importer::start(&config, parts, &jobs);
-    let registered = registry.sub_registry_with_prefix("wcdn");
-    let root = access.hook_root.clone();
-    let sending =
-        WebhookSender::start(&config.outgoing, records.store.clone(), root, registered, &jobs);
-    let parts = monitoring::Parts {
+    let importer = Importer::start(&config, deps, &jobs);
+    let sub_registry = registry.sub_registry_with_prefix("wcdn");
+    let hook_root = access.hook_root.clone();
+    let webhook_sender = WebhookSender::start(
+        &config.outgoing,
+        records.store.clone(),
+        hook_root,
+        sub_registry,
+        &jobs,
+    );
+    let deps = monitoring::MonitoringDeps {
         config: &config,
         records: &records,
         nodes: &nodes,
@@ -218,9 +224,9 @@ pub async fn start(
         metrics: &metrics,
         tls: secrets.tls.as_ref(),
         sealer: secrets.sealer,
-        courier: sending.outbound_client(),
+        outbound_client: webhook_sender.outbound_client(),
     };
-    let (cordons, alerting) = Box::pin(monitoring::start(parts, &mut registry, &jobs)).await?;
+    let (cordons, alerting) = Box::pin(monitoring::start(deps, &mut registry, &jobs)).await?;
     let view = Arc::new(FileView::new(Arc::clone(&nodes), committees.clone(), &config));
     let services = Services {
         instance,
@@ -237,13 +243,13 @@ pub async fn start(
         committees,
         doctor: Doctor::new(&config, secrets.tls.as_ref()),
         streams,
-        view,
+        file_view: view,
         intake,
-        importing,
-        sending,
+        importer,
+        webhook_sender,
         tusky,
-        live,
-        keeps: config.analytics.clone(),
+        live_traffic: live,
+        retention: config.analytics.clone(),
     };
     let plane = ControlPlane {
         addresses,
@@ -254,13 +260,13 @@ pub async fn start(
         limits: config.limits.clone(),
         serving: TaskTracker::new(),
         background,
-        writing,
+        writing: writer_tasks,
         refuse: CancellationToken::new(),
-        rest,
+        rest: stop_background,
         close,
         _claim: lock,
     };
-    unfinished.disarm();
+    cancel_guard.disarm();
     let sockets = Sockets { grpc: listeners.grpc, http: listeners.http, admin: listeners.admin };
     plane.serve(&config, sockets, secrets.tls, registry, &jobs, shutdown);
     Ok(plane)
@@ -288,7 +294,7 @@ async fn restore_tracker(config: &Config, store: &Store) -> Result<Tracker, Stor
     let now = Instant::now();
     let (head, now_ms) = store.head_and_time().await?;
     let mut tracker = Tracker::new(Windows::of(&config.receipts), head, store.nodes().await?, now);
-    for change in store.unsettled(now_ms.saturating_sub(REOPEN_MS), MAX_REOPENED).await? {
+    for change in store.unsettled(now_ms.saturating_sub(MAX_REOPEN_AGE_MS), MAX_REOPENED).await? {
         let age = Duration::from_millis(now_ms.saturating_sub(change.committed_at_ms));
         let since = now.checked_sub(age).unwrap_or(now);
         tracker.committed([change], head, since, now);
@@ -330,33 +336,34 @@ impl ControlPlane {
         shutdown: CancellationToken,
     ) {
         let health = self.health.clone();
-        let pages = admin::Admin::new(registry, health.clone());
-        self.background.spawn(admin::serve(sockets.admin, pages, self.close.clone()));
+        let admin_pages = admin::Admin::new(registry, health.clone());
+        self.background.spawn(admin::serve(sockets.admin, admin_pages, self.close.clone()));
         self.run_background(config, jobs);
         if let Some(ServerTls { certificates, .. }) = tls.clone() {
             self.background
                 .spawn(certificates.keep_fresh(CERTIFICATE_RELOAD_INTERVAL, self.close.clone()));
         }
-        let (services, refuse) = (Arc::clone(&self.services), self.refuse.clone());
+        let (services, stop_accepting) = (Arc::clone(&self.services), self.refuse.clone());
         let cors = Cors::new(&config.cors);
         let tasks = self.serving.clone();
-        let serving = rest::serve(services, sockets.http, tls.clone(), cors, refuse, tasks);
-        self.serving.spawn(health.needs("the REST port", serving));
+        let server = rest::serve(services, sockets.http, tls.clone(), cors, stop_accepting, tasks);
+        self.serving.spawn(health.needs("the REST port", server));
         let protocol = config.listen.grpc_proxy_protocol;
         let proxies = Proxies::new(&Proxy { protocol, ..config.proxy.clone() });
         let clients = ConnectionLimits::new(proxies, self.limits.max_connections_per_client);
         let port = grpc::Port { listener: sockets.grpc, tls, clients };
-        let serving = serve_grpc(Arc::clone(&self.services), port, self.refuse.clone());
-        self.serving.spawn(health.needs("the gRPC port", serving));
-        let (refuse, ending) = (self.refuse.clone(), self.services.lifecycle.ending.clone());
+        let server = serve_grpc(Arc::clone(&self.services), port, self.refuse.clone());
+        self.serving.spawn(health.needs("the gRPC port", server));
+        let (stop_accepting, end_streams) =
+            (self.refuse.clone(), self.services.lifecycle.end_streams.clone());
         let delay = self.limits.drain_delay.duration();
         health.ready();
         self.background.spawn(async move {
             shutdown.cancelled().await;
             health.draining();
             tokio::time::sleep(delay).await;
-            refuse.cancel();
-            ending.cancel();
+            stop_accepting.cancel();
+            end_streams.cancel();
         });
         let Records { log, audit, .. } = &self.services.records;
         let head = log.head();
@@ -375,8 +382,8 @@ impl ControlPlane {
     fn run_background(&self, config: &Config, jobs: &Jobs) {
         let Services { records, access, nodes, metrics, .. } = &*self.services;
         if let Some(gossip) = &nodes.gossip {
-            let following = gossip.follow(Arc::clone(&nodes.tracker));
-            self.background.spawn(self.rest.clone().run_until_cancelled_owned(following));
+            let follow_task = gossip.follow(Arc::clone(&nodes.tracker));
+            self.background.spawn(self.rest.clone().run_until_cancelled_owned(follow_task));
         }
         let background = Background {
             records: records.clone(),
@@ -384,8 +391,8 @@ impl ControlPlane {
             nodes: Arc::clone(nodes),
             metrics: Arc::clone(metrics),
         };
-        let (sweeping, rest) = (background.clone(), self.rest.clone());
-        self.background.spawn(async move { sweeping.sweep(rest).await });
+        let (sweeper, stop_background) = (background.clone(), self.rest.clone());
+        self.background.spawn(async move { sweeper.sweep(stop_background).await });
         let (log, audit) = (config.log.clone(), config.audit.clone());
         analytics::start(jobs, records.store.clone(), Arc::clone(metrics), &config.analytics);
         jobs.run_as_singleton("prune", move |fence| {
@@ -395,8 +402,8 @@ impl ControlPlane {
     }
 }
 
-async fn serve_grpc(services: Arc<Services>, port: grpc::Port, refuse: CancellationToken) {
-    if let Err(error) = grpc::serve(services, port, refuse).await {
+async fn serve_grpc(services: Arc<Services>, port: grpc::Port, stop_accepting: CancellationToken) {
+    if let Err(error) = grpc::serve(services, port, stop_accepting).await {
         tracing::error!(error = &error as &dyn std::error::Error, "gRPC listener failed");
     }
 }

@@ -12,39 +12,40 @@ use wcdn_proto::{
 
 use super::{
     check::{Subject, count, list},
-    self_tests::Edge,
+    self_tests::TestedEdge,
 };
 
 /// Checks that a region can read the blob from Walrus. The edge's caches are bypassed.
-pub(super) fn read(edge: &Edge, blob: Option<BlobId>) -> Check {
-    let (subject, node) = (Subject::new("read", &edge.who.region), &edge.who.node);
+pub(super) fn read(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
+    let (subject, node) =
+        (Subject::new("read", &edge.registration.region), &edge.registration.node);
     let probes = &edge.result.aggregators;
-    let with = |result| probes.iter().filter(move |probe| probe.result() == result);
+    let with_result = |result| probes.iter().filter(move |probe| probe.result() == result);
     let total = count(probes.len(), "aggregator");
     let blob = blob.map(|blob| blob.to_string()).unwrap_or_default();
-    if let Some(fastest) = with(ReadResult::Verified).map(|probe| probe.duration_ms).min() {
-        let verified = with(ReadResult::Verified).count();
+    if let Some(fastest) = with_result(ReadResult::Verified).map(|probe| probe.duration_ms).min() {
+        let verified = with_result(ReadResult::Verified).count();
         subject.pass(format!(
             "{node} read and verified the blob from {verified} of {total} (fastest {fastest} ms)"
         ))
-    } else if with(ReadResult::Reachable).next().is_some() {
-        let reachable = with(ReadResult::Reachable).count();
+    } else if with_result(ReadResult::Reachable).next().is_some() {
+        let reachable = with_result(ReadResult::Reachable).count();
         subject.warn(
             format!("{node} reaches {reachable} of {total}, but there is no known blob to verify"),
             "Set health.known_blob on the control plane, or pass --blob ID.",
         )
-    } else if let Some(probe) = with(ReadResult::TooLarge).next() {
+    } else if let Some(probe) = with_result(ReadResult::TooLarge).next() {
         subject.warn(
             format!("{node} did not verify blob {blob}: {}", probe.error),
             "Set health.known_blob to a smaller blob, or pass one with --blob ID.",
         )
-    } else if with(ReadResult::Mismatch).next().is_some() {
+    } else if with_result(ReadResult::Mismatch).next().is_some() {
         subject.fail(
             format!("{node} received no bytes that match blob ID {blob}"),
             "Check walrus.n_shards on the edge (1000 on mainnet and testnet), and that no proxy \
              rewrites the aggregators' responses.",
         )
-    } else if with(ReadResult::NotFound).next().is_some() {
+    } else if with_result(ReadResult::NotFound).next().is_some() {
         subject.fail(
             format!("no aggregator that {node} reaches has blob {blob}"),
             "Check that the aggregators belong to the network in walrus.network. If the blob has \
@@ -61,11 +62,14 @@ pub(super) fn read(edge: &Edge, blob: Option<BlobId>) -> Check {
 }
 
 /// Checks each aggregator across all regions.
-pub(super) fn check_each(regions: &[Edge]) -> Vec<Check> {
+pub(super) fn check_each(regions: &[TestedEdge]) -> Vec<Check> {
     let mut by_name = BTreeMap::<_, Vec<_>>::new();
     for edge in regions {
         for probe in &edge.result.aggregators {
-            by_name.entry(probe.name.as_str()).or_default().push((&edge.who.region, probe));
+            by_name
+                .entry(probe.name.as_str())
+                .or_default()
+                .push((&edge.registration.region, probe));
         }
     }
     by_name.into_iter().map(|(name, probes)| aggregator(name, &probes)).collect()
@@ -74,10 +78,10 @@ pub(super) fn check_each(regions: &[Edge]) -> Vec<Check> {
 /// One unavailable aggregator is only a warning, because edges fail over to the others.
 fn aggregator(name: &str, probes: &[(&Region, &AggregatorProbe)]) -> Check {
     let subject = Subject::new("aggregator", name);
-    let with = |result| probes.iter().filter(move |(_, probe)| probe.result() == result);
-    let regions = |result| list(with(result).map(|(region, _)| region));
+    let with_result = |result| probes.iter().filter(move |(_, probe)| probe.result() == result);
+    let regions = |result| list(with_result(result).map(|(region, _)| region));
     let is_ejected = probes.iter().all(|(_, probe)| probe.ejected);
-    if with(ReadResult::Mismatch).next().is_some() {
+    if with_result(ReadResult::Mismatch).next().is_some() {
         let regions = regions(ReadResult::Mismatch);
         let message = format!("returned bytes that do not match the blob ID, in {regions}");
         return match is_ejected {
@@ -86,13 +90,13 @@ fn aggregator(name: &str, probes: &[(&Region, &AggregatorProbe)]) -> Check {
             false => subject.fail(message, format!("Run: wcdn origins eject {name}")),
         };
     }
-    if let Some((_, probe)) = with(ReadResult::Failed).next() {
+    if let Some((_, probe)) = with_result(ReadResult::Failed).next() {
         return subject.warn(
             format!("unavailable from {}: {}", regions(ReadResult::Failed), probe.error),
             format!("Check its URL and history with: wcdn origins show {name}"),
         );
     }
-    if with(ReadResult::NotFound).next().is_some() {
+    if with_result(ReadResult::NotFound).next().is_some() {
         return subject.warn(
             format!("does not have the blob (404 in {})", regions(ReadResult::NotFound)),
             "Check that the aggregator belongs to the network in walrus.network.",
@@ -104,10 +108,10 @@ fn aggregator(name: &str, probes: &[(&Region, &AggregatorProbe)]) -> Check {
             format!("To see the reason, run: wcdn origins show {name}"),
         );
     }
-    let everywhere = |feature: fn(&AggregatorProbe) -> Option<bool>| {
+    let in_all_regions = |feature: fn(&AggregatorProbe) -> Option<bool>| {
         probes.iter().filter_map(|(_, probe)| feature(probe)).reduce(|all, one| all && one)
     };
-    match (everywhere(|probe| probe.byte_range), everywhere(|probe| probe.range_header)) {
+    match (in_all_regions(|probe| probe.byte_range), in_all_regions(|probe| probe.range_header)) {
         (Some(true), Some(true)) => subject.pass("supports /byte-range and the Range header"),
         (Some(true), _) => {
             subject.pass("supports /byte-range; ignores the Range header, as caching proxies do")

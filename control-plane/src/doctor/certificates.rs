@@ -21,7 +21,7 @@ use wcdn_walrus::BaseUrl;
 
 use super::{
     check::{Subject, list},
-    self_tests::Edge,
+    self_tests::TestedEdge,
 };
 use crate::store::now_ms;
 
@@ -32,35 +32,40 @@ const DAY_MS: u64 = 86_400_000;
 /// When one certificate expires.
 #[derive(Debug)]
 pub(super) struct Expiry {
-    /// Who presents the certificate.
+    /// The server that presents the certificate.
     pub(super) subject: String,
     /// Which of its certificates this is.
     pub(super) label: String,
     /// Unix time in milliseconds; 0 if the certificate has not been issued yet.
-    pub(super) at_ms: u64,
+    pub(super) expires_at_ms: u64,
 }
 
 /// Checks the certificates of the control plane, the edges and the public URLs.
-pub(super) fn check(own: Option<&Certificates>, edges: &[Edge], urls: Vec<Expiry>) -> Vec<Check> {
+pub(super) fn check(
+    own: Option<&Certificates>,
+    edges: &[TestedEdge],
+    urls: Vec<Expiry>,
+) -> Vec<Check> {
     let own = own.and_then(Certificates::validity).map(|validity| Expiry {
         subject: "control plane".to_owned(),
         label: "tls.certificate".to_owned(),
-        at_ms: millis(validity.not_after.duration_since(UNIX_EPOCH).unwrap_or_default()),
+        expires_at_ms: millis(validity.not_after.duration_since(UNIX_EPOCH).unwrap_or_default()),
     });
     // Edges usually share one certificate.
     let mut shared = BTreeMap::<_, Vec<_>>::new();
     for edge in edges {
         for certificate in &edge.result.certificates {
-            let key = (&edge.who.region, &certificate.setting, certificate.expires_at_ms);
-            shared.entry(key).or_default().push(&edge.who.node);
+            let key = (&edge.registration.region, &certificate.setting, certificate.expires_at_ms);
+            shared.entry(key).or_default().push(&edge.registration.node);
         }
     }
-    let of_edges = shared.into_iter().map(|((region, setting, at_ms), nodes)| Expiry {
-        subject: region.to_string(),
-        label: format!("{setting} of {}", list(nodes)),
-        at_ms,
-    });
-    let expiries = own.into_iter().chain(of_edges).chain(urls);
+    let edge_expiries =
+        shared.into_iter().map(|((region, setting, expires_at_ms), nodes)| Expiry {
+            subject: region.to_string(),
+            label: format!("{setting} of {}", list(nodes)),
+            expires_at_ms,
+        });
+    let expiries = own.into_iter().chain(edge_expiries).chain(urls);
     let checks: Vec<Check> = expiries.map(|expiry| expiry.check(now_ms())).collect();
     match checks.is_empty() {
         true => vec![Subject::new("certificate", "").pass("no TLS certificates are in use")],
@@ -70,20 +75,21 @@ pub(super) fn check(own: Option<&Certificates>, edges: &[Edge], urls: Vec<Expiry
 
 impl Expiry {
     pub(super) fn check(self, now_ms: u64) -> Check {
-        let Self { subject, label, at_ms } = self;
+        let Self { subject, label, expires_at_ms: expires_at_ms } = self;
         let subject = Subject::new("certificate", subject);
-        if at_ms == 0 {
+        if expires_at_ms == 0 {
             return subject.fail(
                 format!("{label} has not been issued yet"),
                 "The edge's log shows the ACME error. Check that port 80 of each name reaches the edge.",
             );
         }
-        let time =
-            i64::try_from(at_ms).ok().and_then(|it| jiff::Timestamp::from_millisecond(it).ok());
+        let time = i64::try_from(expires_at_ms)
+            .ok()
+            .and_then(|it| jiff::Timestamp::from_millisecond(it).ok());
         let time = time.unwrap_or(jiff::Timestamp::MAX);
         let renew = "Renew the certificate. tls.certificate is reloaded automatically; \
                      control.certificate needs a restart of the edge.";
-        match at_ms.checked_sub(now_ms).map(|left| left / DAY_MS) {
+        match expires_at_ms.checked_sub(now_ms).map(|remaining_ms| remaining_ms / DAY_MS) {
             None => subject.fail(format!("{label} expired at {time}"), renew),
             Some(..WARNING_DAYS) => subject.warn(format!("{label} expires soon, at {time}"), renew),
             Some(days) => subject.pass(format!("{label} expires in {days} days")),
@@ -122,11 +128,11 @@ pub(super) async fn presented_by(url: &BaseUrl) -> Option<Expiry> {
         rustls::Error::InvalidCertificate(CertificateError::ExpiredContext {
             not_after, ..
         }) => {
-            let at_ms = not_after.as_secs().saturating_mul(1_000);
+            let expires_at_ms = not_after.as_secs().saturating_mul(1_000);
             Some(Expiry {
                 subject: "public URL".to_owned(),
                 label: format!("the certificate of {text}"),
-                at_ms,
+                expires_at_ms,
             })
         }
         _ => None,

@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 
 use super::{
     check::{Subject, count, list},
-    self_tests::{Edge, skew_ms},
+    self_tests::{TestedEdge, skew_ms},
 };
 use crate::{
     nodes::tracker::{NodeStatus, State},
@@ -26,8 +26,8 @@ const SKEW_FAILURE_MS: u64 = 60_000;
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reports the connected edges, and each edge that is not in sync.
-pub(super) fn nodes(known: &[NodeStatus], stopped: &[NodeStatus]) -> Vec<Check> {
-    let live = known.iter().filter(|node| node.state == State::Live && node.has_session);
+pub(super) fn nodes(statuses: &[NodeStatus], stopped: &[NodeStatus]) -> Vec<Check> {
+    let live = statuses.iter().filter(|node| node.state == State::Live && node.has_session);
     let mut regions = BTreeMap::<_, usize>::new();
     live.for_each(|node| *regions.entry(&node.who.region).or_default() += 1);
     let summary = match regions.values().sum() {
@@ -41,15 +41,20 @@ pub(super) fn nodes(known: &[NodeStatus], stopped: &[NodeStatus]) -> Vec<Check> 
             Subject::new("nodes", "").pass(format!("{} in sync ({regions})", count(edges, "edge")))
         }
     };
-    let dark = stopped.iter().filter(|node| !regions.contains_key(&node.who.region));
-    let dark: BTreeMap<_, _> = dark.map(|node| (&node.who.region, &node.who.node)).collect();
-    let dark = dark.into_iter().map(|(region, node)| {
+    let empty_regions = stopped.iter().filter(|node| !regions.contains_key(&node.who.region));
+    let empty_regions: BTreeMap<_, _> =
+        empty_regions.map(|node| (&node.who.region, &node.who.node)).collect();
+    let empty_regions = empty_regions.into_iter().map(|(region, node)| {
         Subject::new("nodes", region).fail(
             format!("no edge is running in this region; {node} has stopped"),
             format!("Start an edge there. If the region is retired, run: wcdn nodes forget {node}"),
         )
     });
-    [summary].into_iter().chain(dark).chain(known.iter().filter_map(node_problem)).collect()
+    [summary]
+        .into_iter()
+        .chain(empty_regions)
+        .chain(statuses.iter().filter_map(node_problem))
+        .collect()
 }
 
 fn node_problem(node: &NodeStatus) -> Option<Check> {
@@ -76,9 +81,9 @@ fn node_problem(node: &NodeStatus) -> Option<Check> {
 }
 
 /// Compares the versions of the connected edges with the control plane's.
-pub(super) fn versions(known: &[NodeStatus]) -> Vec<Check> {
+pub(super) fn versions(statuses: &[NodeStatus]) -> Vec<Check> {
     let mut others = BTreeMap::<_, Vec<_>>::new();
-    for node in known.iter().filter(|node| node.has_session && node.who.version != VERSION) {
+    for node in statuses.iter().filter(|node| node.has_session && node.who.version != VERSION) {
         others.entry(&node.who.version).or_default().push(&node.who.node);
     }
     if others.is_empty() {
@@ -105,8 +110,9 @@ pub(super) async fn database_clock(store: &Store) -> Result<i64, String> {
 }
 
 /// Compares the clocks of the edges and the database with the control plane's.
-pub(super) fn clocks(edges: &[Edge], database: Result<i64, String>) -> Vec<Check> {
-    let skewed = edges.iter().filter_map(|edge| skewed_clock(edge.who.node.as_str(), edge.skew_ms));
+pub(super) fn clocks(edges: &[TestedEdge], database: Result<i64, String>) -> Vec<Check> {
+    let skewed =
+        edges.iter().filter_map(|edge| skewed_clock(edge.registration.node.as_str(), edge.skew_ms));
     let mut checks: Vec<Check> = skewed.collect();
     checks.extend(match database {
         Ok(skew_ms) => skewed_clock("database", skew_ms),
@@ -140,12 +146,12 @@ fn skewed_clock(subject: &str, skew_ms: i64) -> Option<Check> {
 }
 
 /// Checks each region's Redis. An outage is a warning, because edges serve without it.
-pub(super) fn redis(edges: &[Edge]) -> Vec<Check> {
+pub(super) fn redis(edges: &[TestedEdge]) -> Vec<Check> {
     let mut regions = BTreeMap::<_, Vec<_>>::new();
     for edge in edges {
         if let Some(is_available) = edge.result.redis_available {
-            let affected = regions.entry(&edge.who.region).or_default();
-            affected.extend((!is_available).then_some(&edge.who.node));
+            let affected = regions.entry(&edge.registration.region).or_default();
+            affected.extend((!is_available).then_some(&edge.registration.node));
         }
     }
     let check = |(region, affected): (_, Vec<_>)| {
@@ -164,10 +170,10 @@ pub(super) fn redis(edges: &[Edge]) -> Vec<Check> {
 }
 
 /// Warns about edges that act as an open proxy for all of Walrus.
-pub(super) fn exposure(edges: &[Edge]) -> Option<Check> {
+pub(super) fn exposure(edges: &[TestedEdge]) -> Option<Check> {
     let subject = Subject::new("exposure", "");
     let open = edges.iter().filter(|edge| edge.result.serves_all);
-    let open: Vec<_> = open.map(|edge| &edge.who.node).collect();
+    let open: Vec<_> = open.map(|edge| &edge.registration.node).collect();
     if open.is_empty() {
         return (!edges.is_empty()).then(|| subject.pass("content.only restricts every edge"));
     }

@@ -13,7 +13,7 @@ use wcdn_walrus::{Aggregator, BaseUrl, HttpClient, is_public};
 use super::{
     certificates::{self, Expiry},
     check::Subject,
-    self_tests::Edge,
+    self_tests::TestedEdge,
 };
 use crate::{
     health::Monitor,
@@ -34,14 +34,14 @@ pub(super) struct Results {
 pub(super) async fn check(
     http: &HttpClient,
     health: &Monitor,
-    edges: &[Edge],
+    edges: &[TestedEdge],
     blob: Option<BlobId>,
     is_public_network: bool,
 ) -> Results {
     let mut distinct = BTreeMap::new();
     for edge in edges {
-        let configured = edge.result.has_public_url.then_some(&edge.who.edge_url);
-        distinct.entry((&edge.who.region, configured)).or_insert(edge);
+        let configured = edge.result.has_public_url.then_some(&edge.registration.edge_url);
+        distinct.entry((&edge.registration.region, configured)).or_insert(edge);
     }
     let checks =
         distinct.values().map(|edge| check_one(http, health, edge, blob, is_public_network));
@@ -57,11 +57,12 @@ pub(super) async fn check(
 async fn check_one(
     http: &HttpClient,
     health: &Monitor,
-    edge: &Edge,
+    edge: &TestedEdge,
     blob: Option<BlobId>,
     is_public_network: bool,
 ) -> Check {
-    let (subject, text) = (Subject::new("public-url", &edge.who.region), &edge.who.edge_url);
+    let (subject, text) =
+        (Subject::new("public-url", &edge.registration.region), &edge.registration.edge_url);
     let set_url = "Set node.url (edge.url in Helm) to the URL at which viewers reach this region.";
     let Ok(url) = text.parse::<BaseUrl>() else {
         return subject.fail(format!("{text:?} is not a valid URL"), set_url);

@@ -24,8 +24,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(22);
 
 /// An edge and the result of its self-test.
 #[derive(Debug, Clone)]
-pub(super) struct Edge {
-    pub(super) who: NodeRegistration,
+pub(super) struct TestedEdge {
+    pub(super) registration: NodeRegistration,
     pub(super) result: SelfTestResult,
     /// How far its clock is ahead, at least; negative if it is behind.
     pub(super) skew_ms: i64,
@@ -34,19 +34,24 @@ pub(super) struct Edge {
 /// Results of the edges that ran a self-test, and a check for each edge that did not.
 #[derive(Debug, Default)]
 pub(super) struct Results {
-    pub(super) tested: Vec<Edge>,
+    pub(super) tested: Vec<TestedEdge>,
     pub(super) skipped: Vec<Check>,
 }
 
 /// Collects the clock and settings of every connected edge.
-pub(super) async fn describe(nodes: &Nodes, known: &[NodeStatus]) -> Results {
-    let connected = known.iter().filter(|node| node.has_session).map(|node| &node.who);
+pub(super) async fn describe(nodes: &Nodes, statuses: &[NodeStatus]) -> Results {
+    let connected = statuses.iter().filter(|node| node.has_session).map(|node| &node.who);
     run(nodes, connected, SelfTestRequest::default(), DESCRIBE_TIMEOUT).await
 }
 
 /// Probes aggregators and storage nodes from one edge in each region.
-pub(super) async fn probe_regions(nodes: &Nodes, edges: &[Edge], blob: Option<BlobId>) -> Results {
-    let regions: BTreeMap<_, _> = edges.iter().rev().map(|it| (&it.who.region, &it.who)).collect();
+pub(super) async fn probe_regions(
+    nodes: &Nodes,
+    edges: &[TestedEdge],
+    blob: Option<BlobId>,
+) -> Results {
+    let regions: BTreeMap<_, _> =
+        edges.iter().rev().map(|it| (&it.registration.region, &it.registration)).collect();
     let blob = blob.map(|blob| blob.as_bytes().to_vec().into()).unwrap_or_default();
     run(nodes, regions.into_values(), SelfTestRequest { probe: true, blob }, PROBE_TIMEOUT).await
 }
@@ -57,7 +62,8 @@ async fn run(
     request: SelfTestRequest,
     timeout: Duration,
 ) -> Results {
-    let requests: Vec<_> = edges.map(|who| run_one(nodes, who, request.clone(), timeout)).collect();
+    let requests: Vec<_> =
+        edges.map(|registration| run_one(nodes, registration, request.clone(), timeout)).collect();
     let mut results = Results::default();
     for result in join_all(requests).await {
         match result {
@@ -70,16 +76,21 @@ async fn run(
 
 async fn run_one(
     nodes: &Nodes,
-    who: &NodeRegistration,
+    registration: &NodeRegistration,
     request: SelfTestRequest,
     timeout: Duration,
-) -> Result<Edge, Check> {
-    let (subject, sent_ms) = (Subject::new("nodes", &who.node), now_ms());
-    let ask = Ask { self_test: Some(request), ..Ask::default() };
-    match nodes.sessions.request(&who.node, ask, timeout).await.map(|answer| answer.self_test) {
+) -> Result<TestedEdge, Check> {
+    let (subject, sent_ms) = (Subject::new("nodes", &registration.node), now_ms());
+    let message = Ask { self_test: Some(request), ..Ask::default() };
+    match nodes
+        .sessions
+        .request(&registration.node, message, timeout)
+        .await
+        .map(|response| response.self_test)
+    {
         Ok(Some(result)) => {
             let skew_ms = skew_ms(result.now_ms, sent_ms, now_ms());
-            Ok(Edge { who: who.clone(), result, skew_ms })
+            Ok(TestedEdge { registration: registration.clone(), result, skew_ms })
         }
         Ok(None) => Err(subject.warn(
             "this edge's version has no self-test, so it was not checked",

@@ -10,7 +10,7 @@ use wcdn_proto::{
 
 use super::{
     check::{Subject, count},
-    self_tests::Edge,
+    self_tests::TestedEdge,
 };
 use crate::committee::Committees;
 
@@ -40,20 +40,21 @@ pub(super) fn committee(status: Option<Committee>) -> Check {
     let next_step = "Check walrus.full_node (or walrus.committee_file), and the control plane's DNS \
                      and egress rules.";
     let epoch = if epoch > 0 { format!(" of epoch {epoch}") } else { String::new() };
-    let known = format!("{nodes} storage nodes{epoch}, read {} min ago", age_ms / 60_000);
+    let summary = format!("{nodes} storage nodes{epoch}, read {} min ago", age_ms / 60_000);
     match (nodes, problem.is_empty()) {
         (0, true) => subject.warn("the committee has not been read yet", next_step),
         (0, false) => subject.fail(format!("cannot read the committee: {problem}"), next_step),
-        (_, true) => subject.pass(known),
+        (_, true) => subject.pass(summary),
         (_, false) => {
-            subject.warn(format!("{known}; it cannot be refreshed: {problem}"), next_step)
+            subject.warn(format!("{summary}; it cannot be refreshed: {problem}"), next_step)
         }
     }
 }
 
 /// Checks that a region gets valid blob metadata from storage nodes.
-pub(super) fn metadata(edge: &Edge, blob: Option<BlobId>) -> Check {
-    let (subject, node) = (Subject::new("storage-nodes", &edge.who.region), &edge.who.node);
+pub(super) fn metadata(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
+    let (subject, node) =
+        (Subject::new("storage-nodes", &edge.registration.region), &edge.registration.node);
     let probes = &edge.result.storage_nodes;
     if probes.is_empty() {
         return subject.warn(

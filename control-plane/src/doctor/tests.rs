@@ -12,7 +12,7 @@ use super::{
     certificates::Expiry,
     check::list,
     fleet,
-    self_tests::{Edge, skew_ms},
+    self_tests::{TestedEdge, skew_ms},
     storage_nodes,
 };
 use crate::{
@@ -24,8 +24,8 @@ fn who(node: &str) -> NodeRegistration {
     NodeRegistration::unnamed(node.parse().unwrap(), "eu".parse().unwrap(), false, Duration::ZERO)
 }
 
-fn edge(skew_ms: i64) -> Edge {
-    Edge { who: who("eu-1"), result: SelfTestResult::default(), skew_ms }
+fn edge(skew_ms: i64) -> TestedEdge {
+    TestedEdge { registration: who("eu-1"), result: SelfTestResult::default(), skew_ms }
 }
 
 #[test]
@@ -52,7 +52,8 @@ fn clock_skew_warns_above_two_seconds_and_fails_above_a_minute() {
 fn a_certificate_warns_two_weeks_before_it_expires() {
     const DAY_MS: u64 = 86_400_000;
     let status = |day: u64| {
-        let expiry = Expiry { subject: String::new(), label: String::new(), at_ms: day * DAY_MS };
+        let expiry =
+            Expiry { subject: String::new(), label: String::new(), expires_at_ms: day * DAY_MS };
         expiry.check(100 * DAY_MS).status()
     };
     let expected = [CheckStatus::Fail, CheckStatus::Fail, CheckStatus::Warn, CheckStatus::Pass];

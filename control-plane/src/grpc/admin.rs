@@ -122,14 +122,14 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ListNodesRequest>,
     ) -> GrpcResult<admin::ListNodesResponse> {
-        answer!(self, request, now nodes::list, records, nodes, cordons, live)
+        answer!(self, request, now nodes::list, records, nodes, cordons, live_traffic)
     }
 
     async fn cordon_node(
         &self,
         request: Request<admin::CordonNodeRequest>,
     ) -> GrpcResult<admin::CordonNodeResponse> {
-        answer!(self, request, nodes::cordon, records, nodes, cordons, live)
+        answer!(self, request, nodes::cordon, records, nodes, cordons, live_traffic)
     }
 
     async fn forget_node(

@@ -20,14 +20,14 @@ impl AnalyticsService for Analytics {
         &self,
         request: Request<admin::GetTrafficRequest>,
     ) -> GrpcResult<admin::GetTrafficResponse> {
-        answer!(self, request, analytics::traffic, records, nodes, keeps)
+        answer!(self, request, analytics::traffic, records, nodes, retention)
     }
 
     async fn list_top(
         &self,
         request: Request<admin::ListTopRequest>,
     ) -> GrpcResult<admin::ListTopResponse> {
-        answer!(self, request, analytics::tops, records, nodes, keeps)
+        answer!(self, request, analytics::tops, records, nodes, retention)
     }
 
     async fn get_usage(
@@ -41,6 +41,6 @@ impl AnalyticsService for Analytics {
         &self,
         request: Request<admin::WatchTrafficRequest>,
     ) -> GrpcResult<Self::WatchTrafficStream> {
-        answer!(self, request, stream now analytics::watch, live, streams)
+        answer!(self, request, stream now analytics::watch, live_traffic, streams)
     }
 }

@@ -18,7 +18,7 @@ use super::files::Files;
 /// Middleware that applies the call timeout to every service on the port.
 #[derive(Debug, Clone)]
 pub(super) struct CallTimeout<S> {
-    most: Duration,
+    limit: Duration,
     inner: S,
 }
 
@@ -26,8 +26,8 @@ pub(super) struct CallTimeout<S> {
 const UPLOAD_METHOD: &str = "UploadFile";
 
 impl<S> CallTimeout<S> {
-    pub(super) fn new(most: Duration, inner: S) -> Self {
-        Self { most, inner }
+    pub(super) fn new(limit: Duration, inner: S) -> Self {
+        Self { limit, inner }
     }
 }
 
@@ -46,14 +46,14 @@ where
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let path = request.uri().path().strip_prefix('/').and_then(|path| path.split_once('/'));
-        let brings_file = path == Some((FileServiceServer::<Files>::NAME, UPLOAD_METHOD));
-        let (most, answering) = (self.most, self.inner.call(request));
-        if brings_file {
-            return Box::pin(answering);
+        let is_upload = path == Some((FileServiceServer::<Files>::NAME, UPLOAD_METHOD));
+        let (limit, response) = (self.limit, self.inner.call(request));
+        if is_upload {
+            return Box::pin(response);
         }
         Box::pin(async move {
-            match timeout(most, answering).await {
-                Ok(answered) => answered,
+            match timeout(limit, response).await {
+                Ok(result) => result,
                 // The same status that tonic returns when the client's deadline passes.
                 Err(_) => Ok(Status::cancelled("Timeout expired").into_http()),
             }

@@ -23,49 +23,49 @@ impl FileService for Files {
         &self,
         request: Request<Streaming<admin::UploadFileRequest>>,
     ) -> GrpcResult<admin::UploadFileResponse> {
-        answer!(self, request, uploads::stream, records, intake, view)
+        answer!(self, request, uploads::stream, records, intake, file_view)
     }
 
     async fn get_upload(
         &self,
         request: Request<admin::GetUploadRequest>,
     ) -> GrpcResult<admin::GetUploadResponse> {
-        answer!(self, request, uploads::get, records, intake, view)
+        answer!(self, request, uploads::get, records, intake, file_view)
     }
 
     async fn get_file(
         &self,
         request: Request<admin::GetFileRequest>,
     ) -> GrpcResult<admin::GetFileResponse> {
-        answer!(self, request, files::get, records, view)
+        answer!(self, request, files::get, records, file_view)
     }
 
     async fn list_files(
         &self,
         request: Request<admin::ListFilesRequest>,
     ) -> GrpcResult<admin::ListFilesResponse> {
-        answer!(self, request, files::list, records, view)
+        answer!(self, request, files::list, records, file_view)
     }
 
     async fn update_file(
         &self,
         request: Request<admin::UpdateFileRequest>,
     ) -> GrpcResult<admin::UpdateFileResponse> {
-        answer!(self, request, files::update, records, intake, view)
+        answer!(self, request, files::update, records, intake, file_view)
     }
 
     async fn list_versions(
         &self,
         request: Request<admin::ListVersionsRequest>,
     ) -> GrpcResult<admin::ListVersionsResponse> {
-        answer!(self, request, files::versions, records, view)
+        answer!(self, request, files::versions, records, file_view)
     }
 
     async fn use_version(
         &self,
         request: Request<admin::UseVersionRequest>,
     ) -> GrpcResult<admin::UseVersionResponse> {
-        answer!(self, request, files::use_version, records, view)
+        answer!(self, request, files::use_version, records, file_view)
     }
 
     async fn trash_files(
@@ -100,6 +100,6 @@ impl FileService for Files {
         &self,
         request: Request<admin::WatchFileRequest>,
     ) -> GrpcResult<Self::WatchFileStream> {
-        answer!(self, request, stream files::watch, records, view, streams)
+        answer!(self, request, stream files::watch, records, file_view, streams)
     }
 }

@@ -18,7 +18,7 @@ impl ImportService for Imports {
         &self,
         request: Request<admin::BeginImportRequest>,
     ) -> GrpcResult<admin::BeginImportResponse> {
-        answer!(self, request, imports::begin, records, importing)
+        answer!(self, request, imports::begin, records, importer)
     }
 
     async fn get_import(
@@ -53,6 +53,6 @@ impl ImportService for Imports {
         &self,
         request: Request<admin::ImportFilesRequest>,
     ) -> GrpcResult<admin::ImportFilesResponse> {
-        answer!(self, request, imports::add, records, importing)
+        answer!(self, request, imports::add, records, importer)
     }
 }

@@ -18,7 +18,7 @@ impl LinkService for Links {
         &self,
         request: Request<admin::CreateLinkRequest>,
     ) -> GrpcResult<admin::CreateLinkResponse> {
-        answer!(self, request, links::create, records, access, view)
+        answer!(self, request, links::create, records, access, file_view)
     }
 
     async fn get_link_secret(

@@ -53,7 +53,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::DeleteInvitationRequest>,
     ) -> GrpcResult<admin::DeleteInvitationResponse> {
-        answer!(self, request, members::uninvite, records)
+        answer!(self, request, members::delete_invitation, records)
     }
 
     async fn accept_invitation(

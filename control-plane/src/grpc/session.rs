@@ -98,7 +98,7 @@ pub(super) async fn open(
     services.nodes.record_applied(&who, applied);
     services.nodes.pins.lock().registered(&who, entered.number);
     let greeting =
-        healing::startup_cordon(&services.cordons, &services.nodes, &services.live, &who);
+        healing::startup_cordon(&services.cordons, &services.nodes, &services.live_traffic, &who);
     let last_outcome = services.nodes.tracker.lock().registered(
         who.clone(),
         applied,
@@ -186,7 +186,7 @@ impl Session {
             };
             tokio::select! {
                 biased;
-                () = self.services.lifecycle.ending.cancelled() => return Err(Refusal::Draining),
+                () = self.services.lifecycle.end_streams.cancelled() => return Err(Refusal::Draining),
                 () = self.entered.superseded.cancelled() => return Err(Refusal::Superseded),
                 Ok(()) = self.pools.changed() => {
                     let pool = self.pools.borrow_and_update().clone();
@@ -234,7 +234,7 @@ impl Session {
 
     /// Tells who stores blobs, if that is known.
     async fn tell_committee(&mut self) -> Result<(), Refusal> {
-        let told = self.committees.borrow_and_update().told.clone();
+        let told = self.committees.borrow_and_update().committee.clone();
         if told.read_at_ms > 0 { self.send(Down::Committee(told)).await } else { Ok(()) }
     }
 
@@ -301,7 +301,7 @@ impl Session {
         bounded("report.origins", report.origins.len(), MAX_ORIGINS)?;
         bounded("report.lies", report.lies.len(), MAX_LIES)?;
         if let Some(live) = &report.live {
-            self.services.live.record_report(
+            self.services.live_traffic.record_report(
                 &self.who.node,
                 &self.who.region,
                 live,
@@ -347,7 +347,7 @@ impl Session {
         }
         let mut heads = self.services.records.log.heads();
         let known = timeout(BEHIND, heads.wait_for(|head| *head >= last));
-        drop(self.services.lifecycle.ending.run_until_cancelled(known).await);
+        drop(self.services.lifecycle.end_streams.run_until_cancelled(known).await);
     }
 }
 

@@ -18,7 +18,7 @@ impl WebhookService for Webhooks {
         &self,
         request: Request<admin::CreateWebhookRequest>,
     ) -> GrpcResult<admin::CreateWebhookResponse> {
-        answer!(self, request, webhooks::create, records, sending)
+        answer!(self, request, webhooks::create, records, webhook_sender)
     }
 
     async fn get_webhook(
@@ -39,7 +39,7 @@ impl WebhookService for Webhooks {
         &self,
         request: Request<admin::UpdateWebhookRequest>,
     ) -> GrpcResult<admin::UpdateWebhookResponse> {
-        answer!(self, request, webhooks::update, records, sending)
+        answer!(self, request, webhooks::update, records, webhook_sender)
     }
 
     async fn delete_webhook(
@@ -53,14 +53,14 @@ impl WebhookService for Webhooks {
         &self,
         request: Request<admin::RotateWebhookSecretRequest>,
     ) -> GrpcResult<admin::RotateWebhookSecretResponse> {
-        answer!(self, request, webhooks::rotate, records, sending)
+        answer!(self, request, webhooks::rotate, records, webhook_sender)
     }
 
     async fn test_webhook(
         &self,
         request: Request<admin::TestWebhookRequest>,
     ) -> GrpcResult<admin::TestWebhookResponse> {
-        answer!(self, request, webhooks::test, records, sending)
+        answer!(self, request, webhooks::test, records, webhook_sender)
     }
 
     async fn list_deliveries(
@@ -81,6 +81,6 @@ impl WebhookService for Webhooks {
         &self,
         request: Request<admin::SendEventRequest>,
     ) -> GrpcResult<admin::SendEventResponse> {
-        answer!(self, request, webhooks::send_event, records, sending)
+        answer!(self, request, webhooks::send_event, records, webhook_sender)
     }
 }

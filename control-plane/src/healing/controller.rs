@@ -54,7 +54,7 @@ const ERROR_WINDOW_S: u64 = 30;
 const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
 
 /// Age at which an automatic cordon is stale. None should last this long.
-const STALE_MS: u64 = 2 * 3_600_000;
+const STALE_CORDON_MS: u64 = 2 * 3_600_000;
 
 /// Number of popular blobs preloaded on a new node, and the period over which popularity is measured.
 const WARMUP_BLOBS: usize = 300;
@@ -77,21 +77,23 @@ impl HealingController {
     }
 
     async fn cordon_outliers(&self) {
-        let (mut round, mut outliers) = (every(OUTLIER_INTERVAL), Outliers::default());
+        let (mut ticks, mut outliers) = (ticker(OUTLIER_INTERVAL), Outliers::default());
         loop {
-            round.tick().await;
+            ticks.tick().await;
             self.lift_orphaned_cordons().await;
             if !self.shared.config.cordon {
                 continue;
             }
             for action in outliers.evaluate(&self.observe_nodes(), now_ms()) {
-                let done = match &action {
+                let result = match &action {
                     outliers::Action::Cordon { node, reason } => {
-                        self.cordon(node, Cause::Erring, reason).await
+                        self.cordon(node, Cause::Errors, reason).await
                     }
-                    outliers::Action::Return { node, reason } => self.uncordon(node, reason).await,
+                    outliers::Action::Uncordon { node, reason } => {
+                        self.uncordon(node, reason).await
+                    }
                 };
-                log_failure("cordon", done);
+                log_failure("cordon", result);
             }
         }
     }
@@ -99,8 +101,8 @@ impl HealingController {
     /// Lifts orphaned cordons: the feature that set them was disabled, or the node is gone.
     async fn lift_orphaned_cordons(&self) {
         for cordon in self.shared.cordons.all() {
-            let is_stale =
-                cordon.cause != Cause::Hand && now_ms().saturating_sub(cordon.since_ms) >= STALE_MS;
+            let is_stale = cordon.cause != Cause::Manual
+                && now_ms().saturating_sub(cordon.since_ms) >= STALE_CORDON_MS;
             if is_stale || !is_managed(&self.shared.config, cordon.cause) {
                 log_failure(
                     "cordon",
@@ -116,36 +118,38 @@ impl HealingController {
 
     fn observe_nodes(&self) -> Vec<NodeObservation> {
         let live = by_node(self.shared.live.window(ERROR_WINDOW_S));
-        let seen = |node: NodeStatus| {
-            let told = live.get(node.who.node.as_str());
-            let figures = told.and_then(|told| told.figures).unwrap_or_default();
+        let observe = |node: NodeStatus| {
+            let report = live.get(node.who.node.as_str());
+            let stats = report.and_then(|report| report.figures).unwrap_or_default();
             let cordon = self.shared.cordons.get(&node.who.node);
-            let erring = cordon.as_ref().filter(|cordon| cordon.cause == Cause::Erring);
+            let error_cordon = cordon.as_ref().filter(|cordon| cordon.cause == Cause::Errors);
             NodeObservation {
                 is_up: node.state == State::Live && node.has_session,
-                is_out: cordon.is_some(),
-                erring_since_ms: erring.map(|cordon| cordon.since_ms),
-                heeds: self.shared.cordons.are_supported_by(&node.who.node),
-                requests: figures.requests,
-                errors: figures.server_errors,
-                cpu: told.and_then(|told| told.load).map_or(0.0, |load| cpu_utilization(&load)),
+                is_cordoned: cordon.is_some(),
+                error_cordon_since_ms: error_cordon.map(|cordon| cordon.since_ms),
+                supports_cordon: self.shared.cordons.are_supported_by(&node.who.node),
+                requests: stats.requests,
+                errors: stats.server_errors,
+                cpu: report
+                    .and_then(|report| report.load)
+                    .map_or(0.0, |load| cpu_utilization(&load)),
                 node: node.who.node,
                 region: node.who.region,
             }
         };
-        self.nodes().into_iter().map(seen).collect()
+        self.nodes().into_iter().map(observe).collect()
     }
 
     async fn warm(&self) {
         if !self.shared.config.warm {
             return pending().await;
         }
-        let (mut round, mut warming) = (every(WARMUP_INTERVAL), Warming::default());
+        let (mut ticks, mut warming) = (ticker(WARMUP_INTERVAL), Warming::default());
         // Name of each warming node's preload job.
-        let mut given: HashMap<NodeId, String> = HashMap::new();
+        let mut preload_jobs: HashMap<NodeId, String> = HashMap::new();
         loop {
-            round.tick().await;
-            for action in warming.evaluate(&self.observe_warmup(&given), now_ms()) {
+            ticks.tick().await;
+            for action in warming.evaluate(&self.observe_warmup(&preload_jobs), now_ms()) {
                 match action {
                     warming::Action::Warm { node, region, cordon } => {
                         match self.start_preload(&node, &region).await {
@@ -155,12 +159,12 @@ impl HealingController {
                                         "the edge just started and its cache is still empty";
                                     log_failure(
                                         "warm",
-                                        self.cordon(&node, Cause::Cold, reason).await,
+                                        self.cordon(&node, Cause::ColdCache, reason).await,
                                     );
                                 }
                                 // Cancel the unfinished preload from the node's previous start.
-                                if let Some(former) = given.insert(node, job) {
-                                    self.shared.nodes.preloads.lock().forget(&former);
+                                if let Some(previous) = preload_jobs.insert(node, job) {
+                                    self.shared.nodes.preloads.lock().forget(&previous);
                                 }
                             }
                             // There is no traffic history yet, or too many preloads are running.
@@ -168,8 +172,8 @@ impl HealingController {
                             Err(error) => log_failure("warm", Err(error)),
                         }
                     }
-                    warming::Action::Return(node) => {
-                        if let Some(job) = given.remove(&node) {
+                    warming::Action::Uncordon(node) => {
+                        if let Some(job) = preload_jobs.remove(&node) {
                             self.shared.nodes.preloads.lock().forget(&job);
                         }
                         log_failure("warm", self.uncordon(&node, "cache warm-up finished").await);
@@ -179,29 +183,29 @@ impl HealingController {
         }
     }
 
-    fn observe_warmup(&self, given: &HashMap<NodeId, String>) -> Vec<WarmupObservation> {
+    fn observe_warmup(&self, preload_jobs: &HashMap<NodeId, String>) -> Vec<WarmupObservation> {
         let (live, nodes) = (by_node(self.shared.live.snapshot().nodes), self.nodes());
         let preloads = self.shared.nodes.preloads.lock();
         let is_warm = |node: &NodeId| {
-            let job = given.get(node).and_then(|job| preloads.standing(job));
+            let job = preload_jobs.get(node).and_then(|job| preloads.standing(job));
             job.is_none_or(|job| job.settled)
         };
-        let started = |node: NodeStatus| {
-            let load = live.get(node.who.node.as_str()).and_then(|told| told.load);
+        let observe = |node: NodeStatus| {
+            let load = live.get(node.who.node.as_str()).and_then(|report| report.load);
             let cordon = self.shared.cordons.get(&node.who.node);
-            let cold = cordon.as_ref().filter(|cordon| cordon.cause == Cause::Cold);
+            let cold_cordon = cordon.as_ref().filter(|cordon| cordon.cause == Cause::ColdCache);
             WarmupObservation {
                 incarnation: node.who.incarnation,
                 uptime_s: load.map(|load| load.uptime_s),
-                serves: node.state == State::Live && node.has_session && cordon.is_none(),
-                heeds: self.shared.cordons.are_supported_by(&node.who.node),
-                cold_since_ms: cold.map(|cordon| cordon.since_ms),
+                is_serving: node.state == State::Live && node.has_session && cordon.is_none(),
+                supports_cordon: self.shared.cordons.are_supported_by(&node.who.node),
+                cold_since_ms: cold_cordon.map(|cordon| cordon.since_ms),
                 is_warm: is_warm(&node.who.node),
                 node: node.who.node,
                 region: node.who.region,
             }
         };
-        nodes.into_iter().map(started).collect()
+        nodes.into_iter().map(observe).collect()
     }
 
     /// Makes a node preload its region's most requested blobs of the last day, or those of all regions if its own has
@@ -230,14 +234,14 @@ impl HealingController {
     async fn popular_blobs(&self, region: Option<&Region>) -> Result<Vec<BlobId>, StoreError> {
         let (store, now_ms) = (&self.shared.records.store, now_ms());
         let from_ms = now_ms.saturating_sub(POPULARITY_WINDOW_MS);
-        let asked = TrafficFilter {
+        let query = TrafficFilter {
             name: region.map(ToString::to_string),
             ..TrafficFilter::all(Subject::RegionContents, Step::Hour, from_ms, now_ms)
         };
-        let mut taken = store.in_time(store.top_contents(&asked, false)).await?;
-        taken.sort_by_key(|taken| std::cmp::Reverse(taken.requests));
+        let mut traffic = store.in_time(store.top_contents(&query, false)).await?;
+        traffic.sort_by_key(|traffic| std::cmp::Reverse(traffic.requests));
         let contents =
-            taken.iter().filter_map(|taken| ContentId::try_from(&taken.content[..]).ok());
+            traffic.iter().filter_map(|traffic| ContentId::try_from(&traffic.content[..]).ok());
         let (mut ids, log) = (Vec::<BlobId>::new(), self.shared.records.log.state().read());
         for id in contents.map(|content| content.blob()) {
             // Do not restore content that was removed from caches on purpose.
@@ -252,11 +256,11 @@ impl HealingController {
         if !self.shared.config.scale {
             return pending().await;
         }
-        let (mut round, mut scaling) = (every(SCALING_INTERVAL), Scaling::default());
-        let _shown = self.shared.metrics.clear_on_drop();
+        let (mut ticks, mut scaling) = (ticker(SCALING_INTERVAL), Scaling::default());
+        let _metrics_guard = self.shared.metrics.clear_on_drop();
         let target = f64::from(self.shared.config.target_cpu) / 100.0;
         loop {
-            round.tick().await;
+            ticks.tick().await;
             let mut regions: BTreeMap<String, (u32, f64)> = BTreeMap::new();
             for node in self.shared.live.snapshot().nodes {
                 let (nodes, sum) = regions.entry(node.region).or_default();
@@ -278,15 +282,15 @@ impl HealingController {
                 self.record_audit("region.scale", name.clone(), detail);
             }
             let wanted = scaling.recommendations(|region| regions.contains_key(region.as_str()));
-            self.shared.metrics.set_wanted(&wanted);
+            self.shared.metrics.set_desired_nodes(&wanted);
         }
     }
 
     /// Records an action in the audit log.
     fn record_audit(&self, action: &str, target: String, detail: Value) {
-        let done = AuditDraft::system(action, target, detail);
+        let result = AuditDraft::system(action, target, detail);
         let author = Author::internal(super::AUDIT_AUTHOR);
-        self.shared.records.audit.note(AuditDraft { author, ..done });
+        self.shared.records.audit.note(AuditDraft { author, ..result });
     }
 
     async fn cordon(&self, node: &NodeId, cause: Cause, reason: &str) -> Result<(), StoreError> {
@@ -294,19 +298,19 @@ impl HealingController {
             node: node.clone(),
             cause,
             reason: reason.to_owned(),
-            by: super::AUDIT_AUTHOR.to_owned(),
+            created_by: super::AUDIT_AUTHOR.to_owned(),
             since_ms: now_ms(),
         };
         tracing::warn!(%node, reason, "edge cordoned");
-        let (store, by) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
-        store.in_time(store.cordon(&cordon, &by, Some(self.fence))).await?;
+        let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
+        store.in_time(store.cordon(&cordon, &author, Some(self.fence))).await?;
         self.shared.cordons.refresh().await
     }
 
     async fn uncordon(&self, node: &NodeId, reason: &str) -> Result<(), StoreError> {
         tracing::info!(%node, reason, "edge uncordoned");
-        let (store, by) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
-        store.in_time(store.uncordon(node, reason, &by, Some(self.fence))).await?;
+        let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
+        store.in_time(store.uncordon(node, reason, &author, Some(self.fence))).await?;
         self.shared.cordons.refresh().await
     }
 }
@@ -320,14 +324,14 @@ fn cpu_utilization(load: &NodeLoad) -> f64 {
     f64::from(load.cpu.min(1_000)) / 1_000.0
 }
 
-fn every(pause: Duration) -> Interval {
-    let mut round = interval(pause);
-    round.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    round
+fn ticker(period: Duration) -> Interval {
+    let mut ticks = interval(period);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
 }
 
-fn log_failure(what: &'static str, done: Result<(), StoreError>) {
-    if let Err(error) = done {
+fn log_failure(what: &'static str, result: Result<(), StoreError>) {
+    if let Err(error) = result {
         let error = &error as &dyn std::error::Error;
         tracing::warn!(what, error, "database operation for self-healing failed; retrying");
     }

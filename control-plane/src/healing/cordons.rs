@@ -23,11 +23,11 @@ type CordonMap = Arc<BTreeMap<NodeId, Cordon>>;
 #[derive(Debug, Clone)]
 pub(crate) struct Cordons {
     store: Store,
-    known: Arc<watch::Sender<CordonMap>>,
+    by_node: Arc<watch::Sender<CordonMap>>,
     /// Number of open sessions per node that supports cordons.
-    heeding: Arc<Mutex<HashMap<NodeId, usize>>>,
+    supporting_sessions: Arc<Mutex<HashMap<NodeId, usize>>>,
     /// Whether new nodes are warmed.
-    warms: bool,
+    warmup_enabled: bool,
 }
 
 /// Subscription to the cordon state of one node.
@@ -35,10 +35,10 @@ pub(crate) struct Cordons {
 pub(crate) struct CordonWatcher {
     node: NodeId,
     cordons: Cordons,
-    known: watch::Receiver<CordonMap>,
+    updates: watch::Receiver<CordonMap>,
     /// Startup cordon to send first, unless the node is already cordoned.
-    greeting: Option<edge::Cordon>,
-    last: Option<edge::Cordon>,
+    startup_cordon: Option<edge::Cordon>,
+    last_sent: Option<edge::Cordon>,
 }
 
 /// Polling interval for cordons set by other control planes.
@@ -54,13 +54,13 @@ impl Cordons {
         store: Store,
         jobs: &Jobs,
     ) -> Result<Self, StoreError> {
-        let (known, heeding) = (Arc::new(watch::Sender::default()), Arc::default());
-        let warms = config.enabled && config.warm;
-        let cordons = Self { store, known, heeding, warms };
+        let (by_node, supporting_sessions) = (Arc::new(watch::Sender::default()), Arc::default());
+        let warmup_enabled = config.enabled && config.warm;
+        let cordons = Self { store, by_node, supporting_sessions, warmup_enabled };
         cordons.refresh().await?;
         if cordons.store.is_shared() {
-            let following = cordons.clone();
-            jobs.spawn(async move { following.poll().await });
+            let poller = cordons.clone();
+            jobs.spawn(async move { poller.poll().await });
         }
         Ok(cordons)
     }
@@ -68,14 +68,14 @@ impl Cordons {
     /// Reloads the cordons from the database.
     pub(crate) async fn refresh(&self) -> Result<(), StoreError> {
         let cordons = self.store.in_time(self.store.cordons()).await?;
-        let known: BTreeMap<NodeId, Cordon> =
+        let by_node: BTreeMap<NodeId, Cordon> =
             cordons.into_iter().map(|cordon| (cordon.node.clone(), cordon)).collect();
-        self.known.send_if_modified(|before| {
-            let is_other = **before != known;
-            if is_other {
-                *before = Arc::new(known);
+        self.by_node.send_if_modified(|before| {
+            let changed = **before != by_node;
+            if changed {
+                *before = Arc::new(by_node);
             }
-            is_other
+            changed
         });
         Ok(())
     }
@@ -95,34 +95,34 @@ impl Cordons {
 
     /// Returns whether `node` is cordoned.
     pub(crate) fn is_cordoned(&self, node: &NodeId) -> bool {
-        self.known.borrow().contains_key(node)
+        self.by_node.borrow().contains_key(node)
     }
 
     /// Returns all cordons.
     pub(crate) fn all(&self) -> Vec<Cordon> {
-        self.known.borrow().values().cloned().collect()
+        self.by_node.borrow().values().cloned().collect()
     }
 
     /// Returns the cordon of `node`, if any.
     pub(crate) fn get(&self, node: &NodeId) -> Option<Cordon> {
-        self.known.borrow().get(node).cloned()
+        self.by_node.borrow().get(node).cloned()
     }
 
     /// Returns whether `node` has declared to this control plane that it supports cordons.
     pub(crate) fn are_supported_by(&self, node: &NodeId) -> bool {
-        self.heeding.lock().contains_key(node)
+        self.supporting_sessions.lock().contains_key(node)
     }
 
-    /// Subscribes the session of a node that supports cordons. `greeting` is sent first if warming is enabled.
+    /// Subscribes the session of a node that supports cordons. `startup_cordon` is sent first if warming is enabled.
     pub(crate) fn subscribe_node(
         &self,
         node: &NodeId,
-        greeting: Option<edge::Cordon>,
+        startup_cordon: Option<edge::Cordon>,
     ) -> CordonWatcher {
-        *self.heeding.lock().entry(node.clone()).or_default() += 1;
-        let (cordons, known) = (self.clone(), self.known.subscribe());
-        let greeting = greeting.filter(|_| self.warms);
-        CordonWatcher { node: node.clone(), cordons, known, greeting, last: None }
+        *self.supporting_sessions.lock().entry(node.clone()).or_default() += 1;
+        let (cordons, updates) = (self.clone(), self.by_node.subscribe());
+        let startup_cordon = startup_cordon.filter(|_| self.warmup_enabled);
+        CordonWatcher { node: node.clone(), cordons, updates, startup_cordon, last_sent: None }
     }
 }
 
@@ -133,29 +133,29 @@ impl CordonWatcher {
     /// No update is lost if the future is dropped.
     pub(crate) async fn next(&mut self) -> edge::Cordon {
         loop {
-            let cordon = self.known.borrow_and_update().get(&self.node).map(Cordon::to_wire);
-            if let Some(greeting) = self.greeting.take().filter(|_| cordon.is_none()) {
+            let cordon = self.updates.borrow_and_update().get(&self.node).map(Cordon::to_wire);
+            if let Some(startup_cordon) = self.startup_cordon.take().filter(|_| cordon.is_none()) {
                 // The startup cordon expires on its own.
-                self.last = Some(edge::Cordon::default());
-                return greeting;
+                self.last_sent = Some(edge::Cordon::default());
+                return startup_cordon;
             }
             let cordon = cordon.unwrap_or_default();
-            if self.last.as_ref() != Some(&cordon) {
-                self.last = Some(cordon.clone());
+            if self.last_sent.as_ref() != Some(&cordon) {
+                self.last_sent = Some(cordon.clone());
                 return cordon;
             }
-            self.known.changed().await.expect("its sender is held beside it");
+            self.updates.changed().await.expect("its sender is held beside it");
         }
     }
 }
 
 impl Drop for CordonWatcher {
     fn drop(&mut self) {
-        let mut heeding = self.cordons.heeding.lock();
-        if let Some(sessions) = heeding.get_mut(&self.node) {
+        let mut supporting_sessions = self.cordons.supporting_sessions.lock();
+        if let Some(sessions) = supporting_sessions.get_mut(&self.node) {
             *sessions -= 1;
             if *sessions == 0 {
-                heeding.remove(&self.node);
+                supporting_sessions.remove(&self.node);
             }
         }
     }

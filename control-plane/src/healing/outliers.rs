@@ -20,11 +20,11 @@ pub(crate) struct NodeObservation {
     /// Whether the node is connected and following the log.
     pub(crate) is_up: bool,
     /// Whether the node is cordoned, for any reason.
-    pub(crate) is_out: bool,
+    pub(crate) is_cordoned: bool,
     /// When the node was cordoned for errors, in Unix milliseconds.
-    pub(crate) erring_since_ms: Option<u64>,
+    pub(crate) error_cordon_since_ms: Option<u64>,
     /// Whether the node supports cordons.
-    pub(crate) heeds: bool,
+    pub(crate) supports_cordon: bool,
     /// Recent requests, and how many of them got a 5xx response.
     pub(crate) requests: u64,
     pub(crate) errors: u64,
@@ -38,16 +38,16 @@ pub(crate) enum Action {
     /// Stop sending traffic to the node for a while.
     Cordon { node: NodeId, reason: String },
     /// Send traffic to the node again.
-    Return { node: NodeId, reason: &'static str },
+    Uncordon { node: NodeId, reason: &'static str },
 }
 
 /// Outlier detector, with the recent history of each node.
 #[derive(Debug, Default)]
 pub(crate) struct Outliers {
     /// When each node became an outlier.
-    errs_since_ms: HashMap<NodeId, u64>,
+    failing_since_ms: HashMap<NodeId, u64>,
     /// When each node was cordoned during the last day.
-    out_at_ms: HashMap<NodeId, Vec<u64>>,
+    cordoned_at_ms: HashMap<NodeId, Vec<u64>>,
 }
 
 /// Minimum number of requests for a meaningful error rate.
@@ -75,45 +75,50 @@ impl Outliers {
     pub(crate) fn evaluate(&mut self, nodes: &[NodeObservation], now_ms: u64) -> Vec<Action> {
         let mut regions: BTreeMap<&Region, Vec<&NodeObservation>> = BTreeMap::new();
         nodes.iter().for_each(|node| regions.entry(&node.region).or_default().push(node));
-        self.errs_since_ms.retain(|known, _| nodes.iter().any(|node| node.node == *known));
-        self.out_at_ms
+        self.failing_since_ms.retain(|id, _| nodes.iter().any(|node| node.node == *id));
+        self.cordoned_at_ms
             .retain(|_, times| times.iter().any(|at| now_ms.saturating_sub(*at) < DAY_MS));
         regions.into_values().flat_map(|region| self.evaluate_region(&region, now_ms)).collect()
     }
 
     fn evaluate_region(&mut self, region: &[&NodeObservation], now_ms: u64) -> Vec<Action> {
         let serving: Vec<&NodeObservation> =
-            region.iter().copied().filter(|node| node.is_up && !node.is_out).collect();
+            region.iter().copied().filter(|node| node.is_up && !node.is_cordoned).collect();
         let busiest = serving.iter().map(|node| node.cpu).fold(0.0, f64::max);
-        let is_short = serving.is_empty() || busiest > OVERLOAD_CPU;
-        let returning: Vec<Action> = region
+        let is_overloaded = serving.is_empty() || busiest > OVERLOAD_CPU;
+        let uncordons: Vec<Action> = region
             .iter()
             .filter_map(|node| {
-                let out_ms = now_ms.saturating_sub(node.erring_since_ms?);
-                let reason = match is_short {
+                let cordoned_ms = now_ms.saturating_sub(node.error_cordon_since_ms?);
+                let reason = match is_overloaded {
                     true => "the other edges in the region are overloaded",
-                    false if Duration::from_millis(out_ms) >= self.cordon_duration(&node.node) => {
+                    false
+                        if Duration::from_millis(cordoned_ms)
+                            >= self.cordon_duration(&node.node) =>
+                    {
                         "the cordon period ended, so the edge receives traffic again on trial"
                     }
                     false => return None,
                 };
-                Some(Action::Return { node: node.node.clone(), reason })
+                Some(Action::Uncordon { node: node.node.clone(), reason })
             })
             .collect();
-        if !returning.is_empty() {
-            return returning;
+        if !uncordons.is_empty() {
+            return uncordons;
         }
         let worst = serving.iter().filter(|node| self.is_outlier(node, &serving, now_ms));
         let worst = worst.max_by(|a, b| a.error_rate().total_cmp(&b.error_rate()));
-        let out = region.len() - serving.len();
-        let work: f64 = serving.iter().map(|node| node.cpu).sum();
+        let unavailable = region.len() - serving.len();
+        let total_cpu: f64 = serving.iter().map(|node| node.cpu).sum();
         let others = serving.len().saturating_sub(1);
-        let have_room = others > 0
-            && (out + 1) * 3 <= region.len()
-            && work / (others as f64) < MAX_PROJECTED_CPU;
-        let Some(worst) = worst.filter(|node| have_room && node.heeds) else { return Vec::new() };
-        self.errs_since_ms.remove(&worst.node);
-        self.out_at_ms.entry(worst.node.clone()).or_default().push(now_ms);
+        let has_capacity = others > 0
+            && (unavailable + 1) * 3 <= region.len()
+            && total_cpu / (others as f64) < MAX_PROJECTED_CPU;
+        let Some(worst) = worst.filter(|node| has_capacity && node.supports_cordon) else {
+            return Vec::new();
+        };
+        self.failing_since_ms.remove(&worst.node);
+        self.cordoned_at_ms.entry(worst.node.clone()).or_default().push(now_ms);
         let reason = format!(
             "error rate of {:.0}%, far above the other edges in the region",
             worst.error_rate() * 100.0
@@ -132,23 +137,23 @@ impl Outliers {
         let (requests, errors) = others.fold((0_u64, 0_u64), |(requests, errors), other| {
             (requests.saturating_add(other.requests), errors.saturating_add(other.errors))
         });
-        let others_are_well =
+        let peers_are_healthy =
             requests >= MIN_REQUESTS && errors as f64 <= HEALTHY_ERROR_RATE * requests as f64;
-        if !(others_are_well
+        if !(peers_are_healthy
             && node.is_plausible()
             && node.requests >= MIN_REQUESTS
             && node.error_rate() >= FAILING_ERROR_RATE)
         {
-            self.errs_since_ms.remove(&node.node);
+            self.failing_since_ms.remove(&node.node);
             return false;
         }
-        let since = *self.errs_since_ms.entry(node.node.clone()).or_insert(now_ms);
+        let since = *self.failing_since_ms.entry(node.node.clone()).or_insert(now_ms);
         now_ms.saturating_sub(since) >= MIN_FAILING_MS
     }
 
     /// Returns how long the node stays cordoned.
     fn cordon_duration(&self, node: &NodeId) -> Duration {
-        let times = self.out_at_ms.get(node).map_or(1, Vec::len);
+        let times = self.cordoned_at_ms.get(node).map_or(1, Vec::len);
         let doublings = u32::try_from(times.saturating_sub(1)).unwrap_or(u32::MAX);
         BASE_CORDON_TIME.saturating_mul(2_u32.saturating_pow(doublings)).min(MAX_CORDON_TIME)
     }

@@ -12,12 +12,12 @@ pub(crate) struct Scaling(BTreeMap<Region, Recommendation>);
 struct Recommendation {
     nodes: u32,
     /// A different count that is waiting out its stabilization window.
-    other: Option<PendingChange>,
+    pending: Option<PendingChange>,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct PendingChange {
-    order: Ordering,
+    direction: Ordering,
     since_ms: u64,
     /// The count closest to the current recommendation seen during the window.
     nodes: u32,
@@ -35,48 +35,51 @@ impl Scaling {
     pub(crate) fn record_load(
         &mut self,
         region: &Region,
-        busy: f64,
+        load: f64,
         target: f64,
         now_ms: u64,
     ) -> Option<u32> {
         let nodes =
-            (1..MAX_NODES).find(|nodes| f64::from(*nodes) * target >= busy).unwrap_or(MAX_NODES);
-        let Some(wanted) = self.0.get_mut(region) else {
-            self.0.insert(region.clone(), Recommendation { nodes, other: None });
+            (1..MAX_NODES).find(|nodes| f64::from(*nodes) * target >= load).unwrap_or(MAX_NODES);
+        let Some(recommendation) = self.0.get_mut(region) else {
+            self.0.insert(region.clone(), Recommendation { nodes, pending: None });
             return None;
         };
-        wanted.update(nodes, now_ms).then_some(wanted.nodes)
+        recommendation.update(nodes, now_ms).then_some(recommendation.nodes)
     }
 
     /// Returns the recommendation for each region, and drops regions that no longer exist.
     pub(crate) fn recommendations(
         &mut self,
-        is_there: impl Fn(&Region) -> bool,
+        exists: impl Fn(&Region) -> bool,
     ) -> Vec<(Region, u32)> {
-        self.0.retain(|region, _| is_there(region));
-        self.0.iter().map(|(region, wanted)| (region.clone(), wanted.nodes)).collect()
+        self.0.retain(|region, _| exists(region));
+        self.0
+            .iter()
+            .map(|(region, recommendation)| (region.clone(), recommendation.nodes))
+            .collect()
     }
 }
 
 impl Recommendation {
     fn update(&mut self, nodes: u32, now_ms: u64) -> bool {
-        let order = nodes.cmp(&self.nodes);
-        if order == Ordering::Equal {
-            self.other = None;
+        let direction = nodes.cmp(&self.nodes);
+        if direction == Ordering::Equal {
+            self.pending = None;
             return false;
         }
-        let before = self.other.filter(|other| other.order == order);
-        let mut other = before.unwrap_or(PendingChange { order, since_ms: now_ms, nodes });
-        let (nearest, hold) = match order {
-            Ordering::Greater => (other.nodes.min(nodes), SCALE_UP_WINDOW),
-            _ => (other.nodes.max(nodes), SCALE_DOWN_WINDOW),
+        let before = self.pending.filter(|pending| pending.direction == direction);
+        let mut pending = before.unwrap_or(PendingChange { direction, since_ms: now_ms, nodes });
+        let (nearest, window) = match direction {
+            Ordering::Greater => (pending.nodes.min(nodes), SCALE_UP_WINDOW),
+            _ => (pending.nodes.max(nodes), SCALE_DOWN_WINDOW),
         };
-        other.nodes = nearest;
-        if Duration::from_millis(now_ms.saturating_sub(other.since_ms)) < hold {
-            self.other = Some(other);
+        pending.nodes = nearest;
+        if Duration::from_millis(now_ms.saturating_sub(pending.since_ms)) < window {
+            self.pending = Some(pending);
             return false;
         }
-        (self.nodes, self.other) = (nearest, None);
+        (self.nodes, self.pending) = (nearest, None);
         true
     }
 }

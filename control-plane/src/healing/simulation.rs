@@ -19,22 +19,22 @@ const WEEK: u64 = 7 * 86_400;
 
 /// Requests that a node can serve per step, and the fraction of that while it is cold.
 const CAPACITY: f64 = 1_000.0;
-const COLD: f64 = 0.5;
+const COLD_CAPACITY_FACTOR: f64 = 0.5;
 
 /// Seconds that a node stays cold without and with warming.
-const WARM_AFTER: u64 = 300;
-const WARMED_AFTER: u64 = 40;
+const COLD_PERIOD_S: u64 = 300;
+const PRELOADED_COLD_PERIOD_S: u64 = 40;
 
 /// Maximum cordons per node and day. Backoff must keep it under this even when the clock jumps.
-const MOST_A_DAY: u32 = 30;
+const MAX_CORDONS_PER_DAY: u32 = 30;
 
 /// Start of the simulation, in Unix seconds.
-const BEGIN: u64 = 1_800_000_000;
+const START_TIME_S: u64 = 1_800_000_000;
 
 /// A `SplitMix64` generator, which gives the same numbers on every platform.
-struct Chance(u64);
+struct SplitMix64(u64);
 
-impl Chance {
+impl SplitMix64 {
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -43,30 +43,30 @@ impl Chance {
         z ^ (z >> 31)
     }
 
-    /// Returns a random number in `least..most`.
-    fn between(&mut self, least: f64, most: f64) -> f64 {
-        least + (most - least) * ((self.next() >> 11) as f64 / (1_u64 << 53) as f64)
+    /// Returns a random number in `min..max`.
+    fn between(&mut self, min: f64, max: f64) -> f64 {
+        min + (max - min) * ((self.next() >> 11) as f64 / (1_u64 << 53) as f64)
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Fault {
     /// The node fails this fraction of requests.
-    Errs(f64),
+    Errors(f64),
     /// The node fails this fraction of requests in every other step.
-    Flaps(f64),
+    Flapping(f64),
     Crashed,
     /// The node fails requests but reports no errors.
-    Hides(f64),
+    HiddenErrors(f64),
     /// The node reports errors that do not occur.
-    Pretends(f64),
+    FalseErrors(f64),
     /// The node reports impossible numbers.
-    Babbles,
+    InvalidMetrics,
 }
 
 struct Node {
     id: NodeId,
-    name: Region,
+    region_name: Region,
     region: usize,
     /// Consecutive faults, each with its start and end in seconds.
     faults: Vec<(u64, u64, Fault)>,
@@ -75,17 +75,17 @@ struct Node {
 struct World {
     nodes: Vec<Node>,
     /// Regional outages: region, start and end.
-    lost: Vec<(usize, u64, u64)>,
+    outages: Vec<(usize, u64, u64)>,
     /// Clock jumps by start time. The clock's offset is the value minus two hours, in seconds.
-    clock: BTreeMap<u64, u64>,
+    clock_jumps: BTreeMap<u64, u64>,
 }
 
 /// State of a node since its last start.
 #[derive(Debug, Clone, Copy, Default)]
-struct Start {
+struct NodeRun {
     is_up: bool,
     incarnation: u64,
-    began: u64,
+    started_at: u64,
     warm_from: u64,
 }
 
@@ -94,61 +94,62 @@ fn seconds(time: f64) -> u64 {
 }
 
 impl World {
-    fn new(chance: &mut Chance, only_lies: bool) -> Self {
-        let mut world = Self { nodes: Vec::new(), lost: Vec::new(), clock: BTreeMap::new() };
+    fn new(rng: &mut SplitMix64, only_false_metrics: bool) -> Self {
+        let mut world =
+            Self { nodes: Vec::new(), outages: Vec::new(), clock_jumps: BTreeMap::new() };
         for region in 0..3 {
-            for n in 0..3 + chance.next() % 3 {
+            for n in 0..3 + rng.next() % 3 {
                 let (mut faults, mut at) = (Vec::new(), 0);
                 loop {
-                    at += seconds(chance.between(600.0, 86_400.0));
+                    at += seconds(rng.between(600.0, 86_400.0));
                     let (end, share) =
-                        (at + seconds(chance.between(60.0, 3_600.0)), chance.between(0.25, 1.0));
+                        (at + seconds(rng.between(60.0, 3_600.0)), rng.between(0.25, 1.0));
                     if at >= WEEK {
                         break;
                     }
-                    let fault = match chance.next() % 8 {
-                        0..=2 if !only_lies => Fault::Errs(share),
-                        3 if !only_lies => Fault::Flaps(share),
-                        4 if !only_lies => Fault::Hides(share / 3.0),
+                    let fault = match rng.next() % 8 {
+                        0..=2 if !only_false_metrics => Fault::Errors(share),
+                        3 if !only_false_metrics => Fault::Flapping(share),
+                        4 if !only_false_metrics => Fault::HiddenErrors(share / 3.0),
                         5 => Fault::Crashed,
-                        6 => Fault::Babbles,
-                        _ => Fault::Pretends(share),
+                        6 => Fault::InvalidMetrics,
+                        _ => Fault::FalseErrors(share),
                     };
                     faults.push((at, end, fault));
                     at = end;
                 }
                 let [id, name] = [format!("{region}-{n}"), region.to_string()];
                 let (id, name) = (id.parse().unwrap(), name.parse().unwrap());
-                world.nodes.push(Node { id, name, region, faults });
+                world.nodes.push(Node { id, region_name: name, region, faults });
             }
-            let at = seconds(chance.between(0.0, WEEK as f64));
-            world.lost.push((region, at, at + 1_800));
+            let at = seconds(rng.between(0.0, WEEK as f64));
+            world.outages.push((region, at, at + 1_800));
         }
         for _ in 0..7 {
-            let at = seconds(chance.between(0.0, WEEK as f64));
-            world.clock.insert(at, seconds(chance.between(0.0, 14_400.0)));
+            let at = seconds(rng.between(0.0, WEEK as f64));
+            world.clock_jumps.insert(at, seconds(rng.between(0.0, 14_400.0)));
         }
         world
     }
 
     /// Returns the control plane's skewed clock, in Unix milliseconds.
     fn clock_ms(&self, now: u64) -> u64 {
-        let ahead = self.clock.range(..=now).next_back().map_or(7_200, |(_, ahead)| *ahead);
-        (BEGIN + now + ahead - 7_200) * 1_000
+        let ahead = self.clock_jumps.range(..=now).next_back().map_or(7_200, |(_, ahead)| *ahead);
+        (START_TIME_S + now + ahead - 7_200) * 1_000
     }
 
     /// Runs the simulation and returns the fraction of requests served successfully.
-    fn availability(&self, heals: bool, mut noise: Chance) -> f64 {
+    fn availability(&self, healing_enabled: bool, mut noise: SplitMix64) -> f64 {
         let (mut outliers, mut warming) = (Outliers::default(), Warming::default());
         // Nodes cordoned for errors, and nodes cordoned for a cold cache.
-        let (mut out, mut cold) = (BTreeMap::new(), BTreeMap::new());
+        let (mut error_cordons, mut cold_cordons) = (BTreeMap::new(), BTreeMap::new());
         let mut cordoned: BTreeMap<(usize, u64), u32> = BTreeMap::new();
-        let mut starts = vec![Start { is_up: true, ..Start::default() }; self.nodes.len()];
+        let mut starts = vec![NodeRun { is_up: true, ..NodeRun::default() }; self.nodes.len()];
         let mut next = vec![0; self.nodes.len()];
-        let (mut good, mut all) = (0.0, 0.0);
+        let (mut succeeded, mut total) = (0.0, 0.0);
         for now in (0..WEEK).step_by(usize::try_from(STEP).unwrap()) {
-            let places = self.nodes.iter().zip(&mut next);
-            let faults: Vec<Option<Fault>> = places
+            let cursors = self.nodes.iter().zip(&mut next);
+            let faults: Vec<Option<Fault>> = cursors
                 .map(|(node, next)| {
                     while node.faults.get(*next).is_some_and(|(_, end, _)| *end <= now) {
                         *next += 1;
@@ -158,7 +159,7 @@ impl World {
                 })
                 .collect();
             let is_lost = |region: usize| {
-                self.lost
+                self.outages
                     .iter()
                     .any(|(it, from, until)| *it == region && (*from..*until).contains(&now))
             };
@@ -166,16 +167,17 @@ impl World {
                 |n: usize| !is_lost(self.nodes[n].region) && faults[n] != Some(Fault::Crashed);
             for (n, start) in starts.iter_mut().enumerate() {
                 if is_up(n) && !start.is_up {
-                    (start.began, start.warm_from) = (now, now + WARM_AFTER);
+                    (start.started_at, start.warm_from) = (now, now + COLD_PERIOD_S);
                     start.incarnation += 1;
                 }
                 start.is_up = is_up(n);
             }
-            let is_out = |n: usize| out.contains_key(&n) || cold.contains_key(&n);
+            let is_cordoned =
+                |n: usize| error_cordons.contains_key(&n) || cold_cordons.contains_key(&n);
             let ready: Vec<usize> =
-                (0..self.nodes.len()).filter(|n| is_up(*n) && !is_out(*n)).collect();
+                (0..self.nodes.len()).filter(|n| is_up(*n) && !is_cordoned(*n)).collect();
             let hour = now as f64 / 86_400.0 * std::f64::consts::TAU;
-            let wanted = [0, 1, 2].map(|region| {
+            let demand = [0, 1, 2].map(|region| {
                 let size = self.nodes.iter().filter(|node| node.region == region).count() as f64;
                 size * CAPACITY * (0.35 + 0.3 * hour.sin() + noise.between(-0.04, 0.04))
             });
@@ -185,119 +187,129 @@ impl World {
             // Traffic of a region without serving nodes fails over to the other regions.
             let regions = [0, 1, 2].map(|region| serving(region) > 0.0);
             let served = regions.iter().filter(|serves| **serves).count() as f64;
-            let homeless: f64 =
-                (0..3).filter(|region| !regions[*region]).map(|region| wanted[region]).sum();
-            all += wanted.iter().sum::<f64>();
-            let seen: Vec<NodeObservation> = (0..self.nodes.len())
+            let failover_load: f64 =
+                (0..3).filter(|region| !regions[*region]).map(|region| demand[region]).sum();
+            total += demand.iter().sum::<f64>();
+            let observed: Vec<NodeObservation> = (0..self.nodes.len())
                 .map(|n| {
                     let node = &self.nodes[n];
-                    let mut seen = NodeObservation {
+                    let mut observed = NodeObservation {
                         node: node.id.clone(),
-                        region: node.name.clone(),
+                        region: node.region_name.clone(),
                         is_up: is_up(n),
-                        is_out: is_out(n),
-                        erring_since_ms: out.get(&n).copied(),
-                        heeds: true,
+                        is_cordoned: is_cordoned(n),
+                        error_cordon_since_ms: error_cordons.get(&n).copied(),
+                        supports_cordon: true,
                         requests: 0,
                         errors: 0,
                         cpu: 0.0,
                     };
                     if !ready.contains(&n) {
-                        return seen;
+                        return observed;
                     }
-                    let asked = (wanted[node.region] + homeless / served) / serving(node.region);
-                    let errs = match faults[n] {
-                        Some(Fault::Errs(share) | Fault::Hides(share)) => share,
-                        Some(Fault::Flaps(share)) if (now / STEP).is_multiple_of(2) => share,
+                    let requests =
+                        (demand[node.region] + failover_load / served) / serving(node.region);
+                    let error_rate = match faults[n] {
+                        Some(Fault::Errors(share) | Fault::HiddenErrors(share)) => share,
+                        Some(Fault::Flapping(share)) if (now / STEP).is_multiple_of(2) => share,
                         _ => 0.002,
                     };
                     let is_cold = now < starts[n].warm_from;
-                    let capacity = if is_cold { CAPACITY * COLD } else { CAPACITY };
-                    let answered = asked.min(capacity) * (1.0 - errs);
-                    good += answered;
-                    let told = match faults[n] {
-                        Some(Fault::Hides(_)) => 0.0,
-                        Some(Fault::Pretends(share)) => asked * share,
-                        _ => asked - answered,
+                    let capacity = if is_cold { CAPACITY * COLD_CAPACITY_FACTOR } else { CAPACITY };
+                    let successes = requests.min(capacity) * (1.0 - error_rate);
+                    succeeded += successes;
+                    let reported_errors = match faults[n] {
+                        Some(Fault::HiddenErrors(_)) => 0.0,
+                        Some(Fault::FalseErrors(share)) => requests * share,
+                        _ => requests - successes,
                     };
-                    (seen.requests, seen.errors) = (seconds(asked), seconds(told));
-                    seen.cpu = (asked / capacity).min(1.0);
-                    if faults[n] == Some(Fault::Babbles) {
-                        (seen.requests, seen.errors) = (noise.next() % 100, noise.next());
+                    (observed.requests, observed.errors) =
+                        (seconds(requests), seconds(reported_errors));
+                    observed.cpu = (requests / capacity).min(1.0);
+                    if faults[n] == Some(Fault::InvalidMetrics) {
+                        (observed.requests, observed.errors) = (noise.next() % 100, noise.next());
                     }
-                    seen
+                    observed
                 })
                 .collect();
             let clock_ms = self.clock_ms(now);
-            let place = |id: &NodeId| self.nodes.iter().position(|node| node.id == *id).unwrap();
-            let actions = if heals { outliers.evaluate(&seen, clock_ms) } else { Vec::new() };
+            let index_of = |id: &NodeId| self.nodes.iter().position(|node| node.id == *id).unwrap();
+            let actions =
+                if healing_enabled { outliers.evaluate(&observed, clock_ms) } else { Vec::new() };
             for action in actions {
                 match action {
                     Action::Cordon { node, .. } => {
-                        out.insert(place(&node), clock_ms);
-                        *cordoned.entry((place(&node), now / 86_400)).or_default() += 1;
+                        error_cordons.insert(index_of(&node), clock_ms);
+                        *cordoned.entry((index_of(&node), now / 86_400)).or_default() += 1;
                     }
-                    Action::Return { node, .. } => {
-                        out.remove(&place(&node));
+                    Action::Uncordon { node, .. } => {
+                        error_cordons.remove(&index_of(&node));
                     }
                 }
             }
             let started = (0..self.nodes.len()).map(|n| WarmupObservation {
                 node: self.nodes[n].id.clone(),
-                region: self.nodes[n].name.clone(),
+                region: self.nodes[n].region_name.clone(),
                 incarnation: starts[n].incarnation,
                 // All nodes have a long uptime when the week begins.
                 uptime_s: Some(if starts[n].incarnation == 0 {
                     WEEK
                 } else {
-                    now - starts[n].began
+                    now - starts[n].started_at
                 }),
-                serves: starts[n].is_up && !out.contains_key(&n) && !cold.contains_key(&n),
-                heeds: true,
-                cold_since_ms: cold.get(&n).copied(),
+                is_serving: starts[n].is_up
+                    && !error_cordons.contains_key(&n)
+                    && !cold_cordons.contains_key(&n),
+                supports_cordon: true,
+                cold_since_ms: cold_cordons.get(&n).copied(),
                 is_warm: now >= starts[n].warm_from,
             });
             let started: Vec<WarmupObservation> = started.collect();
-            let actions = if heals { warming.evaluate(&started, clock_ms) } else { Vec::new() };
+            let actions =
+                if healing_enabled { warming.evaluate(&started, clock_ms) } else { Vec::new() };
             for action in actions {
                 match action {
                     warming::Action::Warm { node, cordon, .. } => {
-                        let n = place(&node);
-                        starts[n].warm_from = starts[n].warm_from.min(now + WARMED_AFTER);
+                        let n = index_of(&node);
+                        starts[n].warm_from =
+                            starts[n].warm_from.min(now + PRELOADED_COLD_PERIOD_S);
                         if cordon {
-                            cold.insert(n, clock_ms);
+                            cold_cordons.insert(n, clock_ms);
                         }
                     }
-                    warming::Action::Return(node) => {
-                        cold.remove(&place(&node));
+                    warming::Action::Uncordon(node) => {
+                        cold_cordons.remove(&index_of(&node));
                     }
                 }
             }
             for region in 0..3 {
-                let of = |n: &usize| self.nodes[*n].region == region;
-                let size = (0..self.nodes.len()).filter(of).count();
-                let without = (0..self.nodes.len()).filter(of);
-                let without = without.filter(|n| out.contains_key(n) || cold.contains_key(n));
+                let in_region = |n: &usize| self.nodes[*n].region == region;
+                let size = (0..self.nodes.len()).filter(in_region).count();
+                let without = (0..self.nodes.len()).filter(in_region);
+                let without = without
+                    .filter(|n| error_cordons.contains_key(n) || cold_cordons.contains_key(n));
                 assert!(without.count() * 3 <= size, "more than a third is out");
             }
         }
-        assert!(cordoned.values().all(|count| *count <= MOST_A_DAY), "{cordoned:?}");
-        good / all
+        assert!(cordoned.values().all(|count| *count <= MAX_CORDONS_PER_DAY), "{cordoned:?}");
+        succeeded / total
     }
 }
 
 #[test]
 fn in_a_week_of_faults_viewers_are_never_served_worse_with_healing() {
     for seed in 1..=2 {
-        let world = World::new(&mut Chance(seed), false);
-        let [without, with] = [false, true].map(|heals| world.availability(heals, Chance(seed)));
+        let world = World::new(&mut SplitMix64(seed), false);
+        let [without, with] = [false, true]
+            .map(|healing_enabled| world.availability(healing_enabled, SplitMix64(seed)));
         assert!(with > without, "seed {seed}: {with} with healing, {without} without");
     }
 }
 
 #[test]
-fn figures_that_lie_cost_viewers_next_to_nothing() {
-    let world = World::new(&mut Chance(7), true);
-    let [without, with] = [false, true].map(|heals| world.availability(heals, Chance(7)));
+fn false_metrics_barely_reduce_availability() {
+    let world = World::new(&mut SplitMix64(7), true);
+    let [without, with] =
+        [false, true].map(|healing_enabled| world.availability(healing_enabled, SplitMix64(7)));
     assert!(with > without - 0.000_1, "{with} with healing, {without} without");
 }

@@ -14,9 +14,9 @@ use crate::{
 /// Another node in the same region.
 #[derive(Debug, Clone, Copy)]
 struct Neighbour {
-    serves: bool,
+    is_serving: bool,
     /// Whether the node is known to be past its startup period.
-    is_old: bool,
+    is_established: bool,
 }
 
 /// Duration of the startup cordon in milliseconds. By then the warm-up check has run, or no control plane is running
@@ -29,25 +29,31 @@ pub(crate) fn startup_cordon(
     cordons: &Cordons,
     nodes: &Nodes,
     live: &LiveTrafficStats,
-    who: &NodeRegistration,
+    registration: &NodeRegistration,
 ) -> Option<edge::Cordon> {
-    let mut known = nodes.tracker.lock().nodes(Instant::now());
-    let is_known = |incarnation| incarnation == who.incarnation;
-    if known.iter().any(|node| node.who.node == who.node && is_known(node.who.incarnation)) {
+    let mut statuses = nodes.tracker.lock().nodes(Instant::now());
+    let is_same_incarnation = |incarnation| incarnation == registration.incarnation;
+    if statuses
+        .iter()
+        .any(|node| node.who.node == registration.node && is_same_incarnation(node.who.incarnation))
+    {
         return None;
     }
-    known.retain(|node| node.who.region == who.region && node.who.node != who.node);
-    known.retain(|node| node.state != State::Lost);
-    let told = live.snapshot().nodes;
+    statuses.retain(|node| {
+        node.who.region == registration.region && node.who.node != registration.node
+    });
+    statuses.retain(|node| node.state != State::Lost);
+    let reports = live.snapshot().nodes;
     let uptime_s = |name: &str| {
-        let node = told.iter().find(|node| node.node == name)?;
+        let node = reports.iter().find(|node| node.node == name)?;
         node.load.map(|load| load.uptime_s)
     };
-    let neighbours = known.iter().map(|node| Neighbour {
-        serves: node.state == State::Live
+    let neighbours = statuses.iter().map(|node| Neighbour {
+        is_serving: node.state == State::Live
             && node.has_session
             && !cordons.is_cordoned(&node.who.node),
-        is_old: uptime_s(node.who.node.as_str()).is_some_and(|uptime| uptime >= STARTUP_PERIOD_S),
+        is_established: uptime_s(node.who.node.as_str())
+            .is_some_and(|uptime| uptime >= STARTUP_PERIOD_S),
     });
     let reason = "the edge just started and is waiting for its warm-up check".to_owned();
     can_spare_node(&neighbours.collect::<Vec<_>>()).then_some(edge::Cordon {
@@ -59,9 +65,9 @@ pub(crate) fn startup_cordon(
 
 /// Returns whether the region can spare the node. Warming applies the same limits.
 fn can_spare_node(neighbours: &[Neighbour]) -> bool {
-    let out = neighbours.iter().filter(|other| !other.serves).count();
-    let others_serve = neighbours.iter().any(|other| other.serves && other.is_old);
-    others_serve && out < (neighbours.len() + 1) / 3
+    let unavailable = neighbours.iter().filter(|other| !other.is_serving).count();
+    let others_serve = neighbours.iter().any(|other| other.is_serving && other.is_established);
+    others_serve && unavailable < (neighbours.len() + 1) / 3
 }
 
 #[cfg(test)]
@@ -70,9 +76,9 @@ mod tests {
 
     #[test]
     fn it_waits_only_where_others_serve_for_long_and_few_are_out() {
-        let old = Neighbour { serves: true, is_old: true };
+        let old = Neighbour { is_serving: true, is_established: true };
         let (young, gone) =
-            (Neighbour { is_old: false, ..old }, Neighbour { serves: false, ..old });
+            (Neighbour { is_established: false, ..old }, Neighbour { is_serving: false, ..old });
         assert!(can_spare_node(&[old, old]) && can_spare_node(&[old, young]));
         assert!(!can_spare_node(&[]) && !can_spare_node(&[old]), "the region is small");
         assert!(!can_spare_node(&[young; 8]), "all of it has just started");

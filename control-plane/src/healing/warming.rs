@@ -14,9 +14,9 @@ pub(crate) struct WarmupObservation {
     /// Uptime in seconds; `None` if not reported.
     pub(crate) uptime_s: Option<u64>,
     /// Whether the node is connected and receives traffic.
-    pub(crate) serves: bool,
+    pub(crate) is_serving: bool,
     /// Whether the node supports cordons.
-    pub(crate) heeds: bool,
+    pub(crate) supports_cordon: bool,
     /// When the node was cordoned for a cold cache, in Unix milliseconds.
     pub(crate) cold_since_ms: Option<u64>,
     /// Whether the node's preload has finished.
@@ -30,7 +30,7 @@ pub(crate) enum Action {
     /// it.
     Warm { node: NodeId, region: Region, cordon: bool },
     /// Send traffic to the node.
-    Return(NodeId),
+    Uncordon(NodeId),
 }
 
 /// Warm-up state: the incarnation of each node that was last warmed.
@@ -49,39 +49,45 @@ impl Warming {
         let mut actions = Vec::new();
         let mut cordoned: HashMap<&Region, usize> = HashMap::new();
         for node in nodes {
-            let of_region = || nodes.iter().filter(|other| other.region == node.region);
+            let region_nodes = || nodes.iter().filter(|other| other.region == node.region);
             let others_serve =
-                of_region().any(|other| other.node != node.node && other.is_established());
+                region_nodes().any(|other| other.node != node.node && other.is_established());
             // Never cordon in a small region: a rolling update stops the next node as soon as this one is ready.
-            let most = of_region().count() / 3;
-            let out = of_region().filter(|other| !other.serves).count();
+            let max_unavailable = region_nodes().count() / 3;
+            let unavailable = region_nodes().filter(|other| !other.is_serving).count();
             if let Some(since) = node.cold_since_ms {
                 let waited = now_ms.saturating_sub(since);
-                if node.is_warm || waited >= WARMUP_TIMEOUT_MS || !others_serve || out > most {
-                    actions.push(Action::Return(node.node.clone()));
+                if node.is_warm
+                    || waited >= WARMUP_TIMEOUT_MS
+                    || !others_serve
+                    || unavailable > max_unavailable
+                {
+                    actions.push(Action::Uncordon(node.node.clone()));
                 }
                 continue;
             }
-            let is_young = node.uptime_s.is_some_and(|uptime| uptime < STARTUP_PERIOD_S);
-            let is_known = self.0.get(&node.node) == Some(&node.incarnation);
-            if !(node.serves && is_young) || is_known {
+            let is_starting = node.uptime_s.is_some_and(|uptime| uptime < STARTUP_PERIOD_S);
+            let already_warmed = self.0.get(&node.node) == Some(&node.incarnation);
+            if !(node.is_serving && is_starting) || already_warmed {
                 continue;
             }
             self.0.insert(node.node.clone(), node.incarnation);
-            let now = cordoned.entry(&node.region).or_default();
-            let cordon = node.heeds && others_serve && out + *now < most;
-            *now += usize::from(cordon);
+            let newly_cordoned = cordoned.entry(&node.region).or_default();
+            let cordon = node.supports_cordon
+                && others_serve
+                && unavailable + *newly_cordoned < max_unavailable;
+            *newly_cordoned += usize::from(cordon);
             let (node, region) = (node.node.clone(), node.region.clone());
             actions.push(Action::Warm { node, region, cordon });
         }
-        self.0.retain(|known, _| nodes.iter().any(|node| node.node == *known));
+        self.0.retain(|id, _| nodes.iter().any(|node| node.node == *id));
         actions
     }
 }
 
 impl WarmupObservation {
     fn is_established(&self) -> bool {
-        self.serves && self.uptime_s.is_none_or(|uptime| uptime >= STARTUP_PERIOD_S)
+        self.is_serving && self.uptime_s.is_none_or(|uptime| uptime >= STARTUP_PERIOD_S)
     }
 }
 
@@ -96,8 +102,8 @@ mod tests {
             region: "eu".parse().unwrap(),
             incarnation: 7,
             uptime_s: Some(*uptime_s),
-            serves: true,
-            heeds: true,
+            is_serving: true,
+            supports_cordon: true,
             cold_since_ms: None,
             is_warm: false,
         };
@@ -109,7 +115,7 @@ mod tests {
         let actions = Warming::default().evaluate(nodes, 0).into_iter();
         let warmed = actions.filter_map(|action| match action {
             Action::Warm { node, cordon, .. } => Some((node.to_string(), cordon)),
-            Action::Return(_) => None,
+            Action::Uncordon(_) => None,
         });
         warmed.collect()
     }
@@ -122,13 +128,13 @@ mod tests {
         let mut warming = Warming::default();
         assert_eq!(warming.evaluate(&nodes, 0).len(), 1);
         assert!(warming.evaluate(&nodes, 1_000).is_empty(), "once for each start");
-        (nodes[2].serves, nodes[2].cold_since_ms) = (false, Some(1_000));
+        (nodes[2].is_serving, nodes[2].cold_since_ms) = (false, Some(1_000));
         assert!(warming.evaluate(&nodes, 30_000).is_empty());
-        let back = [Action::Return("eu-2".parse().unwrap())];
+        let back = [Action::Uncordon("eu-2".parse().unwrap())];
         assert_eq!(warming.evaluate(&nodes, 61_000), back, "it waited long enough");
-        nodes[1].serves = false;
+        nodes[1].is_serving = false;
         assert_eq!(warming.evaluate(&nodes, 5_000), back, "another one is gone");
-        (nodes[1].serves, nodes[2].is_warm) = (true, true);
+        (nodes[1].is_serving, nodes[2].is_warm) = (true, true);
         assert_eq!(warming.evaluate(&nodes, 5_000), back);
     }
 
@@ -141,7 +147,8 @@ mod tests {
         let most = warmed(&region(&[5_000, 3, 4, 5, 6, 7]));
         assert_eq!(most.iter().filter(|(_, cordon)| *cordon).count(), 2, "a third of the region");
         let mut alone = region(&[5_000, 3]);
-        (alone[1].serves, alone[1].cold_since_ms, alone[0].serves) = (false, Some(0), false);
+        (alone[1].is_serving, alone[1].cold_since_ms, alone[0].is_serving) =
+            (false, Some(0), false);
         assert_eq!(Warming::default().evaluate(&alone, 1_000).len(), 1, "the other one is gone");
     }
 }

@@ -32,20 +32,20 @@ impl Importer {
     ///
     /// # Errors
     /// [`Refusal::NotEncrypted`]; [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
-    pub(crate) async fn look_up(
+    pub(crate) async fn resolve_content(
         &self,
         vault: &Vault,
         content: ContentId,
     ) -> Result<Linkable, Refusal> {
         check_not_encrypted(vault)?;
         let (presence, (end_epoch, quilt_bytes)) =
-            tokio::join!(self.0.sources.probe(&content), self.0.renewal_facts(vault, content));
+            tokio::join!(self.0.sources.probe(&content), self.0.renewal_info(vault, content));
         let bytes = match presence {
-            Presence::There { bytes } => bytes,
+            Presence::Present { bytes } => bytes,
             Presence::Absent => return Err(Refusal::NoContent { id: content }),
             Presence::Unknown => return Err(Refusal::NoSource { id: content }),
         };
-        let next_epoch = self.0.committees.epoch().map_or(0, |present| present.saturating_add(1));
+        let next_epoch = self.0.committees.epoch().map_or(0, |current| current.saturating_add(1));
         let is_due = vault.settings.renews && end_epoch <= next_epoch;
         let renewal_cost_frost =
             if is_due { self.0.renewal_cost(vault, quilt_bytes.unwrap_or(bytes)) } else { 0 };
@@ -59,13 +59,13 @@ impl Importer {
     /// The same refusals as an upload.
     pub(crate) async fn link(
         &self,
-        head: &UploadSpec,
+        spec: &UploadSpec,
         Linkable { content, bytes, end_epoch, .. }: Linkable,
     ) -> Result<FileId, Refusal> {
-        let known = self.0.store.file_with_version_of(&head.vault.id, &head.name, &content);
+        let known = self.0.store.file_with_version_of(&spec.vault.id, &spec.name, &content);
         match self.0.store.in_time(known).await? {
             Some(file) => Ok(file),
-            None => Ok(self.0.link(head, LinkedContent { content, end_epoch }, bytes).await?.id),
+            None => Ok(self.0.link(spec, LinkedContent { content, end_epoch }, bytes).await?.id),
         }
     }
 }
@@ -74,7 +74,7 @@ impl Shared {
     /// Returns the guaranteed end epoch of content, or 0, and the size of its quilt if it is in one.
     ///
     /// Only a vault that renews needs them. In another vault a recorded end would expire the file even if the blob's owner extends it.
-    async fn renewal_facts(&self, vault: &Vault, content: ContentId) -> (u32, Option<u64>) {
+    async fn renewal_info(&self, vault: &Vault, content: ContentId) -> (u32, Option<u64>) {
         if !vault.settings.renews {
             return (0, None);
         }
@@ -87,12 +87,12 @@ impl Shared {
                 return None;
             }
             match self.sources.probe(&ContentId::Blob(blob)).await {
-                Presence::There { bytes } => Some(bytes),
+                Presence::Present { bytes } => Some(bytes),
                 Presence::Absent | Presence::Unknown => None,
             }
         };
         let (status, quilt_bytes) = tokio::join!(self.committees.blob_status(&blob), quilt_bytes);
-        let end_epoch = status.and_then(|status| self.committees.guaranteed_end(status));
+        let end_epoch = status.and_then(|status| self.committees.guaranteed_end_epoch(status));
         (end_epoch.unwrap_or(0), quilt_bytes)
     }
 
@@ -107,29 +107,29 @@ impl Shared {
     /// Adds a linked version of `bytes` bytes.
     pub(super) async fn link(
         &self,
-        head: &UploadSpec,
+        spec: &UploadSpec,
         link: LinkedContent,
         bytes: u64,
     ) -> Result<File, Refusal> {
-        check_not_encrypted(&head.vault)?;
-        let new = NewVersion {
-            vault: head.vault.id.clone(),
-            name: head.name.clone(),
-            tags: head.tags.clone(),
-            metadata: head.metadata.clone(),
-            media_type: stored_type(&head.media_type, head.name.as_str()),
+        check_not_encrypted(&spec.vault)?;
+        let version = NewVersion {
+            vault: spec.vault.id.clone(),
+            name: spec.name.clone(),
+            tags: spec.tags.clone(),
+            metadata: spec.metadata.clone(),
+            media_type: stored_type(&spec.media_type, spec.name.as_str()),
             blob: ReceivedBlob {
                 id: link.id(),
                 length: bytes,
                 digest: [0; 32],
                 cid: None,
                 spool: String::new(),
-                epochs: head.epochs,
+                epochs: spec.epochs,
             },
-            by: head.by.clone(),
+            author: spec.author.clone(),
         };
-        let adding = self.store.add_link(&new, &link, head.fence);
-        Ok(self.store.in_time(adding).await??.file)
+        let insert = self.store.add_link(&version, &link, spec.fence);
+        Ok(self.store.in_time(insert).await??.file)
     }
 }
 

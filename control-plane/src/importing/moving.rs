@@ -38,18 +38,20 @@ impl ImportWorker {
             if files.is_empty() {
                 return Ok(());
             }
-            let moving =
+            let transfers =
                 files.iter().map(|file| Box::pin(self.transfer_file(account, import, file)));
-            let all = join_all(moving).await;
-            let (mut moved, mut halted) = (Vec::new(), Ok(()));
-            for (file, came) in files.iter().zip(all) {
-                match came {
-                    Ok(came) => moved.push((file.remote.clone(), came)),
+            let results = join_all(transfers).await;
+            let (mut outcomes, mut halted) = (Vec::new(), Ok(()));
+            for (file, outcome) in files.iter().zip(results) {
+                match outcome {
+                    Ok(outcome) => outcomes.push((file.remote_id.clone(), outcome)),
                     Err(halt) => halted = Err(halt),
                 }
             }
-            self.retry_forever(|| self.store().record_import_outcomes(self.fence, import, &moved))
-                .await;
+            self.retry_forever(|| {
+                self.store().record_import_outcomes(self.fence, import, &outcomes)
+            })
+            .await;
             halted?;
             // Check for a stop request after each batch.
             self.record_state(import, MOVING, "").await?;
@@ -67,7 +69,7 @@ impl ImportWorker {
                 format!("the vault {:?} was renamed or deleted during the import", file.vault);
             return Ok(FileImportResult::Failed(problem));
         };
-        let head = UploadSpec {
+        let spec = UploadSpec {
             vault,
             name: file.name.clone(),
             tags: Vec::new(),
@@ -76,22 +78,22 @@ impl ImportWorker {
             max_file: 0,
             media_type: file.media_type.clone(),
             size: None,
-            by: import.by.clone(),
+            author: import.author.clone(),
             fence: Some(self.fence),
         };
         let Some(content) = file.content else {
-            return self.copy(account, import, file, head).await;
+            return self.copy(account, import, file, spec).await;
         };
         let bytes = match self.shared.sources.probe(&content).await {
-            Presence::There { bytes } => bytes,
+            Presence::Present { bytes } => bytes,
             // Trust the size that the account reported.
             Presence::Unknown => file.bytes,
             // Tusky may still have content that has expired on Walrus.
-            Presence::Absent => return self.copy(account, import, file, head).await,
+            Presence::Absent => return self.copy(account, import, file, spec).await,
         };
-        let end_epoch = self.shared.ends.end_epoch(file.end_epoch, file.expires_at_ms).await;
+        let end_epoch = self.shared.end_epochs.end_epoch(file.end_epoch, file.expires_at_ms).await;
         loop {
-            match self.shared.link(&head, LinkedContent { content, end_epoch }, bytes).await {
+            match self.shared.link(&spec, LinkedContent { content, end_epoch }, bytes).await {
                 Ok(file) => return Ok(FileImportResult::Linked(file.id)),
                 Err(Refusal::StoreFailed) => sleep(RETRY_DELAY).await,
                 Err(refusal) => return Ok(FileImportResult::Failed(refusal.message())),
@@ -105,30 +107,30 @@ impl ImportWorker {
         account: &Tusky,
         import: &Import,
         file: &ImportFile,
-        mut head: UploadSpec,
+        mut spec: UploadSpec,
     ) -> Result<FileImportResult, Halt> {
-        let Ok(id) = file.remote.parse::<RemoteId>() else {
+        let Ok(id) = file.remote_id.parse::<RemoteId>() else {
             return Ok(FileImportResult::Failed(
                 "the file's Tusky ID is not valid in a URL path".to_owned(),
             ));
         };
-        let mut tries = MAX_ATTEMPTS;
+        let mut attempts_left = MAX_ATTEMPTS;
         loop {
             let content = match self.with_backoff(import, MOVING, || account.content(&id)).await? {
                 Ok(content) => content,
                 Err(error) => return Ok(FileImportResult::Failed(error_chain(&error))),
             };
-            head.size = content.length;
-            let taken = self.shared.intake.ingest(&head, pin!(chunk_stream(content))).await;
-            match taken {
+            spec.size = content.length;
+            let result = self.shared.intake.ingest(&spec, pin!(chunk_stream(content))).await;
+            match result {
                 Ok(file) => return Ok(FileImportResult::Copied(file.id)),
                 // Space is freed as publishers store files.
                 Err(refusal @ Refusal::SpoolFull) => {
                     self.record_state(import, MOVING, &refusal.message()).await?;
                     sleep(SPOOL_FULL_DELAY).await;
                 }
-                Err(refusal) if tries > 1 && is_retryable(&refusal) => {
-                    tries -= 1;
+                Err(refusal) if attempts_left > 1 && is_retryable(&refusal) => {
+                    attempts_left -= 1;
                     sleep(RETRY_DELAY).await;
                 }
                 Err(refusal) => return Ok(FileImportResult::Failed(refusal.message())),
@@ -145,7 +147,7 @@ fn is_retryable(refusal: &Refusal) -> bool {
 /// Streams the bytes of a download.
 fn chunk_stream(content: Content) -> impl Stream<Item = Result<Bytes, Refusal>> {
     stream::unfold(content, |mut content| async move {
-        let piece = content.chunk().await.map_err(|_| Refusal::UploadBroken).transpose()?;
-        Some((piece, content))
+        let chunk = content.chunk().await.map_err(|_| Refusal::UploadBroken).transpose()?;
+        Some((chunk, content))
     })
 }

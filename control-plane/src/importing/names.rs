@@ -31,12 +31,12 @@ impl Folders {
 
     /// Returns the names of `folder` and its ancestors, outermost first.
     fn ancestors(&self, folder: Option<&RemoteId>) -> Vec<&str> {
-        let (mut names, mut at) = (Vec::new(), folder);
-        while let Some((parent, name)) = at.and_then(|id| self.0.get(id))
+        let (mut names, mut current) = (Vec::new(), folder);
+        while let Some((parent, name)) = current.and_then(|id| self.0.get(id))
             && names.len() < MAX_DEPTH
         {
             names.push(name.as_str());
-            at = parent.as_ref();
+            current = parent.as_ref();
         }
         names.reverse();
         names
@@ -49,18 +49,18 @@ pub(super) fn vaults(vaults: &[RemoteVault], prefix: &str) -> Vec<String> {
     for vault in vaults {
         *counts.entry(sanitized_name(vault)).or_default() += 1;
     }
-    let named = |vault: &RemoteVault| {
+    let local_name = |vault: &RemoteVault| {
         let (name, id) = (sanitized_name(vault), vault.id.as_str());
-        let short: String = id.chars().take(ID_SUFFIX_LEN).collect();
+        let id_prefix: String = id.chars().take(ID_SUFFIX_LEN).collect();
         let name = match counts[&name] {
             _ if name.is_empty() => id.to_owned(),
             1 => name,
-            _ => format!("{name} {short}"),
+            _ => format!("{name} {id_prefix}"),
         };
         let name = format!("{prefix}{name}");
         if is_valid_vault_name(&name) { name } else { format!("{prefix}{id}") }
     };
-    vaults.iter().map(named).collect()
+    vaults.iter().map(local_name).collect()
 }
 
 /// Returns the vault's name with slashes and whitespace normalized, or its ID if it is encrypted.
@@ -86,7 +86,7 @@ pub(super) fn duplicates(files: &[RemoteFile]) -> HashSet<&str> {
 pub(super) fn with_id(file: &RemoteFile) -> String {
     let RemoteFile { name, id, .. } = file;
     match name.rsplit_once('.') {
-        Some((stem, kind)) if !stem.is_empty() => format!("{stem} {id}.{kind}"),
+        Some((stem, extension)) if !stem.is_empty() => format!("{stem} {id}.{extension}"),
         _ => format!("{name} {id}"),
     }
 }
@@ -97,16 +97,16 @@ pub(super) fn file(
     name: &str,
     folders: &Folders,
 ) -> (FileName, BTreeMap<String, String>) {
-    let around = folders.ancestors(file.folder.as_ref());
+    let ancestors = folders.ancestors(file.folder.as_ref());
     let mut metadata = BTreeMap::from([("tusky-id".to_owned(), file.id.to_string())]);
-    let path = around.iter().copied().chain([name]).collect::<Vec<_>>().join("/");
-    let is_plain = file.sealing.is_none() && around.len() < MAX_DEPTH;
+    let path = ancestors.iter().copied().chain([name]).collect::<Vec<_>>().join("/");
+    let is_plain = file.sealing.is_none() && ancestors.len() < MAX_DEPTH;
     let name = FileName::parse(&path).ok().filter(|_| is_plain);
     if let Some(name) = name {
         return (name, metadata);
     }
     metadata.insert("tusky-name".to_owned(), file.name.clone());
-    for (n, folder) in around.iter().enumerate() {
+    for (n, folder) in ancestors.iter().enumerate() {
         metadata.insert(format!("tusky-folder-{}", n + 1), (*folder).to_owned());
     }
     if let Some(sealing) = &file.sealing {

@@ -24,7 +24,7 @@ pub(super) struct Sources {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presence {
     /// The content exists and has this size.
-    There { bytes: u64 },
+    Present { bytes: u64 },
     /// Every source that responded reported it missing.
     Absent,
     /// No source responded in time.
@@ -69,19 +69,19 @@ impl Sources {
 /// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the
 /// others.
 async fn probe_in_order(sources: &[Aggregator], content: &ContentId) -> Presence {
-    let (mut said, end) = (Presence::Unknown, Instant::now() + TIMEOUT);
-    for (source, left) in sources.iter().zip((1..=sources.len()).rev()) {
-        let time = end.saturating_duration_since(Instant::now());
-        let share = time / u32::try_from(left).unwrap_or(u32::MAX);
+    let (mut presence, deadline) = (Presence::Unknown, Instant::now() + TIMEOUT);
+    for (source, sources_left) in sources.iter().zip((1..=sources.len()).rev()) {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        let share = remaining / u32::try_from(sources_left).unwrap_or(u32::MAX);
         match timeout(share, content_length(source, content)).await {
-            Ok(Ok(bytes)) => return Presence::There { bytes },
+            Ok(Ok(bytes)) => return Presence::Present { bytes },
             Ok(Err(AggregatorError::BlobNotFound | AggregatorError::PatchNotFound)) => {
-                said = Presence::Absent;
+                presence = Presence::Absent;
             }
             Ok(Err(_)) | Err(_) => {}
         }
     }
-    said
+    presence
 }
 
 /// Returns the length of the content. The content is expected to exist, so a cached 404 is bypassed.
@@ -115,7 +115,7 @@ mod tests {
         let router = Router::new().route("/v1/blobs/{id}", get(|| async { "seven b" }));
         tokio::select! {
             _ = axum::serve(other, router).into_future() => unreachable!("it serves on"),
-            found = probe_in_order(&sources, &content) => assert_eq!(found, Presence::There { bytes: 7 }),
+            found = probe_in_order(&sources, &content) => assert_eq!(found, Presence::Present { bytes: 7 }),
         }
         drop(silent);
     }

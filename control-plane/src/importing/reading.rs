@@ -33,7 +33,7 @@ const PLAN_BATCH: usize = 1_000;
 const VAULT_KEYS: HeaderName = HeaderName::from_static("encrypted-vault-keys");
 
 /// Number of files to try when fetching a vault's keys, because some may be gone.
-const KEY_TRIES: usize = 3;
+const MAX_KEY_ATTEMPTS: usize = 3;
 
 /// Media type of ciphertext.
 const OCTET_STREAM: &str = "application/octet-stream";
@@ -49,19 +49,19 @@ struct TargetVault<'a> {
     /// Keys needed to decrypt the files, if the vault is encrypted.
     keys: BTreeMap<String, String>,
     /// Whether the import may write to the vault.
-    is_open: bool,
-    is_dry: bool,
+    is_writable: bool,
+    is_dry_run: bool,
 }
 
 impl ImportWorker {
     /// Lists the account and records every file. After a crash the listing restarts, and recorded files are kept.
     pub(super) async fn list_account(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
-        let (mut vaults, mut after) = (Vec::new(), None::<String>);
+        let (mut vaults, mut cursor) = (Vec::new(), None::<String>);
         loop {
-            let page = self.fetch_page(import, || account.vaults(after.as_deref())).await?;
+            let page = self.fetch_page(import, || account.vaults(cursor.as_deref())).await?;
             vaults.extend(page.items);
-            after = next_cursor(after, page.next);
-            if after.is_none() {
+            cursor = next_cursor(cursor, page.next);
+            if cursor.is_none() {
                 break;
             }
             if vaults.len() > MAX_VAULTS {
@@ -72,12 +72,14 @@ impl ImportWorker {
         }
         let names = names::vaults(&vaults, &import.prefix);
         for (vault, name) in vaults.iter().zip(&names) {
-            let here = new_vault(import, vault, name);
-            let opening = || self.store().ensure_import_vault(self.fence, import, &here);
-            let is_open = self.retry_forever(opening).await;
+            let local_vault = new_vault(import, vault, name);
+            let ensure_vault =
+                || self.store().ensure_import_vault(self.fence, import, &local_vault);
+            let is_writable = self.retry_forever(ensure_vault).await;
             let (folders, keys) = (self.folders(account, import, vault).await?, BTreeMap::new());
-            let shelf = TargetVault { name, folders, keys, is_open, is_dry: import.is_dry };
-            self.read_files(account, import, vault, shelf).await?;
+            let target =
+                TargetVault { name, folders, keys, is_writable, is_dry_run: import.is_dry_run };
+            self.read_files(account, import, vault, target).await?;
         }
         Ok(())
     }
@@ -88,13 +90,13 @@ impl ImportWorker {
         import: &Import,
         vault: &RemoteVault,
     ) -> Result<Folders, Halt> {
-        let (mut folders, mut after) = (Folders::default(), None::<String>);
+        let (mut folders, mut cursor) = (Folders::default(), None::<String>);
         loop {
             let page =
-                self.fetch_page(import, || account.folders(&vault.id, after.as_deref())).await?;
+                self.fetch_page(import, || account.folders(&vault.id, cursor.as_deref())).await?;
             folders.add(page.items);
-            after = next_cursor(after, page.next);
-            if after.is_none() {
+            cursor = next_cursor(cursor, page.next);
+            if cursor.is_none() {
                 return Ok(folders);
             }
             if folders.count() > MAX_FOLDERS {
@@ -110,47 +112,48 @@ impl ImportWorker {
         account: &Tusky,
         import: &Import,
         vault: &RemoteVault,
-        mut shelf: TargetVault<'_>,
+        mut target: TargetVault<'_>,
     ) -> Result<(), Halt> {
         // Version 2 of the API does not report a file's folder.
-        let are_mixed = account.endpoint().dialect == Dialect::V2 && shelf.folders.count() > 0;
-        let (mut files, mut are_many, mut after) = (Vec::new(), false, None::<String>);
+        let folders_unknown =
+            account.endpoint().dialect == Dialect::V2 && target.folders.count() > 0;
+        let (mut files, mut exceeds_buffer, mut cursor) = (Vec::new(), false, None::<String>);
         loop {
             let page =
-                self.fetch_page(import, || account.files(&vault.id, after.as_deref())).await?;
-            if vault.is_encrypted && shelf.keys.is_empty() && !import.is_dry {
-                shelf.keys = self.keys(account, import, &page.items).await?;
+                self.fetch_page(import, || account.files(&vault.id, cursor.as_deref())).await?;
+            if vault.is_encrypted && target.keys.is_empty() && !import.is_dry_run {
+                target.keys = self.keys(account, import, &page.items).await?;
             }
             files.extend(page.items);
-            after = next_cursor(after, page.next);
-            are_many |= files.len() > MAX_BUFFERED_FILES;
-            if !are_mixed {
-                self.plan(import, &shelf, &files, |_| false).await;
+            cursor = next_cursor(cursor, page.next);
+            exceeds_buffer |= files.len() > MAX_BUFFERED_FILES;
+            if !folders_unknown {
+                self.plan(import, &target, &files, |_| false).await;
                 files.clear();
-            } else if are_many {
+            } else if exceeds_buffer {
                 // Too many to hold: any of them may share its name with a later file.
-                self.plan(import, &shelf, &files, |_| true).await;
+                self.plan(import, &target, &files, |_| true).await;
                 files.clear();
-            } else if after.is_none() {
-                let shared = names::duplicates(&files);
-                self.plan(import, &shelf, &files, |file| shared.contains(&*file.name)).await;
+            } else if cursor.is_none() {
+                let duplicates = names::duplicates(&files);
+                self.plan(import, &target, &files, |file| duplicates.contains(&*file.name)).await;
             }
-            if after.is_none() {
+            if cursor.is_none() {
                 return Ok(());
             }
         }
     }
 
-    /// Records files, adding the ID to the names of those for which `is_apart` is true.
+    /// Records files, adding the ID to the names of those for which `needs_id_suffix` is true.
     async fn plan(
         &self,
         import: &Import,
-        shelf: &TargetVault<'_>,
+        target: &TargetVault<'_>,
         files: &[RemoteFile],
-        is_apart: impl Fn(&RemoteFile) -> bool,
+        needs_id_suffix: impl Fn(&RemoteFile) -> bool,
     ) {
         for files in files.chunks(PLAN_BATCH) {
-            let planned = files.iter().map(|file| plan_file(file, shelf, is_apart(file)));
+            let planned = files.iter().map(|file| plan_file(file, target, needs_id_suffix(file)));
             let planned: Vec<ImportFile> = planned.collect();
             self.retry_forever(|| self.store().plan_import(self.fence, import, &planned)).await;
         }
@@ -164,9 +167,10 @@ impl ImportWorker {
         import: &Import,
         files: &[RemoteFile],
     ) -> Result<BTreeMap<String, String>, Halt> {
-        for file in files.iter().take(KEY_TRIES) {
-            let asking = || account.content(&file.id);
-            let Ok(content) = self.with_backoff(import, ImportState::Reading, asking).await? else {
+        for file in files.iter().take(MAX_KEY_ATTEMPTS) {
+            let request = || account.content(&file.id);
+            let Ok(content) = self.with_backoff(import, ImportState::Reading, request).await?
+            else {
                 continue;
             };
             let keys = content.sealing.get(VAULT_KEYS).and_then(|keys| keys.to_str().ok());
@@ -183,11 +187,15 @@ impl ImportWorker {
     }
 
     /// Requests one page of a listing. A permanent error halts the import.
-    async fn fetch_page<T, W>(&self, import: &Import, ask: impl Fn() -> W) -> Result<T, Halt>
+    async fn fetch_page<T, W>(
+        &self,
+        import: &Import,
+        send_request: impl Fn() -> W,
+    ) -> Result<T, Halt>
     where
         W: Future<Output = Result<T, TuskyError>>,
     {
-        self.with_backoff(import, ImportState::Reading, ask).await?.map_err(Halt::Account)
+        self.with_backoff(import, ImportState::Reading, send_request).await?.map_err(Halt::Account)
     }
 }
 
@@ -201,7 +209,7 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
     let now = now_ms();
     let tags = vault.tags.iter().filter(|tag| !tag.contains(char::is_control));
     let settings = VaultSettings {
-        owner: import.by.name.clone(),
+        owner: import.author.name.clone(),
         tags: tags.cloned().collect(),
         // Only the account holder could see its file names.
         access: Access::Private,
@@ -212,37 +220,37 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
         name: name.to_owned(),
         settings,
         created_at_ms: now,
-        created_by: import.by.name.clone(),
+        created_by: import.author.name.clone(),
         revision: 1,
         files: 0,
         bytes: 0,
     }
 }
 
-/// Builds the import record of a file. With `is_apart` the name includes the ID, so that it does not become a version
+/// Builds the import record of a file. With `needs_id_suffix` the name includes the ID, so that it does not become a version
 /// of another file.
-fn plan_file(file: &RemoteFile, shelf: &TargetVault<'_>, is_apart: bool) -> ImportFile {
-    let called = if is_apart { names::with_id(file) } else { file.name.clone() };
-    let (name, mut metadata) = names::file(file, &called, &shelf.folders);
+fn plan_file(file: &RemoteFile, target: &TargetVault<'_>, needs_id_suffix: bool) -> ImportFile {
+    let base_name = if needs_id_suffix { names::with_id(file) } else { file.name.clone() };
+    let (name, mut metadata) = names::file(file, &base_name, &target.folders);
     let mut media_type = file.media_type.clone().unwrap_or_default();
     if file.sealing.is_some() {
-        metadata.extend(shelf.keys.clone());
+        metadata.extend(target.keys.clone());
         metadata.insert("tusky-type".to_owned(), media_type);
         media_type = OCTET_STREAM.to_owned();
     }
     let expires_at_ms = file.expires_ms.unwrap_or(0);
     let has_expired = expires_at_ms > 0 && expires_at_ms <= now_ms();
     let content = file.content_id().filter(|_| !has_expired);
-    let (outcome, problem) = match (file.status, shelf.is_dry, content) {
+    let (outcome, problem) = match (file.status, target.is_dry_run, content) {
         (Status::Trashed, ..) => (ImportOutcome::Failed, "the file is in the Tusky trash"),
-        _ if !shelf.is_open => (ImportOutcome::Failed, FOREIGN_VAULT_ERROR),
+        _ if !target.is_writable => (ImportOutcome::Failed, FOREIGN_VAULT_ERROR),
         (_, false, _) => (ImportOutcome::Left, ""),
         (_, true, Some(_)) => (ImportOutcome::Linked, ""),
         (_, true, None) => (ImportOutcome::Copied, ""),
     };
     ImportFile {
-        remote: file.id.to_string(),
-        vault: shelf.name.to_owned(),
+        remote_id: file.id.to_string(),
+        vault: target.name.to_owned(),
         name,
         media_type,
         bytes: file.size,

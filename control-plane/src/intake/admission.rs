@@ -26,23 +26,23 @@ impl Intake {
     /// version may still have been added.
     pub(super) async fn admit(
         &self,
-        head: &UploadSpec,
+        spec: &UploadSpec,
         name: &str,
         length: u64,
-        following: Option<HashTask>,
-        turn: Option<&UploadLease>,
+        hash_task: Option<HashTask>,
+        lease: Option<&UploadLease>,
     ) -> Result<File, Refusal> {
-        self.check_size_limits(&head.vault, head.max_file, length)?;
-        self.check_share(&head.vault, length).await?;
-        let media_type = Box::pin(self.media_type(head, name, length)).await?;
-        let identifying =
-            Box::pin(self.0.identifier.resume_identify(&self.0.spool, name, length, following));
-        let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identifying)?;
-        let new = NewVersion {
-            vault: head.vault.id.clone(),
-            name: head.name.clone(),
-            tags: head.tags.clone(),
-            metadata: head.metadata.clone(),
+        self.check_size_limits(&spec.vault, spec.max_file, length)?;
+        self.check_share(&spec.vault, length).await?;
+        let media_type = Box::pin(self.media_type(spec, name, length)).await?;
+        let identity =
+            Box::pin(self.0.hasher.resume_identify(&self.0.spool, name, length, hash_task));
+        let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identity)?;
+        let version = NewVersion {
+            vault: spec.vault.id.clone(),
+            name: spec.name.clone(),
+            tags: spec.tags.clone(),
+            metadata: spec.metadata.clone(),
             media_type,
             blob: ReceivedBlob {
                 id,
@@ -50,19 +50,21 @@ impl Intake {
                 digest,
                 cid: Some(cid),
                 spool: name.to_owned(),
-                epochs: head.epochs,
+                epochs: spec.epochs,
             },
-            by: head.by.clone(),
+            author: spec.author.clone(),
         };
         let store = &self.0.store;
-        let added = match (turn, head.fence) {
-            (Some(turn), _) => store.in_time(store.add_version_from_upload(&new, turn)).await?,
-            (None, Some(fence)) => store.in_time(store.add_version_fenced(&new, fence)).await?,
-            (None, None) => store.in_time(store.add_version(&new)).await?,
+        let added = match (lease, spec.fence) {
+            (Some(lease), _) => {
+                store.in_time(store.add_version_from_upload(&version, lease)).await?
+            }
+            (None, Some(fence)) => store.in_time(store.add_version_fenced(&version, fence)).await?,
+            (None, None) => store.in_time(store.add_version(&version)).await?,
         };
-        let AddedVersion { file, is_kept } = added?;
+        let AddedVersion { file, needs_spool: is_kept } = added?;
         if is_kept {
-            (self.0.on_taken)();
+            (self.0.on_ingested)();
         } else {
             self.remove(name).await;
         }
@@ -79,52 +81,52 @@ impl Intake {
     /// Checks the type of the spooled file, and returns the value to store.
     async fn media_type(
         &self,
-        head: &UploadSpec,
+        spec: &UploadSpec,
         name: &str,
         length: u64,
     ) -> Result<String, Refusal> {
-        let beginning = self.read_prefix(name).await?;
-        let detected = self.check_media_type(head, &beginning)?;
+        let prefix = self.read_prefix(name).await?;
+        let detected = self.check_media_type(spec, &prefix)?;
         let encoding = match detected.needs_encoding() {
-            true => self.text_encoding(name, &beginning, length).await?,
+            true => self.text_encoding(name, &prefix, length).await?,
             false => TextEncoding::Other,
         };
-        let file_name = if head.vault.settings.is_encrypted { "" } else { head.name.as_str() };
-        Ok(detected.stored(&beginning, encoding, file_name))
+        let file_name = if spec.vault.settings.is_encrypted { "" } else { spec.name.as_str() };
+        Ok(detected.stored(&prefix, encoding, file_name))
     }
 
-    /// Reads the spooled file after `beginning`, up to its first byte that is not UTF-8.
+    /// Reads the spooled file after `prefix`, up to its first byte that is not UTF-8.
     async fn text_encoding(
         &self,
         name: &str,
-        beginning: &[u8],
+        prefix: &[u8],
         length: u64,
     ) -> Result<TextEncoding, Refusal> {
-        let (mut scan, mut at) = (EncodingScan::default(), beginning.len() as u64);
-        scan.update(beginning);
-        while at < length && !scan.is_settled() {
-            let most = usize::try_from(length - at).unwrap_or(usize::MAX).min(SCAN_CHUNK);
-            let chunk = self.0.spool.read(name, at, most).await?;
+        let (mut scan, mut offset) = (EncodingScan::default(), prefix.len() as u64);
+        scan.update(prefix);
+        while offset < length && !scan.is_settled() {
+            let max_len = usize::try_from(length - offset).unwrap_or(usize::MAX).min(SCAN_CHUNK);
+            let chunk = self.0.spool.read(name, offset, max_len).await?;
             if chunk.is_empty() {
                 break;
             }
             scan.update(&chunk);
-            at += chunk.len() as u64;
+            offset += chunk.len() as u64;
         }
         Ok(scan.finish())
     }
 
     /// Reads enough of the spooled file to detect its media type.
     async fn read_prefix(&self, name: &str) -> Result<BytesMut, Refusal> {
-        let mut beginning = BytesMut::new();
-        while beginning.len() < media::SNIFF_LEN {
-            let most = media::SNIFF_LEN - beginning.len();
-            let more = self.0.spool.read(name, beginning.len() as u64, most).await?;
-            if more.is_empty() {
+        let mut prefix = BytesMut::new();
+        while prefix.len() < media::SNIFF_LEN {
+            let max_len = media::SNIFF_LEN - prefix.len();
+            let chunk = self.0.spool.read(name, prefix.len() as u64, max_len).await?;
+            if chunk.is_empty() {
                 break;
             }
-            beginning.extend_from_slice(&more);
+            prefix.extend_from_slice(&chunk);
         }
-        Ok(beginning)
+        Ok(prefix)
     }
 }

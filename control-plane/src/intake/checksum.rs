@@ -6,7 +6,7 @@ use md5::{Digest as _, Md5};
 /// The expected checksum of a part, and the running hash of its bytes.
 pub(crate) struct Checksum {
     expected: Vec<u8>,
-    found: RunningHash,
+    running: RunningHash,
 }
 
 enum RunningHash {
@@ -20,18 +20,18 @@ impl Checksum {
 
     /// Starts a checksum. Returns `None` if the algorithm is not supported.
     pub(crate) fn new(algorithm: &str, expected: Vec<u8>) -> Option<Self> {
-        let found = match algorithm {
+        let running = match algorithm {
             "sha1" => RunningHash::Sha(Context::new(&SHA1_FOR_LEGACY_USE_ONLY)),
             "sha256" => RunningHash::Sha(Context::new(&SHA256)),
             "md5" => RunningHash::Md5(Md5::new()),
             _ => return None,
         };
-        Some(Self { expected, found })
+        Some(Self { expected, running })
     }
 
     /// Adds received bytes to the hash.
     pub(crate) fn update(&mut self, bytes: &[u8]) {
-        match &mut self.found {
+        match &mut self.running {
             RunningHash::Sha(context) => context.update(bytes),
             RunningHash::Md5(hasher) => hasher.update(bytes),
         }
@@ -39,7 +39,7 @@ impl Checksum {
 
     /// Returns whether the received bytes match the expected checksum.
     pub(crate) fn matches(self) -> bool {
-        match self.found {
+        match self.running {
             RunningHash::Sha(context) => context.finish().as_ref() == self.expected,
             RunningHash::Md5(hasher) => hasher.finalize()[..] == self.expected[..],
         }

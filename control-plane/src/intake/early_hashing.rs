@@ -15,7 +15,7 @@ pub(super) enum EarlyHashing {
     /// All data so far came through this control plane. Hashing can start once the file is large enough and disk space
     /// is available.
     Possible,
-    Begun(HashTask),
+    Running(HashTask),
     /// Other control planes received part of the data. If each caught up, the file would be hashed once per control
     /// plane.
     Impossible,
@@ -27,19 +27,15 @@ pub(super) struct PausedHashers(Mutex<HashMap<String, HashTask>>);
 
 impl EarlyHashing {
     /// Reports how much of the spooled file `name` has arrived, starting the hashing if possible.
-    pub(super) fn on_progress(&mut self, intake: &Intake, name: &str, arrived: UploadProgress) {
+    pub(super) fn on_progress(&mut self, intake: &Intake, name: &str, progress: UploadProgress) {
         let shared = &intake.0;
         match self {
             Self::Possible => {
-                let begun = shared.identifier.spawn_hash_task(
-                    &shared.spool,
-                    name,
-                    arrived,
-                    &shared.lifecycle,
-                );
-                *self = begun.map_or(Self::Possible, Self::Begun);
+                let spawned =
+                    shared.hasher.spawn_hash_task(&shared.spool, name, progress, &shared.lifecycle);
+                *self = spawned.map_or(Self::Possible, Self::Running);
             }
-            Self::Begun(following) => following.notify(arrived),
+            Self::Running(hash_task) => hash_task.notify(progress),
             Self::Impossible => {}
         }
     }
@@ -47,7 +43,7 @@ impl EarlyHashing {
     /// Takes the running hash task, if any.
     pub(super) fn take(&mut self) -> Option<HashTask> {
         match std::mem::replace(self, Self::Impossible) {
-            Self::Begun(following) => Some(following),
+            Self::Running(hash_task) => Some(hash_task),
             Self::Possible | Self::Impossible => None,
         }
     }
@@ -55,19 +51,19 @@ impl EarlyHashing {
 
 impl PausedHashers {
     /// Keeps the task for the next request if it has seen only acknowledged bytes. Other bytes may still be replaced.
-    pub(super) fn keep(&self, name: &str, following: HashTask, received: u64) {
+    pub(super) fn keep(&self, name: &str, hash_task: HashTask, received: u64) {
         let mut paused = self.0.lock();
-        paused.retain(|_, following| !following.is_finished());
-        if following.bytes_reported() == received {
-            paused.insert(name.to_owned(), following);
+        paused.retain(|_, hash_task| !hash_task.is_finished());
+        if hash_task.bytes_reported() == received {
+            paused.insert(name.to_owned(), hash_task);
         }
     }
 
     /// Returns the state with which an upload resumes at offset `received`.
     pub(super) fn take(&self, name: &str, received: u64) -> EarlyHashing {
         match self.0.lock().remove(name) {
-            Some(following) if following.bytes_reported() == received => {
-                EarlyHashing::Begun(following)
+            Some(hash_task) if hash_task.bytes_reported() == received => {
+                EarlyHashing::Running(hash_task)
             }
             _ if received == 0 => EarlyHashing::Possible,
             _ => EarlyHashing::Impossible,

@@ -35,7 +35,7 @@ pub(crate) struct ContentHasher {
     threads: Arc<Semaphore>,
     /// Separate disk budgets for complete files and for files still arriving, whose duration the client controls.
     disk: DiskBudget,
-    disk_ahead: DiskBudget,
+    early_disk: DiskBudget,
 }
 
 /// The hashes that identify a file's content.
@@ -59,8 +59,8 @@ impl ContentHasher {
         let cores = available_parallelism().map_or(1, |cores| cores.get());
         let cores = u32::try_from(cores).unwrap_or(u32::MAX);
         let threads = Arc::new(Semaphore::new(usize::try_from(cores).unwrap_or(1)));
-        let [disk, disk_ahead] = [(); 2].map(|()| DiskBudget::new(config.max_file.bytes()));
-        Self { encoding, cores, threads, disk, disk_ahead }
+        let [disk, early_disk] = [(); 2].map(|()| DiskBudget::new(config.max_file.bytes()));
+        Self { encoding, cores, threads, disk, early_disk }
     }
 
     /// Computes the identity of the spooled file `name`, which has `length` bytes.
@@ -76,19 +76,19 @@ impl ContentHasher {
         self.resume_identify(spool, name, length, None).await
     }
 
-    /// Computes the identity of a spooled file, continuing from the progress of `following` if given.
+    /// Computes the identity of a spooled file, continuing from the progress of `hash_task` if given.
     pub(super) async fn resume_identify(
         &self,
         spool: &Spool,
         name: &str,
         length: u64,
-        following: Option<HashTask>,
+        hash_task: Option<HashTask>,
     ) -> Result<Identity, Refusal> {
         if length <= MAX_IN_MEMORY {
             return self.identify_in_memory(spool, name, length).await;
         }
-        let progress = match following {
-            Some(following) => following.end().await,
+        let progress = match hash_task {
+            Some(hash_task) => hash_task.end().await,
             None => None,
         };
         let progress = match progress {
@@ -112,23 +112,23 @@ impl ContentHasher {
         length: u64,
     ) -> Result<Identity, Refusal> {
         let _thread = self.acquire_thread(length).await;
-        let (mut pieces, mut at) = (Vec::new(), 0);
-        while at < length {
-            let left = usize::try_from(length - at).unwrap_or(usize::MAX);
-            let piece = spool.read(name, at, left).await?;
-            if piece.is_empty() {
+        let (mut chunks, mut offset) = (Vec::new(), 0);
+        while offset < length {
+            let remaining = usize::try_from(length - offset).unwrap_or(usize::MAX);
+            let chunk = spool.read(name, offset, remaining).await?;
+            if chunk.is_empty() {
                 return Err(SpoolError::from(io::Error::from(io::ErrorKind::UnexpectedEof)).into());
             }
-            at += piece.len() as u64;
-            pieces.push(piece);
+            offset += chunk.len() as u64;
+            chunks.push(chunk);
         }
         let encoding = self.encoding;
-        let identifying = blocking(move || {
-            let mut pass = SequentialHasher::default();
-            pieces.iter().for_each(|piece| pass.update(piece));
-            Ok(wcdn_walrus::blob_id(encoding, &pieces).map(|id| pass.finish(id)))
+        let task = blocking(move || {
+            let mut sequential = SequentialHasher::default();
+            chunks.iter().for_each(|chunk| sequential.update(chunk));
+            Ok(wcdn_walrus::blob_id(encoding, &chunks).map(|id| sequential.finish(id)))
         });
-        identifying.await?.map_err(too_large)
+        task.await?.map_err(too_large)
     }
 
     /// Returns the number of permits per thread: more than one if it needs more than one core's share of memory.
@@ -139,8 +139,8 @@ impl ContentHasher {
     }
 
     async fn acquire_thread(&self, length: u64) -> OwnedSemaphorePermit {
-        let taking = Arc::clone(&self.threads).acquire_many_owned(self.permits(length));
-        taking.await.expect("nobody closes it")
+        let acquire = Arc::clone(&self.threads).acquire_many_owned(self.permits(length));
+        acquire.await.expect("nobody closes it")
     }
 
     fn try_acquire_thread(&self, length: u64) -> Option<OwnedSemaphorePermit> {
@@ -153,13 +153,16 @@ fn too_large(error: BlobTooLarge) -> Refusal {
 }
 
 /// Runs the remaining hashing steps on `threads` threads.
-async fn hashes(hashing: Arc<Hashing>, threads: usize) -> Result<SliverHashes, SpoolError> {
+async fn compute_sliver_hashes(
+    hashing: Arc<Hashing>,
+    threads: usize,
+) -> Result<SliverHashes, SpoolError> {
     loop {
-        let turns = (0..threads).map(|_| {
+        let workers = (0..threads).map(|_| {
             let hashing = Arc::clone(&hashing);
             blocking(move || Ok(run_steps(&hashing)))
         });
-        if let Some(hashes) = try_join_all(turns).await?.into_iter().flatten().next() {
+        if let Some(hashes) = try_join_all(workers).await?.into_iter().flatten().next() {
             return Ok(hashes);
         }
     }

@@ -22,7 +22,7 @@ pub(super) const SNIFF_LEN: usize = 4 << 10;
 
 /// The type of an accepted upload, before its charset is checked against all of its bytes.
 #[derive(Debug)]
-pub(super) struct Detected {
+pub(super) struct DetectedType {
     media: MediaType,
     /// The type that the first bytes indicate. `None` if `media` must not follow a rename.
     sniffed: Option<MediaType>,
@@ -52,40 +52,40 @@ impl MediaRules {
     /// [`Refusal::MediaRefused`].
     pub(super) fn admit(
         &self,
-        beginning: &[u8],
+        prefix: &[u8],
         declared: &str,
         name: &str,
-    ) -> Result<Detected, Refusal> {
-        let beginning = &beginning[..beginning.len().min(SNIFF_LEN)];
-        let (found, is_text) = (sniff(beginning), is_text(beginning));
+    ) -> Result<DetectedType, Refusal> {
+        let prefix = &prefix[..prefix.len().min(SNIFF_LEN)];
+        let (detected, is_text) = (sniff(prefix), is_text(prefix));
         let declared = MediaType::declared(declared).filter(|media| {
             !(media.is_generic() || is_text && is_misdeclared_text(name, media.essence()))
         });
         let by_name = of_extension(name, is_text).and_then(MediaType::declared);
         // The bytes of plain text do not show which kind of text it is.
-        let is_plain = beginning.is_empty() || [TEXT, JSON].contains(&found);
+        let is_plain = prefix.is_empty() || [TEXT, JSON].contains(&detected);
         let kind = |media: &&MediaType| is_plain && is_kind_of_text(media.essence());
         let allowed_by_name = by_name.as_ref().filter(|it| self.permits(it.as_str()));
         let checked = declared.as_ref().filter(kind).or(allowed_by_name.filter(kind));
-        let checked = checked.map_or(found, MediaType::as_str);
-        if self.denies(found) || !self.permits(checked) {
-            let media = if self.denies(found) { found } else { checked };
+        let checked = checked.map_or(detected, MediaType::as_str);
+        if self.denies(detected) || !self.permits(checked) {
+            let media = if self.denies(detected) { detected } else { checked };
             return Err(Refusal::MediaRefused { media: media.to_owned() });
         }
-        self.admit_name(if declared.is_some() { checked } else { found }, name)?;
+        self.admit_name(if declared.is_some() { checked } else { detected }, name)?;
         if let Some(media) = declared.clone().filter(|media| self.permits(media.as_str())) {
-            return Ok(Detected { media, sniffed: None });
+            return Ok(DetectedType { media, sniffed: None });
         }
         let parse = |text: &str| {
             MediaType::declared(text).unwrap_or(MediaType::OCTET_STREAM).without_charset()
         };
         let media = allowed_by_name.cloned();
-        let named = media_type::for_name(found, name);
+        let named = media_type::for_name(detected, name);
         let media =
-            media.unwrap_or_else(|| parse(if self.permits(&named) { &named } else { found }));
+            media.unwrap_or_else(|| parse(if self.permits(&named) { &named } else { detected }));
         // A rename must not turn a file into a kind of text that the rules exclude.
-        let sniffed = (!is_text || self.permits(TEXT)).then(|| parse(found));
-        Ok(Detected { media, sniffed })
+        let sniffed = (!is_text || self.permits(TEXT)).then(|| parse(detected));
+        Ok(DetectedType { media, sniffed })
     }
 
     fn denies(&self, media: &str) -> bool {
@@ -122,7 +122,7 @@ impl MediaRules {
     }
 }
 
-impl Detected {
+impl DetectedType {
     /// Whether [`Self::stored`] depends on the encoding of the whole file.
     pub(super) fn needs_encoding(&self) -> bool {
         let is_text = |media: &MediaType| is_kind_of_text(media.essence());
@@ -130,16 +130,17 @@ impl Detected {
     }
 
     /// Returns the value to store for a version called `name`. See [`media_type::for_name`].
-    pub(super) fn stored(&self, beginning: &[u8], encoding: TextEncoding, name: &str) -> String {
-        let media = self.media.with_charset_for(beginning, encoding);
+    pub(super) fn stored(&self, prefix: &[u8], encoding: TextEncoding, name: &str) -> String {
+        let media = self.media.with_charset_for(prefix, encoding);
         // A type that comes from the extension is not stored if possible, so that it follows a rename.
         let from_bytes = self.sniffed.iter().flat_map(|sniffed| {
             let plain = media.as_str().replacen(media.essence(), "text/plain", 1);
-            let sniffed = sniffed.with_charset_for(beginning, encoding).as_str().to_owned();
-            [sniffed].into_iter().chain(is_text(beginning).then_some(plain))
+            let sniffed = sniffed.with_charset_for(prefix, encoding).as_str().to_owned();
+            [sniffed].into_iter().chain(is_text(prefix).then_some(plain))
         });
-        let mut fitting = from_bytes.filter(|it| media_type::for_name(it, name) == media.as_str());
-        fitting.next().unwrap_or_else(|| media_type::exact(media.as_str(), name))
+        let mut candidates =
+            from_bytes.filter(|it| media_type::for_name(it, name) == media.as_str());
+        candidates.next().unwrap_or_else(|| media_type::exact(media.as_str(), name))
     }
 }
 
@@ -158,19 +159,19 @@ fn is_kind_of_text(essence: &str) -> bool {
 }
 
 /// Detects the media type from the first bytes. Markup is checked first, because it must not be missed.
-fn sniff(beginning: &[u8]) -> &'static str {
-    let beginning = &beginning[..beginning.len().min(SNIFF_LEN)];
-    if let Some(found) = markup(beginning) {
-        return found;
+fn sniff(prefix: &[u8]) -> &'static str {
+    let prefix = &prefix[..prefix.len().min(SNIFF_LEN)];
+    if let Some(detected) = markup(prefix) {
+        return detected;
     }
-    if let Some(found) = of_signature(beginning) {
-        return found;
+    if let Some(detected) = of_signature(prefix) {
+        return detected;
     }
-    let text = match std::str::from_utf8(beginning) {
+    let text = match std::str::from_utf8(prefix) {
         Ok(text) => text,
         // The last character may have been truncated.
         Err(error) if error.error_len().is_none() => {
-            std::str::from_utf8(&beginning[..error.valid_up_to()]).unwrap_or_default()
+            std::str::from_utf8(&prefix[..error.valid_up_to()]).unwrap_or_default()
         }
         Err(_) => return BINARY,
     };
@@ -182,8 +183,8 @@ fn sniff(beginning: &[u8]) -> &'static str {
 }
 
 /// Detects SVG, XML or HTML from the first element.
-fn markup(beginning: &[u8]) -> Option<&'static str> {
-    let text = beginning.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(beginning).trim_ascii_start();
+fn markup(prefix: &[u8]) -> Option<&'static str> {
+    let text = prefix.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(prefix).trim_ascii_start();
     let is_xml = text.get(..5).is_some_and(|start| start.eq_ignore_ascii_case(b"<?xml"));
     let name = match first_element(text) {
         Some(name) => String::from_utf8_lossy(name).to_ascii_lowercase(),

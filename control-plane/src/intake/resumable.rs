@@ -44,7 +44,7 @@ pub(crate) struct NewUpload {
 #[derive(Default)]
 pub(crate) struct Part {
     /// Offset of the first byte.
-    pub(crate) at: u64,
+    pub(crate) offset: u64,
     /// Total length of the upload, if this request declares it.
     pub(crate) length: Option<u64>,
     /// Whether this part ends the upload.
@@ -58,9 +58,9 @@ pub(crate) struct Part {
 pub(crate) struct UploadWriter {
     intake: Intake,
     upload: Upload,
-    turn: UploadLease,
-    seat: WriterGuard,
-    ahead: EarlyHashing,
+    lease: UploadLease,
+    guard: WriterGuard,
+    early_hashing: EarlyHashing,
     /// See [`UploadSpec::max_file`].
     max_file: u64,
 }
@@ -76,8 +76,11 @@ impl Intake {
     ///
     /// # Errors
     /// If the upload is too large, or the spool has no space for it.
-    pub(crate) async fn begin(&self, new: NewUpload) -> Result<Option<UploadWriter>, Refusal> {
-        let NewUpload { id, key, head, metadata, length, kind, max_file } = new;
+    pub(crate) async fn begin(
+        &self,
+        new_upload: NewUpload,
+    ) -> Result<Option<UploadWriter>, Refusal> {
+        let NewUpload { id, key, head, metadata, length, kind, max_file } = new_upload;
         self.check_file_size(max_file, length.unwrap_or(0))?;
         let upload = Upload {
             id,
@@ -89,17 +92,19 @@ impl Intake {
             kind,
             spool: Spool::new_entry_name(),
             expires_at_ms: self.expiry(),
-            became: None,
+            version: None,
         };
         let space = SpoolCapacity {
-            free: self.0.spool.free_bytes().await?,
-            of_key: self.0.config.max_spool.bytes() / 2,
-            largest: self.size_limit(max_file),
-            silent_until_ms: upload.expires_at_ms.saturating_sub(SPACE_RESERVATION_MS),
+            free_bytes: self.0.spool.free_bytes().await?,
+            max_bytes_per_key: self.0.config.max_spool.bytes() / 2,
+            max_upload_bytes: self.size_limit(max_file),
+            idle_cutoff_ms: upload.expires_at_ms.saturating_sub(SPACE_RESERVATION_MS),
         };
         match self.0.store.in_time(self.0.store.add_upload(&upload, Some(space))).await? {
-            CreateUploadOutcome::Yes(turn) => self.write(turn, upload, max_file).await.map(Some),
-            CreateUploadOutcome::Known => Ok(None),
+            CreateUploadOutcome::Created(lease) => {
+                self.write(lease, upload, max_file).await.map(Some)
+            }
+            CreateUploadOutcome::AlreadyExists => Ok(None),
             CreateUploadOutcome::NoSpace => Err(Refusal::SpoolFull),
         }
     }
@@ -109,31 +114,31 @@ impl Intake {
     /// # Errors
     /// [`Refusal::UploadBusy`] if another live writer holds the lease.
     pub(crate) async fn resume(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
-        let taking = self.0.store.acquire_upload_lease(id, self.expiry());
-        let (turn, upload) = self.0.store.in_time(taking).await?.ok_or(Refusal::UploadBusy)?;
-        let mut writing = self.write(turn, upload, max_file).await?;
-        let Upload { spool, received, became, .. } = &writing.upload;
+        let acquire = self.0.store.acquire_upload_lease(id, self.expiry());
+        let (lease, upload) = self.0.store.in_time(acquire).await?.ok_or(Refusal::UploadBusy)?;
+        let mut writer = self.write(lease, upload, max_file).await?;
+        let Upload { spool, received, version: became, .. } = &writer.upload;
         if became.is_none() {
-            let received = self.0.spool.truncate(&writing.turn, spool, *received).await?;
-            writing.ahead = self.0.paused.take(spool, received);
-            writing.upload.received = received;
+            let received = self.0.spool.truncate(&writer.lease, spool, *received).await?;
+            writer.early_hashing = self.0.paused_hashers.take(spool, received);
+            writer.upload.received = received;
         }
-        Ok(writing)
+        Ok(writer)
     }
 
     async fn write(
         &self,
-        turn: UploadLease,
+        lease: UploadLease,
         upload: Upload,
         max_file: u64,
     ) -> Result<UploadWriter, Refusal> {
-        let seat = self.0.writers.take_over(&upload.id).await.ok_or(Refusal::UploadBusy)?;
+        let guard = self.0.writers.take_over(&upload.id).await.ok_or(Refusal::UploadBusy)?;
         Ok(UploadWriter {
             intake: self.clone(),
             upload,
-            turn,
-            seat,
-            ahead: EarlyHashing::Possible,
+            lease,
+            guard,
+            early_hashing: EarlyHashing::Possible,
             max_file,
         })
     }
@@ -165,22 +170,22 @@ impl Intake {
     /// [`Refusal::UploadBusy`] if the upload is being turned into a file.
     pub(crate) async fn delete_upload(&self, id: &str) -> Result<(), Refusal> {
         // Preempt the current writer, whose upload is about to disappear.
-        let _seat = self.0.writers.take_over(id).await.ok_or(Refusal::UploadBusy)?;
+        let _guard = self.0.writers.take_over(id).await.ok_or(Refusal::UploadBusy)?;
         self.delete_upload_as(id, None).await
     }
 
-    /// Deletes an upload, unless a writer other than `by` holds its lease.
-    async fn delete_upload_as(&self, id: &str, by: Option<&UploadLease>) -> Result<(), Refusal> {
-        if let Some(name) = self.0.store.in_time(self.0.store.remove_upload(id, by)).await? {
+    /// Deletes an upload, unless another writer holds a lease other than `lease`.
+    async fn delete_upload_as(&self, id: &str, lease: Option<&UploadLease>) -> Result<(), Refusal> {
+        if let Some(name) = self.0.store.in_time(self.0.store.remove_upload(id, lease)).await? {
             self.remove(&name).await;
         }
         Ok(())
     }
 
-    /// Reads a chunk of an upload at offset `at`. The result is empty at the end.
-    pub(crate) async fn read_chunk(&self, upload: &Upload, at: u64) -> Result<Bytes, Refusal> {
-        match at < upload.received {
-            true => Ok(self.0.spool.read(&upload.spool, at, 1 << 20).await?),
+    /// Reads a chunk of an upload at `offset`. The result is empty at the end.
+    pub(crate) async fn read_chunk(&self, upload: &Upload, offset: u64) -> Result<Bytes, Refusal> {
+        match offset < upload.received {
+            true => Ok(self.0.spool.read(&upload.spool, offset, 1 << 20).await?),
             false => Ok(Bytes::new()),
         }
     }
@@ -213,67 +218,67 @@ impl UploadWriter {
         part: Part,
         mut bytes: UploadStream<'_>,
     ) -> Result<(), Refusal> {
-        let _room = self.intake.acquire_slot()?;
-        let Part { at, length, is_last, mut checksum } = part;
-        if at != self.upload.received {
+        let _permit = self.intake.acquire_slot()?;
+        let Part { offset: offset, length, is_last, mut checksum } = part;
+        if offset != self.upload.received {
             return Err(Refusal::UploadOffset { offset: self.upload.received });
         }
         self.set_declared_length(length)?;
         let (spool, name) = (self.intake.0.spool.clone(), self.upload.spool.clone());
-        let (turn, patience) = (self.turn.clone(), self.intake.0.patience);
-        let mut inlet = SpoolWriter::new(&spool, &name, Some(&turn), at);
-        let mut noted = Instant::now();
-        let ended = loop {
+        let (lease, stall_timeout) = (self.lease.clone(), self.intake.0.stall_timeout);
+        let mut writer = SpoolWriter::new(&spool, &name, Some(&lease), offset);
+        let mut last_checkpoint = Instant::now();
+        let outcome = loop {
             let next = tokio::select! {
                 biased;
-                () = self.seat.preempted() => Err(Refusal::UploadBusy),
-                next = next_chunk(&mut bytes, patience) => next,
+                () = self.guard.preempted() => Err(Refusal::UploadBusy),
+                next = next_chunk(&mut bytes, stall_timeout) => next,
             };
-            let some = match next {
-                Ok(Some(some)) => some,
+            let chunk = match next {
+                Ok(Some(chunk)) => chunk,
                 Ok(None) => break Ok(()),
                 Err(refusal) => break Err(refusal),
             };
             if let Some(checksum) = &mut checksum {
-                checksum.update(&some);
+                checksum.update(&chunk);
             }
-            if let Err(refusal) = self.check_length(inlet.length() + some.len() as u64) {
+            if let Err(refusal) = self.check_length(writer.length() + chunk.len() as u64) {
                 break Err(refusal);
             }
-            inlet.buffer(&some);
-            if let Err(error) = inlet.write().await {
+            writer.buffer(&chunk);
+            if let Err(error) = writer.write().await {
                 break Err(error.into());
             }
-            self.notify_hasher(inlet.written());
-            if noted.elapsed() >= LEASE_RENEW_INTERVAL {
+            self.notify_hasher(writer.written());
+            if last_checkpoint.elapsed() >= LEASE_RENEW_INTERVAL {
                 // Do not checkpoint bytes that may still fail the checksum.
                 if checksum.is_none() {
-                    inlet.flush().await?;
+                    writer.flush().await?;
                     spool.sync(&name).await?;
-                    self.upload.received = inlet.written();
+                    self.upload.received = writer.written();
                 }
                 self.save_progress(true).await?;
-                noted = Instant::now();
+                last_checkpoint = Instant::now();
             }
         };
-        let written = inlet.flush().await.map_err(Refusal::from);
-        let ended = ended.and(written);
+        let written = writer.flush().await.map_err(Refusal::from);
+        let outcome = outcome.and(written);
         if let Some(checksum) = checksum {
-            let fits = checksum.matches();
-            if ended.is_err() || !fits {
+            let is_valid = checksum.matches();
+            if outcome.is_err() || !is_valid {
                 // The background hasher may have read the discarded bytes.
-                self.ahead = EarlyHashing::Impossible;
-                spool.truncate(&turn, &name, at).await?;
-                return ended.and(Err(Refusal::ChecksumDiffers));
+                self.early_hashing = EarlyHashing::Impossible;
+                spool.truncate(&lease, &name, offset).await?;
+                return outcome.and(Err(Refusal::ChecksumDiffers));
             }
         }
-        self.notify_hasher(inlet.written());
+        self.notify_hasher(writer.written());
         spool.sync(&name).await?;
-        self.upload.received = inlet.written();
-        if is_last && ended.is_ok() && self.upload.length.is_none() {
+        self.upload.received = writer.written();
+        if is_last && outcome.is_ok() && self.upload.length.is_none() {
             self.upload.length = Some(self.upload.received);
         }
-        ended
+        outcome
     }
 
     /// Turns the complete upload into a file. After a permanent failure the upload is deleted; after a retryable one it
@@ -281,15 +286,15 @@ impl UploadWriter {
     ///
     /// # Errors
     /// If the file cannot be created.
-    pub(crate) async fn finish(mut self, head: &UploadSpec) -> Result<(Upload, File), Refusal> {
-        let following = self.ahead.take();
+    pub(crate) async fn finish(mut self, spec: &UploadSpec) -> Result<(Upload, File), Refusal> {
+        let hash_task = self.early_hashing.take();
         let Upload { spool, received, .. } = &self.upload;
-        let admitting = self.intake.admit(head, spool, *received, following, Some(&self.turn));
-        let admitted = self.with_lease(admitting).await;
+        let admission = self.intake.admit(spec, spool, *received, hash_task, Some(&self.lease));
+        let admitted = self.with_lease(admission).await;
         match admitted {
             Ok(file) => {
                 let (spool, became) = (String::new(), Some(UploadedVersion::of(&file)));
-                Ok((Upload { spool, became, ..self.upload }, file))
+                Ok((Upload { spool, version: became, ..self.upload }, file))
             }
             Err(refusal)
                 if refusal.retry_after().is_some() || matches!(refusal, Refusal::SpoolFull) =>
@@ -298,7 +303,7 @@ impl UploadWriter {
                 Err(refusal)
             }
             Err(refusal) => {
-                self.intake.delete_upload_as(&self.upload.id, Some(&self.turn)).await?;
+                self.intake.delete_upload_as(&self.upload.id, Some(&self.lease)).await?;
                 Err(refusal)
             }
         }
@@ -308,22 +313,22 @@ impl UploadWriter {
     pub(crate) async fn release(mut self) -> Result<Upload, Refusal> {
         self.save_progress(false).await?;
         // The next writer waits for this one's slot, so it will find the paused hasher.
-        if let Some(following) = self.ahead.take() {
-            self.intake.0.paused.keep(&self.upload.spool, following, self.upload.received);
+        if let Some(hash_task) = self.early_hashing.take() {
+            self.intake.0.paused_hashers.keep(&self.upload.spool, hash_task, self.upload.received);
         }
         Ok(self.upload)
     }
 
     /// Notifies the background hasher of newly spooled bytes. Partial uploads are skipped: only their concatenation
     /// needs an ID.
-    fn notify_hasher(&mut self, there: u64) {
+    fn notify_hasher(&mut self, written: u64) {
         let Upload { kind, spool, length, .. } = &self.upload;
         if *kind == Kind::Whole {
-            let largest = self.intake.size_limit(self.max_file);
-            self.ahead.on_progress(
+            let max_length = self.intake.size_limit(self.max_file);
+            self.early_hashing.on_progress(
                 &self.intake,
                 spool,
-                UploadProgress { there, length: *length, largest },
+                UploadProgress { written, length: *length, max_length },
             );
         }
     }
@@ -334,7 +339,7 @@ impl UploadWriter {
         let mut work = pin!(work);
         loop {
             tokio::select! {
-                done = work.as_mut() => return done,
+                output = work.as_mut() => return output,
                 () = self.renew() => {}
             }
         }
@@ -346,25 +351,25 @@ impl UploadWriter {
         let store = &self.intake.0.store;
         let upload = Upload { expires_at_ms: self.intake.expiry(), ..self.upload.clone() };
         // Errors are ignored: a writer that has taken over reaches the same result.
-        drop(store.in_time(store.save_upload_progress(&self.turn, &upload, true)).await);
+        drop(store.in_time(store.save_upload_progress(&self.lease, &upload, true)).await);
     }
 
     /// Validates and records the total length, if the request declares one.
-    fn set_declared_length(&mut self, said: Option<u64>) -> Result<(), Refusal> {
-        let Some(said) = said else { return Ok(()) };
+    fn set_declared_length(&mut self, declared: Option<u64>) -> Result<(), Refusal> {
+        let Some(declared) = declared else { return Ok(()) };
         let received = self.upload.received;
         match self.upload.length {
-            Some(known) if known == said => Ok(()),
-            Some(known) => {
-                Err(length_mismatch(format!("is {said}, but an earlier request declared {known}")))
-            }
-            None if said >= received => {
-                self.intake.check_file_size(self.max_file, said)?;
-                self.upload.length = Some(said);
+            Some(previous) if previous == declared => Ok(()),
+            Some(previous) => Err(length_mismatch(format!(
+                "is {declared}, but an earlier request declared {previous}"
+            ))),
+            None if declared >= received => {
+                self.intake.check_file_size(self.max_file, declared)?;
+                self.upload.length = Some(declared);
                 Ok(())
             }
             None => Err(length_mismatch(format!(
-                "is {said}, but {received} bytes were already received"
+                "is {declared}, but {received} bytes were already received"
             ))),
         }
     }
@@ -373,19 +378,19 @@ impl UploadWriter {
     fn check_length(&self, length: u64) -> Result<(), Refusal> {
         self.intake.check_file_size(self.max_file, length)?;
         match self.upload.length {
-            Some(most) if length > most => {
-                Err(length_mismatch(format!("is {most}, but more bytes than that were sent")))
+            Some(declared) if length > declared => {
+                Err(length_mismatch(format!("is {declared}, but more bytes than that were sent")))
             }
             _ => Ok(()),
         }
     }
 
-    /// Saves the upload's progress. Keeps the lease if `goes_on`, and releases it otherwise.
-    async fn save_progress(&mut self, goes_on: bool) -> Result<(), Refusal> {
+    /// Saves the upload's progress. Releases the lease unless `keep_lease` is set.
+    async fn save_progress(&mut self, keep_lease: bool) -> Result<(), Refusal> {
         let store = &self.intake.0.store;
         self.upload.expires_at_ms = self.intake.expiry();
-        let noting = store.save_upload_progress(&self.turn, &self.upload, goes_on);
-        if store.in_time(noting).await? { Ok(()) } else { Err(Refusal::UploadBusy) }
+        let save = store.save_upload_progress(&self.lease, &self.upload, keep_lease);
+        if store.in_time(save).await? { Ok(()) } else { Err(Refusal::UploadBusy) }
     }
 }
 

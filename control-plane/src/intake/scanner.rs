@@ -23,22 +23,22 @@ use crate::{
 /// A virus scanner's address and timeout.
 #[derive(Debug)]
 pub(super) struct Scanner {
-    place: config::Scanner,
-    patience: Duration,
+    address: config::Scanner,
+    timeout: Duration,
 }
 
 /// A scanner's verdict on a file.
 #[derive(Debug, PartialEq, Eq)]
 enum ScanVerdict {
-    Harmless,
+    Clean,
     /// Malware was found, with this signature name.
-    Found(String),
+    Infected(String),
     /// Part of the file was skipped because it exceeds the named clamd limit.
     LimitExceeded(String),
     /// The file exceeds the scanner's size limit.
     TooLarge,
     /// An unrecognized reply, with its text.
-    None(String),
+    Unrecognized(String),
 }
 
 /// Chunk size. It matches the spool's, so that no chunk is read twice.
@@ -59,7 +59,7 @@ pub(super) const MAX_SCANNABLE: u64 = (2 << 30) - 3;
 impl Scanner {
     /// Returns the configured scanner, if any.
     pub(super) fn new(config: &Uploads) -> Option<Self> {
-        let place = config.scanner.clone()?;
+        let address = config.scanner.clone()?;
         if config.max_file.bytes() > MAX_SCANNABLE {
             tracing::warn!(
                 max_file = %config.max_file,
@@ -67,7 +67,7 @@ impl Scanner {
                 "uploads.max_file exceeds what ClamAV can scan; files above the limit are rejected"
             );
         }
-        Some(Self { place, patience: config.scanner_timeout.duration() })
+        Some(Self { address, timeout: config.scanner_timeout.duration() })
     }
 
     /// Scans the spooled file `name`.
@@ -75,18 +75,20 @@ impl Scanner {
     /// # Errors
     /// [`Refusal::Infected`], [`Refusal::Unscannable`], [`Refusal::TooLargeToScan`], or a scanner failure.
     pub(super) async fn admit(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
-        let asked = timeout(self.patience, self.connect_and_scan(spool, name)).await;
+        let result = timeout(self.timeout, self.connect_and_scan(spool, name)).await;
         let failed = |problem: &dyn std::fmt::Display| {
-            tracing::error!(scanner = %self.place, %problem, "virus scan failed");
+            tracing::error!(scanner = %self.address, %problem, "virus scan failed");
             Refusal::ScannerFailed
         };
-        match asked.unwrap_or_else(|_| Err(io::Error::from(io::ErrorKind::TimedOut).into())) {
-            Ok((ScanVerdict::Harmless, _)) => Ok(()),
-            Ok((ScanVerdict::Found(found), _)) => Err(Refusal::Infected { found }),
+        match result.unwrap_or_else(|_| Err(io::Error::from(io::ErrorKind::TimedOut).into())) {
+            Ok((ScanVerdict::Clean, _)) => Ok(()),
+            Ok((ScanVerdict::Infected(found), _)) => Err(Refusal::Infected { found }),
             // The scanner does not report its limit. The bytes sent before the last chunk approximate it.
-            Ok((ScanVerdict::TooLarge, most)) => Err(Refusal::TooLargeToScan { most }),
+            Ok((ScanVerdict::TooLarge, max_bytes)) => {
+                Err(Refusal::TooLargeToScan { most: max_bytes })
+            }
             Ok((ScanVerdict::LimitExceeded(finding), _)) => Err(Refusal::Unscannable { finding }),
-            Ok((ScanVerdict::None(said), _)) => Err(failed(&said)),
+            Ok((ScanVerdict::Unrecognized(text), _)) => Err(failed(&text)),
             Err(SpoolError::File(error)) => Err(failed(&error)),
             Err(other) => Err(other.into()),
         }
@@ -97,9 +99,9 @@ impl Scanner {
         spool: &Spool,
         name: &str,
     ) -> Result<(ScanVerdict, u64), SpoolError> {
-        match &self.place {
-            config::Scanner::Tcp(place) => {
-                scan_stream(TcpStream::connect(place.as_str()).await?, spool, name).await
+        match &self.address {
+            config::Scanner::Tcp(address) => {
+                scan_stream(TcpStream::connect(address.as_str()).await?, spool, name).await
             }
             config::Scanner::Unix(path) => {
                 scan_stream(UnixStream::connect(path).await?, spool, name).await
@@ -118,49 +120,49 @@ where
     S: AsyncRead + AsyncWrite + Unpin,
 {
     stream.write_all(b"zINSTREAM\0").await?;
-    let (mut at, mut before) = (0, 0);
+    let (mut offset, mut previous_offset) = (0, 0);
     loop {
-        let piece = spool.read(name, at, CHUNK_SIZE).await?;
-        if !piece.is_empty() {
-            (before, at) = (at, at + piece.len() as u64);
+        let chunk = spool.read(name, offset, CHUNK_SIZE).await?;
+        if !chunk.is_empty() {
+            (previous_offset, offset) = (offset, offset + chunk.len() as u64);
         }
-        let length = u32::try_from(piece.len()).expect("a piece is small");
+        let length = u32::try_from(chunk.len()).expect("a piece is small");
         let sent = async {
             stream.write_all(&length.to_be_bytes()).await?;
-            stream.write_all(&piece).await
+            stream.write_all(&chunk).await
         };
         // A scanner that stops early sends its reason and closes the connection.
-        if piece.is_empty() || sent.await.is_err() {
+        if chunk.is_empty() || sent.await.is_err() {
             break;
         }
     }
     // The zero length ends the stream; without it the scanner waits for more.
     drop(stream.write_all(&0_u32.to_be_bytes()).await);
-    let mut answer = Vec::new();
-    let heard = stream.take(MAX_REPLY_BYTES).read_to_end(&mut answer).await;
+    let mut reply = Vec::new();
+    let read_result = stream.take(MAX_REPLY_BYTES).read_to_end(&mut reply).await;
     // A scanner that closes early resets the connection after its reply, so ignore that error.
-    if answer.is_empty() {
-        heard?;
+    if reply.is_empty() {
+        read_result?;
     }
-    Ok((parse_reply(&String::from_utf8_lossy(&answer)), before))
+    Ok((parse_reply(&String::from_utf8_lossy(&reply)), previous_offset))
 }
 
 /// Parses a reply. Matches third-party error text: the clamd protocol has no error codes.
-fn parse_reply(answer: &str) -> ScanVerdict {
-    let said = answer.trim_end_matches(['\0', '\n']);
-    let of_file = said.strip_prefix("stream: ");
-    match (of_file, of_file.and_then(|said| said.strip_suffix(" FOUND"))) {
+fn parse_reply(reply: &str) -> ScanVerdict {
+    let text = reply.trim_end_matches(['\0', '\n']);
+    let verdict = text.strip_prefix("stream: ");
+    match (verdict, verdict.and_then(|text| text.strip_suffix(" FOUND"))) {
         (_, Some(found)) => {
             let found: String = found.chars().filter(|c| !c.is_control()).collect();
             if found.starts_with(LIMIT_EXCEEDED) {
                 ScanVerdict::LimitExceeded(found)
             } else {
-                ScanVerdict::Found(found)
+                ScanVerdict::Infected(found)
             }
         }
-        (Some("OK"), None) => ScanVerdict::Harmless,
-        (None, _) if said.starts_with(TOO_LARGE) => ScanVerdict::TooLarge,
-        (_, None) => ScanVerdict::None(said.chars().take(200).collect()),
+        (Some("OK"), None) => ScanVerdict::Clean,
+        (None, _) if text.starts_with(TOO_LARGE) => ScanVerdict::TooLarge,
+        (_, None) => ScanVerdict::Unrecognized(text.chars().take(200).collect()),
     }
 }
 
@@ -170,12 +172,12 @@ mod tests {
 
     #[test]
     fn only_a_clear_word_is_one() {
-        assert_eq!(parse_reply("stream: OK\0"), ScanVerdict::Harmless);
-        let found = ScanVerdict::Found("Win.Test.EICAR_HDB-1".to_owned());
+        assert_eq!(parse_reply("stream: OK\0"), ScanVerdict::Clean);
+        let found = ScanVerdict::Infected("Win.Test.EICAR_HDB-1".to_owned());
         assert_eq!(parse_reply("stream: Win.Test.EICAR_HDB-1 FOUND\0"), found);
         assert_eq!(parse_reply("INSTREAM size limit exceeded. ERROR\0"), ScanVerdict::TooLarge);
         for other in ["", "OK", "stream: ", "INSTREAM: timed out. ERROR\0", "stream: OK?"] {
-            assert!(matches!(parse_reply(other), ScanVerdict::None(_)), "{other}");
+            assert!(matches!(parse_reply(other), ScanVerdict::Unrecognized(_)), "{other}");
         }
     }
 }

@@ -25,10 +25,10 @@ pub(super) struct SpoolWriter<'a> {
     spool: &'a Spool,
     name: &'a str,
     /// The write lease, if other writers may compete for the file.
-    turn: Option<&'a UploadLease>,
+    lease: Option<&'a UploadLease>,
     /// Bytes written to the spool.
     written: u64,
-    held: BytesMut,
+    buffered: BytesMut,
 }
 
 /// Returns the next chunk, or `None` at the end of the stream.
@@ -40,9 +40,9 @@ pub(super) struct SpoolWriter<'a> {
 /// No data is lost if the future is dropped.
 pub(super) async fn next_chunk(
     bytes: &mut UploadStream<'_>,
-    patience: Duration,
+    stall_timeout: Duration,
 ) -> Result<Option<Bytes>, Refusal> {
-    match timeout(patience, bytes.next()).await {
+    match timeout(stall_timeout, bytes.next()).await {
         Ok(next) => next.transpose(),
         Err(_) => Err(Refusal::UploadBroken),
     }
@@ -53,10 +53,10 @@ impl<'a> SpoolWriter<'a> {
     pub(super) fn new(
         spool: &'a Spool,
         name: &'a str,
-        turn: Option<&'a UploadLease>,
+        lease: Option<&'a UploadLease>,
         written: u64,
     ) -> Self {
-        Self { spool, name, turn, written, held: BytesMut::new() }
+        Self { spool, name, lease, written, buffered: BytesMut::new() }
     }
 
     /// Returns the number of bytes written to the spool.
@@ -66,38 +66,38 @@ impl<'a> SpoolWriter<'a> {
 
     /// Returns the total length, including buffered bytes.
     pub(super) fn length(&self) -> u64 {
-        self.written + self.held.len() as u64
+        self.written + self.buffered.len() as u64
     }
 
     /// Returns the start of the file, as long as nothing has been written yet.
-    pub(super) fn beginning(&self) -> Option<&[u8]> {
-        (self.written == 0).then_some(&self.held[..])
+    pub(super) fn prefix(&self) -> Option<&[u8]> {
+        (self.written == 0).then_some(&self.buffered[..])
     }
 
     pub(super) fn buffer(&mut self, bytes: &[u8]) {
-        if self.held.is_empty() {
+        if self.buffered.is_empty() {
             // Reserve a whole chunk plus the overflow: growing gradually would double the memory per upload.
-            self.held.reserve(FLUSH_THRESHOLD + bytes.len());
+            self.buffered.reserve(FLUSH_THRESHOLD + bytes.len());
         }
-        self.held.extend_from_slice(bytes);
+        self.buffered.extend_from_slice(bytes);
     }
 
     /// Writes the buffer if it holds a full chunk.
     pub(super) async fn write(&mut self) -> Result<(), SpoolError> {
-        if self.held.len() < FLUSH_THRESHOLD { Ok(()) } else { self.flush().await }
+        if self.buffered.len() < FLUSH_THRESHOLD { Ok(()) } else { self.flush().await }
     }
 
     /// Writes all buffered bytes. This also creates the file if it is empty.
     pub(super) async fn flush(&mut self) -> Result<(), SpoolError> {
-        while !self.held.is_empty() || self.written == 0 {
-            let piece = self.held.split_to(self.held.len().min(MAX_CHUNK)).freeze();
-            let (name, at, count) = (self.name, self.written, piece.len() as u64);
-            let added = match self.turn {
-                Some(turn) => self.spool.append_with_lease(turn, name, at, piece).await,
-                None => self.spool.append(name, at, piece).await,
+        while !self.buffered.is_empty() || self.written == 0 {
+            let chunk = self.buffered.split_to(self.buffered.len().min(MAX_CHUNK)).freeze();
+            let (name, offset, count) = (self.name, self.written, chunk.len() as u64);
+            let added = match self.lease {
+                Some(lease) => self.spool.append_with_lease(lease, name, offset, chunk).await,
+                None => self.spool.append(name, offset, chunk).await,
             };
             // Drop the buffer on failure, so that later bytes are not written at the wrong offset.
-            added.inspect_err(|_| self.held.clear())?;
+            added.inspect_err(|_| self.buffered.clear())?;
             self.written += count;
             if count == 0 {
                 break;

@@ -17,10 +17,10 @@ const ORPHAN_GRACE_MS: u64 = 24 * 3_600 * 1_000;
 impl Intake {
     /// Sweeps periodically. Every control plane sweeps all uploads; no other depends on what one deletes.
     pub(super) async fn sweep(self) {
-        let mut round = interval(SWEEP_INTERVAL);
-        round.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = interval(SWEEP_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            round.tick().await;
+            ticks.tick().await;
             if let Err(error) = self.sweep_once(now_ms()).await {
                 tracing::warn!(
                     error = &error as &dyn std::error::Error,

@@ -16,7 +16,7 @@ struct Writer {
     /// Cancelled to ask the writer to stop.
     stop: CancellationToken,
     /// Cancelled once the writer has stopped.
-    gone: CancellationToken,
+    stopped: CancellationToken,
 }
 
 /// Exclusive write access to an upload, released on drop.
@@ -34,16 +34,16 @@ impl Writers {
     /// Stops the upload's current writer and takes over. Returns `None` if it does not stop in time.
     pub(super) async fn take_over(self: &Arc<Self>, upload: &str) -> Option<WriterGuard> {
         let writer = Writer::default();
-        let former = self.0.lock().insert(upload.to_owned(), writer.clone());
-        let seat = WriterGuard { writers: Arc::clone(self), upload: upload.to_owned(), writer };
-        if let Some(former) = former {
-            former.stop.cancel();
-            if timeout(TAKEOVER_TIMEOUT, former.gone.cancelled()).await.is_err() {
-                self.0.lock().insert(upload.to_owned(), former);
+        let previous = self.0.lock().insert(upload.to_owned(), writer.clone());
+        let guard = WriterGuard { writers: Arc::clone(self), upload: upload.to_owned(), writer };
+        if let Some(previous) = previous {
+            previous.stop.cancel();
+            if timeout(TAKEOVER_TIMEOUT, previous.stopped.cancelled()).await.is_err() {
+                self.0.lock().insert(upload.to_owned(), previous);
                 return None;
             }
         }
-        Some(seat)
+        Some(guard)
     }
 }
 
@@ -56,10 +56,10 @@ impl WriterGuard {
 
 impl Drop for WriterGuard {
     fn drop(&mut self) {
-        self.writer.gone.cancel();
+        self.writer.stopped.cancel();
         let mut writers = self.writers.0.lock();
         // The next writer may already have replaced this entry.
-        if writers.get(&self.upload).is_some_and(|writer| writer.gone.is_cancelled()) {
+        if writers.get(&self.upload).is_some_and(|writer| writer.stopped.is_cancelled()) {
             writers.remove(&self.upload);
         }
     }

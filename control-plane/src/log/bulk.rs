@@ -36,10 +36,10 @@ use crate::{
 };
 
 /// Interval between renewals of all held leases, and between checks for jobs with an expired lease.
-const CLAIM_EVERY: Duration = Duration::from_secs(3);
+const CLAIM_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Interval between saves of a purge's progress. Each save renews the lease.
-const SAVE_EVERY: Duration = Duration::from_secs(2);
+const SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Number of blob IDs that a purge remembers in order to skip repeats. Forgetting one only purges and counts it again.
 const MAX_SEEN: usize = 100_000;
@@ -114,16 +114,16 @@ impl Log {
         let (mut claim_all, mut claim_at) = (!store.is_shared(), Instant::now());
         loop {
             if claim_at <= Instant::now() {
-                let held =
+                let leases =
                     Vec::from_iter(self.queue.runs.lock().iter().map(|run| run.job.lease.clone()));
-                if let Err(error) = store.in_time(store.renew_leases(&held)).await {
+                if let Err(error) = store.in_time(store.renew_leases(&leases)).await {
                     tracing::debug!(%error, "cannot renew the leases of bulk jobs");
                 }
                 match store.in_time(store.claim_jobs(claim_all)).await {
                     Ok(jobs) => jobs.into_iter().for_each(|job| self.queue.add(job)),
                     Err(error) => tracing::debug!(%error, "cannot check for bulk jobs"),
                 }
-                (claim_all, claim_at) = (false, Instant::now() + CLAIM_EVERY);
+                (claim_all, claim_at) = (false, Instant::now() + CLAIM_INTERVAL);
             }
             let Some(mut run) = self.queue.next() else {
                 drop(timeout_at(claim_at, self.queue.wake.notified()).await);
@@ -143,7 +143,7 @@ impl Log {
 
     /// Reads one page, deletes one batch or publishes one batch. Returns whether the job continues here.
     async fn step(&self, store: &Store, run: &mut Run) -> Result<bool, LogError> {
-        if run.saved_at.elapsed() >= SAVE_EVERY {
+        if run.saved_at.elapsed() >= SAVE_INTERVAL {
             if !store.in_time(store.save_job(&run.job)).await? {
                 return Ok(false);
             }

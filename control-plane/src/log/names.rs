@@ -25,19 +25,19 @@ const MAX_DRAINED: usize = 40;
 impl Log {
     /// Polls for pending name changes and publishes them, forever.
     pub(crate) async fn run_name_publisher(self, store: Store) {
-        let (mut round, mut fails) = (interval(POLL_INTERVAL), false);
-        round.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut ticks, mut is_failing) = (interval(POLL_INTERVAL), false);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            round.tick().await;
-            let told = self.publish_pending_names(&store).await;
+            ticks.tick().await;
+            let result = self.publish_pending_names(&store).await;
             // Log only the first of consecutive failures.
-            if let Err(error) = &told
-                && !fails
+            if let Err(error) = &result
+                && !is_failing
             {
                 let error = error as &dyn std::error::Error;
                 tracing::warn!(error, "cannot notify edges of changed file names; retrying");
             }
-            fails = told.is_err();
+            is_failing = result.is_err();
         }
     }
 
@@ -60,12 +60,12 @@ impl Log {
 
     async fn publish_pending_names(&self, store: &Store) -> Result<(), LogError> {
         loop {
-            let waiting = store.in_time(store.count_pending_names(NAME_BATCH_SIZE)).await?;
-            if waiting > 0 {
+            let pending = store.in_time(store.count_pending_names(NAME_BATCH_SIZE)).await?;
+            if pending > 0 {
                 self.publish_name_batch().await?;
             }
             // After a full batch, continue without waiting for the next poll.
-            if waiting < u64::from(NAME_BATCH_SIZE) {
+            if pending < u64::from(NAME_BATCH_SIZE) {
                 return Ok(());
             }
         }

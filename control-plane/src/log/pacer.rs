@@ -11,16 +11,16 @@ use tokio::time::{Instant, sleep_until};
 use crate::model::change::CommittedChange;
 
 /// Length of the pause as a multiple of the batch's duration.
-const IDLE_PAUSE: u32 = 1;
+const IDLE_PAUSE_FACTOR: u32 = 1;
 
-/// The same while urgent changes are being committed.
-const BUSY_PAUSE: u32 = 4;
+/// Length of the pause, as a multiple of the batch's duration, while urgent changes are being committed.
+const BUSY_PAUSE_FACTOR: u32 = 4;
 
 /// How long an urgent change keeps the longer pauses in force.
-const BUSY_FOR: Duration = Duration::from_secs(2);
+const BUSY_PERIOD: Duration = Duration::from_secs(2);
 
 /// How long no batch starts after an urgent change, so that its delivery has the CPUs to itself.
-const YIELD: Duration = Duration::from_millis(5);
+const URGENT_YIELD: Duration = Duration::from_millis(5);
 
 /// Upper limit of a pause: a batch that waited for a lock did not use the time.
 const MAX_PAUSE: Duration = Duration::from_millis(250);
@@ -47,11 +47,11 @@ impl Pacer {
         let mut next = self.next.lock().await;
         wait_until(*next).await;
         let urgent = *self.last_urgent.lock();
-        wait_until(urgent.map(|at| at + YIELD)).await;
-        let began = Instant::now();
+        wait_until(urgent.map(|at| at + URGENT_YIELD)).await;
+        let started = Instant::now();
         let output = batch.await;
-        let is_busy = self.last_urgent.lock().is_some_and(|at| at.elapsed() < BUSY_FOR);
-        let pause = began.elapsed() * if is_busy { BUSY_PAUSE } else { IDLE_PAUSE };
+        let is_busy = self.last_urgent.lock().is_some_and(|at| at.elapsed() < BUSY_PERIOD);
+        let pause = started.elapsed() * if is_busy { BUSY_PAUSE_FACTOR } else { IDLE_PAUSE_FACTOR };
         *next = Some(Instant::now() + pause.min(MAX_PAUSE));
         output
     }
@@ -91,7 +91,7 @@ mod tests {
         assert_eq!(pause().await, 10);
         pacer.observe(&[change("key.revoke")]);
         assert_eq!(pause().await, 40);
-        sleep(BUSY_FOR).await;
+        sleep(BUSY_PERIOD).await;
         assert_eq!(pause().await, 10);
     }
 }

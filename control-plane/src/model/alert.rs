@@ -25,20 +25,20 @@ pub(crate) struct RuleSubject {
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct AlertChanges {
     /// Evaluation state of each rule and subject as JSON; `None` if there is no state to keep.
-    pub(crate) standings: Vec<(RuleSubject, Option<String>)>,
-    pub(crate) begun: Vec<admin::Alert>,
-    pub(crate) ended: Vec<EndedAlert>,
+    pub(crate) states: Vec<(RuleSubject, Option<String>)>,
+    pub(crate) fired: Vec<admin::Alert>,
+    pub(crate) resolved: Vec<ResolvedAlert>,
     /// Alert IDs, each with the channels to notify from now on.
-    pub(crate) told: Vec<(String, Vec<String>)>,
+    pub(crate) channels: Vec<(String, Vec<String>)>,
 }
 
 /// A resolved alert.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct EndedAlert {
+pub(crate) struct ResolvedAlert {
     pub(crate) id: String,
-    pub(crate) watched: RuleSubject,
+    pub(crate) rule_subject: RuleSubject,
     /// Human-readable reason.
-    pub(crate) why: &'static str,
+    pub(crate) reason: &'static str,
 }
 
 /// A notification queued for one channel.
@@ -47,7 +47,7 @@ pub(crate) struct Notice {
     /// The alert's state when the notification was loaded.
     pub(crate) alert: admin::Alert,
     /// Whether the notification reports the alert as resolved rather than firing.
-    pub(crate) is_end: bool,
+    pub(crate) is_resolved: bool,
     /// Unix time in milliseconds.
     pub(crate) queued_at_ms: u64,
 }
@@ -58,7 +58,7 @@ pub(crate) struct AlertTimes {
     /// Unix time in milliseconds.
     pub(crate) now_ms: u64,
     /// When notifications are due. Until then, further alerts can join the same message.
-    pub(crate) tell_ms: u64,
+    pub(crate) notify_at_ms: u64,
 }
 
 /// The next step for a notification after a delivery attempt.
@@ -67,7 +67,7 @@ pub(crate) enum NoticeDisposition {
     /// No recipient is left to retry.
     Done,
     /// Retry at this Unix time in milliseconds.
-    Later(u64),
+    RetryAt(u64),
 }
 
 /// The latest attempt to deliver an alert to one recipient of a channel.

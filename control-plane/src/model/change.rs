@@ -138,7 +138,7 @@ impl Action {
         if content.iter().any(|it| it.cid().is_some()) {
             return Self::PurgeContent { content, force };
         }
-        let purge = Purge::Ids(Removable::kept_under(&content));
+        let purge = Purge::Ids(Removable::cache_ids(&content));
         if force { Self::ForcedPurge(purge) } else { Self::Purge(purge) }
     }
 
@@ -196,14 +196,14 @@ impl Action {
         frame::split(match self {
             Self::Purge(purge) | Self::ForcedPurge(purge) => Change::Purge(purge.clone()),
             Self::PurgeContent { content, .. } => {
-                Change::Purge(Purge::Ids(Removable::kept_under(content)))
+                Change::Purge(Purge::Ids(Removable::cache_ids(content)))
             }
             Self::Block { ids, .. } => Change::Block(ids.iter().map(|(id, _)| id.id()).collect()),
             Self::Unblock(ids) => Change::Unblock(ids.iter().map(Removable::id).collect()),
             Self::Pin { ids, .. } => Change::Pin(ids.clone()),
             Self::Unpin(ids) => Change::Unpin(ids.clone()),
             Self::Origins { pool, .. } => Change::Origins { revision: pool.revision + 1 },
-            Self::Certify(certified) => Change::Certified(vec![certified.told]),
+            Self::Certify(certified) => Change::Certified(vec![certified.announced]),
             // What is removed or moved is known once it is done; nothing may have to be.
             Self::DeleteFiles(_)
             | Self::Batch(_)

@@ -10,7 +10,7 @@ pub(crate) struct Cordon {
     /// Human-readable reason.
     pub(crate) reason: String,
     /// Name of the API key or internal component that set the cordon.
-    pub(crate) by: String,
+    pub(crate) created_by: String,
     /// Unix time in milliseconds.
     pub(crate) since_ms: u64,
 }
@@ -19,26 +19,28 @@ pub(crate) struct Cordon {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Cause {
     /// An operator requested it.
-    Hand,
+    Manual,
     /// The node's cache is still empty.
-    Cold,
+    ColdCache,
     /// The node returns errors while others in its region do not.
-    Erring,
+    Errors,
 }
 
 impl Cause {
     /// Returns the value stored in the database.
     pub(crate) fn stored(self) -> i64 {
         match self {
-            Self::Hand => 1,
-            Self::Cold => 2,
-            Self::Erring => 3,
+            Self::Manual => 1,
+            Self::ColdCache => 2,
+            Self::Errors => 3,
         }
     }
 
     /// Parses a value returned by [`stored`](Self::stored).
     pub(crate) fn read(stored: i64) -> Option<Self> {
-        [Self::Hand, Self::Cold, Self::Erring].into_iter().find(|cause| cause.stored() == stored)
+        [Self::Manual, Self::ColdCache, Self::Errors]
+            .into_iter()
+            .find(|cause| cause.stored() == stored)
     }
 }
 
@@ -46,9 +48,9 @@ impl Cordon {
     /// Converts to the message for the node. Automatic cordons carry a TTL, so they expire without a control plane.
     pub(crate) fn to_wire(&self) -> edge::Cordon {
         let for_ms = match self.cause {
-            Cause::Hand => 0,
-            Cause::Cold => 90_000,
-            Cause::Erring => 2 * 3_600_000,
+            Cause::Manual => 0,
+            Cause::ColdCache => 90_000,
+            Cause::Errors => 2 * 3_600_000,
         };
         edge::Cordon { cordoned: true, reason: self.reason.clone(), for_ms }
     }

@@ -79,7 +79,7 @@ pub(crate) struct StoredState {
     /// The part of `cost_frost` that is an estimate.
     pub(crate) estimated_cost_frost: u64,
     /// Regions that have fetched the content.
-    pub(crate) served: Vec<String>,
+    pub(crate) served_regions: Vec<String>,
 }
 
 /// A complete, validated upload to add as a file's first or next version.
@@ -91,7 +91,7 @@ pub(crate) struct NewVersion {
     pub(crate) metadata: BTreeMap<String, String>,
     pub(crate) media_type: String,
     pub(crate) blob: ReceivedBlob,
-    pub(crate) by: Author,
+    pub(crate) author: Author,
 }
 
 /// Fully received bytes, which stay in the spool until Walrus stores them.

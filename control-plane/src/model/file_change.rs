@@ -62,7 +62,7 @@ pub(crate) struct Certification {
     /// One blob, or all blobs that share a quilt.
     pub(crate) blobs: Vec<Certified>,
     /// The blob on Walrus, as announced to edges.
-    pub(crate) told: CertifiedBlob,
+    pub(crate) announced: CertifiedBlob,
     pub(crate) publisher: String,
     /// The Sui object ID; empty if the blob was already on Walrus.
     pub(crate) object: String,
@@ -98,10 +98,10 @@ impl fmt::Display for Selector {
             ("prefix", &self.prefix),
             ("pattern", &self.pattern),
         ];
-        let said = parts.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
-        for (n, (name, value)) in said.enumerate() {
-            let between = if n == 0 { "" } else { ", " };
-            write!(f, "{between}{name} {value:?}")?;
+        let filters = parts.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
+        for (n, (name, value)) in filters.enumerate() {
+            let separator = if n == 0 { "" } else { ", " };
+            write!(f, "{separator}{name} {value:?}")?;
         }
         Ok(())
     }

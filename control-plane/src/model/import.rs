@@ -27,14 +27,14 @@ pub(crate) struct Import {
     /// Prefix for the names of imported vaults.
     pub(crate) prefix: String,
     /// Whether this is a dry run.
-    pub(crate) is_dry: bool,
+    pub(crate) is_dry_run: bool,
     pub(crate) state: ImportState,
     /// Human-readable reason why the import failed or is waiting.
     pub(crate) problem: String,
     /// Unix time in milliseconds. The end time is 0 while the import runs.
-    pub(crate) begun_at_ms: u64,
+    pub(crate) started_at_ms: u64,
     pub(crate) ended_at_ms: u64,
-    pub(crate) by: Author,
+    pub(crate) author: Author,
     pub(crate) counts: Counts,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Counts(BTreeMap<ImportOutcome, (u64, u64)>);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ImportFile {
     /// The file's ID in the source account.
-    pub(crate) remote: String,
+    pub(crate) remote_id: String,
     /// The name of the vault.
     pub(crate) vault: String,
     pub(crate) name: FileName,
@@ -85,7 +85,7 @@ pub(crate) struct LinkedContent {
 }
 
 /// Key derivation context for the IDs of quilt patches whose own blob ID was never computed.
-const CONTEXT: &str = "wcdn 2026 linked file of a quilt";
+const PATCH_ID_CONTEXT: &str = "wcdn 2026 linked file of a quilt";
 
 impl Counts {
     /// Adds files and bytes to an outcome's totals.
@@ -108,12 +108,12 @@ impl Import {
             id: self.id.to_string(),
             publisher: self.publisher.clone(),
             vault_prefix: self.prefix.clone(),
-            dry_run: self.is_dry,
+            dry_run: self.is_dry_run,
             state: self.state.into(),
             problem: self.problem.clone(),
-            begun_at_ms: self.begun_at_ms,
+            begun_at_ms: self.started_at_ms,
             ended_at_ms: self.ended_at_ms,
-            begun_by: self.by.name.clone(),
+            begun_by: self.author.name.clone(),
             linked: count(ImportOutcome::Linked),
             copied: count(ImportOutcome::Copied),
             known: count(ImportOutcome::Known),
@@ -126,7 +126,7 @@ impl Import {
 impl ImportFile {
     pub(crate) fn to_wire(&self) -> admin::ImportFile {
         admin::ImportFile {
-            remote_id: self.remote.clone(),
+            remote_id: self.remote_id.clone(),
             vault: self.vault.clone(),
             name: self.name.to_string(),
             size: self.bytes,
@@ -144,7 +144,7 @@ impl LinkedContent {
         match self.content {
             ContentId::Blob(id) => id,
             ContentId::Patch(patch) => {
-                BlobId::from_bytes(blake3::derive_key(CONTEXT, &patch.to_bytes()))
+                BlobId::from_bytes(blake3::derive_key(PATCH_ID_CONTEXT, &patch.to_bytes()))
             }
         }
     }

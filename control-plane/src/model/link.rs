@@ -30,14 +30,15 @@ impl LinkKeys {
     /// Returns the set with a new signing key. Older keys expire after `grace_ms`, or at their existing expiry if that
     /// is earlier; expired keys are dropped. Returns `None` if there would be more than [`MAX_LINK_KEYS`].
     pub(crate) fn rotated(&self, now_ms: u64, grace_ms: u64) -> Option<Self> {
-        let end = now_ms.saturating_add(grace_ms);
-        let ended = |key: &LinkKey| {
-            let until_ms = if key.until_ms == 0 { end } else { key.until_ms.min(end) };
+        let grace_end_ms = now_ms.saturating_add(grace_ms);
+        let with_expiry = |key: &LinkKey| {
+            let until_ms =
+                if key.until_ms == 0 { grace_end_ms } else { key.until_ms.min(grace_end_ms) };
             LinkKey { until_ms, ..*key }
         };
         let next = self.0.last()?.number.checked_add(1)?;
         let mut keys: Vec<LinkKey> =
-            self.0.iter().map(ended).filter(|key| key.until_ms > now_ms).collect();
+            self.0.iter().map(with_expiry).filter(|key| key.until_ms > now_ms).collect();
         keys.push(LinkKey { number: next, until_ms: 0 });
         (keys.len() <= MAX_LINK_KEYS).then_some(Self(keys))
     }

@@ -86,8 +86,8 @@ pub(crate) struct SealedCopy {
 }
 
 /// Whether the bytes start with the header of an encrypted file (age-encryption.org/v1).
-pub(crate) fn is_sealed(beginning: &[u8]) -> bool {
-    beginning.starts_with(b"age-encryption.org/v1\n-> ")
+pub(crate) fn is_sealed(prefix: &[u8]) -> bool {
+    prefix.starts_with(b"age-encryption.org/v1\n-> ")
 }
 
 impl Role {

@@ -24,7 +24,7 @@ pub(crate) struct NodeRegistration {
 /// A node's record, persisted by an earlier run of the control plane.
 #[derive(Debug)]
 pub(crate) struct PersistedNode {
-    pub(crate) who: NodeRegistration,
+    pub(crate) registration: NodeRegistration,
     pub(crate) applied: Position,
     /// Time since the node was lost, if it is lost.
     pub(crate) lost_ago: Option<Duration>,

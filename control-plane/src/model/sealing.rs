@@ -18,7 +18,7 @@ pub(crate) struct Sealer(Arc<[LessSafeKey]>);
 pub(crate) struct Unsealed {
     pub(crate) bytes: Vec<u8>,
     /// Whether an older key decrypted the secret, so that it should be re-encrypted.
-    pub(crate) is_old: bool,
+    pub(crate) needs_reseal: bool,
 }
 
 impl Sealer {
@@ -54,7 +54,7 @@ impl Sealer {
             let nonce = Nonce::assume_unique_for_key(*nonce);
             let length = key.open_in_place(nonce, aad, &mut bytes).ok()?.len();
             bytes.truncate(length);
-            Some(Unsealed { bytes, is_old: n > 0 })
+            Some(Unsealed { bytes, needs_reseal: n > 0 })
         })
     }
 }
@@ -83,7 +83,7 @@ mod tests {
             let sealer = Sealer::new([&[7; 32]]);
             let sealed = sealer.seal(&name, &secret);
             let opened = sealer.open(&name, &sealed);
-            prop_assert_eq!(opened, Some(Unsealed { bytes: secret, is_old: false }));
+            prop_assert_eq!(opened, Some(Unsealed { bytes: secret, needs_reseal: false }));
             prop_assert!(sealer.open("A", &sealed).is_none());
         }
 
@@ -98,7 +98,7 @@ mod tests {
         let (old, new) = ([1; 32], [2; 32]);
         let sealed = Sealer::new([&old]).seal("a", b"secret");
         let opened = Sealer::new([&new, &old]).open("a", &sealed).unwrap();
-        assert!(opened.is_old && opened.bytes == b"secret");
+        assert!(opened.needs_reseal && opened.bytes == b"secret");
         assert!(Sealer::new([&new]).open("a", &sealed).is_none());
     }
 }

@@ -232,11 +232,11 @@ impl Vault {
 
     /// Whether a field that edges use differs from `before`: the name, owner, access policy or serving options.
     pub(crate) fn needs_edge_update(&self, before: &Self) -> bool {
-        let known = |vault: &Self| {
+        let serving_options = |vault: &Self| {
             let VaultSettings { access, max_age_s, is_site, .. } = vault.settings;
             (access, max_age_s, is_site)
         };
-        known(self) != known(before)
+        serving_options(self) != serving_options(before)
             || self.name != before.name
             || self.settings.owner != before.settings.owner
     }

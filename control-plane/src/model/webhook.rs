@@ -48,10 +48,10 @@ pub(crate) struct Webhook {
     pub(crate) failures: u32,
     pub(crate) failing_since_ms: u64,
     /// Number of pending deliveries, if the query counted them.
-    pub(crate) waiting: u64,
+    pub(crate) pending_deliveries: u64,
     /// Version of the signing secret, starting at 1, and the time until which the previous secret also signs.
-    pub(crate) secret: u32,
-    pub(crate) former_until_ms: u64,
+    pub(crate) secret_version: u32,
+    pub(crate) previous_secret_until_ms: u64,
 }
 
 /// An absolute `http` or `https` URL to post to. The path may contain a secret, so `Debug` shows only the host.
@@ -83,9 +83,9 @@ pub(crate) struct Event {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum AffectedFile {
     /// A deleted file.
-    Gone { id: String, vault: String, name: String },
+    Deleted { id: String, vault: String, name: String },
     /// Any file whose content has this ID.
-    Of(Vec<u8>),
+    WithContent(Vec<u8>),
     /// One version of a file.
     Version { id: String, number: i64 },
 }
@@ -99,12 +99,12 @@ pub(crate) struct Delivery {
     /// The event's ordering key.
     pub(crate) subject: String,
     pub(crate) state: DeliveryState,
-    pub(crate) tries: u32,
+    pub(crate) attempts: u32,
     pub(crate) created_at_ms: u64,
     /// Time of the next attempt; 0 while an earlier delivery with the same subject is pending.
-    pub(crate) next_at_ms: u64,
+    pub(crate) next_attempt_at_ms: u64,
     pub(crate) body: String,
-    pub(crate) last: AttemptRecord,
+    pub(crate) last_attempt: AttemptRecord,
 }
 
 /// The status of a delivery.
@@ -119,11 +119,11 @@ pub(crate) enum DeliveryState {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct AttemptRecord {
     pub(crate) at_ms: u64,
-    pub(crate) took_ms: u32,
+    pub(crate) duration_ms: u32,
     /// HTTP status; 0 if there was no response.
     pub(crate) status: u16,
     /// The start of the response body.
-    pub(crate) answer: String,
+    pub(crate) response_body: String,
     /// The reason for the failure; empty on success.
     pub(crate) problem: String,
 }
@@ -262,22 +262,23 @@ impl Webhook {
             created_by: self.created_by.clone(),
             last_success_at_ms: self.last_success_at_ms,
             failures: self.failures,
-            waiting: u32::try_from(self.waiting).unwrap_or(u32::MAX),
+            waiting: u32::try_from(self.pending_deliveries).unwrap_or(u32::MAX),
         }
     }
 }
 
 impl Delivery {
     pub(crate) fn to_wire(&self) -> admin::Delivery {
-        let AttemptRecord { at_ms, took_ms, status, answer, problem } = self.last.clone();
+        let AttemptRecord { at_ms, duration_ms: took_ms, status, response_body: answer, problem } =
+            self.last_attempt.clone();
         admin::Delivery {
             id: self.id.to_string(),
             webhook_id: self.webhook.to_string(),
             event: self.kind.clone(),
             state: self.state.wire().into(),
-            tries: self.tries,
+            tries: self.attempts,
             created_at_ms: self.created_at_ms,
-            next_try_at_ms: self.next_at_ms,
+            next_try_at_ms: self.next_attempt_at_ms,
             tried_at_ms: at_ms,
             took_ms,
             status: status.into(),

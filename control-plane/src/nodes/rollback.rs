@@ -25,13 +25,13 @@ pub(crate) struct RollbackCheck {
     /// Keys of this cluster's control planes. A frame that they signed was once in the log.
     issuers: IssuerKeys,
     /// When an edge report last started a new epoch. Locked while one is being started.
-    raised: Mutex<Option<Instant>>,
+    last_epoch_change: Mutex<Option<Instant>>,
 }
 
 impl RollbackCheck {
     /// Creates a check that trusts frames signed by `issuers`.
     pub(crate) fn new(issuers: IssuerKeys) -> Self {
-        Self { issuers, raised: Mutex::new(None) }
+        Self { issuers, last_epoch_change: Mutex::new(None) }
     }
 
     /// Verifies an edge's reported position, using a frame that it holds as proof. A frame signed by this cluster
@@ -59,7 +59,7 @@ impl RollbackCheck {
             return Ok(());
         }
         let stored = store.in_time(store.head()).await?;
-        let mut raised = self.raised.lock().await;
+        let mut last_epoch_change = self.last_epoch_change.lock().await;
         let head = log.head().max(stored);
         if applied.max(proven) <= head {
             return Ok(());
@@ -76,7 +76,7 @@ impl RollbackCheck {
             );
             return Err(Refusal::Unproven { applied, head });
         }
-        if raised.is_some_and(|at| at.elapsed() < MIN_EPOCH_INTERVAL) {
+        if last_epoch_change.is_some_and(|at| at.elapsed() < MIN_EPOCH_INTERVAL) {
             return Err(Refusal::Full { what: "log epoch changes in a short time" });
         }
         tracing::error!(
@@ -87,11 +87,11 @@ impl RollbackCheck {
             "an edge has a signed frame beyond the end of the event log, so the database is an old copy; \
              starting a new log epoch"
         );
-        let begun = log.raise_beyond(proven).await?;
-        *raised = Some(Instant::now());
-        match applied <= begun {
+        let new_head = log.raise_beyond(proven).await?;
+        *last_epoch_change = Some(Instant::now());
+        match applied <= new_head {
             true => Ok(()),
-            false => Err(Refusal::Unproven { applied, head: begun }),
+            false => Err(Refusal::Unproven { applied, head: new_head }),
         }
     }
 
@@ -102,8 +102,8 @@ impl RollbackCheck {
             return None;
         }
         let last = Frame::open(frame.clone(), &self.issuers).ok()?.last();
-        let comparing = store.in_time(store.conflicts_with(frame, last));
-        if !timeout(COMPARE_TIMEOUT, comparing).await.ok()?.ok()? {
+        let comparison = store.in_time(store.conflicts_with(frame, last));
+        if !timeout(COMPARE_TIMEOUT, comparison).await.ok()?.ok()? {
             return None;
         }
         tracing::error!(

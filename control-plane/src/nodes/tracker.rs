@@ -88,7 +88,8 @@ impl Tracker {
         known: Vec<PersistedNode>,
         now: Instant,
     ) -> Self {
-        let nodes = known.into_iter().map(|it| (it.who.node.clone(), Node::known(it, now)));
+        let nodes =
+            known.into_iter().map(|it| (it.registration.node.clone(), Node::known(it, now)));
         Self {
             windows,
             heads: Heads::new(head, now),
@@ -173,7 +174,7 @@ impl Tracker {
     /// again.
     pub(crate) fn learn(&mut self, known: Vec<PersistedNode>, now: Instant) {
         for known in known {
-            let name = known.who.node.clone();
+            let name = known.registration.node.clone();
             if self.learn_departure(&known, now) {
                 continue;
             }
@@ -216,7 +217,7 @@ impl Tracker {
             }
             None => {
                 let known = PersistedNode {
-                    who,
+                    registration: who,
                     applied: Position::ORIGIN,
                     lost_ago: None,
                     departure: None,

@@ -9,32 +9,32 @@ use wcdn_proto::{NodeId, pb::edge::v1::Checks};
 #[derive(Debug, Default)]
 pub(crate) struct Verification {
     /// Counters by node, with the number of the session that reported them.
-    of: Mutex<HashMap<NodeId, (u64, Checks)>>,
+    by_node: Mutex<HashMap<NodeId, (u64, Checks)>>,
 }
 
 impl Verification {
     /// Records an edge's counters.
     pub(crate) fn record(&self, node: &NodeId, session: u64, checks: Checks) {
-        let mut of = self.of.lock();
+        let mut by_node = self.by_node.lock();
         // Ignore late reports from an older session.
-        if of.get(node).is_none_or(|(by, _)| *by <= session) {
-            of.insert(node.clone(), (session, checks));
+        if by_node.get(node).is_none_or(|(reporting_session, _)| *reporting_session <= session) {
+            by_node.insert(node.clone(), (session, checks));
         }
     }
 
     /// Removes an edge's counters when the session that reported them ends.
     pub(crate) fn remove_session(&self, node: &NodeId, session: u64) {
-        let mut of = self.of.lock();
-        if of.get(node).is_some_and(|(by, _)| *by == session) {
-            of.remove(node);
+        let mut by_node = self.by_node.lock();
+        if by_node.get(node).is_some_and(|(reporting_session, _)| *reporting_session == session) {
+            by_node.remove(node);
         }
     }
 
     /// Returns the totals across all edges.
     pub(crate) fn sum(&self) -> Checks {
-        self.of.lock().values().fold(Checks::default(), |sum, (_, of)| Checks {
-            by_proof: sum.by_proof.saturating_add(of.by_proof),
-            by_id: sum.by_id.saturating_add(of.by_id),
+        self.by_node.lock().values().fold(Checks::default(), |sum, (_, checks)| Checks {
+            by_proof: sum.by_proof.saturating_add(checks.by_proof),
+            by_id: sum.by_id.saturating_add(checks.by_id),
         })
     }
 }

@@ -19,10 +19,10 @@ pub(crate) struct RecentOutcomes(HashMap<OriginName, LastOutcomes>);
 
 #[derive(Debug)]
 struct LastOutcomes {
-    heard: Instant,
-    served: Option<Instant>,
+    reported_at: Instant,
+    last_success: Option<Instant>,
     /// Times of the last few failures since the last success.
-    failed: VecDeque<Instant>,
+    failures: VecDeque<Instant>,
 }
 
 /// Number of consecutive failures after which an origin is unreachable. Any origin can drop a single request.
@@ -36,29 +36,31 @@ impl RecentOutcomes {
     /// Records the new request counts from an edge's report.
     pub(crate) fn record(&mut self, origin: &OriginName, new: &Counts, now: Instant) {
         if !self.0.contains_key(origin) && self.0.len() >= MAX_ORIGINS {
-            self.0.retain(|_, last| now.saturating_duration_since(last.heard) < MIN_RETENTION);
+            self.0
+                .retain(|_, last| now.saturating_duration_since(last.reported_at) < MIN_RETENTION);
             if self.0.len() >= MAX_ORIGINS {
                 return;
             }
         }
-        let first = LastOutcomes { heard: now, served: None, failed: VecDeque::new() };
+        let first =
+            LastOutcomes { reported_at: now, last_success: None, failures: VecDeque::new() };
         let last = self.0.entry(origin.clone()).or_insert(first);
         if new.requests > new.failures() {
-            last.served = Some(now);
-            last.failed.clear();
+            last.last_success = Some(now);
+            last.failures.clear();
         } else {
             // An origin that throttles is still reachable.
             let failed = new.failures().saturating_sub(new.throttled);
-            (0..failed).take(MIN_FAILURES).for_each(|_| last.failed.push_back(now));
-            let old = last.failed.len().saturating_sub(MIN_FAILURES);
-            last.failed.drain(..old);
+            (0..failed).take(MIN_FAILURES).for_each(|_| last.failures.push_back(now));
+            let old = last.failures.len().saturating_sub(MIN_FAILURES);
+            last.failures.drain(..old);
         }
-        last.heard = now;
+        last.reported_at = now;
     }
 
     /// Whether an origin is unreachable. Returns `None` if too few requests have failed since its last success to
     /// decide, as after a restart. `probes` is ordered newest first; `now_ms` is Unix time in milliseconds.
-    pub(crate) fn is_lost(
+    pub(crate) fn is_unreachable(
         &self,
         origin: &OriginName,
         probes: &[Probe],
@@ -70,19 +72,19 @@ impl RecentOutcomes {
             now_ms.saturating_sub(u64::try_from(ago).unwrap_or(u64::MAX))
         };
         let last = self.0.get(origin);
-        let served_ms = last.and_then(|last| last.served).map_or(0, at_ms);
-        let good_ms = probes.iter().find(|probe| probe.is_good() == Some(true));
-        let good_ms = good_ms.map_or(0, |probe| probe.at_ms);
-        let since_ms = served_ms.max(good_ms);
-        let failed = last.into_iter().flat_map(|last| &last.failed);
-        let by_edges = failed.filter(|at| at_ms(**at) > good_ms).count();
+        let last_success_ms = last.and_then(|last| last.last_success).map_or(0, at_ms);
+        let last_good_probe_ms = probes.iter().find(|probe| probe.is_good() == Some(true));
+        let last_good_probe_ms = last_good_probe_ms.map_or(0, |probe| probe.at_ms);
+        let since_ms = last_success_ms.max(last_good_probe_ms);
+        let failed = last.into_iter().flat_map(|last| &last.failures);
+        let edge_failures = failed.filter(|at| at_ms(**at) > last_good_probe_ms).count();
         let failed = |probe: &&Probe| {
-            let is_busy = matches!(&probe.outcome, Err(it) if it.kind == FaultKind::Throttled);
-            probe.at_ms > since_ms && probe.is_good() == Some(false) && !is_busy
+            let is_throttled = matches!(&probe.outcome, Err(it) if it.kind == FaultKind::Throttled);
+            probe.at_ms > since_ms && probe.is_good() == Some(false) && !is_throttled
         };
-        match by_edges + probes.iter().filter(failed).count() {
+        match edge_failures + probes.iter().filter(failed).count() {
             0 => Some(false),
-            few if few < MIN_FAILURES => None,
+            count if count < MIN_FAILURES => None,
             _ => Some(true),
         }
     }
@@ -127,7 +129,7 @@ mod tests {
             };
             heard.record(&origin, &new, now - Duration::from_secs(*ago));
         }
-        heard.is_lost(&origin, &probes(told), now, NOW_MS)
+        heard.is_unreachable(&origin, &probes(told), now, NOW_MS)
     }
 
     fn is_lost(words: &[(u64, [u64; 3])], told: &[(u64, bool)]) -> bool {

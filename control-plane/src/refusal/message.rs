@@ -347,13 +347,13 @@ fn pinned(Spared { some, count }: &Spared) -> String {
 
 /// Summarizes the first few violations. The error details list all of them.
 fn summary(violations: &[Violation]) -> String {
-    let mut told: Vec<String> = violations
+    let mut messages: Vec<String> = violations
         .iter()
         .take(3)
         .map(|Violation { field, problem }| format!("{field} {problem}"))
         .collect();
     if violations.len() > 3 {
-        told.push(format!("and {} more", violations.len() - 3));
+        messages.push(format!("and {} more", violations.len() - 3));
     }
-    told.join("; ")
+    messages.join("; ")
 }

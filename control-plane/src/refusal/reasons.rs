@@ -53,13 +53,13 @@ impl From<VaultRefused> for Refusal {
         match refused {
             VaultRefused::NameTaken(name) => Self::VaultNameTaken { name },
             VaultRefused::NameReserved(name) => Self::VaultNameReserved { name },
-            VaultRefused::TooManyReserved { most } => Self::TooManyReserved { most },
-            VaultRefused::OperatorLimit { most } => Self::OperatorLimit { most },
+            VaultRefused::TooManyReserved { limit: most } => Self::TooManyReserved { most },
+            VaultRefused::OperatorLimit { limit: most } => Self::OperatorLimit { most },
             // It was there a moment ago.
-            VaultRefused::Unknown => Self::NoVault { vault: String::new() },
-            VaultRefused::Changed { revision } => Self::VaultChanged { revision },
+            VaultRefused::NotFound => Self::NoVault { vault: String::new() },
+            VaultRefused::RevisionMismatch { revision } => Self::VaultChanged { revision },
             VaultRefused::NotEmpty { files } => Self::VaultNotEmpty { files },
-            VaultRefused::BeyondBackend => Self::invalid("backend", TUSKY_SETTINGS_CONFLICT),
+            VaultRefused::UnsupportedByBackend => Self::invalid("backend", TUSKY_SETTINGS_CONFLICT),
         }
     }
 }
@@ -68,14 +68,14 @@ impl From<FileRefused> for Refusal {
     fn from(refused: FileRefused) -> Self {
         match refused {
             FileRefused::NoVault => Self::NoVault { vault: String::new() },
-            FileRefused::Unknown => Self::NoFile { file: String::new() },
+            FileRefused::NotFound => Self::NoFile { file: String::new() },
             FileRefused::NameTaken(name) => Self::FileNameTaken { name },
-            FileRefused::Changed { revision } => Self::FileChanged { revision },
+            FileRefused::RevisionMismatch { revision } => Self::FileChanged { revision },
             FileRefused::NoVersion { number } => Self::NoVersion { number },
-            FileRefused::VaultFull { most } => Self::VaultFull { most },
-            FileRefused::KeyFull { most } => Self::KeyFull { most },
+            FileRefused::VaultQuotaExceeded { max_bytes: most } => Self::VaultFull { most },
+            FileRefused::KeyQuotaExceeded { max_bytes: most } => Self::KeyFull { most },
             FileRefused::QuiltShared => Self::QuiltShared,
-            FileRefused::TooMany { field, most } => {
+            FileRefused::TooMany { field, limit: most } => {
                 let problem = format!(
                     "would have more than {most} entries, including the file's existing ones; upload without \
                      new entries, or remove some from the file first"

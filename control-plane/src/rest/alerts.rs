@@ -12,8 +12,8 @@ use super::{
     model::{
         Page,
         alert::{
-            Alert, AlertChannel, AlertRule, AlertRules, CordonReason, NewSilence, Silence,
-            TriedChannel,
+            Alert, AlertChannel, AlertRule, AlertRules, ChannelTestResponse, CordonReason,
+            NewSilence, Silence,
         },
         node::Node,
     },
@@ -63,7 +63,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Alert>>, Problem> {
 /// Returns all alert rules, and the metrics that rules can watch.
 #[utoipa::path(get, path = "/alert-rules", tag = "alerts", operation_id = "listRules",
     responses((status = 200, body = AlertRules)))]
-pub(super) async fn rules(call: ApiCall) -> Result<Json<AlertRules>, Problem> {
+pub(super) async fn list_rules(call: ApiCall) -> Result<Json<AlertRules>, Problem> {
     let caller = call.admit(Operation::ListRules).await?;
     let request = admin::ListRulesRequest {};
     Ok(Json(alerts::list_rules(&call.services.alerting, &caller, request).await?.into()))
@@ -76,9 +76,9 @@ pub(super) async fn rules(call: ApiCall) -> Result<Json<AlertRules>, Problem> {
     request_body = AlertRule, responses((status = 200, body = AlertRule)))]
 pub(super) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule>, Problem> {
     let caller = call.admit(Operation::SetRule).await?;
-    let asked: AlertRule = read::json(&call.head, body, read::BODY).await?;
-    let set = alerts::set_rule(&call.services.records, &caller, asked.request()?).await?;
-    Ok(Json(set.rule.unwrap_or_default().into()))
+    let input: AlertRule = read::json(&call.head, body, read::BODY).await?;
+    let response = alerts::set_rule(&call.services.records, &caller, input.request()?).await?;
+    Ok(Json(response.rule.unwrap_or_default().into()))
 }
 
 /// Delete an alert rule
@@ -97,7 +97,7 @@ pub(super) async fn delete_rule(call: ApiCall, rule: Id) -> Result<StatusCode, P
 /// List alert channels
 #[utoipa::path(get, path = "/alert-channels", tag = "alerts", operation_id = "listChannels",
     responses((status = 200, body = Page<AlertChannel>)))]
-pub(super) async fn channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, Problem> {
+pub(super) async fn list_channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, Problem> {
     let caller = call.admit(Operation::ListChannels).await?;
     let Services { records, alerting, .. } = &*call.services;
     let request = admin::ListChannelsRequest {};
@@ -112,10 +112,10 @@ pub(super) async fn channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, 
     request_body = AlertChannel, responses((status = 200, body = AlertChannel)))]
 pub(super) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertChannel>, Problem> {
     let caller = call.admit(Operation::SetChannel).await?;
-    let asked: AlertChannel = read::json(&call.head, body, read::BODY).await?;
+    let input: AlertChannel = read::json(&call.head, body, read::BODY).await?;
     let Services { records, alerting, .. } = &*call.services;
-    let set = alerts::set_channel(records, alerting, &caller, asked.into()).await?;
-    Ok(Json(set.channel.unwrap_or_default().into()))
+    let response = alerts::set_channel(records, alerting, &caller, input.into()).await?;
+    Ok(Json(response.channel.unwrap_or_default().into()))
 }
 
 /// Delete an alert channel
@@ -134,11 +134,11 @@ pub(super) async fn delete_channel(call: ApiCall, channel: Id) -> Result<StatusC
 /// Sends a test notification to the channel and returns the result.
 #[utoipa::path(post, path = "/alert-channels/{id}/test", tag = "alerts", operation_id = "testChannel",
     params(("id" = String, Path, description = "Alert channel name.")),
-    responses((status = 200, body = TriedChannel)))]
+    responses((status = 200, body = ChannelTestResponse)))]
 pub(super) async fn test_channel(
     call: ApiCall,
     channel: Id,
-) -> Result<Json<TriedChannel>, Problem> {
+) -> Result<Json<ChannelTestResponse>, Problem> {
     let caller = call.admit(Operation::TestChannel).await?;
     let request = admin::TestChannelRequest { name: channel.read()? };
     let Services { records, alerting, .. } = &*call.services;
@@ -148,7 +148,7 @@ pub(super) async fn test_channel(
 /// List silences
 #[utoipa::path(get, path = "/silences", tag = "alerts", operation_id = "listSilences",
     responses((status = 200, body = Page<Silence>)))]
-pub(super) async fn silences(call: ApiCall) -> Result<Json<Page<Silence>>, Problem> {
+pub(super) async fn list_silences(call: ApiCall) -> Result<Json<Page<Silence>>, Problem> {
     let caller = call.admit(Operation::ListSilences).await?;
     let request = admin::ListSilencesRequest {};
     let list = alerts::list_silences(&call.services.records, &caller, request).await?;
@@ -160,19 +160,19 @@ pub(super) async fn silences(call: ApiCall) -> Result<Json<Page<Silence>>, Probl
 /// Mutes notifications for matching alerts for a limited time.
 #[utoipa::path(post, path = "/silences", tag = "alerts", operation_id = "createSilence",
     request_body = NewSilence, responses((status = 200, body = Silence)))]
-pub(super) async fn silence(call: ApiCall, body: Body) -> Result<Json<Silence>, Problem> {
+pub(super) async fn create_silence(call: ApiCall, body: Body) -> Result<Json<Silence>, Problem> {
     let caller = call.admit(Operation::CreateSilence).await?;
-    let asked: NewSilence = read::json(&call.head, body, read::BODY).await?;
+    let input: NewSilence = read::json(&call.head, body, read::BODY).await?;
     let Services { records, alerting, .. } = &*call.services;
-    let made = alerts::create_silence(records, alerting, &caller, asked.request()?).await?;
-    Ok(Json(made.silence.unwrap_or_default().into()))
+    let response = alerts::create_silence(records, alerting, &caller, input.request()?).await?;
+    Ok(Json(response.silence.unwrap_or_default().into()))
 }
 
 /// Delete a silence
 #[utoipa::path(delete, path = "/silences/{id}", tag = "alerts", operation_id = "deleteSilence",
     params(("id" = String, Path, description = "Silence ID.")),
     responses((status = 204)))]
-pub(super) async fn end_silence(call: ApiCall, silence: Id) -> Result<StatusCode, Problem> {
+pub(super) async fn delete_silence(call: ApiCall, silence: Id) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::DeleteSilence).await?;
     let request = admin::DeleteSilenceRequest { id: silence.read()? };
     alerts::delete_silence(&call.services.records, &caller, request).await?;
@@ -212,7 +212,7 @@ async fn change_cordon(
     let node = node.read()?;
     let CordonReason { reason } = read::json_or_nothing(&call.head, body).await?;
     let request = admin::CordonNodeRequest { node, cordoned, reason };
-    let Services { records, nodes: known, cordons, live, .. } = &*call.services;
-    let done = nodes::cordon(records, known, cordons, live, &caller, request).await?;
-    Ok(Json(done.node.unwrap_or_default().into()))
+    let Services { records, nodes: node_state, cordons, live_traffic: live, .. } = &*call.services;
+    let response = nodes::cordon(records, node_state, cordons, live, &caller, request).await?;
+    Ok(Json(response.node.unwrap_or_default().into()))
 }

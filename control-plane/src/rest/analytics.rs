@@ -17,7 +17,7 @@ use super::{
     events::{ended, streamed},
     model::{
         Page,
-        analytics::{DailyReport, LiveTraffic, MonthlyUsage, Top, Traffic},
+        analytics::{DailyReport, LiveTraffic, MonthlyUsage, TopEntry, Traffic},
         key::{moment, span},
         time,
     },
@@ -151,11 +151,11 @@ pub(super) struct ReportQuery {
     responses((status = 200, content((Traffic = "application/json"), (String = "text/csv")))))]
 pub(super) async fn traffic(call: ApiCall) -> Result<Response, Problem> {
     let (caller, query) = call.admit_asking::<TrafficQuery>(Operation::GetTraffic).await?;
-    let is_table = is_table(&query.format)?;
+    let is_csv = is_csv(&query.format)?;
     let request = admin::GetTrafficRequest {
         from_ms: moment("from", query.from)?,
         until_ms: moment("until", query.until)?,
-        step_ms: step(&query.step)?,
+        step_ms: parse_step(&query.step)?,
         filter: Some(admin::TrafficFilter {
             region: query.region,
             node: query.node,
@@ -165,11 +165,11 @@ pub(super) async fn traffic(call: ApiCall) -> Result<Response, Problem> {
         }),
     };
     let traffic = query_traffic(&call.services, &caller, request).await?;
-    Ok(json_or_csv(is_table, "traffic", traffic, Traffic::to_csv))
+    Ok(json_or_csv(is_csv, "traffic", traffic, Traffic::to_csv))
 }
 
 /// Parses the interval between data points into milliseconds. An empty value gives 0, which selects it automatically.
-fn step(text: &str) -> Result<u64, Problem> {
+fn parse_step(text: &str) -> Result<u64, Problem> {
     if text.is_empty() {
         return Ok(0);
     }
@@ -184,10 +184,10 @@ fn step(text: &str) -> Result<u64, Problem> {
 /// Ranks content, files, vaults or another dimension by requests or bytes.
 #[utoipa::path(get, path = "/analytics/top", tag = "analytics", operation_id = "listTop",
     params(TopQuery),
-    responses((status = 200, content((Page<Top> = "application/json"), (String = "text/csv")))))]
+    responses((status = 200, content((Page<TopEntry> = "application/json"), (String = "text/csv")))))]
 pub(super) async fn top(call: ApiCall) -> Result<Response, Problem> {
     let (caller, query) = call.admit_asking::<TopQuery>(Operation::ListTop).await?;
-    let is_table = is_table(&query.format)?;
+    let is_csv = is_csv(&query.format)?;
     let kind = TopKind::from_str_name(&format!("TOP_KIND_{}", query.kind.to_ascii_uppercase()));
     let by_bytes = match query.by.as_str() {
         "" | "requests" => false,
@@ -206,10 +206,10 @@ pub(super) async fn top(call: ApiCall) -> Result<Response, Problem> {
         by_bytes,
         limit: query.limit.0,
     };
-    let Services { records, nodes, keeps, .. } = &*call.services;
-    let list = analytics::tops(records, nodes, keeps, &caller, request).await?;
-    let page: Page<Top> = Page::new(list.top, String::new());
-    Ok(json_or_csv(is_table, "top", page, |page| Top::to_csv(&page.items)))
+    let Services { records, nodes, retention: retention, .. } = &*call.services;
+    let list = analytics::tops(records, nodes, retention, &caller, request).await?;
+    let page: Page<TopEntry> = Page::new(list.top, String::new());
+    Ok(json_or_csv(is_csv, "top", page, |page| TopEntry::to_csv(&page.items)))
 }
 
 /// Get monthly usage per vault
@@ -222,11 +222,11 @@ pub(super) async fn top(call: ApiCall) -> Result<Response, Problem> {
 pub(super) async fn usage(call: ApiCall) -> Result<Response, Problem> {
     let (caller, query) = call.admit_asking::<UsageQuery>(Operation::GetUsage).await?;
     let UsageQuery { month, owner, format } = query;
-    let (is_table, request) = (is_table(&format)?, admin::GetUsageRequest { month, owner });
+    let (is_csv, request) = (is_csv(&format)?, admin::GetUsageRequest { month, owner });
     let Services { records, nodes, .. } = &*call.services;
     let usage = MonthlyUsage::from(analytics::usage(records, nodes, &caller, request).await?);
     let name = format!("usage-{}", usage.month);
-    Ok(json_or_csv(is_table, &name, usage, MonthlyUsage::to_csv))
+    Ok(json_or_csv(is_csv, &name, usage, MonthlyUsage::to_csv))
 }
 
 /// Get a daily traffic report
@@ -255,7 +255,7 @@ async fn top_of_day(
     caller: &Caller,
     kind: TopKind,
     from_ms: u64,
-) -> Result<Vec<Top>, Problem> {
+) -> Result<Vec<TopEntry>, Problem> {
     let request = admin::ListTopRequest {
         kind: kind.into(),
         from_ms,
@@ -263,9 +263,9 @@ async fn top_of_day(
         limit: REPORT_TOP_COUNT,
         ..admin::ListTopRequest::default()
     };
-    let Services { records, nodes, keeps, .. } = services;
-    let list = analytics::tops(records, nodes, keeps, caller, request).await?;
-    Ok(list.top.into_iter().map(Top::from).collect())
+    let Services { records, nodes, retention: retention, .. } = services;
+    let list = analytics::tops(records, nodes, retention, caller, request).await?;
+    Ok(list.top.into_iter().map(TopEntry::from).collect())
 }
 
 /// Stream live traffic (server-sent events)
@@ -276,15 +276,15 @@ async fn top_of_day(
     responses((status = 200, content_type = "text/event-stream", body = String)))]
 pub(super) async fn live(call: ApiCall) -> Result<Response, Problem> {
     let caller = call.admit(Operation::WatchTraffic).await?;
-    let Services { live, streams, .. } = &*call.services;
-    let seconds = analytics::watch(live, streams, &caller, admin::WatchTrafficRequest {})?;
-    Ok(streamed(events(seconds)))
+    let Services { live_traffic: live, streams, .. } = &*call.services;
+    let updates = analytics::watch(live, streams, &caller, admin::WatchTrafficRequest {})?;
+    Ok(streamed(events(updates)))
 }
 
 fn events(
-    seconds: Responses<admin::WatchTrafficResponse>,
+    updates: Responses<admin::WatchTrafficResponse>,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
-    seconds.map(|next| {
+    updates.map(|next| {
         let event = match next {
             Ok(second) => Event::default().event("second").json_data(LiveTraffic::from(second)),
             Err(refusal) => ended(&refusal),
@@ -298,8 +298,8 @@ async fn query_traffic(
     caller: &Caller,
     request: admin::GetTrafficRequest,
 ) -> Result<Traffic, Problem> {
-    let Services { records, nodes, keeps, .. } = services;
-    Ok(analytics::traffic(records, nodes, keeps, caller, request).await?.into())
+    let Services { records, nodes, retention: retention, .. } = services;
+    Ok(analytics::traffic(records, nodes, retention, caller, request).await?.into())
 }
 
 /// Returns the default response format.
@@ -308,7 +308,7 @@ fn json() -> String {
 }
 
 /// Parses `format`, and returns whether it selects CSV.
-fn is_table(format: &str) -> Result<bool, Problem> {
+fn is_csv(format: &str) -> Result<bool, Problem> {
     match format {
         "json" => Ok(false),
         "csv" => Ok(true),
@@ -318,15 +318,15 @@ fn is_table(format: &str) -> Result<bool, Problem> {
 
 /// Renders a response as JSON, or as a CSV attachment called `name`.
 fn json_or_csv<T: Serialize>(
-    is_table: bool,
+    is_csv: bool,
     name: &str,
-    answer: T,
-    table: impl FnOnce(&T) -> String,
+    value: T,
+    to_csv: impl FnOnce(&T) -> String,
 ) -> Response {
-    if !is_table {
-        return Json(answer).into_response();
+    if !is_csv {
+        return Json(value).into_response();
     }
     let disposition = format!("attachment; filename=\"{name}.csv\"");
     let kind = "text/csv; charset=utf-8".to_owned();
-    ([(CONTENT_TYPE, kind), (CONTENT_DISPOSITION, disposition)], table(&answer)).into_response()
+    ([(CONTENT_TYPE, kind), (CONTENT_DISPOSITION, disposition)], to_csv(&value)).into_response()
 }

@@ -51,9 +51,9 @@ pub(super) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
     let NewBlock { reason } = read::json_or_nothing(&call.head, body).await?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::BlockRequest { ids: vec![id], reason, idempotency_token };
-    let done =
+    let response =
         changes::block(&call.services.records, &call.services.nodes, &caller, request).await?;
-    Ok(changed(done.change))
+    Ok(changed(response.change))
 }
 
 /// Unblock content
@@ -66,16 +66,16 @@ pub(super) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> 
     let id = id.read()?;
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::UnblockRequest { ids: vec![id], idempotency_token };
-    let done =
+    let response =
         changes::unblock(&call.services.records, &call.services.nodes, &caller, request).await?;
-    Ok(changed(done.change))
+    Ok(changed(response.change))
 }
 
 /// Query parameters for a denylist import.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
-pub(super) struct How {
+pub(super) struct ImportBlocksQuery {
     /// Default reason for blocking, used for denylist lines that do not give their own.
     #[serde(default)]
     #[param(required = false, max_length = 500)]
@@ -97,12 +97,12 @@ pub(super) struct How {
 /// unchanged, so importing a list twice is safe. Returns 202 if the import blocked new IDs, or 200 if nothing changed.
 /// New blocks are sent to the edges in batches, as one change per 10,000 IDs.
 #[utoipa::path(post, path = "/blocks/import", tag = "blocks", operation_id = "importBlocks",
-    params(How),
+    params(ImportBlocksQuery),
     request_body(content = Denylist, content_type = "text/plain"),
     responses((status = 200, body = Imported), (status = 202, body = Imported)))]
 pub(super) async fn import(call: ApiCall, body: Body) -> Result<Response, Problem> {
-    let (caller, how) = call.admit_asking::<How>(Operation::ImportBlocks).await?;
-    let How { reason, dry_run, lenient } = how;
+    let (caller, query) = call.admit_asking::<ImportBlocksQuery>(Operation::ImportBlocks).await?;
+    let ImportBlocksQuery { reason, dry_run, lenient } = query;
     let list = read::text(&call.head.headers, body, LARGE_BODY).await?;
     let request = admin::ImportBlocksRequest { list, reason, dry_run, lenient };
     let imported =

@@ -11,16 +11,16 @@ use tower_http::compression::{CompressionLayer, Predicate};
 const MIN_COMPRESSED_LEN: u64 = 1_400;
 
 /// Returns the layer that compresses large JSON responses.
-pub(super) fn layer() -> CompressionLayer<LongJson> {
-    CompressionLayer::new().compress_when(LongJson)
+pub(super) fn layer() -> CompressionLayer<LargeJson> {
+    CompressionLayer::new().compress_when(LargeJson)
 }
 
 /// A predicate that selects large JSON responses. It skips streams, which have no length, and responses with an ETag,
 /// which identifies the uncompressed bytes.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct LongJson;
+pub(super) struct LargeJson;
 
-impl Predicate for LongJson {
+impl Predicate for LargeJson {
     fn should_compress<B: HttpBody>(&self, response: &Response<B>) -> bool {
         let headers = response.headers();
         response.body().size_hint().exact().is_some_and(|length| length >= MIN_COMPRESSED_LEN)

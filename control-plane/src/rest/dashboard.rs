@@ -39,18 +39,18 @@ const MAX_CSP_EDGES: usize = 50;
 pub(super) fn pages() -> Router<Arc<Services>> {
     let mut router = Router::new();
     let mut index = None;
-    for built in EMBEDDED_FILES {
-        let file = Arc::new(File::of(built));
+    for embedded in EMBEDDED_FILES {
+        let file = Arc::new(File::of(embedded));
         if file.name == INDEX {
             index = Some(file);
             continue;
         }
         let path = format!("/{}", file.name);
         // Static files are not rate limited: one page loads a dozen of them, and browsers cache them.
-        let answer = move |headers: HeaderMap| async move { file.respond(&headers) };
-        router = router.route(&path, get(answer));
+        let handler = move |headers: HeaderMap| async move { file.respond(&headers) };
+        router = router.route(&path, get(handler));
     }
-    let elsewhere = index.clone();
+    let fallback_index = index.clone();
     router
         .route(
             "/",
@@ -60,8 +60,8 @@ pub(super) fn pages() -> Router<Arc<Services>> {
             if !is_navigation(&call.head) {
                 return Err(Problem::NoPath);
             }
-            let page = serve_index(call, elsewhere.as_deref()).await;
-            match elsewhere {
+            let page = serve_index(call, fallback_index.as_deref()).await;
+            match fallback_index {
                 Some(_) => page,
                 // Return 404 with a page that explains why the dashboard is missing.
                 None => page.map(|page| (StatusCode::NOT_FOUND, page).into_response()),
@@ -94,17 +94,17 @@ fn is_navigation(Parts { method, uri, headers, .. }: &Parts) -> bool {
 
 /// Returns the public URL origins of the edges, for the Content Security Policy.
 fn edge_origins(nodes: &Nodes) -> BTreeSet<String> {
-    let known = nodes.tracker.lock().nodes(Instant::now());
-    known.iter().filter_map(|node| origin(&node.who.edge_url)).take(MAX_CSP_EDGES).collect()
+    let node_list = nodes.tracker.lock().nodes(Instant::now());
+    node_list.iter().filter_map(|node| origin(&node.who.edge_url)).take(MAX_CSP_EDGES).collect()
 }
 
 /// Returns the scheme, host and port of a URL. Nodes report their own URLs, so this validates them for use in a header.
 fn origin(url: &str) -> Option<String> {
     let url: Uri = url.parse().ok()?;
     let (scheme, authority) = (url.scheme_str()?, url.authority()?.as_str());
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-.:[]".contains(&byte);
-    let is_web = scheme == "http" || scheme == "https";
-    (is_web && authority.bytes().all(is_plain)).then(|| format!("{scheme}://{authority}"))
+    let is_safe_byte = |byte: u8| byte.is_ascii_alphanumeric() || b"-.:[]".contains(&byte);
+    let is_http = scheme == "http" || scheme == "https";
+    (is_http && authority.bytes().all(is_safe_byte)).then(|| format!("{scheme}://{authority}"))
 }
 
 /// Builds a Content Security Policy that allows only same-origin scripts and styles, and nothing inline.

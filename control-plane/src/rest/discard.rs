@@ -35,8 +35,8 @@ const HTTP2_DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The unread remainder of a request body, available once the handler drops the body.
 #[derive(Debug, Clone)]
 pub(super) struct UnreadBody {
-    rest: Arc<Mutex<Option<Body>>>,
-    patience: Duration,
+    remainder: Arc<Mutex<Option<Body>>>,
+    drain_timeout: Duration,
 }
 
 /// A body wrapper that saves its unread remainder on drop.
@@ -47,13 +47,13 @@ struct TrackedBody {
 
 impl UnreadBody {
     /// Creates an empty slot for a request whose body has not been read yet.
-    pub(super) fn new(version: Version, brings_files: bool) -> Self {
-        let patience = match brings_files {
+    pub(super) fn new(version: Version, is_upload: bool) -> Self {
+        let drain_timeout = match is_upload {
             _ if version > Version::HTTP_11 => HTTP2_DRAIN_TIMEOUT,
             true => UPLOAD_DRAIN_TIMEOUT,
             false => DRAIN_TIMEOUT,
         };
-        Self { rest: Arc::default(), patience }
+        Self { remainder: Arc::default(), drain_timeout }
     }
 
     /// Wraps a request body so that its remainder is saved. Skips requests with `Expect`, whose clients wait before
@@ -67,19 +67,20 @@ impl UnreadBody {
 
     /// Drains the remainder in a background task while the response is sent.
     pub(super) fn discard(&self, lifecycle: &Lifecycle) {
-        let Some(mut rest) = self.rest.lock().take() else { return };
-        let reading =
-            async move { while let Ok(Some(Ok(_))) = timeout(IDLE_TIMEOUT, rest.frame()).await {} };
-        let reading = timeout(self.patience, reading);
-        let reading = lifecycle.cut.clone().run_until_cancelled_owned(reading);
-        lifecycle.tasks.spawn(reading);
+        let Some(mut remainder) = self.remainder.lock().take() else { return };
+        let drain = async move {
+            while let Ok(Some(Ok(_))) = timeout(IDLE_TIMEOUT, remainder.frame()).await {}
+        };
+        let drain = timeout(self.drain_timeout, drain);
+        let drain = lifecycle.close_connections.clone().run_until_cancelled_owned(drain);
+        lifecycle.tasks.spawn(drain);
     }
 }
 
 impl Drop for TrackedBody {
     fn drop(&mut self) {
         if !self.body.is_end_stream() {
-            *self.leftover.rest.lock() = Some(std::mem::take(&mut self.body));
+            *self.leftover.remainder.lock() = Some(std::mem::take(&mut self.body));
         }
     }
 }

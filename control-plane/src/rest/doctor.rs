@@ -60,8 +60,8 @@ impl From<admin::Check> for Check {
             admin::CheckStatus::Fail | admin::CheckStatus::Unspecified => CheckStatus::Fail,
         };
         let admin::Check { name, subject, message, next_step, .. } = check;
-        let given = |text: String| Some(text).filter(|text| !text.is_empty());
-        Self { name, subject: given(subject), status, message, next_step: given(next_step) }
+        let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());
+        Self { name, subject: non_empty(subject), status, message, next_step: non_empty(next_step) }
     }
 }
 

@@ -108,7 +108,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
         content_id: query.blob_id,
         ids: Vec::new(),
     };
-    let Services { records, view, .. } = &*call.services;
+    let Services { records, file_view: view, .. } = &*call.services;
     Ok(Json(match query.delimiter.as_str() {
         "" => FilePage::new(files::list(records, view, &caller, request).await?, None),
         "/" => {
@@ -145,23 +145,33 @@ async fn wait_until_served(
     mut file: admin::File,
     wait: Duration,
 ) -> Result<admin::File, Problem> {
-    let until = Instant::now() + wait;
+    let deadline = Instant::now() + wait;
     let request = admin::WatchFileRequest { file: file.id.clone() };
     let services = &call.services;
-    let watching =
-        files::watch(&services.records, &services.view, &services.streams, caller, request);
-    let mut responses = watching.await?;
-    while let Ok(Some(next)) = timeout_at(until, responses.next()).await {
+    let watch =
+        files::watch(&services.records, &services.file_view, &services.streams, caller, request);
+    let mut responses = watch.await?;
+    while let Ok(Some(next)) = timeout_at(deadline, responses.next()).await {
         file = next?.file.unwrap_or(file);
     }
     // Edges learn the name a moment after the blob. The file's state is known by now, so an error only ends this wait.
-    let named = async {
-        let mut one = uploads::AcceptedFiles::default();
-        one.push(&services.view, caller, &files::find(&services.records, caller, &file.id).await?);
-        uploads::until_served(&services.records, &services.nodes, &services.view, caller, &one)
-            .await
+    let name_published = async {
+        let mut accepted = uploads::AcceptedFiles::default();
+        accepted.push(
+            &services.file_view,
+            caller,
+            &files::find(&services.records, caller, &file.id).await?,
+        );
+        uploads::until_served(
+            &services.records,
+            &services.nodes,
+            &services.file_view,
+            caller,
+            &accepted,
+        )
+        .await
     };
-    drop(timeout_at(until.min(Instant::now() + NAME_WAIT), Box::pin(named)).await);
+    drop(timeout_at(deadline.min(Instant::now() + NAME_WAIT), Box::pin(name_published)).await);
     Ok(file)
 }
 
@@ -177,15 +187,17 @@ async fn wait_until_served(
 pub(super) async fn update(call: ApiCall, file: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UpdateFile).await?;
     let file = file.read()?;
-    let replaces = tags::if_match(&call.head.headers)?;
+    let if_match = tags::if_match(&call.head.headers)?;
     let patch: FilePatch = read::json(&call.head, body, read::BODY).await?;
-    let mut tries = MAX_PATCH_ATTEMPTS;
+    let mut attempts_left = MAX_PATCH_ATTEMPTS;
     loop {
-        match apply_patch(&call, &caller, &file, patch.clone(), &replaces).await {
+        match apply_patch(&call, &caller, &file, patch.clone(), &if_match).await {
             // A concurrent update won. Retry, because its revision may also satisfy `If-Match`.
-            Err(Problem::Refused(Refusal::FileChanged { .. })) if tries > 1 => tries -= 1,
-            done => {
-                let admin::UpdateFileResponse { file, change } = done?;
+            Err(Problem::Refused(Refusal::FileChanged { .. })) if attempts_left > 1 => {
+                attempts_left -= 1
+            }
+            result => {
+                let admin::UpdateFileResponse { file, change } = result?;
                 return Ok(changed_file_response(file.unwrap_or_default(), change));
             }
         }
@@ -198,10 +210,10 @@ async fn apply_patch(
     caller: &Caller,
     file: &str,
     patch: FilePatch,
-    replaces: &Replaces,
+    if_match: &Replaces,
 ) -> Result<admin::UpdateFileResponse, Problem> {
-    let request = patch.request(&load_if_match(call, caller, file.to_owned(), replaces).await?);
-    let Services { records, intake, view, .. } = &*call.services;
+    let request = patch.request(&load_if_match(call, caller, file.to_owned(), if_match).await?);
+    let Services { records, intake, file_view: view, .. } = &*call.services;
     Ok(files::update(records, intake, view, caller, request).await?)
 }
 
@@ -216,12 +228,12 @@ async fn apply_patch(
 pub(super) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::DeleteFiles).await?;
     let file = file.read()?;
-    let replaces = tags::if_match_is_sent(&call.head.headers)?;
-    let file = load_if_match(&call, &caller, file, &replaces).await?.id;
+    let if_match = tags::if_match_is_sent(&call.head.headers)?;
+    let file = load_if_match(&call, &caller, file, &if_match).await?.id;
     let request = admin::DeleteFilesRequest { files: vec![file.clone()] };
-    let done = files::delete(&call.services.records, &caller, request).await?;
+    let response = files::delete(&call.services.records, &caller, request).await?;
     // A concurrent request may have deleted the file.
-    let change = done.change.ok_or(Refusal::NoFile { file })?;
+    let change = response.change.ok_or(Refusal::NoFile { file })?;
     Ok(purged(admin::PurgeResponse { change: Some(change), matched: 0 }))
 }
 
@@ -235,7 +247,8 @@ pub(super) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Versio
     let (caller, Cursor { cursor, limit }) = call.admit_asking(Operation::ListVersions).await?;
     let file = file.read()?;
     let request = admin::ListVersionsRequest { file, page_size: limit.0, page_token: cursor };
-    let listing = files::versions(&call.services.records, &call.services.view, &caller, request);
+    let listing =
+        files::versions(&call.services.records, &call.services.file_view, &caller, request);
     let list = listing.await?;
     Ok(Json(Page::new(list.versions, list.next_page_token)))
 }
@@ -252,8 +265,9 @@ pub(super) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     let file = file.read()?;
     let VersionChoice { version } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::UseVersionRequest { file, number: version };
-    let using = files::use_version(&call.services.records, &call.services.view, &caller, request);
-    let admin::UseVersionResponse { file, change } = using.await?;
+    let update =
+        files::use_version(&call.services.records, &call.services.file_view, &caller, request);
+    let admin::UseVersionResponse { file, change } = update.await?;
     Ok(changed_file_response(file.unwrap_or_default(), change))
 }
 
@@ -267,8 +281,8 @@ pub(super) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> 
     let caller = call.admit(Operation::TrashFiles).await?;
     let file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
     let request = admin::TrashFilesRequest { files: vec![file.id.clone()] };
-    let done = files::trash(&call.services.records, &caller, request).await?;
-    trash_response(&call, &caller, file, done.results, done.change).await
+    let response = files::trash(&call.services.records, &caller, request).await?;
+    trash_response(&call, &caller, file, response.results, response.change).await
 }
 
 /// Restore a file from the trash
@@ -279,8 +293,8 @@ pub(super) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem
     let caller = call.admit(Operation::RestoreFiles).await?;
     let file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
     let request = admin::RestoreFilesRequest { files: vec![file.id.clone()] };
-    let done = files::restore(&call.services.records, &caller, request).await?;
-    trash_response(&call, &caller, file, done.results, done.change).await
+    let response = files::restore(&call.services.records, &caller, request).await?;
+    trash_response(&call, &caller, file, response.results, response.change).await
 }
 
 /// Move multiple files to the trash
@@ -318,27 +332,27 @@ pub(super) async fn delete_many(call: ApiCall, body: Body) -> Result<Response, P
     let caller = call.admit(Operation::DeleteFiles).await?;
     let FileList { files } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::DeleteFilesRequest { files };
-    let done = files::delete(&call.services.records, &caller, request).await?;
-    let location = done.change.as_ref().map(|change| format!("{HOME}/purges/{}", change.id));
-    let response = Json(DeletedFiles::from(done));
+    let deleted = files::delete(&call.services.records, &caller, request).await?;
+    let location = deleted.change.as_ref().map(|change| format!("{HOME}/purges/{}", change.id));
+    let response = Json(DeletedFiles::from(deleted));
     Ok(match location {
         Some(location) => (StatusCode::ACCEPTED, [(LOCATION, location)], response).into_response(),
         None => response.into_response(),
     })
 }
 
-/// Loads a file and checks its revision against `replaces`.
+/// Loads a file and checks its revision against `if_match`.
 async fn load_if_match(
     call: &ApiCall,
     caller: &Caller,
     file: String,
-    replaces: &Replaces,
+    if_match: &Replaces,
 ) -> Result<admin::File, Problem> {
     let request = admin::GetFileRequest { file };
-    let getting = files::get(&call.services.records, &call.services.view, caller, request);
-    let file = getting.await?.file.unwrap_or_default();
+    let lookup = files::get(&call.services.records, &call.services.file_view, caller, request);
+    let file = lookup.await?.file.unwrap_or_default();
     let revision = file.revision;
-    match replaces.admits(revision) {
+    match if_match.admits(revision) {
         true => Ok(file),
         false => Err(Refusal::FileChanged { revision }.into()),
     }

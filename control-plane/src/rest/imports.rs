@@ -16,7 +16,7 @@ use super::{
     id::Id,
     model::{
         Page,
-        import_job::{Import, ImportFile, LinkList, ListedResults, NewImport},
+        import_job::{Import, ImportFile, ImportFilesRequest, ImportFilesResults, NewImport},
     },
     read::{self, Limit},
     request::ApiCall,
@@ -65,7 +65,7 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Import>>, Problem> {
 pub(super) async fn begin(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::BeginImport).await?;
     let asked: NewImport = read::json(&call.head, body, read::BODY).await?;
-    let (records, importing) = (&call.services.records, &call.services.importing);
+    let (records, importing) = (&call.services.records, &call.services.importer);
     let begun = imports::begin(records, importing, &caller, asked.into()).await?;
     let import = Import::from(begun.import.unwrap_or_default());
     let location = [(LOCATION, format!("{HOME}/imports/{}", import.id))];
@@ -130,12 +130,12 @@ pub(super) async fn files(call: ApiCall, id: Id) -> Result<Json<Page<ImportFile>
 /// Adds existing blobs to a vault without copying their content. If the vault already has a file with the same name,
 /// the import adds a new version of that file.
 #[utoipa::path(post, path = "/imports/files", tag = "imports", operation_id = "importFiles",
-    request_body = LinkList,
-    responses((status = 200, body = ListedResults)))]
-pub(super) async fn add(call: ApiCall, body: Body) -> Result<Json<ListedResults>, Problem> {
+    request_body = ImportFilesRequest,
+    responses((status = 200, body = ImportFilesResults)))]
+pub(super) async fn add(call: ApiCall, body: Body) -> Result<Json<ImportFilesResults>, Problem> {
     let caller = call.admit(Operation::ImportFiles).await?;
-    let asked: LinkList = read::json(&call.head, body, read::BODY).await?;
-    let (records, importing) = (&call.services.records, &call.services.importing);
+    let asked: ImportFilesRequest = read::json(&call.head, body, read::BODY).await?;
+    let (records, importing) = (&call.services.records, &call.services.importer);
     let added = imports::add(records, importing, &caller, asked.into()).await?;
     Ok(Json(added.into()))
 }

@@ -243,7 +243,7 @@ async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
     let (records, access) = (&call.services.records, &call.services.access);
     let response = keys::caller(records, access, caller, admin::GetCallerRequest {}).await?;
     let address = Some(response.address).filter(|address| !address.is_empty());
-    let view = &call.services.view;
+    let view = &call.services.file_view;
     let (default_epochs, epoch_seconds) = (view.default_epochs(), view.epoch_seconds());
     Ok(Json(Me { key: response.key.map(Key::from), address, default_epochs, epoch_seconds }))
 }

@@ -30,10 +30,10 @@ use crate::{auth::Operation, calls::links, services::Services};
     responses((status = 200, body = Link)))]
 pub(super) async fn create(call: ApiCall, body: Body) -> Result<Json<Link>, Problem> {
     let caller = call.admit(Operation::CreateLink).await?;
-    let asked: NewLink = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, access, view, .. } = &*call.services;
-    let made = links::create(records, access, view, &caller, asked.request()?).await?;
-    Ok(Json(made.into()))
+    let params: NewLink = read::json(&call.head, body, read::BODY).await?;
+    let Services { records, access, file_view: view, .. } = &*call.services;
+    let created = links::create(records, access, view, &caller, params.request()?).await?;
+    Ok(Json(created.into()))
 }
 
 /// Get a vault's URL signing secret
@@ -61,8 +61,8 @@ pub(super) async fn secret(call: ApiCall, vault: Id) -> Result<Json<LinkSecret>,
 pub(super) async fn rotate(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::RotateLinkKey).await?;
     let vault = vault.read()?;
-    let asked: LinkRotation = read::json_or_nothing(&call.head, body).await?;
-    let request = asked.request(vault)?;
+    let params: LinkRotation = read::json_or_nothing(&call.head, body).await?;
+    let request = params.request(vault)?;
     let rotated = links::rotate(&call.services.records, &caller, request).await?;
     let receipt = rotated.change.as_ref().map(|change| format!("{HOME}/changes/{}", change.id));
     let location = receipt.map(|receipt| [(LOCATION, receipt)]);

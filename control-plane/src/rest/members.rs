@@ -16,8 +16,8 @@ use super::{
     model::{
         Page,
         member::{
-            Acceptance, Copies, Invitation, Joined, MadeInvitation, Member, NewInvitation,
-            NewMember, NewSecret, Secret,
+            AcceptInvitationOptions, CreatedInvitation, Invitation, JoinedVault, Member,
+            NewInvitation, NewMember, NewSecret, SealedCopies, Secret,
         },
     },
     read,
@@ -46,9 +46,9 @@ pub(super) async fn list(call: ApiCall, vault: Id) -> Result<Json<Page<Member>>,
 pub(super) async fn set(call: ApiCall, vault: Id, body: Body) -> Result<Json<Member>, Problem> {
     let caller = call.admit(Operation::SetMember).await?;
     let vault = vault.read()?;
-    let asked: NewMember = read::json(&call.head, body, read::BODY).await?;
-    let done = members::set(&call.services.records, &caller, asked.request(vault)?).await?;
-    Ok(Json(done.member.unwrap_or_default().into()))
+    let params: NewMember = read::json(&call.head, body, read::BODY).await?;
+    let response = members::set(&call.services.records, &caller, params.request(vault)?).await?;
+    Ok(Json(response.member.unwrap_or_default().into()))
 }
 
 /// Query parameters that identify a member.
@@ -100,13 +100,13 @@ pub(super) async fn invitations(
 #[utoipa::path(post, path = "/vaults/{id}/invitations", tag = "vaults", operation_id = "createInvitation",
     params(("id" = String, Path, description = "Vault ID or name.")),
     request_body = NewInvitation,
-    responses((status = 201, body = MadeInvitation)))]
+    responses((status = 201, body = CreatedInvitation)))]
 pub(super) async fn invite(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateInvitation).await?;
     let vault = vault.read()?;
-    let asked: NewInvitation = read::json(&call.head, body, read::BODY).await?;
-    let made = members::invite(&call.services.records, &caller, asked.request(vault)?).await?;
-    Ok((StatusCode::CREATED, Json(MadeInvitation::from(made))).into_response())
+    let params: NewInvitation = read::json(&call.head, body, read::BODY).await?;
+    let created = members::invite(&call.services.records, &caller, params.request(vault)?).await?;
+    Ok((StatusCode::CREATED, Json(CreatedInvitation::from(created))).into_response())
 }
 
 /// Query parameters that identify an invitation.
@@ -123,11 +123,11 @@ pub(super) struct InvitationQuery {
 #[utoipa::path(delete, path = "/vaults/{id}/invitations", tag = "vaults", operation_id = "deleteInvitation",
     params(("id" = String, Path, description = "Vault ID or name."), InvitationQuery),
     responses((status = 204)))]
-pub(super) async fn uninvite(call: ApiCall, vault: Id) -> Result<StatusCode, Problem> {
+pub(super) async fn revoke_invitation(call: ApiCall, vault: Id) -> Result<StatusCode, Problem> {
     let (caller, InvitationQuery { invitation }) =
         call.admit_asking(Operation::DeleteInvitation).await?;
     let request = admin::DeleteInvitationRequest { vault: vault.read()?, invitation };
-    members::uninvite(&call.services.records, &caller, request).await?;
+    members::delete_invitation(&call.services.records, &caller, request).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -136,13 +136,17 @@ pub(super) async fn uninvite(call: ApiCall, vault: Id) -> Result<StatusCode, Pro
 /// Accepting the same invitation again has no effect.
 #[utoipa::path(post, path = "/invitations/{id}", tag = "vaults", operation_id = "acceptInvitation",
     params(("id" = String, Path, description = "Invitation code.")),
-    request_body(content = Option<Acceptance>),
-    responses((status = 200, body = Joined)))]
-pub(super) async fn accept(call: ApiCall, code: Id, body: Body) -> Result<Json<Joined>, Problem> {
+    request_body(content = Option<AcceptInvitationOptions>),
+    responses((status = 200, body = JoinedVault)))]
+pub(super) async fn accept(
+    call: ApiCall,
+    code: Id,
+    body: Body,
+) -> Result<Json<JoinedVault>, Problem> {
     let caller = call.admit(Operation::AcceptInvitation).await?;
     let code = code.read()?;
-    let asked: Acceptance = read::json_or_nothing(&call.head, body).await?;
-    let joined = members::accept(&call.services.records, &caller, asked.request(code)).await?;
+    let params: AcceptInvitationOptions = read::json_or_nothing(&call.head, body).await?;
+    let joined = members::accept(&call.services.records, &caller, params.request(code)).await?;
     Ok(Json(joined.into()))
 }
 
@@ -184,8 +188,9 @@ pub(super) async fn secrets(call: ApiCall, vault: Id) -> Result<Json<Page<Secret
 pub(super) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::AddVaultSecret).await?;
     let vault = vault.read()?;
-    let asked: NewSecret = read::json(&call.head, body, read::LARGE_BODY).await?;
-    let added = members::add_secret(&call.services.records, &caller, asked.request(vault)?).await?;
+    let params: NewSecret = read::json(&call.head, body, read::LARGE_BODY).await?;
+    let added =
+        members::add_secret(&call.services.records, &caller, params.request(vault)?).await?;
     let secret = Secret::from(added.secret.unwrap_or_default());
     Ok((StatusCode::CREATED, Json(secret)).into_response())
 }
@@ -197,7 +202,7 @@ pub(super) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<R
 /// can only add key copies encrypted with your own public key.
 #[utoipa::path(put, path = "/vaults/{id}/secrets", tag = "vaults", operation_id = "sealVaultSecrets",
     params(("id" = String, Path, description = "Vault ID or name.")),
-    request_body = Copies,
+    request_body = SealedCopies,
     responses((status = 204)))]
 pub(super) async fn seal_secrets(
     call: ApiCall,
@@ -206,7 +211,7 @@ pub(super) async fn seal_secrets(
 ) -> Result<StatusCode, Problem> {
     let caller = call.admit(Operation::SealVaultSecrets).await?;
     let vault = vault.read()?;
-    let asked: Copies = read::json(&call.head, body, read::LARGE_BODY).await?;
-    members::seal_secrets(&call.services.records, &caller, asked.request(vault)?).await?;
+    let params: SealedCopies = read::json(&call.head, body, read::LARGE_BODY).await?;
+    members::seal_secrets(&call.services.records, &caller, params.request(vault)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -29,10 +29,10 @@ use crate::{calls::parse::entries, refusal::Refusal};
 pub(super) struct Form {
     body: BodyDataStream,
     /// Idle timeout for reading the body.
-    patience: Duration,
+    idle_timeout: Duration,
     parser: Parser,
     /// Number of parts read so far.
-    parts: usize,
+    part_count: usize,
 }
 
 /// The headers of one part.
@@ -48,10 +48,10 @@ pub(super) struct FormPart {
 /// An incremental parser, with the input that it has not consumed yet.
 #[derive(Debug)]
 struct Parser {
-    held: BytesMut,
+    buffer: BytesMut,
     /// The boundary delimiter, including its leading line break.
-    mark: Vec<u8>,
-    place: ParserState,
+    delimiter: Vec<u8>,
+    state: ParserState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,9 +59,9 @@ enum ParserState {
     /// Before the first part. This input is ignored.
     Preamble,
     /// Just after a boundary.
-    Marked,
-    Head,
-    Bytes,
+    AfterBoundary,
+    Headers,
+    Body,
     End,
 }
 
@@ -69,11 +69,11 @@ enum ParserState {
 #[derive(Debug, PartialEq, Eq)]
 enum ParseEvent {
     /// More input is needed.
-    More,
+    NeedMore,
     Part(FormPart),
     Bytes(Bytes),
     /// The current part is complete.
-    PartEnds,
+    PartEnd,
     End,
 }
 
@@ -98,29 +98,35 @@ impl Form {
     pub(super) fn new(
         headers: &HeaderMap,
         body: Body,
-        patience: Duration,
+        idle_timeout: Duration,
     ) -> Result<Self, Problem> {
-        if headers.get_all(CONTENT_ENCODING).iter().any(|how| how != "identity") {
+        if headers.get_all(CONTENT_ENCODING).iter().any(|encoding| encoding != "identity") {
             return Err(Problem::Packed);
         }
-        let kind = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-        let mark = kind.and_then(parse_boundary).ok_or(Problem::MediaType { wanted: FORM })?;
-        Ok(Self { body: body.into_data_stream(), patience, parser: Parser::new(&mark), parts: 0 })
+        let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+        let boundary =
+            content_type.and_then(parse_boundary).ok_or(Problem::MediaType { wanted: FORM })?;
+        Ok(Self {
+            body: body.into_data_stream(),
+            idle_timeout,
+            parser: Parser::new(&boundary),
+            part_count: 0,
+        })
     }
 
     /// Returns the next part, or `None` after the last. Skips any unread bytes of the previous part.
     pub(super) async fn next_part(&mut self) -> Result<Option<FormPart>, Refusal> {
         loop {
             match self.next().await? {
-                ParseEvent::Part(part) if self.parts == MAX_ENTRIES => {
+                ParseEvent::Part(part) if self.part_count == MAX_ENTRIES => {
                     return Err(entries::too_many(&part.name));
                 }
                 ParseEvent::Part(part) => {
-                    self.parts += 1;
+                    self.part_count += 1;
                     return Ok(Some(part));
                 }
                 ParseEvent::End => return Ok(None),
-                ParseEvent::More | ParseEvent::Bytes(_) | ParseEvent::PartEnds => {}
+                ParseEvent::NeedMore | ParseEvent::Bytes(_) | ParseEvent::PartEnd => {}
             }
         }
     }
@@ -151,16 +157,16 @@ impl Form {
         String::from_utf8(text).map_err(|_| Refusal::invalid(name, "is not valid UTF-8"))
     }
 
-    /// Reads input until the parser yields something other than [`ParseEvent::More`].
+    /// Reads input until the parser yields something other than [`ParseEvent::NeedMore`].
     async fn next(&mut self) -> Result<ParseEvent, Refusal> {
         loop {
             match self.parser.next() {
-                Ok(ParseEvent::More) => {}
+                Ok(ParseEvent::NeedMore) => {}
                 Ok(next) => return Ok(next),
                 Err(Malformed(problem)) => return Err(Refusal::invalid("body", problem)),
             }
-            match timeout(self.patience, self.body.next()).await {
-                Ok(Some(Ok(bytes))) => self.parser.held.extend_from_slice(&bytes),
+            match timeout(self.idle_timeout, self.body.next()).await {
+                Ok(Some(Ok(bytes))) => self.parser.buffer.extend_from_slice(&bytes),
                 Ok(None | Some(Err(_))) | Err(_) => return Err(Refusal::UploadBroken),
             }
         }
@@ -168,56 +174,64 @@ impl Form {
 }
 
 /// Extracts the boundary from a `Content-Type` value.
-fn parse_boundary(kind: &str) -> Option<String> {
-    let (essence, parameters) = kind.split_once(';')?;
+fn parse_boundary(content_type: &str) -> Option<String> {
+    let (essence, parameters) = content_type.split_once(';')?;
     if !essence.trim().eq_ignore_ascii_case(FORM) {
         return None;
     }
-    let mark = parameters.split(';').find_map(|parameter| {
+    let boundary = parameters.split(';').find_map(|parameter| {
         let (name, value) = parameter.split_once('=')?;
         name.trim().eq_ignore_ascii_case("boundary").then(|| value.trim().trim_matches('"'))
     })?;
-    (1..=MAX_BOUNDARY_LEN).contains(&mark.len()).then(|| mark.to_owned())
+    (1..=MAX_BOUNDARY_LEN).contains(&boundary.len()).then(|| boundary.to_owned())
 }
 
 impl Parser {
-    fn new(mark: &str) -> Self {
+    fn new(boundary: &str) -> Self {
         // The first boundary may start the body without a preceding line break.
-        let held = BytesMut::from(&b"\r\n"[..]);
-        Self { held, mark: format!("\r\n--{mark}").into_bytes(), place: ParserState::Preamble }
+        let buffer = BytesMut::from(&b"\r\n"[..]);
+        Self {
+            buffer,
+            delimiter: format!("\r\n--{boundary}").into_bytes(),
+            state: ParserState::Preamble,
+        }
     }
 
     fn next(&mut self) -> Result<ParseEvent, Malformed> {
         loop {
-            match self.place {
+            match self.state {
                 ParserState::Preamble if self.is_at_boundary() => self.skip_boundary(),
                 ParserState::Preamble => {
                     if self.take_until_boundary().is_none() {
-                        return Ok(ParseEvent::More);
+                        return Ok(ParseEvent::NeedMore);
                     }
                 }
-                ParserState::Marked => match self.state_after_boundary()? {
-                    Some(place) => self.place = place,
-                    None => return Ok(ParseEvent::More),
+                ParserState::AfterBoundary => match self.state_after_boundary()? {
+                    Some(state) => self.state = state,
+                    None => return Ok(ParseEvent::NeedMore),
                 },
-                ParserState::Head => {
-                    let Some(end) = memmem::find(&self.held, b"\r\n\r\n") else {
-                        let is_long = self.held.len() > MAX_HEADER_BYTES;
-                        return if is_long { Err(HEADERS_TOO_LONG) } else { Ok(ParseEvent::More) };
+                ParserState::Headers => {
+                    let Some(end) = memmem::find(&self.buffer, b"\r\n\r\n") else {
+                        let is_too_long = self.buffer.len() > MAX_HEADER_BYTES;
+                        return if is_too_long {
+                            Err(HEADERS_TOO_LONG)
+                        } else {
+                            Ok(ParseEvent::NeedMore)
+                        };
                     };
-                    let head = self.held.split_to(end);
-                    self.held.advance(4);
-                    self.place = ParserState::Bytes;
+                    let head = self.buffer.split_to(end);
+                    self.buffer.advance(4);
+                    self.state = ParserState::Body;
                     return parse_part_headers(&head).map(ParseEvent::Part);
                 }
-                ParserState::Bytes => {
+                ParserState::Body => {
                     if self.is_at_boundary() {
                         self.skip_boundary();
-                        return Ok(ParseEvent::PartEnds);
+                        return Ok(ParseEvent::PartEnd);
                     }
                     return Ok(self
                         .take_until_boundary()
-                        .map_or(ParseEvent::More, ParseEvent::Bytes));
+                        .map_or(ParseEvent::NeedMore, ParseEvent::Bytes));
                 }
                 ParserState::End => return Ok(ParseEvent::End),
             }
@@ -225,37 +239,37 @@ impl Parser {
     }
 
     fn is_at_boundary(&self) -> bool {
-        self.held.starts_with(&self.mark)
+        self.buffer.starts_with(&self.delimiter)
     }
 
     fn skip_boundary(&mut self) {
-        self.held.advance(self.mark.len());
-        self.place = ParserState::Marked;
+        self.buffer.advance(self.delimiter.len());
+        self.state = ParserState::AfterBoundary;
     }
 
     /// Takes the buffered bytes that are certain to precede the next boundary, if there are any.
     fn take_until_boundary(&mut self) -> Option<Bytes> {
-        let known = match memmem::find(&self.held, &self.mark) {
+        let safe_len = match memmem::find(&self.buffer, &self.delimiter) {
             Some(at) => at,
             // The end of the buffer may be the start of a boundary.
-            None => (self.held.len() + 1).saturating_sub(self.mark.len()),
+            None => (self.buffer.len() + 1).saturating_sub(self.delimiter.len()),
         };
-        (known > 0).then(|| self.held.split_to(known).freeze())
+        (safe_len > 0).then(|| self.buffer.split_to(safe_len).freeze())
     }
 
     /// Determines whether a boundary starts a part or ends the form.
     fn state_after_boundary(&mut self) -> Result<Option<ParserState>, Malformed> {
-        if self.held.starts_with(b"--") {
+        if self.buffer.starts_with(b"--") {
             return Ok(Some(ParserState::End));
         }
-        let padding = self.held.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count();
-        match self.held.get(padding..padding + 2) {
+        let padding = self.buffer.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count();
+        match self.buffer.get(padding..padding + 2) {
             Some(b"\r\n") => {
                 // Keep the line break, so that an empty header block ends like any other.
-                self.held.advance(padding);
-                Ok(Some(ParserState::Head))
+                self.buffer.advance(padding);
+                Ok(Some(ParserState::Headers))
             }
-            None if self.held.len() <= MAX_HEADER_BYTES => Ok(None),
+            None if self.buffer.len() <= MAX_HEADER_BYTES => Ok(None),
             _ => Err(Malformed(
                 "is not a valid multipart form: a line break is missing after a boundary",
             )),
@@ -270,16 +284,16 @@ fn parse_part_headers(head: &[u8]) -> Result<FormPart, Malformed> {
     let head = std::str::from_utf8(head).map_err(|_| {
         Malformed("has a part whose headers are not valid UTF-8; file names must be UTF-8")
     })?;
-    let value = |wanted: &str| {
+    let value = |header_name: &str| {
         head.split("\r\n").find_map(|line| {
             let (name, value) = line.split_once(':')?;
-            name.trim().eq_ignore_ascii_case(wanted).then(|| value.trim())
+            name.trim().eq_ignore_ascii_case(header_name).then(|| value.trim())
         })
     };
-    let said = value("content-disposition").map(Disposition::read).unwrap_or_default();
-    let name = said.name.ok_or(Malformed("has a part without a name"))?;
+    let disposition = value("content-disposition").map(Disposition::read).unwrap_or_default();
+    let name = disposition.name.ok_or(Malformed("has a part without a name"))?;
     let media_type = value("content-type").unwrap_or_default().to_owned();
-    Ok(FormPart { name, file_name: said.file_name, media_type })
+    Ok(FormPart { name, file_name: disposition.file_name, media_type })
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use serde::{Deserialize, de::DeserializeOwned};
 use utoipa::IntoParams;
 use wcdn_proto::written;
 
-use self::serde_text::{names_field, of_query, simplify_type_names, to_problem};
+use self::serde_text::{names_field, query_problem, simplify_type_names, to_problem};
 use super::{bodies::BudgetSpent, error::Problem};
 use crate::{calls::parse::entries, refusal::Refusal};
 
@@ -177,7 +177,7 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
 /// [`Problem`] names the parameter.
 pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
     let read = axum::extract::Query::<T>::try_from_uri(uri);
-    let told = |error: axum::extract::rejection::QueryRejection| of_query(&error.body_text());
+    let told = |error: axum::extract::rejection::QueryRejection| query_problem(&error.body_text());
     read.map(|query| query.0).map_err(told)
 }
 

@@ -31,7 +31,7 @@ pub(super) async fn file(call: ApiCall, file: Id) -> Result<Json<File>, Problem>
     let request = admin::RetryUploadsRequest { file: file.clone(), vault: String::new() };
     retry::uploads(records, &caller, request).await?;
     let file = files::find(records, &caller, &file).await?;
-    Ok(Json(call.services.view.file(&file).into()))
+    Ok(Json(call.services.file_view.file(&file).into()))
 }
 
 /// Retry all failed uploads in a vault

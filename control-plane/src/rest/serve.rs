@@ -95,7 +95,7 @@ pub(crate) async fn serve(
             acceptor: acceptor.clone(),
             refuse: refuse.clone(),
         };
-        let cut = services.lifecycle.cut.clone();
+        let cut = services.lifecycle.close_connections.clone();
         tasks.spawn(async move {
             let served = cut.run_until_cancelled(connection.run(stream)).await;
             if let Some(Err(error)) = served {

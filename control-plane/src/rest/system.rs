@@ -35,7 +35,7 @@ pub(super) async fn nodes(call: ApiCall) -> Result<Json<Nodes>, Problem> {
             &call.services.records,
             &call.services.nodes,
             &call.services.cordons,
-            &call.services.live,
+            &call.services.live_traffic,
             &caller,
             admin::ListNodesRequest {},
         )?
@@ -94,7 +94,7 @@ pub(super) async fn barrier(call: ApiCall) -> Result<Response, Problem> {
     responses((status = 200, body = Health), (status = 503, body = Health, description = "The control plane is shutting down.")))]
 pub(super) async fn health(call: ApiCall) -> Result<Response, Problem> {
     let Nothing {} = read::query(&call.head.uri)?;
-    let (code, status) = match call.services.lifecycle.leaving.is_cancelled() {
+    let (code, status) = match call.services.lifecycle.shutdown.is_cancelled() {
         true => (StatusCode::SERVICE_UNAVAILABLE, "draining"),
         false => (StatusCode::OK, "serving"),
     };

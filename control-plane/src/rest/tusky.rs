@@ -46,10 +46,10 @@ pub(super) fn needs_buffering(head: &Parts, body: &Body) -> bool {
 pub(super) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Problem> {
     move_api_key_header(&mut call.head.headers);
     // The override can name any method, so treat the request as a write.
-    let is_another = call.head.headers.contains_key("x-http-method-override");
-    let only_reads =
-        !is_another && matches!(call.head.method, Method::GET | Method::HEAD | Method::OPTIONS);
-    let operation = if only_reads { Operation::ListFiles } else { Operation::UpdateVault };
+    let has_method_override = call.head.headers.contains_key("x-http-method-override");
+    let is_read_only = !has_method_override
+        && matches!(call.head.method, Method::GET | Method::HEAD | Method::OPTIONS);
+    let operation = if is_read_only { Operation::ListFiles } else { Operation::UpdateVault };
     let (caller, IgnoredAny) = call.admit_asking(operation).await?;
     // A restricted key would gain access to the whole Tusky account.
     if caller.key.settings.is_bound() {
@@ -70,23 +70,23 @@ pub(super) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Pro
     *request.headers_mut() = tusky_proxy::upstream_request_headers(endpoint, &call.head.headers);
     let body = match body.size_hint().exact() {
         // Some clients send an empty JSON object with every read request.
-        _ if only_reads => Body::empty(),
+        _ if is_read_only => Body::empty(),
         Some(_) => body,
         // The body is at most one chunk of a file, so the normal request timeout applies.
         None => {
-            let patience = call.services.limits.call_timeout.duration();
-            let held = timeout(patience, read::bytes(body, read::LARGE_BODY)).await;
-            Body::from(held.map_err(|_| Problem::Overdue)??)
+            let read_timeout = call.services.limits.call_timeout.duration();
+            let buffered = timeout(read_timeout, read::bytes(body, read::LARGE_BODY)).await;
+            Body::from(buffered.map_err(|_| Problem::Overdue)??)
         }
     };
-    let answer = send(tusky.http(), request, body, call.services.intake.stall_timeout()).await?;
-    let (head, body) = answer.into_parts();
-    if !only_reads {
+    let response = send(tusky.http(), request, body, call.services.intake.stall_timeout()).await?;
+    let (head, body) = response.into_parts();
+    if !is_read_only {
         audit_write(&call, &caller, name, head.status);
     }
-    let home = format!("{PATH_PREFIX}{name}");
+    let base_path = format!("{PATH_PREFIX}{name}");
     let mut headers =
-        tusky_proxy::client_response_headers(endpoint, &home, head.status, &head.headers);
+        tusky_proxy::client_response_headers(endpoint, &base_path, head.status, &head.headers);
     if call.head.method == Method::HEAD {
         // For other methods the length comes from the body.
         let length = head.headers.get(CONTENT_LENGTH).cloned();
@@ -110,39 +110,43 @@ fn audit_write(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCo
     call.services.records.audit.note_often(draft, Instant::now());
 }
 
-/// Sends a request and streams its body, whose length is known. `patience` is the timeout for each chunk.
+/// Sends a request and streams its body, whose length is known. `chunk_timeout` applies to each chunk.
 async fn send(
     http: &HttpClient,
     request: Request<()>,
     body: Body,
-    patience: Duration,
+    chunk_timeout: Duration,
 ) -> Result<http::Response<wcdn_walrus::Body>, Problem> {
     let length = body.size_hint().lower();
-    let (into, pieces) = Pieces::new(length);
+    let (sender, pieces) = Pieces::new(length);
     let payload = match length {
         0 => Payload::Whole(Full::default()),
         _ => pieces.into(),
     };
     let sending = http.send(request.map(|()| payload));
-    let waiting = async {
-        forward_body(body, into, patience).await;
+    let deadline = async {
+        forward_body(body, sender, chunk_timeout).await;
         sleep(RESPONSE_TIMEOUT).await;
     };
     tokio::select! {
         biased;
-        answer = sending => answer.map_err(|error| {
+        response = sending => response.map_err(|error| {
             tracing::debug!(error = &error as &dyn std::error::Error, "request to a Tusky endpoint failed");
             Problem::from(Refusal::TuskyFailed)
         }),
-        () = waiting => Err(Problem::Overdue),
+        () = deadline => Err(Problem::Overdue),
     }
 }
 
 /// Forwards body chunks until the body ends or the receiver closes. A timeout aborts the body.
-async fn forward_body(mut body: Body, into: mpsc::Sender<io::Result<Bytes>>, patience: Duration) {
-    while let Ok(Some(Ok(frame))) = timeout(patience, body.frame()).await {
-        let Ok(piece) = frame.into_data() else { continue };
-        if !matches!(timeout(patience, into.send(Ok(piece))).await, Ok(Ok(()))) {
+async fn forward_body(
+    mut body: Body,
+    sender: mpsc::Sender<io::Result<Bytes>>,
+    chunk_timeout: Duration,
+) {
+    while let Ok(Some(Ok(frame))) = timeout(chunk_timeout, body.frame()).await {
+        let Ok(chunk) = frame.into_data() else { continue };
+        if !matches!(timeout(chunk_timeout, sender.send(Ok(chunk))).await, Ok(Ok(()))) {
             return;
         }
     }

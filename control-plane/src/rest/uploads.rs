@@ -85,11 +85,11 @@ pub(super) struct Upload {
 /// Whether a request uploads files. Such requests are streamed and have no overall timeout.
 pub(super) fn is_upload_request(head: &Parts) -> bool {
     let path = head.uri.path();
-    let under = path.strip_prefix(HOME).unwrap_or_default();
-    let is_of_tus = under == "/uploads" || under.starts_with("/uploads/");
-    is_of_tus
+    let api_path = path.strip_prefix(HOME).unwrap_or_default();
+    let is_tus = api_path == "/uploads" || api_path.starts_with("/uploads/");
+    is_tus
         || path.starts_with(tusky::PATH_PREFIX)
-        || head.method == Method::POST && (under == "/files" || path == "/upload/file")
+        || head.method == Method::POST && (api_path == "/files" || path == "/upload/file")
 }
 
 /// Upload files
@@ -103,15 +103,15 @@ pub(super) fn is_upload_request(head: &Parts) -> bool {
 pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let (caller, UploadWait { wait }) = call.admit_asking(Operation::UploadFile).await?;
     let form = Form::new(&call.head.headers, body, call.services.intake.stall_timeout())?;
-    let (services, by) = (Arc::clone(&call.services), caller.clone());
-    let work = async move { receive_form(&services, &by, form).await };
+    let (services, uploader) = (Arc::clone(&call.services), caller.clone());
+    let work = async move { receive_form(&services, &uploader, form).await };
     let files = call.services.intake.run_detached(work).await?;
-    let Services { records, nodes, view, limits, lifecycle, .. } = &*call.services;
+    let Services { records, nodes, file_view: view, limits, lifecycle, .. } = &*call.services;
     let wait = patience(wait, limits.call_timeout);
     if !wait.is_zero() {
         let served = Box::pin(uploads::until_served(records, nodes, view, &caller, &files));
         // The files are stored, so a timeout, a shutdown or a store error only ends the wait.
-        drop(lifecycle.ending.run_until_cancelled(timeout(wait, served)).await);
+        drop(lifecycle.end_streams.run_until_cancelled(timeout(wait, served)).await);
     }
     let files = files.into_stream(records.clone(), Arc::clone(view), caller, !wait.is_zero());
     response::created(files).await
@@ -122,16 +122,16 @@ async fn receive_form(
     caller: &Caller,
     mut form: Form,
 ) -> Result<AcceptedFiles, Refusal> {
-    let Services { records, intake, view, .. } = services;
-    let (mut said, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
+    let Services { records, intake, file_view: view, .. } = services;
+    let (mut fields, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
     while let Some(FormPart { name, file_name, media_type }) = form.next_part().await? {
         if name == "file" {
-            if said.vault.is_empty() {
+            if fields.vault.is_empty() {
                 return Err(Refusal::invalid("vault", "is missing; send it before the first file"));
             }
             let name = file_name.ok_or_else(|| Refusal::invalid("file", "has no file name"))?;
-            let said = admin::UploadHead { name, media_type, ..said.clone() };
-            let head = uploads::read_head(records, caller, said).await?;
+            let fields = admin::UploadHead { name, media_type, ..fields.clone() };
+            let head = uploads::read_head(records, caller, fields).await?;
             let bytes = pin!(form.bytes());
             let file = uploads::ingest(records, intake, &head, bytes).await?;
             files.push(view, caller, &file);
@@ -145,20 +145,20 @@ async fn receive_form(
         }
         let text = form.text(&name).await?;
         match name.as_str() {
-            "vault" if !said.vault.is_empty() => {
+            "vault" if !fields.vault.is_empty() => {
                 return Err(Refusal::invalid(
                     "vault",
                     "was sent twice; all files in a request go to one vault",
                 ));
             }
-            "vault" => said.vault = text,
+            "vault" => fields.vault = text,
             "tag" => {
-                said.tags.push(text);
-                parse::tag_count(said.tags.len(), 0)?;
+                fields.tags.push(text);
+                parse::tag_count(fields.tags.len(), 0)?;
             }
             "epochs" => {
-                let wrong = |_| Refusal::invalid("epochs", "must be a whole number");
-                said.epochs = text.trim().parse().map_err(wrong)?;
+                let invalid = |_| Refusal::invalid("epochs", "must be a whole number");
+                fields.epochs = text.trim().parse().map_err(invalid)?;
             }
             _ => {
                 let problem = "is an unknown field; use vault, tag, epochs or file";
@@ -178,14 +178,14 @@ async fn receive_form(
     responses((status = 200, body = Upload)))]
 pub(super) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Problem> {
     let caller = call.admit(Operation::GetUpload).await?;
-    let Services { records, intake, view, .. } = &*call.services;
+    let Services { records, intake, file_view: view, .. } = &*call.services;
     let upload = uploads::find(records, intake, &caller, &upload.read()?).await?;
-    let file = match &upload.became {
+    let file = match &upload.version {
         None => None,
-        Some(became) => match files::find(records, &caller, became.file.as_str()).await {
+        Some(result) => match files::find(records, &caller, result.file.as_str()).await {
             // The current version is a later upload, possibly by another visitor of the same page.
             Ok(file)
-                if file.current.number != became.version
+                if file.current.number != result.version
                     && caller.needs(Scope::FilesRead).is_err() =>
             {
                 None

@@ -19,7 +19,7 @@ use super::{
     id::Id,
     model::{
         Page,
-        vault::{ChangedVault, Emptied, NewVault, Vault, VaultPatch},
+        vault::{ChangedVault, EmptyVaultResult, NewVault, Vault, VaultPatch},
     },
     read::{self, Limit},
     request::ApiCall,
@@ -85,10 +85,10 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Vault>>, Problem> {
     responses((status = 201, body = Vault, headers(("location" = String), ("etag" = String)))))]
 pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateVault).await?;
-    let asked: NewVault = read::json(&call.head, body, read::BODY).await?;
+    let params: NewVault = read::json(&call.head, body, read::BODY).await?;
     let Services { records, tusky, .. } = &*call.services;
-    let made = vaults::create_with_backend(records, tusky, &caller, asked.into()).await?;
-    let vault = made.vault.unwrap_or_default();
+    let created = vaults::create_with_backend(records, tusky, &caller, params.into()).await?;
+    let vault = created.vault.unwrap_or_default();
     let location = [(LOCATION, format!("{HOME}/vaults/{}", vault.id))];
     Ok((StatusCode::CREATED, location, vault_response(vault)).into_response())
 }
@@ -114,15 +114,17 @@ pub(super) async fn get(call: ApiCall, vault: Id) -> Result<Response, Problem> {
 pub(super) async fn update(call: ApiCall, vault: Id, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UpdateVault).await?;
     let vault = vault.read()?;
-    let replaces = tags::if_match(&call.head.headers)?;
+    let if_match = tags::if_match(&call.head.headers)?;
     let patch: VaultPatch = read::json(&call.head, body, read::BODY).await?;
-    let mut tries = MAX_PATCH_ATTEMPTS;
+    let mut attempts_left = MAX_PATCH_ATTEMPTS;
     loop {
-        match apply_patch(&call, &caller, &vault, patch.clone(), &replaces).await {
+        match apply_patch(&call, &caller, &vault, patch.clone(), &if_match).await {
             // A concurrent update won. Retry, because its revision may also satisfy `If-Match`.
-            Err(Problem::Refused(Refusal::VaultChanged { .. })) if tries > 1 => tries -= 1,
-            done => {
-                let changed = ChangedVault::from(done?);
+            Err(Problem::Refused(Refusal::VaultChanged { .. })) if attempts_left > 1 => {
+                attempts_left -= 1
+            }
+            result => {
+                let changed = ChangedVault::from(result?);
                 let tag = [(ETAG, tags::tag(changed.vault.revision))];
                 return Ok((tag, Json(changed)).into_response());
             }
@@ -136,9 +138,9 @@ async fn apply_patch(
     caller: &Caller,
     vault: &str,
     patch: VaultPatch,
-    replaces: &Replaces,
+    if_match: &Replaces,
 ) -> Result<admin::UpdateVaultResponse, Problem> {
-    let before = load_if_match(call, caller, vault.to_owned(), replaces).await?;
+    let before = load_if_match(call, caller, vault.to_owned(), if_match).await?;
     let request = patch.request(before.id, before.revision);
     let Services { records, tusky, .. } = &*call.services;
     Ok(vaults::update_with_backend(records, tusky, caller, request).await?)
@@ -148,7 +150,7 @@ async fn apply_patch(
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(super) struct WithFiles {
+pub(super) struct DeleteVaultQuery {
     /// Also delete the vault's files permanently. By default, a vault that contains files cannot be deleted.
     #[serde(default)]
     #[param(required = false)]
@@ -159,18 +161,18 @@ pub(super) struct WithFiles {
 ///
 /// Returns 202 if the vault contained files, and 200 if it was empty.
 #[utoipa::path(delete, path = "/vaults/{id}", tag = "vaults", operation_id = "deleteVault",
-    params(("id" = String, Path, description = "Vault ID or name."), WithFiles,
+    params(("id" = String, Path, description = "Vault ID or name."), DeleteVaultQuery,
         ("If-Match" = Option<String>, Header, description = "Only apply the request if the vault's current ETag is one of these ETags. Use * to match any ETag.")),
-    responses((status = 200, body = Emptied),
-        (status = 202, body = Emptied, headers(("location" = String)))))]
+    responses((status = 200, body = EmptyVaultResult),
+        (status = 202, body = EmptyVaultResult, headers(("location" = String)))))]
 pub(super) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem> {
-    let (caller, WithFiles { files }) = call.admit_asking(Operation::DeleteVault).await?;
+    let (caller, DeleteVaultQuery { files }) = call.admit_asking(Operation::DeleteVault).await?;
     let vault = vault.read()?;
-    let replaces = tags::if_match_is_sent(&call.head.headers)?;
-    let vault = load_if_match(&call, &caller, vault, &replaces).await?.id;
+    let if_match = tags::if_match_is_sent(&call.head.headers)?;
+    let vault = load_if_match(&call, &caller, vault, &if_match).await?.id;
     let request = admin::DeleteVaultRequest { vault, files };
-    let done = vaults::delete(&call.services.records, &caller, request).await?;
-    Ok(deletion_response(done.files, done.changes))
+    let response = vaults::delete(&call.services.records, &caller, request).await?;
+    Ok(deletion_response(response.files, response.changes))
 }
 
 /// Delete all files in a vault
@@ -178,27 +180,27 @@ pub(super) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
 /// Deletes the files permanently. Returns 202 if the vault contained files, and 200 if it was empty.
 #[utoipa::path(post, path = "/vaults/{id}/empty", tag = "vaults", operation_id = "emptyVault",
     params(("id" = String, Path, description = "Vault ID or name.")),
-    responses((status = 200, body = Emptied),
-        (status = 202, body = Emptied, headers(("location" = String)))))]
+    responses((status = 200, body = EmptyVaultResult),
+        (status = 202, body = EmptyVaultResult, headers(("location" = String)))))]
 pub(super) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::EmptyVault).await?;
     let request = admin::EmptyVaultRequest { vault: vault.read()? };
-    let done = vaults::empty(&call.services.records, &caller, request).await?;
-    Ok(deletion_response(done.files, done.changes))
+    let response = vaults::empty(&call.services.records, &caller, request).await?;
+    Ok(deletion_response(response.files, response.changes))
 }
 
-/// Loads a vault and checks its revision against `replaces`.
+/// Loads a vault and checks its revision against `if_match`.
 async fn load_if_match(
     call: &ApiCall,
     caller: &Caller,
     vault: String,
-    replaces: &Replaces,
+    if_match: &Replaces,
 ) -> Result<admin::Vault, Problem> {
     let request = admin::GetVaultRequest { vault };
     let response = vaults::get(&call.services.records, caller, request).await?;
     let vault = response.vault.unwrap_or_default();
     let revision = vault.revision;
-    match replaces.admits(revision) {
+    match if_match.admits(revision) {
         true => Ok(vault),
         false => Err(Refusal::VaultChanged { revision }.into()),
     }
@@ -213,7 +215,7 @@ fn vault_response(vault: admin::Vault) -> Response {
 /// Builds the response to a deletion, with the receipt's location if any file was deleted.
 fn deletion_response(files: u64, changes: Vec<admin::Change>) -> Response {
     let location = changes.last().map(|last| format!("{HOME}/changes/{}", last.id));
-    let response = Json(Emptied::new(files, changes));
+    let response = Json(EmptyVaultResult::new(files, changes));
     match location {
         Some(location) => (StatusCode::ACCEPTED, [(LOCATION, location)], response).into_response(),
         None => response.into_response(),

@@ -17,7 +17,7 @@ use super::{
     model::{
         Page,
         webhook::{
-            Delivery, MadeWebhook, NewEvent, NewWebhook, SecretRotation, SentEvent, Webhook,
+            CreatedWebhook, Delivery, NewEvent, NewWebhook, SecretRotation, SentEvent, Webhook,
             WebhookPatch, WebhookSecret,
         },
     },
@@ -42,15 +42,16 @@ pub(super) async fn list(call: ApiCall) -> Result<Json<Page<Webhook>>, Problem> 
 /// Save the webhook's signing secret, because it cannot be retrieved later.
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "createWebhook",
     request_body = NewWebhook,
-    responses((status = 201, body = MadeWebhook, headers(("location" = String)))))]
+    responses((status = 201, body = CreatedWebhook, headers(("location" = String)))))]
 pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::CreateWebhook).await?;
-    let asked: NewWebhook = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, sending, .. } = &*call.services;
-    let made: MadeWebhook = webhooks::create(records, sending, &caller, asked.into()).await?.into();
-    let id = made.webhook.as_ref().map_or("", |webhook| webhook.id.as_str());
+    let params: NewWebhook = read::json(&call.head, body, read::BODY).await?;
+    let Services { records, webhook_sender: sending, .. } = &*call.services;
+    let created: CreatedWebhook =
+        webhooks::create(records, sending, &caller, params.into()).await?.into();
+    let id = created.webhook.as_ref().map_or("", |webhook| webhook.id.as_str());
     let location = [(LOCATION, format!("{HOME}/webhooks/{id}"))];
-    Ok((StatusCode::CREATED, location, Json(made)).into_response())
+    Ok((StatusCode::CREATED, location, Json(created)).into_response())
 }
 
 /// Get a webhook
@@ -60,8 +61,8 @@ pub(super) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 pub(super) async fn get(call: ApiCall, webhook: Id) -> Result<Json<Webhook>, Problem> {
     let caller = call.admit(Operation::GetWebhook).await?;
     let request = admin::GetWebhookRequest { webhook: webhook.read()? };
-    let found = webhooks::get(&call.services.records, &caller, request).await?;
-    Ok(Json(found.webhook.unwrap_or_default().into()))
+    let response = webhooks::get(&call.services.records, &caller, request).await?;
+    Ok(Json(response.webhook.unwrap_or_default().into()))
 }
 
 /// Update a webhook
@@ -79,7 +80,7 @@ pub(super) async fn update(
     let caller = call.admit(Operation::UpdateWebhook).await?;
     let webhook = webhook.read()?;
     let patch: WebhookPatch = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, sending, .. } = &*call.services;
+    let Services { records, webhook_sender: sending, .. } = &*call.services;
     let changed = webhooks::update(records, sending, &caller, patch.request(webhook)).await?;
     Ok(Json(changed.webhook.unwrap_or_default().into()))
 }
@@ -111,9 +112,9 @@ pub(super) async fn rotate(
 ) -> Result<Json<WebhookSecret>, Problem> {
     let caller = call.admit(Operation::RotateWebhookSecret).await?;
     let webhook = webhook.read()?;
-    let asked: SecretRotation = read::json_or_nothing(&call.head, body).await?;
-    let Services { records, sending, .. } = &*call.services;
-    let request = asked.request(webhook)?;
+    let params: SecretRotation = read::json_or_nothing(&call.head, body).await?;
+    let Services { records, webhook_sender: sending, .. } = &*call.services;
+    let request = params.request(webhook)?;
     Ok(Json(webhooks::rotate(records, sending, &caller, request).await?.into()))
 }
 
@@ -126,9 +127,9 @@ pub(super) async fn rotate(
 pub(super) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, Problem> {
     let caller = call.admit(Operation::TestWebhook).await?;
     let request = admin::TestWebhookRequest { webhook: webhook.read()? };
-    let Services { records, sending, .. } = &*call.services;
-    let tried = webhooks::test(records, sending, &caller, request).await?;
-    Ok(Json(tried.delivery.unwrap_or_default().into()))
+    let Services { records, webhook_sender: sending, .. } = &*call.services;
+    let response = webhooks::test(records, sending, &caller, request).await?;
+    Ok(Json(response.delivery.unwrap_or_default().into()))
 }
 
 /// Query parameters for listing deliveries.
@@ -205,7 +206,7 @@ pub(super) async fn resend(call: ApiCall, id: Id) -> Result<Response, Problem> {
 pub(super) async fn send_event(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let caller = call.admit(Operation::SendEvent).await?;
     let event: NewEvent = read::json(&call.head, body, read::BODY).await?;
-    let Services { records, sending, .. } = &*call.services;
+    let Services { records, webhook_sender: sending, .. } = &*call.services;
     let sent = webhooks::send_event(records, sending, &caller, event.into()).await?;
     let response = Json(SentEvent { webhooks: sent.webhooks });
     Ok((StatusCode::ACCEPTED, response).into_response())

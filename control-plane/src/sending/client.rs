@@ -32,7 +32,7 @@ pub(crate) struct OutboundResponse {
     /// The first 4 KiB of the body.
     pub(crate) body: String,
     /// Time until the response headers arrived.
-    pub(crate) took: Duration,
+    pub(crate) latency: Duration,
     /// The `Retry-After` delay, if present.
     pub(crate) retry_after: Option<Duration>,
     /// The `Location` header, if present.
@@ -44,16 +44,16 @@ pub(crate) struct OutboundResponse {
 pub(crate) enum SendError {
     /// The URL uses unencrypted HTTP.
     #[error("the URL must use https; set outgoing.allow_private = true to allow http")]
-    Plain,
+    InsecureUrl,
     /// The host has no public address.
     #[error("{host} is not a public address; set outgoing.allow_private = true to allow it")]
-    Private {
+    PrivateAddress {
         /// The host of the URL.
         host: String,
     },
     /// The request timed out.
     #[error("{host} did not respond within {} s", waited.as_secs())]
-    Silent {
+    Timeout {
         /// The host of the URL.
         host: String,
         /// The timeout that elapsed.
@@ -61,7 +61,7 @@ pub(crate) enum SendError {
     },
     /// DNS resolution, the connection or TLS failed.
     #[error("{host} {}", describe_outage(*outage))]
-    Unanswered {
+    Transport {
         /// The host of the URL.
         host: String,
         /// The class of failure.
@@ -97,25 +97,25 @@ impl OutboundClient {
     /// Checks a URL without resolving it. The resolved addresses are checked on every request.
     ///
     /// # Errors
-    /// [`SendError::Plain`], [`SendError::Private`].
+    /// [`SendError::InsecureUrl`], [`SendError::PrivateAddress`].
     pub(crate) fn check_url(&self, url: &Url) -> Result<(), SendError> {
         let host = url.host();
-        let is_inside = match host.parse::<IpAddr>() {
+        let is_private = match host.parse::<IpAddr>() {
             Ok(address) => !is_public(address),
             Err(_) => host.trim_end_matches('.').eq_ignore_ascii_case("localhost"),
         };
         if self.allow_private {
             Ok(())
-        } else if is_inside {
-            Err(SendError::Private { host: host.to_owned() })
+        } else if is_private {
+            Err(SendError::PrivateAddress { host: host.to_owned() })
         } else if !url.is_encrypted() {
-            Err(SendError::Plain)
+            Err(SendError::InsecureUrl)
         } else {
             Ok(())
         }
     }
 
-    /// Sends a POST request and waits up to `patience` for a response with any status.
+    /// Sends a POST request and waits up to `timeout` for a response with any status.
     ///
     /// # Errors
     /// [`SendError`]. The server may still have received the request.
@@ -124,30 +124,31 @@ impl OutboundClient {
         url: &Url,
         headers: HeaderMap,
         body: Bytes,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<OutboundResponse, SendError> {
         self.check_url(url)?;
         let mut request = Request::new(Full::new(body));
         *request.method_mut() = Method::POST;
         *request.uri_mut() = url.uri().clone();
         *request.headers_mut() = headers;
-        let begun = Instant::now();
-        let end = begun + patience;
+        let started = Instant::now();
+        let deadline = started + timeout;
         let host = || url.host().to_owned();
         // Boxed, because many requests are in flight at once.
-        let answer = timeout_at(end, Box::pin(self.http.send(request))).await;
-        let answer = answer.map_err(|_| SendError::Silent { host: host(), waited: patience })?;
-        let answer = answer.map_err(|cause| match Outage::of(&cause) {
-            Outage::Private => SendError::Private { host: host() },
-            outage => SendError::Unanswered { host: host(), outage, cause },
+        let response = timeout_at(deadline, Box::pin(self.http.send(request))).await;
+        let response =
+            response.map_err(|_| SendError::Timeout { host: host(), waited: timeout })?;
+        let response = response.map_err(|cause| match Outage::of(&cause) {
+            Outage::Private => SendError::PrivateAddress { host: host() },
+            outage => SendError::Transport { host: host(), outage, cause },
         })?;
-        let took = begun.elapsed();
-        let (head, body) = answer.into_parts();
+        let latency = started.elapsed();
+        let (head, body) = response.into_parts();
         let location = head.headers.get(LOCATION).and_then(|value| value.to_str().ok());
         Ok(OutboundResponse {
             status: head.status,
-            body: read_body_prefix(body, end).await,
-            took,
+            body: read_body_prefix(body, deadline).await,
+            latency,
             retry_after: retry_after(&head.headers, now_ms()),
             location: location.map(str::to_owned),
         })
@@ -167,14 +168,14 @@ fn describe_outage(outage: Outage) -> &'static str {
 }
 
 /// Reads the start of a body as text that every database accepts.
-async fn read_body_prefix(mut body: Body, end: Instant) -> String {
-    let mut read = Vec::new();
-    while read.len() < MAX_RESPONSE_BYTES
-        && let Ok(Some(Ok(frame))) = timeout_at(end, body.frame()).await
+async fn read_body_prefix(mut body: Body, deadline: Instant) -> String {
+    let mut buffer = Vec::new();
+    while buffer.len() < MAX_RESPONSE_BYTES
+        && let Ok(Some(Ok(frame))) = timeout_at(deadline, body.frame()).await
     {
-        read.extend(frame.into_data().iter().flatten());
+        buffer.extend(frame.into_data().iter().flatten());
     }
-    let mut text = String::from_utf8_lossy(&read).replace('\0', "\u{fffd}");
+    let mut text = String::from_utf8_lossy(&buffer).replace('\0', "\u{fffd}");
     text.truncate(text.floor_char_boundary(MAX_RESPONSE_BYTES));
     text
 }

@@ -16,7 +16,7 @@ pub(super) struct CustomEventQueue(mpsc::Sender<PendingEvent>);
 struct PendingEvent {
     event: Event,
     /// Receives the number of subscribed webhooks. Dropped if the write fails.
-    written: oneshot::Sender<u32>,
+    reply: oneshot::Sender<u32>,
 }
 
 /// Queue capacity before senders wait, and the maximum number of events per transaction.
@@ -26,8 +26,8 @@ const MAX_BATCH_EVENTS: usize = 1_000;
 impl CustomEventQueue {
     /// Returns the queue and its writer task, which the caller must spawn.
     pub(super) fn new(store: Store) -> (Self, impl Future<Output = ()> + Send + 'static) {
-        let (sender, waiting) = mpsc::channel(QUEUE_CAPACITY);
-        (Self(sender), write(store, waiting))
+        let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
+        (Self(sender), write(store, receiver))
     }
 
     /// Waits until the event is written, and returns the number of webhooks that will receive it.
@@ -35,24 +35,23 @@ impl CustomEventQueue {
     /// # Errors
     /// [`StoreError::Overdue`] if the write was not confirmed.
     pub(super) async fn enqueue(&self, event: Event) -> Result<u32, StoreError> {
-        let (written, told) = oneshot::channel();
-        let is_taken = self.0.send(PendingEvent { event, written }).await;
-        is_taken.map_err(|_| StoreError::Overdue)?;
-        told.await.map_err(|_| StoreError::Overdue)
+        let (reply, response) = oneshot::channel();
+        let sent = self.0.send(PendingEvent { event, reply }).await;
+        sent.map_err(|_| StoreError::Overdue)?;
+        response.await.map_err(|_| StoreError::Overdue)
     }
 }
 
-async fn write(store: Store, mut waiting: mpsc::Receiver<PendingEvent>) {
-    let mut some = Vec::new();
-    while waiting.recv_many(&mut some, MAX_BATCH_EVENTS).await > 0 {
+async fn write(store: Store, mut receiver: mpsc::Receiver<PendingEvent>) {
+    let mut batch = Vec::new();
+    while receiver.recv_many(&mut batch, MAX_BATCH_EVENTS).await > 0 {
         // A caller that stopped waiting has already been given an error.
-        let wanted = some.drain(..).filter(|it| !it.written.is_closed());
-        let (events, callers): (Vec<Event>, Vec<_>) =
-            wanted.map(|it| (it.event, it.written)).unzip();
+        let live = batch.drain(..).filter(|it| !it.reply.is_closed());
+        let (events, callers): (Vec<Event>, Vec<_>) = live.map(|it| (it.event, it.reply)).unzip();
         match store.in_time(store.send_events(events)).await {
             Ok(counts) => {
                 for (caller, count) in callers.into_iter().zip(counts) {
-                    let _has_left = caller.send(count).is_err();
+                    let _is_closed = caller.send(count).is_err();
                 }
             }
             Err(error) => {

@@ -34,16 +34,16 @@ const DISABLE_AFTER_MS: u64 = 3 * 24 * HOUR * 1_000;
 /// Builds the record of a delivery attempt.
 pub(super) fn attempt_record(
     at_ms: u64,
-    answered: &Result<OutboundResponse, SendError>,
+    result: &Result<OutboundResponse, SendError>,
 ) -> AttemptRecord {
-    let answer = match answered {
-        Ok(answer) => answer,
+    let response = match result {
+        Ok(response) => response,
         Err(error) => {
             return AttemptRecord { at_ms, problem: error.to_string(), ..AttemptRecord::default() };
         }
     };
-    let status = answer.status;
-    let problem = match &answer.location {
+    let status = response.status;
+    let problem = match &response.location {
         _ if status.is_success() => String::new(),
         Some(location) if status.is_redirection() => {
             format!(
@@ -54,56 +54,58 @@ pub(super) fn attempt_record(
     };
     AttemptRecord {
         at_ms,
-        took_ms: u32::try_from(answer.took.as_millis()).unwrap_or(u32::MAX),
+        duration_ms: u32::try_from(response.latency.as_millis()).unwrap_or(u32::MAX),
         status: status.as_u16(),
-        answer: answer.body.clone(),
+        response_body: response.body.clone(),
         problem,
     }
 }
 
-/// Decides the next step for a delivery with `before` earlier attempts. `luck` is a random value from 0 to 1 that adds
-/// jitter, so that deliveries that failed together are not retried together.
+/// Decides the next step for a delivery after `prior_attempts` attempts. `jitter` is a random value from 0 to 1 that
+/// varies the backoff, so that deliveries that failed together are not retried together.
 pub(super) fn retry_decision(
-    tried: &AttemptRecord,
-    before: u32,
-    answer: Option<&OutboundResponse>,
-    luck: f64,
+    attempt: &AttemptRecord,
+    prior_attempts: u32,
+    response: Option<&OutboundResponse>,
+    jitter: f64,
 ) -> DeliveryOutcome {
-    if tried.problem.is_empty() {
+    if attempt.problem.is_empty() {
         return DeliveryOutcome::Delivered;
     }
-    let pause = usize::try_from(before).ok().and_then(|before| BACKOFF.get(before));
-    match pause {
-        Some(pause) if tried.status != StatusCode::GONE.as_u16() => {
-            let pause =
-                pause.mul_f64(0.9 + 0.2 * luck).max(requested_delay(answer).unwrap_or_default());
-            DeliveryOutcome::Again { at_ms: tried.at_ms.saturating_add(millis(pause)) }
+    let backoff =
+        usize::try_from(prior_attempts).ok().and_then(|prior_attempts| BACKOFF.get(prior_attempts));
+    match backoff {
+        Some(backoff) if attempt.status != StatusCode::GONE.as_u16() => {
+            let backoff = backoff
+                .mul_f64(0.9 + 0.2 * jitter)
+                .max(requested_delay(response).unwrap_or_default());
+            DeliveryOutcome::Retry { at_ms: attempt.at_ms.saturating_add(millis(backoff)) }
         }
-        _ => DeliveryOutcome::GivenUp,
+        _ => DeliveryOutcome::Failed,
     }
 }
 
 /// Returns the capped `Retry-After` delay of a 429 or 503 response.
-pub(super) fn requested_delay(answer: Option<&OutboundResponse>) -> Option<Duration> {
+pub(super) fn requested_delay(response: Option<&OutboundResponse>) -> Option<Duration> {
     let busy = [StatusCode::TOO_MANY_REQUESTS, StatusCode::SERVICE_UNAVAILABLE];
-    let answer = answer.filter(|answer| busy.contains(&answer.status))?;
-    answer.retry_after.map(|wait| wait.min(MAX_RETRY_AFTER))
+    let response = response.filter(|response| busy.contains(&response.status))?;
+    response.retry_after.map(|wait| wait.min(MAX_RETRY_AFTER))
 }
 
 /// Returns the reason to disable the webhook after these attempts, if there is one.
 pub(super) fn disable_reason(
     webhook: &Webhook,
-    tries: &[AttemptRecord],
+    attempts: &[AttemptRecord],
     now_ms: u64,
 ) -> Option<String> {
-    if tries.iter().any(|tried| tried.status == StatusCode::GONE.as_u16()) {
+    if attempts.iter().any(|attempt| attempt.status == StatusCode::GONE.as_u16()) {
         return Some("the endpoint returned 410 Gone".to_owned());
     }
-    let last = tries.last()?;
-    let has_failed = tries.iter().all(|tried| !tried.problem.is_empty());
+    let last = attempts.last()?;
+    let all_failed = attempts.iter().all(|attempt| !attempt.problem.is_empty());
     let since = Some(webhook.failing_since_ms).filter(|since| *since > 0)?;
-    let is_hopeless = has_failed && now_ms.saturating_sub(since) >= DISABLE_AFTER_MS;
-    is_hopeless
+    let should_disable = all_failed && now_ms.saturating_sub(since) >= DISABLE_AFTER_MS;
+    should_disable
         .then(|| format!("every delivery failed for three days; last error: {}", last.problem))
 }
 
@@ -119,7 +121,7 @@ mod tests {
         OutboundResponse {
             status: StatusCode::from_u16(status).unwrap(),
             body: "nonsense".to_owned(),
-            took: Duration::from_millis(7),
+            latency: Duration::from_millis(7),
             retry_after: retry_after.map(Duration::from_secs),
             location: None,
         }
@@ -139,17 +141,17 @@ mod tests {
         for status in [301, 302, 400, 404, 500, 503] {
             assert_eq!(
                 judged(status, 0, None),
-                DeliveryOutcome::Again { at_ms: 6_000 },
+                DeliveryOutcome::Retry { at_ms: 6_000 },
                 "{status}"
             );
         }
-        assert_eq!(judged(410, 0, None), DeliveryOutcome::GivenUp);
+        assert_eq!(judged(410, 0, None), DeliveryOutcome::Failed);
     }
 
     #[test]
     fn a_message_is_tried_for_three_days() {
         let (mut waited_ms, mut tries) = (0, 0);
-        while let DeliveryOutcome::Again { at_ms } = judged(500, tries, None) {
+        while let DeliveryOutcome::Retry { at_ms } = judged(500, tries, None) {
             waited_ms += at_ms - 1_000;
             tries += 1;
         }
@@ -159,11 +161,11 @@ mod tests {
 
     #[test]
     fn who_says_when_is_not_asked_before() {
-        assert_eq!(judged(429, 0, Some(60)), DeliveryOutcome::Again { at_ms: 61_000 });
-        assert_eq!(judged(503, 0, Some(1)), DeliveryOutcome::Again { at_ms: 6_000 });
+        assert_eq!(judged(429, 0, Some(60)), DeliveryOutcome::Retry { at_ms: 61_000 });
+        assert_eq!(judged(503, 0, Some(1)), DeliveryOutcome::Retry { at_ms: 6_000 });
         assert_eq!(
             judged(500, 0, Some(60)),
-            DeliveryOutcome::Again { at_ms: 6_000 },
+            DeliveryOutcome::Retry { at_ms: 6_000 },
             "it does not say so"
         );
         let long = answer(429, Some(u64::MAX));

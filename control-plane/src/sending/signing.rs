@@ -17,12 +17,20 @@ pub(super) fn secret(root: &Root, webhook: &WebhookId, number: u32) -> Secret {
 }
 
 /// Builds the headers of a delivery sent at `now_ms`. During a secret rotation there are two signatures.
-pub(super) fn headers(root: &Root, to: &Webhook, delivery: &Delivery, now_ms: u64) -> HeaderMap {
+pub(super) fn headers(
+    root: &Root,
+    webhook: &Webhook,
+    delivery: &Delivery,
+    now_ms: u64,
+) -> HeaderMap {
     let (id, timestamp) = (delivery.id.as_str(), (now_ms / 1_000).to_string());
-    let has_former = to.secret > 1 && to.former_until_ms > now_ms;
-    let numbers = [Some(to.secret), has_former.then(|| to.secret - 1)];
-    let sign = |number| secret(root, &to.id, number).sign(id, &timestamp, delivery.body.as_bytes());
-    let signatures: Vec<String> = numbers.into_iter().flatten().map(sign).collect();
+    let has_previous_secret =
+        webhook.secret_version > 1 && webhook.previous_secret_until_ms > now_ms;
+    let versions =
+        [Some(webhook.secret_version), has_previous_secret.then(|| webhook.secret_version - 1)];
+    let sign =
+        |number| secret(root, &webhook.id, number).sign(id, &timestamp, delivery.body.as_bytes());
+    let signatures: Vec<String> = versions.into_iter().flatten().map(sign).collect();
     let value = |text: &str| HeaderValue::from_str(text).expect("ids and base64 are visible ASCII");
     HeaderMap::from_iter([
         (CONTENT_TYPE, HeaderValue::from_static("application/json")),

@@ -23,7 +23,7 @@ use crate::{
 /// The delivery worker, which runs while this control plane holds the job.
 #[derive(Debug)]
 pub(super) struct DeliveryWorker {
-    pub(super) sending: WebhookSender,
+    pub(super) sender: WebhookSender,
     pub(super) store: Store,
     pub(super) fence: Fence,
 }
@@ -71,19 +71,19 @@ impl DeliveryWorker {
 
     /// Sends due deliveries to all webhooks concurrently.
     async fn send(&self) {
-        let (mut under_way, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
-        let mut look = interval(POLL_INTERVAL);
-        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut in_flight, mut active) = (FuturesUnordered::new(), BTreeSet::new());
+        let mut poll = interval(POLL_INTERVAL);
+        poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                Some(done) = under_way.next() => {
-                    asked.remove(&done);
+                Some(finished) = in_flight.next() => {
+                    active.remove(&finished);
                 }
-                _ = look.tick() => {
+                _ = poll.tick() => {
                     let due = self.retry_forever("look", || self.store.webhooks_due(now_ms())).await;
                     for webhook in due {
-                        if asked.insert(webhook.clone()) {
-                            under_way.push(self.drain_webhook(webhook));
+                        if active.insert(webhook.clone()) {
+                            in_flight.push(self.drain_webhook(webhook));
                         }
                     }
                 }
@@ -97,16 +97,17 @@ impl DeliveryWorker {
             let webhook =
                 self.retry_forever("look", || self.store.live_webhook(&id, now_ms())).await;
             let Some(webhook) = webhook else { return id };
-            let most =
+            let limit =
                 if webhook.failures < UNHEALTHY_AFTER_FAILURES { MAX_BATCH_DELIVERIES } else { 1 };
-            let due =
-                self.retry_forever("look", || self.store.due_deliveries(&id, now_ms(), most)).await;
+            let due = self
+                .retry_forever("look", || self.store.due_deliveries(&id, now_ms(), limit))
+                .await;
             if due.is_empty() {
                 return id;
             }
-            let tried = self.attempt_batch(&webhook, due).await;
-            let round = batch_result(webhook, tried);
-            self.retry_forever("settle", || self.store.record_delivery_batch(self.fence, &round))
+            let results = self.attempt_batch(&webhook, due).await;
+            let batch = batch_result(webhook, results);
+            self.retry_forever("settle", || self.store.record_delivery_batch(self.fence, &batch))
                 .await;
         }
     }
@@ -115,46 +116,50 @@ impl DeliveryWorker {
     /// due.
     async fn attempt_batch(
         &self,
-        to: &Webhook,
+        webhook: &Webhook,
         due: Vec<Delivery>,
     ) -> Vec<(DeliveryResult, Option<Duration>)> {
-        let (end, mut is_well) = (Instant::now() + BATCH_WINDOW, true);
-        let (mut due, mut under_way, mut tried) =
+        let (deadline, mut all_succeeded) = (Instant::now() + BATCH_WINDOW, true);
+        let (mut due, mut in_flight, mut results) =
             (due.into_iter(), FuturesUnordered::new(), Vec::new());
         loop {
-            while is_well
-                && under_way.len() < MAX_IN_FLIGHT
-                && Instant::now() < end
+            while all_succeeded
+                && in_flight.len() < MAX_IN_FLIGHT
+                && Instant::now() < deadline
                 && let Some(delivery) = due.next()
             {
-                under_way.push(self.attempt(to, delivery));
+                in_flight.push(self.attempt(webhook, delivery));
             }
-            let Some(done) = under_way.next().await else { return tried };
-            is_well &= done.0.tried.problem.is_empty();
-            tried.push(done);
+            let Some(result) = in_flight.next().await else { return results };
+            all_succeeded &= result.0.attempt.problem.is_empty();
+            results.push(result);
         }
     }
 
     async fn attempt(
         &self,
-        to: &Webhook,
+        webhook: &Webhook,
         delivery: Delivery,
     ) -> (DeliveryResult, Option<Duration>) {
-        let (tried, answer) = self.sending.send(to, &delivery, DELIVERY_TIMEOUT).await;
-        let luck = rand::random::<f64>();
-        let verdict = retry::retry_decision(&tried, delivery.tries, answer.as_ref(), luck);
+        let (tried, response) = self.sender.send(webhook, &delivery, DELIVERY_TIMEOUT).await;
+        let jitter = rand::random::<f64>();
+        let verdict = retry::retry_decision(&tried, delivery.attempts, response.as_ref(), jitter);
         let Delivery { id, subject, .. } = delivery;
-        (DeliveryResult { id, subject, tried, verdict }, retry::requested_delay(answer.as_ref()))
+        (
+            DeliveryResult { id, subject, attempt: tried, outcome: verdict },
+            retry::requested_delay(response.as_ref()),
+        )
     }
 
     /// Deletes old deliveries, and disables webhooks whose backlog is too large.
     async fn clean_up(&self) {
         loop {
             let before_ms = now_ms().saturating_sub(RETENTION_MS);
-            let forget = || self.store.prune_webhook_deliveries(self.fence, before_ms);
-            while self.retry_forever("forget", forget).await {}
-            let full = || self.store.disable_full_webhooks(self.fence, MAX_PENDING_DELIVERIES);
-            for name in self.retry_forever("count", full).await {
+            let prune = || self.store.prune_webhook_deliveries(self.fence, before_ms);
+            while self.retry_forever("forget", prune).await {}
+            let disable_full =
+                || self.store.disable_full_webhooks(self.fence, MAX_PENDING_DELIVERIES);
+            for name in self.retry_forever("count", disable_full).await {
                 tracing::warn!(
                     webhook = name,
                     "webhook disabled because too many deliveries are pending"
@@ -171,7 +176,7 @@ impl DeliveryWorker {
     {
         loop {
             match self.store.in_time(work()).await {
-                Ok(done) => return done,
+                Ok(value) => return value,
                 Err(StoreError::Superseded { .. }) => pending().await,
                 Err(error) => {
                     tracing::warn!(
@@ -189,14 +194,23 @@ impl DeliveryWorker {
 /// Builds the database update for a batch of attempts.
 fn batch_result(webhook: Webhook, tried: Vec<(DeliveryResult, Option<Duration>)>) -> DeliveryBatch {
     let now_ms = now_ms();
-    let rest = tried.iter().filter_map(|(_, rest)| *rest).max().unwrap_or_default();
+    let retry_after =
+        tried.iter().filter_map(|(_, retry_after)| *retry_after).max().unwrap_or_default();
     let settled: Vec<DeliveryResult> = tried.into_iter().map(|(settled, _)| settled).collect();
-    let tries: Vec<AttemptRecord> = settled.iter().map(|settled| settled.tried.clone()).collect();
-    let end = retry::disable_reason(&webhook, &tries, now_ms);
+    let attempts: Vec<AttemptRecord> =
+        settled.iter().map(|settled| settled.attempt.clone()).collect();
+    let end = retry::disable_reason(&webhook, &attempts, now_ms);
     if let Some(reason) = &end {
         tracing::warn!(webhook = webhook.name, reason, "webhook disabled");
     }
-    let rest_ms = u64::try_from(rest.as_millis()).unwrap_or(u64::MAX);
-    let rests_until_ms = if rest_ms == 0 { 0 } else { now_ms.saturating_add(rest_ms) };
-    DeliveryBatch { webhook, settled, rests_until_ms, end, now_ms }
+    let retry_after_ms = u64::try_from(retry_after.as_millis()).unwrap_or(u64::MAX);
+    let rests_until_ms =
+        if retry_after_ms == 0 { 0 } else { now_ms.saturating_add(retry_after_ms) };
+    DeliveryBatch {
+        webhook,
+        results: settled,
+        paused_until_ms: rests_until_ms,
+        disable_reason: end,
+        now_ms,
+    }
 }

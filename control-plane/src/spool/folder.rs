@@ -19,8 +19,8 @@ use super::{Spool, SpoolError};
 pub(super) struct Folder {
     path: PathBuf,
     /// Total size of all files, and its limit, in bytes.
-    used: AtomicU64,
-    most: u64,
+    used_bytes: AtomicU64,
+    max_bytes: u64,
 }
 
 /// Creates an unlinked file in `folder`. It is freed on close, however the process exits.
@@ -41,31 +41,31 @@ pub(crate) fn directory_of(store: &Path) -> PathBuf {
 
 impl Folder {
     /// Opens the spool directory next to the database file.
-    pub(super) fn open(store: &Path, most: u64) -> io::Result<Self> {
+    pub(super) fn open(store: &Path, max_bytes: u64) -> io::Result<Self> {
         let path = directory_of(store);
         DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
-        let folder = Self { path, used: AtomicU64::new(0), most };
-        let used = folder.files()?.iter().map(|(_, length)| length).sum();
-        Ok(Self { used: AtomicU64::new(used), ..folder })
+        let folder = Self { path, used_bytes: AtomicU64::new(0), max_bytes };
+        let used_bytes = folder.files()?.iter().map(|(_, length)| length).sum();
+        Ok(Self { used_bytes: AtomicU64::new(used_bytes), ..folder })
     }
 
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    pub(super) fn append(&self, name: &str, at: u64, bytes: &[u8]) -> Result<(), SpoolError> {
+    pub(super) fn append(&self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), SpoolError> {
         let file = self.writable(name)?;
-        let before = file.metadata()?.len();
-        if at > before {
+        let old_len = file.metadata()?.len();
+        if offset > old_len {
             // The file was removed externally, and a hole would read as zeros.
             return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
-        let after = before.max(at.saturating_add(bytes.len() as u64));
-        self.reserve(after - before)?;
-        file.write_all_at(bytes, at).map_err(|error| {
+        let new_len = old_len.max(offset.saturating_add(bytes.len() as u64));
+        self.reserve(new_len - old_len)?;
+        file.write_all_at(bytes, offset).map_err(|error| {
             // A partial write counts towards the limit until the file is removed.
-            let there = file.metadata().map_or(before, |about| about.len());
-            self.release(after.saturating_sub(there));
+            let actual_len = file.metadata().map_or(old_len, |metadata| metadata.len());
+            self.release(new_len.saturating_sub(actual_len));
             error.into()
         })
     }
@@ -74,30 +74,35 @@ impl Folder {
         Ok(self.file(name)?.sync_data()?)
     }
 
-    pub(super) fn read(&self, name: &str, at: u64, most: usize) -> Result<Bytes, SpoolError> {
+    pub(super) fn read(
+        &self,
+        name: &str,
+        offset: u64,
+        max_len: usize,
+    ) -> Result<Bytes, SpoolError> {
         let file = self.file(name)?;
-        let left = file.metadata()?.len().saturating_sub(at);
-        let mut bytes = vec![0; usize::try_from(left).unwrap_or(usize::MAX).min(most)];
-        file.read_exact_at(&mut bytes, at)?;
+        let remaining = file.metadata()?.len().saturating_sub(offset);
+        let mut bytes = vec![0; usize::try_from(remaining).unwrap_or(usize::MAX).min(max_len)];
+        file.read_exact_at(&mut bytes, offset)?;
         Ok(bytes.into())
     }
 
-    pub(super) fn truncate(&self, name: &str, at: u64) -> Result<u64, SpoolError> {
+    pub(super) fn truncate(&self, name: &str, offset: u64) -> Result<u64, SpoolError> {
         let file = self.writable(name)?;
-        let before = file.metadata()?.len();
-        if before > at {
-            file.set_len(at)?;
-            self.release(before - at);
+        let old_len = file.metadata()?.len();
+        if old_len > offset {
+            file.set_len(offset)?;
+            self.release(old_len - offset);
         }
-        Ok(before.min(at))
+        Ok(old_len.min(offset))
     }
 
     pub(super) fn remove(&self, name: &str) -> Result<(), SpoolError> {
         let path = self.path.join(name);
-        let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
+        let is_not_found = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
         let length = match fs::metadata(&path) {
-            Ok(about) => about.len(),
-            Err(error) if is_gone(&error) => return Ok(()),
+            Ok(metadata) => metadata.len(),
+            Err(error) if is_not_found(&error) => return Ok(()),
             Err(error) => return Err(error.into()),
         };
         fs::remove_file(&path)?;
@@ -115,7 +120,7 @@ impl Folder {
     }
 
     pub(super) fn free_bytes(&self) -> u64 {
-        self.most.saturating_sub(self.used.load(Acquire))
+        self.max_bytes.saturating_sub(self.used_bytes.load(Acquire))
     }
 
     /// Lists the name and length of every file.
@@ -124,10 +129,10 @@ impl Folder {
         for file in fs::read_dir(&self.path)? {
             let file = file?;
             // Skip files that were deleted during the listing.
-            if let (Ok(name), Ok(about)) = (file.file_name().into_string(), file.metadata())
-                && about.is_file()
+            if let (Ok(name), Ok(metadata)) = (file.file_name().into_string(), file.metadata())
+                && metadata.is_file()
             {
-                files.push((name, about.len()));
+                files.push((name, metadata.len()));
             }
         }
         Ok(files)
@@ -147,13 +152,14 @@ impl Folder {
     }
 
     fn reserve(&self, bytes: u64) -> Result<(), SpoolError> {
-        let taken = self.used.try_update(AcqRel, Acquire, |used| {
-            used.checked_add(bytes).filter(|used| bytes == 0 || *used <= self.most)
+        let reserved = self.used_bytes.try_update(AcqRel, Acquire, |used| {
+            used.checked_add(bytes).filter(|used| bytes == 0 || *used <= self.max_bytes)
         });
-        taken.map(drop).map_err(|_| SpoolError::Full)
+        reserved.map(drop).map_err(|_| SpoolError::Full)
     }
 
     fn release(&self, bytes: u64) {
-        let _used = self.used.try_update(AcqRel, Acquire, |used| Some(used.saturating_sub(bytes)));
+        let _used =
+            self.used_bytes.try_update(AcqRel, Acquire, |used| Some(used.saturating_sub(bytes)));
     }
 }

@@ -15,10 +15,10 @@ const USAGE_REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(super) struct TableSpool {
     store: Store,
-    most: u64,
-    used: Mutex<CachedUsage>,
+    max_bytes: u64,
+    usage: Mutex<CachedUsage>,
     /// Limits concurrent chunk writes to half of the connections, leaving the rest for purges and other writes.
-    writing: Semaphore,
+    write_permits: Semaphore,
 }
 
 /// A cached estimate of the spool usage of all control planes.
@@ -26,21 +26,21 @@ pub(super) struct TableSpool {
 struct CachedUsage {
     bytes: u64,
     /// Time of the last refresh.
-    at: Option<Instant>,
+    refreshed_at: Option<Instant>,
 }
 
 impl TableSpool {
-    pub(super) fn new(store: Store, most: u64) -> Self {
+    pub(super) fn new(store: Store, max_bytes: u64) -> Self {
         let half = usize::try_from(store.writer_pool_size() / 2).unwrap_or(1).max(1);
-        Self { store, most, used: Mutex::default(), writing: Semaphore::new(half) }
+        Self { store, max_bytes, usage: Mutex::default(), write_permits: Semaphore::new(half) }
     }
 
     pub(super) async fn append(
         &self,
         name: &str,
-        at: u64,
+        offset: u64,
         bytes: &[u8],
-        turn: Option<&UploadLease>,
+        lease: Option<&UploadLease>,
     ) -> Result<(), SpoolError> {
         let count = bytes.len() as u64;
         if count == 0 {
@@ -49,29 +49,34 @@ impl TableSpool {
         if self.free_bytes().await? < count {
             return Err(SpoolError::Full);
         }
-        let _one = self.writing.acquire().await.expect("nobody closes it");
-        let adding = self.store.add_spooled(name, at, bytes, turn);
-        if !self.store.in_time(adding).await? {
+        let _permit = self.write_permits.acquire().await.expect("nobody closes it");
+        let insert = self.store.add_spooled(name, offset, bytes, lease);
+        if !self.store.in_time(insert).await? {
             return Err(SpoolError::Superseded);
         }
-        self.used.lock().bytes += count;
+        self.usage.lock().bytes += count;
         Ok(())
     }
 
-    pub(super) async fn read(&self, name: &str, at: u64, most: usize) -> Result<Bytes, SpoolError> {
-        let mut bytes = self.store.in_time(self.store.read_spooled(name, at)).await?;
-        bytes.truncate(most);
+    pub(super) async fn read(
+        &self,
+        name: &str,
+        offset: u64,
+        max_len: usize,
+    ) -> Result<Bytes, SpoolError> {
+        let mut bytes = self.store.in_time(self.store.read_spooled(name, offset)).await?;
+        bytes.truncate(max_len);
         Ok(bytes)
     }
 
     pub(super) async fn truncate(
         &self,
         name: &str,
-        at: u64,
-        turn: Option<&UploadLease>,
+        offset: u64,
+        lease: Option<&UploadLease>,
     ) -> Result<u64, SpoolError> {
-        let there = self.store.in_time(self.store.truncate_spooled(name, at, turn)).await?;
-        there.ok_or(SpoolError::Superseded)
+        let length = self.store.in_time(self.store.truncate_spooled(name, offset, lease)).await?;
+        length.ok_or(SpoolError::Superseded)
     }
 
     pub(super) async fn names(&self, before: &str) -> Result<Vec<String>, SpoolError> {
@@ -100,11 +105,12 @@ impl TableSpool {
     }
 
     pub(super) async fn free_bytes(&self) -> Result<u64, SpoolError> {
-        let is_known = self.used.lock().at.is_some_and(|at| at.elapsed() < USAGE_REFRESH_INTERVAL);
-        if !is_known {
+        let is_fresh =
+            self.usage.lock().refreshed_at.is_some_and(|at| at.elapsed() < USAGE_REFRESH_INTERVAL);
+        if !is_fresh {
             let bytes = self.store.in_time(self.store.spool_size_bytes()).await?;
-            *self.used.lock() = CachedUsage { bytes, at: Some(Instant::now()) };
+            *self.usage.lock() = CachedUsage { bytes, refreshed_at: Some(Instant::now()) };
         }
-        Ok(self.most.saturating_sub(self.used.lock().bytes))
+        Ok(self.max_bytes.saturating_sub(self.usage.lock().bytes))
     }
 }

@@ -77,7 +77,7 @@ impl Store {
     pub(crate) async fn set_alert_rule(
         &self,
         rule: &admin::AlertRule,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), RowLimitReached>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
@@ -97,7 +97,7 @@ impl Store {
             "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by, "below": rule.below,
             "bound": rule.bound, "forMs": rule.for_ms, "enabled": rule.enabled,
         });
-        append_audit(&mut tx, "alert_rule.set", &rule.name, detail, by).await?;
+        append_audit(&mut tx, "alert_rule.set", &rule.name, detail, author).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -106,25 +106,26 @@ impl Store {
     pub(crate) async fn remove_alert_rule(
         &self,
         name: &str,
-        by: &Author,
+        author: &Author,
     ) -> Result<bool, StoreError> {
-        self.remove("DELETE FROM alert_rules WHERE name = $1", "alert_rule.delete", name, by).await
+        self.remove("DELETE FROM alert_rules WHERE name = $1", "alert_rule.delete", name, author)
+            .await
     }
 
-    /// Lists alerts with IDs below `before`, newest first. Includes resolved alerts only if `ended` is set.
+    /// Lists alerts with IDs below `before`, newest first. Includes resolved alerts only if `include_resolved` is set.
     pub(crate) async fn alerts(
         &self,
-        ended: bool,
+        include_resolved: bool,
         before: &str,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<admin::Alert>, StoreError> {
         let rows: Vec<AlertRow> = sqlx::query_as(
             "SELECT alert, ended_at_ms, told FROM alerts \
              WHERE (id < $1 OR $1 = '') AND (ended_at_ms = 0 OR $2 = 1) ORDER BY id DESC LIMIT $3",
         )
         .bind(before)
-        .bind(i64::from(ended))
-        .bind(i64::from(most))
+        .bind(i64::from(include_resolved))
+        .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
         rows.into_iter().map(AlertRow::alert).collect()
@@ -146,7 +147,7 @@ impl Store {
     pub(crate) async fn add_silence(
         &self,
         silence: &admin::Silence,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), RowLimitReached>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query("DELETE FROM alert_silences WHERE until_ms <= $1")
@@ -174,14 +175,18 @@ impl Store {
             "rule": silence.rule, "subject": silence.subject, "untilMs": silence.until_ms,
             "reason": silence.reason,
         });
-        append_audit(&mut tx, "silence.create", &silence.id, detail, by).await?;
+        append_audit(&mut tx, "silence.create", &silence.id, detail, author).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
 
     /// Deletes a silence. Returns false if the ID is unknown.
-    pub(crate) async fn remove_silence(&self, id: &str, by: &Author) -> Result<bool, StoreError> {
-        self.remove("DELETE FROM alert_silences WHERE id = $1", "silence.delete", id, by).await
+    pub(crate) async fn remove_silence(
+        &self,
+        id: &str,
+        author: &Author,
+    ) -> Result<bool, StoreError> {
+        self.remove("DELETE FROM alert_silences WHERE id = $1", "silence.delete", id, author).await
     }
 
     async fn remove(
@@ -189,14 +194,14 @@ impl Store {
         statement: &'static str,
         action: &str,
         name: &str,
-        by: &Author,
+        author: &Author,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         let removed = sqlx::query(statement).bind(name).execute(&mut *tx).await?;
         if removed.rows_affected() == 0 {
             return Ok(false);
         }
-        append_audit(&mut tx, action, name, json!({}), by).await?;
+        append_audit(&mut tx, action, name, json!({}), author).await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -207,10 +212,10 @@ async fn append_audit(
     action: &str,
     target: &str,
     detail: serde_json::Value,
-    by: &Author,
+    author: &Author,
 ) -> Result<(), StoreError> {
-    let done = AuditDraft::done(Class::Operation, action, by.clone());
-    audit::append(tx, &[AuditDraft { target: target.to_owned(), detail, ..done }]).await
+    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    audit::append(tx, &[AuditDraft { target: target.to_owned(), detail, ..draft }]).await
 }
 
 #[cfg(test)]

@@ -36,21 +36,21 @@ pub(crate) enum FileRefused {
     /// The vault does not exist.
     NoVault,
     /// The file does not exist, or its trash state does not allow the operation.
-    Unknown,
+    NotFound,
     /// Another file has this name.
     NameTaken(String),
     /// The file's revision is not the expected one.
-    Changed { revision: u64 },
+    RevisionMismatch { revision: u64 },
     /// The file has no such version.
     NoVersion { number: u32 },
     /// The vault would exceed its quota.
-    VaultFull { most: u64 },
+    VaultQuotaExceeded { max_bytes: u64 },
     /// The API key would exceed its upload quota.
-    KeyFull { most: u64 },
+    KeyQuotaExceeded { max_bytes: u64 },
     /// The move would expose other private files.
     QuiltShared,
     /// The upload would add tags or metadata fields beyond the limit.
-    TooMany { field: &'static str, most: usize },
+    TooMany { field: &'static str, limit: usize },
     /// Another writer has taken over the upload.
     Superseded,
 }
@@ -143,7 +143,7 @@ impl Row {
                 end_epoch: u32::try_from(self.end_epoch).unwrap_or(0),
                 cost_frost: number(self.cost_frost),
                 estimated_cost_frost: number(self.estimated_cost_frost),
-                served: self.served.lines().map(str::to_owned).collect(),
+                served_regions: self.served.lines().map(str::to_owned).collect(),
             },
         })
     }
@@ -180,12 +180,12 @@ fn cid(text: &str) -> Result<Option<Cid>, StoreError> {
     cid.transpose().map_err(|_| DAMAGED)
 }
 
-async fn by_id(on: &mut AnyConnection, id: &str) -> Result<Option<File>, StoreError> {
+async fn by_id(connection: &mut AnyConnection, id: &str) -> Result<Option<File>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!(
         "AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE f.id = $1"
     ))
     .bind(id)
-    .fetch_optional(on)
+    .fetch_optional(connection)
     .await?;
     row.map(Row::file).transpose()
 }
@@ -222,8 +222,8 @@ impl Store {
 
     /// Returns the distinct stored media types of a file's versions.
     pub(crate) async fn media_types(&self, file: &FileId) -> Result<Vec<String>, StoreError> {
-        let kinds = sqlx::query_scalar("SELECT DISTINCT media_type FROM versions WHERE file = $1");
-        Ok(kinds.bind(file.as_str()).fetch_all(&self.readers).await?)
+        let query = sqlx::query_scalar("SELECT DISTINCT media_type FROM versions WHERE file = $1");
+        Ok(query.bind(file.as_str()).fetch_all(&self.readers).await?)
     }
 
     /// Lists a file's versions below the number `before`, newest first. 0 starts at the latest.
@@ -231,7 +231,7 @@ impl Store {
         &self,
         file: &FileId,
         before: u32,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<Version>, StoreError> {
         let before = if before == 0 { i64::MAX } else { i64::from(before) };
         let rows: Vec<Row> = sqlx::query_as(select!(
@@ -242,7 +242,7 @@ impl Store {
         ))
         .bind(file.as_str())
         .bind(before)
-        .bind(i64::from(most))
+        .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
         rows.iter().map(Row::version).collect()

@@ -55,16 +55,16 @@ macro_rules! select {
 
 impl Row {
     /// Converts the row and loads the import's progress counts.
-    async fn import(self, on: &mut AnyConnection) -> Result<Import, StoreError> {
-        let counted: Vec<(i64, i64, i64)> = sqlx::query_as(
+    async fn import(self, connection: &mut AnyConnection) -> Result<Import, StoreError> {
+        let rows: Vec<(i64, i64, i64)> = sqlx::query_as(
             "SELECT outcome, COUNT(*), CAST(SUM(bytes) AS BIGINT) FROM import_files \
              WHERE import = $1 GROUP BY outcome",
         )
         .bind(&self.id)
-        .fetch_all(on)
+        .fetch_all(connection)
         .await?;
         let mut counts = Counts::default();
-        for (outcome, files, bytes) in counted {
+        for (outcome, files, bytes) in rows {
             counts.add(plan::decode_outcome(outcome)?, number(files), number(bytes));
         }
         let state = i32::try_from(self.state).ok().and_then(|it| ImportState::try_from(it).ok());
@@ -72,36 +72,41 @@ impl Row {
             id: self.id.parse().map_err(|()| DAMAGED)?,
             publisher: self.publisher,
             prefix: self.prefix,
-            is_dry: self.is_dry != 0,
+            is_dry_run: self.is_dry != 0,
             state: state.ok_or(DAMAGED)?,
             problem: self.problem,
-            begun_at_ms: number(self.begun_at_ms),
+            started_at_ms: number(self.begun_at_ms),
             ended_at_ms: number(self.ended_at_ms),
-            by: Author { key_id: self.key, name: self.begun_by, ..Author::default() },
+            author: Author { key_id: self.key, name: self.begun_by, ..Author::default() },
             counts,
         })
     }
 }
 
-fn audit_entry(action: &str, import: &Import, by: Author) -> AuditDraft {
+fn audit_entry(action: &str, import: &Import, author: Author) -> AuditDraft {
     let files = |outcome| import.counts.of(outcome).files;
     let detail = json!({
         "publisher": import.publisher,
-        "dryRun": import.is_dry,
+        "dryRun": import.is_dry_run,
         "linked": files(ImportOutcome::Linked),
         "copied": files(ImportOutcome::Copied),
         "known": files(ImportOutcome::Known),
         "failed": files(ImportOutcome::Failed),
     });
-    let done = AuditDraft::done(Class::Operation, action, by);
-    AuditDraft { target: import.id.to_string(), detail, ..done }
+    let draft = AuditDraft::done(Class::Operation, action, author);
+    AuditDraft { target: import.id.to_string(), detail, ..draft }
 }
 
-async fn by_id(on: &mut AnyConnection, id: &ImportId) -> Result<Option<Import>, StoreError> {
-    let row: Option<Row> =
-        sqlx::query_as(select!("WHERE id = $1")).bind(id.as_str()).fetch_optional(&mut *on).await?;
+async fn by_id(
+    connection: &mut AnyConnection,
+    id: &ImportId,
+) -> Result<Option<Import>, StoreError> {
+    let row: Option<Row> = sqlx::query_as(select!("WHERE id = $1"))
+        .bind(id.as_str())
+        .fetch_optional(&mut *connection)
+        .await?;
     match row {
-        Some(row) => row.import(on).await.map(Some),
+        Some(row) => row.import(connection).await.map(Some),
         None => Ok(None),
     }
 }
@@ -112,7 +117,7 @@ async fn end(
     id: &ImportId,
     state: ImportState,
     problem: &str,
-    by: Option<&Author>,
+    author: Option<&Author>,
 ) -> Result<bool, StoreError> {
     let ended = sqlx::query(
         "UPDATE imports SET state = $1, problem = $2, ended_at_ms = $3 WHERE id = $4 AND state < 3",
@@ -127,8 +132,8 @@ async fn end(
         return Ok(false);
     }
     let import = by_id(&mut *tx, id).await?.ok_or(DAMAGED)?;
-    let by = by.unwrap_or(&import.by).clone();
-    audit::append(tx, &[audit_entry("import.end", &import, by)]).await?;
+    let author = author.unwrap_or(&import.author).clone();
+    audit::append(tx, &[audit_entry("import.end", &import, author)]).await?;
     Ok(true)
 }
 
@@ -137,7 +142,7 @@ impl Store {
     /// run.
     pub(crate) async fn begin_import(&self, new: &Import) -> Result<Import, StoreError> {
         let mut tx = self.write().await?;
-        if !new.is_dry {
+        if !new.is_dry_run {
             sqlx::query(
                 "UPDATE imports SET state = 5, ended_at_ms = $1 \
                  WHERE publisher = $2 AND is_dry = 1 AND state < 3",
@@ -147,15 +152,15 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         }
-        let open: Option<Row> =
+        let running: Option<Row> =
             sqlx::query_as(select!("WHERE publisher = $1 AND state < 3 LIMIT 1"))
                 .bind(&new.publisher)
                 .fetch_optional(&mut *tx)
                 .await?;
-        if let Some(open) = open {
-            let open = open.import(&mut tx).await?;
+        if let Some(running) = running {
+            let running = running.import(&mut tx).await?;
             tx.commit().await?;
-            return Ok(open);
+            return Ok(running);
         }
         sqlx::query(
             "INSERT INTO imports (id, publisher, prefix, is_dry, state, problem, begun_at_ms, \
@@ -164,13 +169,13 @@ impl Store {
         .bind(new.id.as_str())
         .bind(&new.publisher)
         .bind(&new.prefix)
-        .bind(i64::from(new.is_dry))
-        .bind(sql(new.begun_at_ms))
-        .bind(&new.by.key_id)
-        .bind(&new.by.name)
+        .bind(i64::from(new.is_dry_run))
+        .bind(sql(new.started_at_ms))
+        .bind(&new.author.key_id)
+        .bind(&new.author.name)
         .execute(&mut *tx)
         .await?;
-        audit::append(&mut tx, &[audit_entry("import.begin", new, new.by.clone())]).await?;
+        audit::append(&mut tx, &[audit_entry("import.begin", new, new.author.clone())]).await?;
         tx.commit().await?;
         Ok(new.clone())
     }
@@ -211,10 +216,10 @@ impl Store {
     pub(crate) async fn stop_import(
         &self,
         id: &ImportId,
-        by: &Author,
+        author: &Author,
     ) -> Result<Option<Import>, StoreError> {
         let mut tx = self.write().await?;
-        end(&mut tx, id, ImportState::Stopped, "", Some(by)).await?;
+        end(&mut tx, id, ImportState::Stopped, "", Some(author)).await?;
         let import = by_id(&mut tx, id).await?;
         tx.commit().await?;
         Ok(import)
@@ -230,47 +235,47 @@ impl Store {
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        let noted = match state {
+        let updated = match state {
             ImportState::Reading | ImportState::Moving => {
-                let noting = sqlx::query(
+                let update = sqlx::query(
                     "UPDATE imports SET state = $1, problem = $2 WHERE id = $3 AND state < 3",
                 );
-                let noting = noting.bind(i64::from(state as i32)).bind(problem).bind(id.as_str());
-                noting.execute(&mut *tx).await?.rows_affected() == 1
+                let update = update.bind(i64::from(state as i32)).bind(problem).bind(id.as_str());
+                update.execute(&mut *tx).await?.rows_affected() == 1
             }
             _ => end(&mut tx, id, state, problem, None).await?,
         };
         tx.commit().await?;
-        Ok(noted)
+        Ok(updated)
     }
 
     /// Deletes one batch of rows from earlier imports of the same account. Returns false if none were left.
     pub(crate) async fn prune_old_imports(
         &self,
         fence: Fence,
-        present: &Import,
+        current: &Import,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        let former: Option<String> = sqlx::query_scalar(
+        let previous: Option<String> = sqlx::query_scalar(
             "SELECT id FROM imports WHERE publisher = $1 AND id <> $2 AND state >= 3 LIMIT 1",
         )
-        .bind(&present.publisher)
-        .bind(present.id.as_str())
+        .bind(&current.publisher)
+        .bind(current.id.as_str())
         .fetch_optional(&mut *tx)
         .await?;
-        let Some(former) = former else { return Ok(false) };
-        let forgotten = sqlx::query(
+        let Some(previous) = previous else { return Ok(false) };
+        let deleted = sqlx::query(
             "DELETE FROM import_files WHERE import = $1 AND remote IN \
              (SELECT remote FROM import_files WHERE import = $1 LIMIT $2)",
         )
-        .bind(&former)
+        .bind(&previous)
         .bind(PRUNE_BATCH_SIZE)
         .execute(&mut *tx)
         .await?;
-        if forgotten.rows_affected() == 0 {
+        if deleted.rows_affected() == 0 {
             sqlx::query("DELETE FROM imports WHERE id = $1")
-                .bind(&former)
+                .bind(&previous)
                 .execute(&mut *tx)
                 .await?;
         }

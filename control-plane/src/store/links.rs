@@ -40,7 +40,7 @@ impl Store {
         &self,
         vault: &VaultId,
         grace_ms: u64,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<u32, LinkKeyRefused>, StoreError> {
         let mut tx = self.write().await?;
         let Some(vault) = locked(&mut tx, vault).await? else {
@@ -63,8 +63,8 @@ impl Store {
         names::enqueue_vault(&mut tx, &[id, &vault.name]).await?;
         let number = keys.into_vec().last().map_or(0, |latest| latest.number);
         let detail = json!({"name": vault.name, "key": number, "graceMs": grace_ms});
-        let done = AuditDraft::done(Class::Operation, "link.rotate", by.clone());
-        audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..done }]).await?;
+        let draft = AuditDraft::done(Class::Operation, "link.rotate", author.clone());
+        audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..draft }]).await?;
         tx.commit().await?;
         Ok(Ok(number))
     }

@@ -36,11 +36,11 @@ pub(crate) enum MemberRefused {
     /// The vault no longer exists.
     NoVault,
     /// The limit has been reached.
-    Full { what: &'static str, most: i64 },
+    LimitReached { resource: &'static str, limit: i64 },
     /// No valid invitation matches.
     NoInvitation,
     /// The vault's latest secret has changed, or it has no secret with this number.
-    Secret { latest: u32 },
+    SecretMismatch { latest: u32 },
 }
 
 from_row! {
@@ -193,20 +193,24 @@ impl Store {
         &self,
         vault: &VaultId,
         member: &Member,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<Member, MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
         if locked(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
-        let consents = consent::is_implied(&mut tx, &by.key_id, member.key.as_str()).await?;
+        let consents = consent::is_implied(&mut tx, &author.key_id, member.key.as_str()).await?;
         if !upsert_member(&mut tx, vault, member, consents).await? {
-            return Ok(Err(MemberRefused::Full { what: "members", most: MAX_MEMBERS }));
+            return Ok(Err(MemberRefused::LimitReached {
+                resource: "members",
+                limit: MAX_MEMBERS,
+            }));
         }
-        let set = find_member(&mut tx, vault, &member.key).await?.ok_or(DAMAGED)?;
-        audit::append(&mut tx, &[audit_entry("member.set", vault, audit_detail(&set), by)]).await?;
+        let saved = find_member(&mut tx, vault, &member.key).await?.ok_or(DAMAGED)?;
+        audit::append(&mut tx, &[audit_entry("member.set", vault, audit_detail(&saved), author)])
+            .await?;
         tx.commit().await?;
-        Ok(Ok(set))
+        Ok(Ok(saved))
     }
 
     /// Removes a member, the invitations that it could use to rejoin, and the secrets sealed only to it. Returns false
@@ -215,7 +219,7 @@ impl Store {
         &self,
         vault: &VaultId,
         key: &KeyId,
-        by: &Author,
+        author: &Author,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         // A concurrent attempt to accept an invitation waits for this lock, and then finds none.
@@ -231,10 +235,10 @@ impl Store {
         .await?;
         let Some(recipient) = removed else { return Ok(false) };
         vaults::invalidate_access(&mut tx, vault).await?;
-        revoke_invitations(&mut tx, Some(vault), key, by).await?;
+        revoke_invitations(&mut tx, Some(vault), key, author).await?;
         secrets::delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
         let detail = json!({"key": key.as_str()});
-        audit::append(&mut tx, &[audit_entry("member.remove", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("member.remove", vault, detail, author)]).await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -249,9 +253,9 @@ fn audit_detail(member: &Member) -> Value {
     })
 }
 
-fn audit_entry(action: &str, vault: impl Display, detail: Value, by: &Author) -> AuditDraft {
-    let done = AuditDraft::done(Class::Operation, action, by.clone());
-    AuditDraft { target: vault.to_string(), detail, ..done }
+fn audit_entry(action: &str, vault: impl Display, detail: Value, author: &Author) -> AuditDraft {
+    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    AuditDraft { target: vault.to_string(), detail, ..draft }
 }
 
 #[cfg(test)]

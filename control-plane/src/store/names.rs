@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::AnyConnection;
-use wcdn_proto::{ContentId, LeadsTo, Name, NameKey, NamedFile, composed};
+use wcdn_proto::{ContentId, LeadsTo, Name, NameKey, NamedFile, normalize_nfc};
 
 use super::{ROWS, Store, StoreError, Tx, number, row::from_row, statement::Statement};
 use crate::{
@@ -26,9 +26,9 @@ use crate::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::store) enum NameChangeCause {
     /// A caller changed the name in its own transaction, and may want a receipt.
-    ByCallers,
+    Caller,
     /// The state of the blob that the name points to changed.
-    WithBlobs,
+    BlobState,
 }
 
 /// Maximum number of names of each kind in one background batch.
@@ -82,14 +82,14 @@ impl Row {
     /// Returns the name's target. A corrupt row has none, because an error would block log writes forever.
     fn into_target(self) -> Option<LeadsTo> {
         let file = self.file.clone();
-        let leads_to = self.file().map(LeadsTo::File);
-        if leads_to.is_none() {
+        let target = self.file().map(LeadsTo::File);
+        if target.is_none() {
             tracing::error!(
                 file,
                 "a file version in the database is corrupt, so its named URL does not resolve"
             );
         }
-        leads_to
+        target
     }
 }
 
@@ -140,9 +140,9 @@ pub(in crate::store) async fn enqueue_file(
 /// Queues a change to a vault under each of its current and former identifiers.
 pub(in crate::store) async fn enqueue_vault(
     tx: &mut Tx,
-    called: &[&str],
+    identifiers: &[&str],
 ) -> Result<(), StoreError> {
-    for text in called {
+    for text in identifiers {
         enqueue_file(tx, text, b"").await?;
     }
     Ok(())
@@ -161,9 +161,9 @@ pub(in crate::store) async fn enqueue_for_blobs(
     Ok(count)
 }
 
-fn enqueue_for_blobs_statement(on: &AnyConnection, blobs: &[Vec<u8>]) -> Statement {
+fn enqueue_for_blobs_statement(connection: &AnyConnection, blobs: &[Vec<u8>]) -> Statement {
     let text = concat!("INSERT INTO moved_names (id, vault, name) SELECT ", now!("0"));
-    let mut insert = Statement::new(on, text);
+    let mut insert = Statement::new(connection, text);
     insert.bind(random_suffix()).push(
         " || f.id, f.vault, f.name FROM files f WHERE f.trashed_at_ms = 0 \
          AND f.id IN (SELECT r.file FROM versions r WHERE r.blob IN ",
@@ -180,29 +180,29 @@ pub(in crate::store) fn without_target(vault: &str, name: &[u8]) -> Name {
 /// Dequeues pending names, newest first, and returns their current targets.
 pub(in crate::store) async fn take(
     tx: &mut Tx,
-    moved: NameChangeCause,
+    cause: NameChangeCause,
 ) -> Result<Vec<Name>, StoreError> {
-    take_at_most(tx, moved, MAX_CALLER_NAMES).await
+    take_at_most(tx, cause, MAX_CALLER_NAMES).await
 }
 
 /// Like [`take`], with a limit.
 pub(in crate::store) async fn take_at_most(
     tx: &mut Tx,
-    moved: NameChangeCause,
-    most: u32,
+    cause: NameChangeCause,
+    limit: u32,
 ) -> Result<Vec<Name>, StoreError> {
-    let take = match moved {
-        NameChangeCause::ByCallers => take!(">="),
-        NameChangeCause::WithBlobs => take!("<"),
+    let take = match cause {
+        NameChangeCause::Caller => take!(">="),
+        NameChangeCause::BlobState => take!("<"),
     };
-    let taken: Vec<VaultAndName> =
-        sqlx::query_as(take).bind(i64::from(most)).fetch_all(&mut **tx).await?;
-    let taken: BTreeSet<VaultAndName> = taken.into_iter().collect();
+    let dequeued: Vec<VaultAndName> =
+        sqlx::query_as(take).bind(i64::from(limit)).fetch_all(&mut **tx).await?;
+    let dequeued: BTreeSet<VaultAndName> = dequeued.into_iter().collect();
     let (vaults, files): (Vec<VaultAndName>, Vec<VaultAndName>) =
-        taken.into_iter().partition(|(_, name)| name.is_empty());
+        dequeued.into_iter().partition(|(_, name)| name.is_empty());
     // Edges may have looked the name up in either Unicode form.
-    let called = vaults.iter().flat_map(|(text, _)| [composed(text), text.into()]);
-    let keys: BTreeSet<NameKey> = called.map(|text| NameKey::of_vault(&text)).collect();
+    let vault_names = vaults.iter().flat_map(|(text, _)| [normalize_nfc(text), text.into()]);
+    let keys: BTreeSet<NameKey> = vault_names.map(|text| NameKey::of_vault(&text)).collect();
     let changed = |key| Name { key, leads_to: Some(LeadsTo::ChangedVault) };
     let mut names: Vec<Name> = keys.into_iter().map(changed).collect();
     // This statement runs after the dequeue, so it sees everything that was committed with those rows.
@@ -217,33 +217,34 @@ pub(in crate::store) async fn resolve(
 ) -> Result<Vec<Name>, StoreError> {
     let files = Vec::from_iter(BTreeSet::from_iter(files));
     let (mut found, mut names) = (find_targets(tx, &files).await?, Vec::new());
-    for place in files {
-        let leads_to = found.remove(&place);
-        names.push(Name { leads_to, ..without_target(&place.0, &place.1) });
+    for key in files {
+        let target = found.remove(&key);
+        names.push(Name { leads_to: target, ..without_target(&key.0, &key.1) });
     }
     Ok(names)
 }
 
 /// Looks up the targets of file names. Names without a target are omitted.
 async fn find_targets(
-    on: &mut AnyConnection,
-    places: &[VaultAndName],
+    connection: &mut AnyConnection,
+    keys: &[VaultAndName],
 ) -> Result<BTreeMap<VaultAndName, LeadsTo>, StoreError> {
     let mut found = BTreeMap::new();
-    for places in places.chunks(ROWS) {
-        let rows: Vec<Row> = select_targets(on, places).build_as().fetch_all(&mut *on).await?;
+    for keys in keys.chunks(ROWS) {
+        let rows: Vec<Row> =
+            select_targets(connection, keys).build_as().fetch_all(&mut *connection).await?;
         for row in rows {
-            let place = (row.vault.clone(), row.name.clone());
-            found.extend(row.into_target().map(|leads_to| (place, leads_to)));
+            let key = (row.vault.clone(), row.name.clone());
+            found.extend(row.into_target().map(|target| (key, target)));
         }
     }
     Ok(found)
 }
 
 /// Selects each file's latest certified version, up to and including its current one.
-fn select_targets(on: &AnyConnection, places: &[VaultAndName]) -> Statement {
-    let mut select = Statement::new(on, "WITH moved (vault, name) AS (VALUES ");
-    select.rows(places, |row, (vault, name)| {
+fn select_targets(connection: &AnyConnection, keys: &[VaultAndName]) -> Statement {
+    let mut select = Statement::new(connection, "WITH moved (vault, name) AS (VALUES ");
+    select.rows(keys, |row, (vault, name)| {
         row.bind(vault.clone()).bind(name.clone());
     });
     select.push(select!(
@@ -258,12 +259,12 @@ fn select_targets(on: &AnyConnection, places: &[VaultAndName]) -> Statement {
 }
 
 impl Store {
-    /// Counts the names that are waiting to be published, up to `most`.
-    pub(crate) async fn count_pending_names(&self, most: u32) -> Result<u64, StoreError> {
+    /// Counts the names that are waiting to be published, up to `limit`.
+    pub(crate) async fn count_pending_names(&self, limit: u32) -> Result<u64, StoreError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM (SELECT id FROM moved_names LIMIT $1) waiting",
         )
-        .bind(i64::from(most))
+        .bind(i64::from(limit))
         .fetch_one(&self.readers)
         .await?;
         Ok(number(count))
@@ -287,13 +288,13 @@ impl Store {
 
     /// Whether callers have moved more names than one background batch publishes.
     pub(crate) async fn has_name_backlog(&self) -> Result<bool, StoreError> {
-        let beyond: Option<String> = sqlx::query_scalar(
+        let overflow: Option<String> = sqlx::query_scalar(
             "SELECT id FROM moved_names WHERE id >= '1' ORDER BY id DESC LIMIT 1 OFFSET $1",
         )
         .bind(i64::from(NAME_BATCH_SIZE))
         .fetch_optional(&self.readers)
         .await?;
-        Ok(beyond.is_some())
+        Ok(overflow.is_some())
     }
 
     /// Resolves paths in a vault, in the given order. A path that is not a valid file name has no target.
@@ -305,19 +306,19 @@ impl Store {
         if paths.is_empty() {
             return Ok(Vec::new());
         }
-        let place = |path: &String| {
+        let lookup_key = |path: &String| {
             let name = FileName::parse(path).ok()?;
             Some((vault.to_string(), name.as_str().as_bytes().to_vec()))
         };
-        let places: Vec<Option<VaultAndName>> = paths.iter().map(place).collect();
-        let asked: BTreeSet<VaultAndName> = places.iter().flatten().cloned().collect();
-        let asked: Vec<VaultAndName> = asked.into_iter().collect();
-        let found = find_targets(&mut *self.readers.acquire().await?, &asked).await?;
-        let name = |(path, place): (&String, Option<VaultAndName>)| Name {
-            key: NameKey::of_file(vault.as_str(), &composed(path)),
-            leads_to: place.and_then(|place| found.get(&place).cloned()),
+        let keys: Vec<Option<VaultAndName>> = paths.iter().map(lookup_key).collect();
+        let unique: BTreeSet<VaultAndName> = keys.iter().flatten().cloned().collect();
+        let unique: Vec<VaultAndName> = unique.into_iter().collect();
+        let found = find_targets(&mut *self.readers.acquire().await?, &unique).await?;
+        let name = |(path, lookup_key): (&String, Option<VaultAndName>)| Name {
+            key: NameKey::of_file(vault.as_str(), &normalize_nfc(path)),
+            leads_to: lookup_key.and_then(|lookup_key| found.get(&lookup_key).cloned()),
         };
-        Ok(paths.iter().zip(places).map(name).collect())
+        Ok(paths.iter().zip(keys).map(name).collect())
     }
 
     /// Resolves one version of a file. It has a target only if the file is in this vault and the version is certified.

@@ -40,7 +40,7 @@ impl Row {
     fn known(self) -> Result<PersistedNode, StoreError> {
         let damaged = |_| StoreError::Damaged { what: "node" };
         Ok(PersistedNode {
-            who: NodeRegistration {
+            registration: NodeRegistration {
                 node: self.node.parse().map_err(damaged)?,
                 region: self.region.parse().map_err(damaged)?,
                 incarnation: self.incarnation.cast_unsigned(),

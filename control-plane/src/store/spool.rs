@@ -18,11 +18,11 @@ impl Store {
         name: &str,
         start: u64,
         bytes: &[u8],
-        turn: Option<&UploadLease>,
+        lease: Option<&UploadLease>,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
-        if let Some(turn) = turn
-            && !turn.renew(&mut tx).await?
+        if let Some(lease) = lease
+            && !lease.renew(&mut tx).await?
         {
             return Ok(false);
         }
@@ -39,38 +39,39 @@ impl Store {
         Ok(true)
     }
 
-    /// Reads from offset `at` to the end of its chunk. The result is empty past the last chunk.
-    pub(crate) async fn read_spooled(&self, name: &str, at: u64) -> Result<Bytes, StoreError> {
-        let piece: Option<(i64, Vec<u8>)> = sqlx::query_as(
+    /// Reads from `offset` to the end of its chunk. The result is empty past the last chunk.
+    pub(crate) async fn read_spooled(&self, name: &str, offset: u64) -> Result<Bytes, StoreError> {
+        let chunk: Option<(i64, Vec<u8>)> = sqlx::query_as(
             "SELECT start, bytes FROM spool WHERE name = $1 AND start <= $2 \
              ORDER BY start DESC LIMIT 1",
         )
         .bind(name)
-        .bind(sql(at))
+        .bind(sql(offset))
         .fetch_optional(&self.readers)
         .await?;
-        let Some((start, bytes)) = piece else { return Ok(Bytes::new()) };
-        let within = usize::try_from(at - number(start)).unwrap_or(usize::MAX).min(bytes.len());
-        Ok(Bytes::from(bytes).slice(within..))
+        let Some((start, bytes)) = chunk else { return Ok(Bytes::new()) };
+        let chunk_offset =
+            usize::try_from(offset - number(start)).unwrap_or(usize::MAX).min(bytes.len());
+        Ok(Bytes::from(bytes).slice(chunk_offset..))
     }
 
-    /// Deletes the chunks that start at or after `at`, and returns the remaining length. Returns `None`, and deletes
+    /// Deletes the chunks that start at or after `offset`, and returns the remaining length. Returns `None`, and deletes
     /// nothing, if another writer has taken over the upload.
     pub(crate) async fn truncate_spooled(
         &self,
         name: &str,
-        at: u64,
-        turn: Option<&UploadLease>,
+        offset: u64,
+        lease: Option<&UploadLease>,
     ) -> Result<Option<u64>, StoreError> {
         let mut tx = self.write().await?;
-        if let Some(turn) = turn
-            && !turn.renew(&mut tx).await?
+        if let Some(lease) = lease
+            && !lease.renew(&mut tx).await?
         {
             return Ok(None);
         }
         sqlx::query("DELETE FROM spool WHERE name = $1 AND start >= $2")
             .bind(name)
-            .bind(sql(at))
+            .bind(sql(offset))
             .execute(&mut *tx)
             .await?;
         let end: Option<i64> = sqlx::query_scalar(
@@ -126,15 +127,15 @@ impl Store {
     /// marked as failed, and such an upload is deleted. Returns the number of affected files.
     pub(crate) async fn reconcile_spool(
         &self,
-        kept: &BTreeMap<String, u64>,
+        on_disk: &BTreeMap<String, u64>,
     ) -> Result<usize, StoreError> {
-        let is_gone = |(name, length): &(String, i64)| {
-            kept.get(name).is_none_or(|there| *there < number(*length))
+        let is_lost = |(name, length): &(String, i64)| {
+            on_disk.get(name).is_none_or(|actual_len| *actual_len < number(*length))
         };
         let mut tx = self.write().await?;
         let files =
             expected_lengths(&mut tx, "SELECT spool, length FROM blobs WHERE spool <> ''").await?;
-        let files: Vec<String> = files.into_iter().filter(is_gone).map(|(name, _)| name).collect();
+        let files: Vec<String> = files.into_iter().filter(is_lost).map(|(name, _)| name).collect();
         for names in files.chunks(ROWS) {
             // A certified blob stays certified until it expires.
             let mut update = Statement::new(
@@ -147,7 +148,7 @@ impl Store {
             update.build().execute(&mut *tx).await?;
         }
         let retained = "SELECT retained, length FROM blobs WHERE retained <> ''";
-        for (name, _) in expected_lengths(&mut tx, retained).await?.into_iter().filter(is_gone) {
+        for (name, _) in expected_lengths(&mut tx, retained).await?.into_iter().filter(is_lost) {
             sqlx::query(
                 "UPDATE blobs SET retained = '', problem = CASE WHEN state = 3 THEN '' ELSE $1 END \
                  WHERE retained <> '' AND retained = $2",
@@ -158,7 +159,7 @@ impl Store {
             .await?;
         }
         let uploads = "SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0";
-        let uploads = expected_lengths(&mut tx, uploads).await?.into_iter().filter(is_gone);
+        let uploads = expected_lengths(&mut tx, uploads).await?.into_iter().filter(is_lost);
         let uploads: Vec<String> = uploads.map(|(name, _)| name).collect();
         for names in uploads.chunks(ROWS) {
             let mut delete =
@@ -245,7 +246,7 @@ mod tests {
         assert!(store.upload("two", "k1").await.unwrap().is_none());
         assert!(store.upload("three", "k1").await.unwrap().is_some(), "none of it had come");
         let again = store.add_version(&new).await.unwrap().unwrap();
-        assert!(again.is_kept);
+        assert!(again.needs_spool);
         assert_eq!(again.file.current.stored.state, VersionState::Received);
     }
 }

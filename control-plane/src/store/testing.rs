@@ -126,7 +126,7 @@ pub(crate) async fn add_file(store: &Store, vault: &VaultId, name: &str, byte: u
             spool: format!("spool-{name}-{byte}"),
             epochs: 0,
         },
-        by: Author::internal("test"),
+        author: Author::internal("test"),
     };
     store.add_version(&new).await.unwrap().unwrap().file.id
 }

@@ -383,9 +383,9 @@ async fn nodes_are_remembered_with_their_lease_and_since_when_they_are_lost(on: 
     store.remember(&all, &[], &[]).await.unwrap();
     store.remember(&all[..2], &[who(1).node, who(1_499).node], &[]).await.unwrap();
     let known = store.nodes().await.unwrap();
-    assert_eq!((known.len(), &known[0].who, known[0].applied), (1_500, &who(0), applied));
+    assert_eq!((known.len(), &known[0].registration, known[0].applied), (1_500, &who(0), applied));
     let lost: Vec<_> = known.iter().filter(|it| it.lost_ago.is_some()).collect();
-    assert_eq!(lost.iter().map(|it| &it.who).collect::<Vec<_>>(), [&who(1), &who(1_499)]);
+    assert_eq!(lost.iter().map(|it| &it.registration).collect::<Vec<_>>(), [&who(1), &who(1_499)]);
     assert!(lost[0].lost_ago.unwrap() < Duration::from_secs(60));
     store.remember(&all[1..2], &[], &[]).await.unwrap();
     let known = store.nodes().await.unwrap();

@@ -65,8 +65,8 @@ use super::{Store, StoreError, Tx, number};
 /// a connection.
 #[derive(Debug, Default)]
 pub(super) struct TrafficWriteQueue {
-    turn: tokio::sync::Mutex<()>,
-    waiting: parking_lot::Mutex<Vec<ingest::QueuedReport>>,
+    write_lock: tokio::sync::Mutex<()>,
+    pending: parking_lot::Mutex<Vec<ingest::QueuedReport>>,
 }
 
 /// Progress of compaction and daily reporting.
@@ -75,7 +75,7 @@ struct TrafficWatermarks {
     /// Content batches before this time are closed to new data.
     open_ms: u64,
     /// Batches before this time are compacted.
-    packed_ms: u64,
+    compacted_ms: u64,
     /// The last day that has a daily report.
     day_ms: u64,
 }
@@ -85,15 +85,15 @@ impl Store {
     /// in-process lock.
     async fn begin_traffic_write(&self) -> Result<(Tx, TrafficWatermarks), StoreError> {
         let mut tx = self.write().await?;
-        let (open, packed, day): (i64, i64, i64) = sqlx::query_as(
+        let (open, compacted, day): (i64, i64, i64) = sqlx::query_as(
             "INSERT INTO traffic_head (one, open_ms, packed_ms, day_ms) VALUES (1, 0, 0, 0) \
              ON CONFLICT (one) DO UPDATE SET one = excluded.one \
              RETURNING open_ms, packed_ms, day_ms",
         )
         .fetch_one(&mut *tx)
         .await?;
-        let (open_ms, packed_ms, day_ms) = (number(open), number(packed), number(day));
-        Ok((tx, TrafficWatermarks { open_ms, packed_ms, day_ms }))
+        let (open_ms, compacted_ms, day_ms) = (number(open), number(compacted), number(day));
+        Ok((tx, TrafficWatermarks { open_ms, compacted_ms, day_ms }))
     }
 }
 

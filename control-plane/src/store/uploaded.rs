@@ -49,8 +49,8 @@ impl Epochs {
 
     /// Returns the longest requested term, using `configured` for uploaders that did not specify one.
     pub(crate) fn or(self, configured: u32) -> u32 {
-        let asked = u32::try_from(self.0.unsigned_abs()).unwrap_or(u32::MAX);
-        if self.0 > 0 { asked } else { asked.max(configured) }
+        let requested = u32::try_from(self.0.unsigned_abs()).unwrap_or(u32::MAX);
+        if self.0 > 0 { requested } else { requested.max(configured) }
     }
 }
 
@@ -70,7 +70,7 @@ pub(super) async fn receive(
     let blob = &new.blob;
     let epochs = if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs };
     // The content ID is known now, unless the file may join a quilt. It is then set when the quilt is planned.
-    let has_place = !vault.settings.batches && vault.settings.backend.is_empty();
+    let has_content_id = !vault.settings.batches && vault.settings.backend.is_empty();
     let now = sql(now_ms());
     let spool: String = sqlx::query_scalar(
         "UPDATE blobs SET length = $2, digest = $3, cid = $12, retained = '', \
@@ -96,7 +96,7 @@ pub(super) async fn receive(
     .bind(i64::from(epochs))
     .bind(i64::from(vault.settings.batches))
     .bind(now)
-    .bind(if has_place { blob.id.as_bytes().to_vec() } else { Vec::new() })
+    .bind(if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() })
     // A failed or expired blob is stored again.
     .bind(state_code(VersionState::Failed))
     .bind(&new.media_type)

@@ -31,7 +31,7 @@ pub(crate) struct Upload {
     /// Unix time in milliseconds.
     pub(crate) expires_at_ms: u64,
     /// The resulting file version, once the upload is complete.
-    pub(crate) became: Option<UploadedVersion>,
+    pub(crate) version: Option<UploadedVersion>,
 }
 
 /// The file version that a completed upload created.
@@ -49,16 +49,16 @@ pub(crate) enum Kind {
     /// A part that is later concatenated with others.
     Part,
     /// The concatenation of the parts with these IDs.
-    Joined(Vec<String>),
+    Concatenated(Vec<String>),
 }
 
 /// The result of creating an upload.
 #[derive(Debug)]
 pub(crate) enum CreateUploadOutcome {
     /// The upload was created, and the caller holds its write lease.
-    Yes(UploadLease),
+    Created(UploadLease),
     /// An upload with this ID already exists.
-    Known,
+    AlreadyExists,
     /// The spool has too little free space.
     NoSpace,
 }
@@ -117,12 +117,12 @@ impl Row {
             kind: match self.kind {
                 0 => Kind::Whole,
                 1 => Kind::Part,
-                2 => Kind::Joined(self.parts.lines().map(str::to_owned).collect()),
+                2 => Kind::Concatenated(self.parts.lines().map(str::to_owned).collect()),
                 _ => return Err(DAMAGED),
             },
             spool: self.spool,
             expires_at_ms: number(self.expires_at_ms),
-            became: match self.file.split_once(' ') {
+            version: match self.file.split_once(' ') {
                 None => None,
                 Some((file, version)) => Some(UploadedVersion {
                     file: file.parse().map_err(|()| DAMAGED)?,
@@ -156,7 +156,7 @@ impl UploadLease {
     /// Records the version that the upload created, in the transaction that adds it, and releases the lease. The bytes
     /// then belong to that version alone. Returns false if another writer has taken over.
     pub(super) async fn complete(&self, tx: &mut Tx, file: &File) -> Result<bool, StoreError> {
-        let noted = sqlx::query(
+        let updated = sqlx::query(
             "UPDATE uploads SET spool = '', length = $1, received = $1, file = $2, writer = '', \
              writer_until_ms = 0 WHERE id = $3 AND writer = $4",
         )
@@ -166,7 +166,7 @@ impl UploadLease {
         .bind(&self.writer)
         .execute(&mut **tx)
         .await?;
-        Ok(noted.rows_affected() == 1)
+        Ok(updated.rows_affected() == 1)
     }
 }
 
@@ -192,21 +192,21 @@ impl Store {
     pub(crate) async fn add_upload(
         &self,
         upload: &Upload,
-        space: Option<SpoolCapacity>,
+        capacity: Option<SpoolCapacity>,
     ) -> Result<CreateUploadOutcome, StoreError> {
-        let turn = UploadLease::new(&upload.id);
+        let lease = UploadLease::new(&upload.id);
         let (kind, parts) = match &upload.kind {
             Kind::Whole => (0_i64, String::new()),
             Kind::Part => (1, String::new()),
-            Kind::Joined(parts) => (2, parts.join("\n")),
+            Kind::Concatenated(parts) => (2, parts.join("\n")),
         };
         let mut tx = self.write().await?;
-        if let Some(space) = space
-            && !space.is_enough_for(&mut tx, upload).await?
+        if let Some(capacity) = capacity
+            && !capacity.is_enough_for(&mut tx, upload).await?
         {
             return Ok(CreateUploadOutcome::NoSpace);
         }
-        let done = sqlx::query(
+        let inserted = sqlx::query(
             "INSERT INTO uploads (id, key, head, metadata, length, received, kind, parts, spool, \
              expires_at_ms, writer, writer_until_ms, file) \
              VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, \
@@ -222,16 +222,16 @@ impl Store {
         .bind(parts)
         .bind(&upload.spool)
         .bind(sql(upload.expires_at_ms))
-        .bind(&turn.writer)
+        .bind(&lease.writer)
         .bind(LEASE_MS)
-        .bind(upload.became.as_ref().map(UploadedVersion::to_string).unwrap_or_default())
+        .bind(upload.version.as_ref().map(UploadedVersion::to_string).unwrap_or_default())
         .execute(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(if done.rows_affected() == 1 {
-            CreateUploadOutcome::Yes(turn)
+        Ok(if inserted.rows_affected() == 1 {
+            CreateUploadOutcome::Created(lease)
         } else {
-            CreateUploadOutcome::Known
+            CreateUploadOutcome::AlreadyExists
         })
     }
 
@@ -252,39 +252,39 @@ impl Store {
         id: &str,
         expires_at_ms: u64,
     ) -> Result<Option<(UploadLease, Upload)>, StoreError> {
-        let turn = UploadLease::new(id);
+        let lease = UploadLease::new(id);
         let mut tx = self.write().await?;
-        let taken = sqlx::query(
+        let acquired = sqlx::query(
             "UPDATE uploads SET writer = $1, expires_at_ms = $2, \
              writer_until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $3 \
              WHERE id = $4 AND writer_until_ms <= CAST(unixepoch('subsec') * 1000 AS BIGINT)",
         )
-        .bind(&turn.writer)
+        .bind(&lease.writer)
         .bind(sql(expires_at_ms))
         .bind(LEASE_MS)
         .bind(id)
         .execute(&mut *tx)
         .await?;
-        if taken.rows_affected() == 0 {
+        if acquired.rows_affected() == 0 {
             return Ok(None);
         }
         let row: Row =
             sqlx::query_as(select!("WHERE id = $1")).bind(id).fetch_one(&mut *tx).await?;
         let upload = row.upload()?;
         tx.commit().await?;
-        Ok(Some((turn, upload)))
+        Ok(Some((lease, upload)))
     }
 
-    /// Saves an upload's length, offset and expiry. Releases the lease unless `goes_on` is set. Returns false if the
+    /// Saves an upload's length, offset and expiry. Releases the lease unless `keep_lease` is set. Returns false if the
     /// caller no longer held it.
     pub(crate) async fn save_upload_progress(
         &self,
-        turn: &UploadLease,
+        lease: &UploadLease,
         upload: &Upload,
-        goes_on: bool,
+        keep_lease: bool,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
-        let noted = sqlx::query(
+        let updated = sqlx::query(
             "UPDATE uploads SET length = $1, received = $2, expires_at_ms = $3, \
              writer_until_ms = CASE WHEN $4 = 0 THEN 0 \
              ELSE CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
@@ -293,39 +293,39 @@ impl Store {
         .bind(length(upload))
         .bind(sql(upload.received))
         .bind(sql(upload.expires_at_ms))
-        .bind(i64::from(goes_on))
+        .bind(i64::from(keep_lease))
         .bind(LEASE_MS)
-        .bind(&turn.upload)
-        .bind(&turn.writer)
+        .bind(&lease.upload)
+        .bind(&lease.writer)
         .execute(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(noted.rows_affected() == 1)
+        Ok(updated.rows_affected() == 1)
     }
 
-    /// Deletes an upload, unless `by` is given and another writer has taken over. Returns the name of its spool entry,
+    /// Deletes an upload, unless `holder` is given and another writer has taken over. Returns the name of its spool entry,
     /// if the upload still owned one.
     pub(crate) async fn remove_upload(
         &self,
         id: &str,
-        by: Option<&UploadLease>,
+        holder: Option<&UploadLease>,
     ) -> Result<Option<String>, StoreError> {
         let mut tx = self.write().await?;
-        let kept: Option<String> = sqlx::query_scalar(
+        let spool_name: Option<String> = sqlx::query_scalar(
             "DELETE FROM uploads WHERE id = $1 AND ($2 = '' OR writer = $2) RETURNING spool",
         )
         .bind(id)
-        .bind(by.map_or("", |turn| turn.writer.as_str()))
+        .bind(holder.map_or("", |lease| lease.writer.as_str()))
         .fetch_optional(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(kept.filter(|name| !name.is_empty()))
+        Ok(spool_name.filter(|name| !name.is_empty()))
     }
 
     /// Deletes one batch of expired uploads, and returns the names of their spool entries.
     pub(crate) async fn expire_uploads(&self, now_ms: u64) -> Result<Vec<String>, StoreError> {
         let mut tx = self.write().await?;
-        let kept: Vec<String> = sqlx::query_scalar(
+        let spool_names: Vec<String> = sqlx::query_scalar(
             "DELETE FROM uploads WHERE id IN \
              (SELECT id FROM uploads WHERE expires_at_ms <= $1 ORDER BY expires_at_ms LIMIT $2) \
              RETURNING spool",
@@ -335,7 +335,7 @@ impl Store {
         .fetch_all(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(kept)
+        Ok(spool_names)
     }
 }
 

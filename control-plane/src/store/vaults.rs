@@ -30,23 +30,23 @@ pub(crate) enum VaultRefused {
     /// The name belonged to another owner's vault.
     NameReserved(String),
     /// The owner has too many reserved names to take a new one.
-    TooManyReserved { most: i64 },
+    TooManyReserved { limit: i64 },
     /// The size limit would exceed the operator's.
-    OperatorLimit { most: u64 },
+    OperatorLimit { limit: u64 },
     /// The vault does not exist.
-    Unknown,
+    NotFound,
     /// The vault's revision differs from the expected one.
-    Changed { revision: u64 },
+    RevisionMismatch { revision: u64 },
     /// The vault still contains files.
     NotEmpty { files: u64 },
     /// The vault uses a Tusky backend, which does not support all requested settings.
-    BeyondBackend,
+    UnsupportedByBackend,
 }
 
 /// A filter for listing vaults.
 #[derive(Debug, Clone)]
 pub(crate) struct VaultQuery {
-    pub(crate) reach: VaultScope,
+    pub(crate) scope: VaultScope,
     /// A substring of the name, normalized with [`folded`].
     pub(crate) text: String,
     pub(crate) owner: String,
@@ -116,13 +116,13 @@ impl Row {
 }
 
 /// Normalizes text to Unicode NFC, as is done for file names.
-pub(crate) fn composed(text: &str) -> String {
+pub(crate) fn normalize_nfc(text: &str) -> String {
     text.nfc().collect()
 }
 
 /// Normalizes and lowercases text for name search. SQLite itself only folds the case of ASCII.
 pub(crate) fn folded(text: &str) -> String {
-    composed(text).to_lowercase()
+    normalize_nfc(text).to_lowercase()
 }
 
 /// Returns the `LIKE` pattern that matches any string containing `text`.
@@ -136,8 +136,8 @@ pub(super) fn escape_like(text: &str) -> String {
 }
 
 /// Restricts a statement to the vaults that a caller may access. The table must be aliased as `v`.
-pub(super) fn restrict_to_reach(statement: &mut Statement, reach: &VaultScope) {
-    let VaultScope::Only { owners, vaults } = reach else { return };
+pub(super) fn restrict_to_scope(statement: &mut Statement, scope: &VaultScope) {
+    let VaultScope::Only { owners, vaults } = scope else { return };
     statement.push(" AND (1 = 0");
     if !owners.is_empty() {
         statement.push(" OR v.owner IN ").list(owners.iter().cloned());
@@ -177,19 +177,19 @@ pub(super) async fn adjust_counters(
     Ok(())
 }
 
-/// Finds the vault whose name equals `name` after Unicode normalization, excluding the vault with the ID `but`.
+/// Finds the vault whose name equals `name` after Unicode normalization, excluding the vault with the ID `except_id`.
 async fn find_by_normalized_name(
-    on: &mut AnyConnection,
+    conn: &mut AnyConnection,
     name: &str,
-    but: &str,
+    except_id: &str,
 ) -> Result<Option<Vault>, StoreError> {
     let rows: Vec<Row> = sqlx::query_as(select!("WHERE v.folded = $1 AND v.id <> $2"))
         .bind(folded(name))
-        .bind(but)
-        .fetch_all(on)
+        .bind(except_id)
+        .fetch_all(conn)
         .await?;
-    let name = composed(name);
-    rows.into_iter().find(|row| composed(&row.name) == name).map(Row::vault).transpose()
+    let name = normalize_nfc(name);
+    rows.into_iter().find(|row| normalize_nfc(&row.name) == name).map(Row::vault).transpose()
 }
 
 /// Makes edges refetch who may read a vault, after its members changed.
@@ -205,7 +205,7 @@ pub(super) async fn invalidate_access(tx: &mut Tx, id: &VaultId) -> Result<(), S
 pub(super) async fn add(
     tx: &mut Tx,
     vault: &Vault,
-    by: &Author,
+    author: &Author,
 ) -> Result<Result<Vault, VaultRefused>, StoreError> {
     let taken = || Ok(Err(VaultRefused::NameTaken(vault.name.clone())));
     if find_by_normalized_name(tx, &vault.name, vault.id.as_str()).await?.is_some() {
@@ -224,7 +224,7 @@ pub(super) async fn add(
         max_age_s,
         is_site,
     } = &vault.settings;
-    let done = sqlx::query(
+    let inserted = sqlx::query(
         "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
          created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, max_age_s, \
          site) \
@@ -249,10 +249,10 @@ pub(super) async fn add(
     .bind(i64::from(*is_site))
     .execute(&mut **tx)
     .await?;
-    if done.rows_affected() == 0 {
+    if inserted.rows_affected() == 0 {
         return taken();
     }
-    let caller = size_limit::reach_of(tx, &by.key_id).await?;
+    let caller = size_limit::scope_of_key(tx, &author.key_id).await?;
     let inherited = match reserved::claim(tx, vault, &caller).await? {
         Ok(limit) => limit,
         Err(refused) => return Ok(Err(refused)),
@@ -265,7 +265,7 @@ pub(super) async fn add(
     // An edge may have looked up this name before the vault existed.
     names::enqueue_vault(tx, &[vault.id.as_str(), &vault.name]).await?;
     let detail = json!({"name": vault.name, "after": audit_detail(&vault.settings)});
-    audit::append(tx, &[audit_entry("vault.create", &vault.id, detail, by)]).await?;
+    audit::append(tx, &[audit_entry("vault.create", &vault.id, detail, author)]).await?;
     Ok(Ok(vault))
 }
 
@@ -292,12 +292,12 @@ impl Store {
         &self,
         query: &VaultQuery,
         after: &str,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<Vault>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let mut list = Statement::new(&readers, select!("WHERE v.name > "));
         list.bind(after.to_owned());
-        restrict_to_reach(&mut list, &query.reach);
+        restrict_to_scope(&mut list, &query.scope);
         if !query.text.is_empty() {
             list.push(" AND v.folded LIKE ")
                 .bind(contains_pattern(&query.text))
@@ -310,7 +310,7 @@ impl Store {
             list.push(" AND EXISTS (SELECT 1 FROM tagged t WHERE t.subject = v.id AND t.tag = ");
             list.bind(query.tag.clone()).push(")");
         }
-        list.push(" ORDER BY v.name LIMIT ").bind(i64::from(most));
+        list.push(" ORDER BY v.name LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;
         rows.into_iter().map(Row::vault).collect()
     }
@@ -319,11 +319,11 @@ impl Store {
     pub(crate) async fn add_vault(
         &self,
         vault: &Vault,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<Vault, VaultRefused>, StoreError> {
         self.reserve_freed_names().await?;
         let mut tx = self.write().await?;
-        let added = add(&mut tx, vault, by).await?;
+        let added = add(&mut tx, vault, author).await?;
         if added.is_ok() {
             tx.commit().await?;
         }
@@ -360,9 +360,9 @@ fn audit_detail(settings: &VaultSettings) -> Value {
     })
 }
 
-fn audit_entry(action: &str, id: &VaultId, detail: Value, by: &Author) -> AuditDraft {
-    let done = AuditDraft::done(Class::Operation, action, by.clone());
-    AuditDraft { target: id.to_string(), detail, ..done }
+fn audit_entry(action: &str, id: &VaultId, detail: Value, author: &Author) -> AuditDraft {
+    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    AuditDraft { target: id.to_string(), detail, ..draft }
 }
 
 #[cfg(test)]

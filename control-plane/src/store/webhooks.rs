@@ -36,13 +36,13 @@ const DAMAGED: StoreError = StoreError::Damaged { what: "webhook" };
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WebhookRefused {
     /// The webhook does not exist.
-    Unknown,
+    NotFound,
     /// A webhook with this name already exists.
     NameTaken,
     /// The total or per-key limit has been reached.
-    Full { what: &'static str, most: i64 },
+    LimitReached { resource: &'static str, limit: i64 },
     /// The API key that created the webhook has expired or was revoked.
-    MakerEnded,
+    CreatorKeyInvalid,
 }
 
 from_row! {
@@ -102,9 +102,9 @@ impl Row {
             last_success_at_ms: number(self.last_success_at_ms),
             failures: u32::try_from(self.failures).unwrap_or(u32::MAX),
             failing_since_ms: number(self.failing_since_ms),
-            waiting: number(self.waiting),
-            secret: u32::try_from(self.secret).map_err(|_| DAMAGED)?,
-            former_until_ms: number(self.former_until_ms),
+            pending_deliveries: number(self.waiting),
+            secret_version: u32::try_from(self.secret).map_err(|_| DAMAGED)?,
+            previous_secret_until_ms: number(self.former_until_ms),
         })
     }
 }
@@ -121,11 +121,12 @@ fn lines<T: ToString>(items: &[T]) -> String {
 
 /// Stores the union of all subscribed event patterns, which later audit log writers use to filter events.
 async fn update_subscriptions(tx: &mut Tx) -> Result<(), StoreError> {
-    let wanted: Vec<String> = sqlx::query_scalar("SELECT events FROM webhooks WHERE enabled = 1")
-        .fetch_all(&mut **tx)
-        .await?;
+    let subscriptions: Vec<String> =
+        sqlx::query_scalar("SELECT events FROM webhooks WHERE enabled = 1")
+            .fetch_all(&mut **tx)
+            .await?;
     let mut all = BTreeSet::new();
-    for events in wanted {
+    for events in subscriptions {
         match events.as_str() {
             "" => all.extend([Pattern::all()]),
             events => all.extend(patterns(events).into_iter().map(Pattern::widened)),
@@ -137,12 +138,12 @@ async fn update_subscriptions(tx: &mut Tx) -> Result<(), StoreError> {
 }
 
 /// Finds a webhook by ID, or else by name.
-async fn find(on: &mut AnyConnection, id_or_name: &str) -> Result<Option<Webhook>, StoreError> {
+async fn find(conn: &mut AnyConnection, id_or_name: &str) -> Result<Option<Webhook>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!(
         counted "WHERE w.id = $1 OR w.name = $1 ORDER BY CASE WHEN w.id = $1 THEN 0 ELSE 1 END LIMIT 1"
     ))
     .bind(id_or_name)
-    .fetch_optional(on)
+    .fetch_optional(conn)
     .await?;
     row.map(Row::webhook).transpose()
 }
@@ -153,12 +154,15 @@ impl Store {
         find(&mut *self.readers.acquire().await?, id_or_name).await
     }
 
-    /// Lists webhooks in name order, optionally only those created by the key named `of`.
-    pub(crate) async fn webhooks(&self, of: Option<&str>) -> Result<Vec<Webhook>, StoreError> {
+    /// Lists webhooks in name order, optionally only those created by the key named `created_by`.
+    pub(crate) async fn webhooks(
+        &self,
+        created_by: Option<&str>,
+    ) -> Result<Vec<Webhook>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(select!(
             counted "WHERE $1 = '' OR w.created_by = $1 ORDER BY w.name"
         ))
-        .bind(of.unwrap_or_default())
+        .bind(created_by.unwrap_or_default())
         .fetch_all(&self.readers)
         .await?;
         rows.into_iter().map(Row::webhook).collect()
@@ -168,23 +172,24 @@ impl Store {
     pub(crate) async fn add_webhook(
         &self,
         webhook: &Webhook,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), WebhookRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let (all, own): (i64, i64) = sqlx::query_as(
+        let (total, key_total): (i64, i64) = sqlx::query_as(
             "SELECT COUNT(*), COUNT(CASE WHEN created_by = $1 THEN 1 END) FROM webhooks",
         )
         .bind(&webhook.created_by)
         .fetch_one(&mut *tx)
         .await?;
-        for (count, what, most) in
-            [(own, "webhooks per key", MAX_PER_KEY), (all, "webhooks in total", MAX_WEBHOOKS)]
-        {
-            if count >= most {
-                return Ok(Err(WebhookRefused::Full { what, most }));
+        for (count, resource, limit) in [
+            (key_total, "webhooks per key", MAX_PER_KEY),
+            (total, "webhooks in total", MAX_WEBHOOKS),
+        ] {
+            if count >= limit {
+                return Ok(Err(WebhookRefused::LimitReached { resource, limit }));
             }
         }
-        let done = sqlx::query(
+        let inserted = sqlx::query(
             "INSERT INTO webhooks (id, name, url, events, vaults, enabled, enabled_at_ms, created_at_ms, \
              created_by) VALUES ($1, $2, $3, $4, $5, 1, $6, $6, $7) ON CONFLICT DO NOTHING",
         )
@@ -197,12 +202,12 @@ impl Store {
         .bind(&webhook.created_by)
         .execute(&mut *tx)
         .await?;
-        if done.rows_affected() == 0 {
+        if inserted.rows_affected() == 0 {
             return Ok(Err(WebhookRefused::NameTaken));
         }
         audit::append(
             &mut tx,
-            &[audit_entry("webhook.create", &webhook.id, audit_detail(webhook), by)],
+            &[audit_entry("webhook.create", &webhook.id, audit_detail(webhook), author)],
         )
         .await?;
         update_subscriptions(&mut tx).await?;
@@ -224,9 +229,9 @@ fn audit_detail(webhook: &Webhook) -> Value {
     })
 }
 
-fn audit_entry(action: &str, id: &WebhookId, detail: Value, by: &Author) -> AuditDraft {
-    let done = AuditDraft::done(Class::Operation, action, by.clone());
-    AuditDraft { target: id.to_string(), detail, ..done }
+fn audit_entry(action: &str, id: &WebhookId, detail: Value, author: &Author) -> AuditDraft {
+    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    AuditDraft { target: id.to_string(), detail, ..draft }
 }
 
 #[cfg(test)]

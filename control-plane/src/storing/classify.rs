@@ -12,24 +12,24 @@ pub(super) struct ClassifiedFailure {
     /// Label value for metrics.
     pub(super) reason: &'static str,
     /// Human-readable description, phrased to follow the publisher's name.
-    pub(super) told: String,
+    pub(super) description: String,
     /// Whether a retry at the same publisher may succeed.
-    pub(super) may_pass: bool,
+    pub(super) is_retryable: bool,
     /// Whether the failure persists until an operator intervenes.
     pub(super) needs_operator: bool,
-    pub(super) paid: PaymentState,
+    pub(super) payment: PaymentState,
 }
 
 /// What a publisher may have paid for during a failed attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PaymentState {
-    Nothing,
+    Unpaid,
     /// A different blob.
-    InVain,
+    OtherBlob,
     /// This blob, which it may still be storing. Another publisher would pay for it again.
-    ForIt,
+    ThisBlob,
     /// The blob or nothing: an empty wallet and a certify transaction that fails after the payment give the same 500.
-    Perhaps,
+    Unknown,
 }
 
 /// Failure reason for an internal publisher error, which is also the symptom of an empty wallet.
@@ -51,9 +51,15 @@ pub(super) const REASON_TOO_LARGE: &str = "too_large";
 const MAX_MESSAGE_CHARS: usize = 200;
 
 impl ClassifiedFailure {
-    fn retryable(reason: &'static str, told: impl Into<String>) -> Self {
-        let told = told.into();
-        Self { reason, told, may_pass: true, needs_operator: true, paid: PaymentState::Nothing }
+    fn retryable(reason: &'static str, description: impl Into<String>) -> Self {
+        let description = description.into();
+        Self {
+            reason,
+            description,
+            is_retryable: true,
+            needs_operator: true,
+            payment: PaymentState::Unpaid,
+        }
     }
 
     /// Marks the failure as transient: the publisher is busy, slow or unreachable.
@@ -61,12 +67,12 @@ impl ClassifiedFailure {
         Self { needs_operator: false, ..self }
     }
 
-    fn permanent(reason: &'static str, told: impl Into<String>) -> Self {
-        Self { may_pass: false, ..Self::retryable(reason, told) }
+    fn permanent(reason: &'static str, description: impl Into<String>) -> Self {
+        Self { is_retryable: false, ..Self::retryable(reason, description) }
     }
 
-    fn retryable_after_payment(reason: &'static str, told: impl Into<String>) -> Self {
-        Self { paid: PaymentState::ForIt, ..Self::retryable(reason, told) }
+    fn retryable_after_payment(reason: &'static str, description: impl Into<String>) -> Self {
+        Self { payment: PaymentState::ThisBlob, ..Self::retryable(reason, description) }
     }
 
     /// Classifies an error from a Walrus publisher.
@@ -113,27 +119,28 @@ impl ClassifiedFailure {
             )
             .transient(),
             E::Internal { .. } => Self {
-                paid: PaymentState::Perhaps,
+                payment: PaymentState::Unknown,
                 ..Self::retryable(
                     REASON_INTERNAL,
                     "failed to store the file; its wallet may be empty",
                 )
             },
             E::Unexpected { status } => {
-                let told = format!("returned {status}; check that the URL points to a publisher");
+                let description =
+                    format!("returned {status}; check that the URL points to a publisher");
                 // A proxy in front of the publisher may have timed out.
                 match status.is_server_error() {
-                    true => Self::retryable_after_payment("unexpected", told).transient(),
-                    false => Self::retryable("unexpected", told),
+                    true => Self::retryable_after_payment("unexpected", description).transient(),
+                    false => Self::retryable("unexpected", description),
                 }
             }
             E::MarkedInvalid { .. } => {
                 Self::permanent("refused", "reported that the blob is marked invalid")
             }
             E::Failed { phase, message } => {
-                let told =
+                let description =
                     format!("failed to {}: {}", sanitize_message(phase), sanitize_message(message));
-                Self::retryable_after_payment("failed", told)
+                Self::retryable_after_payment("failed", description)
             }
             E::Answer { why } => Self::retryable_after_payment(
                 "unexpected",
@@ -157,18 +164,18 @@ impl ClassifiedFailure {
                 format!("rejected the upload: {}", sanitize_message(message)),
             ),
             E::Key { message } | E::Forbidden { message } => {
-                let told = format!(
+                let description = format!(
                     "rejected the API key (check storing.tokens): {}",
                     sanitize_message(message)
                 );
-                Self::retryable("token", told)
+                Self::retryable("token", description)
             }
             E::Quota { message } => {
-                let told = format!(
+                let description = format!(
                     "is out of storage quota or requires payment: {}",
                     sanitize_message(message)
                 );
-                Self::retryable(REASON_QUOTA, told)
+                Self::retryable(REASON_QUOTA, description)
             }
             E::Conflict { .. } | E::TooManyRequests { .. } => {
                 Self::retryable(REASON_BUSY, "is overloaded").transient()
@@ -187,7 +194,7 @@ impl ClassifiedFailure {
             ),
             // The next attempt resumes after the data that was received.
             E::Silent { waited } => {
-                Self { paid: PaymentState::Nothing, ..Self::timed_out(*waited) }
+                Self { payment: PaymentState::Unpaid, ..Self::timed_out(*waited) }
             }
             E::SessionLost => Self::retryable("lost", "lost the upload session").transient(),
             E::Answer { why } => {
@@ -206,15 +213,16 @@ impl ClassifiedFailure {
     }
 
     /// Classifies a response that reports an unexpected blob ID.
-    pub(super) fn blob_id_mismatch(found: &BlobId, wanted: &BlobId) -> Self {
-        let told = format!("returned blob ID {found}, but the uploaded data has blob ID {wanted}");
-        Self { paid: PaymentState::InVain, ..Self::retryable("other_blob", told) }
+    pub(super) fn blob_id_mismatch(found: &BlobId, expected: &BlobId) -> Self {
+        let description =
+            format!("returned blob ID {found}, but the uploaded data has blob ID {expected}");
+        Self { payment: PaymentState::OtherBlob, ..Self::retryable("other_blob", description) }
     }
 
     /// Classifies a quilt patch whose data failed verification.
-    pub(super) fn patch_mismatch(found: &QuiltPatchId, wanted: &BlobId) -> Self {
-        let told = format!("stored {found}, whose data does not match blob ID {wanted}");
-        Self { paid: PaymentState::InVain, ..Self::retryable("other_blob", told) }
+    pub(super) fn patch_mismatch(found: &QuiltPatchId, expected: &BlobId) -> Self {
+        let description = format!("stored {found}, whose data does not match blob ID {expected}");
+        Self { payment: PaymentState::OtherBlob, ..Self::retryable("other_blob", description) }
     }
 
     /// Classifies a spool read error, which is not the publisher's fault.
@@ -244,21 +252,21 @@ mod tests {
 
     #[test]
     fn what_another_publisher_might_do_and_this_one_never_is_told_from_what_passes() {
-        use PaymentState::{ForIt, Nothing, Perhaps};
+        use PaymentState::{ThisBlob, Unknown, Unpaid};
         for (status, reason, may_pass, paid) in [
-            (400, "refused", false, Nothing),
-            (413, REASON_TOO_LARGE, false, Nothing),
-            (451, "blocked", false, Nothing),
-            (429, REASON_BUSY, true, Nothing),
-            (500, REASON_INTERNAL, true, Perhaps),
-            (502, "unexpected", true, ForIt),
-            (504, "unconfirmed", true, ForIt),
-            (404, "unexpected", true, Nothing),
+            (400, "refused", false, Unpaid),
+            (413, REASON_TOO_LARGE, false, Unpaid),
+            (451, "blocked", false, Unpaid),
+            (429, REASON_BUSY, true, Unpaid),
+            (500, REASON_INTERNAL, true, Unknown),
+            (502, "unexpected", true, ThisBlob),
+            (504, "unconfirmed", true, ThisBlob),
+            (404, "unexpected", true, Unpaid),
         ] {
             let verdict = of(status, "words\nof its own");
-            let found = (verdict.reason, verdict.may_pass, verdict.paid);
+            let found = (verdict.reason, verdict.is_retryable, verdict.payment);
             assert_eq!(found, (reason, may_pass, paid), "{status}");
-            assert!(!verdict.told.contains('\n'));
+            assert!(!verdict.description.contains('\n'));
         }
     }
 
@@ -288,8 +296,8 @@ mod tests {
     fn another_blob_is_shown_with_both_ids() {
         let [found, wanted] = [1, 2].map(|n| BlobId::from_bytes([n; 32]));
         let verdict = ClassifiedFailure::blob_id_mismatch(&found, &wanted);
-        assert!(verdict.told.contains(&found.to_string()));
-        assert!(verdict.told.contains(&wanted.to_string()));
-        assert_eq!(verdict.paid, PaymentState::InVain, "another one may do better");
+        assert!(verdict.description.contains(&found.to_string()));
+        assert!(verdict.description.contains(&wanted.to_string()));
+        assert_eq!(verdict.payment, PaymentState::OtherBlob, "another one may do better");
     }
 }

@@ -24,10 +24,10 @@ struct Columns {
     encoding: Encoding,
     shape: Shape,
     /// The symbol size in bytes.
-    size: usize,
-    /// The buffered columns, starting at column `first`.
-    held: Vec<Bytes>,
-    first: usize,
+    symbol_size: usize,
+    /// The buffered columns, starting at column `first_buffered`.
+    buffered: Vec<Bytes>,
+    first_buffered: usize,
 }
 
 /// Number of bytes of a row that are read at once.
@@ -40,8 +40,9 @@ impl SpooledQuilt {
     /// Opens a blob of `length` bytes. Returns `None` if it is not a quilt.
     pub(super) fn open(encoding: Encoding, file: File, length: u64) -> io::Result<Option<Self>> {
         let Ok(shape) = Shape::of(encoding, length) else { return Ok(None) };
-        let size = shape.column_len() / usize::from(encoding.rows());
-        let mut columns = Columns { file, encoding, shape, size, held: Vec::new(), first: 0 };
+        let symbol_size = shape.column_len() / usize::from(encoding.rows());
+        let mut columns =
+            Columns { file, encoding, shape, symbol_size, buffered: Vec::new(), first_buffered: 0 };
         let Ok(count) = quilt::columns_of_index(shape, &columns.get(0)?) else { return Ok(None) };
         let list = (0..count).map(|n| columns.get(n)).collect::<io::Result<Vec<_>>>()?;
         let index = QuiltIndex::read_columns(encoding, shape, &list).ok();
@@ -63,9 +64,9 @@ impl SpooledQuilt {
     pub(super) fn parts(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
         let mut parts = Vec::new();
         for patch in self.index.patches() {
-            let own = (patch.start..patch.end).map(|n| self.columns.get(n));
-            let own = own.collect::<io::Result<Vec<_>>>()?;
-            let file = quilt::read_columns(self.columns.shape, &own, patch.end - patch.start);
+            let columns = (patch.start..patch.end).map(|n| self.columns.get(n));
+            let columns = columns.collect::<io::Result<Vec<_>>>()?;
+            let file = quilt::read_columns(self.columns.shape, &columns, patch.end - patch.start);
             let Ok(quilt::Patch { identifier, tags, data }) = file else { return Ok(None) };
             parts.push(QuiltPart { identifier, content: data, tags });
         }
@@ -74,9 +75,9 @@ impl SpooledQuilt {
             tags: part.tags.clone(),
             data: part.content.clone(),
         };
-        let again = quilt::build(self.columns.encoding, parts.iter().map(patch).collect());
-        let is_same = match again {
-            Ok(again) => self.columns.matches_bytes(&again.blob)?,
+        let rebuilt = quilt::build(self.columns.encoding, parts.iter().map(patch).collect());
+        let is_same = match rebuilt {
+            Ok(rebuilt) => self.columns.matches_bytes(&rebuilt.blob)?,
             Err(_) => false,
         };
         Ok(is_same.then_some(parts))
@@ -87,41 +88,43 @@ impl Columns {
     /// Returns one column. Sequential access is the cheapest.
     fn get(&mut self, number: u16) -> io::Result<Bytes> {
         let number = usize::from(number);
-        if let Some(column) = number.checked_sub(self.first).and_then(|n| self.held.get(n)) {
+        if let Some(column) =
+            number.checked_sub(self.first_buffered).and_then(|n| self.buffered.get(n))
+        {
             return Ok(column.clone());
         }
         let (rows, columns) =
             (usize::from(self.encoding.rows()), usize::from(self.encoding.columns()));
-        let count = (CHUNK_SIZE / self.size).max(1).min(columns.saturating_sub(number));
-        let mut held = vec![Vec::with_capacity(rows * self.size); count];
-        let mut piece = vec![0; count * self.size];
+        let count = (CHUNK_SIZE / self.symbol_size).max(1).min(columns.saturating_sub(number));
+        let mut buffered = vec![Vec::with_capacity(rows * self.symbol_size); count];
+        let mut piece = vec![0; count * self.symbol_size];
         for row in 0..rows {
-            let at = (row * columns + number) * self.size;
-            self.file.read_exact_at(&mut piece, at as u64)?;
-            for (column, symbol) in held.iter_mut().zip(piece.chunks_exact(self.size)) {
+            let offset = (row * columns + number) * self.symbol_size;
+            self.file.read_exact_at(&mut piece, offset as u64)?;
+            for (column, symbol) in buffered.iter_mut().zip(piece.chunks_exact(self.symbol_size)) {
                 column.extend_from_slice(symbol);
             }
         }
-        self.held = held.into_iter().map(Bytes::from).collect();
-        self.first = number;
-        self.held.first().cloned().ok_or_else(|| io::ErrorKind::InvalidInput.into())
+        self.buffered = buffered.into_iter().map(Bytes::from).collect();
+        self.first_buffered = number;
+        self.buffered.first().cloned().ok_or_else(|| io::ErrorKind::InvalidInput.into())
     }
 
     /// Computes the BLAKE3 digest of a file's content, which may be almost as large as the quilt. Returns `None` for a
     /// malformed patch.
     fn digest(&mut self, patch: &QuiltPatch) -> io::Result<Option<[u8; 32]>> {
-        let (mut hasher, mut head, mut left) = (blake3::Hasher::new(), Vec::new(), None);
+        let (mut hasher, mut head, mut remaining) = (blake3::Hasher::new(), Vec::new(), None);
         for number in patch.start..patch.end {
             let column = self.get(number)?;
             let mut content = &column[..];
-            let mut rest = match left {
+            let mut rest = match remaining {
                 Some(rest) => rest,
                 None => {
                     let before = head.len();
                     head.extend_from_slice(&column);
                     match quilt::measure(&head) {
-                        Some((begins, length)) => {
-                            content = &column[begins.saturating_sub(before)..];
+                        Some((content_offset, length)) => {
+                            content = &column[content_offset.saturating_sub(before)..];
                             length
                         }
                         // The name or the tags continue in the next column.
@@ -133,21 +136,21 @@ impl Columns {
             let count = usize::try_from(rest).unwrap_or(usize::MAX).min(content.len());
             hasher.update(&content[..count]);
             rest -= count as u64;
-            left = Some(rest);
+            remaining = Some(rest);
         }
-        Ok((left == Some(0)).then(|| *hasher.finalize().as_bytes()))
+        Ok((remaining == Some(0)).then(|| *hasher.finalize().as_bytes()))
     }
 
     /// Returns whether `bytes` equal the quilt's bytes.
     fn matches_bytes(&self, bytes: &[u8]) -> io::Result<bool> {
-        if bytes.len() as u64 != self.encoding.symbols() * self.size as u64 {
+        if bytes.len() as u64 != self.encoding.symbols() * self.symbol_size as u64 {
             return Ok(false);
         }
-        let mut there = vec![0; CHUNK_SIZE];
+        let mut stored = vec![0; CHUNK_SIZE];
         for (n, piece) in bytes.chunks(CHUNK_SIZE).enumerate() {
-            let there = &mut there[..piece.len()];
-            self.file.read_exact_at(there, (n * CHUNK_SIZE) as u64)?;
-            if *there != *piece {
+            let stored = &mut stored[..piece.len()];
+            self.file.read_exact_at(stored, (n * CHUNK_SIZE) as u64)?;
+            if *stored != *piece {
                 return Ok(false);
             }
         }

@@ -11,7 +11,7 @@ use crate::committee::Committees;
 pub(crate) struct EndEpochResolver {
     committees: Committees,
     /// Set once the initial wait for the current epoch is over.
-    awaited: OnceCell<()>,
+    initial_wait: OnceCell<()>,
 }
 
 /// Maximum wait for the current epoch after startup. Some networks have no source for it.
@@ -25,12 +25,12 @@ const TOLERANCE_MS: u64 = 3_600_000;
 
 impl EndEpochResolver {
     pub(crate) fn new(committees: Committees) -> Self {
-        Self { committees, awaited: OnceCell::new() }
+        Self { committees, initial_wait: OnceCell::new() }
     }
 
     /// Returns the current epoch, or `None` if no source reports it.
     pub(super) async fn current_epoch(&self) -> Option<u32> {
-        self.awaited.get_or_init(|| self.wait()).await;
+        self.initial_wait.get_or_init(|| self.wait()).await;
         self.committees.epoch()
     }
 
@@ -40,24 +40,24 @@ impl EndEpochResolver {
         if epoch > 0 || expires_at_ms == 0 {
             return epoch;
         }
-        let Some(present) = self.current_epoch().await else { return 0 };
+        let Some(current) = self.current_epoch().await else { return 0 };
         let begins_at_ms = |epoch| self.committees.begins_at_ms(epoch).unwrap_or(u64::MAX);
-        epoch_at(expires_at_ms, present, begins_at_ms)
+        epoch_at(expires_at_ms, current, begins_at_ms)
     }
 
     async fn wait(&self) {
-        let mut known = self.committees.watch();
+        let mut updates = self.committees.watch();
         let waiting =
-            async { while self.committees.epoch().is_none() && known.changed().await.is_ok() {} };
-        let _is_over = timeout(EPOCH_WAIT_TIMEOUT, waiting).await.is_err();
+            async { while self.committees.epoch().is_none() && updates.changed().await.is_ok() {} };
+        let _timed_out = timeout(EPOCH_WAIT_TIMEOUT, waiting).await.is_err();
     }
 }
 
 /// Converts a time to an epoch, rounding down. With an epoch that is too late, the blob would expire before its warning
 /// or renewal.
-fn epoch_at(at_ms: u64, present: u32, begins_at_ms: impl Fn(u32) -> u64) -> u32 {
+fn epoch_at(at_ms: u64, current: u32, begins_at_ms: impl Fn(u32) -> u64) -> u32 {
     let has_begun = |epoch: &u32| begins_at_ms(*epoch) <= at_ms.saturating_add(TOLERANCE_MS);
-    let (next, last) = (present.saturating_add(1), present.saturating_add(MAX_EPOCHS));
+    let (next, last) = (current.saturating_add(1), current.saturating_add(MAX_EPOCHS));
     if has_begun(&last.saturating_add(1)) {
         // The source of this time uses a different epoch length.
         return 0;

@@ -49,7 +49,8 @@ impl TuskyEndpoints {
 
     /// Returns the endpoint with this name.
     pub(crate) fn get(&self, name: &str) -> Option<TuskyAccount<'_>> {
-        let (name, tusky) = self.accounts.iter().find(|(known, _)| known.as_str() == name)?;
+        let (name, tusky) =
+            self.accounts.iter().find(|(candidate, _)| candidate.as_str() == name)?;
         Some(TuskyAccount { name, tusky })
     }
 

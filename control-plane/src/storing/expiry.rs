@@ -22,7 +22,7 @@ const DAY_MS: u64 = 86_400_000;
 const WARNING_DAYS: [u32; 2] = [1, 14];
 
 /// Retention of files in the trash.
-const TRASH_MS: u64 = 30 * DAY_MS;
+const TRASH_RETENTION_MS: u64 = 30 * DAY_MS;
 
 /// Number of vaults warned per transaction.
 const WARNING_BATCH_SIZE: usize = 1_000;
@@ -39,19 +39,21 @@ impl StoringLeader {
         let mut epochs = self.shared.committees.watch();
         loop {
             epochs.mark_unchanged();
-            if let Some(present) = self.shared.committees.epoch() {
-                self.expire(present).await;
+            if let Some(current_epoch) = self.shared.committees.epoch() {
+                self.expire(current_epoch).await;
             }
             self.empty_trash().await;
             drop(timeout(CHECK_INTERVAL, epochs.changed()).await);
         }
     }
 
-    async fn expire(&self, present: u32) {
+    async fn expire(&self, current_epoch: u32) {
         // This may take many transactions, each of them short.
-        match self.store().expire_blobs(self.fence, present).await {
+        match self.store().expire_blobs(self.fence, current_epoch).await {
             Ok(0) => {}
-            Ok(blobs) => tracing::info!(blobs, epoch = present, "uploaded blobs expired on Walrus"),
+            Ok(blobs) => {
+                tracing::info!(blobs, epoch = current_epoch, "uploaded blobs expired on Walrus")
+            }
             Err(error) => {
                 tracing::warn!(
                     error = &error as &dyn std::error::Error,
@@ -66,60 +68,62 @@ impl StoringLeader {
         let mut epochs = self.shared.committees.watch();
         loop {
             epochs.mark_unchanged();
-            let (started, present) = (Instant::now(), self.shared.committees.epoch());
-            if let Some(present) = present {
-                let counts = self.warn_of_expiry(present).await;
+            let (started, current_epoch) = (Instant::now(), self.shared.committees.epoch());
+            if let Some(current_epoch) = current_epoch {
+                let counts = self.warn_of_expiry(current_epoch).await;
                 self.retry_forever("count", || self.store().set_expiry_counts(self.fence, counts))
                     .await;
                 self.shared.metrics.set_expiry(counts);
             }
             let pause = CHECK_INTERVAL.max(started.elapsed() * CHECK_PAUSE_FACTOR);
             let next_epoch = async {
-                while self.shared.committees.epoch() == present && epochs.changed().await.is_ok() {}
+                while self.shared.committees.epoch() == current_epoch
+                    && epochs.changed().await.is_ok()
+                {}
             };
             let _is_due = timeout(pause, next_epoch).await.is_err();
         }
     }
 
-    async fn warn_of_expiry(&self, present: u32) -> ExpiryCounts {
+    async fn warn_of_expiry(&self, current_epoch: u32) -> ExpiryCounts {
         let (now, committees, mut total) =
             (now_ms(), &self.shared.committees, ExpiryCounts::default());
-        for epoch in self.retry_forever("look", || self.store().end_epochs(present)).await {
+        for epoch in self.retry_forever("look", || self.store().end_epochs(current_epoch)).await {
             let Some(at_ms) = committees.begins_at_ms(epoch) else { break };
             let is_near = |days: &u32| at_ms <= now.saturating_add(u64::from(*days) * DAY_MS);
             let Some(days) = WARNING_DAYS.into_iter().find(is_near) else { break };
             let last_epoch_ms = committees.begins_at_ms(epoch - 1).unwrap_or(at_ms);
             let overdue_before_ms = overdue_before_ms(last_epoch_ms, at_ms, now);
-            let mut census =
+            let mut totals =
                 ExpiryTotals::new(UpcomingExpiry { epoch, at_ms, days }, overdue_before_ms);
             let mut last = None;
             loop {
-                let reading = || self.store().expiry_page(epoch, last.as_ref(), PAGE_ROWS);
-                let page = self.retry_forever("look", reading).await;
-                census.add(&page);
+                let read_page = || self.store().expiry_page(epoch, last.as_ref(), PAGE_ROWS);
+                let page = self.retry_forever("look", read_page).await;
+                totals.add(&page);
                 last = page.last;
                 if last.is_none() {
                     break;
                 }
             }
-            total.files_expiring += census.counts.files_expiring;
-            total.renewals_overdue += census.counts.renewals_overdue;
-            self.warn_vaults(&census, days).await;
+            total.files_expiring += totals.counts.files_expiring;
+            total.renewals_overdue += totals.counts.renewals_overdue;
+            self.warn_vaults(&totals, days).await;
         }
         total
     }
 
-    async fn warn_vaults(&self, census: &ExpiryTotals, days: u32) {
+    async fn warn_vaults(&self, totals: &ExpiryTotals, days: u32) {
         loop {
-            let told = self
+            let warned = self
                 .retry_forever("tell", || {
-                    self.store().record_expiry_warnings(self.fence, census, WARNING_BATCH_SIZE)
+                    self.store().record_expiry_warnings(self.fence, totals, WARNING_BATCH_SIZE)
                 })
                 .await;
-            if told.is_empty() {
+            if warned.is_empty() {
                 return;
             }
-            for ExpiringFiles { vault, files } in told {
+            for ExpiringFiles { vault, files } in warned {
                 tracing::warn!(
                     vault,
                     files,
@@ -131,7 +135,7 @@ impl StoringLeader {
     }
 
     async fn empty_trash(&self) {
-        let before = now_ms().saturating_sub(TRASH_MS);
+        let before = now_ms().saturating_sub(TRASH_RETENTION_MS);
         self.retry_forever("keep", || self.store().must_have(self.fence)).await;
         let files = self.retry_forever("look", || self.store().count_trashed_before(before)).await;
         if files == 0 {

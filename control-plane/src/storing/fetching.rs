@@ -21,27 +21,27 @@ use crate::{
 /// A downloaded blob. It stays in the spool until it is explicitly removed.
 #[derive(Debug)]
 pub(super) struct Fetched {
-    pub(super) place: String,
-    pub(super) told: CertifiedBlob,
+    pub(super) spool_name: String,
+    pub(super) info: CertifiedBlob,
 }
 
 /// The reason why a download from one source failed.
 #[derive(Debug, thiserror::Error)]
 enum FetchError {
     #[error("the origin did not return the blob")]
-    Refused(#[from] AggregatorError),
+    Request(#[from] AggregatorError),
     #[error("the blob download was interrupted")]
-    Broken(#[from] BodyError),
+    Interrupted(#[from] BodyError),
     #[error("the origin sent no data for {} s", IDLE_TIMEOUT.as_secs())]
     Stalled,
     #[error("the downloaded data does not match the blob ID")]
-    Other,
+    Mismatch,
     #[error("the blob is too large to verify in memory ({length} bytes)")]
-    Large { length: u64 },
+    TooLarge { length: u64 },
     #[error("cannot write the downloaded blob to the upload spool")]
     Spool(#[from] SpoolError),
     #[error("cannot verify the blob: {}", .0.message())]
-    Unproved(Refusal),
+    Verification(Refusal),
 }
 
 /// Idle timeout for a source. Aggregators send nothing until they have the whole blob.
@@ -70,31 +70,31 @@ impl StoringLeader {
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Option<(CertifiedBlob, Content)> {
-        let Fetched { place, told } = self.fetch_blob(blob, digest).await?;
+        let Fetched { spool_name: spool_name, info: info } = self.fetch_blob(blob, digest).await?;
         let parts = match digest {
             Some(_) => None,
-            None => self.unpack_quilt(&place, told.length).await,
+            None => self.unpack_quilt(&spool_name, info.length).await,
         };
-        let Some(parts) = parts else { return Some((told, Content::Kept(place))) };
-        self.remove_from_spool(&place).await;
-        Some((told, Content::Files(parts)))
+        let Some(parts) = parts else { return Some((info, Content::Spooled(spool_name))) };
+        self.remove_from_spool(&spool_name).await;
+        Some((info, Content::Files(parts)))
     }
 
-    async fn unpack_quilt(&self, place: &str, length: u64) -> Option<Vec<QuiltPart>> {
+    async fn unpack_quilt(&self, spool_name: &str, length: u64) -> Option<Vec<QuiltPart>> {
         let shared = &*self.shared;
-        if length > shared.batching.bytes.saturating_add(MAX_QUILT_PADDING) {
+        if length > shared.batching.max_bytes.saturating_add(MAX_QUILT_PADDING) {
             return None;
         }
-        let file = shared.spool.file(place).await.ok()?;
+        let file = shared.spool.file(spool_name).await.ok()?;
         // Unpacking and checking a quilt needs several times its size in memory.
-        let _one = self.opening.lock().await;
+        let _guard = self.unpack_lock.lock().await;
         let encoding = shared.encoding;
-        let opening = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
+        let task = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
             Some(mut quilt) => quilt.parts(),
             None => Ok(None),
         });
         // After a read error here, sending the blob fails too, and reports the error.
-        opening.await.ok()?.ok()?
+        task.await.ok()?.ok()?
     }
 
     /// Downloads a blob, and verifies it against its BLAKE3 digest if that is known, or else against its ID.
@@ -104,12 +104,12 @@ impl StoringLeader {
         digest: Option<[u8; 32]>,
     ) -> Option<Fetched> {
         for source in self.sources() {
-            let place = Spool::new_entry_name();
-            match self.fetch_into(&place, &source, blob, digest).await {
-                Ok(told) => return Some(Fetched { place, told }),
+            let spool_name = Spool::new_entry_name();
+            match self.fetch_into(&spool_name, &source, blob, digest).await {
+                Ok(info) => return Some(Fetched { spool_name, info }),
                 Err(error) => {
                     tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
-                    self.remove_from_spool(&place).await;
+                    self.remove_from_spool(&spool_name).await;
                 }
             }
         }
@@ -118,43 +118,43 @@ impl StoringLeader {
 
     async fn fetch_into(
         &self,
-        place: &str,
+        spool_name: &str,
         source: &Aggregator,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
     ) -> Result<CertifiedBlob, FetchError> {
-        let (mut coming, spool) = (request_blob(source, blob).await?, &self.shared.spool);
-        if digest.is_none() && coming.total() > MAX_BYTES_WITHOUT_DIGEST {
-            return Err(FetchError::Large { length: coming.total() });
+        let (mut response, spool) = (request_blob(source, blob).await?, &self.shared.spool);
+        if digest.is_none() && response.total() > MAX_BYTES_WITHOUT_DIGEST {
+            return Err(FetchError::TooLarge { length: response.total() });
         }
         // An empty blob needs a spool entry too.
-        spool.append(place, 0, Bytes::new()).await?;
-        let (mut hasher, mut buffer, mut at) = (blake3::Hasher::new(), BytesMut::new(), 0);
+        spool.append(spool_name, 0, Bytes::new()).await?;
+        let (mut hasher, mut buffer, mut offset) = (blake3::Hasher::new(), BytesMut::new(), 0);
         loop {
-            let chunk = next_chunk(&mut coming).await?;
+            let chunk = next_chunk(&mut response).await?;
             let is_end = chunk.is_none();
             buffer.extend_from_slice(&chunk.unwrap_or_default());
             if buffer.len() >= CHUNK_SIZE || (is_end && !buffer.is_empty()) {
                 let piece = buffer.split().freeze();
                 hasher.update(&piece);
                 let length = piece.len() as u64;
-                spool.append(place, at, piece).await?;
-                at += length;
+                spool.append(spool_name, offset, piece).await?;
+                offset += length;
             }
             if is_end {
                 break;
             }
         }
-        let found = *hasher.finalize().as_bytes();
-        let is_it = match digest {
-            Some(digest) => found == digest,
+        let actual = *hasher.finalize().as_bytes();
+        let is_valid = match digest {
+            Some(digest) => actual == digest,
             None => {
-                let identifying = self.shared.identifier.identify(spool, place, at);
-                identifying.await.map_err(FetchError::Unproved)?.id == *blob
+                let identifying = self.shared.hasher.identify(spool, spool_name, offset);
+                identifying.await.map_err(FetchError::Verification)?.id == *blob
             }
         };
-        let told = CertifiedBlob { id: *blob, length: at, digest: found };
-        if is_it { Ok(told) } else { Err(FetchError::Other) }
+        let info = CertifiedBlob { id: *blob, length: offset, digest: actual };
+        if is_valid { Ok(info) } else { Err(FetchError::Mismatch) }
     }
 
     /// Picks a few edges, whose caches are free to read, and then a few aggregators. The choice is random in each
@@ -173,8 +173,8 @@ impl StoringLeader {
     }
 
     /// Deletes a downloaded blob from the spool.
-    pub(super) async fn remove_from_spool(&self, place: &str) {
-        if let Err(error) = self.shared.spool.remove(place).await {
+    pub(super) async fn remove_from_spool(&self, spool_name: &str) {
+        if let Err(error) = self.shared.spool.remove(spool_name).await {
             // The sweep for orphaned spool entries will delete it.
             tracing::warn!(
                 error = &error as &dyn std::error::Error,
@@ -185,11 +185,11 @@ impl StoringLeader {
 }
 
 async fn request_blob(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {
-    let answer = timeout(IDLE_TIMEOUT, source.bypassing_cached_404().blob(blob)).await;
-    Ok(answer.map_err(|_| FetchError::Stalled)??)
+    let response = timeout(IDLE_TIMEOUT, source.bypassing_cached_404().blob(blob)).await;
+    Ok(response.map_err(|_| FetchError::Stalled)??)
 }
 
-async fn next_chunk(coming: &mut BlobResponse) -> Result<Option<Bytes>, FetchError> {
-    let chunk = timeout(IDLE_TIMEOUT, coming.chunk()).await;
+async fn next_chunk(response: &mut BlobResponse) -> Result<Option<Bytes>, FetchError> {
+    let chunk = timeout(IDLE_TIMEOUT, response.chunk()).await;
     Ok(chunk.map_err(|_| FetchError::Stalled)??)
 }

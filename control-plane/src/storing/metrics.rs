@@ -15,23 +15,23 @@ use crate::store::uploaded::expiry::ExpiryCounts;
 #[derive(Debug)]
 pub(super) struct StoringMetrics {
     /// The number of blobs waiting to be stored.
-    pub(super) open: Gauge,
+    pub(super) pending_blobs: Gauge,
     pub(super) preloads_skipped: Counter,
     files_expiring: Gauge,
     renewals_overdue: Gauge,
-    failures: Family<Failure, Counter>,
-    frost: Family<Publisher, Counter>,
-    seconds: Family<Publisher, Histogram>,
-    failing: Family<Publisher, Gauge>,
+    failures: Family<FailureLabels, Counter>,
+    cost_frost: Family<PublisherLabels, Counter>,
+    duration: Family<PublisherLabels, Histogram>,
+    failing: Family<PublisherLabels, Gauge>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Publisher {
+struct PublisherLabels {
     publisher: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Failure {
+struct FailureLabels {
     publisher: String,
     reason: &'static str,
 }
@@ -46,13 +46,13 @@ fn histogram() -> Histogram {
 impl Default for StoringMetrics {
     fn default() -> Self {
         Self {
-            open: Gauge::default(),
+            pending_blobs: Gauge::default(),
             preloads_skipped: Counter::default(),
             files_expiring: Gauge::default(),
             renewals_overdue: Gauge::default(),
             failures: Family::default(),
-            frost: Family::default(),
-            seconds: Family::new_with_constructor(histogram),
+            cost_frost: Family::default(),
+            duration: Family::new_with_constructor(histogram),
             failing: Family::default(),
         }
     }
@@ -61,7 +61,7 @@ impl Default for StoringMetrics {
 impl StoringMetrics {
     pub(super) fn register(&self, registry: &mut Registry) {
         let help = "Files waiting to be stored on Walrus";
-        registry.register("storing_open", help, self.open.clone());
+        registry.register("storing_open", help, self.pending_blobs.clone());
         let help = "Uploaded blobs that were not preloaded into the regions";
         registry.register("storing_preloads_skipped", help, self.preloads_skipped.clone());
         let help = "Files that expire within 14 days, in vaults without automatic renewal";
@@ -72,9 +72,9 @@ impl StoringMetrics {
         let help = "Failed store requests to publishers, by reason";
         registry.register("storing_failures", help, self.failures.clone());
         let help = "Storage cost paid through publishers, in FROST";
-        registry.register("storing_frost", help, self.frost.clone());
+        registry.register("storing_frost", help, self.cost_frost.clone());
         let help = "Time that a publisher took to store a blob";
-        let seconds = self.seconds.clone();
+        let seconds = self.duration.clone();
         registry.register_with_unit("storing", help, Unit::Seconds, seconds);
         let help =
             "Whether the publisher is failing repeatedly, for example because its wallet is empty";
@@ -86,17 +86,19 @@ impl StoringMetrics {
         self.renewals_overdue.set(i64::try_from(counts.renewals_overdue).unwrap_or(i64::MAX));
     }
 
-    pub(super) fn record_success(&self, publisher: &OriginName, took: Duration, frost: u64) {
-        self.seconds.get_or_create(&publisher_label(publisher)).observe(took.as_secs_f64());
+    pub(super) fn record_success(&self, publisher: &OriginName, elapsed: Duration, frost: u64) {
+        self.duration.get_or_create(&publisher_label(publisher)).observe(elapsed.as_secs_f64());
         self.record_cost(publisher.as_str(), frost);
     }
 
     pub(super) fn record_cost(&self, publisher: &str, frost: u64) {
-        self.frost.get_or_create(&Publisher { publisher: publisher.to_owned() }).inc_by(frost);
+        self.cost_frost
+            .get_or_create(&PublisherLabels { publisher: publisher.to_owned() })
+            .inc_by(frost);
     }
 
     pub(super) fn record_failure(&self, publisher: &OriginName, reason: &'static str) {
-        let failure = Failure { publisher: publisher.to_string(), reason };
+        let failure = FailureLabels { publisher: publisher.to_string(), reason };
         self.failures.get_or_create(&failure).inc();
     }
 
@@ -110,6 +112,6 @@ impl StoringMetrics {
     }
 }
 
-fn publisher_label(publisher: &OriginName) -> Publisher {
-    Publisher { publisher: publisher.to_string() }
+fn publisher_label(publisher: &OriginName) -> PublisherLabels {
+    PublisherLabels { publisher: publisher.to_string() }
 }

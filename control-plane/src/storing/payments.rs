@@ -22,7 +22,7 @@ use crate::store::{
 pub(super) const STICKY_RETRIES: u32 = 2;
 
 /// Time added to the publisher's timeout before an attempt counts as abandoned.
-const MARGIN: Duration = Duration::from_secs(60);
+const TIMEOUT_MARGIN: Duration = Duration::from_secs(60);
 
 /// The purchases of one blob that publishers may have made, the latest first.
 #[derive(Debug)]
@@ -42,10 +42,10 @@ impl Purchases {
 
     /// Checks whether an earlier request for the blob may have been paid by this publisher.
     pub(super) fn includes(&self, publisher: &OriginName) -> bool {
-        self.at(publisher.as_str()).is_some()
+        self.for_publisher(publisher.as_str()).is_some()
     }
 
-    fn at(&self, publisher: &str) -> Option<&UnconfirmedPurchase> {
+    fn for_publisher(&self, publisher: &str) -> Option<&UnconfirmedPurchase> {
         self.0.iter().find(|purchase| purchase.publisher == publisher)
     }
 }
@@ -66,18 +66,19 @@ impl StoringLeader {
         // Intake has rejected blobs that are too large to encode.
         let encoded = shared.encoding.encoded_len(upload.length).unwrap_or(u64::MAX);
         let price = *shared.price.lock();
-        let limit = u64::try_from((self.publish_timeout(upload.length) + MARGIN).as_millis())
-            .unwrap_or(u64::MAX);
+        let timeout_ms =
+            u64::try_from((self.publish_timeout(upload.length) + TIMEOUT_MARGIN).as_millis())
+                .unwrap_or(u64::MAX);
         Attempt {
             blob: upload.blob,
-            of: &upload.of,
+            uploads: &upload.uploads,
             payer: &upload.payer,
             attempt: upload.attempts.saturating_add(1),
             publisher: publisher.as_str(),
-            until_ms: now_ms().saturating_add(limit),
-            frost: price.upper_bound(encoded, upload.epochs),
+            deadline_ms: now_ms().saturating_add(timeout_ms),
+            max_cost_frost: price.upper_bound(encoded, upload.epochs),
             max_frost_per_day: shared.config.max_frost_per_day,
-            estimate: price.estimate(encoded, upload.epochs),
+            estimated_cost_frost: price.estimate(encoded, upload.epochs),
         }
     }
 
@@ -86,22 +87,22 @@ impl StoringLeader {
         &self,
         attempt: &Attempt<'_>,
         earlier: &Purchases,
-        verdict: &ClassifiedFailure,
+        failure: &ClassifiedFailure,
     ) -> bool {
-        let before = earlier.at(attempt.publisher);
-        let maybe_paid = before.filter(|purchase| purchase.frost > 0);
+        let previous = earlier.for_publisher(attempt.publisher);
+        let maybe_paid = previous.filter(|purchase| purchase.frost > 0);
         let has_retries = maybe_paid.is_none_or(|purchase| purchase.attempts < STICKY_RETRIES);
         // A publisher that was found not to have paid gets no second series of retries: it would keep the others from being tried.
-        let may_fail_over = !has_retries || before.is_some_and(|purchase| purchase.frost == 0);
-        let (outcome, is_sticky) = match verdict.paid {
-            PaymentState::Nothing if maybe_paid.is_none() => (Outcome::Unpaid, false),
-            PaymentState::Nothing => (Outcome::RetryRejected, has_retries && verdict.may_pass),
-            PaymentState::InVain => (Outcome::Unknown, false),
-            PaymentState::ForIt => (Outcome::Unknown, has_retries),
-            PaymentState::Perhaps if may_fail_over && self.is_unregistered(&attempt.blob).await => {
+        let may_fail_over = !has_retries || previous.is_some_and(|purchase| purchase.frost == 0);
+        let (outcome, is_sticky) = match failure.payment {
+            PaymentState::Unpaid if maybe_paid.is_none() => (Outcome::Unpaid, false),
+            PaymentState::Unpaid => (Outcome::RetryRejected, has_retries && failure.is_retryable),
+            PaymentState::OtherBlob => (Outcome::Unknown, false),
+            PaymentState::ThisBlob => (Outcome::Unknown, has_retries),
+            PaymentState::Unknown if may_fail_over && self.is_unregistered(&attempt.blob).await => {
                 (Outcome::NotRegistered, false)
             }
-            PaymentState::Perhaps => (Outcome::ServerError, has_retries),
+            PaymentState::Unknown => (Outcome::ServerError, has_retries),
         };
         self.retry_forever("record failure", || {
             self.store().fail_attempt(self.fence, attempt, outcome)
@@ -118,7 +119,9 @@ impl StoringLeader {
         certificate: &mut Certificate,
     ) {
         let publisher = certificate.publisher.as_str();
-        let reused = earlier.at(publisher).filter(|it| is_reuse(certificate.cost_frost, it.frost));
+        let reused = earlier
+            .for_publisher(publisher)
+            .filter(|it| is_reuse(certificate.cost_frost, it.frost));
         let all = self.purchases(upload).await;
         let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
         for purchase in others.chain(reused) {

@@ -33,7 +33,7 @@ const CONCURRENT_PRELOADS: usize = 8;
 const RETRY_BATCH_SIZE: usize = 2;
 
 /// Maximum age and number of the certified blobs that the previous leader may not have preloaded.
-const RECENT_MS: u64 = 3_600_000;
+const RECENT_WINDOW_MS: u64 = 3_600_000;
 const MAX_RECENT_BLOBS: u32 = 1_000;
 
 /// Maximum wait for a region before other blobs are started.
@@ -54,24 +54,24 @@ const RESCAN_INTERVAL: Duration = Duration::from_secs(60);
 const MAX_BACKLOG: usize = 1_000;
 
 /// Blobs that are admitted, or marked as served without a preload, in one step.
-const BATCH: usize = 100;
+const ADMIT_BATCH_SIZE: usize = 100;
 
 impl StoringLeader {
     /// Preloads certified blobs into the regions, while this control plane is the leader.
     pub(super) async fn run_preloads(&self) {
-        let since = now_ms().saturating_sub(RECENT_MS);
+        let since = now_ms().saturating_sub(RECENT_WINDOW_MS);
         let recent = self
             .retry_forever("look", || self.store().certified_since(since, MAX_RECENT_BLOBS))
             .await;
         tokio::join!(
             self.resume_preloads(recent),
             self.admit(),
-            self.preload(&self.regions.skipped, BATCH),
+            self.preload(&self.preloads.skipped, ADMIT_BATCH_SIZE),
             join_all(
                 (0..CONCURRENT_PRELOADS)
-                    .map(|_| self.preload(&self.regions.new, PRELOAD_BATCH_SIZE))
+                    .map(|_| self.preload(&self.preloads.new, PRELOAD_BATCH_SIZE))
             ),
-            self.preload(&self.regions.again, RETRY_BATCH_SIZE),
+            self.preload(&self.preloads.retry, RETRY_BATCH_SIZE),
             self.requeue_unserved(),
         );
     }
@@ -85,25 +85,25 @@ impl StoringLeader {
                 admitted.push(blob);
             }
         }
-        self.regions.add_recent(admitted);
+        self.preloads.add_recent(admitted);
     }
 
     /// Decides for each new upload whether it is preloaded or fetched on demand.
     async fn admit(&self) {
         let mut budget = self.preload_budget();
         loop {
-            for wanted in self.regions.submitted.take(BATCH).await {
+            for queued in self.preloads.submitted.take(ADMIT_BATCH_SIZE).await {
                 let uploader =
-                    self.retry_forever("look", || self.store().uploader_of(&wanted.blob)).await;
+                    self.retry_forever("look", || self.store().uploader_of(&queued.blob)).await;
                 let Some((owner, bytes)) = uploader else { continue };
                 if self.shared.config.preload
-                    && self.regions.backlog(&owner) < MAX_BACKLOG
+                    && self.preloads.backlog(&owner) < MAX_BACKLOG
                     && budget.take(&owner, bytes, Instant::now())
                 {
-                    self.regions.add(wanted.blob, &owner);
+                    self.preloads.add(queued.blob, &owner);
                 } else {
                     self.shared.metrics.preloads_skipped.inc();
-                    self.regions.skip(wanted.blob, &owner);
+                    self.preloads.skip(queued.blob, &owner);
                 }
             }
         }
@@ -120,73 +120,75 @@ impl StoringLeader {
             if self.shared.nodes.preloads.lock().known_regions().is_empty() {
                 continue;
             }
-            let lacking =
+            let missing =
                 self.retry_forever("look", || self.store().unserved_blobs(MAX_RECENT_BLOBS)).await;
-            self.regions.add_missing(lacking);
+            self.preloads.add_missing(missing);
         }
     }
 
-    /// Preloads the blobs of one queue, `together` at a time.
-    async fn preload(&self, queue: &Queue, together: usize) {
+    /// Preloads the blobs of one queue, `batch_size` at a time.
+    async fn preload(&self, queue: &Queue, batch_size: usize) {
         loop {
-            let wanted = queue.take(together).await;
-            let blobs: Vec<BlobId> = wanted.iter().map(|wanted| wanted.blob).collect();
+            let queued = queue.take(batch_size).await;
+            let blobs: Vec<BlobId> = queued.iter().map(|queued| queued.blob).collect();
             // Deleted blobs have been purged from the edges, and must not come back.
             let blobs = self.retry_forever("look", || self.store().referenced_blobs(&blobs)).await;
             if blobs.is_empty() {
                 continue;
             }
             let is_skipped =
-                !self.shared.config.preload || std::ptr::eq(queue, &self.regions.skipped);
-            let lacking = match is_skipped {
+                !self.shared.config.preload || std::ptr::eq(queue, &self.preloads.skipped);
+            let missing = match is_skipped {
                 true => self.serve_on_demand(&blobs).await,
                 false => self.preload_batch(&blobs, queue).await,
             };
-            self.regions.finish_attempt(queue, wanted, &lacking);
+            self.preloads.finish_attempt(queue, queued, &missing);
         }
     }
 
     /// Preloads blobs into every region, and records which regions have them. Returns those that a region lacks.
-    async fn preload_batch(&self, blobs: &[BlobId], of: &Queue) -> MissingBlobs {
+    async fn preload_batch(&self, blobs: &[BlobId], queue: &Queue) -> MissingBlobs {
         self.wait_for_log_sync().await;
-        let (preloads, began) = (&self.shared.nodes.preloads, Instant::now());
-        let begun = preloads.lock().begin(blobs, Vec::new(), began, now_ms());
-        let (mut noted, mut lacking) = (BTreeSet::new(), MissingBlobs::default());
+        let (preloads, started) = (&self.shared.nodes.preloads, Instant::now());
+        let job_result = preloads.lock().begin(blobs, Vec::new(), started, now_ms());
+        let (mut recorded, mut missing) = (BTreeSet::new(), MissingBlobs::default());
         // No node is connected, or too many preloads are running.
-        let Ok(job) = begun else {
-            lacking.unasked.extend(blobs);
-            return lacking;
+        let Ok(job) = job_result else {
+            missing.not_attempted.extend(blobs);
+            return missing;
         };
-        let (mut updates, mut stall) = (preloads.lock().updates(), StallDetector::new(began));
+        let (mut updates, mut stall) = (preloads.lock().updates(), StallDetector::new(started));
         loop {
             updates.mark_unchanged();
-            let standing = preloads.lock().standing(&job);
-            let Some(standing) = standing else { break };
-            for region in standing.regions.iter().filter(|region| is_done(region)) {
+            let status = preloads.lock().standing(&job);
+            let Some(status) = status else { break };
+            for region in status.regions.iter().filter(|region| is_done(region)) {
                 let name = &region.region;
-                if !noted.insert(name.clone()) {
+                if !recorded.insert(name.clone()) {
                     continue;
                 }
-                let without = failed_blobs(&standing, region, blobs);
-                let with: Vec<BlobId> =
-                    blobs.iter().filter(|blob| !without.contains(blob)).copied().collect();
-                let noting = || self.store().mark_served(self.fence, name, &with);
-                self.retry_forever("record regions", noting).await;
-                lacking.failed.extend(without);
+                let failed = failed_blobs(&status, region, blobs);
+                let fetched: Vec<BlobId> =
+                    blobs.iter().filter(|blob| !failed.contains(blob)).copied().collect();
+                let record = || self.store().mark_served(self.fence, name, &fetched);
+                self.retry_forever("record regions", record).await;
+                missing.failed.extend(failed);
             }
-            let there = preloads.lock().known_regions();
-            if !can_progress(&standing, &there) {
+            let active = preloads.lock().known_regions();
+            if !can_progress(&status, &active) {
                 break;
             }
-            let is_stuck = stall.is_stuck(&standing.regions, Instant::now());
-            if began.elapsed() > PRELOAD_TIMEOUT || is_stuck && self.regions.has_waiting_blobs(of) {
-                lacking.failed.extend(blobs);
+            let is_stuck = stall.is_stuck(&status.regions, Instant::now());
+            if started.elapsed() > PRELOAD_TIMEOUT
+                || is_stuck && self.preloads.has_waiting_blobs(queue)
+            {
+                missing.failed.extend(blobs);
                 break;
             }
             drop(timeout(POLL_INTERVAL, updates.changed()).await);
         }
         preloads.lock().forget(&job);
-        self.finish(blobs, &noted, lacking).await
+        self.finish(blobs, &recorded, missing).await
     }
 
     /// Marks blobs as served, without fetching them, in each region that has received their certification.
@@ -205,35 +207,35 @@ impl StoringLeader {
         self.finish(blobs, &ready, MissingBlobs::default()).await
     }
 
-    /// Records the blobs that every region now serves, given the regions that were `noted`. Returns the others.
+    /// Records the blobs that every region now serves, given the `recorded` regions. Returns the others.
     async fn finish(
         &self,
         blobs: &[BlobId],
-        noted: &BTreeSet<String>,
-        mut lacking: MissingBlobs,
+        recorded: &BTreeSet<String>,
+        mut missing: MissingBlobs,
     ) -> MissingBlobs {
-        let there = self.active_regions();
+        let active = self.active_regions();
         // Nodes that had no session yet did not receive the preload.
-        if there.is_empty() || !there.is_subset(noted) {
-            lacking.unasked.extend(blobs);
+        if active.is_empty() || !active.is_subset(recorded) {
+            missing.not_attempted.extend(blobs);
         }
         let everywhere: Vec<BlobId> =
-            blobs.iter().filter(|blob| !lacking.has(blob)).copied().collect();
+            blobs.iter().filter(|blob| !missing.has(blob)).copied().collect();
         if !everywhere.is_empty() {
-            let noting = || self.store().mark_served_everywhere(self.fence, &there, &everywhere);
-            self.retry_forever("record regions", noting).await;
+            let record = || self.store().mark_served_everywhere(self.fence, &active, &everywhere);
+            self.retry_forever("record regions", record).await;
         }
-        lacking
+        missing
     }
 
     /// Waits, with a timeout, until the live edges have applied the current head of the log. Returns that position.
     async fn wait_for_log_sync(&self) -> Position {
-        let (head, end) = (self.shared.records.log.head(), Instant::now() + LOG_SYNC_TIMEOUT);
-        let lacks = || {
+        let (head, deadline) = (self.shared.records.log.head(), Instant::now() + LOG_SYNC_TIMEOUT);
+        let is_lagging = || {
             let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
             nodes.iter().any(|node| matches!(node.state, State::Live) && node.applied < head)
         };
-        while lacks() && Instant::now() < end {
+        while is_lagging() && Instant::now() < deadline {
             sleep(LOG_SYNC_POLL_INTERVAL).await;
         }
         head
@@ -242,8 +244,8 @@ impl StoringLeader {
     /// Returns the regions that have a node that is not lost.
     fn active_regions(&self) -> BTreeSet<String> {
         let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
-        let there = nodes.iter().filter(|node| !matches!(node.state, State::Lost));
-        there.map(|node| node.who.region.to_string()).collect()
+        let active = nodes.iter().filter(|node| !matches!(node.state, State::Lost));
+        active.map(|node| node.who.region.to_string()).collect()
     }
 }
 
@@ -252,9 +254,9 @@ fn is_done(region: &PreloadedRegion) -> bool {
 }
 
 /// Returns whether a region can still make progress on a job. A region without nodes cannot.
-fn can_progress(job: &PreloadJob, there: &BTreeSet<Region>) -> bool {
-    let mut open = job.regions.iter().filter(|region| !is_done(region));
-    open.any(|region| there.iter().any(|known| known.as_str() == region.region))
+fn can_progress(job: &PreloadJob, active: &BTreeSet<Region>) -> bool {
+    let mut unfinished = job.regions.iter().filter(|region| !is_done(region));
+    unfinished.any(|region| active.iter().any(|candidate| candidate.as_str() == region.region))
 }
 
 /// Returns those of these blobs that a region failed to fetch.

@@ -8,7 +8,7 @@ const WRITE_FROST_PER_MIB: u64 = 2 * 20_000;
 /// A cost model based on the most recent purchase.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Price {
-    paid: Option<ObservedPrice>,
+    observed: Option<ObservedPrice>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -27,27 +27,27 @@ impl Price {
     /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
     pub(super) fn upper_bound(self, encoded: u64, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));
-        let each = match self.paid {
+        let unit_price = match self.observed {
             None => {
                 STORAGE_FROST_PER_MIB.saturating_mul(epochs).saturating_add(WRITE_FROST_PER_MIB)
             }
             // The observed price includes the one-time fee, so it is scaled up for more epochs but not down for fewer.
-            Some(paid) if epochs <= paid.epochs => paid.frost,
-            Some(paid) => paid.frost.saturating_mul(epochs).div_ceil(paid.epochs),
+            Some(observed) if epochs <= observed.epochs => observed.frost,
+            Some(observed) => observed.frost.saturating_mul(epochs).div_ceil(observed.epochs),
         };
-        units(encoded).saturating_mul(each)
+        units(encoded).saturating_mul(unit_price)
     }
 
     /// Estimates the actual cost in FROST, without the safety margin of [`Self::upper_bound`].
     pub(crate) fn estimate(self, encoded: u64, epochs: u32) -> u64 {
-        let list = |epochs: u64| {
+        let list_price = |epochs: u64| {
             STORAGE_FROST_PER_MIB.saturating_mul(epochs).saturating_add(WRITE_FROST_PER_MIB) / 2
         };
-        let wanted = list(u64::from(epochs.max(1)));
-        let each = self
-            .paid
-            .map_or(wanted, |paid| wanted.saturating_mul(paid.frost).div_ceil(list(paid.epochs)));
-        units(encoded).saturating_mul(each)
+        let base_price = list_price(u64::from(epochs.max(1)));
+        let unit_price = self.observed.map_or(base_price, |observed| {
+            base_price.saturating_mul(observed.frost).div_ceil(list_price(observed.epochs))
+        });
+        units(encoded).saturating_mul(unit_price)
     }
 
     /// Updates the model from a purchase.
@@ -55,7 +55,7 @@ impl Price {
         // A publisher that reuses storage it already owns reports no cost.
         if frost > 0 {
             let frost = frost.div_ceil(units(encoded));
-            self.paid = Some(ObservedPrice { frost, epochs: u64::from(epochs.max(1)) });
+            self.observed = Some(ObservedPrice { frost, epochs: u64::from(epochs.max(1)) });
         }
     }
 }

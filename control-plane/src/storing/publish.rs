@@ -31,19 +31,19 @@ pub(super) struct PublishRequest {
     pub(super) epochs: u32,
     pub(super) content: Content,
     /// The pending uploads that are complete once this is stored.
-    pub(super) of: Vec<BlobKey>,
+    pub(super) uploads: Vec<BlobKey>,
     /// The ID of the vault that pays.
     pub(super) payer: String,
-    /// The number of earlier attempts. `asked` is the publisher of the last one.
+    /// The number of earlier attempts. `last_publisher` is the publisher of the last one.
     pub(super) attempts: u32,
-    pub(super) asked: String,
+    pub(super) last_publisher: String,
 }
 
 /// The source of the bytes to publish.
 #[derive(Debug)]
 pub(super) enum Content {
     /// The spool entry with this name.
-    Kept(String),
+    Spooled(String),
     /// The files of a quilt.
     Files(Vec<QuiltPart>),
 }
@@ -65,11 +65,11 @@ pub(super) struct Certificate {
 pub(super) struct PublishFailure {
     /// A human-readable message.
     pub(super) problem: String,
-    pub(super) next: RetrySchedule,
+    pub(super) retry: RetrySchedule,
     /// Whether the failure persists until an operator intervenes.
     pub(super) needs_operator: bool,
     /// The number of publishers that were tried.
-    pub(super) asked: u32,
+    pub(super) attempts_made: u32,
 }
 
 /// The retry schedule after a failure. If several publishers fail, the variant listed last wins.
@@ -80,9 +80,9 @@ pub(super) enum RetrySchedule {
     Never,
     /// Retry after a long delay: every publisher rejects these bytes until its operator or ours changes something.
     Refused,
-    Soon,
+    ShortBackoff,
     /// Retry after a long delay, because each attempt may cost money.
-    Late,
+    LongBackoff,
     /// Retry once an earlier payment has left the daily budget window.
     WithinBudget,
 }
@@ -104,53 +104,55 @@ impl StoringLeader {
     ) -> Result<Certificate, PublishFailure> {
         let shared = &*self.shared;
         // Sorted by name, so that the same errors give the same message whichever publisher was tried first.
-        let (mut said, mut asked, mut failures) = (BTreeMap::new(), 0, 0);
+        let (mut errors, mut tried, mut failures) = (BTreeMap::new(), 0, 0);
         let earlier = self.purchases(upload).await;
         // Attempts made by an older control plane have recorded only their publisher.
-        let is_recent = (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.asked.is_empty();
-        let last = earlier.sticky_publisher().or(is_recent.then_some(upload.asked.as_str()));
+        let is_recent =
+            (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.last_publisher.is_empty();
+        let preferred =
+            earlier.sticky_publisher().or(is_recent.then_some(upload.last_publisher.as_str()));
         // An upload of the same bytes that was given up may have left a purchase to reuse.
-        let last = last.or(earlier.latest_publisher().filter(|_| upload.attempts == 0));
-        let candidates = shared.publishers.candidates(&shared.records, last).await;
+        let preferred = preferred.or(earlier.latest_publisher().filter(|_| upload.attempts == 0));
+        let candidates = shared.publishers.candidates(&shared.records, preferred).await;
         let mut has_fallback = false;
-        for (place, publisher) in candidates.iter().enumerate() {
+        for (index, publisher) in candidates.iter().enumerate() {
             let attempt = self.attempt(upload, &publisher.name);
             match self
                 .retry_forever("begin", || self.store().begin_attempt(self.fence, &attempt))
                 .await
             {
-                AttemptStart::Yes => {}
-                AttemptStart::TooDear => return Err(PublishFailure::over_budget()),
-                AttemptStart::Gone => return Err(PublishFailure::file_deleted()),
+                AttemptStart::Started => {}
+                AttemptStart::OverBudget => return Err(PublishFailure::over_budget()),
+                AttemptStart::Deleted => return Err(PublishFailure::file_deleted()),
             }
             // An earlier upload of the same bytes may have paid, too.
-            let is_again = upload.attempts + asked > 0 || earlier.includes(&publisher.name);
-            match self.publish_to(publisher, upload, is_again).await {
+            let is_retry = upload.attempts + tried > 0 || earlier.includes(&publisher.name);
+            match self.publish_to(publisher, upload, is_retry).await {
                 Ok(mut certificate) => {
                     self.add_estimates(upload, &earlier, &mut certificate).await;
                     return Ok(certificate);
                 }
-                Err(verdict) => {
-                    (asked, failures) = (asked + 1, failures + u32::from(verdict.may_pass));
-                    let is_sticky = self.record_failure(&attempt, &earlier, &verdict).await;
-                    has_fallback = is_sticky && place + 1 < candidates.len();
+                Err(classified) => {
+                    (tried, failures) = (tried + 1, failures + u32::from(classified.is_retryable));
+                    let is_sticky = self.record_failure(&attempt, &earlier, &classified).await;
+                    has_fallback = is_sticky && index + 1 < candidates.len();
                     let is_last = is_sticky
-                        || verdict.reason == REASON_SPOOL_READ
+                        || classified.reason == REASON_SPOOL_READ
                         || failures == MAX_FAILED_PUBLISHERS;
-                    said.insert(publisher.name.clone(), verdict);
+                    errors.insert(publisher.name.clone(), classified);
                     if is_last {
                         break;
                     }
                 }
             }
         }
-        if said.is_empty() {
+        if errors.is_empty() {
             return Err(PublishFailure::no_publisher());
         }
-        let mut failure = PublishFailure::of(&said);
+        let mut failure = PublishFailure::from_errors(&errors);
         failure.needs_operator &= !has_fallback;
-        let is_too_large = said.values().any(|verdict| verdict.reason == REASON_TOO_LARGE);
-        Err(match failure.next {
+        let is_too_large = errors.values().any(|classified| classified.reason == REASON_TOO_LARGE);
+        Err(match failure.retry {
             RetrySchedule::Refused if is_too_large => failure.with_remedy(upload.content.remedy()),
             _ => failure,
         })
@@ -160,23 +162,24 @@ impl StoringLeader {
         &self,
         publisher: &Candidate,
         upload: &PublishRequest,
-        is_again: bool,
+        is_retry: bool,
     ) -> Result<Certificate, ClassifiedFailure> {
         let Candidate { name, .. } = publisher;
-        let (shared, began, limit) =
+        let (shared, started, request_timeout) =
             (&*self.shared, Instant::now(), self.publish_timeout(upload.length));
-        let answer = timeout(limit, Box::pin(self.send(publisher, upload, is_again))).await;
-        let verdict = match answer {
+        let result =
+            timeout(request_timeout, Box::pin(self.send(publisher, upload, is_retry))).await;
+        let classified = match result {
             Ok(Ok(stored)) if stored.blob_id() == upload.blob => {
-                let certificate = Certificate::of(name.clone(), stored);
+                let certificate = Certificate::from_stored(name.clone(), stored);
                 let cost = certificate.cost_frost;
                 let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
                 let estimate = shared.price.lock().estimate(encoded, upload.epochs);
-                if !(is_again && is_reuse(cost, estimate)) {
+                if !(is_retry && is_reuse(cost, estimate)) {
                     shared.price.lock().record_purchase(cost, encoded, upload.epochs);
                 }
                 shared.publishers.record_success(name, &shared.metrics);
-                shared.metrics.record_success(name, began.elapsed(), cost);
+                shared.metrics.record_success(name, started.elapsed(), cost);
                 return Ok(certificate);
             }
             Ok(Ok(stored)) => ClassifiedFailure::blob_id_mismatch(&stored.blob_id(), &upload.blob),
@@ -185,18 +188,18 @@ impl StoringLeader {
                 tracing::error!(blob = %upload.blob, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                 ClassifiedFailure::spool_read_failed()
             }
-            Err(_) => ClassifiedFailure::timed_out(limit),
+            Err(_) => ClassifiedFailure::timed_out(request_timeout),
         };
-        shared.metrics.record_failure(name, verdict.reason);
-        if verdict.may_pass && verdict.reason != REASON_SPOOL_READ {
+        shared.metrics.record_failure(name, classified.reason);
+        if classified.is_retryable && classified.reason != REASON_SPOOL_READ {
             shared.publishers.record_failure(
                 name,
-                verdict.reason,
+                classified.reason,
                 &shared.records,
                 &shared.metrics,
             );
         }
-        Err(verdict)
+        Err(classified)
     }
 
     async fn send(
@@ -213,7 +216,7 @@ impl StoringLeader {
             ..StoreOptions::default()
         };
         match &upload.content {
-            Content::Kept(name) => {
+            Content::Spooled(name) => {
                 let (sender, pieces) = Pieces::new(upload.length);
                 let storing = client.store_pieces(pieces, options);
                 let reading = stream_from_spool(&self.shared.spool, name, 0..upload.length, sender);
@@ -246,22 +249,22 @@ pub(super) async fn stream_from_spool(
     spool: &Spool,
     name: &str,
     range: Range<u64>,
-    into: mpsc::Sender<io::Result<Bytes>>,
+    sender: mpsc::Sender<io::Result<Bytes>>,
 ) -> Result<(), SpoolError> {
-    let Range { start: mut at, end } = range;
-    while at < end {
-        let most = usize::try_from(end - at).unwrap_or(CHUNK_SIZE).min(CHUNK_SIZE);
-        let piece = match spool.read(name, at, most).await {
+    let Range { start: mut offset, end } = range;
+    while offset < end {
+        let max_len = usize::try_from(end - offset).unwrap_or(CHUNK_SIZE).min(CHUNK_SIZE);
+        let piece = match spool.read(name, offset, max_len).await {
             Ok(piece) if !piece.is_empty() => piece,
             read => {
                 // Aborts the request, unless it has already ended.
-                let _has_ended = into.send(Err(io::ErrorKind::NotFound.into())).await.is_err();
-                let gone = || SpoolError::File(io::ErrorKind::NotFound.into());
-                return read.and_then(|_| Err(gone()));
+                let _has_ended = sender.send(Err(io::ErrorKind::NotFound.into())).await.is_err();
+                let not_found = || SpoolError::File(io::ErrorKind::NotFound.into());
+                return read.and_then(|_| Err(not_found()));
             }
         };
-        at += piece.len() as u64;
-        if into.send(Ok(piece)).await.is_err() {
+        offset += piece.len() as u64;
+        if sender.send(Ok(piece)).await.is_err() {
             break;
         }
     }
@@ -272,7 +275,7 @@ impl Content {
     /// Returns the name of the spool entry, if the content is in one.
     pub(super) fn spool_name(&self) -> Option<String> {
         match self {
-            Self::Kept(place) => Some(place.clone()),
+            Self::Spooled(name) => Some(name.clone()),
             Self::Files(_) => None,
         }
     }
@@ -280,7 +283,7 @@ impl Content {
     /// Returns advice for content that is too large for every publisher.
     fn remedy(&self) -> &'static str {
         match self {
-            Self::Kept(_) => {
+            Self::Spooled(_) => {
                 "raise a publisher's --max-body-size, or add a publisher that accepts larger files"
             }
             Self::Files(_) => {
@@ -291,7 +294,7 @@ impl Content {
 }
 
 impl Certificate {
-    fn of(publisher: OriginName, stored: Stored) -> Self {
+    fn from_stored(publisher: OriginName, stored: Stored) -> Self {
         match stored {
             Stored::NewlyCreated { object, end_epoch, cost, .. } => {
                 Self { publisher, object, end_epoch, cost_frost: cost, estimated_cost_frost: 0 }
@@ -309,12 +312,12 @@ impl Certificate {
 
 impl PublishFailure {
     /// Combines the errors of all publishers that were tried.
-    pub(super) fn of<'a>(
-        said: impl IntoIterator<Item = (&'a OriginName, &'a ClassifiedFailure)>,
+    pub(super) fn from_errors<'a>(
+        errors: impl IntoIterator<Item = (&'a OriginName, &'a ClassifiedFailure)>,
     ) -> Self {
         let mut failure = Self::default();
-        for (publisher, verdict) in said {
-            failure.add(publisher, verdict);
+        for (publisher, classified) in errors {
+            failure.add(publisher, classified);
         }
         failure
     }
@@ -331,39 +334,45 @@ impl PublishFailure {
             "no publisher is configured, and mainnet has no public one; run your own and add it as \
              [[publisher]] in the configuration or with `wcdn origins`"
                 .to_owned();
-        Self { problem, next: RetrySchedule::Soon, needs_operator: true, asked: 1 }
+        Self { problem, retry: RetrySchedule::ShortBackoff, needs_operator: true, attempts_made: 1 }
     }
 
     fn file_deleted() -> Self {
         let problem = "the file was deleted".to_owned();
-        Self { problem, next: RetrySchedule::Never, needs_operator: false, asked: 1 }
+        Self { problem, retry: RetrySchedule::Never, needs_operator: false, attempts_made: 1 }
     }
 
     fn over_budget() -> Self {
         let problem = "storing the file would exceed the daily budget (storing.max_frost_per_day)";
         let problem = problem.to_owned();
-        Self { problem, next: RetrySchedule::WithinBudget, needs_operator: false, asked: 1 }
+        Self {
+            problem,
+            retry: RetrySchedule::WithinBudget,
+            needs_operator: false,
+            attempts_made: 1,
+        }
     }
 
     /// Adds the error of one more publisher.
-    fn add(&mut self, publisher: &OriginName, verdict: &ClassifiedFailure) {
-        let next = match verdict {
-            ClassifiedFailure { may_pass: false, .. } => RetrySchedule::Refused,
-            ClassifiedFailure { paid: PaymentState::Nothing | PaymentState::Perhaps, .. } => {
-                RetrySchedule::Soon
+    fn add(&mut self, publisher: &OriginName, classified: &ClassifiedFailure) {
+        let retry = match classified {
+            ClassifiedFailure { is_retryable: false, .. } => RetrySchedule::Refused,
+            ClassifiedFailure { payment: PaymentState::Unpaid | PaymentState::Unknown, .. } => {
+                RetrySchedule::ShortBackoff
             }
-            ClassifiedFailure { paid: PaymentState::InVain | PaymentState::ForIt, .. } => {
-                RetrySchedule::Late
-            }
+            ClassifiedFailure {
+                payment: PaymentState::OtherBlob | PaymentState::ThisBlob, ..
+            } => RetrySchedule::LongBackoff,
         };
-        self.next = self.next.max(next);
+        self.retry = self.retry.max(retry);
         // No operator is needed as long as one publisher may still accept the blob.
-        self.needs_operator = verdict.needs_operator && (self.asked == 0 || self.needs_operator);
+        self.needs_operator =
+            classified.needs_operator && (self.attempts_made == 0 || self.needs_operator);
         if !self.problem.is_empty() {
             self.problem.push_str("; ");
         }
-        self.problem.push_str(&format!("{publisher} {}", verdict.told));
-        self.asked += 1;
+        self.problem.push_str(&format!("{publisher} {}", classified.description));
+        self.attempts_made += 1;
     }
 }
 
@@ -373,12 +382,18 @@ mod tests {
 
     fn verdict(may_pass: bool, paid: PaymentState) -> ClassifiedFailure {
         let told = "says no".to_owned();
-        ClassifiedFailure { reason: "x", told, may_pass, needs_operator: !may_pass, paid }
+        ClassifiedFailure {
+            reason: "x",
+            description: told,
+            is_retryable: may_pass,
+            needs_operator: !may_pass,
+            payment: paid,
+        }
     }
 
     #[test]
     fn it_is_tried_again_whatever_they_say_and_late_if_everybody_refuses_or_that_may_cost() {
-        use PaymentState::{InVain, Nothing};
+        use PaymentState::{OtherBlob, Unpaid};
         let next = |verdicts: &[(bool, PaymentState)]| {
             let mut failure = PublishFailure::default();
             for (may_pass, paid) in verdicts {
@@ -387,10 +402,13 @@ mod tests {
             assert_eq!(failure.problem.matches("one says no").count(), verdicts.len());
             let all_refuse = verdicts.iter().all(|(may_pass, _)| !may_pass);
             assert_eq!(failure.needs_operator, all_refuse);
-            failure.next
+            failure.retry
         };
-        assert_eq!(next(&[(false, Nothing), (false, Nothing)]), RetrySchedule::Refused);
-        assert_eq!(next(&[(false, Nothing), (true, Nothing)]), RetrySchedule::Soon);
-        assert_eq!(next(&[(true, InVain), (true, Nothing), (false, Nothing)]), RetrySchedule::Late);
+        assert_eq!(next(&[(false, Unpaid), (false, Unpaid)]), RetrySchedule::Refused);
+        assert_eq!(next(&[(false, Unpaid), (true, Unpaid)]), RetrySchedule::ShortBackoff);
+        assert_eq!(
+            next(&[(true, OtherBlob), (true, Unpaid), (false, Unpaid)]),
+            RetrySchedule::LongBackoff
+        );
     }
 }

@@ -36,16 +36,16 @@ pub(crate) type PublisherSecrets = HashMap<OriginName, TokenSecret>;
 pub(super) struct Publishers {
     /// The health monitor, which holds the origin pool.
     health: Monitor,
-    /// The client that reaches only public addresses. `own` is for hosts that the operator configured.
-    public: HttpClient,
-    own: HttpClient,
+    /// The client that reaches only public addresses. `trusted_client` is for hosts that the operator configured.
+    public_client: HttpClient,
+    trusted_client: HttpClient,
     allow_private: bool,
-    named: BTreeMap<OriginName, BaseUrl>,
+    configured_urls: BTreeMap<OriginName, BaseUrl>,
     /// The configured publishers that are Tusky endpoints. The previous release drops that attribute when it changes
     /// the pool.
     tusky: BTreeSet<OriginName>,
     secrets: PublisherSecrets,
-    known: Mutex<HashMap<OriginName, FailureHistory>>,
+    history: Mutex<HashMap<OriginName, FailureHistory>>,
     levels: Mutex<HealthCache>,
 }
 
@@ -60,19 +60,19 @@ pub(super) struct Candidate {
 #[derive(Debug, Clone, Copy, Default)]
 struct FailureHistory {
     /// The time of the last failure.
-    failed: Option<Instant>,
+    last_failure_at: Option<Instant>,
     /// The number of failures, excluding overload.
     failures: u32,
     /// The number of consecutive failures that suggest an empty wallet.
-    broke: u32,
+    payment_failures: u32,
     /// The time of the last alert about the wallet.
-    told: Option<Instant>,
+    last_alert_at: Option<Instant>,
 }
 
 /// A cache of each publisher's health level, with the time it was read.
 #[derive(Debug, Default)]
 struct HealthCache {
-    read: Option<Instant>,
+    refreshed_at: Option<Instant>,
     levels: HashMap<OriginName, Level>,
 }
 
@@ -81,11 +81,11 @@ struct HealthCache {
 struct Rank {
     is_ejected: bool,
     /// Whether a different publisher was tried last, and may have paid.
-    is_another: bool,
+    is_not_sticky: bool,
     has_just_failed: bool,
     is_worse_than_healthy: bool,
     /// The position in the pool.
-    place: usize,
+    position: usize,
 }
 
 /// The connect timeout.
@@ -117,17 +117,17 @@ impl Publishers {
                 ..HttpOptions::default()
             })
         };
-        let named = config.publishers.iter().map(|it| (it.name.clone(), it.url.clone()));
+        let configured_urls = config.publishers.iter().map(|it| (it.name.clone(), it.url.clone()));
         let tusky = config.publishers.iter().filter(|it| it.dialect.of_tusky().is_some());
         Self {
             health,
-            public: client(true),
-            own: client(false),
+            public_client: client(true),
+            trusted_client: client(false),
             allow_private: config.health.allow_private,
-            named: named.collect(),
+            configured_urls: configured_urls.collect(),
             tusky: tusky.map(|it| it.name.clone()).collect(),
             secrets,
-            known: Mutex::default(),
+            history: Mutex::default(),
             levels: Mutex::default(),
         }
     }
@@ -135,22 +135,22 @@ impl Publishers {
     /// Returns all publishers, best first. If `last` is given, that publisher comes before the others.
     pub(super) async fn candidates(&self, records: &Records, last: Option<&str>) -> Vec<Candidate> {
         self.refresh_health(records).await;
-        let (now, known) = (Instant::now(), self.known.lock().clone());
+        let (now, history) = (Instant::now(), self.history.lock().clone());
         let targets = Target::all(&self.health.pools.now()).into_iter();
         let publishers = targets.filter(|target| target.key.kind == Kind::Publisher);
         let publishers = publishers.filter(|target| !self.is_tusky(target));
         let mut ranked: Vec<(Rank, Target)> = {
             let levels = self.levels.lock();
-            let rank = |(place, target): (usize, Target)| {
+            let rank = |(position, target): (usize, Target)| {
                 let name = &target.key.name;
-                let record = known.get(name).copied().unwrap_or_default();
+                let record = history.get(name).copied().unwrap_or_default();
                 let level = levels.levels.get(name).copied().unwrap_or_default();
                 let rank = Rank {
                     is_ejected: target.origin.ejected,
-                    is_another: last.is_some_and(|last| last != name.as_str()),
+                    is_not_sticky: last.is_some_and(|last| last != name.as_str()),
                     has_just_failed: record.is_backing_off(now),
                     is_worse_than_healthy: level < Level::Healthy,
-                    place,
+                    position,
                 };
                 (rank, target)
             };
@@ -167,8 +167,12 @@ impl Publishers {
     fn candidate(&self, target: Target) -> Candidate {
         let Target { key, url, .. } = target;
         // Changing the pool must not give access to the control plane's private network (SSRF).
-        let is_own = self.named.get(&key.name) == Some(&url);
-        let http = if is_own || self.allow_private { &self.own } else { &self.public };
+        let is_configured = self.configured_urls.get(&key.name) == Some(&url);
+        let http = if is_configured || self.allow_private {
+            &self.trusted_client
+        } else {
+            &self.public_client
+        };
         let client = Publisher::new(http.clone(), url);
         let client = match self.secrets.get(&key.name) {
             Some(secret) => client.with_secret(secret.clone()),
@@ -180,7 +184,7 @@ impl Publishers {
     /// Returns the sources for downloading a stored blob: these edges, then a random few of the aggregators that are
     /// not ejected.
     pub(super) fn sources(&self, edges: impl Iterator<Item = BaseUrl>) -> Vec<Aggregator> {
-        let edges = edges.map(|url| Aggregator::new(self.own.clone(), url));
+        let edges = edges.map(|url| Aggregator::new(self.trusted_client.clone(), url));
         let mut aggregators = Target::all(&self.health.pools.now());
         aggregators.retain(|it| it.key.kind == Kind::Aggregator && !it.origin.ejected);
         aggregators.shuffle(&mut rand::rng());
@@ -191,9 +195,10 @@ impl Publishers {
     /// Reloads the health levels if the cached ones have expired.
     async fn refresh_health(&self, records: &Records) {
         let now = Instant::now();
-        let is_known =
-            |levels: &HealthCache| levels.read.is_some_and(|read| now < read + HEALTH_CACHE_TTL);
-        if is_known(&self.levels.lock()) {
+        let is_fresh = |levels: &HealthCache| {
+            levels.refreshed_at.is_some_and(|refreshed_at| now < refreshed_at + HEALTH_CACHE_TTL)
+        };
+        if is_fresh(&self.levels.lock()) {
             return;
         }
         // Without health levels, the pool's order applies.
@@ -203,21 +208,21 @@ impl Publishers {
             State::At(level) => (key.name, level),
             State::Ejected => (key.name, Level::Unhealthy),
         });
-        *self.levels.lock() = HealthCache { read: Some(now), levels: levels.collect() };
+        *self.levels.lock() = HealthCache { refreshed_at: Some(now), levels: levels.collect() };
     }
 
     /// Records a successful request to a publisher.
     pub(super) fn record_success(&self, name: &OriginName, metrics: &StoringMetrics) {
-        let before = self.known.lock().insert(name.clone(), FailureHistory::default());
+        let before = self.history.lock().insert(name.clone(), FailureHistory::default());
         metrics.set_failing(name, false);
-        if before.is_some_and(|before| before.broke >= EMPTY_WALLET_THRESHOLD) {
+        if before.is_some_and(|before| before.payment_failures >= EMPTY_WALLET_THRESHOLD) {
             tracing::info!(publisher = %name, "publisher recovered");
         }
     }
 
     /// Clears the failure history, after another control plane has taken over.
     pub(super) fn clear_history(&self) {
-        self.known.lock().clear();
+        self.history.lock().clear();
     }
 
     /// Records a failed request. If the publisher seems unable to pay, raises an alert before the others run out of
@@ -229,14 +234,15 @@ impl Publishers {
         records: &Records,
         metrics: &StoringMetrics,
     ) {
-        let broke = self.known.lock().entry(name.clone()).or_default().fail(reason, Instant::now());
-        if let Some(broke) = broke {
+        let payment_failures =
+            self.history.lock().entry(name.clone()).or_default().fail(reason, Instant::now());
+        if let Some(payment_failures) = payment_failures {
             metrics.set_failing(name, true);
             tracing::warn!(
                 publisher = %name,
                 "publisher is failing repeatedly; its wallet may be empty"
             );
-            let detail = json!({"failures": broke});
+            let detail = json!({"failures": payment_failures});
             records.audit.note(AuditDraft::system("publisher.failing", name.to_string(), detail));
         }
     }
@@ -245,22 +251,24 @@ impl Publishers {
 impl FailureHistory {
     /// Records a failure. Returns the number of consecutive payment failures if an alert is due.
     fn fail(&mut self, reason: &str, now: Instant) -> Option<u32> {
-        self.failed = Some(now);
+        self.last_failure_at = Some(now);
         self.failures += u32::from(reason != REASON_BUSY);
-        let is_broke = [REASON_INTERNAL, REASON_QUOTA].contains(&reason);
-        self.broke = if is_broke { self.broke + 1 } else { 0 };
-        let is_due = self.broke == EMPTY_WALLET_THRESHOLD
-            || self.told.is_some_and(|told| now >= told + ALERT_REPEAT_INTERVAL);
-        (self.broke >= EMPTY_WALLET_THRESHOLD && is_due).then(|| {
-            self.told = Some(now);
-            self.broke
+        let is_payment_failure = [REASON_INTERNAL, REASON_QUOTA].contains(&reason);
+        self.payment_failures = if is_payment_failure { self.payment_failures + 1 } else { 0 };
+        let is_due = self.payment_failures == EMPTY_WALLET_THRESHOLD
+            || self
+                .last_alert_at
+                .is_some_and(|alerted_at| now >= alerted_at + ALERT_REPEAT_INTERVAL);
+        (self.payment_failures >= EMPTY_WALLET_THRESHOLD && is_due).then(|| {
+            self.last_alert_at = Some(now);
+            self.payment_failures
         })
     }
 
     /// Returns whether the publisher is backing off, so that others are tried first.
     fn is_backing_off(&self, now: Instant) -> bool {
-        let rest = if self.failures > 1 { LONG_BACKOFF } else { BACKOFF };
-        self.failed.is_some_and(|failed| now < failed + rest)
+        let backoff = if self.failures > 1 { LONG_BACKOFF } else { BACKOFF };
+        self.last_failure_at.is_some_and(|failed_at| now < failed_at + backoff)
     }
 }
 
@@ -272,8 +280,11 @@ mod tests {
     fn one_that_failed_is_asked_once_more_before_others_are_for_long() {
         let failed = Instant::now();
         let rests = |failures, seconds| {
-            let record =
-                FailureHistory { failed: Some(failed), failures, ..FailureHistory::default() };
+            let record = FailureHistory {
+                last_failure_at: Some(failed),
+                failures,
+                ..FailureHistory::default()
+            };
             record.is_backing_off(failed + Duration::from_secs(seconds))
         };
         assert!(rests(1, 29) && !rests(1, 31) && rests(2, 31) && !rests(2, 601));
@@ -294,21 +305,21 @@ mod tests {
     fn one_that_was_asked_before_comes_first_and_one_that_is_ejected_last() {
         let best = Rank {
             is_ejected: false,
-            is_another: true,
+            is_not_sticky: true,
             has_just_failed: false,
             is_worse_than_healthy: false,
-            place: 0,
+            position: 0,
         };
         let mut ranks = [
-            Rank { is_ejected: true, is_another: false, ..best },
-            Rank { has_just_failed: true, place: 1, ..best },
-            Rank { is_worse_than_healthy: true, place: 2, ..best },
-            Rank { place: 3, ..best },
-            Rank { place: 4, ..best },
+            Rank { is_ejected: true, is_not_sticky: false, ..best },
+            Rank { has_just_failed: true, position: 1, ..best },
+            Rank { is_worse_than_healthy: true, position: 2, ..best },
+            Rank { position: 3, ..best },
+            Rank { position: 4, ..best },
             // It may have paid for what it is to store.
-            Rank { is_another: false, has_just_failed: true, place: 5, ..best },
+            Rank { is_not_sticky: false, has_just_failed: true, position: 5, ..best },
         ];
         ranks.sort_unstable();
-        assert_eq!(ranks.map(|rank| rank.place), [5, 3, 4, 2, 1, 0]);
+        assert_eq!(ranks.map(|rank| rank.position), [5, 3, 4, 2, 1, 0]);
     }
 }

@@ -34,12 +34,14 @@ impl StoringLeader {
     /// Builds a quilt from files, and stores it.
     pub(super) async fn store_as_quilt(&self, files: Vec<PendingBlob>) {
         let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
-        let place = |file: &Certified| (file.id, Some(file.content));
-        let places: Vec<_> = quilt.files.iter().map(place).collect();
+        let to_assignment = |file: &Certified| (file.id, Some(file.content));
+        let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
         let vault = files.first().map_or("", |file| &file.vault);
         // Otherwise the next planning round builds another quilt.
         if self
-            .retry_forever("place", || self.store().assign_patch_ids(self.fence, vault, &places))
+            .retry_forever("place", || {
+                self.store().assign_patch_ids(self.fence, vault, &assignments)
+            })
             .await
         {
             self.publish_quilt(&files, parts, quilt).await;
@@ -63,23 +65,27 @@ impl StoringLeader {
             self.store().write_off_quilt(self.fence, &id, payer, &ids)
         })
         .await;
-        let places: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
-        self.retry_forever("place", || self.store().assign_patch_ids(self.fence, payer, &places))
-            .await;
+        let assignments: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
+        self.retry_forever("place", || {
+            self.store().assign_patch_ids(self.fence, payer, &assignments)
+        })
+        .await;
     }
 
     async fn publish_quilt(&self, files: &[PendingBlob], parts: Vec<QuiltPart>, quilt: Quilt) {
         let epochs = files.iter().map(|file| file.epochs.or(self.shared.config.epochs)).max();
-        let tried = files.iter().max_by_key(|file| file.attempts);
+        let most_attempted = files.iter().max_by_key(|file| file.attempts);
         let upload = PublishRequest {
             blob: quilt.blob.id,
             length: quilt.blob.length,
             epochs: epochs.unwrap_or(self.shared.config.epochs),
             content: Content::Files(parts),
-            of: files.iter().map(|file| file.id).collect(),
+            uploads: files.iter().map(|file| file.id).collect(),
             payer: files.first().map(|file| file.vault.clone()).unwrap_or_default(),
-            attempts: tried.map_or(0, |file| file.attempts),
-            asked: tried.map(|file| file.asked.clone()).unwrap_or_default(),
+            attempts: most_attempted.map_or(0, |file| file.attempts),
+            last_publisher: most_attempted
+                .map(|file| file.last_publisher.clone())
+                .unwrap_or_default(),
         };
         let files: Vec<&PendingBlob> = files.iter().collect();
         match self.publish(&upload).await {
@@ -105,9 +111,9 @@ impl StoringLeader {
                     // Counts as an attempt, so that the file is eventually given up.
                     let failure = PublishFailure {
                         problem,
-                        next: RetrySchedule::Soon,
+                        retry: RetrySchedule::ShortBackoff,
                         needs_operator: true,
-                        asked: 3,
+                        attempts_made: 3,
                     };
                     self.retry_or_give_up(&file.id.blob(), &[file], &failure).await;
                     return None;
@@ -124,9 +130,9 @@ impl StoringLeader {
                 let files: Vec<&PendingBlob> = files.iter().collect();
                 let failure = PublishFailure {
                     problem,
-                    next: RetrySchedule::Never,
+                    retry: RetrySchedule::Never,
                     needs_operator: false,
-                    asked: 1,
+                    attempts_made: 1,
                 };
                 self.retry_or_give_up(&files.first()?.id.blob(), &files, &failure).await;
                 None
@@ -138,8 +144,8 @@ impl StoringLeader {
         let length = usize::try_from(file.length).unwrap_or(usize::MAX);
         let mut bytes = BytesMut::with_capacity(length);
         while bytes.len() < length {
-            let (at, rest) = (bytes.len() as u64, length - bytes.len());
-            let piece = self.shared.spool.read(&file.spool, at, rest).await?;
+            let (offset, remaining) = (bytes.len() as u64, length - bytes.len());
+            let piece = self.shared.spool.read(&file.spool, offset, remaining).await?;
             if piece.is_empty() {
                 return Err(SpoolError::File(std::io::ErrorKind::UnexpectedEof.into()));
             }
@@ -176,12 +182,12 @@ fn build(encoding: Encoding, ids: Vec<BlobKey>, parts: Vec<QuiltPart>) -> Result
     let built = built.map_err(|error| error.to_string())?;
     let (length, digest) = (built.blob.len() as u64, *blake3::hash(&built.blob).as_bytes());
     let id = blob_id(encoding, &[built.blob]).map_err(|error| error.to_string())?;
-    let place = |file: BlobKey| {
+    let to_certified = |file: BlobKey| {
         let patch =
             built.index.find(&file.to_string()).ok_or("a file is missing from its quilt")?;
         Ok::<_, String>(Certified { id: file, content: ContentId::Patch(patch.id(id)) })
     };
-    let files = ids.into_iter().map(place).collect::<Result<_, _>>()?;
+    let files = ids.into_iter().map(to_certified).collect::<Result<_, _>>()?;
     Ok(Quilt { blob: CertifiedBlob { id, length, digest }, files })
 }
 

@@ -27,8 +27,8 @@ impl StoringLeader {
         let mut epochs = self.shared.committees.watch();
         loop {
             epochs.mark_unchanged();
-            if let Some(present) = self.shared.committees.epoch() {
-                let next_epoch = present.saturating_add(1);
+            if let Some(current_epoch) = self.shared.committees.epoch() {
+                let next_epoch = current_epoch.saturating_add(1);
                 self.renew_all(next_epoch, next_epoch).await;
                 self.renew_all(0, next_epoch).await;
             }
@@ -40,12 +40,12 @@ impl StoringLeader {
     async fn renew_all(&self, end_epoch: u32, next_epoch: u32) {
         let mut last = None;
         loop {
-            let looking = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
-            let page = self.retry_forever("look", looking).await;
-            let found = page.renewals(self.shared.config.epochs);
+            let read_page = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
+            let page = self.retry_forever("look", read_page).await;
+            let renewals = page.renewals(self.shared.config.epochs);
             // Renew concurrently, so that one slow blob cannot delay the others until they expire.
             let renewing = |renewal| Box::pin(self.renew_one(renewal, end_epoch > 0, next_epoch));
-            stream::iter(found).for_each_concurrent(self.shared.config.at_once, renewing).await;
+            stream::iter(renewals).for_each_concurrent(self.shared.config.at_once, renewing).await;
             last = page.last;
             if last.is_none() {
                 return;
@@ -61,34 +61,34 @@ impl StoringLeader {
             return;
         }
         let digest = self.retry_forever("look", || self.store().digest_of(blob)).await;
-        let Some((told, content)) = self.fetch_for_renewal(blob, digest).await else {
+        let Some((info, content)) = self.fetch_for_renewal(blob, digest).await else {
             tracing::warn!(%blob, "cannot renew a blob because no source returned its data");
             return;
         };
-        let place = content.spool_name();
+        let spool_name = content.spool_name();
         let upload = PublishRequest {
             blob: *blob,
-            length: told.length,
+            length: info.length,
             epochs: renewal_epochs(renewal.epochs),
             content,
-            of: Vec::new(),
+            uploads: Vec::new(),
             payer: renewal.payer.clone(),
             attempts: 1,
-            asked: String::new(),
+            last_publisher: String::new(),
         };
         match self.publish(&upload).await {
             Ok(certificate) => {
                 let files = self.retry_forever("look", || self.store().certified_in(blob)).await;
                 // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
-                self.record_certificate(told, files, &upload.payer, upload.epochs, certificate)
+                self.record_certificate(info, files, &upload.payer, upload.epochs, certificate)
                     .await;
             }
             Err(failure) => {
                 tracing::warn!(%blob, problem = failure.problem, "blob renewal failed; will retry");
             }
         }
-        if let Some(place) = place {
-            self.remove_from_spool(&place).await;
+        if let Some(spool_name) = spool_name {
+            self.remove_from_spool(&spool_name).await;
         }
     }
 
@@ -105,14 +105,14 @@ impl StoringLeader {
             }
             return !can_wait;
         };
-        let Some(end) = committees.guaranteed_end(status) else { return true };
+        let Some(end) = committees.guaranteed_end_epoch(status) else { return true };
         self.retry_forever("record expiry", || self.store().set_end_epoch(self.fence, blob, end))
             .await;
         end <= next_epoch
     }
 }
 
-/// Returns the number of epochs that a renewal buys for a file that is wanted for `wanted` epochs.
-pub(crate) fn renewal_epochs(wanted: u32) -> u32 {
-    wanted.max(MIN_RENEWAL_EPOCHS)
+/// Returns the number of epochs that a renewal buys for a file with a term of `requested` epochs.
+pub(crate) fn renewal_epochs(requested: u32) -> u32 {
+    requested.max(MIN_RENEWAL_EPOCHS)
 }

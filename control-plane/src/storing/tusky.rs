@@ -23,7 +23,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId, OriginName};
-use wcdn_tusky::{Dialect, RemoteFile, RemoteId, Status, TuskyError, in_time};
+use wcdn_tusky::{Dialect, RemoteFile, RemoteId, Status, TuskyError, with_timeout};
 
 use self::{
     backoff::EndpointBackoffs,
@@ -49,20 +49,20 @@ pub(super) struct TuskyState {
     /// Remote vault IDs by endpoint and vault name.
     vaults: LookupCache<(OriginName, String), RemoteId>,
     quilts: LookupCache<BlobId, Arc<VerifiedQuilt>>,
-    rests: EndpointBackoffs,
+    backoffs: EndpointBackoffs,
     /// Number of unsuccessful status polls per file.
-    asked: Mutex<HashMap<BlobKey, u32>>,
+    poll_counts: Mutex<HashMap<BlobKey, u32>>,
 }
 
 /// The stage that an upload to Tusky has reached.
 enum TuskyProgress {
     /// The endpoint has the data, but it is not confirmed on Walrus yet.
-    There(&'static str),
+    Received(&'static str),
     /// Another upload is running a lookup that this one also needs.
     Busy(&'static str),
     OnWalrus {
         content: ContentId,
-        told: CertifiedBlob,
+        info: CertifiedBlob,
         end_epoch: u32,
     },
 }
@@ -75,9 +75,9 @@ enum RemoteError {
     #[error(transparent)]
     Spool(#[from] SpoolError),
     #[error("the copy in the Tusky storage service differs from the uploaded file")]
-    Other(ClassifiedFailure),
+    Mismatch(ClassifiedFailure),
     #[error("the file is no longer in a vault that uploads to this Tusky storage service")]
-    Unwanted,
+    NoDestination,
 }
 
 /// Timeout for requests that transfer no file data.
@@ -99,7 +99,7 @@ impl StoringLeader {
     /// Uploads a blob to its Tusky endpoint or, if it is already there, polls whether it is on Walrus.
     pub(super) async fn store_at_tusky(&self, blob: PendingBlob) {
         if let Some(end) = blob.end_epoch
-            && is_unexpired(end, self.shared.ends.current_epoch().await)
+            && is_unexpired(end, self.shared.end_epochs.current_epoch().await)
         {
             // Clients may hold the existing ID, so the blob is not stored elsewhere before it expires.
             return self.keep_existing_copy(&blob).await;
@@ -107,8 +107,8 @@ impl StoringLeader {
         let Some(account) = self.shared.tusky.get(&blob.backend) else {
             let backend = &blob.backend;
             let problem = format!("the Tusky endpoint {backend:?} is not in the configuration");
-            let (next, asked) = (RetrySchedule::Late, MIN_ATTEMPTS);
-            let failure = PublishFailure { problem, next, needs_operator: true, asked };
+            let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_ATTEMPTS);
+            let failure = PublishFailure { problem, retry, needs_operator: true, attempts_made };
             return self.retry_or_give_up(&blob.id.blob(), &[&blob], &failure).await;
         };
         let progress = match self.advance_tusky_upload(account, &blob).await {
@@ -116,20 +116,20 @@ impl StoringLeader {
             Err(error) => return self.handle_tusky_error(account.name, &blob, error).await,
         };
         if !matches!(progress, TuskyProgress::Busy(_)) {
-            self.remotes.rests.record_success(account.name);
+            self.tusky_state.backoffs.record_success(account.name);
         }
         match progress {
-            TuskyProgress::There(why) => self.schedule_poll(account, &blob, why).await,
-            TuskyProgress::Busy(why) => {
+            TuskyProgress::Received(reason) => self.schedule_poll(account, &blob, reason).await,
+            TuskyProgress::Busy(reason) => {
                 // Thousands of files may be in this state; sleeping here limits the rate of database writes.
                 sleep(LOOKUP_RETRY_DELAY).await;
-                self.postpone_tusky_upload(&blob, &format!("{} {why}", account.name), 0).await;
+                self.postpone_tusky_upload(&blob, &format!("{} {reason}", account.name), 0).await;
             }
-            TuskyProgress::OnWalrus { content, told, end_epoch } => {
-                self.remotes.asked.lock().remove(&blob.id);
-                let took = Duration::from_millis(now_ms().saturating_sub(blob.received_at_ms));
+            TuskyProgress::OnWalrus { content, info: info, end_epoch } => {
+                self.tusky_state.poll_counts.lock().remove(&blob.id);
+                let elapsed = Duration::from_millis(now_ms().saturating_sub(blob.received_at_ms));
                 self.shared.publishers.record_success(account.name, &self.shared.metrics);
-                self.shared.metrics.record_success(account.name, took, 0);
+                self.shared.metrics.record_success(account.name, elapsed, 0);
                 let certificate = Certificate {
                     publisher: account.name.clone(),
                     object: String::new(),
@@ -140,7 +140,7 @@ impl StoringLeader {
                 };
                 let epochs = blob.epochs.or(self.shared.config.epochs);
                 let blobs = vec![Certified { id: blob.id, content }];
-                self.certify(told, blobs, &blob.vault, epochs, certificate).await;
+                self.certify(info, blobs, &blob.vault, epochs, certificate).await;
                 self.release_spooled(&[&blob]).await;
             }
         }
@@ -152,9 +152,9 @@ impl StoringLeader {
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
     ) -> Result<TuskyProgress, RemoteError> {
-        let begun = remote_id_at(&blob.remote, account.name);
-        let file = match &begun {
-            Some(id) => match in_time(REQUEST_TIMEOUT, account.tusky.file(id)).await {
+        let remote_id = remote_id_at(&blob.remote, account.name);
+        let file = match &remote_id {
+            Some(id) => match with_timeout(REQUEST_TIMEOUT, account.tusky.file(id)).await {
                 // An upload becomes a file only once it is complete.
                 Err(TuskyError::NotFound) => None,
                 file => Some(file?),
@@ -163,12 +163,12 @@ impl StoringLeader {
         };
         let is_lost =
             |file: &RemoteFile| file.status == Status::Trashed && file.content_id().is_none();
-        let begun = begun.filter(|_| !file.as_ref().is_some_and(is_lost));
+        let remote_id = remote_id.filter(|_| !file.as_ref().is_some_and(is_lost));
         match file.filter(|file| !is_lost(file)) {
             Some(file) => self.verify_tusky_file(blob, &file).await,
             None => {
-                let progress = self.send_to_tusky(account, blob, begun).await?;
-                self.remotes.asked.lock().remove(&blob.id);
+                let progress = self.send_to_tusky(account, blob, remote_id).await?;
+                self.tusky_state.poll_counts.lock().remove(&blob.id);
                 Ok(progress)
             }
         }
@@ -181,47 +181,50 @@ impl StoringLeader {
         file: &RemoteFile,
     ) -> Result<TuskyProgress, RemoteError> {
         // For a file in a quilt, some endpoints report the quilt's blob ID.
-        let own = file.blob.filter(|id| file.patch.is_none_or(|patch| patch.quilt() != *id));
-        if let Some(other) = own.filter(|id| *id != blob.id.blob()) {
-            return Err(RemoteError::Other(ClassifiedFailure::blob_id_mismatch(
+        let file_blob_id =
+            file.blob.filter(|id| file.patch.is_none_or(|patch| patch.quilt() != *id));
+        if let Some(other) = file_blob_id.filter(|id| *id != blob.id.blob()) {
+            return Err(RemoteError::Mismatch(ClassifiedFailure::blob_id_mismatch(
                 &other,
                 &blob.id.blob(),
             )));
         }
         let Some(content) = file.content_id() else {
-            return Ok(TuskyProgress::There(NOT_STORED_MESSAGE));
+            return Ok(TuskyProgress::Received(NOT_STORED_MESSAGE));
         };
-        let told = match content {
+        let info = match content {
             ContentId::Blob(id) => CertifiedBlob { id, length: blob.length, digest: blob.digest },
             ContentId::Patch(patch) => match self.verify_patch(&patch, &blob.digest).await {
-                PatchCheck::Nobody => return Ok(TuskyProgress::There(NOT_VERIFIED_MESSAGE)),
-                PatchCheck::Sought => return Ok(TuskyProgress::Busy(NOT_VERIFIED_MESSAGE)),
-                PatchCheck::Other => {
-                    return Err(RemoteError::Other(ClassifiedFailure::patch_mismatch(
+                PatchCheck::Unavailable => {
+                    return Ok(TuskyProgress::Received(NOT_VERIFIED_MESSAGE));
+                }
+                PatchCheck::InFlight => return Ok(TuskyProgress::Busy(NOT_VERIFIED_MESSAGE)),
+                PatchCheck::Mismatch => {
+                    return Err(RemoteError::Mismatch(ClassifiedFailure::patch_mismatch(
                         &patch,
                         &blob.id.blob(),
                     )));
                 }
-                PatchCheck::Same(quilt) => quilt,
+                PatchCheck::Verified(quilt) => quilt,
             },
         };
         let (epoch, at_ms) = (file.end_epoch.unwrap_or(0), file.expires_ms.unwrap_or(0));
-        let end_epoch = self.shared.ends.end_epoch(epoch, at_ms).await;
-        Ok(TuskyProgress::OnWalrus { content, told, end_epoch })
+        let end_epoch = self.shared.end_epochs.end_epoch(epoch, at_ms).await;
+        Ok(TuskyProgress::OnWalrus { content, info, end_epoch })
     }
 
     /// Schedules the next status poll, or gives up on the file.
-    async fn schedule_poll(&self, account: TuskyAccount<'_>, blob: &PendingBlob, why: &str) {
+    async fn schedule_poll(&self, account: TuskyAccount<'_>, blob: &PendingBlob, reason: &str) {
         let (problem, count) =
-            (format!("{} {why}", account.name), self.increment_poll_count(&blob.id));
+            (format!("{} {reason}", account.name), self.increment_poll_count(&blob.id));
         let age = Duration::from_millis(now_ms().saturating_sub(blob.received_at_ms));
         if age >= self.shared.config.give_up_after.duration() && count > MIN_ATTEMPTS {
-            self.remotes.asked.lock().remove(&blob.id);
+            self.tusky_state.poll_counts.lock().remove(&blob.id);
             let failure = PublishFailure {
                 problem,
-                next: RetrySchedule::Never,
+                retry: RetrySchedule::Never,
                 needs_operator: false,
-                asked: 0,
+                attempts_made: 0,
             };
             return self.retry_or_give_up(&blob.id.blob(), &[blob], &failure).await;
         }
@@ -233,67 +236,74 @@ impl StoringLeader {
         .await;
     }
 
-    async fn postpone_tusky_upload(&self, blob: &PendingBlob, problem: &str, pause_ms: u64) {
-        let at = now_ms().saturating_add(pause_ms);
-        let waiting = || self.store().schedule_remote_check(self.fence, &blob.id, problem, at);
-        self.retry_forever("wait", waiting).await;
+    async fn postpone_tusky_upload(&self, blob: &PendingBlob, problem: &str, delay_ms: u64) {
+        let next_at_ms = now_ms().saturating_add(delay_ms);
+        let schedule =
+            || self.store().schedule_remote_check(self.fence, &blob.id, problem, next_at_ms);
+        self.retry_forever("wait", schedule).await;
     }
 
     /// Increments a file's poll count and returns it, starting at 1.
     fn increment_poll_count(&self, blob: &BlobKey) -> u32 {
-        let mut asked = self.remotes.asked.lock();
-        let count = asked.entry(*blob).or_default();
+        let mut poll_counts = self.tusky_state.poll_counts.lock();
+        let count = poll_counts.entry(*blob).or_default();
         *count = count.saturating_add(1);
         *count
     }
 
     async fn handle_tusky_error(&self, name: &OriginName, blob: &PendingBlob, error: RemoteError) {
-        let verdict = match error {
+        let classified = match error {
             RemoteError::Tusky(error) => ClassifiedFailure::from_tusky_error(&error),
             RemoteError::Spool(error) => {
                 tracing::error!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                 ClassifiedFailure::spool_read_failed()
             }
-            RemoteError::Other(verdict) => {
-                let forgetting = || self.store().clear_remote_file(self.fence, &blob.id);
-                self.retry_forever("forget", forgetting).await;
-                verdict
+            RemoteError::Mismatch(classified) => {
+                let clear = || self.store().clear_remote_file(self.fence, &blob.id);
+                self.retry_forever("forget", clear).await;
+                classified
             }
-            RemoteError::Unwanted => {
+            RemoteError::NoDestination => {
                 // Any vault that still has the file uses another backend, which the next scan will find.
                 let problem =
                     "the file is no longer in a vault that uploads to this Tusky storage service"
                         .to_owned();
                 let failure = PublishFailure {
                     problem,
-                    next: RetrySchedule::Soon,
+                    retry: RetrySchedule::ShortBackoff,
                     needs_operator: false,
-                    asked: 0,
+                    attempts_made: 0,
                 };
                 return self.retry_or_give_up(&blob.id.blob(), &[blob], &failure).await;
             }
         };
         let shared = &*self.shared;
-        shared.metrics.record_failure(name, verdict.reason);
-        self.remotes.rests.record_failure(name, &verdict, Instant::now());
-        if verdict.may_pass && verdict.reason != REASON_SPOOL_READ {
+        shared.metrics.record_failure(name, classified.reason);
+        self.tusky_state.backoffs.record_failure(name, &classified, Instant::now());
+        if classified.is_retryable && classified.reason != REASON_SPOOL_READ {
             shared.publishers.record_failure(
                 name,
-                verdict.reason,
+                classified.reason,
                 &shared.records,
                 &shared.metrics,
             );
         }
-        let failure = PublishFailure::of([(name, &verdict)]);
+        let failure = PublishFailure::from_errors([(name, &classified)]);
         // Polls of a started upload do not count as attempts, so without this count they would never stop.
-        let asked = if blob.remote.is_empty() { 1 } else { self.increment_poll_count(&blob.id) };
-        self.retry_or_give_up(&blob.id.blob(), &[blob], &PublishFailure { asked, ..failure }).await;
+        let attempts_made =
+            if blob.remote.is_empty() { 1 } else { self.increment_poll_count(&blob.id) };
+        self.retry_or_give_up(
+            &blob.id.blob(),
+            &[blob],
+            &PublishFailure { attempts_made, ..failure },
+        )
+        .await;
     }
 }
 
 /// Returns whether a blob with this end epoch is still on Walrus. A blob whose end is unknown (0) may have expired.
-fn is_unexpired(end: u32, present: Option<u32>) -> bool {
-    end > 0 && present.is_none_or(|present| end > present)
+fn is_unexpired(end_epoch: u32, current_epoch: Option<u32>) -> bool {
+    end_epoch > 0 && current_epoch.is_none_or(|current_epoch| end_epoch > current_epoch)
 }
 
 /// Returns the remote ID of the upload, if it was started at this endpoint.
@@ -304,12 +314,12 @@ fn remote_id_at(remote: &str, name: &OriginName) -> Option<RemoteId> {
 
 /// Returns the delay until the next poll, after `count` polls.
 fn poll_delay_ms(dialect: Dialect, count: u32) -> u64 {
-    let pauses: &[u64] = match dialect {
+    let delays: &[u64] = match dialect {
         Dialect::V1 => &POLL_DELAYS_V1,
         Dialect::V2 => &POLL_DELAYS_V2,
     };
-    let place = usize::try_from(count.saturating_sub(1)).unwrap_or(usize::MAX);
-    pauses.get(place).or(pauses.last()).copied().unwrap_or_default() * 1_000
+    let index = usize::try_from(count.saturating_sub(1)).unwrap_or(usize::MAX);
+    delays.get(index).or(delays.last()).copied().unwrap_or_default() * 1_000
 }
 
 #[cfg(test)]

@@ -32,8 +32,8 @@ pub(super) struct JobQueue(VecDeque<Job>);
 
 /// A guard that gives exclusive access to a set of blobs until it is dropped.
 pub(super) struct Claim<'a> {
-    turn: &'a StoringLeader,
-    names: Vec<BlobKey>,
+    leader: &'a StoringLeader,
+    keys: Vec<BlobKey>,
 }
 
 /// Interval between scans for pending uploads without a notification. Other control planes also accept uploads.
@@ -53,41 +53,41 @@ pub(super) const MIN_ATTEMPTS: u32 = 3;
 
 impl Drop for Claim<'_> {
     fn drop(&mut self) {
-        let mut under_way = self.turn.under_way.lock();
-        for name in &self.names {
-            under_way.remove(name);
+        let mut in_flight = self.leader.in_flight.lock();
+        for key in &self.keys {
+            in_flight.remove(key);
         }
     }
 }
 
 impl StoringLeader {
     /// Runs jobs for one kind of backend while the lease is held.
-    pub(super) async fn run_worker(&self, at: BackendKind) {
+    pub(super) async fn run_worker(&self, kind: BackendKind) {
         loop {
-            let (job, _claim) = self.next_job(at).await;
+            let (job, _claim) = self.next_job(kind).await;
             match job {
-                Job::Alone(blob) => Box::pin(self.store_single_blob(blob)).await,
-                Job::Together(files) => Box::pin(self.store_as_quilt(files)).await,
-                Job::Quilt(quilt) => Box::pin(self.store_quilt(quilt)).await,
-                Job::AtTusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
+                Job::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
+                Job::NewQuilt(files) => Box::pin(self.store_as_quilt(files)).await,
+                Job::PlannedQuilt(quilt) => Box::pin(self.store_quilt(quilt)).await,
+                Job::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
             }
         }
     }
 
     /// Claims exclusive access to these blobs. Returns `None` if any of them is already claimed.
-    pub(super) fn claim(&self, names: Vec<impl Into<BlobKey>>) -> Option<Claim<'_>> {
-        let names: Vec<BlobKey> = names.into_iter().map(Into::into).collect();
-        let mut under_way = self.under_way.lock();
-        if names.iter().any(|name| under_way.contains(name)) {
+    pub(super) fn claim(&self, keys: Vec<impl Into<BlobKey>>) -> Option<Claim<'_>> {
+        let keys: Vec<BlobKey> = keys.into_iter().map(Into::into).collect();
+        let mut in_flight = self.in_flight.lock();
+        if keys.iter().any(|key| in_flight.contains(key)) {
             return None;
         }
-        under_way.extend(&names);
-        Some(Claim { turn: self, names })
+        in_flight.extend(&keys);
+        Some(Claim { leader: self, keys })
     }
 
     /// Returns the next job. One worker scans for jobs while the others wait on the queue's lock.
-    async fn next_job(&self, at: BackendKind) -> (Job, Claim<'_>) {
-        let mut queue = self.queues[at as usize].lock().await;
+    async fn next_job(&self, kind: BackendKind) -> (Job, Claim<'_>) {
+        let mut queue = self.queues[kind as usize].lock().await;
         loop {
             while let Some(job) = queue.0.pop_front() {
                 if self.is_backing_off(&job) {
@@ -101,13 +101,13 @@ impl StoringLeader {
                 }
             }
             let due = self
-                .retry_forever("look", || self.store().due_blobs(at, now_ms(), SCAN_LIMIT))
+                .retry_forever("look", || self.store().due_blobs(kind, now_ms(), SCAN_LIMIT))
                 .await;
-            let under_way = self.under_way.lock().clone();
-            let due = self.postpone_backed_off(due, &under_way).await;
-            queue.0 = self.shared.batching.plan(due, &under_way, now_ms()).into();
+            let in_flight = self.in_flight.lock().clone();
+            let due = self.postpone_backed_off(due, &in_flight).await;
+            queue.0 = self.shared.batching.plan(due, &in_flight, now_ms()).into();
             if queue.0.is_empty() {
-                drop(timeout(POLL_INTERVAL, self.shared.wake[at as usize].notified()).await);
+                drop(timeout(POLL_INTERVAL, self.shared.wake[kind as usize].notified()).await);
             }
         }
     }
@@ -118,52 +118,53 @@ impl StoringLeader {
         if let Some(end) = blob.end_epoch {
             // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long
             // enough.
-            let present = self.shared.committees.epoch();
-            if present.is_some_and(|present| covers_term(end, present, epochs)) {
+            let current_epoch = self.shared.committees.epoch();
+            if current_epoch.is_some_and(|current_epoch| covers_term(end, current_epoch, epochs)) {
                 return self.keep_existing_copy(&blob).await;
             }
         }
-        let told = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
-        let (told, content, fetched) = match &blob.quilt {
-            None => (told, Content::Kept(blob.spool.clone()), None),
+        let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
+        let (info, content, fetched) = match &blob.quilt {
+            None => (info, Content::Spooled(blob.spool.clone()), None),
             // A patch ID contains the quilt ID. Extend the whole quilt, so that the file keeps its ID.
             Some(quilt) => match self.fetch_for_renewal(quilt, None).await {
-                Some((told, content)) => {
+                Some((info, content)) => {
                     let fetched = content.spool_name();
-                    (told, content, fetched)
+                    (info, content, fetched)
                 }
                 None => {
                     // Count this as if the attempts had been made, so that the upload is eventually given up.
                     let problem = "no source returned the quilt that contains the file".to_owned();
-                    let (next, asked) = (RetrySchedule::Late, MIN_ATTEMPTS);
-                    let failure = PublishFailure { problem, next, needs_operator: true, asked };
+                    let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_ATTEMPTS);
+                    let failure =
+                        PublishFailure { problem, retry, needs_operator: true, attempts_made };
                     return self.retry_or_give_up(quilt, &[&blob], &failure).await;
                 }
             },
         };
         let upload = PublishRequest {
-            blob: told.id,
-            length: told.length,
+            blob: info.id,
+            length: info.length,
             epochs,
             content,
-            of: vec![blob.id],
+            uploads: vec![blob.id],
             payer: blob.vault.clone(),
             attempts: blob.attempts,
-            asked: blob.asked.clone(),
+            last_publisher: blob.last_publisher.clone(),
         };
-        let answer = self.publish(&upload).await;
-        if let Some(place) = fetched {
-            self.remove_from_spool(&place).await;
+        let result = self.publish(&upload).await;
+        if let Some(spool_name) = fetched {
+            self.remove_from_spool(&spool_name).await;
         }
-        match answer {
+        match result {
             Ok(certificate) => {
                 let blobs = match &blob.quilt {
-                    None => vec![Certified { id: blob.id, content: ContentId::Blob(told.id) }],
+                    None => vec![Certified { id: blob.id, content: ContentId::Blob(info.id) }],
                     Some(quilt) => {
                         self.retry_forever("look", || self.store().certified_in(quilt)).await
                     }
                 };
-                self.certify(told, blobs, &blob.vault, epochs, certificate).await;
+                self.certify(info, blobs, &blob.vault, epochs, certificate).await;
                 self.release_spooled(&[&blob]).await;
             }
             Err(failure) => self.retry_or_give_up(&upload.blob, &[&blob], &failure).await,
@@ -173,20 +174,20 @@ impl StoringLeader {
     /// Records that Walrus has stored an upload, and submits it for preloading.
     pub(super) async fn certify(
         &self,
-        told: CertifiedBlob,
+        announced: CertifiedBlob,
         blobs: Vec<Certified>,
         payer: &str,
         epochs: u32,
         certificate: Certificate,
     ) {
-        self.record_certificate(told, blobs, payer, epochs, certificate).await;
-        self.regions.submit(told.id);
+        self.record_certificate(announced, blobs, payer, epochs, certificate).await;
+        self.preloads.submit(announced.id);
     }
 
     /// Appends a certification to the log, which notifies the edges. Retries are idempotent.
     pub(super) async fn record_certificate(
         &self,
-        told: CertifiedBlob,
+        announced: CertifiedBlob,
         blobs: Vec<Certified>,
         payer: &str,
         epochs: u32,
@@ -196,7 +197,7 @@ impl StoringLeader {
             certificate;
         let certification = Certification {
             blobs,
-            told,
+            announced,
             publisher: publisher.to_string(),
             object,
             epochs,
@@ -221,10 +222,10 @@ impl StoringLeader {
                 }
                 Err(error) => error,
             };
-            log_append_error(&told.id, &error);
+            log_append_error(&announced.id, &error);
             sleep(RETRY_DELAY).await;
         }
-        tracing::debug!(blob = %told.id, %publisher, end_epoch, cost_frost, "blob certified");
+        tracing::debug!(blob = %announced.id, %publisher, end_epoch, cost_frost, "blob certified");
     }
 
     /// Keeps the existing copy on Walrus, and preloads it because a region may have evicted it.
@@ -233,7 +234,7 @@ impl StoringLeader {
             self.store().finish_already_stored(self.fence, blob)
         })
         .await;
-        self.regions.submit(blob.quilt.unwrap_or(blob.id.blob()));
+        self.preloads.submit(blob.quilt.unwrap_or(blob.id.blob()));
         self.release_spooled(&[blob]).await;
     }
 
@@ -244,34 +245,38 @@ impl StoringLeader {
         blobs: &[&PendingBlob],
         failure: &PublishFailure,
     ) {
-        let PublishFailure { problem, next, needs_operator, asked } = failure;
+        let PublishFailure { problem, retry: retry, needs_operator, attempts_made: attempts_made } =
+            failure;
         let (config, now) = (&self.shared.config, now_ms());
         let attempts = blobs.iter().map(|blob| blob.attempts).max().unwrap_or(0);
         let oldest = blobs.iter().map(|blob| blob.received_at_ms).min().unwrap_or(now);
         let age = Duration::from_millis(now.saturating_sub(oldest));
-        let is_over = age >= config.give_up_after.duration() && attempts + asked >= MIN_ATTEMPTS;
-        if *next == RetrySchedule::Never || (is_over && *next != RetrySchedule::WithinBudget) {
+        let is_exhausted =
+            age >= config.give_up_after.duration() && attempts + attempts_made >= MIN_ATTEMPTS;
+        if *retry == RetrySchedule::Never || (is_exhausted && *retry != RetrySchedule::WithinBudget)
+        {
             tracing::warn!(%blob, problem, "upload failed permanently");
             return self.give_up_uploads(blob, blobs, problem).await;
         }
-        let pause = match next {
+        let pause = match retry {
             RetrySchedule::WithinBudget => MAX_BACKOFF / 3,
-            RetrySchedule::Refused | RetrySchedule::Late => {
+            RetrySchedule::Refused | RetrySchedule::LongBackoff => {
                 backoff_delay(config.retry_after.duration() * COSTLY_BACKOFF_FACTOR, attempts)
             }
-            RetrySchedule::Soon | RetrySchedule::Never => {
+            RetrySchedule::ShortBackoff | RetrySchedule::Never => {
                 backoff_delay(config.retry_after.duration(), attempts)
             }
         };
         tracing::info!(%blob, problem, ?pause, "upload not stored yet; will retry");
-        let at = now.saturating_add(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
+        let next_at_ms = now.saturating_add(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
         let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
-        if *next == RetrySchedule::Refused {
-            let refusing = || self.store().postpone_rejected(self.fence, blob, &ids, problem, at);
+        if *retry == RetrySchedule::Refused {
+            let refusing =
+                || self.store().postpone_rejected(self.fence, blob, &ids, problem, next_at_ms);
             return self.retry_forever("postpone", refusing).await;
         }
         let postponing =
-            || self.store().postpone_blobs(self.fence, &ids, problem, *needs_operator, at);
+            || self.store().postpone_blobs(self.fence, &ids, problem, *needs_operator, next_at_ms);
         self.retry_forever("postpone", postponing).await;
     }
 
@@ -297,9 +302,9 @@ impl StoringLeader {
 }
 
 /// Returns the exponential backoff after `rounds` failed rounds, with 10% jitter.
-fn backoff_delay(first: Duration, rounds: u32) -> Duration {
-    let pause = first.saturating_mul(1 << rounds.min(16)).min(MAX_BACKOFF);
-    pause.mul_f64(rand::random_range(0.9..1.1))
+fn backoff_delay(initial: Duration, rounds: u32) -> Duration {
+    let delay = initial.saturating_mul(1 << rounds.min(16)).min(MAX_BACKOFF);
+    delay.mul_f64(rand::random_range(0.9..1.1))
 }
 
 fn log_append_error(blob: &BlobId, error: &LogError) {

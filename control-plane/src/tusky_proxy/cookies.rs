@@ -8,17 +8,17 @@ const TUSKY_PREFIX: &str = "tusky.";
 const RENAMED_PREFIX: &str = "tusky.via.";
 
 /// Selects Tusky's cookies and restores their original names.
-pub(super) fn upstream_cookies<'a>(sent: impl Iterator<Item = &'a str>) -> String {
-    let pairs = sent.flat_map(|cookies| cookies.split(';')).map(str::trim);
+pub(super) fn upstream_cookies<'a>(headers: impl Iterator<Item = &'a str>) -> String {
+    let pairs = headers.flat_map(|cookies| cookies.split(';')).map(str::trim);
     let pairs = pairs.filter(|pair| pair.starts_with(TUSKY_PREFIX));
     let pairs: Vec<&str> =
         pairs.map(|pair| pair.strip_prefix(RENAMED_PREFIX).unwrap_or(pair)).collect();
     pairs.join("; ")
 }
 
-/// Rewrites a `Set-Cookie` value to apply only under the path `home`. Returns `None` if it is malformed.
-pub(super) fn rewrite_set_cookie(set: &str, home: &str) -> Option<String> {
-    let (pair, attributes) = set.split_once(';').unwrap_or((set, ""));
+/// Rewrites a `Set-Cookie` value to apply only under the path `proxy_prefix`. Returns `None` if it is malformed.
+pub(super) fn rewrite_set_cookie(header: &str, proxy_prefix: &str) -> Option<String> {
+    let (pair, attributes) = header.split_once(';').unwrap_or((header, ""));
     let (name, value) = pair.trim().split_once('=')?;
     let prefix = if name.starts_with(TUSKY_PREFIX) { "" } else { RENAMED_PREFIX };
     let is_kept = |attribute: &&str| {
@@ -27,7 +27,7 @@ pub(super) fn rewrite_set_cookie(set: &str, home: &str) -> Option<String> {
     };
     let attributes = attributes.split(';').filter(is_kept).map(|it| format!("; {}", it.trim()));
     let attributes: String = attributes.collect();
-    Some(format!("{prefix}{name}={value}; Path={home}{attributes}"))
+    Some(format!("{prefix}{name}={value}; Path={proxy_prefix}{attributes}"))
 }
 
 #[cfg(test)]

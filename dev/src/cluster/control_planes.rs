@@ -17,7 +17,7 @@ const DATABASE: &str = "wcdn";
 /// The cluster's control planes, in index order.
 #[derive(Debug, Default)]
 pub(super) struct ControlPlanes {
-    all: Vec<Slot>,
+    slots: Vec<Slot>,
     /// The shared database, if there are several control planes.
     postgres: Option<Postgres>,
 }
@@ -53,15 +53,15 @@ impl ControlPlanePorts {
 impl ControlPlanes {
     /// Starts PostgreSQL if the topology needs it.
     pub(super) async fn start_database(topology: &Topology, home: &Home) -> anyhow::Result<Self> {
-        let is_given = topology.control.store.url.is_some();
-        if !topology.control_plane || topology.control_planes < 2 || is_given {
+        let has_store_url = topology.control.store.url.is_some();
+        if !topology.control_plane || topology.control_planes < 2 || has_store_url {
             return Ok(Self::default());
         }
-        let made = match &topology.data {
+        let created = match &topology.data {
             Some(_) => Postgres::create(&home.path.join("postgres")).await,
             None => Postgres::temporary().await,
         };
-        let mut postgres = made.context(
+        let mut postgres = created.context(
             "cannot set up PostgreSQL, which is required for more than one control plane",
         )?;
         postgres.start(&[]).await?;
@@ -71,7 +71,7 @@ impl ControlPlanes {
 
     /// Drains and stops all control planes, then stops the database.
     pub(super) async fn stop(self) {
-        for control_plane in self.all.into_iter().filter_map(|slot| slot.control_plane) {
+        for control_plane in self.slots.into_iter().filter_map(|slot| slot.control_plane) {
             control_plane.stop().await;
         }
         if let Some(mut postgres) = self.postgres {
@@ -91,8 +91,11 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if a port is in use or the data directory is unusable.
-    pub async fn start_control_plane(&mut self, place: Option<GossipSocket>) -> anyhow::Result<()> {
-        self.start_control_plane_at(0, place).await
+    pub async fn start_control_plane(
+        &mut self,
+        bound_socket: Option<GossipSocket>,
+    ) -> anyhow::Result<()> {
+        self.start_control_plane_at(0, bound_socket).await
     }
 
     /// Starts control plane `n`, counting from 0.
@@ -102,15 +105,15 @@ impl Cluster {
     pub async fn start_control_plane_at(
         &mut self,
         n: usize,
-        place: Option<GossipSocket>,
+        bound_socket: Option<GossipSocket>,
     ) -> anyhow::Result<()> {
         let ports = self.control_plane_ports(n)?;
-        if let Some(slot) = self.control_planes.all.get_mut(n) {
+        if let Some(slot) = self.control_planes.slots.get_mut(n) {
             slot.reserved.clear();
         }
-        let (grpc, place) = match place {
-            Some(place) => (listen(ports.grpc).await?, place),
-            None => GossipSocket::beside(ports.grpc).await?,
+        let (grpc, bound_socket) = match bound_socket {
+            Some(bound_socket) => (listen(ports.grpc).await?, bound_socket),
+            None => GossipSocket::bind_with_tcp(ports.grpc).await?,
         };
         let (http, admin) = (listen(ports.http).await?, listen(ports.admin).await?);
         let ports = ControlPlanePorts {
@@ -118,7 +121,7 @@ impl Cluster {
             http: http.local_addr()?.port(),
             admin: admin.local_addr()?.port(),
         };
-        let GossipSocket { socket, advertise } = place;
+        let GossipSocket { socket, advertise } = bound_socket;
         let (mut config, files) = self.control_plane_files(n)?;
         let key = files.prepare(&mut config)?;
         let control_plane = ControlPlane::start(
@@ -128,15 +131,15 @@ impl Cluster {
         )
         .await?;
         self.control_planes
-            .all
-            .resize_with(self.control_planes.all.len().max(n + 1), Default::default);
-        self.control_planes.all[n] =
+            .slots
+            .resize_with(self.control_planes.slots.len().max(n + 1), Default::default);
+        self.control_planes.slots[n] =
             Slot { control_plane: Some(control_plane), ports: Some(ports), reserved: Vec::new() };
         Ok(())
     }
 
     fn control_plane_ports(&self, n: usize) -> anyhow::Result<ControlPlanePorts> {
-        if let Some(ports) = self.control_planes.all.get(n).and_then(|slot| slot.ports) {
+        if let Some(ports) = self.control_planes.slots.get(n).and_then(|slot| slot.ports) {
             return Ok(ports);
         }
         if let Some((grpc, admin)) = self.topology.control_ports.filter(|_| n == 0) {
@@ -162,13 +165,16 @@ impl Cluster {
         if let Some(postgres) = &self.control_planes.postgres {
             config.store.url = Some(postgres.url(DATABASE).parse()?);
         }
-        let first = self.home.path.join("control-plane");
+        let shared_dir = self.home.path.join("control-plane");
         let home = match n {
-            0 => first.clone(),
+            0 => shared_dir.clone(),
             n => self.home.path.join(format!("control-plane-{}", n + 1)),
         };
         let key = self.topology.api_key.clone();
-        Ok((config, ControlPlaneFiles { home, first, cluster_key: self.home.cluster_key(), key }))
+        Ok((
+            config,
+            ControlPlaneFiles { home, shared_dir, cluster_key: self.home.cluster_key(), key },
+        ))
     }
 
     /// Changes the configuration with which control planes are started next.
@@ -186,7 +192,7 @@ impl Cluster {
 
     /// Stops control plane `n`, counting from 0, if it is running.
     pub async fn stop_control_plane_at(&mut self, n: usize) {
-        let Some(slot) = self.control_planes.all.get_mut(n) else { return };
+        let Some(slot) = self.control_planes.slots.get_mut(n) else { return };
         if let Some(control_plane) = slot.control_plane.take() {
             control_plane.stop().await;
             let ports = slot.ports.map(|ports| [ports.grpc, ports.http, ports.admin]);
@@ -202,7 +208,7 @@ impl Cluster {
 
     /// Returns all running control planes.
     pub fn control_planes(&self) -> impl Iterator<Item = &ControlPlane> {
-        self.control_planes.all.iter().filter_map(|slot| slot.control_plane.as_ref())
+        self.control_planes.slots.iter().filter_map(|slot| slot.control_plane.as_ref())
     }
 
     /// Returns the database that several control planes share.

@@ -29,7 +29,7 @@ impl Blocks {
     }
 
     pub(super) fn file(&self, bytes: &[u8]) -> AddedDag {
-        self.add(0, |keep| import::file(bytes, keep))
+        self.add(0, |store_block| import::file(bytes, store_block))
     }
 
     pub(super) fn folder(&self, files: &[(&str, Bytes)]) -> AddedDag {
@@ -45,7 +45,7 @@ impl Blocks {
         entries.extend(folders.iter().map(|(name, files)| entry(name, self.folder(files))));
         // dag-pb nodes keep their links sorted by name.
         entries.sort();
-        self.add(total_size(&entries), |keep| import::folder(&entries, keep))
+        self.add(total_size(&entries), |store_block| import::folder(&entries, store_block))
     }
 
     /// Adds a sharded folder without subfolders, however few files it has.
@@ -53,13 +53,17 @@ impl Blocks {
         let entries = files.iter().map(|(name, bytes)| entry(name, self.file(bytes)));
         let mut entries: Vec<_> = entries.collect();
         entries.sort();
-        self.add(total_size(&entries), |keep| import::sharded(&entries, keep))
+        self.add(total_size(&entries), |store_block| import::sharded(&entries, store_block))
     }
 
-    /// Stores the blocks that `make` produces. `below` is the size in bytes of the existing blocks that they link to.
-    fn add(&self, below: u64, make: impl FnOnce(&mut dyn FnMut(Cid, Bytes)) -> Cid) -> AddedDag {
-        let mut size = below;
-        let cid = make(&mut |cid, block| {
+    /// Stores the blocks that `build` produces. `linked_size` is the size in bytes of the existing blocks that they link to.
+    fn add(
+        &self,
+        linked_size: u64,
+        build: impl FnOnce(&mut dyn FnMut(Cid, Bytes)) -> Cid,
+    ) -> AddedDag {
+        let mut size = linked_size;
+        let cid = build(&mut |cid, block| {
             size += block.len() as u64;
             self.insert(cid, block);
         });

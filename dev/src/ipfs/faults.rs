@@ -90,7 +90,7 @@ async fn set_faults(State(gateway): State<Arc<Gateway>>, body: Bytes) -> Respons
             gateway.faults.lock().clone_from(&faults);
             Json(faults).into_response()
         }
-        Err(why) => (StatusCode::BAD_REQUEST, format!("{why}\n")).into_response(),
+        Err(reason) => (StatusCode::BAD_REQUEST, format!("{reason}\n")).into_response(),
     }
 }
 
@@ -160,8 +160,8 @@ impl Faults {
 
     /// Corrupts a block if a fault requires it.
     pub(super) fn maybe_corrupt(&self, cid: &Cid, block: Bytes) -> Bytes {
-        let is_this = |text: &String| text.parse::<Cid>().is_ok_and(|it| it == *cid);
-        if !self.corrupt && !self.corrupt_block.as_ref().is_some_and(is_this) {
+        let is_target = |text: &String| text.parse::<Cid>().is_ok_and(|it| it == *cid);
+        if !self.corrupt && !self.corrupt_block.as_ref().is_some_and(is_target) {
             return block;
         }
         let mut block = BytesMut::from(&block[..]);
@@ -177,34 +177,34 @@ impl Faults {
     ) -> Box<dyn Iterator<Item = (Cid, Bytes)> + Send> {
         /// Limit on the blocks buffered for reordering, since an archive may be endless.
         const MAX_REORDERED_BLOCKS: usize = 100_000;
-        let most = self.car_blocks.unwrap_or(usize::MAX);
-        let others = (0..self.extra_blocks).map(|n| {
+        let limit = self.car_blocks.unwrap_or(usize::MAX);
+        let extra = (0..self.extra_blocks).map(|n| {
             let block = Bytes::from(format!("nobody asked for this: {n}"));
             (Blocks::default().file(&block).cid, block)
         });
         if !self.unordered {
-            return Box::new(others.chain(walk).take(most));
+            return Box::new(extra.chain(walk).take(limit));
         }
         let blocks: Vec<_> = walk.take(MAX_REORDERED_BLOCKS).collect();
-        Box::new(others.chain(blocks.into_iter().rev()).take(most))
+        Box::new(extra.chain(blocks.into_iter().rev()).take(limit))
     }
 
     /// Streams a body with the delay, stall and truncation faults applied.
     pub(super) fn send(&self, pieces: BoxStream<'static, Bytes>, cut: Cut) -> Body {
-        let wait = Duration::from_millis(self.block_ms);
-        let mut pieces = match wait.is_zero() {
+        let delay = Duration::from_millis(self.block_ms);
+        let mut pieces = match delay.is_zero() {
             true => pieces,
             false => pieces
                 .then(move |piece| async move {
-                    tokio::time::sleep(wait).await;
+                    tokio::time::sleep(delay).await;
                     piece
                 })
                 .boxed(),
         };
         let cut = self.truncate_at.map(|_| cut);
-        let mut left = self.truncate_at.or(self.stall_at).unwrap_or(usize::MAX);
+        let mut remaining = self.truncate_at.or(self.stall_at).unwrap_or(usize::MAX);
         Body::from_stream(stream::poll_fn(move |context| {
-            if left == 0 {
+            if remaining == 0 {
                 if let Some(cut) = &cut {
                     cut.behind_this(Ending::Closed);
                 }
@@ -212,8 +212,8 @@ impl Faults {
             }
             pieces.poll_next_unpin(context).map(|piece| {
                 let mut piece = piece?;
-                piece.truncate(left);
-                left -= piece.len();
+                piece.truncate(remaining);
+                remaining -= piece.len();
                 Some(Ok::<_, Infallible>(piece))
             })
         }))

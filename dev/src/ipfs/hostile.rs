@@ -52,7 +52,7 @@ pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
             store_block(blocks, DAG_PB, file(&[(leaf(1), length), (leaf(5), length - 1)]))
         }
         Hostile::Deep => (0..1_000)
-            .fold(leaf(6), |below, _| store_block(blocks, DAG_PB, file(&[(below, length)]))),
+            .fold(leaf(6), |child, _| store_block(blocks, DAG_PB, file(&[(child, length)]))),
         Hostile::Endless => {
             let end = (store_block(blocks, RAW, vec![0_u8; 1 << 18].into()), 1 << 18);
             let twice = |(cid, size): (Cid, u64), _| {
@@ -67,9 +67,9 @@ pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
             store_block(blocks, DAG_PB, node(&links, &[0x08, 1]))
         }
         Hostile::WideShard => {
-            let mut about = vec![0x08, 5, 0x28, 0x22, 0x30];
-            put_varint(&mut about, 1 << 30);
-            store_block(blocks, DAG_PB, node(&[], &about))
+            let mut unixfs = vec![0x08, 5, 0x28, 0x22, 0x30];
+            put_varint(&mut unixfs, 1 << 30);
+            store_block(blocks, DAG_PB, node(&[], &unixfs))
         }
     }
 }
@@ -93,18 +93,18 @@ fn cid(codec: u8, block: &[u8]) -> Cid {
 /// Encodes a file node with the given declared part sizes.
 fn file(parts: &[(Cid, u64)]) -> Bytes {
     let size = parts.iter().map(|(_, size)| size).sum();
-    let mut about = vec![0x08, 2, 0x18];
-    put_varint(&mut about, size);
+    let mut unixfs = vec![0x08, 2, 0x18];
+    put_varint(&mut unixfs, size);
     for (_, size) in parts {
-        about.push(0x20);
-        put_varint(&mut about, *size);
+        unixfs.push(0x20);
+        put_varint(&mut unixfs, *size);
     }
     let links: Vec<_> = parts.iter().map(|(cid, size)| ("", cid.clone(), *size)).collect();
-    node(&links, &about)
+    node(&links, &unixfs)
 }
 
 /// Encodes a dag-pb node: its links, then its UnixFS data.
-fn node(links: &[(&str, Cid, u64)], about: &[u8]) -> Bytes {
+fn node(links: &[(&str, Cid, u64)], unixfs: &[u8]) -> Bytes {
     let mut node = Vec::new();
     for (name, cid, size) in links {
         let mut link = Vec::new();
@@ -114,21 +114,21 @@ fn node(links: &[(&str, Cid, u64)], about: &[u8]) -> Bytes {
         put_varint(&mut link, *size);
         field(&mut node, 0x12, &link);
     }
-    field(&mut node, 0x0a, about);
+    field(&mut node, 0x0a, unixfs);
     node.into()
 }
 
-fn field(to: &mut Vec<u8>, key: u8, bytes: &[u8]) {
-    to.push(key);
-    put_varint(to, bytes.len() as u64);
-    to.extend_from_slice(bytes);
+fn field(buffer: &mut Vec<u8>, key: u8, bytes: &[u8]) {
+    buffer.push(key);
+    put_varint(buffer, bytes.len() as u64);
+    buffer.extend_from_slice(bytes);
 }
 
 /// Appends a varint.
-fn put_varint(to: &mut Vec<u8>, mut number: u64) {
+fn put_varint(buffer: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
-        to.push(number.to_le_bytes()[0] | 0x80);
+        buffer.push(number.to_le_bytes()[0] | 0x80);
         number >>= 7;
     }
-    to.push(number.to_le_bytes()[0]);
+    buffer.push(number.to_le_bytes()[0]);
 }

@@ -10,7 +10,7 @@ pub(super) struct Node {
     pub(super) kind: Kind,
     pub(super) links: Vec<Link>,
     /// Number of file bytes stored in the node itself.
-    pub(super) own: u64,
+    pub(super) inline_len: u64,
 }
 
 /// The type of a block.
@@ -39,7 +39,7 @@ pub(super) struct Link {
 impl Node {
     pub(super) fn read(cid: &Cid, block: &[u8]) -> Self {
         match cid.codec() {
-            Codec::Raw => Self { own: block.len() as u64, ..Self::default() },
+            Codec::Raw => Self { inline_len: block.len() as u64, ..Self::default() },
             Codec::DagPb => Self::parse_dag_pb(block),
             Codec::Other(_) => Self { kind: Kind::Other, ..Self::default() },
         }
@@ -66,7 +66,7 @@ impl Node {
         for field in Fields(data) {
             match field {
                 (1, Value::Number(number)) => kind = number,
-                (2, Value::Bytes(own)) => self.own = own.len() as u64,
+                (2, Value::Bytes(inline)) => self.inline_len = inline.len() as u64,
                 (4, Value::Number(size)) => sizes.push(size),
                 (4, Value::Bytes(mut packed)) => {
                     sizes.extend(std::iter::from_fn(|| take_varint(&mut packed)));
@@ -86,7 +86,7 @@ impl Node {
 
     /// Returns the file size in bytes.
     pub(super) fn size(&self) -> u64 {
-        self.links.iter().fold(self.own, |sum, link| sum.saturating_add(link.bytes))
+        self.links.iter().fold(self.inline_len, |sum, link| sum.saturating_add(link.bytes))
     }
 }
 

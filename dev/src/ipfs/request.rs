@@ -90,22 +90,22 @@ impl Parameters {
     }
 
     fn archive(&self, media: &str) -> Result<Archive, GatewayError> {
-        let said = |name: &str| {
+        let media_parameter = |name: &str| {
             let mut parameters = media.split(';').filter_map(|it| it.trim().split_once('='));
             parameters.find(|(it, _)| *it == name).map(|(_, value)| value.trim_matches('"'))
         };
-        let version = self.car_version.as_deref().or_else(|| said("version"));
+        let version = self.car_version.as_deref().or_else(|| media_parameter("version"));
         if version.is_some_and(|version| version != "1") {
             return Err(bad_request("only version 1 of CARs is here"));
         }
         // Depth-first order also satisfies a request for any order.
         if !matches!(
-            self.car_order.as_deref().or_else(|| said("order")),
+            self.car_order.as_deref().or_else(|| media_parameter("order")),
             None | Some("dfs" | "unk")
         ) {
             return Err(bad_request("car-order is dfs or unk"));
         }
-        let has_duplicates = match self.car_dups.as_deref().or_else(|| said("dups")) {
+        let has_duplicates = match self.car_dups.as_deref().or_else(|| media_parameter("dups")) {
             None | Some("n") => false,
             Some("y") => true,
             Some(_) => return Err(bad_request("car-dups is y or n")),
@@ -134,16 +134,16 @@ impl EntityBytes {
 
     /// Resolves the range for a file of `size` bytes. Returns `None` if it is entirely outside the file.
     pub(super) fn resolve(self, size: u64) -> Option<Range<u64>> {
-        let place = |at: i64| match u64::try_from(at) {
-            Ok(at) => at,
-            Err(_) => size.saturating_sub(at.unsigned_abs()),
+        let to_offset = |offset: i64| match u64::try_from(offset) {
+            Ok(offset) => offset,
+            Err(_) => size.saturating_sub(offset.unsigned_abs()),
         };
-        let from = place(self.from);
-        let end = self.to.map_or(size, |to| place(to).saturating_add(1)).min(size);
+        let from = to_offset(self.from);
+        let end = self.to.map_or(size, |to| to_offset(to).saturating_add(1)).min(size);
         (from < end || (from == 0 && size == 0)).then_some(from..end)
     }
 }
 
-fn bad_request(why: &str) -> GatewayError {
-    GatewayError(StatusCode::BAD_REQUEST, why.to_owned())
+fn bad_request(message: &str) -> GatewayError {
+    GatewayError(StatusCode::BAD_REQUEST, message.to_owned())
 }

@@ -46,40 +46,40 @@ async fn serve_content(
     State(gateway): State<Arc<Gateway>>,
     Path(path): Path<String>,
     Query(parameters): Query<Parameters>,
-    asked: Parts,
+    request: Parts,
 ) -> Result<Response, GatewayError> {
     let mut path = path.split('/').filter(|segment| !segment.is_empty());
     let root = path.next().unwrap_or_default();
     let bad = |_| GatewayError(StatusCode::BAD_REQUEST, format!("{root:?} is no CID"));
     let root: Cid = root.parse().map_err(bad)?;
-    let wanted = parameters.requested_format(&asked.headers)?;
+    let requested = parameters.requested_format(&request.headers)?;
     let faults = gateway.faults.lock().clone();
     let path: Vec<&str> = path.collect();
-    let known = BlockView { blocks: Arc::clone(&gateway.blocks), lacks: faults.missing_block() };
-    let found = known.find(root, &path).ok_or_else(|| missing_content_error(&asked))?;
-    gateway.stats.lock().record_response(&wanted);
-    let (etag, roots) = (etag(&found, &path, &wanted), roots(&found));
-    let mut response = match &wanted {
-        _ if etag_matches(&asked, &etag) => StatusCode::NOT_MODIFIED.into_response(),
+    let view = BlockView { blocks: Arc::clone(&gateway.blocks), missing: faults.missing_block() };
+    let resolved = view.find(root, &path).ok_or_else(|| missing_content_error(&request))?;
+    gateway.stats.lock().record_response(&requested);
+    let (etag, roots) = (etag(&resolved, &path, &requested), roots(&resolved));
+    let mut response = match &requested {
+        _ if etag_matches(&request, &etag) => StatusCode::NOT_MODIFIED.into_response(),
         Format::Raw if !path.is_empty() => {
-            let why = "a block has no path: ask for its CID, or for a CAR";
-            return Err(GatewayError(StatusCode::BAD_REQUEST, why.into()));
+            let message = "a block has no path: ask for its CID, or for a CAR";
+            return Err(GatewayError(StatusCode::BAD_REQUEST, message.into()));
         }
-        Format::Raw => block(&known, &found.end, &faults, &asked)?,
+        Format::Raw => block(&view, &resolved.target, &faults, &request)?,
         Format::Car(_) if faults.without_car => {
             return Err(GatewayError(StatusCode::NOT_ACCEPTABLE, "no CARs are here".into()));
         }
-        Format::Car(archive) => self::archive(known, found, archive, &faults, &asked)?,
+        Format::Car(archive) => self::archive(view, resolved, archive, &faults, &request)?,
     };
     set_header(&mut response, header::ETAG, &etag);
     set_header(&mut response, header::CACHE_CONTROL, IMMUTABLE_CACHE_CONTROL);
-    set_header(&mut response, HeaderName::from_static("x-ipfs-path"), asked.uri.path());
+    set_header(&mut response, HeaderName::from_static("x-ipfs-path"), request.uri.path());
     set_header(&mut response, HeaderName::from_static("x-ipfs-roots"), &roots);
     set_header(&mut response, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     if !parameters.has_format() {
-        let format = if wanted == Format::Raw { "raw" } else { "car" };
-        let place = format!("{}?format={format}", asked.uri.path());
-        set_header(&mut response, header::CONTENT_LOCATION, &place);
+        let format = if requested == Format::Raw { "raw" } else { "car" };
+        let location = format!("{}?format={format}", request.uri.path());
+        set_header(&mut response, header::CONTENT_LOCATION, &location);
     }
     if let Some(kind) = &faults.content_type {
         set_header(&mut response, header::CONTENT_TYPE, kind);
@@ -89,20 +89,20 @@ async fn serve_content(
 
 /// Serves a block, or a range of it.
 fn block(
-    known: &BlockView,
+    view: &BlockView,
     cid: &Cid,
     faults: &Faults,
-    asked: &Parts,
+    request: &Parts,
 ) -> Result<Response, GatewayError> {
-    let block = known.get(cid).ok_or_else(|| missing_content_error(asked))?;
+    let block = view.get(cid).ok_or_else(|| missing_content_error(request))?;
     let block = faults.maybe_corrupt(cid, block);
     let length = block.len();
-    let (part, status) = match range(asked, length)? {
+    let (part, status) = match range(request, length)? {
         Some(part) => (part, StatusCode::PARTIAL_CONTENT),
         None => (0..length, StatusCode::OK),
     };
     let body = stream::iter([block.slice(part.clone())]).boxed();
-    let mut response = Response::new(faults.send(body, connection_cutter(asked)));
+    let mut response = Response::new(faults.send(body, connection_cutter(request)));
     *response.status_mut() = status;
     set_header(&mut response, header::CONTENT_TYPE, RAW);
     set_header(&mut response, header::CONTENT_LENGTH, &part.len().to_string());
@@ -118,31 +118,32 @@ fn block(
 
 /// Serves a CAR archive, looking up blocks as they are sent.
 fn archive(
-    known: BlockView,
-    found: ResolvedPath,
-    asked_for: &Archive,
+    view: BlockView,
+    resolved: ResolvedPath,
+    options: &Archive,
     faults: &Faults,
-    asked: &Parts,
+    request: &Parts,
 ) -> Result<Response, GatewayError> {
-    let Archive { scope, bytes, has_duplicates } = asked_for;
+    let Archive { scope, bytes, has_duplicates } = options;
     let bytes = match bytes {
         None => None,
         Some(bytes) => {
-            let range = bytes.resolve(known.size(&found.end).unwrap_or(0));
+            let range = bytes.resolve(view.size(&resolved.target).unwrap_or(0));
             let outside =
                 || GatewayError(StatusCode::BAD_REQUEST, "the file has no such bytes".into());
             Some(range.ok_or_else(outside)?)
         }
     };
-    let (root, end) = (found.roots.first().unwrap_or(&found.end).clone(), found.end.clone());
-    let walk = Walk::new(known, found, *scope, bytes, *has_duplicates);
+    let (root, end) =
+        (resolved.roots.first().unwrap_or(&resolved.target).clone(), resolved.target.clone());
+    let walk = Walk::new(view, resolved, *scope, bytes, *has_duplicates);
     let head = Bytes::from(car::header(&root));
-    let spoiling = faults.clone();
+    let stream_faults = faults.clone();
     let sections = faults.apply_to_blocks(walk).map(move |(cid, block)| {
-        Bytes::from(car::section(&cid, &spoiling.maybe_corrupt(&cid, block)))
+        Bytes::from(car::section(&cid, &stream_faults.maybe_corrupt(&cid, block)))
     });
     let body = stream::iter([head].into_iter().chain(sections)).boxed();
-    let mut response = Response::new(faults.send(body, connection_cutter(asked)));
+    let mut response = Response::new(faults.send(body, connection_cutter(request)));
     let order = if faults.unordered { "unk" } else { "dfs" };
     let duplicates = if *has_duplicates { "y" } else { "n" };
     let kind = format!("{CAR}; version=1; order={order}; dups={duplicates}");
@@ -154,8 +155,8 @@ fn archive(
 }
 
 /// Returns the error for missing content: 412 for an `only-if-cached` request, otherwise 404.
-fn missing_content_error(asked: &Parts) -> GatewayError {
-    let caching = asked.headers.get(header::CACHE_CONTROL).map(HeaderValue::as_bytes);
+fn missing_content_error(request: &Parts) -> GatewayError {
+    let caching = request.headers.get(header::CACHE_CONTROL).map(HeaderValue::as_bytes);
     match caching {
         Some(b"only-if-cached") => {
             GatewayError(StatusCode::PRECONDITION_FAILED, "it is not at hand".into())
@@ -165,30 +166,33 @@ fn missing_content_error(asked: &Parts) -> GatewayError {
 }
 
 /// Returns the `ETag` of a response. It is weak for archives, because their block order may vary.
-fn etag(found: &ResolvedPath, path: &[&str], wanted: &Format) -> String {
-    let Format::Car(archive) = wanted else { return format!("\"{}.raw\"", found.end) };
+fn etag(resolved: &ResolvedPath, path: &[&str], format: &Format) -> String {
+    let Format::Car(archive) = format else { return format!("\"{}.raw\"", resolved.target) };
     let mut hasher = DefaultHasher::new();
     (path, archive).hash(&mut hasher);
-    format!("W/\"{}.car.{:x}\"", found.end, hasher.finish())
+    format!("W/\"{}.car.{:x}\"", resolved.target, hasher.finish())
 }
 
-fn roots(found: &ResolvedPath) -> String {
-    let roots: Vec<String> = found.roots.iter().map(ToString::to_string).collect();
+fn roots(resolved: &ResolvedPath) -> String {
+    let roots: Vec<String> = resolved.roots.iter().map(ToString::to_string).collect();
     roots.join(",")
 }
 
 /// Returns whether `If-None-Match` matches `etag`.
-fn etag_matches(asked: &Parts, etag: &str) -> bool {
+fn etag_matches(request: &Parts, etag: &str) -> bool {
     let bare = |etag: &str| etag.trim().trim_start_matches("W/").to_owned();
-    let known = asked.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
-    known.is_some_and(|known| {
-        known.split(',').any(|known| known.trim() == "*" || bare(known) == bare(etag))
+    let if_none_match =
+        request.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
+    if_none_match.is_some_and(|if_none_match| {
+        if_none_match
+            .split(',')
+            .any(|if_none_match| if_none_match.trim() == "*" || bare(if_none_match) == bare(etag))
     })
 }
 
 /// Parses the single range in a `Range` header, if there is one.
-fn range(asked: &Parts, length: usize) -> Result<Option<Range<usize>>, GatewayError> {
-    let Some(value) = asked.headers.get(header::RANGE) else { return Ok(None) };
+fn range(request: &Parts, length: usize) -> Result<Option<Range<usize>>, GatewayError> {
+    let Some(value) = request.headers.get(header::RANGE) else { return Ok(None) };
     let read = || {
         let (first, last) = value.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;
         let range = match (first, last) {
@@ -205,8 +209,8 @@ fn range(asked: &Parts, length: usize) -> Result<Option<Range<usize>>, GatewayEr
     read().map(Some).ok_or_else(refused)
 }
 
-fn connection_cutter(asked: &Parts) -> Cut {
-    asked.extensions.get::<Cut>().cloned().unwrap_or_default()
+fn connection_cutter(request: &Parts) -> Cut {
+    request.extensions.get::<Cut>().cloned().unwrap_or_default()
 }
 
 /// Sets a header, unless the value is invalid.

@@ -18,25 +18,25 @@ use super::{
 pub(super) struct BlockView {
     pub(super) blocks: Arc<Blocks>,
     /// A block to treat as missing.
-    pub(super) lacks: Option<Cid>,
+    pub(super) missing: Option<Cid>,
 }
 
 /// A resolved path.
 #[derive(Debug)]
 pub(super) struct ResolvedPath {
-    /// The root, then the target of each path segment. The last one is `end`.
+    /// The root, then the target of each path segment. The last one is `target`.
     pub(super) roots: Vec<Cid>,
-    /// All blocks traversed before `end`.
-    passed: Vec<Cid>,
-    pub(super) end: Cid,
+    /// All blocks traversed before `target`.
+    traversed: Vec<Cid>,
+    pub(super) target: Cid,
 }
 
 /// An iterator over the blocks of an archive.
 #[derive(Debug)]
 pub(super) struct Walk {
-    known: BlockView,
+    view: BlockView,
     /// Stack of blocks still to visit.
-    left: Vec<Step>,
+    stack: Vec<Step>,
     /// Blocks already sent, and whether their descendants were included. `None` if duplicates are sent.
     sent: Option<HashMap<Cid, bool>>,
 }
@@ -44,7 +44,7 @@ pub(super) struct Walk {
 #[derive(Debug)]
 struct Step {
     cid: Cid,
-    below: Descendants,
+    descendants: Descendants,
 }
 
 /// Which descendants of a block to send.
@@ -60,7 +60,7 @@ enum Descendants {
 
 impl BlockView {
     pub(super) fn get(&self, cid: &Cid) -> Option<Bytes> {
-        if self.lacks.as_ref() == Some(cid) { None } else { self.blocks.get(cid) }
+        if self.missing.as_ref() == Some(cid) { None } else { self.blocks.get(cid) }
     }
 
     fn node(&self, cid: &Cid) -> Option<Node> {
@@ -75,15 +75,16 @@ impl BlockView {
     /// Resolves a path from `root`. Returns `None` if a name or a block is missing.
     pub(super) fn find(&self, root: Cid, path: &[&str]) -> Option<ResolvedPath> {
         self.get(&root)?;
-        let mut found = ResolvedPath { roots: vec![root.clone()], passed: Vec::new(), end: root };
+        let mut resolved =
+            ResolvedPath { roots: vec![root.clone()], traversed: Vec::new(), target: root };
         for name in path {
-            let mut way = self.path_to_entry(&found.end, name)?;
-            found.end = way.pop()?;
-            found.passed.extend(way);
-            found.roots.push(found.end.clone());
+            let mut chain = self.path_to_entry(&resolved.target, name)?;
+            resolved.target = chain.pop()?;
+            resolved.traversed.extend(chain);
+            resolved.roots.push(resolved.target.clone());
         }
-        self.get(&found.end)?;
-        Some(found)
+        self.get(&resolved.target)?;
+        Some(resolved)
     }
 
     /// Returns the blocks from a folder to its entry `name`, inclusive. Searches a sharded folder instead of hashing
@@ -99,9 +100,9 @@ impl BlockView {
             match link.split_at_checked(digits) {
                 Some((_, entry)) if entry == name => return Some(vec![folder.clone(), cid]),
                 Some((_, "")) if digits > 0 => {
-                    if let Some(mut way) = self.path_to_entry(&cid, name) {
-                        way.insert(0, folder.clone());
-                        return Some(way);
+                    if let Some(mut chain) = self.path_to_entry(&cid, name) {
+                        chain.insert(0, folder.clone());
+                        return Some(chain);
                     }
                 }
                 _ => {}
@@ -114,28 +115,32 @@ impl BlockView {
 impl Walk {
     /// Creates a traversal of the path's blocks, followed by the requested scope at its end.
     pub(super) fn new(
-        known: BlockView,
-        found: ResolvedPath,
+        view: BlockView,
+        resolved: ResolvedPath,
         scope: Scope,
         bytes: Option<Range<u64>>,
-        sends_again: bool,
+        has_duplicates: bool,
     ) -> Self {
-        let below = match (scope, bytes) {
+        let descendants = match (scope, bytes) {
             (Scope::Block, _) => Descendants::Nothing,
             (_, Some(bytes)) => Descendants::Bytes(bytes),
             (Scope::Entity, None) => Descendants::Entity,
             (Scope::All, None) => Descendants::All,
         };
-        let passed = found.passed.into_iter().map(|cid| Step { cid, below: Descendants::Nothing });
-        let mut left: Vec<_> = passed.chain([Step { cid: found.end, below }]).collect();
-        left.reverse();
-        Self { known, left, sent: (!sends_again).then(HashMap::new) }
+        let traversed = resolved
+            .traversed
+            .into_iter()
+            .map(|cid| Step { cid, descendants: Descendants::Nothing });
+        let mut stack: Vec<_> =
+            traversed.chain([Step { cid: resolved.target, descendants }]).collect();
+        stack.reverse();
+        Self { view, stack, sent: (!has_duplicates).then(HashMap::new) }
     }
 
     /// Marks a block as sent. Returns whether it had been sent before, and whether its descendants had.
-    fn mark_sent(&mut self, Step { cid, below }: &Step) -> (bool, bool) {
+    fn mark_sent(&mut self, Step { cid, descendants: descendants }: &Step) -> (bool, bool) {
         let Some(sent) = &mut self.sent else { return (false, false) };
-        let is_all = matches!(below, Descendants::Entity | Descendants::All);
+        let is_all = matches!(descendants, Descendants::Entity | Descendants::All);
         let before = sent.get(cid).copied();
         sent.insert(cid.clone(), is_all || before == Some(true));
         (before.is_some(), before == Some(true))
@@ -148,18 +153,18 @@ impl Iterator for Walk {
     /// Returns the next block. A missing block ends the archive without an error.
     fn next(&mut self) -> Option<Self::Item> {
         loop {
-            let step = self.left.pop()?;
+            let step = self.stack.pop()?;
             let (was_sent, was_all) = self.mark_sent(&step);
             if was_all {
                 continue;
             }
-            let Some(block) = self.known.get(&step.cid) else {
-                self.left.clear();
+            let Some(block) = self.view.get(&step.cid) else {
+                self.stack.clear();
                 return None;
             };
-            let Step { cid, below } = step;
-            let steps = steps(Node::read(&cid, &block), &below);
-            self.left.extend(steps.into_iter().rev());
+            let Step { cid, descendants: descendants } = step;
+            let steps = steps(Node::read(&cid, &block), &descendants);
+            self.stack.extend(steps.into_iter().rev());
             // Blocks inlined in their CID are omitted from archives.
             if !was_sent && cid.inline().is_none() {
                 return Some((cid, block));
@@ -169,12 +174,12 @@ impl Iterator for Walk {
 }
 
 /// Selects the children of a node to send.
-fn steps(node: Node, below: &Descendants) -> Vec<Step> {
-    let (kind, mut at) = (node.kind, node.own);
+fn steps(node: Node, descendants: &Descendants) -> Vec<Step> {
+    let (kind, mut offset) = (node.kind, node.inline_len);
     let step = |link: Link| {
-        let begin = at;
-        at = at.saturating_add(link.bytes);
-        let below = match (below, kind) {
+        let begin = offset;
+        offset = offset.saturating_add(link.bytes);
+        let descendants = match (descendants, kind) {
             (Descendants::Nothing, _) => return None,
             (Descendants::All, _) => Descendants::All,
             (Descendants::Entity | Descendants::Bytes(_), Kind::Folder | Kind::Other) => {
@@ -183,21 +188,21 @@ fn steps(node: Node, below: &Descendants) -> Vec<Step> {
             (Descendants::Entity | Descendants::Bytes(_), Kind::Shard { digits }) => {
                 // Longer names belong to entries rather than child shards.
                 return (link.name.len() == digits)
-                    .then_some(Step { cid: link.cid, below: Descendants::Entity });
+                    .then_some(Step { cid: link.cid, descendants: Descendants::Entity });
             }
             (Descendants::Entity, Kind::File) => Descendants::Entity,
-            (Descendants::Bytes(wanted), Kind::File) => {
-                let part = wanted.start.max(begin)..wanted.end.min(at);
+            (Descendants::Bytes(range), Kind::File) => {
+                let part = range.start.max(begin)..range.end.min(offset);
                 if part.is_empty() {
                     return None;
                 }
-                match part == (begin..at) {
+                match part == (begin..offset) {
                     true => Descendants::Entity,
                     false => Descendants::Bytes(part.start - begin..part.end - begin),
                 }
             }
         };
-        Some(Step { cid: link.cid, below })
+        Some(Step { cid: link.cid, descendants })
     };
     node.links.into_iter().filter_map(step).collect()
 }

@@ -66,19 +66,25 @@ impl FullNode {
     }
 
     /// Replaces all faults.
-    pub fn misbehave(&self, faults: FullNodeFaults) {
+    pub fn set_faults(&self, faults: FullNodeFaults) {
         *self.faults.lock() = faults;
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `set_faults`")]
+    pub fn misbehave(&self, faults: FullNodeFaults) {
+        self.set_faults(faults)
     }
 
     /// Returns the error response if the rate limit or a fault rejects the call.
     fn refusal(&self, client: IpAddr, request: &Request) -> Option<Response> {
         let faults = self.faults.lock().clone();
         let mut calls = self.calls.lock();
-        let of_client = calls.entry(client).or_default();
-        of_client.retain(|at| at.elapsed() < RATE_LIMIT_WINDOW);
-        of_client.push(Instant::now());
-        let is_too_much = of_client.len() > RATE_LIMIT_CALLS;
-        let status = faults.status.or(is_too_much.then_some(StatusCode::TOO_MANY_REQUESTS));
+        let client_calls = calls.entry(client).or_default();
+        client_calls.retain(|at| at.elapsed() < RATE_LIMIT_WINDOW);
+        client_calls.push(Instant::now());
+        let is_rate_limited = client_calls.len() > RATE_LIMIT_CALLS;
+        let status = faults.status.or(is_rate_limited.then_some(StatusCode::TOO_MANY_REQUESTS));
         let token = request.headers().get("x-token").map(|token| token.as_bytes());
         if let Some(status) = status {
             Some((status, "<html>nginx</html>").into_response())
@@ -89,13 +95,13 @@ impl FullNode {
         }
     }
 
-    fn get(&self, asked: &GetObjectRequest, mask: Option<&FieldMask>) -> Result<Object, Status> {
-        let text = asked.object_id.as_deref().unwrap_or_default();
+    fn get(&self, request: &GetObjectRequest, mask: Option<&FieldMask>) -> Result<Object, Status> {
+        let text = request.object_id.as_deref().unwrap_or_default();
         let id: ObjectId = text
             .parse()
             .map_err(|_| Status::invalid_argument(format!("invalid object_id: {text:?}")))?;
         let stored =
-            self.chain.object(&id).filter(|it| asked.version.is_none_or(|v| v == it.version));
+            self.chain.object(&id).filter(|it| request.version.is_none_or(|v| v == it.version));
         let stored = stored.ok_or_else(|| Status::not_found(format!("Object {id} not found")))?;
         let is_wanted = |field: &str| match mask {
             Some(mask) => mask.paths.iter().any(|path| path == field || path == "*"),
@@ -109,13 +115,16 @@ impl FullNode {
         })
     }
 
-    fn get_batch(&self, asked: &BatchGetObjectsRequest) -> Result<BatchGetObjectsResponse, Status> {
-        if asked.requests.len() > MAX_BATCH_SIZE {
-            let told = format!("number of batch requests exceed limit of {MAX_BATCH_SIZE}");
-            return Err(Status::invalid_argument(told));
+    fn get_batch(
+        &self,
+        request: &BatchGetObjectsRequest,
+    ) -> Result<BatchGetObjectsResponse, Status> {
+        if request.requests.len() > MAX_BATCH_SIZE {
+            let reason = format!("number of batch requests exceed limit of {MAX_BATCH_SIZE}");
+            return Err(Status::invalid_argument(reason));
         }
-        let found = asked.requests.iter().map(|one| {
-            let result = match self.get(one, asked.read_mask.as_ref()) {
+        let found = request.requests.iter().map(|item| {
+            let result = match self.get(item, request.read_mask.as_ref()) {
                 Ok(object) => Found::Object(object),
                 Err(status) => Found::Error(Failure {
                     code: status.code().into(),
@@ -152,7 +161,7 @@ pub(super) async fn serve(
             });
             let connection = http2::Builder::new(TokioExecutor::new())
                 .serve_connection(TokioIo::new(stream), service);
-            let _broken = stop.run_until_cancelled(connection).await;
+            let _result = stop.run_until_cancelled(connection).await;
         });
     }
 }
@@ -165,13 +174,13 @@ async fn get_object(
     if let Some(refusal) = node.refusal(client, &request) {
         return refusal;
     }
-    let answer = tower::service_fn(move |asked: tonic::Request<GetObjectRequest>| {
-        let asked = asked.into_inner();
-        let found = node.get(&asked, asked.read_mask.as_ref());
-        let answer = found.map(|it| tonic::Response::new(GetObjectResponse { object: Some(it) }));
-        std::future::ready(answer)
+    let response = tower::service_fn(move |call: tonic::Request<GetObjectRequest>| {
+        let call = call.into_inner();
+        let found = node.get(&call, call.read_mask.as_ref());
+        let response = found.map(|it| tonic::Response::new(GetObjectResponse { object: Some(it) }));
+        std::future::ready(response)
     });
-    Grpc::new(ProstCodec::default()).unary(answer, request).await.map(Body::new)
+    Grpc::new(ProstCodec::default()).unary(response, request).await.map(Body::new)
 }
 
 async fn batch_get_objects(
@@ -182,8 +191,8 @@ async fn batch_get_objects(
     if let Some(refusal) = node.refusal(client, &request) {
         return refusal;
     }
-    let answer = tower::service_fn(move |asked: tonic::Request<BatchGetObjectsRequest>| {
-        std::future::ready(node.get_batch(&asked.into_inner()).map(tonic::Response::new))
+    let service = tower::service_fn(move |call: tonic::Request<BatchGetObjectsRequest>| {
+        std::future::ready(node.get_batch(&call.into_inner()).map(tonic::Response::new))
     });
-    Grpc::new(ProstCodec::default()).unary(answer, request).await.map(Body::new)
+    Grpc::new(ProstCodec::default()).unary(service, request).await.map(Body::new)
 }

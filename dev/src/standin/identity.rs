@@ -29,12 +29,15 @@ impl Identity {
         // Each byte is written without a leading zero.
         let digits: String = network_key.iter().take(4).map(|byte| format!("{byte:x}")).collect();
         let names = [host.to_owned(), format!("{digits}.network.walrus.alt")];
-        let shown = CertificateParams::new(names).and_then(|params| params.self_signed(&pair));
-        let shown = shown.map_err(io::Error::other)?.der().clone();
+        let certificate =
+            CertificateParams::new(names).and_then(|params| params.self_signed(&pair));
+        let certificate = certificate.map_err(io::Error::other)?.der().clone();
         let private = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(pair.serialize_der()));
         let config = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
             .with_safe_default_protocol_versions()
-            .and_then(|config| config.with_no_client_auth().with_single_cert(vec![shown], private))
+            .and_then(|config| {
+                config.with_no_client_auth().with_single_cert(vec![certificate], private)
+            })
             .map_err(io::Error::other)?;
         Ok(Self { network_key, tls: TlsAcceptor::from(Arc::new(config)) })
     }

@@ -40,7 +40,7 @@ impl<T: NamedId> serde::de::Visitor<'_> for IdVisitor<T> {
 }
 
 impl<'de, T: NamedId> Deserialize<'de> for Id<T> {
-    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_str(IdVisitor(std::marker::PhantomData))
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_str(IdVisitor(std::marker::PhantomData))
     }
 }

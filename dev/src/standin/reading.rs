@@ -52,13 +52,13 @@ impl SharedLink {
     /// Occupies the link for `time`, in slices shared with other requests: N concurrent reads take N times as long.
     /// Dropping the future releases the link.
     async fn hold(&self, time: Duration) {
-        let mut left = time;
-        while !left.is_zero() {
-            let _turn = self.0.acquire().await.expect("nobody closes the line");
-            let begun = Instant::now();
-            sleep(left.min(Self::TIME_SLICE)).await;
+        let mut remaining = time;
+        while !remaining.is_zero() {
+            let _permit = self.0.acquire().await.expect("nobody closes the line");
+            let started = Instant::now();
+            sleep(remaining.min(Self::TIME_SLICE)).await;
             // Subtract the measured time, because sleeps overshoot and the error would accumulate.
-            left = left.saturating_sub(begun.elapsed());
+            remaining = remaining.saturating_sub(started.elapsed());
         }
     }
 }
@@ -110,8 +110,8 @@ impl Faults {
         let mut hasher = DefaultHasher::new();
         (id, row).hash(&mut hasher);
         // An `f64` has 53 bits of precision.
-        let place = (hasher.finish() >> 11) as f64 / (1_u64 << 53) as f64;
-        place < self.dead_rows
+        let sample = (hasher.finish() >> 11) as f64 / (1_u64 << 53) as f64;
+        sample < self.dead_rows
     }
 
     fn time_to_read(&self, bytes: usize) -> Duration {

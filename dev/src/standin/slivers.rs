@@ -21,25 +21,25 @@ pub(super) fn row(encoding: Encoding, blob: &[u8], row: u16) -> Option<Vec<u8>> 
 /// Encodes a source column as a secondary sliver.
 pub(super) fn column(encoding: Encoding, blob: &[u8], column: u16) -> Option<Vec<u8>> {
     let symbol = encoding.symbol_size(blob.len() as u64).ok()?;
-    let at = |row| (row * usize::from(encoding.columns()) + usize::from(column)) * symbol;
+    let offset = |row| (row * usize::from(encoding.columns()) + usize::from(column)) * symbol;
     (column < encoding.columns()).then(|| {
         let rows = 0..usize::from(encoding.rows());
-        let symbols: Vec<u8> = rows.flat_map(|row| padded(blob, at(row), symbol)).collect();
+        let symbols: Vec<u8> = rows.flat_map(|row| padded(blob, offset(row), symbol)).collect();
         sliver(&symbols, symbol, column)
     })
 }
 
 /// Returns bytes of the source matrix, zero-padded past the end of the blob.
-fn padded(blob: &[u8], at: usize, length: usize) -> Vec<u8> {
-    let rest = blob.get(at..).unwrap_or_default();
+fn padded(blob: &[u8], offset: usize, length: usize) -> Vec<u8> {
+    let rest = blob.get(offset..).unwrap_or_default();
     let mut bytes = rest[..rest.len().min(length)].to_vec();
     bytes.resize(length, 0);
     bytes
 }
 
 /// Encodes a recovery row as a primary sliver.
-pub(super) fn extended(encoding: Encoding, all: &Symbols, row: u16) -> Option<Vec<u8>> {
-    let symbols = (0..encoding.columns()).map(|column| Some(all.get(row, column)?.bytes));
+pub(super) fn extended(encoding: Encoding, matrix: &Symbols, row: u16) -> Option<Vec<u8>> {
+    let symbols = (0..encoding.columns()).map(|column| Some(matrix.get(row, column)?.bytes));
     let symbols = symbols.collect::<Option<Vec<_>>>()?.concat();
     Some(sliver(&symbols, symbols.len() / usize::from(encoding.columns()), row))
 }

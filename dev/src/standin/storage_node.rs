@@ -138,8 +138,8 @@ async fn sliver(
     let encoding = daemon.store.encoding();
     let n = encoding.n_shards();
     if pair >= n {
-        let why = format!("{}: requires 0 <= index ({pair}) < {n}", INDEX_OUT_OF_RANGE.message);
-        return Err(INDEX_OUT_OF_RANGE.saying(&why).into());
+        let message = format!("{}: requires 0 <= index ({pair}) < {n}", INDEX_OUT_OF_RANGE.message);
+        return Err(INDEX_OUT_OF_RANGE.saying(&message).into());
     }
     if !daemon.serves(&id) || daemon.faults.lock().without_slivers {
         return Err(SLIVER_NOT_FOUND.into());
@@ -148,8 +148,8 @@ async fn sliver(
     let shard = shard_of(&id, pair, n);
     let Some(has_slivers) = daemon.has_slivers(&id, shard) else {
         let epoch = daemon.chain.epoch();
-        let why = format!("shard {shard} is not assigned to this node in epoch {epoch}");
-        return Err(SHARD_NOT_ASSIGNED.saying(&why).into());
+        let message = format!("shard {shard} is not assigned to this node in epoch {epoch}");
+        return Err(SHARD_NOT_ASSIGNED.saying(&message).into());
     };
     if !has_slivers {
         return Err(SLIVER_NOT_FOUND.into());

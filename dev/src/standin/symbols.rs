@@ -59,7 +59,7 @@ async fn recovery_symbols(
     Path(Id(id)): Path<Id<BlobId>>,
     Query(query): Query<Parameters>,
 ) -> Result<Response, Refusal> {
-    let places: Vec<(u16, u16)> = required(&query, "id", |text| {
+    let positions: Vec<(u16, u16)> = required(&query, "id", |text| {
         let (row, column) = text.split_once('-')?;
         Some((row.parse().ok()?, column.parse().ok()?))
     })?;
@@ -73,8 +73,8 @@ async fn recovery_symbols(
     let blob =
         daemon.store.registered(&id).filter(|_| daemon.serves(&id)).ok_or(SLIVER_NOT_FOUND)?;
     let n = daemon.store.encoding().n_shards();
-    let (mut held, mut error) = (Vec::new(), NOT_AT_SHARDS);
-    for (row, column) in places {
+    let (mut available, mut error) = (Vec::new(), NOT_AT_SHARDS);
+    for (row, column) in positions {
         if row >= n || column >= n {
             error = INDEX_OUT_OF_RANGE;
             continue;
@@ -82,24 +82,24 @@ async fn recovery_symbols(
         for axis in axes {
             let pair = if *axis == Axis::Row { row } else { n - 1 - column };
             if daemon.serves_symbols(&id, pair) {
-                held.push((pair, (*axis, row, column)));
+                available.push((pair, (*axis, row, column)));
                 break;
             } else if daemon.owns(shard_of(&id, pair, n)) {
                 error = SLIVER_NOT_FOUND;
             }
         }
     }
-    let held = without_dead(&daemon, &id, held).await;
-    if held.is_empty() {
+    let available = without_dead(&daemon, &id, available).await;
+    if available.is_empty() {
         return Err(error.into());
     }
-    let all = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
+    let matrix = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
     let mut out = Vec::new();
-    put_length(&mut out, held.len());
-    for (axis, row, column) in held {
+    put_length(&mut out, available.len());
+    for (axis, row, column) in available {
         let (symbol, target) = match axis {
-            Axis::Row => (all.get_with_row_proof(row, column), column),
-            Axis::Column => (all.get(row, column), row),
+            Axis::Row => (matrix.get_with_row_proof(row, column), column),
+            Axis::Column => (matrix.get(row, column), row),
         };
         let symbol = symbol.ok_or(SLIVER_NOT_FOUND)?;
         put_symbol(&mut out, axis, &symbol);
@@ -124,23 +124,23 @@ async fn decoding_symbols(
         return Err(INDEX_OUT_OF_RANGE.into());
     }
     let n = encoding.n_shards();
-    let held = (0..n).filter(|pair| daemon.serves_symbols(&id, *pair));
-    let held = held.map(|pair| (pair, n - 1 - pair)).collect();
-    let columns = without_dead(&daemon, &id, held).await;
+    let available = (0..n).filter(|pair| daemon.serves_symbols(&id, *pair));
+    let available = available.map(|pair| (pair, n - 1 - pair)).collect();
+    let columns = without_dead(&daemon, &id, available).await;
     if columns.is_empty() {
         rows.clear();
     }
     // BCS sorts a map by the bytes of its keys.
     rows.sort_by_key(|row| row.to_le_bytes());
     rows.dedup();
-    let all = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
+    let matrix = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
     let mut out = Vec::new();
     put_length(&mut out, rows.len());
     for row in rows {
         out.extend(row.to_le_bytes());
         put_length(&mut out, columns.len());
         for column in &columns {
-            put_symbol(&mut out, Axis::Column, &all.get(row, *column).ok_or(SLIVER_NOT_FOUND)?);
+            put_symbol(&mut out, Axis::Column, &matrix.get(row, *column).ok_or(SLIVER_NOT_FOUND)?);
         }
     }
     Ok(bcs(out))

@@ -18,7 +18,7 @@ use super::{
 #[derive(Debug)]
 pub(super) struct Account {
     key: &'static str,
-    pub(super) things: Mutex<Resources>,
+    pub(super) resources: Mutex<Resources>,
     /// The user's profile.
     pub(super) user: Mutex<Resource>,
     /// File contents by file ID. Tusky serves them immediately, regardless of their state on Walrus.
@@ -60,7 +60,7 @@ impl Account {
         let user = to_resource(json!({"address": OWNER, "name": "Stand-in", "guest": false}));
         Self {
             key,
-            things: Mutex::default(),
+            resources: Mutex::default(),
             user: Mutex::new(user),
             contents: Mutex::default(),
             uploads: Mutex::default(),
@@ -74,8 +74,8 @@ impl Account {
 
     /// Returns whether `key` is an active API key of the account.
     pub(super) fn has_key(&self, key: &str) -> bool {
-        let is_good = |it: &Resource| text(it, "key") == key && text(it, "status") == "active";
-        key == self.key || self.things.lock().all(Kind::ApiKey).any(is_good)
+        let is_valid = |it: &Resource| text(it, "key") == key && text(it, "status") == "active";
+        key == self.key || self.resources.lock().all(Kind::ApiKey).any(is_valid)
     }
 }
 
@@ -85,7 +85,7 @@ impl Account {
 /// Panics if the value is not an object.
 pub(super) fn to_resource(json: Value) -> Resource {
     match json {
-        Value::Object(thing) => thing,
+        Value::Object(resource) => resource,
         other => unreachable!("{other} is no object"),
     }
 }

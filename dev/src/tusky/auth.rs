@@ -42,8 +42,8 @@ async fn verify_challenge(
     }
 }
 
-async fn token(State(account): State<Arc<Account>>, Json(asked): Json<Value>) -> JsonResult {
-    if !["code", "refreshToken"].iter().any(|grant| asked["grantType"] == *grant) {
+async fn token(State(account): State<Arc<Account>>, Json(request): Json<Value>) -> JsonResult {
+    if !["code", "refreshToken"].iter().any(|grant| request["grantType"] == *grant) {
         return Err(ApiError::bad_request("unknown grant type"));
     }
     let (id, access, refresh) = (session(&account), new_id(), new_id());
@@ -52,9 +52,9 @@ async fn token(State(account): State<Arc<Account>>, Json(asked): Json<Value>) ->
 
 /// Creates a session token in JWT form, because clients read the expiry from its claims.
 fn session(account: &Account) -> String {
-    let end = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 3_600;
+    let expires_at = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 3_600;
     let part = |json: Value| URL_SAFE_NO_PAD.encode(json.to_string());
-    let (head, claims) = (json!({"alg": "none"}), json!({"sub": OWNER, "exp": end}));
+    let (head, claims) = (json!({"alg": "none"}), json!({"sub": OWNER, "exp": expires_at}));
     let token = format!("{}.{}.{}", part(head), part(claims), new_id());
     account.sessions.lock().insert(token.clone());
     token

@@ -32,26 +32,26 @@ pub(super) fn router(account: Arc<Account>) -> Router {
 pub(super) async fn download(
     State(account): State<Arc<Account>>,
     Path(id): Path<String>,
-    asked: HeaderMap,
+    headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let file = account.things.lock().get(Kind::File, &id)?.clone();
-    let is_sealed = file.contains_key("__encrypted__");
-    if is_sealed && !is_owner(&account, &asked) {
+    let file = account.resources.lock().get(Kind::File, &id)?.clone();
+    let is_encrypted = file.contains_key("__encrypted__");
+    if is_encrypted && !is_owner(&account, &headers) {
         return Err(ApiError(StatusCode::FORBIDDEN, "you have no access to this file"));
     }
     let bytes = account.contents.lock().get(&id).cloned().ok_or(ApiError::NOT_FOUND)?;
     let mut response = bytes.into_response();
-    let mut say = |name: HeaderName, value: &str| {
+    let mut set_header = |name: HeaderName, value: &str| {
         if let Ok(value) = HeaderValue::from_str(value) {
             response.headers_mut().insert(name, value);
         }
     };
-    say(header::CONTENT_TYPE, text(&file, "mimeType"));
-    if is_sealed {
+    set_header(header::CONTENT_TYPE, text(&file, "mimeType"));
+    if is_encrypted {
         let json = |key: &str| file.get(key).map(Value::to_string).unwrap_or_default();
-        say(HeaderName::from_static("encrypted-aes-key"), text(&file, "encryptedAesKey"));
-        say(HeaderName::from_static("encrypted-vault-keys"), &json("__keys__"));
-        say(HeaderName::from_static("chunk-size"), &json("chunkSize"));
+        set_header(HeaderName::from_static("encrypted-aes-key"), text(&file, "encryptedAesKey"));
+        set_header(HeaderName::from_static("encrypted-vault-keys"), &json("__keys__"));
+        set_header(HeaderName::from_static("chunk-size"), &json("chunkSize"));
     }
     Ok(response)
 }

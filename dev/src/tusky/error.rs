@@ -18,8 +18,8 @@ impl ApiError {
     pub(super) const NOT_FOUND: Self = Self(StatusCode::NOT_FOUND, "not found");
     pub(super) const QUOTA: Self = Self(StatusCode::PAYMENT_REQUIRED, "not enough storage");
 
-    pub(super) fn bad_request(why: &'static str) -> Self {
-        Self(StatusCode::BAD_REQUEST, why)
+    pub(super) fn bad_request(message: &'static str) -> Self {
+        Self(StatusCode::BAD_REQUEST, message)
     }
 }
 
@@ -33,17 +33,17 @@ impl IntoResponse for ApiError {
 
 /// Renders errors in the v1 API format.
 pub(super) async fn render_v1_error(response: Response) -> Response {
-    render_error(response, |_, why| json!({"msg": why}))
+    render_error(response, |_, message| json!({"msg": message}))
 }
 
 /// Renders errors in the v1 CDN format.
 pub(super) async fn render_cdn_error(response: Response) -> Response {
-    render_error(response, |_, why| json!({"message": why}))
+    render_error(response, |_, message| json!({"message": message}))
 }
 
 /// Renders errors in the v2 format, and adds rate limit headers to every response.
 pub(super) async fn render_v2_error(response: Response) -> Response {
-    let mut response = render_error(response, |status, why| {
+    let mut response = render_error(response, |status, message| {
         let code = match status.as_u16() {
             401 => "UNAUTHORIZED",
             402 => "INSUFFICIENT_BALANCE",
@@ -53,7 +53,7 @@ pub(super) async fn render_v2_error(response: Response) -> Response {
             429 => "RATE_LIMIT_EXCEEDED",
             _ => "VALIDATION_ERROR",
         };
-        json!({"error": {"code": code, "message": why}})
+        json!({"error": {"code": code, "message": message}})
     });
     let reset = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 60;
     let limits = [("x-ratelimit-limit", 1_000), ("x-ratelimit-remaining", 999)];
@@ -63,9 +63,11 @@ pub(super) async fn render_v2_error(response: Response) -> Response {
     response
 }
 
-fn render_error(response: Response, shape: fn(StatusCode, &str) -> Value) -> Response {
+fn render_error(response: Response, to_json: fn(StatusCode, &str) -> Value) -> Response {
     match response.extensions().get::<ApiError>() {
-        Some(ApiError(status, why)) => (*status, Json(shape(*status, why))).into_response(),
+        Some(ApiError(status, message)) => {
+            (*status, Json(to_json(*status, message))).into_response()
+        }
         None => response,
     }
 }

@@ -26,7 +26,7 @@ const EPOCHS: u32 = 26;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StorageMode {
     /// Each as a blob of its own.
-    Alone,
+    Single,
     /// All in one quilt.
     Batched,
 }
@@ -38,29 +38,29 @@ impl Account {
         id: &str,
         upload: PendingUpload,
     ) -> Result<(), ApiError> {
-        let PendingUpload { mut about, bytes, .. } = upload;
+        let PendingUpload { metadata: mut metadata, bytes, .. } = upload;
         let bytes = Bytes::from(bytes);
-        about.insert("uploadId".to_owned(), id.to_owned());
-        let files: Vec<_> = if about.get("uncompress").is_some_and(|it| it == "true") {
+        metadata.insert("uploadId".to_owned(), id.to_owned());
+        let files: Vec<_> = if metadata.get("uncompress").is_some_and(|it| it == "true") {
             let files =
                 unzip(bytes).map_err(|_| ApiError::bad_request("this is no zip archive"))?;
-            about.insert("filetype".to_owned(), "application/octet-stream".to_owned());
+            metadata.insert("filetype".to_owned(), "application/octet-stream".to_owned());
             files.into_iter().map(|(name, content)| (new_id(), name, content)).collect()
         } else {
-            let name = about.get("filename").cloned().unwrap_or_else(|| "unnamed".to_owned());
+            let name = metadata.get("filename").cloned().unwrap_or_else(|| "unnamed".to_owned());
             vec![(id.to_owned(), name, bytes)]
         };
         for (id, name, content) in files {
-            self.add_file(&id, name, &about, content.clone())?;
-            let packing = if content.len() < BATCH_THRESHOLD {
+            self.add_file(&id, name, &metadata, content.clone())?;
+            let mode = if content.len() < BATCH_THRESHOLD {
                 StorageMode::Batched
             } else {
-                StorageMode::Alone
+                StorageMode::Single
             };
             let (account, stop) = (Arc::clone(self), self.shutdown.clone());
             self.tasks.spawn(async move {
-                let bringing = account.store_in_steps(vec![(id, content)], packing);
-                if let Some(Err(error)) = stop.run_until_cancelled(bringing).await {
+                let storing = account.store_in_steps(vec![(id, content)], mode);
+                if let Some(Err(error)) = stop.run_until_cancelled(storing).await {
                     tracing::warn!(%error, "the Tusky simulator cannot store a file on Walrus");
                 }
             });
@@ -72,19 +72,19 @@ impl Account {
         &self,
         id: &str,
         name: String,
-        about: &UploadMetadata,
+        metadata: &UploadMetadata,
         content: Bytes,
     ) -> Result<(), ApiError> {
-        let mut things = self.things.lock();
-        let mut file = destination_fields(&things, about)?;
-        let number = |key: &str| about.get(key).and_then(|text| text.parse::<u64>().ok());
+        let mut resources = self.resources.lock();
+        let mut file = destination_fields(&resources, metadata)?;
+        let number = |key: &str| metadata.get(key).and_then(|text| text.parse::<u64>().ok());
         file.extend(to_resource(json!({
-            "id": id, "name": name, "size": content.len(), "uploadId": about.get("uploadId"),
-            "mimeType": about.get("filetype").map_or("text/plain", String::as_str),
-            "encryptedAesKey": about.get("encryptedAesKey"), "network": "testnet",
+            "id": id, "name": name, "size": content.len(), "uploadId": metadata.get("uploadId"),
+            "mimeType": metadata.get("filetype").map_or("text/plain", String::as_str),
+            "encryptedAesKey": metadata.get("encryptedAesKey"), "network": "testnet",
             "numberOfChunks": number("numberOfChunks"), "chunkSize": number("chunkSize"),
         })));
-        things.add(Kind::File, file);
+        resources.add(Kind::File, file);
         self.contents.lock().insert(id.to_owned(), content);
         Ok(())
     }
@@ -93,7 +93,7 @@ impl Account {
     async fn store_in_steps(
         &self,
         files: Vec<(String, Bytes)>,
-        packing: StorageMode,
+        mode: StorageMode,
     ) -> anyhow::Result<()> {
         self.step().await;
         for (id, content) in &files {
@@ -106,7 +106,7 @@ impl Account {
             return Ok(());
         }
         let ids: Vec<_> = files.iter().map(|(id, _)| id.clone()).collect();
-        self.store(files, packing).await?;
+        self.store(files, mode).await?;
         self.step().await;
         for id in ids {
             self.update_file(&id, to_resource(json!({"certifiedEpoch": 34})));
@@ -118,11 +118,11 @@ impl Account {
     pub(super) async fn store(
         &self,
         files: Vec<(String, Bytes)>,
-        packing: StorageMode,
+        mode: StorageMode,
     ) -> anyhow::Result<()> {
         let publisher = &self.walrus.publisher;
         let options = StoreOptions { epochs: Some(EPOCHS), ..StoreOptions::default() };
-        if packing == StorageMode::Alone {
+        if mode == StorageMode::Single {
             for (id, content) in files {
                 let stored = publisher.store(content, options.clone()).await?;
                 let object = match &stored {
@@ -130,8 +130,8 @@ impl Account {
                     Stored::AlreadyCertified { .. } => None,
                 };
                 let blob = stored.blob_id().to_string();
-                let more = json!({"blobId": blob, "blobObjectId": object, "ref": object});
-                self.mark_stored(&id, to_resource(more));
+                let extra = json!({"blobId": blob, "blobObjectId": object, "ref": object});
+                self.mark_stored(&id, to_resource(extra));
             }
             return Ok(());
         }
@@ -144,23 +144,23 @@ impl Account {
         let quilt = quilt.context("the publisher failed to store the quilt")?;
         for patch in &quilt.patches {
             let (quilt, patch_id) = (quilt.blob_id().to_string(), patch.id.to_string());
-            let more = json!({"quiltId": quilt, "quiltPatchId": patch_id});
-            self.mark_stored(&patch.identifier, to_resource(more));
+            let extra = json!({"quiltId": quilt, "quiltPatchId": patch_id});
+            self.mark_stored(&patch.identifier, to_resource(extra));
         }
         Ok(())
     }
 
-    fn mark_stored(&self, id: &str, more: Resource) {
-        let mut facts = to_resource(json!({
+    fn mark_stored(&self, id: &str, extra: Resource) {
+        let mut fields = to_resource(json!({
             "storedAt": now(), "storedEpoch": 34, "endEpoch": 34 + EPOCHS, "expiresAt": in_days(EPOCHS.into()),
         }));
-        facts.extend(more);
-        self.update_file(id, facts);
+        fields.extend(extra);
+        self.update_file(id, fields);
     }
 
-    fn update_file(&self, id: &str, facts: Resource) {
+    fn update_file(&self, id: &str, fields: Resource) {
         // The file may have been deleted in the meantime.
-        let _file_or_not = self.things.lock().change(Kind::File, id, facts).is_ok();
+        let _updated = self.resources.lock().change(Kind::File, id, fields).is_ok();
     }
 
     async fn step(&self) {

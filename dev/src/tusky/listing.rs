@@ -27,19 +27,19 @@ pub(super) type Page = (Vec<Resource>, Option<String>);
 
 impl Account {
     /// Returns a page of at most `limit` items.
-    pub(super) fn page(&self, kind: Kind, asked: &ListQuery, limit: usize) -> Page {
-        let things = self.things.lock();
+    pub(super) fn page(&self, kind: Kind, query: &ListQuery, limit: usize) -> Page {
+        let resources = self.resources.lock();
         let mut found: Vec<&Resource> =
-            things.all(kind).filter(|thing| asked.matches(thing)).collect();
+            resources.all(kind).filter(|resource| query.matches(resource)).collect();
         found.sort_by(|one, other| sort_key(other).cmp(&sort_key(one)));
-        if let Some(after) = asked.next_token.as_deref().and_then(parse_cursor) {
-            found.retain(|thing| sort_key(thing) < after);
+        if let Some(after) = query.next_token.as_deref().and_then(parse_cursor) {
+            found.retain(|resource| sort_key(resource) < after);
         }
         let is_last = found.len() <= limit;
         found.truncate(limit);
-        let next = found.last().filter(|_| !is_last).map(|thing| {
-            let (changed, id) = sort_key(thing);
-            format!("{changed}.{id}")
+        let next = found.last().filter(|_| !is_last).map(|resource| {
+            let (updated_at, id) = sort_key(resource);
+            format!("{updated_at}.{id}")
         });
         (found.into_iter().cloned().collect(), next)
     }
@@ -51,28 +51,28 @@ impl ListQuery {
         Self { vault_id: Some(vault), ..self }
     }
 
-    fn matches(&self, thing: &Resource) -> bool {
-        let is = |asked: &Option<String>, key| {
-            asked.as_deref().is_none_or(|asked| text(thing, key) == asked)
+    fn matches(&self, resource: &Resource) -> bool {
+        let field_matches = |filter: &Option<String>, key| {
+            filter.as_deref().is_none_or(|filter| text(resource, key) == filter)
         };
         let is_inside = match self.parent_id.as_deref() {
-            Some(TRASH) => is_trashed(thing),
-            _ => is(&self.parent_id, "parentId"),
+            Some(TRASH) => is_trashed(resource),
+            _ => field_matches(&self.parent_id, "parentId"),
         };
         is_inside
-            && is(&self.vault_id, "vaultId")
-            && is(&self.upload_id, "uploadId")
-            && is(&self.status, "status")
-            && is(&self.mime_type, "mimeType")
+            && field_matches(&self.vault_id, "vaultId")
+            && field_matches(&self.upload_id, "uploadId")
+            && field_matches(&self.status, "status")
+            && field_matches(&self.mime_type, "mimeType")
     }
 }
 
 /// Returns a resource's unique sort key: its update time and ID.
-fn sort_key(thing: &Resource) -> (u64, &str) {
-    (text(thing, "updatedAt").parse().unwrap_or_default(), text(thing, "id"))
+fn sort_key(resource: &Resource) -> (u64, &str) {
+    (text(resource, "updatedAt").parse().unwrap_or_default(), text(resource, "id"))
 }
 
 fn parse_cursor(token: &str) -> Option<(u64, &str)> {
-    let (changed, id) = token.split_once('.')?;
-    Some((changed.parse().ok()?, id))
+    let (updated_at, id) = token.split_once('.')?;
+    Some((updated_at.parse().ok()?, id))
 }

@@ -10,28 +10,28 @@ use super::{
 
 impl Account {
     /// Adds a member by wallet address.
-    pub(super) fn add_member(&self, vault: &str, asked: &Resource) -> Result<Resource, ApiError> {
-        let mut things = self.things.lock();
-        let around = things.get(Kind::Vault, vault)?;
-        let (address, role) = (text(asked, "address"), text(asked, "role"));
+    pub(super) fn add_member(&self, vault: &str, request: &Resource) -> Result<Resource, ApiError> {
+        let mut resources = self.resources.lock();
+        let vault_resource = resources.get(Kind::Vault, vault)?;
+        let (address, role) = (text(request, "address"), text(request, "role"));
         if !["owner", "contributor", "viewer"].contains(&role) || address.is_empty() {
             return Err(ApiError::bad_request("an address and a role are wanted"));
         }
         // Both fields are strings in responses, whatever their type in the request.
-        let as_text = |key: &str| asked.get(key).filter(|it| !it.is_null()).map(Value::to_string);
+        let as_text = |key: &str| request.get(key).filter(|it| !it.is_null()).map(Value::to_string);
         let member = to_resource(json!({
             "vaultId": vault, "owner": OWNER, "memberAddress": address, "role": role,
             "status": "accepted", "expiresAt": as_text("expiresAt"),
-            "allowedPaths": as_text("allowedPaths"), "ownerAccess": asked.get("ownerAccess"),
-            "memberDetails": {"address": address, "name": asked.get("name")},
-            "keys": asked.get("keys"), "encPrivateKey": asked.get("encPrivateKey"),
-            "__encrypted__": around.get("__encrypted__"), "__keys__": around.get("__keys__"),
+            "allowedPaths": as_text("allowedPaths"), "ownerAccess": request.get("ownerAccess"),
+            "memberDetails": {"address": address, "name": request.get("name")},
+            "keys": request.get("keys"), "encPrivateKey": request.get("encPrivateKey"),
+            "__encrypted__": vault_resource.get("__encrypted__"), "__keys__": vault_resource.get("__keys__"),
         }));
-        Ok(things.add(Kind::Member, member))
+        Ok(resources.add(Kind::Member, member))
     }
 
     /// Revokes a membership or key. It stays listed with the status `revoked`.
     pub(super) fn revoke(&self, kind: Kind, id: &str) -> Result<Resource, ApiError> {
-        self.things.lock().change(kind, id, to_resource(json!({"status": "revoked"})))
+        self.resources.lock().change(kind, id, to_resource(json!({"status": "revoked"})))
     }
 }

@@ -30,32 +30,32 @@ pub(super) struct Resources(BTreeMap<(Kind, String), Resource>);
 
 impl Resources {
     /// Adds a resource with creation and update times, and generates an ID if it has none.
-    pub(super) fn add(&mut self, kind: Kind, mut thing: Resource) -> Resource {
-        thing.retain(|_, value| !value.is_null());
-        let id = thing.entry("id").or_insert_with(|| new_id().into());
+    pub(super) fn add(&mut self, kind: Kind, mut resource: Resource) -> Resource {
+        resource.retain(|_, value| !value.is_null());
+        let id = resource.entry("id").or_insert_with(|| new_id().into());
         let id = id.as_str().unwrap_or_default().to_owned();
         for key in ["createdAt", "updatedAt"] {
-            thing.insert(key.to_owned(), now().into());
+            resource.insert(key.to_owned(), now().into());
         }
-        self.0.insert((kind, id), thing.clone());
-        thing
+        self.0.insert((kind, id), resource.clone());
+        resource
     }
 
     pub(super) fn get(&self, kind: Kind, id: &str) -> Result<&Resource, ApiError> {
         self.0.get(&(kind, id.to_owned())).ok_or(ApiError::NOT_FOUND)
     }
 
-    /// Merges the non-null fields of `by` into a resource.
+    /// Merges the non-null fields of `patch` into a resource.
     pub(super) fn change(
         &mut self,
         kind: Kind,
         id: &str,
-        by: Resource,
+        patch: Resource,
     ) -> Result<Resource, ApiError> {
-        let thing = self.0.get_mut(&(kind, id.to_owned())).ok_or(ApiError::NOT_FOUND)?;
-        thing.extend(by.into_iter().filter(|(_, value)| !value.is_null()));
-        thing.insert("updatedAt".to_owned(), now().into());
-        Ok(thing.clone())
+        let resource = self.0.get_mut(&(kind, id.to_owned())).ok_or(ApiError::NOT_FOUND)?;
+        resource.extend(patch.into_iter().filter(|(_, value)| !value.is_null()));
+        resource.insert("updatedAt".to_owned(), now().into());
+        Ok(resource.clone())
     }
 
     pub(super) fn remove(&mut self, kind: Kind, id: &str) {
@@ -63,20 +63,22 @@ impl Resources {
     }
 
     pub(super) fn all(&self, kind: Kind) -> impl Iterator<Item = &Resource> {
-        self.0.iter().filter(move |((it, _), _)| *it == kind).map(|(_, thing)| thing)
+        self.0.iter().filter(move |((it, _), _)| *it == kind).map(|(_, resource)| resource)
     }
 
     /// Returns all descendants of a folder or vault.
     pub(super) fn descendants(&self, id: &str) -> Vec<(Kind, String)> {
-        let (mut found, mut around) = (Vec::new(), vec![id.to_owned()]);
-        while let Some(parent) = around.pop() {
+        let (mut found, mut pending) = (Vec::new(), vec![id.to_owned()]);
+        while let Some(parent) = pending.pop() {
             for kind in [Kind::Folder, Kind::File] {
-                let inside = self.all(kind).filter(|thing| text(thing, "parentId") == parent);
-                let inside: Vec<_> = inside.map(|thing| text(thing, "id").to_owned()).collect();
+                let children =
+                    self.all(kind).filter(|resource| text(resource, "parentId") == parent);
+                let children: Vec<_> =
+                    children.map(|resource| text(resource, "id").to_owned()).collect();
                 if kind == Kind::Folder {
-                    around.extend(inside.iter().cloned());
+                    pending.extend(children.iter().cloned());
                 }
-                found.extend(inside.into_iter().map(|id| (kind, id)));
+                found.extend(children.into_iter().map(|id| (kind, id)));
             }
         }
         found
@@ -84,13 +86,13 @@ impl Resources {
 }
 
 /// Returns a string field, or an empty string if it is absent.
-pub(super) fn text<'a>(thing: &'a Resource, key: &str) -> &'a str {
-    thing.get(key).and_then(Value::as_str).unwrap_or_default()
+pub(super) fn text<'a>(resource: &'a Resource, key: &str) -> &'a str {
+    resource.get(key).and_then(Value::as_str).unwrap_or_default()
 }
 
 /// Returns whether a resource is in the trash.
-pub(super) fn is_trashed(thing: &Resource) -> bool {
-    text(thing, "status") == "deleted"
+pub(super) fn is_trashed(resource: &Resource) -> bool {
+    text(resource, "status") == "deleted"
 }
 
 /// Generates a random UUID.

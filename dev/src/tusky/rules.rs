@@ -17,21 +17,21 @@ const CHANGEABLE: [&str; 8] =
     ["name", "description", "tags", "status", "parentId", "role", "expiresAt", "keys"];
 
 impl Account {
-    pub(super) fn add_vault(&self, asked: &Resource) -> Result<Resource, ApiError> {
-        require_name(asked)?;
-        let is_encrypted = asked.get("encrypted") == Some(&Value::Bool(true));
+    pub(super) fn add_vault(&self, request: &Resource) -> Result<Resource, ApiError> {
+        require_name(request)?;
+        let is_encrypted = request.get("encrypted") == Some(&Value::Bool(true));
         let mut vault = to_resource(json!({
-            "owner": OWNER, "name": asked["name"], "description": asked.get("description"),
-            "tags": asked.get("tags"), "encrypted": is_encrypted, "status": "active",
+            "owner": OWNER, "name": request["name"], "description": request.get("description"),
+            "tags": request.get("tags"), "encrypted": is_encrypted, "status": "active",
         }));
         if is_encrypted {
             // Clients read one field name in lists and the other in single vaults.
-            let keys = asked.get("keys").cloned().unwrap_or_default();
+            let keys = request.get("keys").cloned().unwrap_or_default();
             vault.extend(to_resource(
                 json!({"keys": keys, "__keys__": keys, "__encrypted__": true}),
             ));
         }
-        let vault = self.things.lock().add(Kind::Vault, vault);
+        let vault = self.resources.lock().add(Kind::Vault, vault);
         self.add_member(
             text(&vault, "id"),
             &to_resource(json!({"address": OWNER, "role": "owner"})),
@@ -39,13 +39,13 @@ impl Account {
         Ok(vault)
     }
 
-    pub(super) fn add_folder(&self, asked: &Resource) -> Result<Resource, ApiError> {
-        require_name(asked)?;
-        let mut things = self.things.lock();
+    pub(super) fn add_folder(&self, request: &Resource) -> Result<Resource, ApiError> {
+        require_name(request)?;
+        let mut resources = self.resources.lock();
         let mut folder =
-            inherited_fields(&things, text(asked, "vaultId"), text(asked, "parentId"))?;
-        folder.extend(to_resource(json!({"name": asked["name"], "type": "Folder", "size": 0})));
-        Ok(things.add(Kind::Folder, folder))
+            inherited_fields(&resources, text(request, "vaultId"), text(request, "parentId"))?;
+        folder.extend(to_resource(json!({"name": request["name"], "type": "Folder", "size": 0})));
+        Ok(resources.add(Kind::Folder, folder))
     }
 
     /// Updates a resource. Trashing or restoring a folder also applies to its contents.
@@ -53,29 +53,29 @@ impl Account {
         &self,
         kind: Kind,
         id: &str,
-        mut by: Resource,
+        mut patch: Resource,
     ) -> Result<Resource, ApiError> {
-        by.retain(|key, _| CHANGEABLE.contains(&key.as_str()));
-        let mut things = self.things.lock();
-        let before = things.get(kind, id)?;
-        if let Some(parent) = by.get("parentId").and_then(Value::as_str) {
-            inherited_fields(&things, text(before, "vaultId"), parent)?;
+        patch.retain(|key, _| CHANGEABLE.contains(&key.as_str()));
+        let mut resources = self.resources.lock();
+        let before = resources.get(kind, id)?;
+        if let Some(parent) = patch.get("parentId").and_then(Value::as_str) {
+            inherited_fields(&resources, text(before, "vaultId"), parent)?;
         }
-        if let Some(status) = by.get("status").filter(|_| kind == Kind::Folder).cloned() {
-            for (kind, id) in things.descendants(id) {
-                things.change(kind, &id, to_resource(json!({"status": status})))?;
+        if let Some(status) = patch.get("status").filter(|_| kind == Kind::Folder).cloned() {
+            for (kind, id) in resources.descendants(id) {
+                resources.change(kind, &id, to_resource(json!({"status": status})))?;
             }
         }
-        things.change(kind, id, by)
+        resources.change(kind, id, patch)
     }
 
     /// Permanently deletes a resource. A vault must be empty, and a file or folder must be in the trash.
     pub(super) fn remove(&self, kind: Kind, id: &str) -> Result<(), ApiError> {
-        let mut things = self.things.lock();
-        let is_trashed = is_trashed(things.get(kind, id)?);
-        let below = things.descendants(id);
+        let mut resources = self.resources.lock();
+        let is_trashed = is_trashed(resources.get(kind, id)?);
+        let descendants = resources.descendants(id);
         match kind {
-            Kind::Vault if !below.is_empty() => {
+            Kind::Vault if !descendants.is_empty() => {
                 return Err(ApiError::bad_request("the vault is not empty"));
             }
             Kind::Folder | Kind::File if !is_trashed => {
@@ -85,8 +85,8 @@ impl Account {
             }
             _ => {}
         }
-        for (kind, id) in below.into_iter().chain([(kind, id.to_owned())]) {
-            things.remove(kind, &id);
+        for (kind, id) in descendants.into_iter().chain([(kind, id.to_owned())]) {
+            resources.remove(kind, &id);
             self.contents.lock().remove(&id);
         }
         Ok(())
@@ -94,10 +94,10 @@ impl Account {
 
     /// Empties a vault.
     pub(super) fn purge(&self, vault: &str) -> Result<(), ApiError> {
-        let mut things = self.things.lock();
-        things.get(Kind::Vault, vault)?;
-        for (kind, id) in things.descendants(vault) {
-            things.remove(kind, &id);
+        let mut resources = self.resources.lock();
+        resources.get(Kind::Vault, vault)?;
+        for (kind, id) in resources.descendants(vault) {
+            resources.remove(kind, &id);
             self.contents.lock().remove(&id);
         }
         Ok(())
@@ -105,8 +105,8 @@ impl Account {
 
     /// Returns the trash as a folder resource.
     pub(super) fn trash(&self) -> Resource {
-        let things = self.things.lock();
-        let files = things.all(Kind::File).filter(|file| is_trashed(file));
+        let resources = self.resources.lock();
+        let files = resources.all(Kind::File).filter(|file| is_trashed(file));
         let size: u64 = files.filter_map(|file| file.get("size")?.as_u64()).sum();
         to_resource(
             json!({"id": TRASH, "name": "Trash", "type": "Folder", "owner": OWNER, "size": size}),
@@ -114,12 +114,12 @@ impl Account {
     }
 
     pub(super) fn empty_trash(&self) {
-        let mut things = self.things.lock();
+        let mut resources = self.resources.lock();
         for kind in [Kind::Folder, Kind::File] {
-            let trashed = things.all(kind).filter(|thing| is_trashed(thing));
-            let trashed: Vec<_> = trashed.map(|thing| text(thing, "id").to_owned()).collect();
+            let trashed = resources.all(kind).filter(|resource| is_trashed(resource));
+            let trashed: Vec<_> = trashed.map(|resource| text(resource, "id").to_owned()).collect();
             for id in trashed {
-                things.remove(kind, &id);
+                resources.remove(kind, &id);
                 self.contents.lock().remove(&id);
             }
         }
@@ -128,23 +128,23 @@ impl Account {
 
 /// Returns the fields that a folder or file inherits from its location. An empty `parent` means the vault's root.
 pub(super) fn inherited_fields(
-    things: &Resources,
+    resources: &Resources,
     vault: &str,
     parent: &str,
 ) -> Result<Resource, ApiError> {
-    let around = things.get(Kind::Vault, vault)?;
+    let vault_resource = resources.get(Kind::Vault, vault)?;
     let parent = if parent.is_empty() { vault } else { parent };
-    if parent != vault && is_trashed(things.get(Kind::Folder, parent)?) {
+    if parent != vault && is_trashed(resources.get(Kind::Folder, parent)?) {
         return Err(ApiError::bad_request("the folder is in the trash"));
     }
     Ok(to_resource(json!({
         "vaultId": vault, "parentId": parent, "owner": OWNER, "status": "active",
-        "__encrypted__": around.get("__encrypted__"), "__keys__": around.get("__keys__"),
+        "__encrypted__": vault_resource.get("__encrypted__"), "__keys__": vault_resource.get("__keys__"),
     })))
 }
 
-fn require_name(asked: &Resource) -> Result<(), ApiError> {
-    if text(asked, "name").is_empty() {
+fn require_name(request: &Resource) -> Result<(), ApiError> {
+    if text(request, "name").is_empty() {
         return Err(ApiError(StatusCode::BAD_REQUEST, "a name is missing"));
     }
     Ok(())

@@ -23,35 +23,36 @@ const FOLDERS: [&str; 2] = ["2024", "2025"];
 /// Distributes `files` files round-robin over vaults and folders. Batched files get no blob ID of their own, because
 /// computing one takes as long as storing a blob.
 pub(super) async fn fill(account: &Arc<Account>, files: usize) -> anyhow::Result<()> {
-    let refused = |ApiError(_, why)| anyhow!(why);
-    let mut places = Vec::new();
+    let to_error = |ApiError(_, message)| anyhow!(message);
+    let mut destinations = Vec::new();
     for name in VAULTS {
-        let vault = account.add_vault(&to_resource(json!({"name": name}))).map_err(refused)?;
+        let vault = account.add_vault(&to_resource(json!({"name": name}))).map_err(to_error)?;
         let vault = text(&vault, "id");
-        places.push((vault.to_owned(), vault.to_owned()));
+        destinations.push((vault.to_owned(), vault.to_owned()));
         for name in FOLDERS {
             let folder = to_resource(json!({"vaultId": vault, "name": name}));
-            let folder = account.add_folder(&folder).map_err(refused)?;
-            places.push((vault.to_owned(), text(&folder, "id").to_owned()));
+            let folder = account.add_folder(&folder).map_err(to_error)?;
+            destinations.push((vault.to_owned(), text(&folder, "id").to_owned()));
         }
     }
-    let (mut alone, mut batched) = (Vec::new(), Vec::new());
-    for (n, (vault, parent)) in (0..files).zip(places.iter().cycle()) {
+    let (mut single, mut batched) = (Vec::new(), Vec::new());
+    for (n, (vault, parent)) in (0..files).zip(destinations.iter().cycle()) {
         let (id, name) = (new_id(), format!("note-{n:04}.txt"));
         let content = Bytes::from(format!("Note {n} came from Tusky, and is read from Walrus.\n"));
-        let about = [
+        let metadata = [
             ("vaultId", vault.as_str()),
             ("parentId", parent.as_str()),
             ("filetype", "text/plain"),
         ];
-        let about: UploadMetadata = about.map(|(key, it)| (key.to_owned(), it.to_owned())).into();
-        account.add_file(&id, name, &about, content.clone()).map_err(refused)?;
-        let pile = if n.is_multiple_of(UNBATCHED_INTERVAL) { &mut alone } else { &mut batched };
-        pile.push((id, content));
+        let metadata: UploadMetadata =
+            metadata.map(|(key, it)| (key.to_owned(), it.to_owned())).into();
+        account.add_file(&id, name, &metadata, content.clone()).map_err(to_error)?;
+        let group = if n.is_multiple_of(UNBATCHED_INTERVAL) { &mut single } else { &mut batched };
+        group.push((id, content));
     }
     // A quilt holds two files for every three shards, minus the space for its index.
     for batch in batched.chunks(usize::from(account.walrus.encoding.n_shards() / 2)) {
         account.store(batch.to_vec(), StorageMode::Batched).await?;
     }
-    account.store(alone, StorageMode::Alone).await
+    account.store(single, StorageMode::Single).await
 }

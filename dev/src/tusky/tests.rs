@@ -44,7 +44,7 @@ impl Both {
     }
 
     fn misbehave(&self, change: impl FnOnce(&mut faults::Faults)) {
-        change(&mut self.tuskys.first.faults.lock());
+        change(&mut self.tuskys.v1_account.faults.lock());
     }
 }
 
@@ -147,7 +147,7 @@ async fn a_lost_session_begins_anew() {
     let resumed = tusky.resume(upload.id().clone(), bytes.len() as u64).await.unwrap();
     let rest = Some(5_000_000..6_000_000);
     assert_eq!((upload.next(), resumed.next()), (rest.clone(), rest));
-    both.tuskys.first.uploads.lock().clear();
+    both.tuskys.v1_account.uploads.lock().clear();
     let lost = push(&mut upload, &bytes).await;
     assert!(matches!(lost, Err(TuskyError::SessionLost)), "{lost:?}");
     sent(&tusky, &vault.id, &bytes).await;

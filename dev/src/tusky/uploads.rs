@@ -29,7 +29,7 @@ use super::{
 #[derive(Debug)]
 pub(super) struct PendingUpload {
     /// File metadata, keyed by its tus names.
-    pub(super) about: UploadMetadata,
+    pub(super) metadata: UploadMetadata,
     length: u64,
     pub(super) bytes: Vec<u8>,
 }
@@ -55,24 +55,24 @@ async fn create(
     request: Request,
 ) -> Result<Response, ApiError> {
     let (head, body) = request.into_parts();
-    let mut about = metadata(&head.headers);
+    let mut about = parse_metadata(&head.headers);
     about.extend(query);
     admit(&account, &about)?;
-    let by_tus = number(&head.headers, "upload-length");
-    let length = by_tus.or_else(|| number(&head.headers, header::CONTENT_LENGTH.as_str()));
+    let tus_length = number(&head.headers, "upload-length");
+    let length = tus_length.or_else(|| number(&head.headers, header::CONTENT_LENGTH.as_str()));
     match length {
         None | Some(0) => return Err(ApiError::bad_request("the file is empty")),
         Some(length) if length > MAX_FILE => return Err(TOO_LARGE),
         Some(_) => {}
     }
     let (id, length) = (new_id(), length.unwrap_or_default());
-    let upload = PendingUpload { about, length, bytes: Vec::new() };
+    let upload = PendingUpload { metadata: about, length, bytes: Vec::new() };
     account.uploads.lock().insert(id.clone(), upload);
-    let has = receive(&account, &id, body).await?;
+    let received = receive(&account, &id, body).await?;
     let host = head.headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let place = format!("http://{}{}/{id}", host.unwrap_or_default(), head.uri.path());
-    let headers = [("location", place), ("upload-offset", has.to_string())];
-    let file = if has == length { json!({"uploadId": id}) } else { json!({}) };
+    let location = format!("http://{}{}/{id}", host.unwrap_or_default(), head.uri.path());
+    let headers = [("location", location), ("upload-offset", received.to_string())];
+    let file = if received == length { json!({"uploadId": id}) } else { json!({}) };
     Ok((StatusCode::CREATED, [TUS], headers, Json(file)).into_response())
 }
 
@@ -88,13 +88,14 @@ async fn append(
     if account.faults.lock().full {
         return Err(ApiError::QUOTA);
     }
-    let has = account.uploads.lock().get(&id).map(|upload| upload.bytes.len() as u64);
-    if has.ok_or(ApiError::NOT_FOUND)? != number(&head.headers, "upload-offset").unwrap_or(u64::MAX)
+    let received = account.uploads.lock().get(&id).map(|upload| upload.bytes.len() as u64);
+    if received.ok_or(ApiError::NOT_FOUND)?
+        != number(&head.headers, "upload-offset").unwrap_or(u64::MAX)
     {
         return Err(ApiError(StatusCode::CONFLICT, "the offset is another one"));
     }
-    let has = receive(&account, &id, body).await?;
-    let headers = [("upload-offset", has.to_string())];
+    let received = receive(&account, &id, body).await?;
+    let headers = [("upload-offset", received.to_string())];
     Ok((StatusCode::NO_CONTENT, [TUS], headers).into_response())
 }
 
@@ -105,11 +106,11 @@ async fn offset(
 ) -> Result<Response, ApiError> {
     let uploads = account.uploads.lock();
     let upload = uploads.get(&id).ok_or(ApiError::NOT_FOUND)?;
-    let about = upload.about.iter().map(|(key, it)| format!("{key} {}", STANDARD.encode(it)));
+    let metadata = upload.metadata.iter().map(|(key, it)| format!("{key} {}", STANDARD.encode(it)));
     let headers = [
         ("upload-offset", upload.bytes.len().to_string()),
         ("upload-length", upload.length.to_string()),
-        ("upload-metadata", about.collect::<Vec<_>>().join(",")),
+        ("upload-metadata", metadata.collect::<Vec<_>>().join(",")),
         ("cache-control", "no-store".to_owned()),
     ];
     Ok(([TUS], headers).into_response())
@@ -122,20 +123,20 @@ fn has_session_cookie(headers: &HeaderMap, id: &str) -> bool {
 }
 
 /// Checks the quota and that the destination exists.
-fn admit(account: &Account, about: &UploadMetadata) -> Result<(), ApiError> {
+fn admit(account: &Account, metadata: &UploadMetadata) -> Result<(), ApiError> {
     if account.faults.lock().full {
         return Err(ApiError::QUOTA);
     }
-    destination_fields(&account.things.lock(), about).map(drop)
+    destination_fields(&account.resources.lock(), metadata).map(drop)
 }
 
 /// Returns the fields that a file inherits from its destination.
 pub(super) fn destination_fields(
-    things: &Resources,
-    about: &UploadMetadata,
+    resources: &Resources,
+    metadata: &UploadMetadata,
 ) -> Result<Resource, ApiError> {
-    let text = |key: &str| about.get(key).map(String::as_str).unwrap_or_default();
-    inherited_fields(things, text("vaultId"), text("parentId"))
+    let text = |key: &str| metadata.get(key).map(String::as_str).unwrap_or_default();
+    inherited_fields(resources, text("vaultId"), text("parentId"))
 }
 
 /// Appends the request body, keeping partial data if the connection drops. Returns the new offset.
@@ -151,18 +152,18 @@ async fn receive(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64
     }
     let mut uploads = account.uploads.lock();
     let upload = uploads.get(id).ok_or(ApiError::NOT_FOUND)?;
-    let (has, length) = (upload.bytes.len() as u64, upload.length);
-    let whole = if has == length { uploads.remove(id) } else { None };
+    let (received, length) = (upload.bytes.len() as u64, upload.length);
+    let completed = if received == length { uploads.remove(id) } else { None };
     drop(uploads);
-    if let Some(upload) = whole {
+    if let Some(upload) = completed {
         account.complete_upload(id, upload)?;
     }
-    Ok(has)
+    Ok(received)
 }
 
 /// Parses `Upload-Metadata`, whose values are base64. A single-request upload may name the file in
 /// `Content-Disposition`.
-fn metadata(headers: &HeaderMap) -> UploadMetadata {
+fn parse_metadata(headers: &HeaderMap) -> UploadMetadata {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let pairs = text("upload-metadata").unwrap_or_default().split(',').filter_map(|pair| {
         let (key, value) = pair.trim().split_once(' ')?;

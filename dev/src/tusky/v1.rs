@@ -28,7 +28,7 @@ const MAX_PAGE: usize = 1_000;
 const DEFAULT_PAGE_SIZE: usize = 100;
 
 pub(super) fn router(account: Arc<Account>) -> Router {
-    let things = Router::new()
+    let authenticated = Router::new()
         .route("/me", get(me).patch(change_me))
         .route("/me/verify", post(verify_me))
         .route("/me/keys", post(change_me).patch(change_me).delete(forget_keys))
@@ -54,7 +54,7 @@ pub(super) fn router(account: Arc<Account>) -> Router {
         .route("/collections/{id}", item_routes(Kind::Collection))
         .merge(uploads::routes(""))
         .route_layer(from_fn_with_state(Arc::clone(&account), auth::require_auth));
-    things
+    authenticated
         .merge(auth::routes())
         .route("/", get(|| async { "Tusky" }))
         .route_layer(from_fn_with_state(Arc::clone(&account), faults::inject_faults))
@@ -64,8 +64,8 @@ pub(super) fn router(account: Arc<Account>) -> Router {
 }
 
 fn list(kind: Kind) -> MethodRouter<Arc<Account>> {
-    get(move |State(account): AccountState, Query(asked): Query<ListQuery>| async move {
-        list_resources(&account, kind, &asked)
+    get(move |State(account): AccountState, Query(query): Query<ListQuery>| async move {
+        list_resources(&account, kind, &query)
     })
 }
 
@@ -82,7 +82,7 @@ fn item_routes(kind: Kind) -> MethodRouter<Arc<Account>> {
 }
 
 fn get_resource(account: &Account, kind: Kind, id: &str) -> JsonResult {
-    Ok(Json(account.things.lock().get(kind, id)?.clone().into()))
+    Ok(Json(account.resources.lock().get(kind, id)?.clone().into()))
 }
 
 fn update_resource(account: &Account, kind: Kind, id: &str, body: &Bytes) -> JsonResult {
@@ -97,12 +97,12 @@ fn delete_resource(account: &Account, kind: Kind, id: &str) -> JsonResult {
     Ok(Json(json!({})))
 }
 
-fn list_resources(account: &Account, kind: Kind, asked: &ListQuery) -> JsonResult {
-    let limit = asked.limit.unwrap_or(DEFAULT_PAGE_SIZE);
+fn list_resources(account: &Account, kind: Kind, query: &ListQuery) -> JsonResult {
+    let limit = query.limit.unwrap_or(DEFAULT_PAGE_SIZE);
     if !(1..=MAX_PAGE).contains(&limit) {
         return Err(ApiError::bad_request("the limit lies between 1 and 1000"));
     }
-    let (items, next) = account.page(kind, asked, limit);
+    let (items, next) = account.page(kind, query, limit);
     // The real API ended lists with the string "null".
     let next = next.unwrap_or_else(|| "null".to_owned());
     Ok(Json(json!({"items": items, "nextToken": next})))
@@ -121,9 +121,9 @@ async fn me(State(account): AccountState) -> Json<Value> {
 }
 
 async fn change_me(State(account): AccountState, body: Bytes) -> JsonResult {
-    let by = parse_body(&body)?;
+    let patch = parse_body(&body)?;
     let mut user = account.user.lock();
-    user.extend(by.into_iter().filter(|(_, value)| !value.is_null()));
+    user.extend(patch.into_iter().filter(|(_, value)| !value.is_null()));
     Ok(Json(user.clone().into()))
 }
 
@@ -161,9 +161,9 @@ async fn purge(State(account): AccountState, Path(id): Path<String>) -> JsonResu
 async fn members(
     State(account): AccountState,
     Path(vault): Path<String>,
-    Query(asked): Query<ListQuery>,
+    Query(query): Query<ListQuery>,
 ) -> JsonResult {
-    list_resources(&account, Kind::Member, &asked.in_vault(vault))
+    list_resources(&account, Kind::Member, &query.in_vault(vault))
 }
 
 async fn add_member(
@@ -180,15 +180,15 @@ async fn add_folder(State(account): AccountState, body: Bytes) -> JsonResult {
 
 /// Creates folders from a list of paths, parents first.
 async fn add_folders(State(account): AccountState, body: Bytes) -> JsonResult {
-    let asked = parse_body(&body)?;
-    let (vault, mut ids) = (asked.get("vaultId"), Map::new());
-    for path in asked.get("paths").and_then(Value::as_array).into_iter().flatten() {
+    let request = parse_body(&body)?;
+    let (vault, mut ids) = (request.get("vaultId"), Map::new());
+    for path in request.get("paths").and_then(Value::as_array).into_iter().flatten() {
         let parent = path["parentPath"].as_str().and_then(|path| ids.get(path));
-        let parent = parent.or(asked.get("parentId"));
+        let parent = parent.or(request.get("parentId"));
         let folder = json!({"name": path["name"], "vaultId": vault, "parentId": parent});
         let folder = account.add_folder(&to_resource(folder))?;
-        let at = path["relativePath"].as_str().unwrap_or_default().to_owned();
-        ids.insert(at, text(&folder, "id").into());
+        let relative_path = path["relativePath"].as_str().unwrap_or_default().to_owned();
+        ids.insert(relative_path, text(&folder, "id").into());
     }
     Ok(Json(json!({"folderIdMap": ids})))
 }
@@ -204,8 +204,8 @@ async fn empty_trash(State(account): AccountState) -> Json<Value> {
 
 async fn add_key(State(account): AccountState) -> Json<Value> {
     let key = new_id();
-    let made = json!({"id": key, "key": key, "address": OWNER, "status": "active"});
-    Json(account.things.lock().add(Kind::ApiKey, to_resource(made)).into())
+    let created = json!({"id": key, "key": key, "address": OWNER, "status": "active"});
+    Json(account.resources.lock().add(Kind::ApiKey, to_resource(created)).into())
 }
 
 async fn revoke_key(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
@@ -213,9 +213,9 @@ async fn revoke_key(State(account): AccountState, Path(id): Path<String>) -> Jso
 }
 
 async fn mint(State(account): AccountState, body: Bytes) -> JsonResult {
-    Ok(Json(account.things.lock().add(Kind::Nft, parse_body(&body)?).into()))
+    Ok(Json(account.resources.lock().add(Kind::Nft, parse_body(&body)?).into()))
 }
 
 async fn mint_collection(State(account): AccountState, body: Bytes) -> JsonResult {
-    Ok(Json(account.things.lock().add(Kind::Collection, parse_body(&body)?).into()))
+    Ok(Json(account.resources.lock().add(Kind::Collection, parse_body(&body)?).into()))
 }

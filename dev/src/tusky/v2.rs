@@ -45,17 +45,17 @@ pub(super) fn router(account: Arc<Account>) -> Router {
         .with_state(account)
 }
 
-async fn volumes(State(account): AccountState, Query(asked): Query<ListQuery>) -> JsonResult {
-    list_resources(&account, Kind::Vault, &asked)
+async fn volumes(State(account): AccountState, Query(query): Query<ListQuery>) -> JsonResult {
+    list_resources(&account, Kind::Vault, &query)
 }
 
-async fn add_volume(State(account): AccountState, Json(asked): Json<Value>) -> JsonResult {
-    let asked = json!({"name": asked["name"], "encrypted": asked["encrypted"]});
-    Ok(Json(to_v2_json(Kind::Vault, &account.add_vault(&to_resource(asked))?)))
+async fn add_volume(State(account): AccountState, Json(request): Json<Value>) -> JsonResult {
+    let request = json!({"name": request["name"], "encrypted": request["encrypted"]});
+    Ok(Json(to_v2_json(Kind::Vault, &account.add_vault(&to_resource(request))?)))
 }
 
 async fn volume(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
-    Ok(Json(to_v2_json(Kind::Vault, account.things.lock().get(Kind::Vault, &id)?)))
+    Ok(Json(to_v2_json(Kind::Vault, account.resources.lock().get(Kind::Vault, &id)?)))
 }
 
 async fn remove_volume(
@@ -69,30 +69,31 @@ async fn remove_volume(
 async fn folders(
     State(account): AccountState,
     Path(volume): Path<String>,
-    Query(asked): Query<ListQuery>,
+    Query(query): Query<ListQuery>,
 ) -> JsonResult {
-    list_resources(&account, Kind::Folder, &asked.in_vault(volume))
+    list_resources(&account, Kind::Folder, &query.in_vault(volume))
 }
 
 async fn add_folder(
     State(account): AccountState,
     Path(volume): Path<String>,
-    Json(asked): Json<Value>,
+    Json(request): Json<Value>,
 ) -> JsonResult {
-    let asked = json!({"vaultId": volume, "name": asked["name"], "parentId": asked["parentId"]});
-    Ok(Json(to_v2_json(Kind::Folder, &account.add_folder(&to_resource(asked))?)))
+    let request =
+        json!({"vaultId": volume, "name": request["name"], "parentId": request["parentId"]});
+    Ok(Json(to_v2_json(Kind::Folder, &account.add_folder(&to_resource(request))?)))
 }
 
 async fn files(
     State(account): AccountState,
     Path(volume): Path<String>,
-    Query(asked): Query<ListQuery>,
+    Query(query): Query<ListQuery>,
 ) -> JsonResult {
-    list_resources(&account, Kind::File, &asked.in_vault(volume))
+    list_resources(&account, Kind::File, &query.in_vault(volume))
 }
 
 async fn file(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
-    Ok(Json(to_v2_json(Kind::File, account.things.lock().get(Kind::File, &id)?)))
+    Ok(Json(to_v2_json(Kind::File, account.resources.lock().get(Kind::File, &id)?)))
 }
 
 /// Deletes a file permanently. API v2 has no trash for files.
@@ -105,41 +106,42 @@ async fn remove_file(
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn list_resources(account: &Account, kind: Kind, asked: &ListQuery) -> JsonResult {
-    let limit = asked.limit.unwrap_or(DEFAULT_PAGE_SIZE);
+fn list_resources(account: &Account, kind: Kind, query: &ListQuery) -> JsonResult {
+    let limit = query.limit.unwrap_or(DEFAULT_PAGE_SIZE);
     if !(1..=MAX_PAGE).contains(&limit) {
-        let why = "the limit lies between 1 and 100";
-        return Err(ApiError(StatusCode::UNPROCESSABLE_ENTITY, why));
+        let message = "the limit lies between 1 and 100";
+        return Err(ApiError(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
-    let (things, next) = account.page(kind, asked, limit);
-    let data: Vec<_> = things.iter().map(|thing| to_v2_json(kind, thing)).collect();
+    let (resources, next) = account.page(kind, query, limit);
+    let data: Vec<_> = resources.iter().map(|resource| to_v2_json(kind, resource)).collect();
     Ok(Json(json!({"data": data, "hasMore": next.is_some(), "nextCursor": next})))
 }
 
 /// Converts a resource to its v2 form. There is no status field: a file gets its Walrus IDs once it is stored.
-fn to_v2_json(kind: Kind, thing: &Resource) -> Value {
-    let (id, name, volume) = (thing.get("id"), thing.get("name"), thing.get("vaultId"));
+fn to_v2_json(kind: Kind, resource: &Resource) -> Value {
+    let (id, name, volume) = (resource.get("id"), resource.get("name"), resource.get("vaultId"));
     let time = |key: &str| -> Option<String> {
-        Some(Timestamp::from_millisecond(text(thing, key).parse().ok()?).ok()?.to_string())
+        Some(Timestamp::from_millisecond(text(resource, key).parse().ok()?).ok()?.to_string())
     };
     let (created, updated) = (time("createdAt"), time("updatedAt"));
     match kind {
         Kind::File => {
-            let stored = |key: &str| thing.get(key).filter(|_| thing.contains_key("storedAt"));
+            let stored =
+                |key: &str| resource.get(key).filter(|_| resource.contains_key("storedAt"));
             let patch = stored("quiltPatchId");
             json!({
-                "id": id, "name": name, "volumeId": volume, "mimeType": thing.get("mimeType"),
-                "size": thing.get("size"), "quiltPatchId": patch,
+                "id": id, "name": name, "volumeId": volume, "mimeType": resource.get("mimeType"),
+                "size": resource.get("size"), "quiltPatchId": patch,
                 "blobId": stored("blobId").filter(|_| patch.is_none()),
                 "createdAt": created, "expiresAt": time("expiresAt"),
             })
         }
         Kind::Folder => json!({
-            "id": id, "name": name, "volumeId": volume, "parentId": thing.get("parentId"),
+            "id": id, "name": name, "volumeId": volume, "parentId": resource.get("parentId"),
             "createdAt": created, "updatedAt": updated,
         }),
         _ => json!({
-            "id": id, "name": name, "encrypted": thing.get("encrypted"), "publisherIds": [],
+            "id": id, "name": name, "encrypted": resource.get("encrypted"), "publisherIds": [],
             "createdAt": created, "updatedAt": updated,
         }),
     }

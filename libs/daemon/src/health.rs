@@ -96,7 +96,7 @@ impl Health {
 impl Drop for Needed {
     fn drop(&mut self) {
         if self.health.readiness() != Readiness::Draining {
-            self.health.liveness.lock().ended.get_or_insert(self.part);
+            self.health.liveness.lock().stopped_component.get_or_insert(self.part);
         }
     }
 }

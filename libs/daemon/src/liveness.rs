@@ -26,17 +26,17 @@ pub enum Hang {
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
     /// The first essential component that stopped unexpectedly.
-    pub(crate) ended: Option<&'static str>,
+    pub(crate) stopped_component: Option<&'static str>,
     /// Each thread's last observed progress, and how long it has been unchanged.
     threads: Vec<(Progress, Duration)>,
-    looked_at: Option<Instant>,
+    checked_at: Option<Instant>,
 }
 
 /// Progress counters of a runtime thread. A busy thread updates its busy time every few dozen tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Progress {
     /// Number of parks and unparks. Odd while the thread is parked.
-    turns: u64,
+    park_unpark_count: u64,
     /// Total busy time.
     busy: Duration,
 }
@@ -54,19 +54,19 @@ impl Liveness {
         now: Instant,
         threads: impl Iterator<Item = Progress>,
     ) -> Option<Hang> {
-        let last = self.looked_at.replace(now);
-        let passed = last.map_or(Duration::ZERO, |last| now.saturating_duration_since(last));
+        let last = self.checked_at.replace(now);
+        let elapsed = last.map_or(Duration::ZERO, |last| now.saturating_duration_since(last));
         let before = mem::take(&mut self.threads);
-        let for_how_long = |n: usize, progress: Progress| match before.get(n) {
-            Some((same, so_far)) if progress == *same && !progress.is_parked() => {
-                *so_far + passed.min(MAX_CHECK_INTERVAL)
+        let stalled_for = |n: usize, progress: Progress| match before.get(n) {
+            Some((previous, stalled)) if progress == *previous && !progress.is_parked() => {
+                *stalled + elapsed.min(MAX_CHECK_INTERVAL)
             }
             _ => Duration::ZERO,
         };
-        self.threads = threads.enumerate().map(|(n, it)| (it, for_how_long(n, it))).collect();
+        self.threads = threads.enumerate().map(|(n, it)| (it, stalled_for(n, it))).collect();
         let count = self.threads.iter().filter(|(_, stuck)| *stuck >= STUCK_THRESHOLD).count();
         let hang = (count > 0).then_some(Hang::Threads { count, all: self.threads.len() });
-        self.ended.map(Hang::Part).or(hang)
+        self.stopped_component.map(Hang::Part).or(hang)
     }
 }
 
@@ -74,13 +74,13 @@ impl Progress {
     /// Samples the progress of each worker thread.
     pub(crate) fn of(runtime: &RuntimeMetrics) -> impl Iterator<Item = Self> {
         (0..runtime.num_workers()).map(move |worker| Self {
-            turns: runtime.worker_park_unpark_count(worker),
+            park_unpark_count: runtime.worker_park_unpark_count(worker),
             busy: runtime.worker_total_busy_duration(worker),
         })
     }
 
     fn is_parked(self) -> bool {
-        self.turns % 2 == 1
+        self.park_unpark_count % 2 == 1
     }
 }
 
@@ -92,12 +92,12 @@ mod tests {
     fn found(looks: u32, apart: Duration, stuck: Progress) -> Option<Hang> {
         let (mut liveness, start) = (Liveness::default(), Instant::now());
         (0..looks).fold(None, |_, n| {
-            let busy = Progress { turns: 4, busy: apart * n };
+            let busy = Progress { park_unpark_count: 4, busy: apart * n };
             liveness.detect_hang(start + apart * n, [busy, stuck].into_iter())
         })
     }
 
-    const STUCK_THREAD: Progress = Progress { turns: 2, busy: Duration::from_secs(1) };
+    const STUCK_THREAD: Progress = Progress { park_unpark_count: 2, busy: Duration::from_secs(1) };
 
     #[test]
     fn a_thread_that_stays_in_a_task_hangs_and_one_with_much_to_do_does_not() {
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn a_thread_without_work_does_not_hang() {
-        let sleeps = Progress { turns: 3, ..STUCK_THREAD };
+        let sleeps = Progress { park_unpark_count: 3, ..STUCK_THREAD };
         assert_eq!(found(1_000, Duration::from_secs(1), sleeps), None);
     }
 

@@ -26,7 +26,7 @@ use crate::{
 #[derive(Debug)]
 pub struct Supervisor {
     /// Finishes once the stopping notification has been sent.
-    telling: TaskTracker,
+    tasks: TaskTracker,
 }
 
 /// The supervisor's notification socket.
@@ -43,8 +43,14 @@ const STOP_NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Supervisor {
     /// Starts sending status notifications. The process is reported as stopping once `shutdown` is cancelled.
-    pub fn tell(health: &Health, shutdown: &CancellationToken) -> Self {
+    pub fn start(health: &Health, shutdown: &CancellationToken) -> Self {
         Self::start_with_env(|name| env::var_os(name), health, shutdown)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `start`")]
+    pub fn tell(health: &Health, shutdown: &CancellationToken) -> Self {
+        Self::start(health, shutdown)
     }
 
     fn start_with_env(
@@ -52,32 +58,38 @@ impl Supervisor {
         health: &Health,
         shutdown: &CancellationToken,
     ) -> Self {
-        let telling = TaskTracker::new();
+        let tasks = TaskTracker::new();
         let socket = variable("NOTIFY_SOCKET").filter(|name| !name.is_empty());
         match socket.as_deref().map(address).transpose() {
             Ok(None) => {}
             Ok(Some(address)) => {
                 let socket = Socket { address };
-                if let Some(patience) = watchdog_timeout(variable) {
+                if let Some(timeout) = watchdog_timeout(variable) {
                     // This task is detached: it sends heartbeats until the runtime stops or hangs.
                     TaskTracker::new().spawn(
                         socket
                             .clone()
-                            .run_watchdog(health.clone(), patience / HEARTBEATS_PER_TIMEOUT),
+                            .run_watchdog(health.clone(), timeout / HEARTBEATS_PER_TIMEOUT),
                     );
                 }
-                telling.spawn(socket.notify_lifecycle(health.clone(), shutdown.clone()));
+                tasks.spawn(socket.notify_lifecycle(health.clone(), shutdown.clone()));
             }
             Err(error) => {
                 tracing::warn!(?socket, %error, "cannot use NOTIFY_SOCKET; systemd will not receive status notifications")
             }
         }
-        Self { telling }
+        Self { tasks }
     }
 
     /// Waits until the stopping notification has been sent.
+    pub async fn join(self) {
+        drain::finish(&self.tasks, STOP_NOTIFY_TIMEOUT).await;
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `join`")]
     pub async fn told(self) {
-        drain::finish(&self.telling, STOP_NOTIFY_TIMEOUT).await;
+        self.join().await
     }
 }
 
@@ -91,21 +103,21 @@ impl Socket {
     }
 
     /// Sends watchdog heartbeats while the process is healthy. The supervisor kills the process once they stop.
-    async fn run_watchdog(self, health: Health, every: Duration) {
-        let (mut beats, mut known) = (interval(every), None);
-        beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    async fn run_watchdog(self, health: Health, period: Duration) {
+        let (mut ticker, mut last_hang) = (interval(period), None);
+        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            beats.tick().await;
+            ticker.tick().await;
             let hang = health.hang();
             match hang {
                 None => self.notify("WATCHDOG=1").await,
-                Some(hang) if known != Some(hang) => {
+                Some(hang) if last_hang != Some(hang) => {
                     tracing::error!(%hang, "the process is unresponsive and must be restarted");
                     self.notify(&format!("STATUS=Unresponsive: {hang}")).await;
                 }
                 Some(_) => {}
             }
-            known = hang;
+            last_hang = hang;
         }
     }
 
@@ -116,11 +128,11 @@ impl Socket {
     }
 
     /// Sends one message over a new socket, because the supervisor may have recreated its own since the last message.
-    async fn send(&self, words: &str) -> io::Result<()> {
+    async fn send(&self, message: &str) -> io::Result<()> {
         let socket = std::os::unix::net::UnixDatagram::unbound()?;
         socket.set_nonblocking(true)?;
         socket.connect_addr(&self.address)?;
-        UnixDatagram::from_std(socket)?.send(words.as_bytes()).await.map(drop)
+        UnixDatagram::from_std(socket)?.send(message.as_bytes()).await.map(drop)
     }
 }
 
@@ -192,7 +204,7 @@ mod tests {
         health.ready();
         assert_eq!(news(&socket).await, "READY=1");
         shutdown.cancel();
-        supervisor.told().await;
+        supervisor.join().await;
         assert_eq!(news(&socket).await, "STOPPING=1");
     }
 
@@ -206,7 +218,7 @@ mod tests {
             Supervisor::start_with_env(variables(path.to_str().unwrap()), &health, &shutdown);
         shutdown.cancel();
         health.draining();
-        supervisor.told().await;
+        supervisor.join().await;
         assert_eq!(news(&socket).await, "STOPPING=1");
     }
 

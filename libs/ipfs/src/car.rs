@@ -20,9 +20,9 @@ use crate::{Cid, InvalidCid, MAX_BLOCK, varint};
 /// Nothing can be read after an error. It buffers one block in addition to the unread input.
 #[derive(Debug, Default)]
 pub struct Reader {
-    waiting: VecDeque<Bytes>,
+    input: VecDeque<Bytes>,
     /// The bytes of a length prefix received so far.
-    length: Vec<u8>,
+    length_prefix: Vec<u8>,
     section: Option<Section>,
     has_header: bool,
 }
@@ -74,7 +74,7 @@ impl Reader {
 
     /// Appends received bytes.
     pub fn push(&mut self, bytes: Bytes) {
-        self.waiting.push_back(bytes);
+        self.input.push_back(bytes);
     }
 
     /// Returns the next block, verified against its CID, or `None` if more input is needed. The block has its own
@@ -98,19 +98,19 @@ impl Reader {
 
     /// Returns whether the stream may end here: the header has been read and no block is incomplete.
     pub fn is_at_boundary(&self) -> bool {
-        let is_between = self.section.is_none() && self.length.is_empty();
-        self.has_header && is_between && self.waiting.iter().all(Bytes::is_empty)
+        let is_between = self.section.is_none() && self.length_prefix.is_empty();
+        self.has_header && is_between && self.input.iter().all(Bytes::is_empty)
     }
 
     /// Returns the next section once it is complete.
     fn section(&mut self) -> Result<Option<Bytes>, InvalidCar> {
-        while let Some(piece) = self.waiting.front_mut() {
+        while let Some(piece) = self.input.front_mut() {
             if piece.is_empty() {
-                self.waiting.pop_front();
+                self.input.pop_front();
                 continue;
             }
             let Some(Section { length, bytes }) = &mut self.section else {
-                self.length.push(piece.get_u8());
+                self.length_prefix.push(piece.get_u8());
                 self.section = self.begin_section()?;
                 continue;
             };
@@ -125,19 +125,19 @@ impl Reader {
 
     /// Allocates a section once its length prefix is complete. Rejects an invalid length before buffering any data.
     fn begin_section(&mut self) -> Result<Option<Section>, InvalidCar> {
-        let is_whole = self.length.last().is_some_and(|byte| *byte < 0x80);
-        if !is_whole && self.length.len() < varint::MAX_BYTES {
+        let is_complete = self.length_prefix.last().is_some_and(|byte| *byte < 0x80);
+        if !is_complete && self.length_prefix.len() < varint::MAX_BYTES {
             return Ok(None);
         }
-        let (wrong, most) = if self.has_header {
+        let (error, max_length) = if self.has_header {
             (InvalidCar::Length, MAX_SECTION)
         } else {
             (InvalidCar::Header, MAX_HEADER)
         };
-        let length = varint::take(&mut &self.length[..]);
+        let length = varint::take(&mut &self.length_prefix[..]);
         let length = length.and_then(|length| usize::try_from(length).ok());
-        let length = length.filter(|length| (1..=most).contains(length)).ok_or(wrong)?;
-        self.length.clear();
+        let length = length.filter(|length| (1..=max_length).contains(length)).ok_or(error)?;
+        self.length_prefix.clear();
         Ok(Some(Section { length, bytes: Vec::with_capacity(length) }))
     }
 }

@@ -212,14 +212,14 @@ impl Cid {
 
 impl Multihash {
     fn new(function: u64, digest: &[u8]) -> Result<Self, InvalidCid> {
-        let wrong = InvalidCid::Digest { bytes: digest.len() };
-        let whole = || <[u8; 32]>::try_from(digest).map_err(|_| wrong.clone());
+        let error = InvalidCid::Digest { bytes: digest.len() };
+        let full_digest = || <[u8; 32]>::try_from(digest).map_err(|_| error.clone());
         match function {
-            IDENTITY if digest.len() > MAX_INLINE => Err(wrong),
+            IDENTITY if digest.len() > MAX_INLINE => Err(error),
             IDENTITY => Ok(Self::Identity(digest.into())),
-            SHA2_256 => whole().map(Self::Sha2),
-            BLAKE3 => whole().map(Self::Blake3),
-            BLAKE2B_256 => whole().map(Self::Blake2b),
+            SHA2_256 => full_digest().map(Self::Sha2),
+            BLAKE3 => full_digest().map(Self::Blake3),
+            BLAKE2B_256 => full_digest().map(Self::Blake2b),
             _ => Err(InvalidCid::Function(function)),
         }
     }

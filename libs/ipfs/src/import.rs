@@ -81,19 +81,19 @@ impl fmt::Debug for Hasher {
     }
 }
 
-/// Returns the CID of a file and passes each block to `keep`. A repeated block is passed once per occurrence.
-pub fn file(bytes: &[u8], keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
-    chunked(bytes, CHUNK, MAX_LINKS, keep)
+/// Returns the CID of a file and passes each block to `emit`. A repeated block is passed once per occurrence.
+pub fn file(bytes: &[u8], emit: &mut dyn FnMut(Cid, Bytes)) -> Cid {
+    chunked(bytes, CHUNK, MAX_LINKS, emit)
 }
 
-fn chunked(bytes: &[u8], chunk: usize, max_links: usize, keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
+fn chunked(bytes: &[u8], chunk: usize, max_links: usize, emit: &mut dyn FnMut(Cid, Bytes)) -> Cid {
     let mut tree = Tree::new(max_links);
     for chunk in bytes.chunks(chunk) {
         let cid = Cid::of(Codec::Raw, chunk);
-        keep(cid.clone(), Bytes::copy_from_slice(chunk));
-        tree.add(0, Part::chunk(cid, chunk.len()), keep);
+        emit(cid.clone(), Bytes::copy_from_slice(chunk));
+        tree.add(0, Part::chunk(cid, chunk.len()), emit);
     }
-    tree.finish(keep)
+    tree.finish(emit)
 }
 
 /// A builder for the tree above a file's chunks. It emits each node as soon as it is full.
@@ -122,31 +122,31 @@ impl Tree {
         Self { max_links, levels: Vec::new() }
     }
 
-    fn add(&mut self, level: usize, part: Part, keep: &mut dyn FnMut(Cid, Bytes)) {
+    fn add(&mut self, level: usize, part: Part, emit: &mut dyn FnMut(Cid, Bytes)) {
         if level == self.levels.len() {
             self.levels.push(Vec::new());
         }
         self.levels[level].push(part);
         if self.levels[level].len() == self.max_links {
-            self.close(level, keep);
+            self.close(level, emit);
         }
     }
 
     /// Emits a parent node for the pending parts of a level.
-    fn close(&mut self, level: usize, keep: &mut dyn FnMut(Cid, Bytes)) {
+    fn close(&mut self, level: usize, emit: &mut dyn FnMut(Cid, Bytes)) {
         let parts = mem::take(&mut self.levels[level]);
         let (links, sizes): (Vec<_>, Vec<_>) =
             parts.into_iter().map(|part| (part.link, part.size)).unzip();
         let size: u64 = sizes.iter().sum();
-        let said = UnixFs { size, parts: sizes, ..UnixFs::new(Kind::File) };
-        let link = node("", &links, &said, keep);
-        self.add(level + 1, Part { link, size }, keep);
+        let unixfs = UnixFs { size, block_sizes: sizes, ..UnixFs::new(Kind::File) };
+        let link = node("", &links, &unixfs, emit);
+        self.add(level + 1, Part { link, size }, emit);
     }
 
-    fn finish(mut self, keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
+    fn finish(mut self, emit: &mut dyn FnMut(Cid, Bytes)) -> Cid {
         if self.levels.is_empty() {
             let cid = Cid::of(Codec::Raw, &[]);
-            keep(cid.clone(), Bytes::new());
+            emit(cid.clone(), Bytes::new());
             return cid;
         }
         let mut level = 0;
@@ -155,7 +155,7 @@ impl Tree {
             match &self.levels[level][..] {
                 [root] if is_last => return root.link.cid.clone(),
                 [] => (),
-                _ => self.close(level, keep),
+                _ => self.close(level, emit),
             }
             level += 1;
         }
@@ -163,12 +163,17 @@ impl Tree {
 }
 
 /// Emits a dag-pb node and returns the link to it.
-fn node(name: &str, links: &[Entry], said: &UnixFs<'_>, keep: &mut dyn FnMut(Cid, Bytes)) -> Entry {
-    let block = Bytes::from(dag_pb::write(links, &said.write()));
+fn node(
+    name: &str,
+    links: &[Entry],
+    unixfs: &UnixFs<'_>,
+    emit: &mut dyn FnMut(Cid, Bytes),
+) -> Entry {
+    let block = Bytes::from(dag_pb::write(links, &unixfs.write()));
     let cid = Cid::of(Codec::DagPb, &block);
-    let below = links.iter().map(|link| link.size);
-    let size = below.fold(block.len() as u64, u64::saturating_add);
-    keep(cid.clone(), block);
+    let child_sizes = links.iter().map(|link| link.size);
+    let size = child_sizes.fold(block.len() as u64, u64::saturating_add);
+    emit(cid.clone(), block);
     Entry { name: name.into(), cid, size }
 }
 

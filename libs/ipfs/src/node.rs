@@ -110,13 +110,15 @@ impl Node {
 
     fn read_dag_pb(block: &Bytes) -> Result<Self, InvalidNode> {
         let (links, data) = dag_pb::read(block)?;
-        let said = UnixFs::read(data)?;
-        match said.kind {
-            Kind::File => FileNode::new(block.slice_ref(said.data), links, &said).map(Self::File),
+        let unixfs = UnixFs::read(data)?;
+        match unixfs.kind {
+            Kind::File => {
+                FileNode::new(block.slice_ref(unixfs.data), links, &unixfs).map(Self::File)
+            }
             Kind::Folder => Ok(Self::Folder(links)),
-            Kind::Shard => Shard::new(links, &said).map(Self::Shard),
+            Kind::Shard => Shard::new(links, &unixfs).map(Self::Shard),
             Kind::Symlink if links.is_empty() => {
-                Ok(Self::Symlink(String::from_utf8_lossy(said.data).into()))
+                Ok(Self::Symlink(String::from_utf8_lossy(unixfs.data).into()))
             }
             Kind::Symlink => Err(InvalidNode::Malformed),
         }

@@ -3,7 +3,7 @@
 use percent_encoding::{
     AsciiSet, CONTROLS, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode,
 };
-use wcdn_proto::composed;
+use wcdn_proto::normalize_nfc;
 
 use super::pattern::is_placeholder_char;
 
@@ -45,9 +45,9 @@ const VALUE: &AsciiSet = &NON_ALPHANUMERIC
 impl Destination {
     /// Parses a rule's target. Returns `None` unless it is a local path or an HTTP(S) URL.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let address = utf8_percent_encode(text, TEXT).to_string();
-        let is_here = address.starts_with('/') && !address.starts_with("//");
-        (is_here || is_external_url(&address)).then(|| Self(address.into()))
+        let url = utf8_percent_encode(text, TEXT).to_string();
+        let is_local = url.starts_with('/') && !url.starts_with("//");
+        (is_local || is_external_url(&url)).then(|| Self(url.into()))
     }
 
     /// Returns whether the target is a path on this site.
@@ -57,25 +57,25 @@ impl Destination {
 
     /// Substitutes `values` for the placeholders. Returns `None` if the URL becomes too long.
     pub(super) fn expand(&self, values: &[(&str, &str)]) -> Option<String> {
-        let (mut address, mut rest) = (String::new(), &*self.0);
-        while let Some((before, behind)) = rest.split_once(':') {
-            let end = behind.find(|c: char| !is_placeholder_char(c)).unwrap_or(behind.len());
-            let (name, behind) = behind.split_at(end);
-            address.push_str(before);
-            match values.iter().find(|(known, _)| *known == name) {
-                Some((_, value)) => address.extend(utf8_percent_encode(value, VALUE)),
-                None => address.extend([":", name]),
+        let (mut url, mut rest) = (String::new(), &*self.0);
+        while let Some((before, after)) = rest.split_once(':') {
+            let end = after.find(|c: char| !is_placeholder_char(c)).unwrap_or(after.len());
+            let (name, after) = after.split_at(end);
+            url.push_str(before);
+            match values.iter().find(|(placeholder, _)| *placeholder == name) {
+                Some((_, value)) => url.extend(utf8_percent_encode(value, VALUE)),
+                None => url.extend([":", name]),
             }
-            if address.len() > MAX_URL_BYTES {
+            if url.len() > MAX_URL_BYTES {
                 return None;
             }
-            rest = behind;
+            rest = after;
         }
-        address.push_str(rest);
+        url.push_str(rest);
         // A path with two leading slashes would be read as a host name.
-        match address.strip_prefix("//") {
+        match url.strip_prefix("//") {
             Some(path) => Some(format!("/{}", path.trim_start_matches('/'))),
-            None => Some(address),
+            None => Some(url),
         }
     }
 }
@@ -86,27 +86,27 @@ pub(super) fn encode_path(path: &str) -> String {
 }
 
 /// Decodes the site path from a local URL.
-pub(super) fn decode_path(address: &str) -> Option<String> {
-    let path = address.strip_prefix('/')?.split(['?', '#']).next()?;
+pub(super) fn decode_path(url: &str) -> Option<String> {
+    let path = url.strip_prefix('/')?.split(['?', '#']).next()?;
     let path = percent_decode_str(path).decode_utf8().ok()?;
-    Some(composed(&path).into_owned())
+    Some(normalize_nfc(&path).into_owned())
 }
 
 /// Appends the request's query to a URL, unless the URL has its own.
-pub(super) fn with_query(address: String, query: Option<&str>) -> String {
-    let query = query.filter(|query| !query.is_empty() && !address.contains('?'));
-    let Some(query) = query else { return address };
+pub(super) fn with_query(url: String, query: Option<&str>) -> String {
+    let query = query.filter(|query| !query.is_empty() && !url.contains('?'));
+    let Some(query) = query else { return url };
     let query = utf8_percent_encode(query, QUERY);
-    match address.split_once('#') {
-        Some((address, fragment)) => format!("{address}?{query}#{fragment}"),
-        None => format!("{address}?{query}"),
+    match url.split_once('#') {
+        Some((url, fragment)) => format!("{url}?{query}#{fragment}"),
+        None => format!("{url}?{query}"),
     }
 }
 
 /// Returns whether a URL has an HTTP(S) scheme and a complete host, without credentials.
-fn is_external_url(address: &str) -> bool {
-    let behind = ["https://", "http://"].into_iter().find_map(|it| address.strip_prefix(it));
-    let Some(authority) = behind.and_then(|rest| rest.split(['/', '?', '#']).next()) else {
+fn is_external_url(url: &str) -> bool {
+    let after = ["https://", "http://"].into_iter().find_map(|it| url.strip_prefix(it));
+    let Some(authority) = after.and_then(|rest| rest.split(['/', '?', '#']).next()) else {
         return false;
     };
     let (host, port) = authority.split_once(':').unwrap_or((authority, ""));

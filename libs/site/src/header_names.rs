@@ -68,6 +68,6 @@ pub(super) fn is_allowed_header(name: &HeaderName) -> bool {
     let is_listed = [&TRANSFER_HEADERS[..], &HOST_WIDE_HEADERS, &EDGE_HEADERS]
         .iter()
         .any(|it| it.contains(&name));
-    let is_of_others = RESERVED_PREFIXES.iter().any(|beginning| name.starts_with(beginning));
-    !is_listed && !is_of_others && !name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
+    let has_reserved_prefix = RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+    !is_listed && !has_reserved_prefix && !name.ends_with(TARGETED_CACHE_CONTROL_SUFFIX)
 }

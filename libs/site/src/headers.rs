@@ -95,12 +95,12 @@ impl Headers {
 
     /// Lists the blocks that exceed the size limit together with earlier blocks for the same path.
     pub(super) fn oversized_blocks(&self) -> impl Iterator<Item = Ignored> {
-        let crowded = self.blocks.iter().filter(|(pattern, block)| {
+        let oversized = self.blocks.iter().filter(|(pattern, block)| {
             let path = pattern.example();
-            let so_far = self.blocks.matching(&path).take_while(|(_, it)| it.line <= block.line);
-            so_far.map(|(_, it)| it.bytes).sum::<usize>() > MAX_BYTES
+            let preceding = self.blocks.matching(&path).take_while(|(_, it)| it.line <= block.line);
+            preceding.map(|(_, it)| it.bytes).sum::<usize>() > MAX_BYTES
         });
-        crowded.map(|(_, block)| Ignored { line: Some(block.line), reason: TOO_LARGE })
+        oversized.map(|(_, block)| Ignored { line: Some(block.line), reason: TOO_LARGE })
     }
 
     /// Returns the number of accepted lines.
@@ -110,10 +110,10 @@ impl Headers {
 
     /// Merges the headers of all blocks that match a path. The last block wins, except for multi-value headers.
     pub(super) fn for_path(&self, path: &str) -> HeaderMap {
-        let (mut headers, mut room) = (HeaderMap::new(), MAX_BYTES);
+        let (mut headers, mut remaining_bytes) = (HeaderMap::new(), MAX_BYTES);
         for (_, block) in self.blocks.matching(path) {
-            let Some(left) = room.checked_sub(block.bytes) else { break };
-            room = left;
+            let Some(left) = remaining_bytes.checked_sub(block.bytes) else { break };
+            remaining_bytes = left;
             for name in &block.replaced {
                 headers.remove(name);
             }
@@ -180,7 +180,7 @@ fn header_name(text: &str) -> Result<HeaderName, Reason> {
 
 /// Returns whether a line starts a block. A full URL also does, although host-specific rules are unsupported.
 fn is_path(line: &[u8]) -> bool {
-    [&b"/"[..], b"https://", b"http://"].into_iter().any(|beginning| line.starts_with(beginning))
+    [&b"/"[..], b"https://", b"http://"].into_iter().any(|prefix| line.starts_with(prefix))
 }
 
 #[cfg(test)]

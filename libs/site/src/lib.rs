@@ -44,9 +44,9 @@ const LINE_OVERHEAD_BYTES: usize = 500;
 pub struct Rules {
     redirects: Redirects,
     headers: Headers,
-    passed_over: usize,
+    ignored_count: usize,
     /// Total size in bytes of the text that was parsed.
-    text: usize,
+    text_bytes: usize,
 }
 
 impl Rules {
@@ -54,23 +54,29 @@ impl Rules {
     pub fn parse(redirects: &[u8], headers: &[u8]) -> Self {
         let too_large = [redirects, headers].iter().filter(|file| file.len() > MAX_FILE).count();
         let (redirects, headers) = (to_utf8(redirects), to_utf8(headers));
-        let text = redirects.len() + headers.len();
-        let (redirects, no_redirects) = Redirects::parse(&redirects);
-        let (headers, no_headers) = Headers::parse(&headers);
-        let passed_over = too_large + no_redirects.len() + no_headers.len();
-        Self { redirects, headers, passed_over, text }
+        let text_bytes = redirects.len() + headers.len();
+        let (redirects, ignored_redirects) = Redirects::parse(&redirects);
+        let (headers, ignored_headers) = Headers::parse(&headers);
+        let ignored_count = too_large + ignored_redirects.len() + ignored_headers.len();
+        Self { redirects, headers, ignored_count, text_bytes }
     }
 
     /// Estimates the memory usage in bytes. With short lines, it is many times the size of the files.
     pub fn size(&self) -> usize {
         size_of::<Self>()
-            + 2 * self.text
+            + 2 * self.text_bytes
             + LINE_OVERHEAD_BYTES * (self.redirects.len() + self.headers.len())
     }
 
     /// Returns the number of lines ignored as unsupported or over a limit. An oversized file counts as one.
+    pub fn ignored_count(&self) -> usize {
+        self.ignored_count
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `ignored_count`")]
     pub fn passed_over(&self) -> usize {
-        self.passed_over
+        self.ignored_count()
     }
 
     /// Returns the headers to add to the edge's own for a path, which must be decoded and composed as for a [`Search`].

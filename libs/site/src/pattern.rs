@@ -3,7 +3,7 @@
 use std::mem;
 
 use percent_encoding::percent_decode_str;
-use wcdn_proto::composed;
+use wcdn_proto::normalize_nfc;
 
 /// A path pattern. A trailing slash on the path does not affect matching.
 ///
@@ -13,15 +13,15 @@ pub(super) struct Pattern {
     /// Literals with placeholders between them. The last piece is a literal.
     pieces: Vec<Piece>,
     /// The suffix after a `*`.
-    end: Option<Box<str>>,
+    suffix: Option<Box<str>>,
 }
 
 #[derive(Debug)]
 enum Piece {
     /// Literal text.
-    Text(Box<str>),
+    Literal(Box<str>),
     /// A named placeholder that matches one path segment.
-    Part(Box<str>),
+    Placeholder(Box<str>),
 }
 
 /// Placeholder name for the text that `*` matches.
@@ -31,44 +31,45 @@ impl Pattern {
     /// Parses a rule's path. Returns `None` if it is invalid or unsupported, such as with a query or a second `*`.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let path = text.strip_prefix('/').filter(|path| !path.contains(['?', '#']))?;
-        let (beginning, end): (_, Option<Box<str>>) = match path.split_once('*') {
-            Some((_, end)) if end.contains('*') || end.contains("/:") => return None,
-            Some((beginning, end)) => (beginning, Some(decoded(end)?.into())),
+        let (prefix, suffix): (_, Option<Box<str>>) = match path.split_once('*') {
+            Some((_, suffix)) if suffix.contains('*') || suffix.contains("/:") => return None,
+            Some((prefix, suffix)) => (prefix, Some(decoded(suffix)?.into())),
             None => (path.strip_suffix('/').unwrap_or(path), None),
         };
         let (mut pieces, mut text) = (Vec::new(), String::new());
-        for (at, part) in beginning.split('/').enumerate() {
+        for (at, part) in prefix.split('/').enumerate() {
             if at > 0 {
                 text.push('/');
             }
             match part.strip_prefix(':').filter(|name| is_name(name)) {
                 Some(name) => {
-                    pieces.push(Piece::Text(mem::take(&mut text).into()));
-                    pieces.push(Piece::Part(name.into()));
+                    pieces.push(Piece::Literal(mem::take(&mut text).into()));
+                    pieces.push(Piece::Placeholder(name.into()));
                 }
                 None => text.push_str(&decoded(part)?),
             }
         }
         // In `/:name*`, the end of the placeholder is ambiguous.
-        if end.is_some() && text.is_empty() && !pieces.is_empty() {
+        if suffix.is_some() && text.is_empty() && !pieces.is_empty() {
             return None;
         }
-        pieces.push(Piece::Text(text.into()));
-        Some(Self { pieces, end })
+        pieces.push(Piece::Literal(text.into()));
+        Some(Self { pieces, suffix })
     }
 
     /// Returns the path, without a trailing slash, if the pattern has no placeholder or wildcard.
     pub(super) fn exact(&self) -> Option<&str> {
-        match (self.pieces.as_slice(), &self.end) {
-            ([Piece::Text(path)], None) => Some(path),
+        match (self.pieces.as_slice(), &self.suffix) {
+            ([Piece::Literal(path)], None) => Some(path),
             _ => None,
         }
     }
 
     /// Returns one path that matches.
     pub(super) fn example(&self) -> String {
-        let start = self.pieces.iter().map(|(Piece::Text(text) | Piece::Part(text))| &**text);
-        start.chain(self.end.iter().flat_map(|end| ["*", end])).collect()
+        let start =
+            self.pieces.iter().map(|(Piece::Literal(text) | Piece::Placeholder(text))| &**text);
+        start.chain(self.suffix.iter().flat_map(|end| ["*", end])).collect()
     }
 
     /// Returns whether a path, given without its leading slash, matches.
@@ -83,17 +84,17 @@ impl Pattern {
         values
     }
 
-    fn compare<'v>(&'v self, path: &'v str, mut found: impl FnMut(&'v str, &'v str)) -> bool {
-        let mut rest = match self.end {
+    fn compare<'v>(&'v self, path: &'v str, mut on_capture: impl FnMut(&'v str, &'v str)) -> bool {
+        let mut rest = match self.suffix {
             Some(_) => path,
             None => path.strip_suffix('/').unwrap_or(path),
         };
         for (at, piece) in self.pieces.iter().enumerate() {
             rest = match piece {
-                Piece::Text(text) => match rest.strip_prefix(&**text) {
+                Piece::Literal(text) => match rest.strip_prefix(&**text) {
                     Some(rest) => rest,
                     // `/blog/*` also matches `/blog`.
-                    None if self.end.is_some()
+                    None if self.suffix.is_some()
                         && at + 1 == self.pieces.len()
                         && text.strip_suffix('/') == Some(rest) =>
                     {
@@ -101,19 +102,19 @@ impl Pattern {
                     }
                     None => return false,
                 },
-                Piece::Part(name) => {
+                Piece::Placeholder(name) => {
                     let (part, rest) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
                     if part.is_empty() {
                         return false;
                     }
-                    found(name, part);
+                    on_capture(name, part);
                     rest
                 }
             };
         }
-        let Some(end) = &self.end else { return rest.is_empty() };
-        let Some(splat) = rest.strip_suffix(&**end) else { return false };
-        found(SPLAT, splat);
+        let Some(suffix) = &self.suffix else { return rest.is_empty() };
+        let Some(splat) = rest.strip_suffix(&**suffix) else { return false };
+        on_capture(SPLAT, splat);
         true
     }
 }
@@ -121,7 +122,7 @@ impl Pattern {
 /// Percent-decodes and normalizes text to the form of file names in vaults.
 fn decoded(text: &str) -> Option<String> {
     let text = percent_decode_str(text).decode_utf8().ok()?;
-    Some(composed(&text).into_owned())
+    Some(normalize_nfc(&text).into_owned())
 }
 
 fn is_name(text: &str) -> bool {

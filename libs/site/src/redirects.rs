@@ -27,9 +27,9 @@ struct Redirect {
 #[derive(Debug, Clone)]
 pub(super) enum RuleAction {
     /// Redirect the client.
-    Elsewhere { to: String, status: StatusCode },
+    Redirect { to: String, status: StatusCode },
     /// Serve the file at this path.
-    Page { path: String, status: StatusCode },
+    Rewrite { path: String, status: StatusCode },
 }
 
 /// Limits on rules per file and characters per line.
@@ -75,14 +75,14 @@ impl Redirect {
         path: &str,
         query: Option<&str>,
     ) -> Option<RuleAction> {
-        let (address, status) = (self.to.expand(values)?, self.status);
-        let page = decode_path(&address);
+        let (url, status) = (self.to.expand(values)?, self.status);
+        let page = decode_path(&url);
         if !status.is_redirection() {
-            return Some(RuleAction::Page { path: page?, status });
+            return Some(RuleAction::Rewrite { path: page?, status });
         }
         // A redirect to the requested path would loop forever.
-        let is_elsewhere = page.as_deref() != Some(path);
-        is_elsewhere.then(|| RuleAction::Elsewhere { to: with_query(address, query), status })
+        let is_other_path = page.as_deref() != Some(path);
+        is_other_path.then(|| RuleAction::Redirect { to: with_query(url, query), status })
     }
 }
 
@@ -125,8 +125,8 @@ mod tests {
     fn found(file: &str, path: &str) -> String {
         let (redirects, _) = Redirects::parse(file.as_bytes());
         match redirects.find(path, Some("q=1")).map(|(found, _)| found) {
-            Some(RuleAction::Elsewhere { to, status }) => format!("{} {to}", status.as_u16()),
-            Some(RuleAction::Page { path, status }) => format!("{} [{path}]", status.as_u16()),
+            Some(RuleAction::Redirect { to, status }) => format!("{} {to}", status.as_u16()),
+            Some(RuleAction::Rewrite { path, status }) => format!("{} [{path}]", status.as_u16()),
             None => "nothing".into(),
         }
     }

@@ -22,14 +22,14 @@ pub struct Search<'r> {
     query: Option<String>,
     /// The result of the first matching rule, until it is applied.
     rule: Option<RuleAction>,
-    /// The stage to enter once `tries` is exhausted.
+    /// The stage to enter once `candidates` is exhausted.
     stage: Stage,
     /// Candidate file names, each with the action to take if the file exists.
-    tries: vec::IntoIter<(String, OnMatch)>,
+    candidates: vec::IntoIter<(String, OnMatch)>,
     /// The action to take if the last candidate exists.
-    then: Option<OnMatch>,
+    on_match: Option<OnMatch>,
     /// Whether the candidates are fallbacks or rewrite targets, rather than the path's own files.
-    stands_in: bool,
+    is_fallback: bool,
 }
 
 /// The caller's next action.
@@ -57,7 +57,7 @@ enum OnMatch {
     /// Serve the file.
     Serve(StatusCode),
     /// Redirect to the same path with the trailing slash added or removed.
-    Move,
+    ToggleSlash,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -82,25 +82,25 @@ impl<'r> Search<'r> {
             query: query.map(str::to_owned),
             rule: None,
             stage: Stage::ForcedRules,
-            tries: Vec::new().into_iter(),
-            then: None,
-            stands_in: false,
+            candidates: Vec::new().into_iter(),
+            on_match: None,
+            is_fallback: false,
         }
     }
 
-    /// Returns the next step. `is_there` is the result of the previous [`Step::Look`], and is ignored on the first
+    /// Returns the next step. `exists` is the result of the previous [`Step::Look`], and is ignored on the first
     /// call.
-    pub fn next(&mut self, is_there: bool) -> Step {
-        if let Some(then) = self.then.take().filter(|_| is_there) {
-            (self.stage, self.tries) = (Stage::End, Vec::new().into_iter());
-            return match then {
+    pub fn next(&mut self, exists: bool) -> Step {
+        if let Some(on_match) = self.on_match.take().filter(|_| exists) {
+            (self.stage, self.candidates) = (Stage::End, Vec::new().into_iter());
+            return match on_match {
                 OnMatch::Serve(status) => Step::Serve(status),
-                OnMatch::Move => self.trailing_slash_redirect(),
+                OnMatch::ToggleSlash => self.trailing_slash_redirect(),
             };
         }
         loop {
-            if let Some((name, then)) = self.tries.next() {
-                self.then = Some(then);
+            if let Some((name, on_match)) = self.candidates.next() {
+                self.on_match = Some(on_match);
                 return Step::Look(name);
             }
             match self.stage {
@@ -115,7 +115,7 @@ impl<'r> Search<'r> {
                 }
                 Stage::Files => {
                     self.stage = Stage::OtherRules;
-                    self.tries = self.files().into_iter();
+                    self.candidates = self.files().into_iter();
                 }
                 Stage::OtherRules => {
                     self.stage = Stage::NotFound;
@@ -124,8 +124,8 @@ impl<'r> Search<'r> {
                     }
                 }
                 Stage::NotFound => {
-                    (self.stage, self.stands_in) = (Stage::End, true);
-                    self.tries =
+                    (self.stage, self.is_fallback) = (Stage::End, true);
+                    self.candidates =
                         serve_candidates(self.not_found_pages(), StatusCode::NOT_FOUND).into_iter();
                 }
                 Stage::End => return Step::Nothing,
@@ -134,8 +134,14 @@ impl<'r> Search<'r> {
     }
 
     /// Returns whether the result is a substitute page, because the path has no file or a rule rewrote it.
+    pub fn is_fallback(&self) -> bool {
+        self.is_fallback
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `is_fallback`")]
     pub fn stands_in(&self) -> bool {
-        self.stands_in
+        self.is_fallback()
     }
 
     /// Returns all remaining candidate names, at most 14, so that the caller can look them up in one request.
@@ -151,13 +157,13 @@ impl<'r> Search<'r> {
     /// Applies the first matching rule, if there is one.
     fn apply_rule(&mut self) -> Option<Step> {
         match self.rule.take()? {
-            RuleAction::Elsewhere { to, status } => {
+            RuleAction::Redirect { to, status } => {
                 self.stage = Stage::End;
                 Some(Step::Redirect { to, status })
             }
-            RuleAction::Page { path, status } => {
-                (self.stage, self.stands_in) = (Stage::NotFound, true);
-                self.tries = serve_candidates(candidate_names(&path), status).into_iter();
+            RuleAction::Rewrite { path, status } => {
+                (self.stage, self.is_fallback) = (Stage::NotFound, true);
+                self.candidates = serve_candidates(candidate_names(&path), status).into_iter();
                 None
             }
         }
@@ -166,8 +172,8 @@ impl<'r> Search<'r> {
     /// Returns the candidate files for the path itself.
     fn files(&self) -> Vec<(String, OnMatch)> {
         let mut files = serve_candidates(candidate_names(&self.path), StatusCode::OK);
-        if let [_, .., (_, then)] = files.as_mut_slice() {
-            *then = OnMatch::Move;
+        if let [_, .., (_, on_match)] = files.as_mut_slice() {
+            *on_match = OnMatch::ToggleSlash;
         }
         files
     }

@@ -25,7 +25,7 @@ fn answer(rules: &Rules, files: &[&str], asked: &str) -> String {
 
 fn redirects(file: &str) -> Rules {
     let rules = Rules::parse(file.as_bytes(), b"");
-    assert_eq!(rules.passed_over(), 0, "{file}");
+    assert_eq!(rules.ignored_count(), 0, "{file}");
     rules
 }
 
@@ -175,14 +175,14 @@ fn files_of_rules_say_the_same_however_they_were_saved() {
     let redirects = saved("# moved\r\n/old /\u{fc}\r\n/a /b 302\r\n");
     for (redirects, headers) in redirects.iter().zip(saved("/*\r\n  X-A: 1\r\n")) {
         let rules = Rules::parse(redirects, &headers);
-        assert_eq!(rules.passed_over(), 0, "{redirects:?}");
+        assert_eq!(rules.ignored_count(), 0, "{redirects:?}");
         assert_eq!(answer(&rules, &FILES, "old"), "301 -> /%C3%BC", "{redirects:?}");
         assert_eq!(answer(&rules, &FILES, "a"), "302 -> /b", "{redirects:?}");
         assert_eq!(rules.headers("about")["x-a"], "1", "{headers:?}");
     }
     // A line that is no text is passed over, and no other.
     let rules = Rules::parse(b"/gr\xFCn /a\r\n/old /b\r\n", b"");
-    assert_eq!((rules.passed_over(), &*answer(&rules, &FILES, "old")), (1, "301 -> /b"));
+    assert_eq!((rules.ignored_count(), &*answer(&rules, &FILES, "old")), (1, "301 -> /b"));
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn a_page_that_stands_in_for_a_file_is_told_apart() {
         while let Step::Look(name) = search.next(is_there) {
             is_there = FILES.contains(&name.as_str());
         }
-        search.stands_in()
+        search.is_fallback()
     };
     assert_eq!(["", "about", "app/", "app/main.js"].map(stands_in), [false; 4]);
     assert_eq!(["lost", "docs/lost", "app/lost", "x", "y"].map(stands_in), [true; 5]);
@@ -261,10 +261,10 @@ fn a_search_has_few_names_however_deep_a_path_is() {
 #[test]
 fn a_file_that_is_too_large_is_not_read() {
     let mut file = b"/a /b\n".repeat(MAX_FILE / 6);
-    assert_eq!(Rules::parse(&file, b"").passed_over(), MAX_FILE / 6 - 2_000);
+    assert_eq!(Rules::parse(&file, b"").ignored_count(), MAX_FILE / 6 - 2_000);
     file.extend(b"/a /b\n");
     let rules = Rules::parse(&file, b"/*\n X-A: 1");
-    assert_eq!(rules.passed_over(), 1);
+    assert_eq!(rules.ignored_count(), 1);
     assert_eq!(answer(&rules, &[], "a"), "nothing");
     assert_eq!(rules.headers("a").len(), 1);
 }

@@ -40,16 +40,16 @@ impl Api {
         &self,
         request: Request<Payload>,
     ) -> Result<Response<Body>, TuskyError> {
-        let answer = self.http.send(request).await;
-        let response = answer.map_err(|cause| TuskyError::Connect { cause })?;
+        let result = self.http.send(request).await;
+        let response = result.map_err(|cause| TuskyError::Connect { cause })?;
         if response.status().is_success() {
             return Ok(response);
         }
         let (head, body) = response.into_parts();
         // If the error body is truncated or too long, the status is enough.
-        let words = Limited::new(body, MAX_ERROR).collect().await;
-        let words = words.map(|words| words.to_bytes()).unwrap_or_default();
-        Err(TuskyError::from_parts(head.status, &head.headers, &words))
+        let error_body = Limited::new(body, MAX_ERROR).collect().await;
+        let error_body = error_body.map(|error_body| error_body.to_bytes()).unwrap_or_default();
+        Err(TuskyError::from_parts(head.status, &head.headers, &error_body))
     }
 
     pub(crate) async fn get(&self, path: &str) -> Result<Bytes, TuskyError> {

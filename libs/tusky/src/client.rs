@@ -19,7 +19,7 @@ use crate::{
 
 /// A client for one Tusky account. Cheap to clone.
 ///
-/// Only connecting has a timeout. Callers set their own request timeout with [`in_time`].
+/// Only connecting has a timeout. Callers set their own request timeout with [`with_timeout`].
 #[derive(Debug, Clone)]
 pub struct Tusky {
     api: Api,
@@ -29,11 +29,20 @@ pub struct Tusky {
 ///
 /// # Errors
 /// [`TuskyError::Silent`] on timeout, or the request's own error.
+pub async fn with_timeout<T>(
+    limit: Duration,
+    request: impl Future<Output = Result<T, TuskyError>>,
+) -> Result<T, TuskyError> {
+    timeout(limit, request).await.unwrap_or(Err(TuskyError::Silent { waited: limit }))
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `with_timeout`")]
 pub async fn in_time<T>(
     limit: Duration,
-    answer: impl Future<Output = Result<T, TuskyError>>,
+    request: impl Future<Output = Result<T, TuskyError>>,
 ) -> Result<T, TuskyError> {
-    timeout(limit, answer).await.unwrap_or(Err(TuskyError::Silent { waited: limit }))
+    with_timeout(limit, request).await
 }
 
 impl Tusky {
@@ -141,15 +150,15 @@ impl Tusky {
 
     async fn list_within<T: FromResponse>(
         &self,
-        things: &str,
+        resource: &str,
         vault: &RemoteId,
         after: Option<&str>,
     ) -> Result<Page<T>, TuskyError> {
         match self.api.endpoint.dialect {
             Dialect::V1 => {
-                self.list(&format!("/{things}"), &format!("vaultId={vault}&"), after).await
+                self.list(&format!("/{resource}"), &format!("vaultId={vault}&"), after).await
             }
-            Dialect::V2 => self.list(&format!("/volumes/{vault}/{things}"), "", after).await,
+            Dialect::V2 => self.list(&format!("/volumes/{vault}/{resource}"), "", after).await,
         }
     }
 
@@ -157,7 +166,7 @@ impl Tusky {
     async fn list<T: FromResponse>(
         &self,
         path: &str,
-        which: &str,
+        filter: &str,
         after: Option<&str>,
     ) -> Result<Page<T>, TuskyError> {
         let (limits, token) = match self.api.endpoint.dialect {
@@ -167,7 +176,7 @@ impl Tusky {
         let after =
             after.map(|it| format!("&{token}={}", utf8_percent_encode(it, NON_ALPHANUMERIC)));
         let after = after.unwrap_or_default();
-        let answer = self.api.get(&format!("{path}?{which}{limits}{after}")).await?;
-        response::parse_page(&answer, self.api.endpoint.dialect)
+        let body = self.api.get(&format!("{path}?{filter}{limits}{after}")).await?;
+        response::parse_page(&body, self.api.endpoint.dialect)
     }
 }

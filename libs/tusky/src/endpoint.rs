@@ -93,8 +93,8 @@ impl FromStr for Dialect {
     type Err = InvalidDialect;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let known = [Self::V1, Self::V2].into_iter().find(|dialect| dialect.as_str() == text);
-        known.ok_or_else(|| InvalidDialect { text: text.chars().take(60).collect() })
+        let matched = [Self::V1, Self::V2].into_iter().find(|dialect| dialect.as_str() == text);
+        matched.ok_or_else(|| InvalidDialect { text: text.chars().take(60).collect() })
     }
 }
 

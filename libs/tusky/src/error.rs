@@ -162,13 +162,13 @@ impl TuskyError {
 /// Replaces control characters, including newlines and NUL, which databases reject.
 fn message(body: &[u8]) -> String {
     let json: Value = serde_json::from_slice(body).unwrap_or_default();
-    let said = ["/msg", "/message", "/error/message"].into_iter().find_map(|at| json.pointer(at));
-    let text = match said.and_then(Value::as_str) {
-        Some(said) => Cow::Borrowed(said),
+    let field = ["/msg", "/message", "/error/message"].into_iter().find_map(|at| json.pointer(at));
+    let text = match field.and_then(Value::as_str) {
+        Some(field) => Cow::Borrowed(field),
         None => String::from_utf8_lossy(body),
     };
-    let plain = text.trim().chars().map(|it| if it.is_control() { ' ' } else { it });
-    plain.take(MAX_MESSAGE).collect()
+    let sanitized = text.trim().chars().map(|it| if it.is_control() { ' ' } else { it });
+    sanitized.take(MAX_MESSAGE).collect()
 }
 
 /// Reads the retry delay from `Retry-After` in seconds, or else from the Unix time at which the rate limit resets.

@@ -17,7 +17,9 @@ mod remote;
 mod response;
 mod upload;
 
-pub use client::{Tusky, in_time};
+#[allow(deprecated)]
+pub use client::in_time;
+pub use client::{Tusky, with_timeout};
 pub use content::Content;
 pub use endpoint::{Dialect, Endpoint, InvalidDialect, InvalidKey, Key};
 pub use error::TuskyError;

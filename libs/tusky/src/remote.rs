@@ -116,8 +116,8 @@ impl RemoteFile {
     /// Returns the file's Walrus ID once it is stored. The patch ID takes precedence, because a batched file also has a
     /// blob ID that may not exist on Walrus.
     pub fn content_id(&self) -> Option<ContentId> {
-        let is_there = matches!(self.status, Status::Stored | Status::Certified);
-        let blob = self.blob.filter(|_| is_there).map(ContentId::Blob);
+        let is_stored = matches!(self.status, Status::Stored | Status::Certified);
+        let blob = self.blob.filter(|_| is_stored).map(ContentId::Blob);
         self.patch.map(ContentId::Patch).or(blob)
     }
 }
@@ -139,10 +139,10 @@ impl FromStr for RemoteId {
     type Err = InvalidRemoteId;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let is_usual = |it: u8| it.is_ascii_alphanumeric() || b"-_.".contains(&it);
+        let is_allowed = |it: u8| it.is_ascii_alphanumeric() || b"-_.".contains(&it);
         // A segment of only dots would allow path traversal.
         let is_id = (1..=MAX_ID).contains(&text.len())
-            && text.bytes().all(is_usual)
+            && text.bytes().all(is_allowed)
             && text.bytes().any(|it| it != b'.');
         if is_id {
             Ok(Self(text.to_owned()))

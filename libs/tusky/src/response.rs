@@ -4,7 +4,7 @@
 //! `nextCursor`, `vaultId` and `volumeId`.
 
 use serde::{Deserialize, Deserializer, de::DeserializeOwned};
-use wcdn_proto::moment_ms;
+use wcdn_proto::parse_time_ms;
 
 use crate::{
     Dialect, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault, Sealing, Status, TuskyError,
@@ -76,22 +76,22 @@ pub(crate) struct FileJson {
 struct Number(Option<u64>);
 
 /// Size in bytes of a chunk encrypted by Tusky's clients: 5,000,000 plus a nonce and a tag.
-const SEALED_CHUNK: u64 = 5_000_028;
+const ENCRYPTED_CHUNK_BYTES: u64 = 5_000_028;
 
 const INVALID_JSON: TuskyError = TuskyError::Answer { why: "unexpected JSON format" };
 const INVALID_ID: TuskyError = TuskyError::Answer { why: "it contains a malformed ID" };
 
 /// Parses a single resource.
-pub(crate) fn parse_one<T: FromResponse>(answer: &[u8], dialect: Dialect) -> Result<T, TuskyError> {
-    T::read(serde_json::from_slice(answer).map_err(|_| INVALID_JSON)?, dialect)
+pub(crate) fn parse_one<T: FromResponse>(body: &[u8], dialect: Dialect) -> Result<T, TuskyError> {
+    T::read(serde_json::from_slice(body).map_err(|_| INVALID_JSON)?, dialect)
 }
 
 /// Parses a page of resources. In API v1, the last page's token is `null` or the string `"null"`.
 pub(crate) fn parse_page<T: FromResponse>(
-    answer: &[u8],
+    body: &[u8],
     dialect: Dialect,
 ) -> Result<Page<T>, TuskyError> {
-    let page: PageJson<T::Json> = serde_json::from_slice(answer).map_err(|_| INVALID_JSON)?;
+    let page: PageJson<T::Json> = serde_json::from_slice(body).map_err(|_| INVALID_JSON)?;
     let items = page.items.into_iter().map(|item| T::read(item, dialect));
     let is_last = page.has_more == Some(false);
     let next = non_empty(page.next_token).filter(|next| next != "null" && !is_last);
@@ -130,7 +130,8 @@ impl FromResponse for RemoteFile {
     fn read(json: FileJson, dialect: Dialect) -> Result<Self, TuskyError> {
         let (status, size) = (json.status(dialect), json.size.unwrap_or_default());
         let sealing = non_empty(json.encrypted_aes_key).map(|key| {
-            let chunk_size = json.chunk_size.filter(|size| *size > 0).unwrap_or(SEALED_CHUNK);
+            let chunk_size =
+                json.chunk_size.filter(|size| *size > 0).unwrap_or(ENCRYPTED_CHUNK_BYTES);
             let chunks = json.number_of_chunks.unwrap_or_else(|| size.div_ceil(chunk_size));
             Sealing { key, chunks, chunk_size }
         });
@@ -175,10 +176,10 @@ impl FileJson {
 }
 
 impl<'de> Deserialize<'de> for Number {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let json = serde_json::Value::deserialize(from)?;
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let json = serde_json::Value::deserialize(deserializer)?;
         let digits = json.as_str().and_then(|text| text.parse().ok());
-        let text = || json.as_str().and_then(|text| moment_ms(text).ok());
+        let text = || json.as_str().and_then(|text| parse_time_ms(text).ok());
         Ok(Self(json.as_u64().or(digits).or_else(text)))
     }
 }

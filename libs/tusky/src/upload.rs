@@ -19,7 +19,7 @@ use crate::{
 pub const MAX_FILE: u64 = 2_621_440_000;
 
 /// Number of bytes per request, as in Tusky's own clients.
-const CHUNK: u64 = 5_000_000;
+const CHUNK_BYTES: u64 = 5_000_000;
 
 /// Delays before querying the offset after successive failures, as in Tusky's own clients. The upload fails after the
 /// last one.
@@ -48,7 +48,7 @@ pub struct Upload {
     offset: u64,
     cookies: BTreeMap<String, String>,
     /// Number of consecutive attempts without progress.
-    setbacks: usize,
+    failed_attempts: usize,
 }
 
 const TUS_RESUMABLE: HeaderName = HeaderName::from_static("tus-resumable");
@@ -57,7 +57,7 @@ const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 
 /// Name of the cookie that routes a request to the server that has the upload.
-const SESSION: &str = "tusky.upload.session.id";
+const SESSION_COOKIE: &str = "tusky.upload.session.id";
 
 impl Upload {
     pub(crate) async fn begin(api: Api, file: &NewFile) -> Result<Self, TuskyError> {
@@ -72,10 +72,10 @@ impl Upload {
         let response = api.send(request).await?;
         let location = response.headers().get(header::LOCATION);
         let id = location
-            .and_then(id_of)
+            .and_then(parse_upload_id)
             .ok_or(TuskyError::Answer { why: "the Location header has no upload ID" })?;
         let mut upload = Self::new(api, id, file.length);
-        upload.keep_cookies(response.headers());
+        upload.store_cookies(response.headers());
         Ok(upload)
     }
 
@@ -86,8 +86,8 @@ impl Upload {
     }
 
     fn new(api: Api, id: RemoteId, length: u64) -> Self {
-        let cookies = BTreeMap::from([(SESSION.to_owned(), id.to_string())]);
-        Self { api, id, length, offset: 0, cookies, setbacks: 0 }
+        let cookies = BTreeMap::from([(SESSION_COOKIE.to_owned(), id.to_string())]);
+        Self { api, id, length, offset: 0, cookies, failed_attempts: 0 }
     }
 
     /// Returns the upload's ID, which becomes the file's ID.
@@ -97,7 +97,7 @@ impl Upload {
 
     /// Returns the byte range to send next, or `None` once the upload is complete.
     pub fn next(&self) -> Option<Range<u64>> {
-        let end = self.offset.saturating_add(CHUNK).min(self.length);
+        let end = self.offset.saturating_add(CHUNK_BYTES).min(self.length);
         (self.offset < end).then_some(self.offset..end)
     }
 
@@ -112,10 +112,10 @@ impl Upload {
     /// After cancellation, [`Self::next`] may return a range that the server already has. The next call corrects the
     /// offset.
     pub async fn send(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
-        let before = self.offset;
-        let mut problem = match self.patch(pieces).await {
-            Ok(()) if self.offset > before => {
-                self.setbacks = 0;
+        let start_offset = self.offset;
+        let mut last_error = match self.patch(pieces).await {
+            Ok(()) if self.offset > start_offset => {
+                self.failed_attempts = 0;
                 return Ok(());
             }
             Ok(()) => {
@@ -124,22 +124,22 @@ impl Upload {
             Err(error) if error.is_resumable() => error,
             Err(error) => return Err(error),
         };
-        while let Some(pause) = RETRY_DELAYS.get(self.setbacks) {
-            self.setbacks += 1;
-            sleep(*pause).await;
+        while let Some(delay) = RETRY_DELAYS.get(self.failed_attempts) {
+            self.failed_attempts += 1;
+            sleep(*delay).await;
             match self.query_offset().await {
                 Ok(()) => {
-                    if self.offset > before {
-                        self.setbacks = 0;
+                    if self.offset > start_offset {
+                        self.failed_attempts = 0;
                     }
                     return Ok(());
                 }
-                Err(error) if error.is_resumable() => problem = error,
+                Err(error) if error.is_resumable() => last_error = error,
                 Err(error) => return Err(error),
             }
         }
-        self.setbacks = 0;
-        Err(problem)
+        self.failed_attempts = 0;
+        Err(last_error)
     }
 
     async fn patch(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
@@ -154,8 +154,8 @@ impl Upload {
 
     /// Queries the server for the current offset.
     async fn query_offset(&mut self) -> Result<(), TuskyError> {
-        let asked = self.api.send(self.request(Method::HEAD, empty_body())).await;
-        match asked {
+        let result = self.api.send(self.request(Method::HEAD, empty_body())).await;
+        match result {
             Ok(response) => self.update_offset(response.headers()),
             // A completed upload may no longer exist. Check for the file, to avoid sending everything again.
             Err(TuskyError::NotFound) => match self.api.file(&self.id).await {
@@ -183,19 +183,20 @@ impl Upload {
     }
 
     fn update_offset(&mut self, headers: &HeaderMap) -> Result<(), TuskyError> {
-        self.keep_cookies(headers);
-        let said = headers.get(UPLOAD_OFFSET).and_then(|offset| offset.to_str().ok()?.parse().ok());
+        self.store_cookies(headers);
+        let reported =
+            headers.get(UPLOAD_OFFSET).and_then(|offset| offset.to_str().ok()?.parse().ok());
         let is_within = |offset: &u64| *offset <= self.length;
-        let offset = said.filter(is_within);
+        let offset = reported.filter(is_within);
         self.offset =
             offset.ok_or(TuskyError::Answer { why: "the upload offset is missing or invalid" })?;
         Ok(())
     }
 
     /// Saves response cookies. A load balancer may change its cookie on each response, and expects the latest one.
-    fn keep_cookies(&mut self, headers: &HeaderMap) {
-        let said = headers.get_all(header::SET_COOKIE).into_iter();
-        let pairs = said.filter_map(|cookie| {
+    fn store_cookies(&mut self, headers: &HeaderMap) {
+        let set_cookies = headers.get_all(header::SET_COOKIE).into_iter();
+        let pairs = set_cookies.filter_map(|cookie| {
             let (name, value) = cookie.to_str().ok()?.split(';').next()?.split_once('=')?;
             Some((name.trim().to_owned(), value.trim().to_owned()))
         });
@@ -205,7 +206,7 @@ impl Upload {
             }
         }
         // The session cookie is always the upload ID, whatever the server sets.
-        self.cookies.insert(SESSION.to_owned(), self.id.to_string());
+        self.cookies.insert(SESSION_COOKIE.to_owned(), self.id.to_string());
     }
 }
 
@@ -218,7 +219,7 @@ fn with_version(mut request: Request<Payload>) -> Request<Payload> {
 }
 
 /// Extracts the upload ID from the last segment of a `Location` header.
-fn id_of(location: &HeaderValue) -> Option<RemoteId> {
+fn parse_upload_id(location: &HeaderValue) -> Option<RemoteId> {
     let path = location.to_str().ok()?.split(['?', '#']).next()?;
     path.trim_end_matches('/').rsplit('/').next()?.parse().ok()
 }

@@ -78,9 +78,11 @@ impl Committee {
     ///
     /// # Errors
     /// [`InvalidCommittee::Empty`].
-    pub fn new(all: impl IntoIterator<Item = Option<Member>>) -> Result<Self, InvalidCommittee> {
+    pub fn new(
+        entries: impl IntoIterator<Item = Option<Member>>,
+    ) -> Result<Self, InvalidCommittee> {
         let (mut members, mut left_out, mut seen) = (Vec::new(), 0, HashSet::new());
-        for member in all {
+        for member in entries {
             match member {
                 Some(member) if seen.insert((member.url.clone(), member.key)) => {
                     members.push(member);
@@ -150,10 +152,10 @@ impl Member {
 /// Converts `host:port` to an HTTPS URL. Rejects any other form.
 fn parse_address(address: &str) -> Option<BaseUrl> {
     let (host, port) = address.rsplit_once(':')?;
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | '_');
+    let is_host_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | '_');
     let is_host = match host.strip_prefix('[') {
         Some(inner) => inner.strip_suffix(']')?.parse::<std::net::Ipv6Addr>().is_ok(),
-        None => host.chars().all(is_plain),
+        None => host.chars().all(is_host_char),
     };
     let is_number = port.bytes().all(|digit| digit.is_ascii_digit());
     let is_port = is_number && port.parse::<u16>().is_ok_and(|port| port > 0);

@@ -89,10 +89,10 @@ pub enum FullNodeError {
 }
 
 /// Timeout for one call.
-const DEADLINE: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Number of nodes requested per call. The limit is 1,000.
-const BATCH: usize = 200;
+const BATCH_SIZE: usize = 200;
 
 /// Maximum response size in bytes. One node's object is about 1,500 bytes.
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
@@ -111,20 +111,20 @@ impl FullNode {
     /// # Errors
     /// [`FullNodeError`].
     pub async fn committee(&self, staking: &ObjectId) -> Result<OnChain, FullNodeError> {
-        let line = FullNodeConnection {
+        let connection = FullNodeConnection {
             channel: channel::connect_lazy(&self.http, &self.url),
             headers: &self.headers,
         };
-        let (contents, _) = line.object(staking).await?;
+        let (contents, _) = connection.object(staking).await?;
         let version = layout::version(&contents).ok_or(FullNodeError::Layout { id: *staking })?;
         let id = field_id(staking, version);
-        let (contents, version) = line.object(&id).await?;
+        let (contents, version) = connection.object(&id).await?;
         let staking = Staking::read(&contents).ok_or(FullNodeError::Layout { id })?;
         let (n_shards, epoch, ends_at_ms) = (staking.n_shards, staking.epoch, staking.ends_at_ms);
         let seats = staking.seats();
         let mut members = Vec::new();
-        for seats in seats.chunks(BATCH) {
-            members.extend(line.members(seats).await?);
+        for seats in seats.chunks(BATCH_SIZE) {
+            members.extend(connection.members(seats).await?);
         }
         let committee = Committee::new(members)?;
         Ok(OnChain { committee, epoch, ends_at_ms, n_shards, version })
@@ -134,26 +134,26 @@ impl FullNode {
 impl FullNodeConnection<'_> {
     /// Fetches an object's contents and version.
     async fn object(&self, id: &ObjectId) -> Result<(Bytes, u64), FullNodeError> {
-        let asked = GetObjectRequest { read_mask: Some(mask()), ..object_request(id) };
-        let answer = self.call::<_, GetObjectResponse>(GET, asked).await;
-        let answer = answer.map_err(|status| match status.code() {
+        let request = GetObjectRequest { read_mask: Some(mask()), ..object_request(id) };
+        let response = self.call::<_, GetObjectResponse>(GET, request).await;
+        let response = response.map_err(|status| match status.code() {
             Code::NotFound => FullNodeError::Missing { id: *id },
             _ => FullNodeError::Refused(status),
         })?;
-        answer.object.and_then(|it| contents(it, id)).ok_or(FullNodeError::Missing { id: *id })
+        response.object.and_then(|it| contents(it, id)).ok_or(FullNodeError::Missing { id: *id })
     }
 
     /// Fetches the member for each seat, or `None` for an invalid entry.
     async fn members(&self, seats: &[Seat]) -> Result<Vec<Option<Member>>, FullNodeError> {
         let requests = seats.iter().map(|seat| object_request(&seat.node)).collect();
-        let asked = BatchGetObjectsRequest { requests, read_mask: Some(mask()) };
-        let answer = self.call::<_, BatchGetObjectsResponse>(GET_BATCH, asked).await;
-        let answer = answer.map_err(FullNodeError::Refused)?;
-        let mut found = answer.objects.into_iter();
-        Ok(seats.iter().map(|seat| seat.member(found.next()?)).collect())
+        let request = BatchGetObjectsRequest { requests, read_mask: Some(mask()) };
+        let response = self.call::<_, BatchGetObjectsResponse>(GET_BATCH, request).await;
+        let response = response.map_err(FullNodeError::Refused)?;
+        let mut results = response.objects.into_iter();
+        Ok(seats.iter().map(|seat| seat.member(results.next()?)).collect())
     }
 
-    async fn call<Q, A>(&self, path: &'static str, asked: Q) -> Result<A, Status>
+    async fn call<Q, A>(&self, path: &'static str, message: Q) -> Result<A, Status>
     where
         Q: prost::Message + 'static,
         A: prost::Message + Default + 'static,
@@ -161,12 +161,12 @@ impl FullNodeConnection<'_> {
         let mut grpc =
             Grpc::new(self.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES);
         grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
-        let mut request = Request::new(asked);
-        request.set_timeout(DEADLINE);
-        self.headers.put(request.metadata_mut());
+        let mut request = Request::new(message);
+        request.set_timeout(CALL_TIMEOUT);
+        self.headers.insert_into(request.metadata_mut());
         let path = PathAndQuery::from_static(path);
-        let answer = grpc.unary(request, path, ProstCodec::<Q, A>::default()).await?;
-        Ok(answer.into_inner())
+        let response = grpc.unary(request, path, ProstCodec::<Q, A>::default()).await?;
+        Ok(response.into_inner())
     }
 }
 
@@ -211,6 +211,6 @@ fn mask() -> FieldMask {
 
 /// Returns an object's contents and version, if it has the requested ID.
 fn contents(object: Object, id: &ObjectId) -> Option<(Bytes, u64)> {
-    let is_right = object.object_id.and_then(|it| it.parse().ok()) == Some(*id);
-    object.contents?.value.zip(object.version).filter(|_| is_right)
+    let id_matches = object.object_id.and_then(|it| it.parse().ok()) == Some(*id);
+    object.contents?.value.zip(object.version).filter(|_| id_matches)
 }

@@ -113,7 +113,7 @@ impl Publisher {
         blob: Pieces,
         options: StoreOptions,
     ) -> Result<Stored, PublisherError> {
-        let size = blob.left();
+        let size = blob.remaining();
         self.store_payload(blob.into(), size, &options).await
     }
 

@@ -146,11 +146,11 @@ impl StorageNode {
         let body = self.open(&format!("/v1/blobs/{id}/slivers/{pair}/secondary")).await?;
         // The data follows a ULEB128 length, and is followed by the symbol size and the sliver index.
         let length = hashes.column_len();
-        let front = length.max(1).ilog2() as usize / 7 + 1;
-        let expected = front + length + 4;
+        let prefix_len = length.max(1).ilog2() as usize / 7 + 1;
+        let expected = prefix_len + length + 4;
         let sliver =
             read_exact_body(body, expected).await.ok_or(StorageNodeError::Length { expected })?;
-        Ok(Bytes::from(sliver).slice(front..front + length))
+        Ok(Bytes::from(sliver).slice(prefix_len..prefix_len + length))
     }
 }
 
@@ -159,14 +159,14 @@ async fn read_exact_body(body: Body, length: usize) -> Option<Vec<u8>> {
     read_limited_body(body, length).await.filter(|bytes| bytes.len() == length)
 }
 
-/// Reads a body of at most `most` bytes.
-async fn read_limited_body(mut body: Body, most: usize) -> Option<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(most);
+/// Reads a body of at most `max_bytes` bytes.
+async fn read_limited_body(mut body: Body, max_bytes: usize) -> Option<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(max_bytes);
     while let Some(frame) = body.frame().await {
         if let Ok(data) = frame.ok()?.into_data() {
-            bytes.extend_from_slice(data.get(..data.len().min(most + 1 - bytes.len()))?);
+            bytes.extend_from_slice(data.get(..data.len().min(max_bytes + 1 - bytes.len()))?);
         }
-        if bytes.len() > most {
+        if bytes.len() > max_bytes {
             return None;
         }
     }

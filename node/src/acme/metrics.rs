@@ -23,11 +23,11 @@ struct OrderResultLabel {
 
 impl Orders {
     /// Creates the counters and registers them.
-    pub fn register(to: &mut Registry) -> Self {
+    pub fn register(registry: &mut Registry) -> Self {
         let orders = Family::<OrderResultLabel, Counter>::default();
-        let of = |result| orders.get_or_create_owned(&OrderResultLabel { result });
-        let counters = Self { issued: of("issued"), failed: of("failed") };
-        to.register("acme_orders", "ACME certificate orders, by result", orders);
+        let counter = |result| orders.get_or_create_owned(&OrderResultLabel { result });
+        let counters = Self { issued: counter("issued"), failed: counter("failed") };
+        registry.register("acme_orders", "ACME certificate orders, by result", orders);
         counters
     }
 }

@@ -14,7 +14,7 @@ pub(super) struct RenewalInfo {
     /// Time to renew the certificate; `None` if the CA gives no advice.
     pub(super) renewal: Option<SystemTime>,
     /// Time of the next poll.
-    pub(super) again: SystemTime,
+    pub(super) next_poll_at: SystemTime,
 }
 
 /// Poll interval when the CA gave no advice.
@@ -27,14 +27,14 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 impl Default for RenewalInfo {
     /// Returns the state before the first poll, which is due immediately.
     fn default() -> Self {
-        Self { renewal: None, again: SystemTime::UNIX_EPOCH }
+        Self { renewal: None, next_poll_at: SystemTime::UNIX_EPOCH }
     }
 }
 
 impl RenewalInfo {
     /// Keeps the current advice and schedules the next poll.
     pub(super) fn postpone_poll(self, now: SystemTime) -> Self {
-        Self { again: now + DEFAULT_POLL_INTERVAL, ..self }
+        Self { next_poll_at: now + DEFAULT_POLL_INTERVAL, ..self }
     }
 }
 
@@ -48,13 +48,13 @@ pub(super) fn certificate_id(
 /// Fetches the renewal window of a certificate. `spread` selects a time within the window.
 pub(super) async fn fetch(
     account: &Account,
-    name: &CertificateIdentifier<'_>,
+    id: &CertificateIdentifier<'_>,
     spread: f64,
 ) -> Result<RenewalInfo, AcmeError> {
-    let reason =
-        account.renewal_info(name).await.map_err(AcmeError::answered("renewal information"))?;
-    let (window, again) =
-        (reason.0.suggested_window, reason.1.clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL));
+    let response =
+        account.renewal_info(id).await.map_err(AcmeError::answered("renewal information"))?;
+    let (window, poll_interval) =
+        (response.0.suggested_window, response.1.clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL));
     let renewal = schedule::within(window.start.into()..window.end.into(), spread);
-    Ok(RenewalInfo { renewal, again: SystemTime::now() + again })
+    Ok(RenewalInfo { renewal, next_poll_at: SystemTime::now() + poll_interval })
 }

@@ -147,7 +147,7 @@ impl Renewer {
             match self.due(now).duration_since(now) {
                 Ok(left) if !left.is_zero() => {
                     let renewal_info =
-                        self.renewal_info.again.duration_since(now).unwrap_or(LOOK_EVERY);
+                        self.renewal_info.next_poll_at.duration_since(now).unwrap_or(LOOK_EVERY);
                     sleep(left.min(renewal_info).min(LOOK_EVERY)).await;
                 }
                 _ => return,
@@ -159,7 +159,7 @@ impl Renewer {
     async fn take_advice(&mut self) {
         let now = SystemTime::now();
         let is_valid = self.certificates.validity().is_some_and(|it| !it.left(now).is_zero());
-        if !is_valid || !self.is_for_some() || now < self.renewal_info.again {
+        if !is_valid || !self.is_for_some() || now < self.renewal_info.next_poll_at {
             return;
         }
         let asking = timeout(ADVICE_TIMEOUT, Box::pin(self.advised())).await;

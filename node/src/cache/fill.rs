@@ -215,7 +215,7 @@ impl Fills {
         let key = request.key;
         let mut table = self.shared.table.lock();
         if let Some(fill) = table.get(&key) {
-            if request.is_peers {
+            if request.is_from_peer {
                 fill.by_itself.cancel();
             }
             let reader = Reader::new(Arc::clone(fill));
@@ -240,7 +240,7 @@ impl Fills {
             is_between_ranges: AtomicBool::new(false),
             by_itself: CancellationToken::new(),
         });
-        if request.is_peers {
+        if request.is_from_peer {
             fill.by_itself.cancel();
         }
         let reader = Reader::new(Arc::clone(&fill));

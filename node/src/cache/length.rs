@@ -15,40 +15,58 @@ use crate::{
 };
 
 /// Returns the cached length of a blob, either recently reported or verified, with its verification level.
-pub fn known(cache: &Cache, id: BlobId) -> Option<(u64, Level)> {
+pub fn cached(cache: &Cache, id: BlobId) -> Option<(u64, Level)> {
     match cache.lookup(&key(id)) {
         Lookup::Hit(entry) => Some((entry.record().total, entry.record().level)),
         Lookup::Refused(_) | Lookup::Miss => None,
     }
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `cached`")]
+pub fn known(cache: &Cache, id: BlobId) -> Option<(u64, Level)> {
+    cached(cache, id)
+}
+
 /// Fetches the length of a blob by requesting its first byte, and returns it with its verification level.
 ///
 /// # Errors
 /// The same as [`Fills::obtain`].
-pub async fn ask(
+pub async fn fetch(
     fills: &Fills,
     cache: &Cache,
     id: BlobId,
     account: &Account,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<(u64, Level), Arc<FillError>> {
-    match fills.obtain(key(id), None, account, Want::Beginning, patience).await? {
+    match fills.obtain(key(id), None, account, Want::Beginning, timeout).await? {
         Obtained::Hit(entry) => Ok((entry.record().total, entry.record().level)),
         Obtained::Filled { ready, .. } => match ready {
             Ready::Entry(entry, _) => Ok((entry.record().total, entry.record().level)),
             Ready::Streaming(head) => Ok((head.total, head.level)),
             Ready::Large { total, .. } => {
-                let known = known(cache, id).filter(|(known, _)| *known == total);
+                let known = cached(cache, id).filter(|(known, _)| *known == total);
                 Ok(known.unwrap_or((total, Level::Origin)))
             }
         },
     }
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `fetch`")]
+pub async fn ask(
+    fills: &Fills,
+    cache: &Cache,
+    id: BlobId,
+    account: &Account,
+    timeout: Duration,
+) -> Result<(u64, Level), Arc<FillError>> {
+    fetch(fills, cache, id, account, timeout).await
+}
+
 /// Caches the unverified length of a blob for a short time.
-pub fn note(cache: &Cache, id: BlobId, total: u64, token: Position) {
-    let Some(held) = cache.reserve(cost(0)) else { return };
+pub fn store(cache: &Cache, id: BlobId, total: u64, token: Position) {
+    let Some(reservation) = cache.reserve(cost(0)) else { return };
     let record = Record {
         length: 0,
         total,
@@ -58,8 +76,14 @@ pub fn note(cache: &Cache, id: BlobId, total: u64, token: Position) {
         token,
         inserted: SystemTime::now(),
     };
-    let entry = Entry::new(record, etag::unchecked_etag(&id), Vec::new(), held);
+    let entry = Entry::new(record, etag::unchecked_etag(&id), Vec::new(), reservation);
     cache.admit(key(id), Arc::new(entry));
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `store`")]
+pub fn note(cache: &Cache, id: BlobId, total: u64, token: Position) {
+    store(cache, id, total, token)
 }
 
 fn key(id: BlobId) -> Key {

@@ -21,8 +21,8 @@ pub struct CacheMetrics {
 
 impl CacheMetrics {
     /// Registers the metrics.
-    pub fn register(&self, to: &mut Registry) {
-        to.register(
+    pub fn register(&self, registry: &mut Registry) {
+        registry.register(
             "scrubbed",
             "Long-lived cache entries rechecked for memory corruption, by result",
             self.scrubbed.clone(),

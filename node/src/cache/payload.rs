@@ -24,7 +24,7 @@ pub(crate) enum Content {
     /// A plain buffer.
     Bytes(Bytes),
     /// A buffer and the guard of its memory reservation.
-    Held(Bytes, Arc<dyn Any + Send + Sync>),
+    Reserved(Bytes, Arc<dyn Any + Send + Sync>),
     /// A byte range of an entry.
     Entry(Arc<Entry>, Range<u64>),
     /// Several ranges of an entry, with multipart framing between them.
@@ -32,7 +32,7 @@ pub(crate) enum Content {
     /// A stream of payloads, and the one currently being sent.
     Stream(Contents, Box<Self>),
     /// No bytes, as in a response to HEAD.
-    Nothing,
+    Empty,
 }
 
 /// A stream of consecutive payloads.
@@ -44,18 +44,18 @@ pub(crate) type Contents =
 #[derive(Debug)]
 pub(crate) struct Piece {
     bytes: Bytes,
-    held: MemoryOwner,
+    owner: MemoryOwner,
 }
 
 /// Owner of a chunk's memory reservation.
 #[derive(Debug)]
 enum MemoryOwner {
     /// No owner, or the buffer itself.
-    Nothing,
+    Untracked,
     /// A cache entry, and the chunk's offset in it.
     Entry(Arc<Entry>, u64),
     Other {
-        _held: Arc<dyn Any + Send + Sync>,
+        _owner: Arc<dyn Any + Send + Sync>,
     },
 }
 
@@ -71,7 +71,7 @@ pub(crate) enum Part {
 impl Piece {
     /// Returns a file with the same bytes and their offset in it, if the chunk is large and frequently sent.
     pub(crate) fn file(&self, cache: &Cache) -> Option<(&File, u64)> {
-        match &self.held {
+        match &self.owner {
             MemoryOwner::Entry(entry, offset) if self.bytes.len() >= MIN_SENDFILE_BYTES => {
                 Some((entry.file(cache, *offset)?, *offset))
             }
@@ -91,7 +91,7 @@ impl Buf for Piece {
 
     fn advance(&mut self, count: usize) {
         self.bytes.advance(count);
-        if let MemoryOwner::Entry(_, offset) = &mut self.held {
+        if let MemoryOwner::Entry(_, offset) = &mut self.owner {
             *offset += count as u64;
         }
     }
@@ -109,57 +109,57 @@ impl Content {
     pub(crate) fn stream(
         contents: impl Stream<Item = Result<Self, Arc<FillError>>> + Send + 'static,
     ) -> Self {
-        Self::Stream(Box::pin(contents), Box::new(Self::Nothing))
+        Self::Stream(Box::pin(contents), Box::new(Self::Empty))
     }
 
-    /// Polls for the next chunk, of at most `most` bytes.
+    /// Polls for the next chunk, of at most `max_bytes` bytes.
     pub(crate) fn poll(
         &mut self,
-        most: usize,
+        max_bytes: usize,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Piece, Arc<FillError>>>> {
-        let (bytes, held) = match self {
-            Self::Bytes(bytes) => (take(bytes, most), MemoryOwner::Nothing),
-            Self::Held(bytes, held) => {
-                (take(bytes, most), MemoryOwner::Other { _held: Arc::clone(held) })
+        let (bytes, owner) = match self {
+            Self::Bytes(bytes) => (take(bytes, max_bytes), MemoryOwner::Untracked),
+            Self::Reserved(bytes, owner) => {
+                (take(bytes, max_bytes), MemoryOwner::Other { _owner: Arc::clone(owner) })
             }
             Self::Entry(entry, range) => {
-                let held = MemoryOwner::Entry(Arc::clone(entry), range.start);
-                (next_entry_chunk(entry, range, most), held)
+                let owner = MemoryOwner::Entry(Arc::clone(entry), range.start);
+                (next_entry_chunk(entry, range, max_bytes), owner)
             }
             Self::Parts(entry, parts) => (
-                next_part(entry, parts, most),
-                MemoryOwner::Other { _held: Arc::clone(entry) as _ },
+                next_part(entry, parts, max_bytes),
+                MemoryOwner::Other { _owner: Arc::clone(entry) as _ },
             ),
-            Self::Nothing => (None, MemoryOwner::Nothing),
+            Self::Empty => (None, MemoryOwner::Untracked),
             Self::Stream(contents, content) => loop {
-                if let Some(piece) = ready!(content.poll(most, cx)) {
+                if let Some(piece) = ready!(content.poll(max_bytes, cx)) {
                     return Poll::Ready(Some(piece));
                 }
                 // Release the finished payload's memory while waiting for the next.
-                **content = Self::Nothing;
+                **content = Self::Empty;
                 match ready!(contents.as_mut().poll_next(cx)) {
                     Some(next) => **content = next?,
                     None => return Poll::Ready(None),
                 }
             },
         };
-        Poll::Ready(bytes.map(|bytes| Ok(Piece { bytes, held })))
+        Poll::Ready(bytes.map(|bytes| Ok(Piece { bytes, owner })))
     }
 }
 
-fn take(bytes: &mut Bytes, most: usize) -> Option<Bytes> {
-    (!bytes.is_empty()).then(|| bytes.split_to(most.min(bytes.len())))
+fn take(bytes: &mut Bytes, max_bytes: usize) -> Option<Bytes> {
+    (!bytes.is_empty()).then(|| bytes.split_to(max_bytes.min(bytes.len())))
 }
 
-fn next_entry_chunk(entry: &Entry, range: &mut Range<u64>, most: usize) -> Option<Bytes> {
+fn next_entry_chunk(entry: &Entry, range: &mut Range<u64>, max_bytes: usize) -> Option<Bytes> {
     let mut piece = entry.piece(range)?;
-    piece.truncate(most);
+    piece.truncate(max_bytes);
     range.start += piece.len() as u64;
     Some(piece)
 }
 
-fn next_part(entry: &Entry, parts: &mut VecDeque<Part>, most: usize) -> Option<Bytes> {
+fn next_part(entry: &Entry, parts: &mut VecDeque<Part>, max_bytes: usize) -> Option<Bytes> {
     loop {
         match parts.front_mut()? {
             Part::Bytes(bytes) => {
@@ -167,7 +167,7 @@ fn next_part(entry: &Entry, parts: &mut VecDeque<Part>, most: usize) -> Option<B
                 parts.pop_front();
                 return Some(bytes);
             }
-            Part::Range(range) => match next_entry_chunk(entry, range, most) {
+            Part::Range(range) => match next_entry_chunk(entry, range, max_bytes) {
                 Some(piece) => return Some(piece),
                 None => parts.pop_front(),
             },

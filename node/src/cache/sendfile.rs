@@ -19,7 +19,7 @@ impl Entry {
 impl Cache {
     /// Reserves file and cache capacity for a slice of `length` bytes.
     fn charge_file(&self, length: u64) -> Option<Charges> {
-        let of_share = self.file_budget.reserve(length.max(LEAST_CHARGED))?;
-        Some([of_share, self.reserve(length)?])
+        let file_reservation = self.file_budget.reserve(length.max(LEAST_CHARGED))?;
+        Some([file_reservation, self.reserve(length)?])
     }
 }

@@ -101,7 +101,7 @@ impl Config {
     /// Never: the built-in URLs are valid.
     pub fn gateways(&self) -> Vec<OriginSpec> {
         let urls = match &self.ipfs.gateways {
-            Some(given) => given.clone(),
+            Some(configured) => configured.clone(),
             None if self.origins.is_empty() => {
                 PUBLIC_GATEWAYS.map(|url| url.parse().expect("it is a URL")).to_vec()
             }
@@ -113,11 +113,11 @@ impl Config {
 
 /// A name for logs and metrics, made from the host and the port.
 fn gateway_name(url: &BaseUrl) -> OriginName {
-    let is_plain = |c: &char| c.is_ascii_lowercase() || c.is_ascii_digit() || *c == '.';
-    let place = url.authority().to_lowercase();
-    let place: String = place.chars().map(|c| if is_plain(&c) { c } else { '-' }).collect();
-    let place: String = place.trim_start_matches(['.', '-']).chars().take(63).collect();
-    place.parse().unwrap_or_else(|_| "gateway".parse().expect("it is a name"))
+    let is_allowed = |c: &char| c.is_ascii_lowercase() || c.is_ascii_digit() || *c == '.';
+    let name = url.authority().to_lowercase();
+    let name: String = name.chars().map(|c| if is_allowed(&c) { c } else { '-' }).collect();
+    let name: String = name.trim_start_matches(['.', '-']).chars().take(63).collect();
+    name.parse().unwrap_or_else(|_| "gateway".parse().expect("it is a name"))
 }
 
 #[cfg(test)]

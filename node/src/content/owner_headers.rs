@@ -35,11 +35,11 @@ const MAX_LANGUAGE: usize = 100;
 impl OwnerHeaders {
     /// Builds the headers from tags or attributes. Names are case-insensitive, and the first valid value of each name
     /// is used.
-    pub fn by<'a>(said: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
+    pub fn from_attributes<'a>(attributes: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
         let mut owner_headers = Self::default();
-        for (name, value) in said {
+        for (name, value) in attributes {
             let is = |header: &HeaderName| name.eq_ignore_ascii_case(header.as_str());
-            let (place, value) = if is(&CONTENT_ENCODING) {
+            let (slot, value) = if is(&CONTENT_ENCODING) {
                 (&mut owner_headers.encoding, content_coding(value))
             } else if is(&CONTENT_DISPOSITION) {
                 (&mut owner_headers.disposition, disposition(value))
@@ -48,21 +48,39 @@ impl OwnerHeaders {
             } else {
                 continue;
             };
-            if place.is_none() {
-                *place = value;
+            if slot.is_none() {
+                *slot = value;
             }
         }
         owner_headers
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `from_attributes`")]
+    pub fn by<'a>(attributes: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
+        Self::from_attributes(attributes)
+    }
+
     /// Sets the file's name within its quilt.
-    pub fn named(self, identifier: Option<HeaderValue>) -> Self {
+    pub fn with_identifier(self, identifier: Option<HeaderValue>) -> Self {
         Self { identifier, ..self }
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `with_identifier`")]
+    pub fn named(self, identifier: Option<HeaderValue>) -> Self {
+        self.with_identifier(identifier)
+    }
+
     /// Returns whether the bytes are compressed.
-    pub fn is_packed(&self) -> bool {
+    pub fn is_compressed(&self) -> bool {
         self.encoding.is_some()
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `is_compressed`")]
+    pub fn is_packed(&self) -> bool {
+        self.is_compressed()
     }
 
     /// Iterates over the headers that are set.
@@ -84,19 +102,20 @@ pub(crate) const REPRESENTATION_HEADERS: [HeaderName; 3] =
 /// Validates a disposition: `inline` or `attachment`, with any parameters (RFC 6266).
 fn disposition(text: &str) -> Option<HeaderValue> {
     let kind = text.split(';').next()?.trim();
-    let is_known = ["inline", "attachment"].iter().any(|known| kind.eq_ignore_ascii_case(known));
+    let is_known =
+        ["inline", "attachment"].iter().any(|allowed| kind.eq_ignore_ascii_case(allowed));
     printable_value(text, MAX_DISPOSITION).filter(|_| is_known)
 }
 
 fn languages(text: &str) -> Option<HeaderValue> {
-    let is_one = |c: char| c.is_ascii_alphanumeric() || "-, ".contains(c);
-    printable_value(text, MAX_LANGUAGE).filter(|_| text.chars().all(is_one))
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-, ".contains(c);
+    printable_value(text, MAX_LANGUAGE).filter(|_| text.chars().all(is_allowed))
 }
 
-/// Converts `text` to a header value if it has 1 to `most` printable ASCII characters.
-fn printable_value(text: &str, most: usize) -> Option<HeaderValue> {
+/// Converts `text` to a header value if it has 1 to `max_len` printable ASCII characters.
+fn printable_value(text: &str, max_len: usize) -> Option<HeaderValue> {
     let text = text.trim();
-    let fits = !text.is_empty() && text.len() <= most;
+    let fits = !text.is_empty() && text.len() <= max_len;
     let is_visible = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
     HeaderValue::from_str(text).ok().filter(|_| fits && is_visible)
 }
@@ -108,7 +127,7 @@ mod tests {
     use super::*;
 
     fn owner_headers(said: &[(&str, &str)]) -> Vec<String> {
-        let owner_headers = OwnerHeaders::by(said.iter().copied());
+        let owner_headers = OwnerHeaders::from_attributes(said.iter().copied());
         let line = |(name, value): (HeaderName, &HeaderValue)| {
             format!("{name}: {}", value.to_str().unwrap())
         };
@@ -158,7 +177,7 @@ mod tests {
         #[test]
         fn no_text_makes_a_line_of_its_own(value in any::<String>()) {
             for name in ["content-encoding", "content-disposition", "content-language"] {
-                for (_, value) in OwnerHeaders::by([(name, value.as_str())].into_iter()).fields() {
+                for (_, value) in OwnerHeaders::from_attributes([(name, value.as_str())].into_iter()).fields() {
                     prop_assert!(value.as_bytes().iter().all(|byte| (32..127).contains(byte)));
                 }
             }

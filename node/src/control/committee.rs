@@ -22,37 +22,37 @@ pub struct Committees {
     members: Arc<Membership>,
     /// Storage for the current committee.
     disk: Option<Arc<Disk>>,
-    present: Mutex<Committee>,
+    current: Mutex<Committee>,
 }
 
 impl Committees {
     /// Starts from the committee saved on disk, if any.
     pub fn new(members: Arc<Membership>, disk: Option<Arc<Disk>>) -> Self {
-        let kept = disk.as_ref().and_then(|disk| Committee::decode(&disk.committee()?[..]).ok());
-        let this = Self { members, disk, present: Mutex::default() };
-        if let Some(kept) = kept {
-            this.apply_membership(&kept);
-            *this.present.lock() = kept;
+        let saved = disk.as_ref().and_then(|disk| Committee::decode(&disk.committee()?[..]).ok());
+        let this = Self { members, disk, current: Mutex::default() };
+        if let Some(saved) = saved {
+            this.apply_membership(&saved);
+            *this.current.lock() = saved;
         }
         this
     }
 
     /// Applies a committee from a control plane, unless the current one is newer.
-    pub(super) fn update(&self, mut given: Committee) {
+    pub(super) fn update(&self, mut received: Committee) {
         // Clamp the timestamp, so that a control plane with a fast clock cannot block later updates.
-        given.read_at_ms = given.read_at_ms.min(now_ms());
-        let mut present = self.present.lock();
-        if given.read_at_ms < present.read_at_ms {
+        received.read_at_ms = received.read_at_ms.min(now_ms());
+        let mut current = self.current.lock();
+        if received.read_at_ms < current.read_at_ms {
             return;
         }
-        let before = std::mem::replace(&mut *present, given);
-        let is_same = before == Committee { read_at_ms: before.read_at_ms, ..present.clone() };
+        let previous = std::mem::replace(&mut *current, received);
+        let is_same = previous == Committee { read_at_ms: previous.read_at_ms, ..current.clone() };
         if is_same {
             return;
         }
-        self.apply_membership(&present);
+        self.apply_membership(&current);
         if let Some(disk) = &self.disk {
-            disk.keep_committee(present.encode_to_vec());
+            disk.keep_committee(current.encode_to_vec());
         }
     }
 

@@ -67,7 +67,7 @@ impl Inspector {
         let log = self.cache.log();
         let blob = content.blob();
         let holding = Holding {
-            blocked: log.withholds(content),
+            blocked: log.is_blocked(content),
             removed: log.removed.latest_of(&blob).map(Into::into),
             applied: Some(log.positions.applied().into()),
             ..Holding::default()

@@ -1,4 +1,4 @@
-//! The kinds of failure to join a control plane, and what an operator can do about each.
+//! Kinds of failure to join a control plane, and the remedy for each.
 
 use std::{error::Error, io, iter::successors};
 
@@ -32,7 +32,7 @@ const CLIENT_CERTIFICATE_ALERTS: [Alert; 7] = [
 
 impl JoinFailure {
     /// Classifies a transport error by the types of its causes.
-    pub(super) fn of_transport(error: &(dyn Error + 'static)) -> Self {
+    pub(super) fn from_transport_error(error: &(dyn Error + 'static)) -> Self {
         // `io::Error::source` skips the error that it wraps.
         let causes = || {
             successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
@@ -41,10 +41,10 @@ impl JoinFailure {
             })
         };
         let by_text = || causes().any(is_flattened_alert).then_some(Self::ClientCertificate);
-        causes().find_map(Self::of_cause).or_else(by_text).unwrap_or(Self::Other)
+        causes().find_map(Self::from_cause).or_else(by_text).unwrap_or(Self::Other)
     }
 
-    fn of_cause(cause: &(dyn Error + 'static)) -> Option<Self> {
+    fn from_cause(cause: &(dyn Error + 'static)) -> Option<Self> {
         if let Some(error) = cause.downcast_ref::<io::Error>() {
             return match error.kind() {
                 io::ErrorKind::ConnectionRefused => Some(Self::ConnectionRefused),
@@ -145,7 +145,7 @@ mod tests {
                 JoinFailure::Other,
             ),
         ] {
-            assert_eq!(JoinFailure::of_transport(&error), expected, "{error}");
+            assert_eq!(JoinFailure::from_transport_error(&error), expected, "{error}");
         }
     }
 }

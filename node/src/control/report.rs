@@ -58,13 +58,13 @@ impl Sources {
         let Self { meters, cache, machine, .. } = self;
         let totals = meters.read();
         let ResourceUsage {
-            processors,
+            cpu_thousandths: processors,
             memory_bytes,
             memory_limit_bytes,
             disk_bytes,
             disk_free_bytes,
         } = machine.load();
-        let (head_classes, heads) = heads_to_wire(&totals.heads);
+        let (head_classes, heads) = heads_to_wire(&totals.latency_buckets);
         Live {
             requests: totals.by_source(&Source::ALL),
             memory_hits: totals.by_source(&[Source::Memory]),

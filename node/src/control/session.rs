@@ -115,7 +115,9 @@ impl From<Status> for Ended {
     fn from(status: Status) -> Self {
         // Only a status that the client made from a transport error has a source.
         match std::error::Error::source(&status) {
-            Some(cause) => Self::Broken(with_causes(cause), JoinFailure::of_transport(cause)),
+            Some(cause) => {
+                Self::Broken(with_causes(cause), JoinFailure::from_transport_error(cause))
+            }
             None => Self::Refused(status),
         }
     }
@@ -124,7 +126,7 @@ impl From<Status> for Ended {
 impl Ended {
     fn kind(&self) -> JoinFailure {
         match self {
-            Self::Unreachable(error) => JoinFailure::of_transport(error),
+            Self::Unreachable(error) => JoinFailure::from_transport_error(error),
             Self::Broken(_, kind) => *kind,
             Self::Refused(status) if status.code() == tonic::Code::Unauthenticated => {
                 JoinFailure::ClusterKey

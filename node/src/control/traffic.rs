@@ -58,10 +58,10 @@ pub(crate) struct Context {
 #[derive(Debug)]
 pub(crate) struct Recorder {
     context: Context,
-    counted: Mutex<Checkpoint>,
+    checkpoint: Mutex<Checkpoint>,
     /// Clients of the last open sessions, kept for the final report because sessions close earlier in shutdown.
     clients: Mutex<Vec<(u64, Client)>>,
-    cannot_save: AtomicBool,
+    is_save_failing: AtomicBool,
 }
 
 /// Time and totals of the last aggregation.
@@ -75,9 +75,9 @@ struct Checkpoint {
 #[derive(Debug, thiserror::Error)]
 enum ReportError {
     #[error("timed out sending traffic records to a control plane")]
-    Silent,
+    Timeout,
     #[error("the control plane rejected the traffic records")]
-    Refused(#[source] Status),
+    Rejected(#[source] Status),
     #[error("the control plane did not store the traffic records")]
     NotStored,
 }
@@ -113,9 +113,9 @@ impl Recorder {
         let until_ms = context.names.clock().now_ms();
         Self {
             context,
-            counted: Mutex::new(Checkpoint { until_ms, totals: Totals::default() }),
+            checkpoint: Mutex::new(Checkpoint { until_ms, totals: Totals::default() }),
             clients: Mutex::default(),
-            cannot_save: AtomicBool::new(false),
+            is_save_failing: AtomicBool::new(false),
         }
     }
 
@@ -131,10 +131,10 @@ impl Recorder {
         self.context.spool.prepare_shutdown();
         let clients = std::mem::take(&mut *self.clients.lock());
         // Records not sent by the timeout are sent after the next start.
-        let telling = async {
+        let final_reports = async {
             while let Ok(true) = self.report_next(clients.clone(), SHUTDOWN_REPORT_TIMEOUT).await {}
         };
-        drop(timeout(SHUTDOWN_REPORT_TIMEOUT, telling).await);
+        drop(timeout(SHUTDOWN_REPORT_TIMEOUT, final_reports).await);
         self.save().await;
     }
 
@@ -157,19 +157,19 @@ impl Recorder {
 
     fn count_now(&self, is_last: bool) {
         let Context { meters, names, spool, .. } = &self.context;
-        let mut counted = self.counted.lock();
+        let mut checkpoint = self.checkpoint.lock();
         let (now_ms, totals) = (names.clock().now_ms(), meters.read());
-        let mut part = totals.since(&counted.totals);
+        let mut delta = totals.since(&checkpoint.totals);
         if let Some(counters) = meters.edge.counters() {
-            counters.drain_into(&mut part);
+            counters.drain_into(&mut delta);
         }
-        let (until_ms, next_ms) = interval_end(counted.until_ms, now_ms);
-        let closes = is_last || next_ms.is_some();
+        let (until_ms, next_ms) = interval_end(checkpoint.until_ms, now_ms);
+        let closes_record = is_last || next_ms.is_some();
         // A record covers its whole interval even if idle, but an idle second need not be saved.
-        if closes || part != Traffic::default() {
-            (part.from_ms, part.until_ms) = (counted.until_ms, until_ms);
-            spool.add(&part, closes);
-            *counted = Checkpoint { until_ms: next_ms.unwrap_or(until_ms), totals };
+        if closes_record || delta != Traffic::default() {
+            (delta.from_ms, delta.until_ms) = (checkpoint.until_ms, until_ms);
+            spool.add(&delta, closes_record);
+            *checkpoint = Checkpoint { until_ms: next_ms.unwrap_or(until_ms), totals };
         }
     }
 
@@ -185,16 +185,16 @@ impl Recorder {
 
     async fn save(&self) {
         let saved = self.context.spool.save().await;
-        let could_not = self.cannot_save.swap(saved.is_err(), Relaxed);
+        let was_failing = self.is_save_failing.swap(saved.is_err(), Relaxed);
         if let Err(error) = saved
-            && !could_not
+            && !was_failing
         {
             tracing::warn!(%error, "cannot save traffic records to disk; unsent records will be lost if this edge crashes");
         }
     }
 
     async fn report_loop(&self) {
-        let (mut pause, mut was_told) = (INITIAL_BACKOFF, false);
+        let (mut backoff, mut has_warned) = (INITIAL_BACKOFF, false);
         loop {
             let clients = self.context.open_sessions.clients().await;
             if clients.is_empty() {
@@ -202,21 +202,21 @@ impl Recorder {
             }
             self.clients.lock().clone_from(&clients);
             match self.report_next(clients, REPORT_TIMEOUT).await {
-                Ok(true) => (pause, was_told) = (INITIAL_BACKOFF, false),
+                Ok(true) => (backoff, has_warned) = (INITIAL_BACKOFF, false),
                 Ok(false) => {
                     self.context.spool.closed().await;
                     sleep(REPORT_JITTER.mul_f64(rand::random())).await;
                 }
-                Err(untold) => {
-                    if !std::mem::replace(&mut was_told, true) {
-                        let error: &dyn Error = &untold;
+                Err(failure) => {
+                    if !std::mem::replace(&mut has_warned, true) {
+                        let error: &dyn Error = &failure;
                         tracing::warn!(
                             error,
                             "cannot send traffic records to a control plane; retrying"
                         );
                     }
-                    sleep(pause.mul_f64(rand::random_range(0.5..1.0))).await;
-                    pause = (pause * 2).min(MAX_BACKOFF);
+                    sleep(backoff.mul_f64(rand::random_range(0.5..1.0))).await;
+                    backoff = (backoff * 2).min(MAX_BACKOFF);
                 }
             }
         }
@@ -226,7 +226,7 @@ impl Recorder {
     async fn report_next(
         &self,
         clients: Vec<(u64, Client)>,
-        patience: Duration,
+        report_timeout: Duration,
     ) -> Result<bool, ReportError> {
         let Context { node, region, open_sessions, spool, .. } = &self.context;
         let Some(Report { series, records }) = spool.next_report() else { return Ok(false) };
@@ -234,22 +234,23 @@ impl Recorder {
         self.save().await;
         let (node, region) = (node.clone(), region.clone());
         let request = ReportTrafficRequest { node, region, series, records };
-        let mut untold = ReportError::Silent;
+        let mut last_error = ReportError::Timeout;
         for (number, mut client) in clients {
-            untold = match timeout(patience, client.report_traffic(request.clone())).await {
-                Ok(Ok(answer)) => {
-                    if !spool.acknowledge(series, answer.into_inner().number) {
+            last_error = match timeout(report_timeout, client.report_traffic(request.clone())).await
+            {
+                Ok(Ok(response)) => {
+                    if !spool.acknowledge(series, response.into_inner().number) {
                         // The other control planes share the same database.
                         return Err(ReportError::NotStored);
                     }
                     open_sessions.prefer(number);
                     return Ok(true);
                 }
-                Ok(Err(status)) => ReportError::Refused(status),
-                Err(_elapsed) => ReportError::Silent,
+                Ok(Err(status)) => ReportError::Rejected(status),
+                Err(_elapsed) => ReportError::Timeout,
             };
         }
-        Err(untold)
+        Err(last_error)
     }
 }
 

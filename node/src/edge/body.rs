@@ -121,7 +121,7 @@ impl End {
 fn tally(bytes: &Content) -> Option<&Tally> {
     match bytes {
         Content::Entry(entry, _) | Content::Parts(entry, _) => Some(entry.tally()),
-        Content::Bytes(_) | Content::Held(..) | Content::Stream(..) | Content::Nothing => None,
+        Content::Bytes(_) | Content::Reserved(..) | Content::Stream(..) | Content::Empty => None,
     }
 }
 

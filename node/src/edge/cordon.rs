@@ -25,7 +25,7 @@ struct State {
     is_set: AtomicBool,
     reason: Mutex<String>,
     /// Expiry time, if any.
-    ends: Mutex<Option<Instant>>,
+    expires_at: Mutex<Option<Instant>>,
 }
 
 impl Cordon {
@@ -34,7 +34,7 @@ impl Cordon {
         let reason = reason.lines().next().unwrap_or_default().to_owned();
         self.state.reason.lock().clone_from(&reason);
         let ends = (for_ms > 0).then(|| Instant::now().checked_add(Duration::from_millis(for_ms)));
-        *self.state.ends.lock() = ends.flatten();
+        *self.state.expires_at.lock() = ends.flatten();
         if self.state.is_set.swap(cordoned, Relaxed) != cordoned {
             tracing::info!(cordoned, reason, "the control plane changed this edge's cordon state");
         }
@@ -43,7 +43,7 @@ impl Cordon {
     /// Returns whether the node is cordoned.
     pub(crate) fn is_set(&self) -> bool {
         self.state.is_set.load(Relaxed)
-            && self.state.ends.lock().is_none_or(|ends| Instant::now() < ends)
+            && self.state.expires_at.lock().is_none_or(|expires_at| Instant::now() < expires_at)
     }
 
     /// Returns the reason if the node is cordoned.

@@ -2,7 +2,7 @@
 
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-/// What a query asks a browser to do with a file.
+/// Download options from a request's query string.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Download {
     /// The name to save the file under.
@@ -11,7 +11,7 @@ pub(super) struct Download {
     pub(super) is_attachment: bool,
 }
 
-/// Bytes of the longest file name that is sent. For a longer one, the browser chooses a name.
+/// Maximum length of a sent file name in bytes. For a longer one, the browser chooses a name.
 const MAX_FILENAME: usize = 180;
 
 impl Download {
@@ -48,13 +48,13 @@ pub(super) fn disposition(kind: &str, name: &str) -> String {
     if name.is_empty() || name.len() > MAX_FILENAME {
         return kind.to_owned();
     }
-    let is_plain = |c: char| c == ' ' || c.is_ascii_graphic() && !['"', '\\', '%'].contains(&c);
-    let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
-    match plain == name {
-        true => format!("{kind}; filename=\"{plain}\""),
+    let is_safe = |c: char| c == ' ' || c.is_ascii_graphic() && !['"', '\\', '%'].contains(&c);
+    let ascii_name: String = name.chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
+    match ascii_name == name {
+        true => format!("{kind}; filename=\"{ascii_name}\""),
         false => {
             let name = utf8_percent_encode(name, NON_ALPHANUMERIC);
-            format!("{kind}; filename=\"{plain}\"; filename*=UTF-8''{name}")
+            format!("{kind}; filename=\"{ascii_name}\"; filename*=UTF-8''{name}")
         }
     }
 }

@@ -49,9 +49,9 @@ use crate::{
 /// State for handling one IPFS request.
 struct IpfsHandler<'a> {
     edge: &'a Edge,
-    asked: &'a Asked,
-    wanted: &'a IpfsRequest<'a>,
-    walk: PathResolver<'a>,
+    request: &'a Asked,
+    ipfs_request: &'a IpfsRequest<'a>,
+    resolver: PathResolver<'a>,
 }
 
 /// The file or folder that a CID resolves to.
@@ -74,18 +74,19 @@ const X_IPFS_ROOTS: HeaderName = HeaderName::from_static("x-ipfs-roots");
 ///
 /// # Errors
 /// Invalid requests, and fill errors with [`Code::IpfsNotFound`] in place of [`Code::BlobNotFound`].
-pub(super) async fn handle(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
-    let sent = asked.path.as_ref().expect("whoever asks for it has a path");
-    let wanted = &IpfsRequest::parse(sent)?.negotiate(&asked.headers);
-    wanted.check(&asked.headers)?;
-    edge.own_content.may_ask(&edge.log, &ipfs::id(&wanted.root))?;
+pub(super) async fn handle(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
+    let path_and_query = request.path.as_ref().expect("whoever asks for it has a path");
+    let ipfs_request = &IpfsRequest::parse(path_and_query)?.negotiate(&request.headers);
+    ipfs_request.check(&request.headers)?;
+    edge.own_content.may_ask(&edge.log, &ipfs::id(&ipfs_request.root))?;
     if !edge.ipfs.has_gateways() {
         let message =
             "IPFS is not enabled on this edge: no gateways are configured (ipfs.gateways)";
         return Err(ServeError::new(Code::IpfsNotFound, message));
     }
-    let answering = IpfsHandler { edge, asked, wanted, walk: PathResolver::new(edge, asked) };
-    answering.reply().await.map_err(|error| match error.code() {
+    let handler =
+        IpfsHandler { edge, request, ipfs_request, resolver: PathResolver::new(edge, request) };
+    handler.reply().await.map_err(|error| match error.code() {
         Code::BlobNotFound => {
             ServeError::new(Code::IpfsNotFound, "the content was not found on any IPFS gateway")
         }
@@ -95,17 +96,17 @@ pub(super) async fn handle(edge: &Edge, asked: &Asked) -> Result<Reply, ServeErr
 
 impl IpfsHandler<'_> {
     async fn reply(&self) -> Result<Reply, ServeError> {
-        let Self { wanted, walk, .. } = self;
-        let cids = walk.resolve_path(&wanted.root, &wanted.names).await?;
-        let cid = cids.last().unwrap_or(&wanted.root);
+        let Self { ipfs_request: ipfs_request, resolver: resolver, .. } = self;
+        let cids = resolver.resolve_path(&ipfs_request.root, &ipfs_request.names).await?;
+        let cid = cids.last().unwrap_or(&ipfs_request.root);
         let mut reply = match self.find(cid, cid).await? {
-            ResolvedCid::File(found) => self.send(cid, cid, wanted.name(), *found)?,
+            ResolvedCid::File(found) => self.send(cid, cid, ipfs_request.name(), *found)?,
             ResolvedCid::Folder(folder) => self.folder(cid, folder).await?,
         };
-        let below = wanted.path.splitn(3, '/').last().unwrap_or_default();
+        let subpath = ipfs_request.path.splitn(3, '/').last().unwrap_or_default();
         let roots = cids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         let headers = reply.response.headers_mut();
-        for (name, text) in [(X_IPFS_PATH, format!("/ipfs/{below}")), (X_IPFS_ROOTS, roots)] {
+        for (name, text) in [(X_IPFS_PATH, format!("/ipfs/{subpath}")), (X_IPFS_ROOTS, roots)] {
             headers.extend(HeaderValue::try_from(text).ok().map(|value| (name, value)));
         }
         self.vary(headers);
@@ -114,7 +115,7 @@ impl IpfsHandler<'_> {
 
     /// Keeps shared caches from giving one client the format that another chose by `Accept`.
     fn vary(&self, headers: &mut HeaderMap) {
-        if self.wanted.has_format_parameter {
+        if self.ipfs_request.has_format_parameter {
             return;
         }
         headers.append(VARY, HeaderValue::from_static("accept"));
@@ -127,15 +128,15 @@ impl IpfsHandler<'_> {
 
     /// Returns whether the request is for the CID's raw block rather than its file.
     fn is_block(&self) -> bool {
-        self.wanted.format == Format::Block
+        self.ipfs_request.format == Format::Block
     }
 
     /// Serves a folder's index page, or else a listing.
     async fn folder(&self, cid: &Cid, folder: Arc<Node>) -> Result<Reply, ServeError> {
-        if !self.wanted.path.ends_with('/') {
-            return redirect_with_slash(self.wanted);
+        if !self.ipfs_request.path.ends_with('/') {
+            return redirect_with_slash(self.ipfs_request);
         }
-        if let Some(index) = self.walk.entry(Arc::clone(&folder), INDEX).await?
+        if let Some(index) = self.resolver.entry(Arc::clone(&folder), INDEX).await?
             && let ResolvedCid::File(found) = self.find(&index, cid).await?
         {
             return self.send(&index, cid, INDEX, *found);
@@ -145,7 +146,7 @@ impl IpfsHandler<'_> {
             return Err(ServeError::new(Code::IpfsNotFound, message));
         };
         let guard = BlockGuard::new(&self.edge.log, content_of(cid))?;
-        let page = listing::respond(self.edge, self.asked, cid, entries)?;
+        let page = listing::respond(self.edge, self.request, cid, entries)?;
         Ok(Reply { guard: Some(guard), ..page.into() })
     }
 
@@ -157,12 +158,12 @@ impl IpfsHandler<'_> {
         verifiable(cid)?;
         // Blocking applies to both the file and the raw block, from any source.
         check_not_blocked(&self.edge.log, cid)?;
-        if self.is_block() || self.walk.is_only_if_cached {
+        if self.is_block() || self.resolver.is_only_if_cached {
             return self.fetch_from_gateways(cid, target).await;
         }
         // Skip the gateways for content known to be on Walrus.
         if self.edge.ipfs.copies().is_on_walrus(cid)
-            && !self.walk.is_known_file(cid)
+            && !self.resolver.is_known_file(cid)
             && let Some(found) = self.fetch_from_walrus(cid).await
         {
             return Ok(found);
@@ -184,7 +185,7 @@ impl IpfsHandler<'_> {
     }
 
     async fn fetch_from_walrus(&self, cid: &Cid) -> Option<ResolvedCid> {
-        let found = Box::pin(copies::cid_from_walrus(self.edge, self.asked, cid)).await?;
+        let found = Box::pin(copies::cid_from_walrus(self.edge, self.request, cid)).await?;
         Some(ResolvedCid::File(Box::new(found)))
     }
 
@@ -193,13 +194,13 @@ impl IpfsHandler<'_> {
         cid: &Cid,
         target: &Cid,
     ) -> Result<ResolvedCid, ServeError> {
-        let thing = if self.is_block() { CidKind::File } else { self.walk.kind_of(cid).await? };
-        match thing {
+        let kind = if self.is_block() { CidKind::File } else { self.resolver.kind_of(cid).await? };
+        match kind {
             CidKind::File => {
                 let found = match self.fetch(cid, target).await {
-                    Err(error) if !self.is_block() && !self.walk.is_only_if_cached => {
-                        let (edge, asked, etag) = (self.edge, self.asked, self.etag(target));
-                        Box::pin(partial::range_only(edge, asked, cid, etag, error)).await?
+                    Err(error) if !self.is_block() && !self.resolver.is_only_if_cached => {
+                        let (edge, request, etag) = (self.edge, self.request, self.etag(target));
+                        Box::pin(partial::range_only(edge, request, cid, etag, error)).await?
                     }
                     found => found?,
                 };
@@ -211,26 +212,26 @@ impl IpfsHandler<'_> {
 
     /// Fetches a file or raw block through the cache.
     async fn fetch(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
-        let Self { edge, asked, .. } = self;
+        let Self { edge, request: request, .. } = self;
         let body = match self.is_block() {
             true => edge.ipfs.single_block(cid),
             false => edge.ipfs.file(cid),
         };
         let (id, content) = (body.id(), content_of(cid));
-        let here = edge.cache.lookup(&blob_key(id));
-        if let Some(etag) = lookup::has_already(asked, &here, || self.etag(target)) {
+        let cached = edge.cache.lookup(&blob_key(id));
+        if let Some(etag) = lookup::has_already(request, &cached, || self.etag(target)) {
             let about = About::Arriving { etag, media: None };
             let facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Edge);
             return Ok(Found { content, facts, length: 0, held: Held::Nothing });
         }
-        match here {
+        match cached {
             Lookup::Hit(entry) => return Ok(Found::hit(content, entry)),
             Lookup::Refused(absence) => return Err(absence.into()),
-            Lookup::Miss if self.walk.is_only_if_cached => return Err(not_cached()),
+            Lookup::Miss if self.resolver.is_only_if_cached => return Err(not_cached()),
             Lookup::Miss => {}
         }
         let fills = edge.fills.by(FillSource::Ipfs(Arc::new(body)));
-        let found = Box::pin(lookup::body(edge, &fills, asked, id)).await?;
+        let found = Box::pin(lookup::body(edge, &fills, request, id)).await?;
         Ok(Found { content, ..found })
     }
 
@@ -238,7 +239,7 @@ impl IpfsHandler<'_> {
     fn send(&self, cid: &Cid, target: &Cid, name: &str, found: Found) -> Result<Reply, ServeError> {
         let described = self.describe(target, name, &found.facts);
         let facts = Facts { about: About::Described(Box::new(described)), ..found.facts };
-        let mut reply = respond(self.edge, self.asked, Found { facts, ..found })?;
+        let mut reply = respond(self.edge, self.request, Found { facts, ..found })?;
         // A Walrus copy is cached under another ID, but blocking the CID must still abort the response.
         let guard = reply.guard.map(|guard| guard.with_alias(&self.edge.log, ipfs::id(cid)));
         reply.guard = guard.transpose()?;
@@ -251,16 +252,16 @@ impl IpfsHandler<'_> {
             let name = download::disposition("attachment", &format!("{cid}.bin"));
             (MediaType::declared(RAW_BLOCK), Some(name))
         } else {
-            (file_type(name, &facts.about), self.wanted.disposition())
+            (file_type(name, &facts.about), self.ipfs_request.disposition())
         };
-        let said = disposition.iter().map(|text| ("content-disposition", text.as_str()));
+        let attributes = disposition.iter().map(|text| ("content-disposition", text.as_str()));
         Described {
             etag: match facts.result.level().is_verified() {
                 true => self.etag(cid),
                 false => etag::NONE,
             },
             media,
-            owner_headers: Arc::new(OwnerHeaders::by(said)),
+            owner_headers: Arc::new(OwnerHeaders::from_attributes(attributes)),
             age: Duration::from_secs(facts.about.age()),
         }
     }
@@ -274,7 +275,7 @@ impl IpfsHandler<'_> {
 /// Returns the type of a file by its extension, else by its first bytes.
 fn file_type(name: &str, about: &About) -> Option<MediaType> {
     let About::Entry(entry) = about else {
-        return about.media().map(|seen| media_type::of_seen_file(name, seen));
+        return about.media().map(|sniffed| media_type::of_seen_file(name, sniffed));
     };
     let media = media_type::of_file(name, entry.beginning(), None);
     Some(if entry.contradicts(&media) { media.without_charset() } else { media })
@@ -290,19 +291,19 @@ fn content_of(cid: &Cid) -> ContentId {
 /// # Errors
 /// [`Code::Blocked`].
 fn check_not_blocked(log: &Log, cid: &Cid) -> Result<(), ServeError> {
-    let ids = ipfs::withheld_by(cid);
+    let ids = ipfs::blocking_ids(cid);
     ids.into_iter().try_for_each(|id| blocked::may_ask(log, &ContentId::Blob(id)))
 }
 
 /// Redirects to the same path with a trailing slash, so that relative links resolve inside the folder.
-fn redirect_with_slash(wanted: &IpfsRequest<'_>) -> Result<Reply, ServeError> {
-    let query = wanted.query.iter().map(|query| format!("?{query}")).collect::<String>();
-    let to = HeaderValue::try_from(format!("{}/{query}", wanted.path));
+fn redirect_with_slash(ipfs_request: &IpfsRequest<'_>) -> Result<Reply, ServeError> {
+    let query = ipfs_request.query.iter().map(|query| format!("?{query}")).collect::<String>();
+    let location = HeaderValue::try_from(format!("{}/{query}", ipfs_request.path));
     let message = "this path is a folder; add a trailing slash";
-    let to = to.map_err(|_| ServeError::new(Code::InvalidIdentifier, message))?;
+    let location = location.map_err(|_| ServeError::new(Code::InvalidIdentifier, message))?;
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::MOVED_PERMANENTLY;
-    response.headers_mut().insert(LOCATION, to);
+    response.headers_mut().insert(LOCATION, location);
     response::validators(response.headers_mut(), None, false);
     Ok(response.into())
 }

@@ -134,7 +134,7 @@ pub(super) async fn body(
     if let Lookup::Hit(entry) = edge.cache.lookup(&blob_key(id)) {
         return Ok(Found::hit(content, entry));
     }
-    if let Some((total, level)) = length::known(&edge.cache, id)
+    if let Some((total, level)) = length::cached(&edge.cache, id)
         && total > fills.whole()
     {
         let result = CacheResult::Miss(level);
@@ -172,7 +172,7 @@ pub(super) async fn body(
             Ok(Found { content, facts, length: head.total, held: Held::Reader(reader) })
         }
         Ready::Large { total, .. } => {
-            let level = length::known(&edge.cache, id).map_or(Level::Origin, |(_, level)| level);
+            let level = length::cached(&edge.cache, id).map_or(Level::Origin, |(_, level)| level);
             let result = result(level, fills.source());
             Ok(Box::pin(sliced(edge, fills, asked, (id, total), result)).await)
         }
@@ -187,11 +187,11 @@ async fn probe(
     asked: &Asked,
     id: BlobId,
 ) -> Result<Option<Found>, ServeError> {
-    let known = length::known(&edge.cache, id);
+    let known = length::cached(&edge.cache, id);
     let (total, level) = match known {
         Some(known) => known,
         None => {
-            match length::ask(fills, &edge.cache, id, asked.account(), edge.patience).await {
+            match length::fetch(fills, &edge.cache, id, asked.account(), edge.patience).await {
                 Ok(known) => known,
                 Err(error) => match &*error {
                     FillError::NotFound

@@ -54,7 +54,7 @@ struct SourceLabel {
 
 impl EdgeMetrics {
     /// Creates the metrics and registers them.
-    pub fn new(overload: &Overload, to: &mut Registry) -> Self {
+    pub fn new(overload: &Overload, registry: &mut Registry) -> Self {
         let (requests, seconds) = (
             Family::<ResponseLabels, Counter>::default(),
             Family::<SourceLabel, Latencies>::default(),
@@ -75,30 +75,38 @@ impl EdgeMetrics {
             overload: overload.clone(),
             counters: OnceLock::new(),
         };
-        to.register("requests", "Responses started, by content source and status class", requests);
-        to.register(
+        registry.register(
+            "requests",
+            "Responses started, by content source and status class",
+            requests,
+        );
+        registry.register(
             "response_head_seconds",
             "Time from receiving the request headers to sending the response headers",
             seconds,
         );
-        metrics.register(to);
+        metrics.register(registry);
         metrics
     }
 
-    fn register(&self, to: &mut Registry) {
-        to.register(
+    fn register(&self, registry: &mut Registry) {
+        registry.register(
             "access_log_dropped",
             "Access log lines dropped because they could not be written",
             self.log_dropped.clone(),
         );
-        to.register("response_bytes", "Body bytes sent to viewers", self.response_bytes.clone());
-        to.register(
+        registry.register(
+            "response_bytes",
+            "Body bytes sent to viewers",
+            self.response_bytes.clone(),
+        );
+        registry.register(
             "responses_cut",
             "Responses that ended before the whole body was sent",
             self.responses_cut.clone(),
         );
-        to.register("connections", "Open viewer connections", self.connections.clone());
-        to.register(
+        registry.register("connections", "Open viewer connections", self.connections.clone());
+        registry.register(
             "traffic_records_waiting",
             "Traffic records waiting to be sent to a control plane",
             self.records_waiting.clone(),
@@ -130,11 +138,11 @@ impl EdgeMetrics {
         source: Source,
         status: StatusCode,
         elapsed: Duration,
-        asker: &ViewerInfo<'_>,
+        viewer: &ViewerInfo<'_>,
     ) {
-        let before = self.count_response(source, status, elapsed);
+        let previous_count = self.count_response(source, status, elapsed);
         if let Some(counters) = self.counters() {
-            counters.record_response(before, status, asker);
+            counters.record_response(previous_count, status, viewer);
         }
     }
 
@@ -162,16 +170,19 @@ impl EdgeMetrics {
 
     /// Returns response totals since the node started. Origin traffic is not included.
     pub(crate) fn totals(&self) -> Totals {
-        let mut heads = vec![0; latency::CLASSES];
+        let mut latency_buckets = vec![0; latency::CLASSES];
         for latencies in &self.head_seconds {
-            heads.iter_mut().zip(latencies.counts()).for_each(|(sum, count)| *sum += count);
+            latency_buckets
+                .iter_mut()
+                .zip(latencies.counts())
+                .for_each(|(sum, count)| *sum += count);
         }
         let responses = self.requests.each_ref();
         Totals {
             responses: responses.map(|classes| classes.each_ref().map(|count| count.get())),
             bytes: self.response_bytes.get(),
-            cut: self.responses_cut.get(),
-            heads,
+            responses_cut: self.responses_cut.get(),
+            latency_buckets,
             ..Totals::default()
         }
     }

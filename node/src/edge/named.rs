@@ -50,9 +50,9 @@ use crate::{
 /// The next step for a request, given the cached state.
 enum Decision {
     /// Query a control plane first.
-    Ask(FindNamesRequest),
+    Lookup(FindNamesRequest),
     /// Load the website's rules first.
-    Read(RuleFiles),
+    LoadRules(RuleFiles),
     /// Serve a file.
     Serve(ResolvedFile),
     /// Redirect the client.
@@ -62,7 +62,7 @@ enum Decision {
 /// A request for a named URL, and the state gathered for it.
 struct NamedRequest<'a> {
     edge: &'a Edge,
-    asked: &'a Asked,
+    request: &'a Asked,
     path: NamedPath<'a>,
     view: NameView<'a>,
     /// Website rules that this request loaded, kept here in case the cache evicts them.
@@ -71,66 +71,71 @@ struct NamedRequest<'a> {
 
 /// A request that is authorized to read a vault.
 struct AuthorizedRequest<'a> {
-    visit: &'a NamedRequest<'a>,
+    named_request: &'a NamedRequest<'a>,
     vault: Arc<Vault>,
-    admitted: Audience,
+    audience: Audience,
 }
 
 /// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
 const MAX_STEPS: usize = 16;
 
 /// Responds from cached state, or returns `None` if the request needs I/O.
-pub(super) fn try_cached(edge: &Edge, asked: &Asked) -> Option<Result<Reply, ServeError>> {
-    match NamedRequest::new(edge, asked).and_then(|visit| visit.decide()) {
-        Ok(Decision::Serve(lead)) => {
-            let file = (Arc::clone(&lead.vault), Arc::clone(&lead.file));
-            Some(respond_from_memory(edge, asked, lead)?.map(|reply| reply.by_name_of(file)))
+pub(super) fn try_cached(edge: &Edge, request: &Asked) -> Option<Result<Reply, ServeError>> {
+    match NamedRequest::new(edge, request).and_then(|named_request| named_request.decide()) {
+        Ok(Decision::Serve(resolved)) => {
+            let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
+            Some(respond_from_memory(edge, request, resolved)?.map(|reply| reply.by_name_of(file)))
         }
         Ok(Decision::Redirect { to, status, cache_control }) => {
             Some(Ok(redirect(to, status, cache_control).into()))
         }
-        Ok(Decision::Ask(_) | Decision::Read(_)) => None,
+        Ok(Decision::Lookup(_) | Decision::LoadRules(_)) => None,
         Err(error) => Some(Err(error)),
     }
 }
 
 /// Responds after performing any lookups and fetches that the request needs.
-pub(super) async fn fetch(edge: &Edge, asked: &Asked) -> Result<Reply, ServeError> {
-    let (mut visit, mut failure, mut had) = (NamedRequest::new(edge, asked)?, None, None::<Found>);
+pub(super) async fn fetch(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
+    let (mut named_request, mut failure, mut fetched) =
+        (NamedRequest::new(edge, request)?, None, None::<Found>);
     for _ in 0..MAX_STEPS {
-        match visit.decide()? {
-            Decision::Ask(question) => {
+        match named_request.decide()? {
+            Decision::Lookup(names_query) => {
                 if let Some(failure) = failure.take().filter(|_| edge.names.is_control_plane_down())
                 {
                     return Err(failure);
                 }
-                let pay =
-                    || edge.fills.charge(asked.account()).map_err(|error| ServeError::from(&error));
-                match edge.names.lookup(question, pay).await {
-                    Ok(answer) => visit.view.add_response(answer),
+                let charge = || {
+                    edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error))
+                };
+                match edge.names.lookup(names_query, charge).await {
+                    Ok(response) => named_request.view.add_response(response),
                     // While no control plane responds, stale entries may be used.
                     Err(error) if edge.names.is_control_plane_down() => failure = Some(error),
                     Err(error) => return Err(error),
                 }
             }
-            Decision::Read(files) => {
-                let rules = site::load_rules(edge, asked, files).await;
-                visit.rules = Some((files, rules.map_err(ServeError::without_origin_details)?));
+            Decision::LoadRules(files) => {
+                let rules = site::load_rules(edge, request, files).await;
+                named_request.rules =
+                    Some((files, rules.map_err(ServeError::without_origin_details)?));
             }
             Decision::Redirect { to, status, cache_control } => {
                 return Ok(redirect(to, status, cache_control).into());
             }
-            Decision::Serve(lead) => match had.take() {
-                Some(found) if found.content == lead.file.content => {
-                    let file = (Arc::clone(&lead.vault), Arc::clone(&lead.file));
-                    let reply = respond(edge, asked, found.led_by(edge, lead));
+            Decision::Serve(resolved) => match fetched.take() {
+                Some(found) if found.content == resolved.file.content => {
+                    let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
+                    let reply = respond(edge, request, found.led_by(edge, resolved));
                     return reply.map(|reply| reply.by_name_of(file));
                 }
                 _ => {
-                    let found = lookup::content(edge, asked, lead.file.content).await;
-                    had = Some(match lead.admitted {
-                        Audience::Everybody => found?,
-                        Audience::Until(_) => found.map_err(ServeError::without_origin_details)?,
+                    let found = lookup::content(edge, request, resolved.file.content).await;
+                    fetched = Some(match resolved.audience {
+                        Audience::Public => found?,
+                        Audience::PrivateUntil(_) => {
+                            found.map_err(ServeError::without_origin_details)?
+                        }
                     });
                 }
             },
@@ -141,9 +146,9 @@ pub(super) async fn fetch(edge: &Edge, asked: &Asked) -> Result<Reply, ServeErro
 
 impl<'a> NamedRequest<'a> {
     /// Parses the request's path, without any lookups.
-    fn new(edge: &'a Edge, asked: &'a Asked) -> Result<Self, ServeError> {
-        let path = NamedPath::parse(path_and_query(asked).path())?;
-        Ok(Self { edge, asked, path, view: NameView::new(&edge.names), rules: None })
+    fn new(edge: &'a Edge, request: &'a Asked) -> Result<Self, ServeError> {
+        let path = NamedPath::parse(path_and_query(request).path())?;
+        Ok(Self { edge, request, path, view: NameView::new(&edge.names), rules: None })
     }
 
     fn decide(&self) -> Result<Decision, ServeError> {
@@ -151,23 +156,23 @@ impl<'a> NamedRequest<'a> {
             return Err(ServeError::untold());
         }
         let vault = match self.view.vault(&self.path.vault) {
-            Resolution::Something(vault) => vault,
-            Resolution::Nothing => return Err(ServeError::nameless()),
-            Resolution::Unknown => return Ok(Decision::Ask(self.initial_query())),
+            Resolution::Found(vault) => vault,
+            Resolution::NotFound => return Err(ServeError::nameless()),
+            Resolution::Unknown => return Ok(Decision::Lookup(self.initial_query())),
         };
-        let admitted = match access::authorize(self, &vault)? {
-            ControlFlow::Continue(admitted) => admitted,
+        let audience = match access::authorize(self, &vault)? {
+            ControlFlow::Continue(audience) => audience,
             ControlFlow::Break(key) => {
-                let question = FindNamesRequest { key_id: key.to_string(), ..self.base_query() };
-                return Ok(Decision::Ask(question));
+                let names_query = FindNamesRequest { key_id: key.to_string(), ..self.base_query() };
+                return Ok(Decision::Lookup(names_query));
             }
         };
-        let open = AuthorizedRequest { visit: self, vault, admitted };
-        if open.vault.is_site() { site::decide(open) } else { open.decide() }
+        let authorized = AuthorizedRequest { named_request: self, vault, audience };
+        if authorized.vault.is_site() { site::decide(authorized) } else { authorized.decide() }
     }
 
     fn query(&self) -> Option<&'a str> {
-        path_and_query(self.asked).query()
+        path_and_query(self.request).query()
     }
 
     fn base_query(&self) -> FindNamesRequest {
@@ -182,7 +187,7 @@ impl<'a> NamedRequest<'a> {
         if is_file_name(self.path.name()) {
             paths.push(self.path.name().to_owned());
         }
-        let key = api_key::known(self.edge, &self.asked.headers);
+        let key = api_key::known(self.edge, &self.request.headers);
         let key_id = key.map_or_else(String::new, |key| key.id.to_string());
         FindNamesRequest { paths, key_id, ..self.base_query() }
     }
@@ -190,15 +195,15 @@ impl<'a> NamedRequest<'a> {
     /// Returns the rules parsed from these files, if they are loaded.
     fn rules(&self, files: &RuleFiles) -> Option<Arc<Rules>> {
         match &self.rules {
-            Some((of, rules)) if of == files => Some(Arc::clone(rules)),
+            Some((loaded_from, rules)) if loaded_from == files => Some(Arc::clone(rules)),
             _ => self.edge.sites.find(files),
         }
     }
 }
 
 /// Returns the request's raw path and query.
-fn path_and_query(asked: &Asked) -> &PathAndQuery {
-    asked.path.as_ref().expect("whoever asks for a name has a path")
+fn path_and_query(request: &Asked) -> &PathAndQuery {
+    request.path.as_ref().expect("whoever asks for a name has a path")
 }
 
 /// Returns whether `name` can name a file rather than a folder.
@@ -209,28 +214,28 @@ fn is_file_name(name: &str) -> bool {
 impl AuthorizedRequest<'_> {
     /// Routes a request to a vault that is not a website.
     fn decide(self) -> Result<Decision, ServeError> {
-        let name = self.visit.path.name();
+        let name = self.named_request.path.name();
         if path::has_empty_segment(name) {
             return Err(path::INVALID_SEGMENT.into());
         }
         if !is_file_name(name) || !self.covers(name, false) {
             return Err(ServeError::nameless());
         }
-        match self.visit.view.file(&self.vault, name) {
-            Resolution::Something(file) => self.serve(file, StatusCode::OK, None),
-            Resolution::Nothing => Err(ServeError::nameless()),
+        match self.named_request.view.file(&self.vault, name) {
+            Resolution::Found(file) => self.serve(file, StatusCode::OK, None),
+            Resolution::NotFound => Err(ServeError::nameless()),
             Resolution::Unknown => Ok(self.query_paths(vec![name.to_owned()])),
         }
     }
 
-    /// Whether the file `name` may answer the request. A signed URL opens only the files that it was signed for.
+    /// Returns whether the file `name` may be served. A signed URL grants access only to the files that it was signed for.
     /// `is_fallback` is true for the target of a rewrite and for a 404 page.
     fn covers(&self, name: &str, is_fallback: bool) -> bool {
-        self.admitted == Audience::Everybody || self.visit.path.covers(name, is_fallback)
+        self.audience == Audience::Public || self.named_request.path.covers(name, is_fallback)
     }
 
     fn query_paths(&self, paths: Vec<String>) -> Decision {
-        Decision::Ask(FindNamesRequest { paths, ..self.visit.base_query() })
+        Decision::Lookup(FindNamesRequest { paths, ..self.named_request.base_query() })
     }
 
     /// Serves the file, or the version that the query selects, unless it is blocked or not served by this edge.
@@ -238,42 +243,56 @@ impl AuthorizedRequest<'_> {
         self,
         file: Arc<File>,
         status: StatusCode,
-        said: Option<Box<HeaderOverrides>>,
+        overrides: Option<Box<HeaderOverrides>>,
     ) -> Result<Decision, ServeError> {
-        let Self { visit, vault, admitted } = self;
+        let Self { named_request: named_request, vault, audience: audience } = self;
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
-        let version = path::version(visit.query()).filter(|_| visit.path.link.is_none());
+        let version =
+            path::version(named_request.query()).filter(|_| named_request.path.link.is_none());
         let file = match version.filter(|number| *number != file.version) {
             None => file,
-            Some(version) => match visit.view.version(&file, version) {
-                Resolution::Something(file) => file,
-                Resolution::Nothing => return Err(ServeError::nameless()),
+            Some(version) => match named_request.view.version(&file, version) {
+                Resolution::Found(file) => file,
+                Resolution::NotFound => return Err(ServeError::nameless()),
                 Resolution::Unknown => {
                     let file = file.id.to_string();
-                    let question = FindNamesRequest { file, version, ..visit.base_query() };
-                    return Ok(Decision::Ask(question));
+                    let names_query =
+                        FindNamesRequest { file, version, ..named_request.base_query() };
+                    return Ok(Decision::Lookup(names_query));
                 }
             },
         };
-        let log = &visit.edge.log;
-        visit.edge.own_content.may_follow(log, &file.content.blob())?;
+        let log = &named_request.edge.log;
+        named_request.edge.own_content.may_follow(log, &file.content.blob())?;
         may_ask(log, &file.content)?;
-        let said = overrides::with_download(said, visit.path.name(), visit.query(), status);
-        let is_by_link = visit.path.link.is_some();
-        Ok(Decision::Serve(ResolvedFile { vault, file, status, admitted, is_by_link, said }))
+        let overrides = overrides::with_download(
+            overrides,
+            named_request.path.name(),
+            named_request.query(),
+            status,
+        );
+        let is_signed_url = named_request.path.link.is_some();
+        Ok(Decision::Serve(ResolvedFile {
+            vault,
+            file,
+            status,
+            audience,
+            is_signed_url,
+            overrides,
+        }))
     }
 
     /// Redirects to another path in the vault, or to another site. A path in the vault keeps the URL prefix, including
     /// a signature.
     fn redirect(&self, to: &str, status: StatusCode) -> Result<Decision, ServeError> {
-        let edge = self.visit.edge;
+        let edge = self.named_request.edge;
         let base = match to.starts_with('/') {
-            true => access::redirect_base(self.visit, &self.vault, to),
+            true => access::redirect_base(self.named_request, &self.vault, to),
             false => "".into(),
         };
         let to =
             HeaderValue::try_from(format!("{base}{to}")).map_err(|_| ServeError::nameless())?;
-        let cache_control = self.admitted.cache_control(&self.vault, &edge.names, true);
+        let cache_control = self.audience.cache_control(&self.vault, &edge.names, true);
         Ok(Decision::Redirect { to, status, cache_control })
     }
 }
@@ -281,25 +300,25 @@ impl AuthorizedRequest<'_> {
 /// Responds if the file is in memory or the viewer's copy is current.
 fn respond_from_memory(
     edge: &Edge,
-    asked: &Asked,
-    lead: ResolvedFile,
+    request: &Asked,
+    resolved: ResolvedFile,
 ) -> Option<Result<Reply, ServeError>> {
-    let content = lead.file.content;
+    let content = resolved.file.content;
     let found = edge.cache.lookup(&lookup::key(&content));
-    let validator = || lead.validator(&edge.names, &etag::etag(&content));
-    if lead.status == StatusCode::OK
-        && let Some(etag) = lookup::has_already(asked, &found, validator)
+    let validator = || resolved.validator(&edge.names, &etag::etag(&content));
+    if resolved.status == StatusCode::OK
+        && let Some(etag) = lookup::has_already(request, &found, validator)
     {
-        let is_checked = lookup::is_checked(&found);
-        let mut response = lookup::unchanged(is_checked, etag);
-        let cache_control = lead.cache_control(&edge.names, is_checked);
+        let is_verified = lookup::is_checked(&found);
+        let mut response = lookup::unchanged(is_verified, etag);
+        let cache_control = resolved.cache_control(&edge.names, is_verified);
         response.headers_mut().insert(CACHE_CONTROL, cache_control);
         return Some(Reply::about(edge, content, response));
     }
     match found {
         Lookup::Hit(entry) => {
-            let found = Found::hit(content, entry).led_by(edge, lead);
-            Some(respond(edge, asked, found))
+            let found = Found::hit(content, entry).led_by(edge, resolved);
+            Some(respond(edge, request, found))
         }
         Lookup::Refused(absence) => Some(Err(absence.into())),
         Lookup::Miss => None,

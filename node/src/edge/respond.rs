@@ -207,7 +207,7 @@ fn windows(asked: &Asked, found: &Found) -> Result<(StatusCode, Window), ServeEr
     {
         return whole;
     }
-    let is_packed = found.facts.about.owner_headers().is_some_and(OwnerHeaders::is_packed)
+    let is_packed = found.facts.about.owner_headers().is_some_and(OwnerHeaders::is_compressed)
         || found.facts.terms.as_ref().is_some_and(NamedHeaders::is_compressed);
     match range::of(&asked.headers).resolve(found.length) {
         Resolved::Whole => whole,
@@ -282,7 +282,7 @@ fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
         }
         Held::File(file) => file.content(range),
         Held::Range(content) => content.into_inner(),
-        Held::Nothing => Content::Nothing,
+        Held::Nothing => Content::Empty,
     };
     Body::new(bytes, length)
 }

@@ -135,7 +135,7 @@ impl About {
     /// news here, so the age is that of this answer, however long the bytes have been here.
     fn of_object(self, object: &Held) -> Self {
         let said = &object.said;
-        let packed = said.owner_headers.is_packed().then_some(MediaType::OCTET_STREAM);
+        let packed = said.owner_headers.is_compressed().then_some(MediaType::OCTET_STREAM);
         let media = said.media.clone().or(packed).or_else(|| self.media().cloned());
         let etag = match said.mark {
             Some(mark) => etag::marked(self.etag(), mark),

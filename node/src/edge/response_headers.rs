@@ -293,8 +293,8 @@ mod tests {
     /// An entry that has lain here for an hour, of a quilt if it is active.
     fn entry(level: Level, media: MediaType) -> Arc<Entry> {
         let identifier = media.is_active().then(|| HeaderValue::from_static("name"));
-        let owner_headers =
-            OwnerHeaders::by([("Content-Encoding", "br")].into_iter()).named(identifier);
+        let owner_headers = OwnerHeaders::from_attributes([("Content-Encoding", "br")].into_iter())
+            .with_identifier(identifier);
         let record = Record {
             length: 0,
             total: 0,

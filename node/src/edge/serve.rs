@@ -248,7 +248,7 @@ fn status() -> Response<Body> {
 fn listing(indexed: &Arc<Indexed>) -> Response<Body> {
     let bytes = indexed.listing();
     let length = bytes.len() as u64;
-    let held = Content::Held(bytes, Arc::clone(indexed) as _);
+    let held = Content::Reserved(bytes, Arc::clone(indexed) as _);
     let mut response = Response::new(Body::new(held, length));
     let json = HeaderValue::from_static("application/json");
     response.headers_mut().insert(header::CONTENT_TYPE, json);
@@ -282,7 +282,7 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     let cache = result.map(CacheResult::as_str);
     let log = asked.log.map(|log| log.answered(status, cache, source.as_str()));
     let (connection, stream) = (asked.connection, asked.stream);
-    let subject = guard.as_ref().map(BlockGuard::subject);
+    let subject = guard.as_ref().map(BlockGuard::ids);
     match (&stream, subject) {
         (None, subject) => *connection.sending.lock() = subject,
         (Some(stream), Some(subject)) => stream.sends(subject),

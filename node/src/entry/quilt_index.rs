@@ -20,10 +20,10 @@ pub struct Indexed {
     /// Event log position at which the index was fetched.
     token: Position,
     /// Layout for fetching single files, if the quilt is not fetched whole.
-    pub(crate) matrix: Option<QuiltLayout>,
+    pub(crate) layout: Option<QuiltLayout>,
     /// Expiry time of an unverified index.
-    until: Option<Instant>,
-    held: Reservation,
+    expires_at: Option<Instant>,
+    reservation: Reservation,
 }
 
 /// Layout of a quilt that is fetched by column rather than whole.
@@ -59,12 +59,12 @@ impl UnreservedIndex {
     pub(crate) fn with_reservation(
         self,
         token: Position,
-        matrix: Option<QuiltLayout>,
-        until: Option<Instant>,
-        held: Reservation,
+        layout: Option<QuiltLayout>,
+        expires_at: Option<Instant>,
+        reservation: Reservation,
     ) -> Indexed {
         let Self { index, listing } = self;
-        Indexed { index, listing, token, matrix, until, held }
+        Indexed { index, listing, token, layout, expires_at, reservation }
     }
 }
 
@@ -81,12 +81,12 @@ impl Indexed {
 
     /// Returns whether the index has not expired.
     pub(crate) fn is_fresh(&self) -> bool {
-        self.until.is_none_or(|until| Instant::now() < until)
+        self.expires_at.is_none_or(|expires_at| Instant::now() < expires_at)
     }
 
     /// Returns the reserved memory in bytes.
     pub(crate) fn weight(&self) -> u64 {
-        self.held.bytes()
+        self.reservation.bytes()
     }
 
     /// Returns the patch ID of the file with this name.

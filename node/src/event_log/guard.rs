@@ -26,9 +26,9 @@ pub(crate) struct GuardedIds {
 /// Block check for one response, valid until the block generation changes.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BlockGuard {
-    subject: GuardedIds,
+    guarded: GuardedIds,
     /// Block generation at the last check.
-    blocks: u64,
+    generation: u64,
 }
 
 impl BlockGuard {
@@ -38,8 +38,8 @@ impl BlockGuard {
     /// [`ContentBlocked`], which is counted in metrics.
     pub(crate) fn new(log: &Log, content: ContentId) -> Result<Self, ContentBlocked> {
         // Read the generation first, so that a concurrent block is detected before the first chunk.
-        let blocks = log.blocks();
-        check_not_blocked(log, &content).map(|()| Self { subject: content.into(), blocks })
+        let generation = log.block_generation();
+        check_not_blocked(log, &content).map(|()| Self { guarded: content.into(), generation })
     }
 
     /// Adds another ID that the content was requested by, and checks it too.
@@ -47,32 +47,32 @@ impl BlockGuard {
     /// # Errors
     /// [`ContentBlocked`], which is counted in metrics.
     pub(crate) fn with_alias(self, log: &Log, name: BlobId) -> Result<Self, ContentBlocked> {
-        if self.subject.content == ContentId::Blob(name) {
+        if self.guarded.content == ContentId::Blob(name) {
             return Ok(self);
         }
         // The recorded generation predates this check as well.
         check_not_blocked(log, &ContentId::Blob(name))?;
-        Ok(Self { subject: GuardedIds { alias: Some(name), ..self.subject }, ..self })
+        Ok(Self { guarded: GuardedIds { alias: Some(name), ..self.guarded }, ..self })
     }
 
     /// Returns whether the response may continue, rechecking only if the block generation changed.
     pub(crate) fn is_still_allowed(&mut self, log: &Log) -> bool {
-        let blocks = log.blocks();
-        if blocks == self.blocks {
+        let generation = log.block_generation();
+        if generation == self.generation {
             return true;
         }
-        self.blocks = blocks;
-        !self.subject.is_blocked(log)
+        self.generation = generation;
+        !self.guarded.is_blocked(log)
     }
 
     /// Returns the ID of the response's content.
     pub(crate) fn content(&self) -> &ContentId {
-        &self.subject.content
+        &self.guarded.content
     }
 
     /// Returns all IDs of the response's content.
-    pub(crate) fn subject(&self) -> GuardedIds {
-        self.subject
+    pub(crate) fn ids(&self) -> GuardedIds {
+        self.guarded
     }
 }
 
@@ -80,7 +80,8 @@ impl GuardedIds {
     /// Returns whether any of the IDs is blocked.
     pub(crate) fn is_blocked(&self, log: &Log) -> bool {
         let Self { content, alias } = self;
-        log.withholds(content) || alias.is_some_and(|alias| log.withholds(&ContentId::Blob(alias)))
+        log.is_blocked(content)
+            || alias.is_some_and(|alias| log.is_blocked(&ContentId::Blob(alias)))
     }
 }
 
@@ -95,7 +96,7 @@ impl From<ContentId> for GuardedIds {
 /// # Errors
 /// [`ContentBlocked`], which is counted in metrics.
 pub(crate) fn check_not_blocked(log: &Log, content: &ContentId) -> Result<(), ContentBlocked> {
-    if log.withholds(content) {
+    if log.is_blocked(content) {
         log.metrics.blocked.inc();
         return Err(ContentBlocked);
     }
@@ -116,7 +117,7 @@ mod tests {
         let block = |n: u8| {
             let at = Position { epoch: 1, seq: u64::from(n) };
             log.blocked.hear(&[ContentId::Blob(id(n))], Word { at, is_set: true });
-            log.cut();
+            log.abort_blocked_responses();
         };
         let by_id = |n| BlockGuard::new(&log, ContentId::Blob(id(n))).unwrap();
         let mut guards = [by_id(1), by_id(2), by_id(3).with_alias(&log, id(1)).unwrap()];

@@ -144,7 +144,7 @@ impl Applier {
         }
         self.log.blocked.replace(&snapshot.blocked, at);
         self.log.pins.replace(&snapshot.pinned, at);
-        self.log.cut();
+        self.log.abort_blocked_responses();
         // What it covers cannot be told one by one; a snapshot is rare.
         self.cache.clear();
         self.fills.forget_all();
@@ -180,14 +180,14 @@ impl Applier {
             heard.extend(ids.iter().map(|id| (*id, word)));
         }
         if heard.iter().any(|(_, word)| word.is_set) {
-            self.log.cut();
+            self.log.abort_blocked_responses();
         }
         heard
     }
 
     /// Names may have moved up to here without a word.
     fn unprove_names(&self, at: Position) {
-        self.names.iter().for_each(|names| names.unprove(at));
+        self.names.iter().for_each(|names| names.mark_stale_before(at));
     }
 
     /// What is pinned from now on, or no longer, what becomes of keys, what there is by now, and where names lead.
@@ -206,7 +206,7 @@ impl Applier {
                     continue;
                 }
                 Change::Names(moved) => {
-                    self.names.iter().for_each(|names| names.hear(moved, at));
+                    self.names.iter().for_each(|names| names.apply_event(moved, at));
                     continue;
                 }
                 Change::Unknown { is_ignorable: false } => {

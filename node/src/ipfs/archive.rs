@@ -22,9 +22,9 @@ use crate::origin::{Need, attempt::AttemptError};
 pub(super) struct Archive {
     /// Cache ID of the file.
     id: BlobId,
-    answer: GatewayResponse,
+    response: GatewayResponse,
     reader: Reader,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// Timeout for the headers and for each chunk. It is short because single blocks are available as a fallback.
@@ -34,33 +34,33 @@ const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_SKIPPED_BLOCKS: usize = 8;
 
 impl Ipfs {
-    /// Opens a CAR stream for `range` of a file, from the best gateway that supports CAR and is not in `asked`. Adds
-    /// that gateway to `asked`.
+    /// Opens a CAR stream for `range` of a file, from the best gateway that supports CAR and is not in `tried`. Adds
+    /// that gateway to `tried`.
     pub(super) async fn archive(
         &self,
         file: &Cid,
         range: &Range<u64>,
-        asked: &mut Vec<OriginName>,
+        tried: &mut Vec<OriginName>,
     ) -> Option<Archive> {
         let Shared { pool, http, archives, without_archives, .. } = &*self.shared;
-        let _place = Arc::clone(archives).try_acquire_owned().ok()?;
+        let _permit = Arc::clone(archives).try_acquire_owned().ok()?;
         let id = id(file);
         let mut ranked = pool.ranked(&id, None);
         ranked.retain(|origin| {
-            !asked.contains(origin.name()) && !without_archives.contains_key(origin.name())
+            !tried.contains(origin.name()) && !without_archives.contains_key(origin.name())
         });
         // Skip gateways that failed recently; single blocks are the better choice then.
         let permit = ranked.iter().find_map(|origin| origin.acquire(Need::Hedge).ok())?;
         let origin = Arc::clone(permit.origin());
-        asked.push(origin.name().clone());
+        tried.push(origin.name().clone());
         let (from, to) = (range.start, range.end.saturating_sub(1));
         let part = format!("dag-scope=entity&entity-bytes={from}:{to}");
         let path = format!("/ipfs/{file}?format=car&car-order=dfs&car-dups=y&{part}");
         let opening = GatewayResponse::open(http, permit, &path, ARCHIVE, pool.fetch());
         match timeout(ARCHIVE_TIMEOUT, opening).await {
-            Ok(Ok(mut answer)) => {
-                answer.limit_idle_timeout(ARCHIVE_TIMEOUT);
-                Some(Archive { id, answer, reader: Reader::new(), _place })
+            Ok(Ok(mut response)) => {
+                response.limit_idle_timeout(ARCHIVE_TIMEOUT);
+                Some(Archive { id, response, reader: Reader::new(), _permit })
             }
             Ok(Err(error)) if is_car_unsupported(&error) => {
                 without_archives.insert(origin.name().clone(), ());
@@ -99,7 +99,7 @@ impl Archive {
                 // A gateway ends the stream at the first block that it lacks.
                 Ok(None) => return None,
                 Err(error) => {
-                    record_failure(self.answer.origin(), &self.id, &error);
+                    record_failure(self.response.origin(), &self.id, &error);
                     return None;
                 }
             }
@@ -115,7 +115,7 @@ impl Archive {
                 Err(InvalidCar::OtherBlock(_)) => return Err(AttemptError::Lied),
                 Err(_) => return Err(AggregatorError::from(InvalidAnswer::Short).into()),
             }
-            match self.answer.next().await? {
+            match self.response.next().await? {
                 Some(bytes) => self.reader.push(bytes),
                 None => return Ok(None),
             }
@@ -124,6 +124,6 @@ impl Archive {
 
     /// Records that the gateway delivered every wanted block.
     pub(super) fn record_success(self) {
-        self.answer.origin().served();
+        self.response.origin().served();
     }
 }

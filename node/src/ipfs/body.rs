@@ -90,9 +90,9 @@ impl OpenedBody {
     pub(crate) fn read(self, range: Range<u64>) -> Result<FileReader, IpfsError> {
         let pieces = match &self.first {
             FirstBlock::Whole(block) => {
-                let all = block.len();
-                let place = |at: u64| usize::try_from(at).unwrap_or(all).min(all);
-                vec![Piece::Bytes(block.slice(place(range.start)..place(range.end)))]
+                let len = block.len();
+                let clamp = |at: u64| usize::try_from(at).unwrap_or(len).min(len);
+                vec![Piece::Bytes(block.slice(clamp(range.start)..clamp(range.end)))]
             }
             FirstBlock::File(node) => match &**node {
                 Node::File(file) => file.within(range.clone()),

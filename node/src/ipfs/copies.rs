@@ -24,13 +24,13 @@ use crate::single_flight::SingleFlight;
 #[derive(Debug)]
 pub(crate) struct Copies {
     /// Whether a control plane is configured.
-    are_told: bool,
+    has_control_plane: bool,
     /// Results by requested ID. `None` if there is no copy or no control plane responded.
-    known: Cache<BlobId, Option<CopyMapping>>,
+    cache: Cache<BlobId, Option<CopyMapping>>,
     single_flight: SingleFlight<BlobId>,
-    to_ask: mpsc::Sender<CopyLookup>,
+    sender: mpsc::Sender<CopyLookup>,
     /// Receiving end of the queue, until the lookup task takes it.
-    to_answer: Mutex<Option<mpsc::Receiver<CopyLookup>>>,
+    receiver: Mutex<Option<mpsc::Receiver<CopyLookup>>>,
 }
 
 /// The blob ID and CID of the same content.
@@ -44,8 +44,8 @@ pub(crate) struct CopyMapping {
 
 #[derive(Debug)]
 struct CopyLookup {
-    asked: FindCopyRequest,
-    answer: oneshot::Sender<Option<CopyMapping>>,
+    request: FindCopyRequest,
+    reply: oneshot::Sender<Option<CopyMapping>>,
 }
 
 /// Timeout for a lookup.
@@ -60,16 +60,22 @@ const TTL: Duration = Duration::from_secs(30);
 const MAX_CACHED: u64 = 16_384;
 
 impl Copies {
-    pub(super) fn new(are_told: bool) -> Self {
-        let (to_ask, to_answer) = mpsc::channel(MAX_IN_FLIGHT);
-        let known = Cache::builder().max_capacity(MAX_CACHED).time_to_live(TTL).build();
+    pub(super) fn new(has_control_plane: bool) -> Self {
+        let (sender, receiver) = mpsc::channel(MAX_IN_FLIGHT);
+        let cache = Cache::builder().max_capacity(MAX_CACHED).time_to_live(TTL).build();
         let single_flight = SingleFlight::new(MAX_PENDING_IDS);
-        Self { are_told, known, single_flight, to_ask, to_answer: Mutex::new(Some(to_answer)) }
+        Self {
+            has_control_plane,
+            cache,
+            single_flight,
+            sender,
+            receiver: Mutex::new(Some(receiver)),
+        }
     }
 
     /// Returns whether a cached lookup shows that Walrus has a copy of this file.
     pub(crate) fn is_on_walrus(&self, cid: &Cid) -> bool {
-        self.known.get(&id(cid)).flatten().is_some()
+        self.cache.get(&id(cid)).flatten().is_some()
     }
 
     /// Looks up the IPFS copy of a blob.
@@ -85,22 +91,22 @@ impl Copies {
     }
 
     async fn find(&self, key: BlobId, content: Content) -> Option<CopyMapping> {
-        if !self.are_told {
+        if !self.has_control_plane {
             return None;
         }
-        if let Some(known) = self.known.get(&key) {
-            return known;
+        if let Some(cached) = self.cache.get(&key) {
+            return cached;
         }
-        let _first = self.single_flight.acquire(key, LOOKUP_TIMEOUT).await?;
-        if let Some(known) = self.known.get(&key) {
-            return known;
+        let _guard = self.single_flight.acquire(key, LOOKUP_TIMEOUT).await?;
+        if let Some(cached) = self.cache.get(&key) {
+            return cached;
         }
-        let (answer, answered) = oneshot::channel();
-        let asked = FindCopyRequest { content: Some(content) };
-        self.to_ask.try_send(CopyLookup { asked, answer }).ok()?;
+        let (reply, reply_rx) = oneshot::channel();
+        let request = FindCopyRequest { content: Some(content) };
+        self.sender.try_send(CopyLookup { request, reply }).ok()?;
         // Cache timeouts too, so that other requests do not wait again.
-        let found = timeout(LOOKUP_TIMEOUT, answered).await.ok().and_then(Result::ok).flatten();
-        self.known.insert(key, found.clone());
+        let found = timeout(LOOKUP_TIMEOUT, reply_rx).await.ok().and_then(Result::ok).flatten();
+        self.cache.insert(key, found.clone());
         found
     }
 
@@ -110,19 +116,19 @@ impl Copies {
     where
         F: Future<Output = Option<FindCopyResponse>>,
     {
-        let Some(mut questions) = self.to_answer.lock().take() else { return };
-        let mut under_way = FuturesUnordered::new();
+        let Some(mut lookups) = self.receiver.lock().take() else { return };
+        let mut in_flight = FuturesUnordered::new();
         loop {
             tokio::select! {
-                Some(CopyLookup { asked, answer }) = questions.recv(), if under_way.len() < MAX_IN_FLIGHT => {
-                    let finding = timeout(LOOKUP_TIMEOUT, find(asked));
-                    under_way.push(async move {
-                        let found = finding.await.ok().flatten().and_then(CopyMapping::from_response);
+                Some(CopyLookup { request: request, reply: reply }) = lookups.recv(), if in_flight.len() < MAX_IN_FLIGHT => {
+                    let lookup = timeout(LOOKUP_TIMEOUT, find(request));
+                    in_flight.push(async move {
+                        let found = lookup.await.ok().flatten().and_then(CopyMapping::from_response);
                         // The requester may be gone.
-                        drop(answer.send(found));
+                        drop(reply.send(found));
                     });
                 }
-                Some(()) = under_way.next() => {}
+                Some(()) = in_flight.next() => {}
                 else => return,
             }
         }
@@ -130,10 +136,10 @@ impl Copies {
 }
 
 impl CopyMapping {
-    fn from_response(told: FindCopyResponse) -> Option<Self> {
-        let blob = BlobId::try_from(&told.blob[..]).ok()?;
-        let cid = Cid::try_from(&told.cid[..]).ok()?;
-        Some(Self { blob, cid, length: told.length })
+    fn from_response(response: FindCopyResponse) -> Option<Self> {
+        let blob = BlobId::try_from(&response.blob[..]).ok()?;
+        let cid = Cid::try_from(&response.cid[..]).ok()?;
+        Some(Self { blob, cid, length: response.length })
     }
 }
 

@@ -21,18 +21,18 @@ pub(crate) enum IpfsError {
     Exhausted(GatewayFailures),
     /// Too many lookups are in progress.
     #[error("too many IPFS block requests are in progress")]
-    Full,
+    TooManyLookups,
     /// A block matches its CID, but is not a valid file or folder node.
-    #[error("cannot read {cid}: {why}")]
+    #[error("cannot read {cid}: {reason}")]
     Unreadable {
         /// The block's CID.
         cid: Cid,
         /// The cause.
-        why: String,
+        reason: String,
     },
     /// The file has far more blocks than its size justifies.
     #[error("the IPFS file is split into too many small blocks")]
-    Scattered,
+    TooManyBlocks,
 }
 
 /// The gateways that were tried, and how each failed.
@@ -44,12 +44,12 @@ pub(crate) struct GatewayFailures {
     /// The longest `Retry-After` among the gateways.
     pub(crate) retry_after: Option<Duration>,
     /// Whether any gateway timed out.
-    pub(crate) is_late: bool,
+    pub(crate) has_timeout: bool,
 }
 
 impl IpfsError {
-    pub(super) fn unreadable(cid: &Cid, why: impl ToString) -> Self {
-        Self::Unreadable { cid: cid.clone(), why: why.to_string() }
+    pub(super) fn unreadable(cid: &Cid, reason: impl ToString) -> Self {
+        Self::Unreadable { cid: cid.clone(), reason: reason.to_string() }
     }
 }
 
@@ -58,16 +58,16 @@ impl GatewayFailures {
     pub(super) fn add(&mut self, origin: &Origin, error: &AttemptError) {
         self.tried.push((origin.name().clone(), error.to_string()));
         self.is_busy |= error.is_busy();
-        self.is_late |= error.is_timeout();
+        self.has_timeout |= error.is_timeout();
         self.retry_after = self.retry_after.max(error.retry_after());
     }
 
     /// Records a gateway that was skipped because it is currently unavailable.
-    pub(super) fn add_skipped(&mut self, origin: &Origin, unready: Unready) {
+    pub(super) fn add_skipped(&mut self, origin: &Origin, reason: Unready) {
         origin.passed_over();
-        self.tried.push((origin.name().clone(), unready.to_string()));
+        self.tried.push((origin.name().clone(), reason.to_string()));
         self.is_busy = true;
-        if let Unready::Told(wait) = unready {
+        if let Unready::Told(wait) = reason {
             self.retry_after = self.retry_after.max(Some(wait));
         }
     }

@@ -22,16 +22,16 @@ use crate::origin::{
 /// the block.
 pub(super) struct GatewayFailover {
     id: BlobId,
-    waiting: Vec<Arc<Origin>>,
+    untried: Vec<Arc<Origin>>,
     /// Gateways with a request in flight, and its start time.
-    asked: Vec<(Arc<Origin>, Instant)>,
-    witnesses: usize,
+    in_flight: Vec<(Arc<Origin>, Instant)>,
+    quorum_size: usize,
     absent: Quorum,
     blocked: Quorum,
     is_not_found: bool,
     /// Failures that count against a gateway only if another one serves the block.
-    unsettled: Vec<(Arc<Origin>, Verdict)>,
-    refusals: GatewayFailures,
+    suspected_faults: Vec<(Arc<Origin>, Verdict)>,
+    failures: GatewayFailures,
 }
 
 impl GatewayFailover {
@@ -39,34 +39,34 @@ impl GatewayFailover {
     pub(super) fn new(id: BlobId, ranked: Vec<Arc<Origin>>) -> Self {
         Self {
             id,
-            witnesses: quorum::needed(&ranked),
-            waiting: ranked,
-            asked: Vec::new(),
+            quorum_size: quorum::needed(&ranked),
+            untried: ranked,
+            in_flight: Vec::new(),
             absent: Quorum::default(),
             blocked: Quorum::default(),
             is_not_found: false,
-            unsettled: Vec::new(),
-            refusals: GatewayFailures::default(),
+            suspected_faults: Vec::new(),
+            failures: GatewayFailures::default(),
         }
     }
 
     /// Returns a permit for the next gateway with spare capacity. Gateways that failed recently are still tried last,
     /// because there may be only two or three.
     pub(super) fn next(&mut self) -> Option<Permit> {
-        let mut well = self.waiting.iter().enumerate();
-        let next = well.find_map(|(n, origin)| Some((n, origin.acquire(Need::Hedge).ok()?)));
+        let mut candidates = self.untried.iter().enumerate();
+        let next = candidates.find_map(|(n, origin)| Some((n, origin.acquire(Need::Hedge).ok()?)));
         if let Some((n, permit)) = next {
-            self.asked.push((self.waiting.remove(n), Instant::now()));
+            self.in_flight.push((self.untried.remove(n), Instant::now()));
             return Some(permit);
         }
-        while !self.waiting.is_empty() {
-            let origin = self.waiting.remove(0);
+        while !self.untried.is_empty() {
+            let origin = self.untried.remove(0);
             match origin.acquire(Need::LastResort) {
                 Ok(permit) => {
-                    self.asked.push((origin, Instant::now()));
+                    self.in_flight.push((origin, Instant::now()));
                     return Some(permit);
                 }
-                Err(unready) => self.refusals.add_skipped(&origin, unready),
+                Err(reason) => self.failures.add_skipped(&origin, reason),
             }
         }
         None
@@ -74,12 +74,14 @@ impl GatewayFailover {
 
     /// Records the gateway that served the block. Gateways still in flight count as slow, and earlier failures now
     /// count as faults.
-    pub(super) fn record_success(&mut self, by: &Arc<Origin>) {
-        by.served();
-        for (other, since) in self.asked.drain(..).filter(|(other, _)| !Arc::ptr_eq(other, by)) {
-            other.overtaken(since.elapsed());
+    pub(super) fn record_success(&mut self, winner: &Arc<Origin>) {
+        winner.served();
+        for (other, started_at) in
+            self.in_flight.drain(..).filter(|(other, _)| !Arc::ptr_eq(other, winner))
+        {
+            other.overtaken(started_at.elapsed());
         }
-        self.unsettled.drain(..).for_each(|(origin, verdict)| origin.was_at_fault(verdict));
+        self.suspected_faults.drain(..).for_each(|(origin, verdict)| origin.was_at_fault(verdict));
     }
 
     /// Records a failed or invalid response.
@@ -91,10 +93,10 @@ impl GatewayFailover {
         origin: &Arc<Origin>,
         error: &AttemptError,
     ) -> Result<(), IpfsError> {
-        self.asked.retain(|(asked, _)| !Arc::ptr_eq(asked, origin));
-        self.refusals.add(origin, error);
+        self.in_flight.retain(|(gateway, _)| !Arc::ptr_eq(gateway, origin));
+        self.failures.add(origin, error);
         if record_failure(origin, &self.id, error) {
-            self.unsettled.push((Arc::clone(origin), error.verdict()));
+            self.suspected_faults.push((Arc::clone(origin), error.verdict()));
         }
         if let AttemptError::Refused(refusal) = error {
             self.is_not_found |= refusal.is_not_found();
@@ -105,10 +107,10 @@ impl GatewayFailover {
                 self.blocked.add(origin);
             }
         }
-        if self.blocked.suffice(self.witnesses) {
+        if self.blocked.suffice(self.quorum_size) {
             return Err(IpfsError::Blocked);
         }
-        match self.is_not_found && self.absent.suffice(self.witnesses) {
+        match self.is_not_found && self.absent.suffice(self.quorum_size) {
             true => Err(IpfsError::NotFound),
             false => Ok(()),
         }
@@ -116,7 +118,7 @@ impl GatewayFailover {
 
     /// Returns the error for when no gateway is left to try.
     pub(super) fn exhausted(&mut self) -> IpfsError {
-        IpfsError::Exhausted(std::mem::take(&mut self.refusals))
+        IpfsError::Exhausted(std::mem::take(&mut self.failures))
     }
 }
 
@@ -162,7 +164,10 @@ mod tests {
         }
         assert!(course.next().is_none());
         let IpfsError::Exhausted(refusals) = course.exhausted() else { panic!("both are busy") };
-        assert_eq!((refusals.tried.len(), refusals.is_busy, refusals.is_late), (2, true, false));
+        assert_eq!(
+            (refusals.tried.len(), refusals.is_busy, refusals.has_timeout),
+            (2, true, false)
+        );
     }
 
     #[tokio::test]

@@ -25,16 +25,16 @@ pub(crate) struct FileReader {
     ipfs: Ipfs,
     file: Cid,
     /// Remaining byte range.
-    left: Range<u64>,
+    remaining: Range<u64>,
     /// The next bytes, if already available.
     ready: Option<Bytes>,
     /// The parts that follow, in order.
     parts: VecDeque<Part>,
     archive: Option<Archive>,
     /// Gateways already tried for a CAR stream.
-    archives: Vec<OriginName>,
+    tried_gateways: Vec<OriginName>,
     /// Remaining budget of blocks.
-    allowance: usize,
+    block_budget: usize,
 }
 
 /// A range of the file that is stored in one block or its descendants.
@@ -46,16 +46,16 @@ struct Part {
     depth: usize,
     block: BlockState,
     /// Memory reserved for the block while it is prefetched.
-    room: Option<OwnedSemaphorePermit>,
+    reservation: Option<OwnedSemaphorePermit>,
 }
 
 /// Fetch state of a block.
 #[derive(Default)]
 enum BlockState {
     #[default]
-    NotAsked,
-    Asked(BoxFuture<'static, Result<Bytes, IpfsError>>),
-    Here(Result<Bytes, IpfsError>),
+    Idle,
+    InFlight(BoxFuture<'static, Result<Bytes, IpfsError>>),
+    Done(Result<Bytes, IpfsError>),
 }
 
 /// Number of blocks requested concurrently.
@@ -80,20 +80,20 @@ impl FileReader {
         range: Range<u64>,
         pieces: Vec<Piece>,
     ) -> Result<Self, IpfsError> {
-        let more =
+        let blocks_for_size =
             usize::try_from((range.end - range.start) / MIN_BYTES_PER_BLOCK).unwrap_or(usize::MAX);
-        let mut reading = Self {
+        let mut reader = Self {
             ipfs,
             file,
-            left: range,
+            remaining: range,
             ready: None,
             parts: VecDeque::new(),
             archive: None,
-            archives: Vec::new(),
-            allowance: more.saturating_add(FREE_BLOCKS),
+            tried_gateways: Vec::new(),
+            block_budget: blocks_for_size.saturating_add(FREE_BLOCKS),
         };
-        reading.prepend(pieces, 0)?;
-        Ok(reading)
+        reader.prepend(pieces, 0)?;
+        Ok(reader)
     }
 
     /// Returns the next bytes, or `None` at the end.
@@ -103,7 +103,7 @@ impl FileReader {
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, IpfsError> {
         loop {
             if let Some(bytes) = self.ready.take() {
-                self.left.start += bytes.len() as u64;
+                self.remaining.start += bytes.len() as u64;
                 return Ok(Some(bytes));
             }
             let Some(cid) = self.parts.front().map(|part| part.cid.clone()) else {
@@ -120,17 +120,18 @@ impl FileReader {
 
     /// Takes the first part's block from a CAR stream, opening one if the remaining range is large.
     async fn block_from_archive(&mut self, cid: &Cid) -> Option<Bytes> {
-        let is_asked = !matches!(self.parts.front()?.block, BlockState::NotAsked);
-        let is_large = self.left.end - self.left.start >= MIN_ARCHIVE_BYTES;
+        let is_requested = !matches!(self.parts.front()?.block, BlockState::Idle);
+        let is_large = self.remaining.end - self.remaining.start >= MIN_ARCHIVE_BYTES;
         // CAR streams omit blocks that are inlined in their CIDs.
-        if is_asked || cid.inline().is_some() {
+        if is_requested || cid.inline().is_some() {
             return None;
         }
-        while self.archive.is_some() || is_large && self.archives.len() < MAX_ARCHIVES {
+        while self.archive.is_some() || is_large && self.tried_gateways.len() < MAX_ARCHIVES {
             if self.archive.is_none() {
                 // The stream will include the blocks that were being prefetched.
                 self.parts.iter_mut().for_each(Part::cancel_fetch);
-                let opening = self.ipfs.archive(&self.file, &self.left, &mut self.archives);
+                let opening =
+                    self.ipfs.archive(&self.file, &self.remaining, &mut self.tried_gateways);
                 self.archive = Some(opening.await?);
             }
             if let Some(block) = self.archive.as_mut()?.take(cid).await {
@@ -150,13 +151,13 @@ impl FileReader {
                 part.poll_fetch(ipfs, n == 0, cx);
             }
             match parts.front() {
-                Some(Part { block: BlockState::Asked(_), .. }) => Poll::Pending,
+                Some(Part { block: BlockState::InFlight(_), .. }) => Poll::Pending,
                 _ => Poll::Ready(()),
             }
         })
         .await;
         match parts.front_mut().map(|part| mem::take(&mut part.block)) {
-            Some(BlockState::Here(block)) => block,
+            Some(BlockState::Done(block)) => block,
             _ => unreachable!("it was waited for"),
         }
     }
@@ -167,7 +168,7 @@ impl FileReader {
             return Ok(());
         };
         let node = Node::read(&cid, block).map_err(|error| IpfsError::unreadable(&cid, error))?;
-        self.allowance -= 1;
+        self.block_budget -= 1;
         match node {
             Node::File(file) if file.size == size => self.prepend(file.within(range), depth + 1),
             _ => Err(IpfsError::unreadable(
@@ -180,16 +181,16 @@ impl FileReader {
     /// Prepends `pieces` to the queue, enforcing the depth limit and the block budget.
     fn prepend(&mut self, pieces: Vec<Piece>, depth: usize) -> Result<(), IpfsError> {
         let parts = pieces.iter().filter(|piece| matches!(piece, Piece::Part { .. })).count();
-        if depth > MAX_DEPTH || self.parts.len() + parts > self.allowance {
-            return Err(IpfsError::Scattered);
+        if depth > MAX_DEPTH || self.parts.len() + parts > self.block_budget {
+            return Err(IpfsError::TooManyBlocks);
         }
         for piece in pieces.into_iter().rev() {
             match piece {
                 // A block's own bytes precede its child parts.
                 Piece::Bytes(bytes) => self.ready = Some(bytes).filter(|bytes| !bytes.is_empty()),
                 Piece::Part { cid, size, range } => {
-                    let (block, room) = (BlockState::NotAsked, None);
-                    self.parts.push_front(Part { cid, size, range, depth, block, room });
+                    let (block, reservation) = (BlockState::Idle, None);
+                    self.parts.push_front(Part { cid, size, range, depth, block, reservation });
                 }
             }
         }
@@ -201,27 +202,30 @@ impl Part {
     /// Starts or polls the block's request. A prefetch starts only if memory is available. It never waits for memory,
     /// because the holders may be waiting too.
     fn poll_fetch(&mut self, ipfs: &Ipfs, is_first: bool, cx: &mut Context<'_>) {
-        if let BlockState::NotAsked = self.block {
-            let most = self.max_block_len();
-            let room = Arc::clone(&ipfs.shared.ahead).try_acquire_many_owned(kib(most)).ok();
-            if room.is_none() && !is_first {
+        if let BlockState::Idle = self.block {
+            let max_bytes = self.max_block_len();
+            let reservation = Arc::clone(&ipfs.shared.prefetch_budget)
+                .try_acquire_many_owned(kib(max_bytes))
+                .ok();
+            if reservation.is_none() && !is_first {
                 return;
             }
             let (ipfs, cid) = (ipfs.clone(), self.cid.clone());
-            self.room = room;
-            self.block =
-                BlockState::Asked(Box::pin(async move { ipfs.fetch_file_block(&cid, most).await }));
+            self.reservation = reservation;
+            self.block = BlockState::InFlight(Box::pin(async move {
+                ipfs.fetch_file_block(&cid, max_bytes).await
+            }));
         }
-        if let BlockState::Asked(asked) = &mut self.block
-            && let Poll::Ready(block) = asked.as_mut().poll(cx)
+        if let BlockState::InFlight(request) = &mut self.block
+            && let Poll::Ready(block) = request.as_mut().poll(cx)
         {
-            self.block = BlockState::Here(block);
+            self.block = BlockState::Done(block);
         }
     }
 
     /// Cancels the block's request and releases its memory.
     fn cancel_fetch(&mut self) {
-        (self.block, self.room) = (BlockState::NotAsked, None);
+        (self.block, self.reservation) = (BlockState::Idle, None);
     }
 
     /// Returns the maximum size of the block in bytes.
@@ -284,7 +288,7 @@ mod tests {
             read.extend_from_slice(&bytes);
         }
         assert_eq!((&read[..7], read.len()), (&b"own\0\0\x01\x01"[..], 50));
-        assert!(reading.left.is_empty());
+        assert!(reading.remaining.is_empty());
     }
 
     #[tokio::test]
@@ -298,7 +302,7 @@ mod tests {
     #[tokio::test]
     async fn a_file_comes_where_there_is_no_room_for_blocks_before_their_turn() {
         let mut reading = reading(vec![pair(), part(b"y", 0..1)], 3).unwrap();
-        let ahead = Arc::clone(&reading.ipfs.shared.ahead);
+        let ahead = Arc::clone(&reading.ipfs.shared.prefetch_budget);
         let all = u32::try_from(ahead.available_permits()).unwrap();
         let _all = ahead.try_acquire_many_owned(all).unwrap();
         for expected in [Some("x"), Some("x"), Some("y"), None] {
@@ -316,9 +320,9 @@ mod tests {
                 Err(error) => break error,
             }
         };
-        assert!(matches!(error, IpfsError::Scattered) && read < FREE_BLOCKS, "{read}: {error}");
+        assert!(matches!(error, IpfsError::TooManyBlocks) && read < FREE_BLOCKS, "{read}: {error}");
         let flat = |count: usize| self::reading(vec![part(b"x", 0..1); count], 1);
         assert!(flat(FREE_BLOCKS).is_ok());
-        assert!(matches!(flat(FREE_BLOCKS + 1), Err(IpfsError::Scattered)));
+        assert!(matches!(flat(FREE_BLOCKS + 1), Err(IpfsError::TooManyBlocks)));
     }
 }

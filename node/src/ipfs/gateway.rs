@@ -32,8 +32,8 @@ pub(super) struct GatewayResponse {
     /// The `Content-Length`, if present.
     length: Option<u64>,
     received: u64,
-    idle: Duration,
-    meter: MinRate,
+    idle_timeout: Duration,
+    min_rate: MinRate,
 }
 
 /// Media type of a single block.
@@ -43,7 +43,7 @@ pub(super) const RAW: &str = "application/vnd.ipld.raw";
 pub(super) const ARCHIVE: &str = "application/vnd.ipld.car; version=1; order=dfs; dups=y";
 
 impl GatewayResponse {
-    /// Requests `path` with `form` as the accepted media type. The query must name the format too: older gateways read
+    /// Requests `path` with `accept` as the accepted media type. The query must name the format too: older gateways read
     /// it there, and intermediate caches key on it.
     ///
     /// # Errors
@@ -52,19 +52,19 @@ impl GatewayResponse {
         http: &HttpClient,
         permit: Permit,
         path: &str,
-        form: &'static str,
+        accept: &'static str,
         fetch: &Fetch,
     ) -> Result<Self, AttemptError> {
         let mut request = Request::new(Full::<Bytes>::default());
         *request.uri_mut() = permit.origin().url().join(path);
-        request.headers_mut().insert(header::ACCEPT, HeaderValue::from_static(form));
-        let asked = Instant::now();
-        let response = in_time(&permit, fetch, send_request(http, request, form)).await?;
+        request.headers_mut().insert(header::ACCEPT, HeaderValue::from_static(accept));
+        let started_at = Instant::now();
+        let response = in_time(&permit, fetch, send_request(http, request, accept)).await?;
         let length = response.headers().get(header::CONTENT_LENGTH);
         let length = length.and_then(|length| length.to_str().ok()?.parse().ok());
-        permit.origin().began(length.unwrap_or_default(), asked.elapsed());
-        let (idle, meter) = (fetch.idle_timeout.duration(), MinRate::new(fetch));
-        Ok(Self { permit, body: response.into_body(), length, received: 0, idle, meter })
+        permit.origin().began(length.unwrap_or_default(), started_at.elapsed());
+        let (idle_timeout, min_rate) = (fetch.idle_timeout.duration(), MinRate::new(fetch));
+        Ok(Self { permit, body: response.into_body(), length, received: 0, idle_timeout, min_rate })
     }
 
     /// Returns the responding gateway.
@@ -72,19 +72,19 @@ impl GatewayResponse {
         self.permit.origin()
     }
 
-    /// Lowers the idle timeout to `idle`, if that is less than `fetch.idle_timeout`.
-    pub(super) fn limit_idle_timeout(&mut self, idle: Duration) {
-        self.idle = self.idle.min(idle);
+    /// Lowers the idle timeout to `idle_timeout`, if that is less than `fetch.idle_timeout`.
+    pub(super) fn limit_idle_timeout(&mut self, idle_timeout: Duration) {
+        self.idle_timeout = self.idle_timeout.min(idle_timeout);
     }
 
-    /// Returns the announced length, or `most` if none was announced.
+    /// Returns the announced length, or `max_bytes` if none was announced.
     ///
     /// # Errors
-    /// If the announced length exceeds `most`.
-    pub(super) fn checked_length(&self, most: usize) -> Result<usize, AttemptError> {
-        let Some(length) = self.length else { return Ok(most) };
-        let length = usize::try_from(length).ok().filter(|length| *length <= most);
-        length.ok_or_else(|| BodyError::Long { length: most as u64 }.into())
+    /// If the announced length exceeds `max_bytes`.
+    pub(super) fn checked_length(&self, max_bytes: usize) -> Result<usize, AttemptError> {
+        let Some(length) = self.length else { return Ok(max_bytes) };
+        let length = usize::try_from(length).ok().filter(|length| *length <= max_bytes);
+        length.ok_or_else(|| BodyError::Long { length: max_bytes as u64 }.into())
     }
 
     /// Returns the next chunk, or `None` at the end.
@@ -93,8 +93,8 @@ impl GatewayResponse {
     /// If the body stalls, falls below the minimum rate, or is cut off.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, AttemptError> {
         loop {
-            let frame = timeout(self.idle, self.body.frame()).await;
-            let Some(frame) = frame.map_err(|_| AttemptError::Stalled(self.idle))? else {
+            let frame = timeout(self.idle_timeout, self.body.frame()).await;
+            let Some(frame) = frame.map_err(|_| AttemptError::Stalled(self.idle_timeout))? else {
                 return Ok(None);
             };
             let received = self.received;
@@ -103,41 +103,41 @@ impl GatewayResponse {
             let Ok(bytes) = frame.into_data() else { continue };
             self.received += bytes.len() as u64;
             self.permit.origin().received(bytes.len());
-            self.meter.count(bytes.len(), Instant::now())?;
+            self.min_rate.count(bytes.len(), Instant::now())?;
             return Ok(Some(bytes));
         }
     }
 
-    /// Reads the whole body, adding each chunk's length to `came`.
+    /// Reads the whole body, adding each chunk's length to `bytes_received`.
     ///
     /// # Errors
-    /// The same as [`Self::next`], or if the body exceeds `most` bytes.
+    /// The same as [`Self::next`], or if the body exceeds `max_bytes` bytes.
     pub(super) async fn read_to_end(
         mut self,
-        most: usize,
-        came: &AtomicUsize,
+        max_bytes: usize,
+        bytes_received: &AtomicUsize,
     ) -> Result<Bytes, AttemptError> {
-        let mut all = BytesMut::with_capacity(if self.length.is_some() { most } else { 0 });
+        let mut buffer = BytesMut::with_capacity(if self.length.is_some() { max_bytes } else { 0 });
         while let Some(bytes) = self.next().await? {
-            came.fetch_add(bytes.len(), Relaxed);
-            if all.len() + bytes.len() > most {
-                return Err(BodyError::Long { length: most as u64 }.into());
+            bytes_received.fetch_add(bytes.len(), Relaxed);
+            if buffer.len() + bytes.len() > max_bytes {
+                return Err(BodyError::Long { length: max_bytes as u64 }.into());
             }
-            all.extend_from_slice(&bytes);
+            buffer.extend_from_slice(&bytes);
         }
-        Ok(all.freeze())
+        Ok(buffer.freeze())
     }
 }
 
 async fn send_request(
     http: &HttpClient,
     request: Request<Full<Bytes>>,
-    form: &str,
+    accept: &str,
 ) -> Result<Response<Body>, AggregatorError> {
     let response = http.send(request).await;
     let response = response.map_err(|cause| AggregatorError::Connect { cause })?;
     match response.status() {
-        StatusCode::OK if has_media_type(form, response.headers()) => Ok(response),
+        StatusCode::OK if has_media_type(accept, response.headers()) => Ok(response),
         StatusCode::OK => Err(InvalidAnswer::Page.into()),
         status => Err(status_error(status, response.headers())),
     }
@@ -145,9 +145,9 @@ async fn send_request(
 
 /// Returns whether a response has the requested media type. A raw block is verified by its hash, so any type except
 /// HTML is accepted. A CAR stream must be labelled as one.
-fn has_media_type(form: &str, headers: &HeaderMap) -> bool {
+fn has_media_type(accept: &str, headers: &HeaderMap) -> bool {
     let media = headers.get(header::CONTENT_TYPE).map_or(&b""[..], HeaderValue::as_bytes);
-    match form {
+    match accept {
         RAW => !media.starts_with(b"text/html"),
         _ => media.starts_with(b"application/vnd.ipld.car"),
     }
@@ -180,7 +180,7 @@ pub(super) fn record_failure(origin: &Origin, id: &BlobId, error: &AttemptError)
 /// Returns whether the content, rather than the gateway, may have caused the failure. A gateway that searches for
 /// missing content fails late or times out.
 fn may_be_about_content(error: &AttemptError) -> bool {
-    let gave_up = |error: &AggregatorError| match error {
+    let is_gateway_error = |error: &AggregatorError| match error {
         AggregatorError::Gateway { status } => matches!(status.as_u16(), 502 | 504),
         _ => false,
     };
@@ -188,7 +188,7 @@ fn may_be_about_content(error: &AttemptError) -> bool {
         AttemptError::Silent(_) => true,
         // The block may match its CID and still exceed the block size limit.
         AttemptError::Broken(BodyError::Long { .. }) => true,
-        AttemptError::Refused(refused) if gave_up(refused) => true,
+        AttemptError::Refused(refused) if is_gateway_error(refused) => true,
         error => error.may_be_about_blob(),
     }
 }

@@ -34,20 +34,20 @@ pub struct Copied {
 
 impl IpfsMetrics {
     /// Registers the metrics.
-    pub fn register(&self, to: &mut Registry) {
+    pub fn register(&self, registry: &mut Registry) {
         let requests = self.gateways.requests.clone();
-        to.register("ipfs_requests", "Requests to IPFS gateways, by outcome", requests);
-        to.register(
+        registry.register("ipfs_requests", "Requests to IPFS gateways, by outcome", requests);
+        registry.register(
             "ipfs_blocks",
             "Verified blocks received from IPFS gateways",
             self.blocks.clone(),
         );
-        to.register(
+        registry.register(
             "ipfs_bytes",
             "Bytes of verified blocks received from IPFS gateways",
             self.bytes.clone(),
         );
-        to.register(
+        registry.register(
             "copies",
             "Fallback fetches from IPFS or Walrus after the other network failed, by fallback network and result",
             self.copies.clone(),

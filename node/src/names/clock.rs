@@ -19,7 +19,7 @@ pub(crate) struct Clock {
     /// Boot time of this host by the control plane's clock, in Unix milliseconds; 0 before the first sync.
     boot_ms: AtomicU64,
     /// Saved offset of the control plane's clock from the system clock.
-    ahead_ms: AtomicI64,
+    saved_offset_ms: AtomicI64,
 }
 
 impl Clock {
@@ -34,19 +34,19 @@ impl Clock {
     /// Returns the Unix time in milliseconds.
     pub(crate) fn now_ms(&self) -> u64 {
         match self.boot_ms.load(Acquire) {
-            0 => system_time_ms().saturating_add_signed(self.ahead_ms.load(Acquire)),
+            0 => system_time_ms().saturating_add_signed(self.saved_offset_ms.load(Acquire)),
             boot_ms => boot_ms.saturating_add(millis(since_boot())),
         }
     }
 
     /// Returns how far the control plane's clock is ahead of the system clock.
-    pub(super) fn ahead_ms(&self) -> i64 {
+    pub(super) fn offset_ms(&self) -> i64 {
         self.now_ms().wrapping_sub(system_time_ms()).cast_signed()
     }
 
     /// Restores the saved offset.
-    pub(super) fn restore(&self, ahead_ms: i64) {
-        self.ahead_ms.store(ahead_ms, Release);
+    pub(super) fn restore(&self, offset_ms: i64) {
+        self.saved_offset_ms.store(offset_ms, Release);
     }
 }
 
@@ -72,13 +72,13 @@ mod tests {
         const AHEAD: i64 = 300_000;
         let clock = Clock::default();
         clock.sync(0);
-        assert!(is_near(clock.ahead_ms(), 0), "nobody has told");
+        assert!(is_near(clock.offset_ms(), 0), "nobody has told");
         clock.sync(system_time_ms() + AHEAD.unsigned_abs());
-        assert!(is_near(clock.ahead_ms(), AHEAD));
+        assert!(is_near(clock.offset_ms(), AHEAD));
         let again = Clock::default();
-        again.restore(clock.ahead_ms());
-        assert!(is_near(again.ahead_ms(), AHEAD));
+        again.restore(clock.offset_ms());
+        assert!(is_near(again.offset_ms(), AHEAD));
         again.sync(system_time_ms() - AHEAD.unsigned_abs());
-        assert!(is_near(again.ahead_ms(), -AHEAD));
+        assert!(is_near(again.offset_ms(), -AHEAD));
     }
 }

@@ -50,27 +50,28 @@ const MAX_BYTES_PER_SECOND: u64 = 512 << 10;
 /// A file writer that computes a checksum.
 struct ChecksumWriter {
     file: BufWriter<File>,
-    sum: blake3::Hasher,
+    hasher: blake3::Hasher,
     length: u64,
 }
 
 impl ChecksumWriter {
     fn put(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.sum.update(bytes);
+        self.hasher.update(bytes);
         self.length += bytes.len() as u64;
         self.file.write_all(bytes)
     }
 
-    fn record(&mut self, at: Position, called: &str, message: &[u8]) -> io::Result<()> {
+    fn record(&mut self, at: Position, vault_name: &str, message: &[u8]) -> io::Result<()> {
         // Both come from protobuf messages, whose size limit is far lower.
-        let (Ok(text), Ok(length)) = (u16::try_from(called.len()), u32::try_from(message.len()))
+        let (Ok(name_len), Ok(length)) =
+            (u16::try_from(vault_name.len()), u32::try_from(message.len()))
         else {
             return Ok(());
         };
         self.put(&at.epoch.to_le_bytes())?;
         self.put(&at.seq.to_le_bytes())?;
-        self.put(&text.to_le_bytes())?;
-        self.put(called.as_bytes())?;
+        self.put(&name_len.to_le_bytes())?;
+        self.put(vault_name.as_bytes())?;
         self.put(&length.to_le_bytes())?;
         self.put(message)
     }
@@ -98,13 +99,13 @@ impl Names {
         dir: &Path,
         shutdown: &CancellationToken,
     ) {
-        let (mut pause, mut kept) = (MIN_SAVE_INTERVAL, Position::ORIGIN);
-        while shutdown.run_until_cancelled(sleep(pause)).await.is_some() {
+        let (mut interval, mut saved_position) = (MIN_SAVE_INTERVAL, Position::ORIGIN);
+        while shutdown.run_until_cancelled(sleep(interval)).await.is_some() {
             let applied = self.log.positions.applied();
             // Skip the save if nothing changed.
-            if self.has_learned.swap(false, Relaxed) || applied != kept {
-                kept = applied;
-                pause = MIN_SAVE_INTERVAL
+            if self.is_dirty.swap(false, Relaxed) || applied != saved_position {
+                saved_position = applied;
+                interval = MIN_SAVE_INTERVAL
                     .max(Duration::from_secs(self.save(dir).await / MAX_BYTES_PER_SECOND));
             }
         }
@@ -125,59 +126,59 @@ impl Names {
         // Read the position first: entries read afterwards are valid at least up to it.
         let applied = self.log.positions.applied();
         let Some(pepper) = self.log.keys.pepper() else { return Ok(0) };
-        let beside: PathBuf = dir.join(format!("{FILE}.{}.new", process::id()));
+        let temp_path: PathBuf = dir.join(format!("{FILE}.{}.new", process::id()));
         // A leftover file may have wider permissions, and the mode applies only to new files.
-        match fs::remove_file(&beside) {
+        match fs::remove_file(&temp_path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        let file = File::options().write(true).create_new(true).mode(0o600).open(&beside)?;
-        let sum = blake3::Hasher::new();
-        let mut to = ChecksumWriter { file: BufWriter::new(file), sum, length: 0 };
-        to.put(MAGIC)?;
-        to.put(&self.clock.ahead_ms().to_le_bytes())?;
-        to.put(&pepper)?;
+        let file = File::options().write(true).create_new(true).mode(0o600).open(&temp_path)?;
+        let hasher = blake3::Hasher::new();
+        let mut writer = ChecksumWriter { file: BufWriter::new(file), hasher, length: 0 };
+        writer.put(MAGIC)?;
+        writer.put(&self.clock.offset_ms().to_le_bytes())?;
+        writer.put(&pepper)?;
         let from = self.fresh_from();
         let up_to = |at: Position| if at >= from { at.max(applied) } else { at };
-        for (called, CachedVault { at, vault, .. }) in self.vaults.all() {
-            to.record(up_to(at), &called, &vault.as_wire().encode_to_vec())?;
+        for (vault_name, CachedVault { at, vault, .. }) in self.vaults.all() {
+            writer.record(up_to(at), &vault_name, &vault.as_wire().encode_to_vec())?;
         }
         for (key, at, file) in self.files.all() {
-            to.record(up_to(at), "", &file.to_wire(key).encode_to_vec())?;
+            writer.record(up_to(at), "", &file.to_wire(key).encode_to_vec())?;
         }
-        let ChecksumWriter { mut file, sum, length } = to;
-        file.write_all(sum.finalize().as_bytes())?;
+        let ChecksumWriter { mut file, hasher: hasher, length } = writer;
+        file.write_all(hasher.finalize().as_bytes())?;
         file.into_inner()?.sync_all()?;
-        fs::rename(beside, dir.join(FILE))?;
+        fs::rename(temp_path, dir.join(FILE))?;
         File::open(dir)?.sync_all()?;
         Ok(length)
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<()> {
-        let (text, digest) = bytes.split_at_checked(bytes.len().checked_sub(DIGEST)?)?;
-        if blake3::hash(text).as_bytes() != digest {
+        let (contents, digest) = bytes.split_at_checked(bytes.len().checked_sub(DIGEST)?)?;
+        if blake3::hash(contents).as_bytes() != digest {
             return None;
         }
-        let mut rest = text.strip_prefix(MAGIC)?;
+        let mut rest = contents.strip_prefix(MAGIC)?;
         self.clock.restore(i64::from_le_bytes(take_array(&mut rest)?));
         self.log.keys.begin(take_array(&mut rest)?);
         while !rest.is_empty() {
             let epoch = u64::from_le_bytes(take_array(&mut rest)?);
             let seq = u64::from_le_bytes(take_array(&mut rest)?);
             let length = u16::from_le_bytes(take_array(&mut rest)?);
-            let called = std::str::from_utf8(rest.split_off(..usize::from(length))?).ok()?;
+            let vault_name = std::str::from_utf8(rest.split_off(..usize::from(length))?).ok()?;
             let length = u32::from_le_bytes(take_array(&mut rest)?);
             let message = rest.split_off(..usize::try_from(length).ok()?)?;
-            self.restore_record(Position { epoch, seq }, called, message)?;
+            self.restore_record(Position { epoch, seq }, vault_name, message)?;
         }
         Some(())
     }
 
-    fn restore_record(&self, at: Position, called: &str, message: &[u8]) -> Option<()> {
+    fn restore_record(&self, at: Position, vault_name: &str, message: &[u8]) -> Option<()> {
         // Without a log position to resume from, every entry is stale.
         let at =
             if self.log.positions.applied() == Position::ORIGIN { Position::ORIGIN } else { at };
-        if called.is_empty() {
+        if vault_name.is_empty() {
             let Name { key, leads_to } =
                 Name::from_wire(&event::Name::decode(message).ok()?).ok()?;
             if let Some(LeadsTo::File(file)) = leads_to {
@@ -187,8 +188,8 @@ impl Names {
             return Some(());
         }
         let vault = Arc::new(Vault::new(NamedVault::decode(message).ok()?)?);
-        let known = CachedVault { at, keys: vault_keys(called, &vault), vault };
-        self.vaults.put(called.into(), known, |there| there.is_none());
+        let cached = CachedVault { at, keys: vault_keys(vault_name, &vault), vault };
+        self.vaults.put(vault_name.into(), cached, |existing| existing.is_none());
         Some(())
     }
 }

@@ -43,11 +43,11 @@ pub(crate) struct NameEntry {
 /// Cache of the latest entry for each name.
 #[derive(Debug)]
 pub(super) struct Files {
-    somewhere: Cache<NameKey, (Position, Arc<File>), foldhash::fast::RandomState>,
+    positive: Cache<NameKey, (Position, Arc<File>), foldhash::fast::RandomState>,
     /// Negative entries, cached separately because any client can request names that do not exist.
-    nowhere: Cache<NameKey, Position, foldhash::fast::RandomState>,
+    negative: Cache<NameKey, Position, foldhash::fast::RandomState>,
     /// Watermark of each group. Its lock is held while an entry in the group changes.
-    marks: Box<[Mutex<Position>]>,
+    watermarks: Box<[Mutex<Position>]>,
 }
 
 /// Number of watermark groups, of 24 bytes each.
@@ -101,58 +101,58 @@ impl Files {
     /// Creates an empty cache limited to `memory` bytes.
     pub(super) fn new(memory: u64) -> Self {
         let weight = |_: &NameKey, (_, file): &(Position, Arc<File>)| file.weight();
-        let nothing = u32::try_from(OVERHEAD).unwrap_or(u32::MAX);
+        let negative_weight = u32::try_from(OVERHEAD).unwrap_or(u32::MAX);
         Self {
-            somewhere: Cache::builder()
+            positive: Cache::builder()
                 .max_capacity(memory - memory / NEGATIVE_MEMORY_DIVISOR)
                 .weigher(weight)
                 .build_with_hasher(foldhash::fast::RandomState::default()),
-            nowhere: Cache::builder()
+            negative: Cache::builder()
                 .max_capacity(memory / NEGATIVE_MEMORY_DIVISOR)
-                .weigher(move |_: &NameKey, _: &Position| nothing)
+                .weigher(move |_: &NameKey, _: &Position| negative_weight)
                 .build_with_hasher(foldhash::fast::RandomState::default()),
-            marks: (0..WATERMARK_GROUPS).map(|_| Mutex::default()).collect(),
+            watermarks: (0..WATERMARK_GROUPS).map(|_| Mutex::default()).collect(),
         }
     }
 
     /// Returns the cached entry for a name.
     pub(super) fn find(&self, key: &NameKey) -> Option<NameEntry> {
-        if let Some((at, file)) = self.somewhere.get(key) {
+        if let Some((at, file)) = self.positive.get(key) {
             return Some(NameEntry { at, leads_to: Some(file) });
         }
-        self.nowhere.get(key).map(|at| NameEntry { at, leads_to: None })
+        self.negative.get(key).map(|at| NameEntry { at, leads_to: None })
     }
 
     /// Applies an event. An out-of-order event changes nothing, except to evict an even older entry. A lookup result at
     /// the same position wins, because it was read after the event was created.
-    pub(super) fn apply_event(&self, key: NameKey, word: NameEntry) {
-        let mut mark = self.watermark(&key).lock();
-        let known = self.find(&key).map(|known| known.at);
-        if known.is_some_and(|known| known >= word.at) {
-            *mark = word.at.max(*mark);
-        } else if word.at >= *mark {
-            *mark = word.at;
-            self.put(key, word);
-        } else if known.is_some() {
+    pub(super) fn apply_event(&self, key: NameKey, entry: NameEntry) {
+        let mut watermark = self.watermark(&key).lock();
+        let cached = self.find(&key).map(|cached| cached.at);
+        if cached.is_some_and(|cached| cached >= entry.at) {
+            *watermark = entry.at.max(*watermark);
+        } else if entry.at >= *watermark {
+            *watermark = entry.at;
+            self.put(key, entry);
+        } else if cached.is_some() {
             // A later event changed some name in this group, possibly this one.
-            self.forget(&key);
+            self.remove(&key);
         }
     }
 
     /// Invalidates a name after an event that announces a change without the new value.
     pub(super) fn invalidate(&self, key: &NameKey, at: Position) {
-        let mut mark = self.watermark(key).lock();
-        *mark = at.max(*mark);
-        if self.find(key).is_some_and(|known| known.at < at) {
-            self.forget(key);
+        let mut watermark = self.watermark(key).lock();
+        *watermark = at.max(*watermark);
+        if self.find(key).is_some_and(|cached| cached.at < at) {
+            self.remove(key);
         }
     }
 
     /// Caches a lookup result, unless an event supersedes it.
-    pub(super) fn insert_if_current(&self, key: NameKey, word: NameEntry) {
-        let mark = self.watermark(&key).lock();
-        if word.at >= *mark && self.find(&key).is_none_or(|known| known.at <= word.at) {
-            self.put(key, word);
+    pub(super) fn insert_if_current(&self, key: NameKey, entry: NameEntry) {
+        let watermark = self.watermark(&key).lock();
+        if entry.at >= *watermark && self.find(&key).is_none_or(|cached| cached.at <= entry.at) {
+            self.put(key, entry);
         }
     }
 
@@ -163,35 +163,35 @@ impl Files {
 
     /// Returns the number of cached names that resolve to a file.
     pub(super) fn count(&self) -> u64 {
-        self.somewhere.entry_count()
+        self.positive.entry_count()
     }
 
     /// Iterates over the names that resolve to a file, in no order. Concurrent inserts may be missed.
     pub(super) fn all(&self) -> impl Iterator<Item = (NameKey, Position, Arc<File>)> {
-        self.somewhere.iter().map(|(key, (at, file))| (*key, at, file))
+        self.positive.iter().map(|(key, (at, file))| (*key, at, file))
     }
 
     /// Inserts the new entry before removing the old one, so that readers never see a miss in between.
-    fn put(&self, key: NameKey, word: NameEntry) {
-        match word.leads_to {
+    fn put(&self, key: NameKey, entry: NameEntry) {
+        match entry.leads_to {
             Some(file) => {
-                self.somewhere.insert(key, (word.at, file));
-                self.nowhere.invalidate(&key);
+                self.positive.insert(key, (entry.at, file));
+                self.negative.invalidate(&key);
             }
             None => {
-                self.nowhere.insert(key, word.at);
-                self.somewhere.invalidate(&key);
+                self.negative.insert(key, entry.at);
+                self.positive.invalidate(&key);
             }
         }
     }
 
-    fn forget(&self, key: &NameKey) {
-        self.somewhere.invalidate(key);
-        self.nowhere.invalidate(key);
+    fn remove(&self, key: &NameKey) {
+        self.positive.invalidate(key);
+        self.negative.invalidate(key);
     }
 
     fn watermark(&self, key: &NameKey) -> &Mutex<Position> {
         let [a, b, ..] = *key.as_bytes();
-        &self.marks[usize::from(u16::from_le_bytes([a, b])) % WATERMARK_GROUPS]
+        &self.watermarks[usize::from(u16::from_le_bytes([a, b])) % WATERMARK_GROUPS]
     }
 }

@@ -21,17 +21,17 @@ pub(crate) struct LookupUnavailable;
 /// Pending lookups.
 #[derive(Debug)]
 pub(super) struct PendingLookups {
-    under_way: Mutex<HashMap<FindNamesRequest, Receiver>>,
-    to_ask: mpsc::Sender<PendingLookup>,
+    in_flight: Mutex<HashMap<FindNamesRequest, Receiver>>,
+    sender: mpsc::Sender<PendingLookup>,
     /// Receiving end of the queue, until the lookup task takes it.
-    to_answer: Mutex<Option<mpsc::Receiver<PendingLookup>>>,
+    receiver: Mutex<Option<mpsc::Receiver<PendingLookup>>>,
 }
 
 type Receiver = watch::Receiver<Option<Arc<LookupResponse>>>;
 
 #[derive(Debug)]
 struct PendingLookup {
-    asked: FindNamesRequest,
+    request: FindNamesRequest,
     answer: watch::Sender<Option<Arc<LookupResponse>>>,
     /// Rate limit charge of the first requester.
     charge: Charge,
@@ -49,29 +49,29 @@ const MAX_PENDING: usize = 256;
 
 impl PendingLookups {
     pub(super) fn new() -> Self {
-        let (to_ask, to_answer) = mpsc::channel(MAX_PENDING);
-        let under_way = Mutex::default();
-        Self { under_way, to_ask, to_answer: Mutex::new(Some(to_answer)) }
+        let (sender, receiver) = mpsc::channel(MAX_PENDING);
+        let in_flight = Mutex::default();
+        Self { in_flight, sender, receiver: Mutex::new(Some(receiver)) }
     }
 
     /// Joins an identical pending lookup, or calls `pay` and queues a new one.
     fn join<E: From<LookupUnavailable>>(
         &self,
-        asked: FindNamesRequest,
+        request: FindNamesRequest,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Receiver, E> {
-        let mut under_way = self.under_way.lock();
-        if let Some(answer) = under_way.get(&asked) {
+        let mut in_flight = self.in_flight.lock();
+        if let Some(answer) = in_flight.get(&request) {
             return Ok(answer.clone());
         }
-        if under_way.len() >= MAX_PENDING {
+        if in_flight.len() >= MAX_PENDING {
             return Err(LookupUnavailable.into());
         }
-        let place = self.to_ask.try_reserve().map_err(|_| LookupUnavailable)?;
+        let slot = self.sender.try_reserve().map_err(|_| LookupUnavailable)?;
         let charge = pay()?;
         let (answer, receiver) = watch::channel(None);
-        under_way.insert(asked.clone(), receiver.clone());
-        place.send(PendingLookup { asked, answer, charge });
+        in_flight.insert(request.clone(), receiver.clone());
+        slot.send(PendingLookup { request, answer, charge });
         Ok(receiver)
     }
 }
@@ -83,15 +83,15 @@ impl Names {
     /// The error from `pay`, or [`LookupUnavailable`].
     pub(crate) async fn lookup<E: From<LookupUnavailable>>(
         &self,
-        question: FindNamesRequest,
+        request: FindNamesRequest,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Arc<LookupResponse>, E> {
-        let mut answer = self.questions.join(question, pay)?;
+        let mut response = self.lookups.join(request, pay)?;
         // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
-        let answered =
-            timeout(LOOKUP_TIMEOUT + RETRY_DELAY, answer.wait_for(Option::is_some)).await;
-        let answer = answered.ok().and_then(Result::ok).and_then(|answer| answer.clone());
-        answer.ok_or_else(|| LookupUnavailable.into())
+        let result =
+            timeout(LOOKUP_TIMEOUT + RETRY_DELAY, response.wait_for(Option::is_some)).await;
+        let response = result.ok().and_then(Result::ok).and_then(|response| response.clone());
+        response.ok_or_else(|| LookupUnavailable.into())
     }
 
     /// Serves queued lookups with `find`, which queries a control plane. Returns only if another task is already
@@ -100,27 +100,24 @@ impl Names {
     where
         F: Future<Output = Option<FindNamesResponse>>,
     {
-        let Some(mut questions) = self.questions.to_answer.lock().take() else { return };
-        let mut under_way = FuturesUnordered::new();
+        let Some(mut queue) = self.lookups.receiver.lock().take() else { return };
+        let mut in_flight = FuturesUnordered::new();
         loop {
             tokio::select! {
-                Some(question) = questions.recv() => under_way.push(self.complete_lookup(question, &find)),
-                Some(()) = under_way.next() => {}
+                Some(lookup) = queue.recv() => in_flight.push(self.complete_lookup(lookup, &find)),
+                Some(()) = in_flight.next() => {}
                 else => return,
             }
         }
     }
 
-    async fn complete_lookup<F>(
-        &self,
-        question: PendingLookup,
-        find: &impl Fn(FindNamesRequest) -> F,
-    ) where
+    async fn complete_lookup<F>(&self, lookup: PendingLookup, find: &impl Fn(FindNamesRequest) -> F)
+    where
         F: Future<Output = Option<FindNamesResponse>>,
     {
-        let PendingLookup { asked, answer: told, charge } = question;
-        let began = Instant::now();
-        let found = timeout(LOOKUP_TIMEOUT, self.fetch_current(&asked, find))
+        let PendingLookup { request: request, answer: reply, charge } = lookup;
+        let started_at = Instant::now();
+        let found = timeout(LOOKUP_TIMEOUT, self.fetch_current(&request, find))
             .await
             .ok()
             .flatten()
@@ -130,36 +127,36 @@ impl Names {
             Some(answer) if self.has_new_file(answer) => LookupOutcome::Found,
             Some(_) => {
                 charge.spend();
-                LookupOutcome::Nothing
+                LookupOutcome::NothingNew
             }
             None => {
-                self.contact.record_timeout(began);
-                LookupOutcome::Unanswered
+                self.reachability.record_timeout(started_at);
+                LookupOutcome::NoResponse
             }
         };
         self.metrics.record_lookup(result);
         if let Some(answer) = &found {
-            self.contact.record_response();
-            self.cache_answer(answer);
+            self.reachability.record_response();
+            self.cache_response(answer);
         }
         // Later requests hit the cache or start a new lookup.
-        self.questions.under_way.lock().remove(&asked);
-        told.send_replace(found);
+        self.lookups.in_flight.lock().remove(&request);
+        reply.send_replace(found);
     }
 
     /// Repeats a lookup until no known event supersedes its result. Returns `None` if there is no valid response.
     async fn fetch_current<F>(
         &self,
-        question: &FindNamesRequest,
+        request: &FindNamesRequest,
         find: &impl Fn(FindNamesRequest) -> F,
     ) -> Option<LookupResponse>
     where
         F: Future<Output = Option<FindNamesResponse>>,
     {
         loop {
-            let answer = LookupResponse::new(question.clone(), find(question.clone()).await?)?;
-            if self.is_answer_current(&answer) {
-                return Some(answer);
+            let response = LookupResponse::new(request.clone(), find(request.clone()).await?)?;
+            if self.is_response_current(&response) {
+                return Some(response);
             }
             sleep(RETRY_DELAY).await;
         }

@@ -14,8 +14,8 @@ use super::Names;
 /// Counters of name lookups and denied requests.
 #[derive(Debug, Default)]
 pub struct NameMetrics {
-    asked: Family<Labels, Counter>,
-    refused: Family<ByReason, Counter>,
+    lookups: Family<Labels, Counter>,
+    denied: Family<ByReason, Counter>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -34,9 +34,9 @@ pub(super) enum LookupOutcome {
     /// The lookup found a file that was not cached.
     Found,
     /// The lookup found nothing new.
-    Nothing,
+    NothingNew,
     /// No control plane responded in time.
-    Unanswered,
+    NoResponse,
 }
 
 impl NameMetrics {
@@ -44,28 +44,28 @@ impl NameMetrics {
     pub(super) fn record_lookup(&self, result: LookupOutcome) {
         let result = match result {
             LookupOutcome::Found => "found",
-            LookupOutcome::Nothing => "nothing",
-            LookupOutcome::Unanswered => "unanswered",
+            LookupOutcome::NothingNew => "nothing",
+            LookupOutcome::NoResponse => "unanswered",
         };
-        self.asked.get_or_create(&Labels { result }).inc();
+        self.lookups.get_or_create(&Labels { result }).inc();
     }
 
     /// Counts a denied request, by the credential presented: `nothing`, `key` or `link`.
     pub(crate) fn record_denied(&self, reason: &'static str) {
-        self.refused.get_or_create(&ByReason { reason }).inc();
+        self.denied.get_or_create(&ByReason { reason }).inc();
     }
 
     /// Registers the metrics.
-    pub fn register(&self, to: &mut Registry) {
-        to.register(
+    pub fn register(&self, registry: &mut Registry) {
+        registry.register(
             "names_asked",
             "File name lookups sent to control planes, by result",
-            self.asked.clone(),
+            self.lookups.clone(),
         );
-        to.register(
+        registry.register(
             "names_refused",
             "Rejected requests for files in non-public vaults, by the credential presented",
-            self.refused.clone(),
+            self.denied.clone(),
         );
     }
 }

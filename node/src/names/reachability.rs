@@ -12,9 +12,9 @@ pub(super) struct Reachability(Mutex<State>);
 #[derive(Debug, Default)]
 struct State {
     /// Time of the last response.
-    heard: Option<Instant>,
+    last_response_at: Option<Instant>,
     /// Time at which a lookup that started after the last response failed.
-    gave_up: Option<Instant>,
+    failed_at: Option<Instant>,
 }
 
 /// Time after a failed lookup during which cached entries are served without waiting for a control plane.
@@ -23,20 +23,20 @@ pub(super) const UNREACHABLE_PERIOD: Duration = Duration::from_secs(5);
 impl Reachability {
     /// Records that a control plane responded.
     pub(super) fn record_response(&self) {
-        *self.0.lock() = State { heard: Some(Instant::now()), gave_up: None };
+        *self.0.lock() = State { last_response_at: Some(Instant::now()), failed_at: None };
     }
 
-    /// Records that a lookup started at `asked` got no response. Ignored if a control plane has responded since then.
-    pub(super) fn record_timeout(&self, asked: Instant) {
+    /// Records that a lookup begun at `started_at` got no response. Ignored if a control plane has responded since then.
+    pub(super) fn record_timeout(&self, started_at: Instant) {
         let mut state = self.0.lock();
-        if state.heard.is_none_or(|heard| heard <= asked) {
-            state.gave_up = Some(Instant::now());
+        if state.last_response_at.is_none_or(|responded_at| responded_at <= started_at) {
+            state.failed_at = Some(Instant::now());
         }
     }
 
     /// Returns whether a recent lookup got no response.
     pub(super) fn is_unreachable(&self) -> bool {
-        self.0.lock().gave_up.is_some_and(|at| at.elapsed() < UNREACHABLE_PERIOD)
+        self.0.lock().failed_at.is_some_and(|at| at.elapsed() < UNREACHABLE_PERIOD)
     }
 }
 

@@ -15,8 +15,8 @@ use parking_lot::RwLock;
 /// A bounded map that, when full, evicts the entries unused since the last eviction.
 #[derive(Debug)]
 pub(super) struct RecentCache<K, V> {
-    kept: RwLock<HashMap<K, Slot<V>, foldhash::fast::RandomState>>,
-    most: usize,
+    entries: RwLock<HashMap<K, Slot<V>, foldhash::fast::RandomState>>,
+    capacity: usize,
 }
 
 #[derive(Debug)]
@@ -26,17 +26,17 @@ struct Slot<V> {
 }
 
 impl<K: Clone + Eq + Hash, V: Clone> RecentCache<K, V> {
-    /// Creates an empty cache for at most `most` entries.
-    pub(super) fn new(most: usize) -> Self {
-        Self { kept: RwLock::default(), most }
+    /// Creates an empty cache for at most `capacity` entries.
+    pub(super) fn new(capacity: usize) -> Self {
+        Self { entries: RwLock::default(), capacity }
     }
 
     pub(super) fn find<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
-        let kept = self.kept.read();
-        let found = kept.get(key)?;
+        let entries = self.entries.read();
+        let found = entries.get(key)?;
         // Avoid needless writes, so that CPUs can share the cache line.
         if !found.is_used.load(Relaxed) {
             found.is_used.store(true, Relaxed);
@@ -44,44 +44,44 @@ impl<K: Clone + Eq + Hash, V: Clone> RecentCache<K, V> {
         Some(found.value.clone())
     }
 
-    /// Inserts or replaces a value if `may` approves, atomically with that check.
-    pub(super) fn put(&self, key: K, value: V, may: impl FnOnce(Option<&V>) -> bool) {
-        let mut kept = self.kept.write();
-        if !may(kept.get(&key).map(|there| &there.value)) {
+    /// Inserts or replaces a value if `should_insert` returns true, atomically with that check.
+    pub(super) fn put(&self, key: K, value: V, should_insert: impl FnOnce(Option<&V>) -> bool) {
+        let mut entries = self.entries.write();
+        if !should_insert(entries.get(&key).map(|slot| &slot.value)) {
             return;
         }
-        if kept.len() >= self.most && !kept.contains_key(&key) {
-            kept.retain(|_, there| there.is_used.swap(false, Relaxed));
-            if kept.len() >= self.most {
+        if entries.len() >= self.capacity && !entries.contains_key(&key) {
+            entries.retain(|_, slot| slot.is_used.swap(false, Relaxed));
+            if entries.len() >= self.capacity {
                 // Every entry is in use. Evict only half, so that they are not all looked up again at once.
-                let mut stays = true;
-                kept.retain(|_, _| {
-                    stays = !stays;
-                    stays
+                let mut keep = true;
+                entries.retain(|_, _| {
+                    keep = !keep;
+                    keep
                 });
             }
         }
-        kept.insert(key, Slot { value, is_used: AtomicBool::new(false) });
+        entries.insert(key, Slot { value, is_used: AtomicBool::new(false) });
     }
 
-    pub(super) fn remove_if(&self, is_gone: impl Fn(&K, &V) -> bool) {
-        self.kept.write().retain(|key, there| !is_gone(key, &there.value));
+    pub(super) fn remove_if(&self, should_remove: impl Fn(&K, &V) -> bool) {
+        self.entries.write().retain(|key, slot| !should_remove(key, &slot.value));
     }
 
     pub(super) fn remove<Q: Eq + Hash + ?Sized>(&self, key: &Q)
     where
         K: Borrow<Q>,
     {
-        self.kept.write().remove(key);
+        self.entries.write().remove(key);
     }
 
     pub(super) fn all(&self) -> Vec<(K, V)> {
-        let kept = self.kept.read();
-        kept.iter().map(|(key, there)| (key.clone(), there.value.clone())).collect()
+        let entries = self.entries.read();
+        entries.iter().map(|(key, slot)| (key.clone(), slot.value.clone())).collect()
     }
 
     pub(super) fn count(&self) -> usize {
-        self.kept.read().len()
+        self.entries.read().len()
     }
 }
 

@@ -13,22 +13,22 @@ use super::{File, NameEntry, ReadPermission, Vault};
 #[derive(Debug)]
 pub(crate) struct LookupResponse {
     /// The request.
-    pub(super) asked: FindNamesRequest,
+    pub(super) request: FindNamesRequest,
     pub(super) at: Position,
     pub(super) vault: Option<Arc<Vault>>,
     /// The target of each requested name. If the vault does not exist, one negative entry for the vault.
     names: Vec<(NameKey, Option<Arc<File>>)>,
     /// Read permission of the requested API key.
-    reads: Option<KeyReads>,
+    permission: Option<KeyReads>,
 }
 
 impl LookupResponse {
     /// Parses a response. Returns `None` if it is malformed.
-    pub(super) fn new(asked: FindNamesRequest, response: FindNamesResponse) -> Option<Self> {
+    pub(super) fn new(request: FindNamesRequest, response: FindNamesResponse) -> Option<Self> {
         let at = Position::from(response.position);
         let Some(vault) = response.vault else {
-            let names = vec![(NameKey::of_vault(&asked.vault), None)];
-            return Some(Self { asked, at, vault: None, names, reads: None });
+            let names = vec![(NameKey::of_vault(&request.vault), None)];
+            return Some(Self { request, at, vault: None, names, permission: None });
         };
         let name = |name: &_| {
             let Name { key, leads_to } = Name::from_wire(name).ok()?;
@@ -40,7 +40,7 @@ impl LookupResponse {
         };
         let names = response.names.iter().map(name).collect::<Option<_>>()?;
         let vault = Some(Arc::new(Vault::new(vault)?));
-        Some(Self { asked, at, vault, names, reads: response.reads })
+        Some(Self { request, at, vault, names, permission: response.reads })
     }
 
     /// Iterates over the entry for each name.
@@ -52,13 +52,13 @@ impl LookupResponse {
 
     /// Returns the entry for one name, if included.
     pub(super) fn entry(&self, key: &NameKey) -> Option<NameEntry> {
-        self.entries().find(|(known, _)| known == key).map(|(_, word)| word)
+        self.entries().find(|(entry_key, _)| entry_key == key).map(|(_, entry)| entry)
     }
 
     /// Returns the requested API key's read permission, if included.
     pub(super) fn read_permission(&self) -> Option<ReadPermission> {
-        let told = self.reads.as_ref()?;
-        let end = if told.until_ms == 0 { u64::MAX } else { told.until_ms };
-        Some(ReadPermission { at: self.at, until_ms: told.reads.then_some(end) })
+        let permission = self.permission.as_ref()?;
+        let expires_at_ms = if permission.until_ms == 0 { u64::MAX } else { permission.until_ms };
+        Some(ReadPermission { at: self.at, until_ms: permission.reads.then_some(expires_at_ms) })
     }
 }

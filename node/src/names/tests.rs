@@ -88,15 +88,15 @@ fn answered(question: &FindNamesRequest, at: Position, version: u8) -> LookupRes
 }
 
 fn told(names: &Names, question: &FindNamesRequest, at: Position, version: u8) {
-    names.cache_answer(&answered(question, at, version));
+    names.cache_response(&answered(question, at, version));
 }
 
 /// The version that a path leads to; 0 if it leads nowhere, `None` if that must be asked.
 fn version(view: &NameView<'_>, path: &str) -> Option<u32> {
     let vault = Vault::new(NamedVault { id: VAULT.to_owned(), ..NamedVault::default() }).unwrap();
     match view.file(&vault, path) {
-        Resolution::Something(file) => Some(file.version),
-        Resolution::Nothing => Some(0),
+        Resolution::Found(file) => Some(file.version),
+        Resolution::NotFound => Some(0),
         Resolution::Unknown => None,
     }
 }
@@ -132,7 +132,7 @@ proptest! {
         for n in order.iter().map(|n| n.index(says.len())).chain(0..says.len()) {
             let (name, is_there) = says[n];
             let leads_to = is_there.then(|| file(u8::try_from(n + 1).unwrap()));
-            names.hear(&[moved(&path(name), leads_to)], at(n as u64 + 1));
+            names.apply_event(&[moved(&path(name), leads_to)], at(n as u64 + 1));
         }
         let view = NameView::new(&names);
         for (n, (name, is_there)) in says.iter().enumerate() {
@@ -150,7 +150,7 @@ async fn an_answer_that_an_event_overtakes_on_its_way_is_neither_followed_nor_ke
     // The control plane reads its store; then the name moves, and the event is here before the answer.
     let find = |question: &FindNamesRequest| {
         let n = asked.fetch_add(1, SeqCst);
-        names.hear(&[moved_somewhere("a")], at(6));
+        names.apply_event(&[moved_somewhere("a")], at(6));
         answer(question, at(4 + n), u8::try_from(4 + n).unwrap())
     };
     let told = beside(&names, find, names.lookup(question("a"), free)).await.unwrap();
@@ -161,7 +161,7 @@ async fn an_answer_that_an_event_overtakes_on_its_way_is_neither_followed_nor_ke
 #[tokio::test(start_paused = true)]
 async fn nothing_is_followed_where_every_control_plane_is_behind() {
     let names = names(at(4));
-    names.hear(&[moved_somewhere("a")], at(6));
+    names.apply_event(&[moved_somewhere("a")], at(6));
     let behind = |question: &FindNamesRequest| answer(question, at(5), 5);
     let told = beside(&names, behind, names.lookup(question("a"), free)).await;
     assert_eq!(told.map(|answer| answer.at), Err(LookupUnavailable));
@@ -176,10 +176,10 @@ async fn what_a_request_was_told_counts_until_an_event_passes() {
     // As if there had been no room to keep it.
     view.add_response(Arc::new(answered(&question("a"), at(5), 5)));
     assert_eq!(version(&view, "a"), Some(5));
-    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
-    names.hear(&[moved_somewhere("a")], at(6));
+    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
+    names.apply_event(&[moved_somewhere("a")], at(6));
     assert_eq!(version(&view, "a"), None);
-    names.hear(&[moved("a", Some(file(7)))], at(7));
+    names.apply_event(&[moved("a", Some(file(7)))], at(7));
     assert_eq!(version(&view, "a"), Some(7));
 }
 
@@ -218,14 +218,14 @@ async fn names_without_end_cost_whoever_asks_for_them_and_files_do_not() {
 async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers() {
     let (names, head) = (names(at(4)), AtomicU64::new(8));
     told(&names, &question("a"), at(5), 5);
-    names.hear(&[moved("b", Some(file(6)))], at(6));
-    names.unprove(at(9));
+    names.apply_event(&[moved("b", Some(file(6)))], at(6));
+    names.mark_stale_before(at(9));
     let view = NameView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None));
     assert_eq!(view.vault("photos"), Resolution::Unknown);
-    names.contact.record_timeout(Instant::now());
+    names.reachability.record_timeout(Instant::now());
     assert_eq!((version(&view, "a"), version(&view, "b")), (Some(5), Some(6)));
-    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
+    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
     names.on_session_start(0);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None), "one is there again");
     let find = |question: &FindNamesRequest| answer(question, at(head.load(SeqCst)), 9);
@@ -240,7 +240,7 @@ async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers(
         names.lookup(question("a"), free).await.unwrap();
     };
     beside(&names, find, asking).await;
-    names.hear(&[moved("b", None)], at(10));
+    names.apply_event(&[moved("b", None)], at(10));
     let view = NameView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (Some(9), Some(0)));
 }
@@ -252,9 +252,9 @@ async fn a_vault_that_changed_is_asked_for_again_by_whatever_it_is_called() {
         told(&names, &FindNamesRequest { vault: called.to_owned(), ..question("a") }, at(5), 5);
     }
     let view = NameView::new(&names);
-    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
+    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
     let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(LeadsTo::ChangedVault) };
-    names.hear(&[changed], at(6));
+    names.apply_event(&[changed], at(6));
     assert_eq!(
         (view.vault("photos"), view.vault(VAULT)),
         (Resolution::Unknown, Resolution::Unknown)
@@ -262,10 +262,10 @@ async fn a_vault_that_changed_is_asked_for_again_by_whatever_it_is_called() {
     told(&names, &question("a"), at(5), 5);
     assert_eq!(view.vault("photos"), Resolution::Unknown, "that answer was overtaken");
     told(&names, &question("a"), at(6), 5);
-    assert!(matches!(view.vault("photos"), Resolution::Something(_)));
+    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
     let gone = FindNamesResponse { position: Some(at(7).into()), ..FindNamesResponse::default() };
-    names.cache_answer(&LookupResponse::new(question("a"), gone).unwrap());
-    assert_eq!(view.vault("photos"), Resolution::Nothing);
+    names.cache_response(&LookupResponse::new(question("a"), gone).unwrap());
+    assert_eq!(view.vault("photos"), Resolution::NotFound);
 }
 
 #[tokio::test]
@@ -278,13 +278,13 @@ async fn whether_a_key_reads_a_vault_is_asked_again_once_either_changed() {
         NameView::new(&names).read_access_until(&Vault::new(told).unwrap(), &id)
     };
     told(&names, &question, at(5), 5);
-    assert_eq!(reads(), Resolution::Something(u64::MAX));
+    assert_eq!(reads(), Resolution::Found(u64::MAX));
     names.log.keys.hear(&KeyState { id: id.clone(), secrets: vec![], per_minute: 0 }, at(6));
     assert_eq!(reads(), Resolution::Unknown);
     told(&names, &question, at(6), 5);
-    assert_eq!(reads(), Resolution::Something(u64::MAX));
+    assert_eq!(reads(), Resolution::Found(u64::MAX));
     let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(LeadsTo::ChangedVault) };
-    names.hear(&[changed], at(7));
+    names.apply_event(&[changed], at(7));
     assert_eq!(reads(), Resolution::Unknown);
 }
 
@@ -296,7 +296,7 @@ async fn a_version_that_is_missing_may_appear_without_a_word() {
     let mut response = answer(&question, at(5), 5);
     response.names.push(Name { key, leads_to: None }.to_wire());
     let answer = LookupResponse::new(question, response).unwrap();
-    names.cache_answer(&answer);
+    names.cache_response(&answer);
     assert_eq!(names.files.find(&key), None);
     assert_eq!(answer.entry(&key), Some(NameEntry { at: at(5), leads_to: None }));
 }
@@ -321,7 +321,7 @@ async fn names_outlast_a_restart_and_are_proven_if_the_log_goes_on_no_later() {
     assert_eq!(before.save(dir.path()).await, 0, "no session has ever told anything");
     before.log.keys.replace([7; 32], vec![], at(1));
     told(&before, &question("a"), at(5), 5);
-    before.hear(&[moved("b", None)], at(6));
+    before.apply_event(&[moved("b", None)], at(6));
     before.log.positions.advance(at(8));
     assert!(before.save(dir.path()).await > 0);
     let mode = std::fs::metadata(dir.path().join("names")).unwrap().permissions().mode();
@@ -333,14 +333,10 @@ async fn names_outlast_a_restart_and_are_proven_if_the_log_goes_on_no_later() {
         again.restore(dir.path());
         let view = NameView::new(&again);
         assert_eq!(version(&view, "a").is_some(), is_proven, "{goes_on:?}");
-        assert_eq!(
-            matches!(view.vault("photos"), Resolution::Something(_)),
-            is_proven,
-            "{goes_on:?}"
-        );
-        again.contact.record_timeout(Instant::now());
+        assert_eq!(matches!(view.vault("photos"), Resolution::Found(_)), is_proven, "{goes_on:?}");
+        again.reachability.record_timeout(Instant::now());
         assert_eq!(version(&view, "a"), Some(5));
-        let Resolution::Something(vault) = view.vault("photos") else { panic!("it is known") };
+        let Resolution::Found(vault) = view.vault("photos") else { panic!("it is known") };
         let pepper = again.log.keys.pepper().unwrap();
         assert!(vault.link_secret(1, &pepper, 0).is_some(), "links can be checked");
     }

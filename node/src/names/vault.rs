@@ -9,9 +9,9 @@ use wcdn_proto::{
 /// A vault's settings, as received from a control plane.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Vault {
-    told: NamedVault,
+    settings: NamedVault,
     /// `Cache-Control` for public responses: verified, then unverified.
-    for_everybody: [HeaderValue; 2],
+    public_cache_controls: [HeaderValue; 2],
 }
 
 /// Maximum cache lifetime of unverified bytes in seconds; see [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
@@ -19,34 +19,34 @@ const UNVERIFIED_MAX_AGE_S: u64 = 60;
 
 impl Vault {
     /// Creates a vault from its protobuf form. Returns `None` if the ID is empty.
-    pub(crate) fn new(told: NamedVault) -> Option<Self> {
-        if told.id.is_empty() {
+    pub(crate) fn new(settings: NamedVault) -> Option<Self> {
+        if settings.id.is_empty() {
             return None;
         }
-        let max_age_s = u64::from(told.max_age_s);
-        let for_everybody = [max_age_s, max_age_s.min(UNVERIFIED_MAX_AGE_S)]
+        let max_age_s = u64::from(settings.max_age_s);
+        let public_cache_controls = [max_age_s, max_age_s.min(UNVERIFIED_MAX_AGE_S)]
             .map(|age| cache_control("public", age));
-        Some(Self { told, for_everybody })
+        Some(Self { settings, public_cache_controls })
     }
 
     /// Returns the protobuf form.
     pub(super) fn as_wire(&self) -> &NamedVault {
-        &self.told
+        &self.settings
     }
 
     /// Returns the vault's ID, under which its files are keyed.
     pub(crate) fn id(&self) -> &str {
-        &self.told.id
+        &self.settings.id
     }
 
     /// Returns the access mode. An unknown mode denies everyone.
     pub(crate) fn access(&self) -> Access {
-        self.told.access()
+        self.settings.access()
     }
 
     /// Returns whether the vault is a website, with index pages and rules.
     pub(crate) fn is_site(&self) -> bool {
-        self.told.site
+        self.settings.site
     }
 
     /// Returns the secret for URLs signed with key `number`, if that key is valid at `now_ms` (Unix milliseconds).
@@ -56,31 +56,31 @@ impl Vault {
         pepper: &[u8; 32],
         now_ms: u64,
     ) -> Option<LinkSecret> {
-        let key = self.told.link_keys.iter().find(|key| key.number == number)?;
-        let is_good = key.until_ms == 0 || key.until_ms > now_ms;
-        is_good.then(|| LinkSecret::new(pepper, self.id(), number))
+        let key = self.settings.link_keys.iter().find(|key| key.number == number)?;
+        let is_valid = key.until_ms == 0 || key.until_ms > now_ms;
+        is_valid.then(|| LinkSecret::new(pepper, self.id(), number))
     }
 
     /// Returns the cache lifetime of named responses in seconds.
     pub(crate) fn max_age_s(&self) -> u64 {
-        self.told.max_age_s.into()
+        self.settings.max_age_s.into()
     }
 
     /// Returns the `Cache-Control` for a public response.
-    pub(crate) fn public_cache_control(&self, is_checked: bool) -> &HeaderValue {
-        &self.for_everybody[usize::from(!is_checked)]
+    pub(crate) fn public_cache_control(&self, is_verified: bool) -> &HeaderValue {
+        &self.public_cache_controls[usize::from(!is_verified)]
     }
 
-    /// Returns the `Cache-Control` for a client whose access expires in `left_s` seconds.
-    pub(crate) fn private_cache_control(&self, is_checked: bool, left_s: u64) -> HeaderValue {
-        let most = if is_checked { u64::MAX } else { UNVERIFIED_MAX_AGE_S };
-        cache_control("private", u64::from(self.told.max_age_s).min(left_s).min(most))
+    /// Returns the `Cache-Control` for a client whose access expires in `remaining_s` seconds.
+    pub(crate) fn private_cache_control(&self, is_verified: bool, remaining_s: u64) -> HeaderValue {
+        let limit_s = if is_verified { u64::MAX } else { UNVERIFIED_MAX_AGE_S };
+        cache_control("private", u64::from(self.settings.max_age_s).min(remaining_s).min(limit_s))
     }
 }
 
 /// Formats `Cache-Control` with `must-revalidate`, because a name's target can change at any time.
-fn cache_control(whose: &str, max_age_s: u64) -> HeaderValue {
-    let text = format!("{whose}, max-age={max_age_s}, must-revalidate");
+fn cache_control(visibility: &str, max_age_s: u64) -> HeaderValue {
+    let text = format!("{visibility}, max-age={max_age_s}, must-revalidate");
     HeaderValue::try_from(text).expect("words and digits are visible ASCII")
 }
 

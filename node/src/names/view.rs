@@ -10,9 +10,9 @@ use super::{File, LookupResponse, NameEntry, Names, Vault, reader_key};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Resolution<T> {
     /// The item exists.
-    Something(T),
+    Found(T),
     /// The item is known not to exist.
-    Nothing,
+    NotFound,
     /// A control plane must be queried.
     Unknown,
 }
@@ -22,34 +22,34 @@ pub(crate) enum Resolution<T> {
 pub(crate) struct NameView<'n> {
     names: &'n Names,
     /// This request's lookup results, kept here in case the cache evicts them.
-    told: Vec<Arc<LookupResponse>>,
+    responses: Vec<Arc<LookupResponse>>,
 }
 
 impl<'n> NameView<'n> {
     /// Creates a view with no lookup results.
     pub(crate) fn new(names: &'n Names) -> Self {
-        Self { names, told: Vec::new() }
+        Self { names, responses: Vec::new() }
     }
 
     /// Adds a lookup result.
-    pub(crate) fn add_response(&mut self, answer: Arc<LookupResponse>) {
-        self.told.push(answer);
+    pub(crate) fn add_response(&mut self, response: Arc<LookupResponse>) {
+        self.responses.push(response);
     }
 
     /// Looks up a vault by ID or name.
-    pub(crate) fn vault(&self, called: &str) -> Resolution<Arc<Vault>> {
-        let kept = self.names.vaults.find(called).filter(|known| self.may_use(known.at));
-        let vault = kept.map(|known| known.vault).or_else(|| {
-            let mut answers =
-                self.current_responses().filter(|answer| answer.asked.vault == called);
-            answers.find_map(|answer| answer.vault.clone())
+    pub(crate) fn vault(&self, name: &str) -> Resolution<Arc<Vault>> {
+        let cached = self.names.vaults.find(name).filter(|entry| self.may_use(entry.at));
+        let vault = cached.map(|entry| entry.vault).or_else(|| {
+            let mut responses =
+                self.current_responses().filter(|response| response.request.vault == name);
+            responses.find_map(|response| response.vault.clone())
         });
         if let Some(vault) = vault {
-            return Resolution::Something(vault);
+            return Resolution::Found(vault);
         }
-        match self.resolve(&NameKey::of_vault(called)) {
-            Resolution::Nothing => Resolution::Nothing,
-            Resolution::Something(_) | Resolution::Unknown => Resolution::Unknown,
+        match self.resolve(&NameKey::of_vault(name)) {
+            Resolution::NotFound => Resolution::NotFound,
+            Resolution::Found(_) | Resolution::Unknown => Resolution::Unknown,
         }
     }
 
@@ -65,42 +65,42 @@ impl<'n> NameView<'n> {
 
     /// Returns when an API key's read access to a vault expires, in Unix milliseconds.
     pub(crate) fn read_access_until(&self, vault: &Vault, key: &KeyId) -> Resolution<u64> {
-        let is_true = |at| {
+        let is_current = |at| {
             self.may_use(at)
                 && at >= self.names.log.keys.changed_at(key)
                 && self.names.files.is_unchanged_since(&NameKey::of_vault(vault.id()), at)
         };
-        let kept = self.names.readers.find(&reader_key(vault, key.as_str()));
-        let reader = kept.filter(|reader| is_true(reader.at)).or_else(|| {
-            let is_of = |answer: &&LookupResponse| {
-                answer.asked.key_id == key.as_str()
-                    && answer.vault.as_ref().is_some_and(|told| told.id() == vault.id())
+        let cached = self.names.read_permissions.find(&reader_key(vault, key.as_str()));
+        let permission = cached.filter(|permission| is_current(permission.at)).or_else(|| {
+            let is_matching = |response: &&LookupResponse| {
+                response.request.key_id == key.as_str()
+                    && response.vault.as_ref().is_some_and(|returned| returned.id() == vault.id())
             };
-            self.current_responses().find(is_of)?.read_permission()
+            self.current_responses().find(is_matching)?.read_permission()
         });
-        match reader {
+        match permission {
             None => Resolution::Unknown,
-            Some(reader) => reader.until_ms.map_or(Resolution::Nothing, Resolution::Something),
+            Some(permission) => permission.until_ms.map_or(Resolution::NotFound, Resolution::Found),
         }
     }
 
     fn resolve(&self, key: &NameKey) -> Resolution<Arc<File>> {
-        let kept = self.names.files.find(key).filter(|word| self.may_use(word.at));
-        match kept.or_else(|| self.current_responses().find_map(|answer| answer.entry(key))) {
+        let cached = self.names.files.find(key).filter(|entry| self.may_use(entry.at));
+        match cached.or_else(|| self.current_responses().find_map(|response| response.entry(key))) {
             None => Resolution::Unknown,
             Some(NameEntry { leads_to, .. }) => {
-                leads_to.map_or(Resolution::Nothing, Resolution::Something)
+                leads_to.map_or(Resolution::NotFound, Resolution::Found)
             }
         }
     }
 
     /// Iterates over this request's lookup results that no event supersedes, newest first.
     fn current_responses(&self) -> impl Iterator<Item = &LookupResponse> {
-        self.told
+        self.responses
             .iter()
             .rev()
-            .map(|answer| &**answer)
-            .filter(|answer| self.names.is_answer_current(answer))
+            .map(|response| &**response)
+            .filter(|response| self.names.is_response_current(response))
     }
 
     /// Returns whether a cached entry that was valid up to `at` may be used.

@@ -34,7 +34,7 @@ enum Fetched {
     /// The file is verified, or cannot be verified.
     File(Patch, Level),
     /// The columns do not match, so the whole quilt must decide. Holds the origin and the digest of its response.
-    Doubtful(Arc<Origin>, blake3::Hash),
+    Mismatched(Arc<Origin>, blake3::Hash),
 }
 
 impl Quilts {
@@ -43,22 +43,23 @@ impl Quilts {
         &self,
         id: BlobId,
         account: &Account,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Option<QuiltLayout>, QuiltServeError> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let token = cache.log().positions.known();
         // Refunded unless an origin is contacted.
         let charge = fills.charge(account)?;
-        let coming = if fills.checks() { self.context.storage_nodes.ask(id) } else { None };
-        let hashes = match coming {
-            Some(coming) => coming.until_overdue(HASHES_TIMEOUT).await,
+        let pending_hashes =
+            if fills.checks() { self.context.storage_nodes.request_hashes(id) } else { None };
+        let hashes = match pending_hashes {
+            Some(pending_hashes) => pending_hashes.until_overdue(HASHES_TIMEOUT).await,
             None => None,
         };
         drop(charge);
         let length = match &hashes {
             Some(hashes) => hashes.length(),
             None if !fills.probes() || fills.region_holds(&id).await => return Ok(None),
-            None => match length::ask(fills, cache, id, account, patience).await {
+            None => match length::fetch(fills, cache, id, account, timeout).await {
                 Ok((length, _)) => length,
                 Err(error) => match *error {
                     FillError::Shed(_) | FillError::Throttled { .. } => return Err(error.into()),
@@ -68,7 +69,7 @@ impl Quilts {
             },
         };
         if length <= self.small() {
-            length::note(cache, id, length, token);
+            length::store(cache, id, length, token);
             return Ok(None);
         }
         match Shape::of(self.context.encoding, length) {
@@ -84,70 +85,76 @@ impl Quilts {
     /// Fetches a quilt's index from an aggregator, verifies it against its columns, and caches it.
     pub(super) async fn index(
         &self,
-        matrix: QuiltLayout,
+        layout: QuiltLayout,
         account: &Account,
     ) -> Result<Arc<Indexed>, QuiltServeError> {
-        let (cache, fills, id) = (&self.context.cache, &self.context.fills, matrix.id);
+        let (cache, fills, id) = (&self.context.cache, &self.context.fills, layout.id);
         let charge = fills.charge(account)?;
         charge.spend();
         let token = cache.log().positions.known();
-        let (index, is_proved) = self.fetch_index(&matrix).await?;
-        if !is_proved && !fills.probes() {
-            return Err(FillError::Unverifiable { total: matrix.length }.into());
+        let (index, is_verified) = self.fetch_index(&layout).await?;
+        if !is_verified && !fills.probes() {
+            return Err(FillError::Unverifiable { total: layout.length }.into());
         }
-        let unplaced = UnreservedIndex::new(index, id);
-        let hashes = matrix.hashes.as_ref().map_or(0, |hashes| hashes.encoding().n_shards());
-        let held = cache.reserve(unplaced.weight() + 64 * u64::from(hashes));
-        let held = held.ok_or(QuiltServeError::NoRoom)?;
-        let until = (!is_proved && fills.checks()).then(|| Instant::now() + UNCHECKED_TTL);
-        let indexed = Arc::new(unplaced.with_reservation(token, Some(matrix), until, held));
+        let unreserved = UnreservedIndex::new(index, id);
+        let hashes = layout.hashes.as_ref().map_or(0, |hashes| hashes.encoding().n_shards());
+        let reservation = cache.reserve(unreserved.weight() + 64 * u64::from(hashes));
+        let reservation = reservation.ok_or(QuiltServeError::NoRoom)?;
+        let expires_at = (!is_verified && fills.checks()).then(|| Instant::now() + UNCHECKED_TTL);
+        let indexed =
+            Arc::new(unreserved.with_reservation(token, Some(layout), expires_at, reservation));
         cache.indexes().insert(id, Arc::clone(&indexed));
         Ok(indexed)
     }
 
     /// Fetches an index, and returns whether it was verified.
-    async fn fetch_index(&self, matrix: &QuiltLayout) -> Result<(QuiltIndex, bool), FillError> {
-        let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, matrix.id);
+    async fn fetch_index(&self, layout: &QuiltLayout) -> Result<(QuiltIndex, bool), FillError> {
+        let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, layout.id);
         let mut source = PartSource::new(pool, &self.context.cache, &id);
-        let mut doubtful: Option<(QuiltIndex, Arc<Origin>)> = None;
+        let mut suspects: Option<(QuiltIndex, Arc<Origin>)> = None;
         let failure = loop {
-            let answer = source.next(|permit| async move {
+            let response = source.next(|permit| async move {
                 let origin = Arc::clone(permit.origin());
                 let listing = permit.aggregator().files(encoding, &id);
                 let index = in_time(&permit, pool.fetch(), listing).await?;
                 Ok((index, origin))
             });
-            let (index, origin) = match answer.await {
-                Ok(answer) => answer,
+            let (index, origin) = match response.await {
+                Ok(response) => response,
                 Err(error) => break error,
             };
-            let Some(hashes) = &matrix.hashes else {
+            let Some(hashes) = &layout.hashes else {
                 source.record_success(&origin);
                 return Ok((index, false));
             };
             let (count, bytes) = index.to_columns();
-            let is_right = self.context.verify_columns(hashes, 0..count, vec![bytes.into()]).await;
-            self.context.record_check(is_right);
-            if is_right {
+            let is_valid = self.context.verify_columns(hashes, 0..count, vec![bytes.into()]).await;
+            self.context.record_check(is_valid);
+            if is_valid {
                 source.record_success(&origin);
-                doubtful.iter().filter(|(other, _)| *other != index).for_each(|it| it.1.lied(&id));
+                suspects.iter().filter(|(other, _)| *other != index).for_each(|it| it.1.lied(&id));
                 return Ok((index, true));
             }
             source.skip(&origin, &AttemptError::Lied);
-            doubtful.get_or_insert((index, origin));
+            suspects.get_or_insert((index, origin));
             // The authoritative index is only one storage node request away.
-            if let Some(truth) = self.context.index_from_storage_nodes(matrix).await {
-                doubtful.iter().filter(|(other, _)| *other != truth).for_each(|it| it.1.lied(&id));
-                return Ok((truth, true));
+            if let Some(authoritative) = self.context.index_from_storage_nodes(layout).await {
+                suspects
+                    .iter()
+                    .filter(|(other, _)| *other != authoritative)
+                    .for_each(|it| it.1.lied(&id));
+                return Ok((authoritative, true));
             }
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
-        if !is_final && let Some(truth) = self.context.index_from_storage_nodes(matrix).await {
-            return Ok((truth, true));
+        if !is_final
+            && let Some(authoritative) = self.context.index_from_storage_nodes(layout).await
+        {
+            return Ok((authoritative, true));
         }
-        match doubtful {
+        match suspects {
             // A smaller quilt is fetched whole instead.
-            Some((index, _)) if matrix.length > self.context.fills.whole() => Ok((index, false)),
+            Some((index, _)) if layout.length > self.context.fills.whole() => Ok((index, false)),
             _ => Err(failure),
         }
     }
@@ -158,18 +165,18 @@ impl Quilts {
         indexed: &Indexed,
         id: QuiltPatchId,
         account: &Account,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<File, QuiltServeError> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let no_file = || QuiltServeError::NotAQuilt(QuiltError::Malformed { what: "file" });
         let patch = indexed.index.patches().iter().find(|patch| file_entry::matches_id(patch, &id));
-        let (patch, matrix) = patch.zip(indexed.matrix.as_ref()).ok_or_else(no_file)?;
-        let most = u64::from(id.end() - id.start()) * matrix.shape.column_len() as u64;
-        if most > fills.whole() {
-            let file = LargeFile::open(&self.context, matrix, patch, account).await?;
+        let (patch, layout) = patch.zip(indexed.layout.as_ref()).ok_or_else(no_file)?;
+        let max_bytes = u64::from(id.end() - id.start()) * layout.shape.column_len() as u64;
+        if max_bytes > fills.whole() {
+            let file = LargeFile::open(&self.context, layout, patch, account).await?;
             return Ok(File::Large(Box::new(file)));
         }
-        let permit = self.single_flight.acquire(key(id), patience).await;
+        let permit = self.single_flight.acquire(key(id), timeout).await;
         let _permit = permit.ok_or(QuiltServeError::NoRoom)?;
         if let Lookup::Hit(entry) = cache.lookup(&key(id)) {
             return Ok(File::Entry(entry));
@@ -177,87 +184,91 @@ impl Quilts {
         let charge = fills.charge(account)?;
         charge.spend();
         let token = cache.log().positions.known();
-        let held = cache.reserve(entry::cost(most)).ok_or(QuiltServeError::NoRoom)?;
-        let fits = matrix.length <= fills.whole();
-        let (patch, level) = match self.fetch_from_origins(matrix, patch, most).await {
+        let reservation = cache.reserve(entry::cost(max_bytes)).ok_or(QuiltServeError::NoRoom)?;
+        let fits = layout.length <= fills.whole();
+        let (patch, level) = match self.fetch_from_origins(layout, patch, max_bytes).await {
             Ok(Fetched::File(patch, level)) => (patch, level),
-            Ok(Fetched::Doubtful(origin, digest)) => {
-                drop((held, charge));
-                let truth = self.cut_out(id, account, patience).await?;
-                if truth.record().level.is_verified() && truth.record().digest != digest {
+            Ok(Fetched::Mismatched(origin, digest)) => {
+                drop((reservation, charge));
+                let authoritative = self.cut_out(id, account, timeout).await?;
+                if authoritative.record().level.is_verified()
+                    && authoritative.record().digest != digest
+                {
                     origin.lied(&id.quilt());
                 }
-                return Ok(File::Entry(truth));
+                return Ok(File::Entry(authoritative));
             }
             // A peer or Redis may have the whole quilt.
             Err(_) if fits => {
-                drop((held, charge));
-                return self.cut_out(id, account, patience).await.map(File::Entry);
+                drop((reservation, charge));
+                return self.cut_out(id, account, timeout).await.map(File::Entry);
             }
             Err(error) => return Err(error.into()),
         };
         if !level.is_verified() && !fills.probes() {
-            return Err(FillError::Unverifiable { total: matrix.length }.into());
+            return Err(FillError::Unverifiable { total: layout.length }.into());
         }
         let etag = file_entry::etag(&id, level.is_verified() || !fills.checks());
         let origin = file_entry::Provenance { level, token, inserted: SystemTime::now() };
-        let entry = Arc::new(file_entry::entry(patch, origin, etag, held));
+        let entry = Arc::new(file_entry::entry(patch, origin, etag, reservation));
         cache.admit(key(id), Arc::clone(&entry));
         Ok(File::Entry(entry))
     }
 
     async fn fetch_from_origins(
         &self,
-        matrix: &QuiltLayout,
+        layout: &QuiltLayout,
         patch: &QuiltPatch,
-        most: u64,
+        max_bytes: u64,
     ) -> Result<Fetched, FillError> {
-        let (context, quilt) = (&self.context, matrix.id);
+        let (context, quilt) = (&self.context, layout.id);
         let columns = patch.start..patch.end;
         let mut source = PartSource::new(context.fills.pool(), &context.cache, &quilt);
-        let mut doubtful: Vec<(Arc<Origin>, blake3::Hash)> = Vec::new();
+        let mut suspects: Vec<(Arc<Origin>, blake3::Hash)> = Vec::new();
         let failure = loop {
-            let (data, origin) = match self.download_file(&mut source, &patch.id(quilt), most).await
-            {
-                Ok(answer) => answer,
-                Err(error) => break error,
-            };
+            let (data, origin) =
+                match self.download_file(&mut source, &patch.id(quilt), max_bytes).await {
+                    Ok(response) => response,
+                    Err(error) => break error,
+                };
             let QuiltPatch { identifier, tags, .. } = patch.clone();
             let file = Patch { identifier, tags, data: data.clone() };
-            let Some(hashes) = &matrix.hashes else {
+            let Some(hashes) = &layout.hashes else {
                 source.record_success(&origin);
                 return Ok(Fetched::File(file, Level::Origin));
             };
             let head = patch.head(data.len() as u64).unwrap_or_default().into();
-            let is_right = context.verify_columns(hashes, columns.clone(), vec![head, data]).await;
-            context.record_check(is_right);
+            let is_valid = context.verify_columns(hashes, columns.clone(), vec![head, data]).await;
+            context.record_check(is_valid);
             let digest = blake3::hash(&file.data);
-            if is_right {
+            if is_valid {
                 source.record_success(&origin);
-                doubtful.iter().filter(|it| it.1 != digest).for_each(|it| it.0.lied(&quilt));
+                suspects.iter().filter(|it| it.1 != digest).for_each(|it| it.0.lied(&quilt));
                 return Ok(Fetched::File(file, Level::Full));
             }
-            if let Some(truth) = context.file_from_storage_nodes(matrix, columns.clone()).await {
-                if truth.data == file.data {
+            if let Some(authoritative) =
+                context.file_from_storage_nodes(layout, columns.clone()).await
+            {
+                if authoritative.data == file.data {
                     source.record_success(&origin);
                 } else {
                     origin.lied(&quilt);
                 }
-                return Ok(Fetched::File(truth, Level::Full));
+                return Ok(Fetched::File(authoritative, Level::Full));
             }
-            if matrix.length <= context.fills.whole() {
-                return Ok(Fetched::Doubtful(origin, digest));
+            if layout.length <= context.fills.whole() {
+                return Ok(Fetched::Mismatched(origin, digest));
             }
             // Agreement between origins is the only remaining check.
             if source.reaches_quorum(&origin, digest) {
                 return Ok(Fetched::File(file, Level::Origin));
             }
             source.skip(&origin, &AttemptError::Lied);
-            doubtful.push((origin, digest));
+            suspects.push((origin, digest));
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
-        match context.file_from_storage_nodes(matrix, columns).await {
-            Some(truth) if !is_final => Ok(Fetched::File(truth, Level::Full)),
+        match context.file_from_storage_nodes(layout, columns).await {
+            Some(authoritative) if !is_final => Ok(Fetched::File(authoritative, Level::Full)),
             _ => Err(failure),
         }
     }
@@ -267,11 +278,12 @@ impl Quilts {
         &self,
         source: &mut PartSource,
         id: &QuiltPatchId,
-        most: u64,
+        max_bytes: u64,
     ) -> Result<(Bytes, Arc<Origin>), FillError> {
         let pool = self.context.fills.pool();
         loop {
-            let opened = source.next(|permit| Download::open_file(permit, id, most, pool.fetch()));
+            let opened =
+                source.next(|permit| Download::open_file(permit, id, max_bytes, pool.fetch()));
             let mut download = opened.await?;
             let origin = Arc::clone(download.origin());
             match read(&mut download).await {

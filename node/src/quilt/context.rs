@@ -49,53 +49,56 @@ impl Context {
     ) -> bool {
         let Ok(_core) = self.cores.acquire().await else { return false };
         let hashes = Arc::clone(hashes);
-        let proving =
+        let verification =
             tokio::task::spawn_blocking(move || hashes.check_columns(columns, &bytes).is_ok());
-        proving.await.unwrap_or(false)
+        verification.await.unwrap_or(false)
     }
 
     /// Counts the result of a column verification.
-    pub(super) fn record_check(&self, are_right: bool) {
-        let result = if are_right { "match" } else { "mismatch" };
+    pub(super) fn record_check(&self, is_match: bool) {
+        let result = if is_match { "match" } else { "mismatch" };
         self.metrics.proof.record_check("proof");
         self.metrics.verified.get_or_create(&Checked { result }).inc();
     }
 
     /// Fetches a column from its storage node and verifies it.
-    pub(super) async fn column(&self, of: &QuiltLayout, column: u16) -> Option<Bytes> {
-        let hashes = of.hashes.as_ref()?;
-        let bytes = self.storage_nodes.column(&of.id, hashes, column).await?;
-        let is_right = self.verify_columns(hashes, column..column + 1, vec![bytes.clone()]).await;
-        is_right.then_some(bytes)
+    pub(super) async fn column(&self, layout: &QuiltLayout, column: u16) -> Option<Bytes> {
+        let hashes = layout.hashes.as_ref()?;
+        let bytes = self.storage_nodes.column(&layout.id, hashes, column).await?;
+        let is_valid = self.verify_columns(hashes, column..column + 1, vec![bytes.clone()]).await;
+        is_valid.then_some(bytes)
     }
 
-    async fn columns(&self, of: &QuiltLayout, columns: Range<u16>) -> Option<Vec<Bytes>> {
+    async fn columns(&self, layout: &QuiltLayout, columns: Range<u16>) -> Option<Vec<Bytes>> {
         let mut all = Vec::with_capacity(columns.len());
         for column in columns {
-            all.push(self.column(of, column).await?);
+            all.push(self.column(layout, column).await?);
         }
         Some(all)
     }
 
     /// Reads the index from verified columns fetched from storage nodes.
-    pub(super) async fn index_from_storage_nodes(&self, of: &QuiltLayout) -> Option<QuiltIndex> {
-        let first = self.column(of, 0).await?;
-        let count = quilt::columns_of_index(of.shape, &first).ok()?;
+    pub(super) async fn index_from_storage_nodes(
+        &self,
+        layout: &QuiltLayout,
+    ) -> Option<QuiltIndex> {
+        let first = self.column(layout, 0).await?;
+        let count = quilt::columns_of_index(layout.shape, &first).ok()?;
         let mut columns = vec![first];
-        columns.extend(self.columns(of, 1..count).await?);
-        QuiltIndex::read_columns(self.encoding, of.shape, &columns).ok()
+        columns.extend(self.columns(layout, 1..count).await?);
+        QuiltIndex::read_columns(self.encoding, layout.shape, &columns).ok()
     }
 
     /// Reads a file from verified columns fetched from storage nodes.
     pub(super) async fn file_from_storage_nodes(
         &self,
-        of: &QuiltLayout,
+        layout: &QuiltLayout,
         columns: Range<u16>,
     ) -> Option<Patch> {
-        let bytes = columns.len() as u64 * of.shape.column_len() as u64;
-        let _held = self.cache.reserve(bytes)?;
+        let bytes = columns.len() as u64 * layout.shape.column_len() as u64;
+        let _reservation = self.cache.reserve(bytes)?;
         let count = columns.end - columns.start;
-        let columns = self.columns(of, columns).await?;
-        quilt::read_columns(of.shape, &columns, count).ok()
+        let columns = self.columns(layout, columns).await?;
+        quilt::read_columns(layout.shape, &columns, count).ok()
     }
 }

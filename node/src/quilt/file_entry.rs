@@ -26,10 +26,15 @@ pub(super) struct Provenance {
 }
 
 /// Builds the cache entry for a file.
-pub(super) fn entry(patch: Patch, of: Provenance, etag: HeaderValue, held: Reservation) -> Entry {
+pub(super) fn entry(
+    patch: Patch,
+    provenance: Provenance,
+    etag: HeaderValue,
+    reservation: Reservation,
+) -> Entry {
     let (media, owner_headers) = metadata(&patch.identifier, &patch.tags, &patch.data);
     let length = patch.data.len() as u64;
-    let Provenance { level, token, inserted } = of;
+    let Provenance { level, token, inserted } = provenance;
     let digest = blake3::hash(&patch.data);
     let record = Record { length, total: length, media, level, digest, token, inserted };
     let mut rest = patch.data;
@@ -37,19 +42,20 @@ pub(super) fn entry(patch: Patch, of: Provenance, etag: HeaderValue, held: Reser
     while !rest.is_empty() {
         slices.push(rest.split_to(rest.len().min(SLICE)));
     }
-    let entry = Entry::new(record, etag, slices, held);
+    let entry = Entry::new(record, etag, slices, reservation);
     // The charset of a compressed file describes the decompressed bytes.
-    let entry = if owner_headers.is_packed() { entry } else { entry.with_checked_charset() };
+    let entry = if owner_headers.is_compressed() { entry } else { entry.with_checked_charset() };
     entry.with(owner_headers)
 }
 
 /// Derives a file's media type and headers from its name, tags and first bytes.
 pub(super) fn metadata(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType, OwnerHeaders) {
-    let said = || tags.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    let owner_headers = OwnerHeaders::by(said()).named(HeaderValue::from_str(name).ok());
-    let declared = said().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
+    let tag_pairs = || tags.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let owner_headers = OwnerHeaders::from_attributes(tag_pairs())
+        .with_identifier(HeaderValue::from_str(name).ok());
+    let declared = tag_pairs().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
     let declared = declared.map(|(_, value)| value);
-    let media = if owner_headers.is_packed() {
+    let media = if owner_headers.is_compressed() {
         media_type::of_packed_file(name, declared)
     } else {
         media_type::of_file(name, beginning, declared)

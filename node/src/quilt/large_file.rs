@@ -26,7 +26,7 @@ use crate::{
 /// A large quilt file whose first column has been read.
 #[derive(Debug)]
 pub struct LargeFile {
-    reading: ColumnReader,
+    reader: ColumnReader,
     described: Described,
     token: Position,
 }
@@ -38,7 +38,7 @@ pub struct LargeFile {
 #[derive(Debug)]
 struct ColumnReader {
     context: Context,
-    matrix: QuiltLayout,
+    layout: QuiltLayout,
     patch: QuiltPatch,
     /// The header that precedes the content in the first column.
     head: Bytes,
@@ -56,9 +56,9 @@ struct ColumnReader {
 struct OpenDownload {
     download: Download,
     /// Bytes consumed so far.
-    at: u64,
+    offset: u64,
     /// Bytes received but not yet consumed.
-    rest: Bytes,
+    buffered: Bytes,
 }
 
 /// The part of the content that one column holds.
@@ -67,46 +67,46 @@ struct Column {
     /// Byte range within the content.
     span: Range<u64>,
     bytes: Bytes,
-    held: Arc<Reservation>,
+    reservation: Arc<Reservation>,
 }
 
 impl LargeFile {
     /// Opens a file, and reads its first column.
     pub(super) async fn open(
         context: &Context,
-        matrix: &QuiltLayout,
+        layout: &QuiltLayout,
         patch: &QuiltPatch,
         account: &Account,
     ) -> Result<Self, FillError> {
         let charge = context.fills.charge(account)?;
         charge.spend();
         let token = context.cache.log().positions.known();
-        let mut reading = ColumnReader {
+        let mut reader = ColumnReader {
             context: context.clone(),
-            matrix: matrix.clone(),
+            layout: layout.clone(),
             patch: patch.clone(),
             head: Bytes::new(),
             length: 0,
-            source: PartSource::new(context.fills.pool(), &context.cache, &matrix.id),
+            source: PartSource::new(context.fills.pool(), &context.cache, &layout.id),
             open: None,
             ready: None,
             _charge: charge,
         };
-        let first = reading.first_column().await?;
-        if reading.matrix.hashes.is_none() && !context.fills.probes() {
-            return Err(FillError::Unverifiable { total: matrix.length });
+        let first = reader.first_column().await?;
+        if reader.layout.hashes.is_none() && !context.fills.probes() {
+            return Err(FillError::Unverifiable { total: layout.length });
         }
         let (media, owner_headers) =
             file_entry::metadata(&patch.identifier, &patch.tags, &first.bytes);
         // Only the first column was read, which cannot confirm a charset that nobody declared.
         let is_declared = patch.tags.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
         let media = if is_declared { media } else { media.without_charset() };
-        reading.ready = Some(first);
-        let is_checked = reading.matrix.hashes.is_some() || !context.fills.checks();
-        let etag = file_entry::etag(&patch.id(matrix.id), is_checked);
+        reader.ready = Some(first);
+        let is_checked = reader.layout.hashes.is_some() || !context.fills.checks();
+        let etag = file_entry::etag(&patch.id(layout.id), is_checked);
         let (media, owner_headers) = (Some(media), Arc::new(owner_headers));
         let described = Described { etag, media, owner_headers, age: Duration::ZERO };
-        Ok(Self { reading, described, token })
+        Ok(Self { reader, described, token })
     }
 
     /// Returns the event log position at which the file was requested.
@@ -116,12 +116,12 @@ impl LargeFile {
 
     /// Returns the length of the content in bytes.
     pub fn length(&self) -> u64 {
-        self.reading.length
+        self.reader.length
     }
 
     /// Returns the level to which bytes are verified before they are sent.
     pub fn level(&self) -> Level {
-        if self.reading.matrix.hashes.is_some() { Level::Full } else { Level::Origin }
+        if self.reader.layout.hashes.is_some() { Level::Full } else { Level::Origin }
     }
 
     /// Returns the file's metadata.
@@ -132,17 +132,18 @@ impl LargeFile {
     /// Streams the bytes of `range`.
     pub(crate) fn content(self, range: Range<u64>) -> Content {
         Content::stream(stream::try_unfold(
-            (self.reading, range),
-            |(mut reading, mut range)| async move {
+            (self.reader, range),
+            |(mut reader, mut range)| async move {
                 if range.is_empty() {
                     return Ok(None);
                 }
-                let Column { span, bytes, held } = reading.column(range.start).await?;
+                let Column { span, bytes, reservation: reservation } =
+                    reader.column(range.start).await?;
                 let within = range.start - span.start..range.end.min(span.end) - span.start;
                 range.start = span.start + within.end;
                 let at = |at| usize::try_from(at).expect("a column is in memory");
                 let piece = bytes.slice(at(within.start)..at(within.end));
-                Ok(Some((Content::Held(piece, held), (reading, range))))
+                Ok(Some((Content::Reserved(piece, reservation), (reader, range))))
             },
         ))
     }
@@ -150,7 +151,7 @@ impl LargeFile {
 
 impl ColumnReader {
     fn column_len(&self) -> u64 {
-        self.matrix.shape.column_len() as u64
+        self.layout.shape.column_len() as u64
     }
 
     /// Returns the index of the file's column that holds offset `at`, and the content range in that column.
@@ -169,23 +170,23 @@ impl ColumnReader {
         loop {
             self.open_download(None).await?;
             let (n, span) = self.locate(0);
-            let held = self.reserve(&span)?;
-            let Some((bytes, is_right)) = self.read_and_verify(n, &span).await else { continue };
-            if !is_right {
+            let reservation = self.reserve(&span)?;
+            let Some((bytes, is_valid)) = self.read_and_verify(n, &span).await else { continue };
+            if !is_valid {
                 if !self.has_quorum(&bytes) {
                     self.abandon_download();
                     continue;
                 }
                 // The quilt has a nonstandard layout, and its columns are unavailable.
-                self.matrix.hashes = None;
+                self.layout.hashes = None;
             }
-            return Ok(Column { span, bytes, held });
+            return Ok(Column { span, bytes, reservation });
         }
     }
 
     /// Reads the first column from its storage node.
     async fn first_from_storage_node(&mut self) -> Option<Result<Column, FillError>> {
-        let column = self.context.column(&self.matrix, self.patch.start).await?;
+        let column = self.context.column(&self.layout, self.patch.start).await?;
         let (head, length) = quilt::measure(&column)?;
         if head as u64 + length > self.max_length() {
             return None;
@@ -196,7 +197,7 @@ impl ColumnReader {
             return None;
         }
         let bytes = column.slice(head..head + usize::try_from(span.end).ok()?);
-        Some(self.reserve(&span).map(|held| Column { span, bytes, held }))
+        Some(self.reserve(&span).map(|reservation| Column { span, bytes, reservation }))
     }
 
     /// Returns the total size of the file's columns in bytes.
@@ -206,10 +207,10 @@ impl ColumnReader {
 
     /// Returns whether a quorum of origins agrees on the first bytes and the length.
     fn has_quorum(&mut self, beginning: &Bytes) -> bool {
-        let mut said = blake3::Hasher::new();
-        said.update(&self.length.to_le_bytes()).update(beginning);
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(&self.length.to_le_bytes()).update(beginning);
         let origin = self.open.as_ref().map(|open| open.download.origin());
-        origin.is_some_and(|origin| self.source.reaches_quorum(origin, said.finalize()))
+        origin.is_some_and(|origin| self.source.reaches_quorum(origin, hasher.finalize()))
     }
 
     /// Reads the column that holds offset `at`.
@@ -218,48 +219,48 @@ impl ColumnReader {
             return Ok(ready);
         }
         let (n, span) = self.locate(at);
-        let held = self.reserve(&span)?;
-        let mut doubtful = Vec::new();
+        let reservation = self.reserve(&span)?;
+        let mut suspects = Vec::new();
         loop {
             // Bytes to skip in the open download, if it has not passed this column.
-            let gap = self.open.as_ref().and_then(|open| span.start.checked_sub(open.at));
+            let gap = self.open.as_ref().and_then(|open| span.start.checked_sub(open.offset));
             if gap != Some(0)
                 && let Some(bytes) = self.column_from_storage_node(n, &span).await
             {
-                return Ok(Column { span, bytes, held });
+                return Ok(Column { span, bytes, reservation });
             }
             if gap.is_none() {
                 self.open_download(Some(self.length)).await?;
             }
-            let Some((bytes, is_right)) = self.read_and_verify(n, &span).await else { continue };
-            let truth = if is_right {
+            let Some((bytes, is_valid)) = self.read_and_verify(n, &span).await else { continue };
+            let verified = if is_valid {
                 Some(bytes.clone())
             } else {
                 self.column_from_storage_node(n, &span).await
             };
-            let Some(truth) = truth else {
-                doubtful.extend(self.abandon_download().map(|origin| (origin, bytes)));
+            let Some(verified) = verified else {
+                suspects.extend(self.abandon_download().map(|origin| (origin, bytes)));
                 continue;
             };
-            if truth == bytes {
+            if verified == bytes {
                 self.finish_download().await;
             } else {
-                doubtful.extend(self.abandon_download().map(|origin| (origin, bytes)));
+                suspects.extend(self.abandon_download().map(|origin| (origin, bytes)));
             }
-            let liars = doubtful.iter().filter(|(_, said)| *said != truth);
-            liars.for_each(|(origin, _)| origin.lied(&self.matrix.id));
-            return Ok(Column { span, bytes: truth, held });
+            let corrupt = suspects.iter().filter(|(_, received)| *received != verified);
+            corrupt.for_each(|(origin, _)| origin.lied(&self.layout.id));
+            return Ok(Column { span, bytes: verified, reservation });
         }
     }
 
     fn reserve(&self, span: &Range<u64>) -> Result<Arc<Reservation>, FillError> {
-        let held = self.context.cache.reserve(span.end - span.start);
-        held.map(Arc::new).ok_or(FillError::Shed(ShedReason::Memory))
+        let reservation = self.context.cache.reserve(span.end - span.start);
+        reservation.map(Arc::new).ok_or(FillError::Shed(ShedReason::Memory))
     }
 
     /// Reads the content of a column from its storage node.
     async fn column_from_storage_node(&self, n: u16, span: &Range<u64>) -> Option<Bytes> {
-        let column = self.context.column(&self.matrix, self.patch.start.checked_add(n)?).await?;
+        let column = self.context.column(&self.layout, self.patch.start.checked_add(n)?).await?;
         let from = self.head.len() as u64 + span.start - u64::from(n) * self.column_len();
         let to = from + span.end - span.start;
         Some(column.slice(usize::try_from(from).ok()?..usize::try_from(to).ok()?))
@@ -268,11 +269,11 @@ impl ColumnReader {
     /// Starts a download of the file from the next origin, which must report `length` if that is given.
     async fn open_download(&mut self, length: Option<u64>) -> Result<(), FillError> {
         let pool = self.context.fills.pool().clone();
-        let id = self.patch.id(self.matrix.id);
-        let most = self.max_length();
+        let id = self.patch.id(self.layout.id);
+        let max_bytes = self.max_length();
         loop {
             let (id, pool) = (&id, &pool);
-            let source = |permit| Download::open_file(permit, id, most, pool.fetch());
+            let source = |permit| Download::open_file(permit, id, max_bytes, pool.fetch());
             let download = self.source.next(source).await?;
             let says = download.total();
             if let Some(began) = length.filter(|began| *began != says) {
@@ -284,7 +285,7 @@ impl ColumnReader {
                 self.length = says;
                 self.head = self.patch.head(says).unwrap_or_default().into();
             }
-            self.open = Some(OpenDownload { download, at: 0, rest: Bytes::new() });
+            self.open = Some(OpenDownload { download, offset: 0, buffered: Bytes::new() });
             return Ok(());
         }
     }
@@ -292,9 +293,9 @@ impl ColumnReader {
     /// Reads a column from the open download, and returns whether it verified. Returns `None` if the origin failed.
     async fn read_and_verify(&mut self, n: u16, span: &Range<u64>) -> Option<(Bytes, bool)> {
         let open = self.open.as_mut()?;
-        let (before, drawn) = (open.at, open.read_span(span).await);
-        self.context.fills.pool().metrics().bytes.inc_by(open.at - before);
-        let bytes = match drawn {
+        let (before, result) = (open.offset, open.read_span(span).await);
+        self.context.fills.pool().metrics().bytes.inc_by(open.offset - before);
+        let bytes = match result {
             Ok(bytes) => bytes,
             Err(error) => {
                 let origin = Arc::clone(open.download.origin());
@@ -303,20 +304,20 @@ impl ColumnReader {
                 return None;
             }
         };
-        let Some(hashes) = &self.matrix.hashes else { return Some((bytes, true)) };
+        let Some(hashes) = &self.layout.hashes else { return Some((bytes, true)) };
         let column = self.patch.start + n;
         // The part of the header in this column. A long name can span several small columns.
-        let before = usize::from(n) * self.matrix.shape.column_len();
+        let before = usize::from(n) * self.layout.shape.column_len();
         let head = self.head.slice(before.min(self.head.len())..);
         let all = vec![head, bytes.clone()];
-        let is_right = self.context.verify_columns(hashes, column..column + 1, all).await;
-        self.context.record_check(is_right);
-        Some((bytes, is_right))
+        let is_valid = self.context.verify_columns(hashes, column..column + 1, all).await;
+        self.context.record_check(is_valid);
+        Some((bytes, is_valid))
     }
 
     /// Closes the download once it is complete.
     async fn finish_download(&mut self) {
-        if let Some(mut open) = self.open.take_if(|open| open.at == self.length) {
+        if let Some(mut open) = self.open.take_if(|open| open.offset == self.length) {
             // The connection is reusable only after the end of the body is read.
             let _end = open.download.next().await;
             self.source.record_success(open.download.origin());
@@ -334,19 +335,20 @@ impl ColumnReader {
 impl OpenDownload {
     /// Reads `span`, skipping any bytes before it. It must not start before the current offset.
     async fn read_span(&mut self, span: &Range<u64>) -> Result<Bytes, AttemptError> {
-        let room = usize::try_from(span.end - span.start).unwrap_or_default();
-        let mut bytes = BytesMut::with_capacity(room);
-        while self.at < span.end {
-            if self.rest.is_empty() {
-                let (received, length) = (self.at, self.download.total());
+        let capacity = usize::try_from(span.end - span.start).unwrap_or_default();
+        let mut bytes = BytesMut::with_capacity(capacity);
+        while self.offset < span.end {
+            if self.buffered.is_empty() {
+                let (received, length) = (self.offset, self.download.total());
                 let piece = self.download.next().await?;
-                self.rest = piece.ok_or(BodyError::Short { received, length })?;
+                self.buffered = piece.ok_or(BodyError::Short { received, length })?;
             }
-            let wanted = usize::try_from(span.end - self.at).unwrap_or(usize::MAX);
-            let piece = self.rest.split_to(self.rest.len().min(wanted));
-            let before = usize::try_from(span.start.saturating_sub(self.at)).unwrap_or(usize::MAX);
+            let wanted = usize::try_from(span.end - self.offset).unwrap_or(usize::MAX);
+            let piece = self.buffered.split_to(self.buffered.len().min(wanted));
+            let before =
+                usize::try_from(span.start.saturating_sub(self.offset)).unwrap_or(usize::MAX);
             bytes.extend_from_slice(&piece[before.min(piece.len())..]);
-            self.at += piece.len() as u64;
+            self.offset += piece.len() as u64;
         }
         Ok(bytes.freeze())
     }

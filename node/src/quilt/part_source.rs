@@ -26,57 +26,58 @@ pub(super) struct PartSource {
     pool: Pool,
     origins: Failover,
     /// Digests of unverifiable responses, and the origins that returned each.
-    doubtful: Vec<(blake3::Hash, Quorum)>,
+    unverified: Vec<(blake3::Hash, Quorum)>,
 }
 
 impl PartSource {
     /// Starts failover for a part of the blob `id`.
     pub(super) fn new(pool: &Pool, cache: &Cache, id: &BlobId) -> Self {
         let origins = Failover::for_blob(pool, cache, id, None);
-        Self { pool: pool.clone(), origins, doubtful: Vec::new() }
+        Self { pool: pool.clone(), origins, unverified: Vec::new() }
     }
 
     /// Returns the first successful response, and records each failure.
     ///
     /// # Errors
     /// [`FillError::NotFound`] or [`FillError::Blocked`] if enough origins agree; otherwise [`FillError::Exhausted`].
-    pub(super) async fn next<T, F>(&mut self, ask: impl Fn(Permit) -> F) -> Result<T, FillError>
+    pub(super) async fn next<T, F>(&mut self, send: impl Fn(Permit) -> F) -> Result<T, FillError>
     where
         F: Future<Output = Result<T, AttemptError>>,
     {
-        let ask = &ask;
+        let send = &send;
         let begin = |permit: Permit| {
-            let (origin, begun) = (Arc::clone(permit.origin()), Instant::now());
-            async move { (origin, begun, ask(permit).await) }
+            let (origin, started_at) = (Arc::clone(permit.origin()), Instant::now());
+            async move { (origin, started_at, send(permit).await) }
         };
-        let late = self.pool.fetch().head_timeout.duration();
-        let patience = self.pool.patience().unwrap_or(late).min(late);
-        let (mut asked, mut under_way, mut may_hedge) = (FuturesUnordered::new(), Vec::new(), true);
+        let head_timeout = self.pool.fetch().head_timeout.duration();
+        let hedge_delay = self.pool.patience().unwrap_or(head_timeout).min(head_timeout);
+        let (mut requests, mut in_flight, mut may_hedge) =
+            (FuturesUnordered::new(), Vec::new(), true);
         loop {
-            if asked.is_empty() {
+            if requests.is_empty() {
                 let permit = self.origins.next()?;
-                under_way.push((Arc::clone(permit.origin()), Instant::now()));
-                asked.push(begin(permit));
+                in_flight.push((Arc::clone(permit.origin()), Instant::now()));
+                requests.push(begin(permit));
             }
-            let is_alone = asked.len() == 1 && self.origins.may_hedge();
+            let is_only_request = requests.len() == 1 && self.origins.may_hedge();
             tokio::select! {
                 biased;
-                Some((origin, begun, answer)) = asked.next() => {
-                    under_way.retain(|(other, _)| !Arc::ptr_eq(other, &origin));
-                    match answer {
-                        Ok(answer) => {
+                Some((origin, started_at, response)) = requests.next() => {
+                    in_flight.retain(|(other, _)| !Arc::ptr_eq(other, &origin));
+                    match response {
+                        Ok(response) => {
                             self.origins.heard_of(&origin);
-                            self.release_hedged(under_way, begun);
-                            return Ok(answer);
+                            self.release_hedged(in_flight, started_at);
+                            return Ok(response);
                         }
                         Err(error) => self.origins.failed(&origin, &error),
                     }
                 }
-                () = sleep(patience), if may_hedge && is_alone => {
+                () = sleep(hedge_delay), if may_hedge && is_only_request => {
                     may_hedge = false;
                     if self.pool.may_hedge() && let Some(permit) = self.origins.spare() {
-                        under_way.push((Arc::clone(permit.origin()), Instant::now()));
-                        asked.push(begin(permit));
+                        in_flight.push((Arc::clone(permit.origin()), Instant::now()));
+                        requests.push(begin(permit));
                     }
                 }
             }
@@ -84,14 +85,18 @@ impl PartSource {
     }
 
     /// Records the hedge result for abandoned requests, and makes their origins available again.
-    fn release_hedged(&mut self, under_way: Vec<(Arc<Origin>, Instant)>, won: Instant) {
-        for (origin, since) in under_way {
-            let is_overtaken = since < won;
+    fn release_hedged(
+        &mut self,
+        in_flight: Vec<(Arc<Origin>, Instant)>,
+        winner_started_at: Instant,
+    ) {
+        for (origin, started_at) in in_flight {
+            let is_overtaken = started_at < winner_started_at;
             self.pool.metrics().hedge(if is_overtaken { "won" } else { "lost" });
             if is_overtaken {
-                origin.overtaken(since.elapsed());
+                origin.overtaken(started_at.elapsed());
             } else {
-                origin.kept_waiting(since.elapsed());
+                origin.kept_waiting(started_at.elapsed());
             }
             self.origins.put_back(origin);
         }
@@ -103,8 +108,8 @@ impl PartSource {
     }
 
     /// Skips an origin whose response was unusable, which may not be its fault.
-    pub(super) fn skip(&mut self, origin: &Origin, why: &AttemptError) {
-        self.origins.passed(origin, why);
+    pub(super) fn skip(&mut self, origin: &Origin, error: &AttemptError) {
+        self.origins.passed(origin, error);
     }
 
     /// Records a complete response, which shows that earlier failures were the other origins' fault.
@@ -115,14 +120,14 @@ impl PartSource {
 
     /// Records an unverifiable response, and returns whether a quorum of independent origins agrees on it.
     pub(super) fn reaches_quorum(&mut self, origin: &Origin, digest: blake3::Hash) -> bool {
-        let known = self.doubtful.iter().position(|(other, _)| *other == digest);
-        let n = known.unwrap_or_else(|| {
-            self.doubtful.push((digest, Quorum::default()));
-            self.doubtful.len() - 1
+        let index = self.unverified.iter().position(|(other, _)| *other == digest);
+        let n = index.unwrap_or_else(|| {
+            self.unverified.push((digest, Quorum::default()));
+            self.unverified.len() - 1
         });
-        let by = &mut self.doubtful[n].1;
-        by.add(origin);
-        by.suffice(self.origins.witnesses())
+        let quorum = &mut self.unverified[n].1;
+        quorum.add(origin);
+        quorum.suffice(self.origins.witnesses())
     }
 }
 

@@ -31,7 +31,7 @@ struct Run {
     verified: Mutex<Option<blake3::Hash>>,
 }
 
-/// What is kept of a download.
+/// Length, digest and sample of a download.
 struct Summary {
     total: u64,
     digest: blake3::Hash,
@@ -39,7 +39,7 @@ struct Summary {
     sample: Vec<u8>,
 }
 
-/// Why a probe did not succeed.
+/// The result and error message of a failed probe.
 struct Failure(ReadResult, String);
 
 impl From<AggregatorError> for Failure {

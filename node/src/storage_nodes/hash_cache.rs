@@ -20,11 +20,11 @@ const MIN_BLOB_BYTES: u64 = 1 << 20;
 
 impl HashCache {
     pub(super) fn get(&self, id: &BlobId) -> Option<Arc<SliverHashes>> {
-        let mut kept = self.hashes.lock();
-        let place = kept.iter().position(|(known, _)| known == id)?;
-        let found = kept.remove(place)?;
+        let mut entries = self.hashes.lock();
+        let index = entries.iter().position(|(cached_id, _)| cached_id == id)?;
+        let found = entries.remove(index)?;
         let hashes = Arc::clone(&found.1);
-        kept.push_front(found);
+        entries.push_front(found);
         Some(hashes)
     }
 
@@ -32,10 +32,10 @@ impl HashCache {
         if hashes.length() < MIN_BLOB_BYTES {
             return;
         }
-        let mut kept = self.hashes.lock();
-        kept.retain(|(known, _)| *known != id);
-        kept.truncate(MAX_ENTRIES - 1);
-        kept.push_front((id, Arc::clone(hashes)));
+        let mut entries = self.hashes.lock();
+        entries.retain(|(cached_id, _)| *cached_id != id);
+        entries.truncate(MAX_ENTRIES - 1);
+        entries.push_front((id, Arc::clone(hashes)));
     }
 }
 

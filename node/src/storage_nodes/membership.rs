@@ -16,12 +16,12 @@ const MIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct Membership {
     nodes: Arc<Nodes>,
     /// HTTP client that can connect to any address.
-    open: HttpClient,
+    unrestricted_http: HttpClient,
     /// HTTP client restricted to public addresses.
-    public: HttpClient,
+    public_http: HttpClient,
     network: Network,
     /// Whether the configuration lists nodes, in which case control plane updates are ignored.
-    are_configured: bool,
+    has_static_nodes: bool,
     metrics: Arc<ProofMetrics>,
 }
 
@@ -45,14 +45,14 @@ impl Membership {
         let committee = config.committee().unwrap_or_default();
         let this = Self {
             nodes,
-            open: http.clone(),
-            public: HttpClient::new(HttpOptions { public_only: true, ..options }),
+            unrestricted_http: http.clone(),
+            public_http: HttpClient::new(HttpOptions { public_only: true, ..options }),
             network: config.network,
-            are_configured: !config.storage_nodes.is_empty() || committee.is_some(),
+            has_static_nodes: !config.storage_nodes.is_empty() || committee.is_some(),
             metrics: Arc::clone(metrics),
         };
-        let named = config.storage_nodes.iter().cloned();
-        let named = named.map(|url| (StorageNode::new(http.clone(), url), Vec::new()));
+        let configured = config.storage_nodes.iter().cloned();
+        let configured = configured.map(|url| (StorageNode::new(http.clone(), url), Vec::new()));
         if let Some(committee) = &committee {
             let (nodes, left_out) = (committee.members().len(), committee.left_out());
             tracing::info!(
@@ -62,7 +62,9 @@ impl Membership {
             );
         }
         let members = committee.as_ref().map(Committee::members).unwrap_or_default();
-        this.replace(named.chain(members.iter().map(|it| member_client(&this.public, it))));
+        this.replace(
+            configured.chain(members.iter().map(|it| member_client(&this.public_http, it))),
+        );
         this
     }
 
@@ -73,8 +75,8 @@ impl Membership {
 
     /// Replaces the set of nodes, unless the configuration lists its own.
     pub fn take(&self, members: &[Member], allow_private: bool) {
-        let http = if allow_private { &self.open } else { &self.public };
-        if !self.are_configured {
+        let http = if allow_private { &self.unrestricted_http } else { &self.public_http };
+        if !self.has_static_nodes {
             self.replace(members.iter().map(|member| member_client(http, member)));
         }
     }

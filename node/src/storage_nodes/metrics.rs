@@ -10,7 +10,7 @@ use wcdn_proto::pb::edge::v1::Checks;
 /// Counters of hash requests, verifications and storage node failures.
 #[derive(Debug, Default)]
 pub struct ProofMetrics {
-    asked: Family<ResultLabel, Counter>,
+    hash_requests: Family<ResultLabel, Counter>,
     checks: Family<MethodLabel, Counter>,
     nodes: Gauge,
     node_failures: Counter,
@@ -27,24 +27,24 @@ struct MethodLabel {
 }
 
 impl ProofMetrics {
-    pub(crate) fn register(&self, to: &mut Registry) {
-        to.register(
+    pub(crate) fn register(&self, registry: &mut Registry) {
+        registry.register(
             "proofs",
             "Blobs whose verification hashes were requested from storage nodes, by result: given or missing",
-            self.asked.clone(),
+            self.hash_requests.clone(),
         );
-        to.register(
+        registry.register(
             "checks",
             "Verifications started, by method: against hashes from storage nodes (proof) or by recomputing \
              the blob ID (id)",
             self.checks.clone(),
         );
-        to.register(
+        registry.register(
             "storage_nodes",
             "Walrus storage nodes that this edge can query",
             self.nodes.clone(),
         );
-        to.register(
+        registry.register(
             "storage_node_failures",
             "Storage node requests that failed or timed out, not counting 400, 404 and 451",
             self.node_failures.clone(),
@@ -58,7 +58,7 @@ impl ProofMetrics {
 
     /// Counts a hash request by result: `given` or `missing`.
     pub(crate) fn record_hash_request(&self, result: &'static str) {
-        self.asked.get_or_create(&ResultLabel { result }).inc();
+        self.hash_requests.get_or_create(&ResultLabel { result }).inc();
     }
 
     /// Sets the number of known storage nodes.
@@ -68,8 +68,8 @@ impl ProofMetrics {
 
     /// Returns the number of verifications by method since startup.
     pub(crate) fn checks(&self) -> Checks {
-        let of = |by| self.checks.get_or_create(&MethodLabel { by }).get();
-        Checks { by_proof: of("proof"), by_id: of("id") }
+        let count = |by| self.checks.get_or_create(&MethodLabel { by }).get();
+        Checks { by_proof: count("proof"), by_id: count("id") }
     }
 
     /// Counts a verification by method: `proof` or `id`.

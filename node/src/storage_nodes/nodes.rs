@@ -13,7 +13,7 @@ use super::latency::Latency;
 /// The known storage nodes and their health.
 #[derive(Debug)]
 pub struct Nodes {
-    present: ArcSwap<NodeSet>,
+    current: ArcSwap<NodeSet>,
     /// Average over all nodes.
     latency: Mutex<Latency>,
 }
@@ -21,7 +21,7 @@ pub struct Nodes {
 #[derive(Debug, Default)]
 struct NodeSet {
     nodes: Vec<Arc<Node>>,
-    of_shards: HashMap<u16, Vec<Arc<Node>>>,
+    owners_by_shard: HashMap<u16, Vec<Arc<Node>>>,
 }
 
 /// One storage node and its health.
@@ -36,7 +36,7 @@ pub struct Node {
 struct Health {
     /// Number of consecutive failures.
     failures: u32,
-    alone_until: Option<Instant>,
+    backoff_until: Option<Instant>,
     latency: Latency,
 }
 
@@ -51,39 +51,39 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 impl Nodes {
     pub(super) fn new(nodes: Vec<StorageNode>) -> Self {
-        let this = Self { present: ArcSwap::default(), latency: Mutex::default() };
+        let this = Self { current: ArcSwap::default(), latency: Mutex::default() };
         this.replace(nodes.into_iter().map(|node| (node, Vec::new())));
         this
     }
 
     /// Replaces the nodes and their shards. Nodes that remain keep their health state.
     pub(super) fn replace(&self, nodes: impl IntoIterator<Item = (StorageNode, Vec<u16>)>) {
-        let (before, mut present) = (self.present.load(), NodeSet::default());
+        let (previous, mut updated) = (self.current.load(), NodeSet::default());
         for (client, shards) in nodes {
-            let known = before.nodes.iter().find(|node| node.client.is_same(&client));
-            let health = known.map(|node| Arc::clone(&node.health)).unwrap_or_default();
+            let existing = previous.nodes.iter().find(|node| node.client.is_same(&client));
+            let health = existing.map(|node| Arc::clone(&node.health)).unwrap_or_default();
             let node = Arc::new(Node { client, health });
             for shard in shards {
-                let owners = present.of_shards.entry(shard).or_default();
+                let owners = updated.owners_by_shard.entry(shard).or_default();
                 if owners.len() < MAX_OWNERS {
                     owners.push(Arc::clone(&node));
                 }
             }
-            present.nodes.push(node);
+            updated.nodes.push(node);
         }
-        self.present.store(Arc::new(present));
+        self.current.store(Arc::new(updated));
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.present.load().nodes.is_empty()
+        self.current.load().nodes.is_empty()
     }
 
     /// Returns up to `count` nodes: healthy ones in random order, then those whose backoff ends soonest.
     pub(super) fn pick(&self, count: usize) -> Vec<Arc<Node>> {
         let now = Instant::now();
-        let mut order = self.present.load().nodes.clone();
+        let mut order = self.current.load().nodes.clone();
         order.shuffle(&mut rand::rng());
-        order.sort_by_cached_key(|it| it.health.lock().alone_until.filter(|end| *end > now));
+        order.sort_by_cached_key(|it| it.health.lock().backoff_until.filter(|end| *end > now));
         order.truncate(count);
         order
     }
@@ -95,8 +95,9 @@ impl Nodes {
 
     /// Returns the known owners of a shard, healthy ones first.
     pub(super) fn owners(&self, shard: u16) -> Vec<Arc<Node>> {
-        let mut owners = self.present.load().of_shards.get(&shard).cloned().unwrap_or_default();
-        owners.sort_by_cached_key(|node| node.is_left_alone());
+        let mut owners =
+            self.current.load().owners_by_shard.get(&shard).cloned().unwrap_or_default();
+        owners.sort_by_cached_key(|node| node.is_in_backoff());
         owners
     }
 
@@ -120,22 +121,34 @@ impl Nodes {
 
 impl Node {
     /// Returns whether the node is in backoff after a failure.
+    pub fn is_in_backoff(&self) -> bool {
+        self.health.lock().backoff_until.is_some_and(|end| end > Instant::now())
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `is_in_backoff`")]
     pub fn is_left_alone(&self) -> bool {
-        self.health.lock().alone_until.is_some_and(|end| end > Instant::now())
+        self.is_in_backoff()
     }
 
     /// Records a successful response, and clears the backoff.
-    pub fn answered(&self) {
+    pub fn record_success(&self) {
         let mut health = self.health.lock();
-        (health.failures, health.alone_until) = (0, None);
+        (health.failures, health.backoff_until) = (0, None);
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `record_success`")]
+    pub fn answered(&self) {
+        self.record_success()
     }
 
     /// Records a failure, and starts or extends the backoff.
     pub fn failed(&self) {
         let mut health = self.health.lock();
-        let pause = INITIAL_BACKOFF.saturating_mul(1 << health.failures.min(6)).min(MAX_BACKOFF);
+        let backoff = INITIAL_BACKOFF.saturating_mul(1 << health.failures.min(6)).min(MAX_BACKOFF);
         health.failures += 1;
-        health.alone_until = Some(Instant::now() + pause);
+        health.backoff_until = Some(Instant::now() + backoff);
     }
 }
 
@@ -158,7 +171,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_that_fails_is_asked_last_for_a_while() {
         let nodes = Nodes::new(clients(["http://a", "http://b", "http://c"]).to_vec());
-        let present = nodes.present.load_full();
+        let present = nodes.current.load_full();
         let [a, b, _] = &present.nodes[..] else { panic!("there are three") };
         a.failed();
         a.failed();
@@ -168,7 +181,7 @@ mod tests {
         }
         advance(INITIAL_BACKOFF * 3).await;
         assert!((0..100).any(|_| hosts(&nodes.pick(1)) == "a"), "it has another chance");
-        a.answered();
+        a.record_success();
         a.failed();
         advance(INITIAL_BACKOFF * 2).await;
         assert!((0..100).any(|_| hosts(&nodes.pick(1)) == "a"), "an answer makes good");
@@ -178,7 +191,7 @@ mod tests {
     async fn others_take_their_place_and_whoever_stays_is_known() {
         let nodes = Nodes::new(clients(["http://a", "http://b"]).to_vec());
         assert!(nodes.of_shard(1).is_none());
-        nodes.present.load().nodes[0].failed();
+        nodes.current.load().nodes[0].failed();
         let [a, c] = clients(["http://a", "http://c"]);
         nodes.replace([(a, vec![1, 3]), (c, vec![2])]);
         for _ in 0..20 {

@@ -71,9 +71,9 @@ impl StorageNodes {
             }
         };
         let _overdue = timeout(overdue, receiving).await;
-        let lost: Vec<_> = rows.iter().copied().filter(|row| !found.contains_key(row)).collect();
-        let mut recovery = pin!(self.recover(id, hashes, &lost).fuse());
-        while lost.iter().any(|row| !found.contains_key(row)) {
+        let missing: Vec<_> = rows.iter().copied().filter(|row| !found.contains_key(row)).collect();
+        let mut recovery = pin!(self.recover(id, hashes, &missing).fuse());
+        while missing.iter().any(|row| !found.contains_key(row)) {
             tokio::select! {
                 Some(row) = direct.next() => found.extend(row),
                 rows = &mut recovery, if !recovery.is_terminated() => found.extend(rows.unwrap_or_default()),
@@ -84,9 +84,15 @@ impl StorageNodes {
     }
 
     /// Returns whether the row's storage node failed recently, so that aggregators probably cannot read the row either.
-    pub fn is_missed(&self, id: &BlobId, row: u16) -> bool {
+    pub fn is_row_owner_down(&self, id: &BlobId, row: u16) -> bool {
         let node = self.nodes.of_shard(shard_of(id, row, self.encoding.n_shards()));
-        node.is_some_and(|node| node.is_left_alone())
+        node.is_some_and(|node| node.is_in_backoff())
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `is_row_owner_down`")]
+    pub fn is_missed(&self, id: &BlobId, row: u16) -> bool {
+        self.is_row_owner_down(id, row)
     }
 
     /// Requests a row from the owners of its shard, unless they are unknown or have all just failed.
@@ -97,7 +103,7 @@ impl StorageNodes {
         row: u16,
     ) -> Option<(u16, Bytes)> {
         let node = self.nodes.of_shard(shard_of(id, row, self.encoding.n_shards()))?;
-        if node.is_left_alone() {
+        if node.is_in_backoff() {
             return None;
         }
         Some((row, self.row(id, hashes, row).await?))
@@ -137,21 +143,21 @@ impl StorageNodes {
             Route::Unverified => usize::MAX,
             Route::Verified => MAX_SYMBOLS_PER_REQUEST / rows.len(),
         };
-        let mut waiting = self.column_batches(id, per_request);
-        waiting.retain(|(node, _)| !unreachable.iter().any(|other| Arc::ptr_eq(node, other)));
-        let mut waiting = waiting.into_iter();
+        let mut batches = self.column_batches(id, per_request);
+        batches.retain(|(node, _)| !unreachable.iter().any(|other| Arc::ptr_eq(node, other)));
+        let mut batches = batches.into_iter();
         let overdue = self.nodes.latency().overdue_after(0);
-        let (mut under_way, mut coming) = (FuturesUnordered::new(), 0);
-        while let Some(least) = found.values().map(BTreeMap::len).min()
-            && least < needed
+        let (mut in_flight, mut pending_symbols) = (FuturesUnordered::new(), 0);
+        while let Some(min_symbols) = found.values().map(BTreeMap::len).min()
+            && min_symbols < needed
         {
             // Request extra symbols, because some of these nodes are down too.
-            while least + coming < needed + needed / 16
-                && under_way.len() < MAX_CONCURRENT_REQUESTS
-                && let Some((node, columns)) = waiting.next()
+            while min_symbols + pending_symbols < needed + needed / 16
+                && in_flight.len() < MAX_CONCURRENT_REQUESTS
+                && let Some((node, columns)) = batches.next()
             {
-                coming += columns.len();
-                under_way.push(async move {
+                pending_symbols += columns.len();
+                in_flight.push(async move {
                     let bytes = rows.len() * columns.len() * hashes.symbol_len();
                     let request = request_symbols(route, &node, id, hashes, rows, &columns);
                     let symbols = self.request(&node, id, bytes, request).await;
@@ -159,9 +165,9 @@ impl StorageNodes {
                 });
             }
             tokio::select! {
-                ended = under_way.next() => {
-                    let (node, count, symbols) = ended?;
-                    coming = coming.saturating_sub(count);
+                completed = in_flight.next() => {
+                    let (node, count, symbols) = completed?;
+                    pending_symbols = pending_symbols.saturating_sub(count);
                     unreachable.extend(symbols.is_none().then_some(node));
                     for symbol in symbols.unwrap_or_default() {
                         let row = found.entry(symbol.row).or_default();
@@ -169,32 +175,33 @@ impl StorageNodes {
                     }
                 }
                 // Stop counting on overdue requests, although they may still complete.
-                () = sleep(overdue), if waiting.len() > 0 => coming = 0,
+                () = sleep(overdue), if batches.len() > 0 => pending_symbols = 0,
             }
         }
         Some(found)
     }
 
-    /// Groups all columns into batches of `together`, each with its node. Healthy nodes come first.
-    fn column_batches(&self, id: &BlobId, together: usize) -> Vec<(Arc<Node>, Vec<u16>)> {
+    /// Groups all columns into batches of `batch_size`, each with its node. Healthy nodes come first.
+    fn column_batches(&self, id: &BlobId, batch_size: usize) -> Vec<(Arc<Node>, Vec<u16>)> {
         let n = self.encoding.n_shards();
         // Fallback for columns whose owner is unknown.
-        let any = self.nodes.pick(MAX_NODES_PER_BLOB);
+        let fallback_nodes = self.nodes.pick(MAX_NODES_PER_BLOB);
         let mut columns: HashMap<*const Node, (Arc<Node>, Vec<u16>)> = HashMap::new();
         for column in 0..n {
             let owners = self.nodes.owners(shard_of(id, n - 1 - column, n));
-            for node in if owners.is_empty() { &any } else { &owners } {
-                let of_node = columns.entry(Arc::as_ptr(node));
-                of_node.or_insert_with(|| (Arc::clone(node), Vec::new())).1.push(column);
+            for node in if owners.is_empty() { &fallback_nodes } else { &owners } {
+                let entry = columns.entry(Arc::as_ptr(node));
+                entry.or_insert_with(|| (Arc::clone(node), Vec::new())).1.push(column);
             }
         }
         let split = |(node, columns): &(Arc<Node>, Vec<u16>)| {
-            let parts = columns.chunks(together.max(1)).map(|part| (Arc::clone(node), part.into()));
+            let parts =
+                columns.chunks(batch_size.max(1)).map(|part| (Arc::clone(node), part.into()));
             parts.collect::<Vec<_>>()
         };
         let mut order: Vec<_> = columns.values().flat_map(split).collect();
         order.shuffle(&mut rand::rng());
-        order.sort_by_cached_key(|(node, _)| node.is_left_alone());
+        order.sort_by_cached_key(|(node, _)| node.is_in_backoff());
         order
     }
 }

@@ -42,13 +42,13 @@ impl StorageNodes {
             nodes = self.nodes.pick(MAX_NODES_PER_BLOB);
         }
         for node in nodes {
-            let asked = async {
+            let request = async {
                 match sliver {
                     Sliver::Row(row) => node.client.row(id, hashes, row).await,
                     Sliver::Column(column) => node.client.column(hashes, id, column).await,
                 }
             };
-            if let Some(bytes) = self.request(&node, id, length, asked).await {
+            if let Some(bytes) = self.request(&node, id, length, request).await {
                 return Some(bytes);
             }
         }

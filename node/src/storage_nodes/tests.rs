@@ -69,7 +69,7 @@ fn proofs(urls: &[BaseUrl]) -> StorageNodes {
 }
 
 async fn found(urls: &[BaseUrl]) -> Option<Arc<SliverHashes>> {
-    proofs(urls).ask(hashes().blob_id()).unwrap().within(Duration::from_secs(9)).await
+    proofs(urls).request_hashes(hashes().blob_id()).unwrap().within(Duration::from_secs(9)).await
 }
 
 #[tokio::test]
@@ -101,5 +101,5 @@ async fn when_three_do_not_have_them_no_other_is_asked() {
 
 #[tokio::test]
 async fn without_nodes_nothing_is_waited_for() {
-    assert!(proofs(&[]).ask(hashes().blob_id()).is_none());
+    assert!(proofs(&[]).request_hashes(hashes().blob_id()).is_none());
 }

@@ -29,7 +29,7 @@ pub(crate) type CountTarget<'a, K> = (&'a K, Option<&'a Tally<K>>);
 
 #[derive(Debug)]
 struct Sums<K> {
-    of: K,
+    id: K,
     requests: AtomicU64,
     bytes: AtomicU64,
 }
@@ -38,7 +38,7 @@ struct Sums<K> {
 #[derive(Debug)]
 pub(super) struct ContentCounters<K> {
     /// Dirty list: entry counters that are not zero.
-    touched: [Mutex<Vec<Arc<Sums<K>>>>; SHARDS],
+    dirty: [Mutex<Vec<Arc<Sums<K>>>>; SHARDS],
     /// Traffic that was not counted on an entry.
     others: Counts<K>,
 }
@@ -60,7 +60,7 @@ impl<K> Eq for Tally<K> {}
 
 impl<K> Default for ContentCounters<K> {
     fn default() -> Self {
-        Self { touched: array::from_fn(|_| Mutex::default()), others: Counts::default() }
+        Self { dirty: array::from_fn(|_| Mutex::default()), others: Counts::default() }
     }
 }
 
@@ -82,33 +82,33 @@ impl<K: Clone + Eq + Hash> ContentCounters<K> {
         matches: impl Fn(&K) -> bool,
         count: Count,
     ) {
-        match &tally.sums(&id).of {
-            known if matches(known) => self.add((known, Some(tally)), count),
+        match &tally.sums(&id).id {
+            existing if matches(existing) => self.add((existing, Some(tally)), count),
             _ => self.others.add(&id(), count),
         }
     }
 
     fn add_to(&self, tally: &Tally<K>, id: &K, count: Count) {
         let sums = tally.sums(|| id.clone());
-        debug_assert!(sums.of == *id, "an entry is of one id");
+        debug_assert!(sums.id == *id, "an entry is of one id");
         // Add the bytes first, so that a collector that sees the request sees them too.
         sums.bytes.fetch_add(count.bytes, Relaxed);
         if sums.requests.fetch_add(count.requests, Release) == 0 {
-            self.touched[self.others.shard_index(id)].lock().push(Arc::clone(sums));
+            self.dirty[self.others.shard_index(id)].lock().push(Arc::clone(sums));
         }
     }
 
     /// Takes and resets all counts. An ID may appear more than once.
     pub(super) fn take(&self) -> impl Iterator<Item = (K, Count)> {
-        let touched = self.touched.iter().flat_map(|part| std::mem::take(&mut *part.lock()));
-        touched.map(|sums| (sums.of.clone(), sums.take())).chain(self.others.take())
+        let dirty = self.dirty.iter().flat_map(|shard| std::mem::take(&mut *shard.lock()));
+        dirty.map(|sums| (sums.id.clone(), sums.take())).chain(self.others.take())
     }
 }
 
 impl<K> Tally<K> {
     fn sums(&self, id: impl FnOnce() -> K) -> &Arc<Sums<K>> {
         self.0.get_or_init(|| {
-            Arc::new(Sums { of: id(), requests: AtomicU64::new(0), bytes: AtomicU64::new(0) })
+            Arc::new(Sums { id: id(), requests: AtomicU64::new(0), bytes: AtomicU64::new(0) })
         })
     }
 }

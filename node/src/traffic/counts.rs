@@ -20,7 +20,7 @@ pub(crate) struct Count {
 /// A sharded map of counts, with one lock per shard.
 #[derive(Debug)]
 pub(super) struct Counts<K> {
-    parts: [Mutex<HashMap<K, Count, RandomState>>; SHARDS],
+    shards: [Mutex<HashMap<K, Count, RandomState>>; SHARDS],
     hasher: RandomState,
 }
 
@@ -28,26 +28,26 @@ pub(super) struct Counts<K> {
 pub(super) const SHARDS: usize = 64;
 
 impl AddAssign for Count {
-    fn add_assign(&mut self, more: Self) {
-        self.requests = self.requests.saturating_add(more.requests);
-        self.bytes = self.bytes.saturating_add(more.bytes);
+    fn add_assign(&mut self, other: Self) {
+        self.requests = self.requests.saturating_add(other.requests);
+        self.bytes = self.bytes.saturating_add(other.bytes);
     }
 }
 
 impl<K> Default for Counts<K> {
     fn default() -> Self {
-        Self { parts: array::from_fn(|_| Mutex::default()), hasher: RandomState::default() }
+        Self { shards: array::from_fn(|_| Mutex::default()), hasher: RandomState::default() }
     }
 }
 
 impl<K: Hash + Eq + Clone> Counts<K> {
     /// Adds `count` to the total for `key`.
     pub(super) fn add(&self, key: &K, count: Count) {
-        let mut part = self.parts[self.shard_index(key)].lock();
-        match part.get_mut(key) {
+        let mut shard = self.shards[self.shard_index(key)].lock();
+        match shard.get_mut(key) {
             Some(sum) => *sum += count,
             None => {
-                part.insert(key.clone(), count);
+                shard.insert(key.clone(), count);
             }
         }
     }
@@ -59,6 +59,6 @@ impl<K: Hash + Eq + Clone> Counts<K> {
 
     /// Takes and resets all counts.
     pub(super) fn take(&self) -> impl Iterator<Item = (K, Count)> {
-        self.parts.iter().flat_map(|part| std::mem::take(&mut *part.lock()))
+        self.shards.iter().flat_map(|shard| std::mem::take(&mut *shard.lock()))
     }
 }

@@ -34,9 +34,12 @@ pub(super) fn encode_all(records: &Records) -> Vec<u8> {
     bytes
 }
 
-/// Encodes an entry that sets the numbering and removes the first `gone` records.
-pub(super) fn numbers_entry(Numbering { series, first, told }: Numbering, gone: usize) -> Vec<u8> {
-    let numbers = [series, first, told as u64, gone as u64].map(u64::to_le_bytes);
+/// Encodes an entry that sets the numbering and removes the first `removed` records.
+pub(super) fn numbers_entry(
+    Numbering { series, first, sent: sent }: Numbering,
+    gone: usize,
+) -> Vec<u8> {
+    let numbers = [series, first, sent as u64, gone as u64].map(u64::to_le_bytes);
     entry(NUMBERS, numbers.as_flattened())
 }
 
@@ -76,29 +79,29 @@ fn checksum(kind: u8, bytes: &[u8]) -> [u8; 8] {
 /// Decodes a journal up to its first corrupt entry. Returns `None` if it has no numbering entry.
 pub(super) fn decode(bytes: &[u8]) -> Option<Records> {
     let mut rest = bytes.strip_prefix(MAGIC)?;
-    let nobody = Numbering { series: 0, first: 0, told: 0 };
-    let mut records = Records::new(nobody);
+    let unset = Numbering { series: 0, first: 0, sent: 0 };
+    let mut records = Records::new(unset);
     while next(&mut rest).and_then(|(kind, bytes)| apply_entry(&mut records, kind, bytes)).is_some()
     {
     }
-    (records.numbers() != nobody).then_some(records)
+    (records.numbers() != unset).then_some(records)
 }
 
 /// Reads the next entry, if it is intact.
 fn next<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
-    let ([kind], behind) = rest.split_first_chunk::<1>()?;
-    let (bytes, behind) = split_length_prefixed(behind)?;
-    let (expected, behind) = behind.split_first_chunk::<8>()?;
+    let ([kind], tail) = rest.split_first_chunk::<1>()?;
+    let (bytes, tail) = split_length_prefixed(tail)?;
+    let (expected, tail) = tail.split_first_chunk::<8>()?;
     (checksum(*kind, bytes) == *expected).then(|| {
-        *rest = behind;
+        *rest = tail;
         (*kind, bytes)
     })
 }
 
 /// Splits off a length-prefixed field, and returns it with the remainder.
 fn split_length_prefixed(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (length, behind) = bytes.split_first_chunk()?;
-    behind.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)
+    let (length, tail) = bytes.split_first_chunk()?;
+    tail.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)
 }
 
 fn apply_entry(records: &mut Records, kind: u8, mut bytes: &[u8]) -> Option<()> {
@@ -106,9 +109,9 @@ fn apply_entry(records: &mut Records, kind: u8, mut bytes: &[u8]) -> Option<()> 
         NUMBERS => {
             let mut numbers = bytes.as_chunks().0.iter().map(|it| u64::from_le_bytes(*it));
             let (series, first) = (numbers.next()?, numbers.next()?);
-            let told = usize::try_from(numbers.next()?).ok()?;
-            let gone = usize::try_from(numbers.next()?).ok()?;
-            records.renumber(Numbering { series, first, told }, gone)
+            let sent = usize::try_from(numbers.next()?).ok()?;
+            let removed = usize::try_from(numbers.next()?).ok()?;
+            records.renumber(Numbering { series, first, sent }, removed)
         }
         PART => {
             Traffic::decode(bytes).ok()?;
@@ -118,9 +121,9 @@ fn apply_entry(records: &mut Records, kind: u8, mut bytes: &[u8]) -> Option<()> 
         CLOSED => {
             let mut closed = Vec::new();
             while !bytes.is_empty() {
-                let (record, behind) = split_length_prefixed(bytes)?;
+                let (record, tail) = split_length_prefixed(bytes)?;
                 closed.push(Record::from_encoded(Bytes::copy_from_slice(record))?);
-                bytes = behind;
+                bytes = tail;
             }
             records.put(closed);
             Some(())
@@ -145,7 +148,7 @@ mod tests {
 
     /// Records, and a journal to which each change was added.
     fn written() -> (Records, Vec<u8>) {
-        let mut records = Records::new(Numbering { series: 7, first: 1, told: 0 });
+        let mut records = Records::new(Numbering { series: 7, first: 1, sent: 0 });
         let mut journal = encode_all(&records);
         for n in 1..=4 {
             journal.extend(part_entry(&part_of(n)));
@@ -165,7 +168,7 @@ mod tests {
         let (records, journal) = written();
         for bytes in [journal, encode_all(&records)] {
             let mut kept = decode(&bytes).unwrap();
-            assert_eq!(kept.numbers(), Numbering { series: 7, first: 3, told: 2 });
+            assert_eq!(kept.numbers(), Numbering { series: 7, first: 3, sent: 2 });
             kept.close();
             assert_eq!(told(&mut kept), [(3, 3), (4, 4), (5, 9)]);
         }

@@ -30,7 +30,7 @@ pub(super) struct Numbering {
     /// Sequence number of the first pending record.
     pub(super) first: u64,
     /// Number of pending records, from the first, that have been sent.
-    pub(super) told: usize,
+    pub(super) sent: usize,
 }
 
 /// A closed record.
@@ -61,7 +61,7 @@ const MAX_OPEN_BYTES: usize = 4 << 20;
 impl Numbering {
     /// Starts a new series after `series`, with no records sent.
     pub(super) fn new_series_after(series: u64) -> Self {
-        Self { series: by_clock().max(series.saturating_add(1)), first: 1, told: 0 }
+        Self { series: by_clock().max(series.saturating_add(1)), first: 1, sent: 0 }
     }
 }
 
@@ -127,26 +127,26 @@ impl Records {
     }
 
     /// Takes over the previous process's queue, and appends this process's records to it.
-    pub(super) fn resume_from(&mut self, mut before: Self) {
-        before.close();
-        before.put(self.closed.drain(..).collect());
-        before.open = std::mem::take(&mut self.open);
-        *self = before;
+    pub(super) fn resume_from(&mut self, mut previous: Self) {
+        previous.close();
+        previous.put(self.closed.drain(..).collect());
+        previous.open = std::mem::take(&mut self.open);
+        *self = previous;
     }
 
     /// Returns the next batch to send, and fixes its sequence numbers.
     pub(super) fn next_batch(&mut self) -> Vec<Traffic> {
-        let (mut told, mut bytes) = (Vec::new(), 0);
+        let (mut batch, mut bytes) = (Vec::new(), 0);
         for (number, record) in (self.numbers.first..).zip(&self.closed).take(MAX_REPORT_RECORDS) {
             // 32 bytes is an upper bound on the framing.
             bytes += record.encoded.len() + 32;
-            if bytes > MAX_REPORT_BYTES && !told.is_empty() {
+            if bytes > MAX_REPORT_BYTES && !batch.is_empty() {
                 break;
             }
-            told.push(Traffic { number, ..decoded(record.encoded.clone()) });
+            batch.push(Traffic { number, ..decoded(record.encoded.clone()) });
         }
-        self.numbers.told = self.numbers.told.max(told.len());
-        told
+        self.numbers.sent = self.numbers.sent.max(batch.len());
+        batch
     }
 
     /// Removes the records that the control plane has stored, up to `number`, and returns their count.
@@ -155,30 +155,30 @@ impl Records {
     /// high. In both cases the pending records start a new series, because their old numbers would be mistaken for
     /// other records.
     pub(super) fn acknowledge(&mut self, number: u64) -> usize {
-        let Numbering { series, first, told } = self.numbers;
+        let Numbering { series, first, sent: sent } = self.numbers;
         let stored = number.saturating_add(1).checked_sub(first);
         let stored = stored.map(|stored| usize::try_from(stored).unwrap_or(usize::MAX));
-        let gone = stored.unwrap_or_default().min(told);
-        self.drop_first(gone);
-        self.numbers = match stored == Some(gone) {
-            true => Numbering { series, first: number + 1, told: told - gone },
+        let removed = stored.unwrap_or_default().min(sent);
+        self.drop_first(removed);
+        self.numbers = match stored == Some(removed) {
+            true => Numbering { series, first: number + 1, sent: sent - removed },
             false => Numbering::new_series_after(series),
         };
-        gone
+        removed
     }
 
-    /// Replays a journal entry: drops the first `gone` records and sets the numbering. Returns `None` if that is
+    /// Replays a journal entry: drops the first `removed` records and sets the numbering. Returns `None` if that is
     /// inconsistent.
-    pub(super) fn renumber(&mut self, numbers: Numbering, gone: usize) -> Option<()> {
-        let left = self.closed.len().checked_sub(gone)?;
-        (numbers.told <= left).then(|| {
-            self.drop_first(gone);
+    pub(super) fn renumber(&mut self, numbers: Numbering, removed: usize) -> Option<()> {
+        let remaining = self.closed.len().checked_sub(removed)?;
+        (numbers.sent <= remaining).then(|| {
+            self.drop_first(removed);
             self.numbers = numbers;
         })
     }
 
-    fn drop_first(&mut self, gone: usize) {
-        for record in self.closed.drain(..gone) {
+    fn drop_first(&mut self, removed: usize) {
+        for record in self.closed.drain(..removed) {
             self.bytes -= record.encoded.len();
         }
     }
@@ -188,7 +188,8 @@ impl Records {
         if self.closed.len() <= MAX_RECORDS && self.bytes <= MAX_BYTES {
             return false;
         }
-        let [records, bytes] = [MAX_RECORDS, MAX_BYTES].map(|most| most - most / HEADROOM_DIVISOR);
+        let [records, bytes] =
+            [MAX_RECORDS, MAX_BYTES].map(|limit| limit - limit / HEADROOM_DIVISOR);
         while self.closed.len() > records || self.bytes > bytes {
             let Some(run) = SPANS_MS.iter().find_map(|span| self.mergeable_run(*span)) else {
                 break;
@@ -200,22 +201,23 @@ impl Records {
 
     /// Finds the oldest run of unsent records that start in the same window of `span_ms`, but not all at the same time.
     fn mergeable_run(&self, span_ms: u64) -> Option<Range<usize>> {
-        let mut end = self.numbers.told;
-        let begun: Vec<u64> = self.closed.range(end..).map(|record| record.from_ms).collect();
-        let mut runs = begun.chunk_by(|one, next| one / span_ms == next / span_ms).map(|run| {
-            end += run.len();
-            (end - run.len()..end, run.first() != run.last())
-        });
+        let mut end = self.numbers.sent;
+        let start_times: Vec<u64> = self.closed.range(end..).map(|record| record.from_ms).collect();
+        let mut runs =
+            start_times.chunk_by(|one, next| one / span_ms == next / span_ms).map(|run| {
+                end += run.len();
+                (end - run.len()..end, run.first() != run.last())
+            });
         runs.find(|(_, has_several)| *has_several).map(|(run, _)| run)
     }
 
     fn merge_run(&mut self, run: Range<usize>) {
-        let behind = self.closed.split_off(run.end);
+        let tail = self.closed.split_off(run.end);
         let joined = self.closed.split_off(run.start);
-        self.bytes -= size(&joined) + size(&behind);
+        self.bytes -= size(&joined) + size(&tail);
         let joined = merge_parts(joined.into_iter().map(|record| record.encoded));
-        self.bytes += size(&joined) + size(&behind);
-        self.closed.extend(joined.into_iter().chain(behind));
+        self.bytes += size(&joined) + size(&tail);
+        self.closed.extend(joined.into_iter().chain(tail));
     }
 }
 

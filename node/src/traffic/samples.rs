@@ -13,8 +13,8 @@ use super::ViewerInfo;
 pub(super) struct Samples {
     country_header: Option<HeaderName>,
     /// Random sampling offset. It changes at each start, so that rare responses are not always or never sampled.
-    lot: u64,
-    seen: Mutex<SampleCounts>,
+    offset: u64,
+    counts: Mutex<SampleCounts>,
 }
 
 #[derive(Debug, Default)]
@@ -39,44 +39,44 @@ const MAX_HOST_LEN: usize = 253;
 
 impl Samples {
     pub(super) fn new(country_header: Option<HeaderName>) -> Self {
-        Self { country_header, lot: rand::random(), seen: Mutex::default() }
+        Self { country_header, offset: rand::random(), counts: Mutex::default() }
     }
 
-    /// Returns whether to sample the request that follows `before` others of its kind.
-    pub(super) fn should_sample(&self, before: u64) -> bool {
-        before.wrapping_add(self.lot).is_multiple_of(SAMPLE_INTERVAL.into())
+    /// Returns whether to sample the request that follows `previous_count` others of its kind.
+    pub(super) fn should_sample(&self, previous_count: u64) -> bool {
+        previous_count.wrapping_add(self.offset).is_multiple_of(SAMPLE_INTERVAL.into())
     }
 
     /// Samples a request. Never blocks: if another is being sampled, this one is skipped.
-    pub(super) fn record(&self, status: StatusCode, asker: &ViewerInfo<'_>) {
-        let Some(mut seen) = self.seen.try_lock() else { return };
-        seen.statuses.add(status.as_str(), 1);
-        if let Some(host) = referrer(asker.headers) {
-            seen.referrers.add(&host, 1);
+    pub(super) fn record(&self, status: StatusCode, viewer: &ViewerInfo<'_>) {
+        let Some(mut counts) = self.counts.try_lock() else { return };
+        counts.statuses.add(status.as_str(), 1);
+        if let Some(host) = referrer(viewer.headers) {
+            counts.referrers.add(&host, 1);
         }
         // A client that connects directly could forge the header.
-        let header = self.country_header.as_ref().filter(|_| asker.is_proxied);
-        if let Some(country) = header.and_then(|name| country(asker.headers, name)) {
-            seen.countries.add(&country, 1);
+        let header = self.country_header.as_ref().filter(|_| viewer.is_proxied);
+        if let Some(country) = header.and_then(|name| country(viewer.headers, name)) {
+            counts.countries.add(&country, 1);
         }
     }
 
-    /// Moves the samples taken since the last call into `told`.
-    pub(super) fn drain_into(&self, told: &mut Traffic) {
+    /// Moves the samples taken since the last call into `traffic`.
+    pub(super) fn drain_into(&self, traffic: &mut Traffic) {
         let SampleCounts { referrers, countries, statuses } =
-            std::mem::take(&mut *self.seen.lock());
+            std::mem::take(&mut *self.counts.lock());
         // Every sample has a status.
-        told.sampled = if statuses.0.is_empty() { 0 } else { SAMPLE_INTERVAL };
-        (told.referrers, told.countries) = (referrers.to_wire(), countries.to_wire());
-        told.statuses = statuses.to_wire();
+        traffic.sampled = if statuses.0.is_empty() { 0 } else { SAMPLE_INTERVAL };
+        (traffic.referrers, traffic.countries) = (referrers.to_wire(), countries.to_wire());
+        traffic.statuses = statuses.to_wire();
     }
 }
 
 impl CountsByName {
     /// Adds `requests` to the count for `name`.
     pub(super) fn add(&mut self, name: &str, requests: u64) {
-        let has_place = self.0.len() < MAX_NAMES || self.0.contains_key(name);
-        let name = if has_place { name } else { "" };
+        let has_capacity = self.0.len() < MAX_NAMES || self.0.contains_key(name);
+        let name = if has_capacity { name } else { "" };
         let sum = self.0.entry(name.to_owned()).or_default();
         *sum = sum.saturating_add(requests);
     }
@@ -91,8 +91,8 @@ impl CountsByName {
 
 /// Returns the referrer's host. An IP address is omitted, because it may be the viewer's own.
 fn referrer(headers: &HeaderMap) -> Option<String> {
-    let (_, behind) = headers.get(REFERER)?.to_str().ok()?.split_once("://")?;
-    let authority = behind.split(['/', '?', '#']).next()?;
+    let (_, rest) = headers.get(REFERER)?.to_str().ok()?.split_once("://")?;
+    let authority = rest.split(['/', '?', '#']).next()?;
     let host = authority.rsplit('@').next()?.split(':').next()?;
     let is_host = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
     let is_name = (1..=MAX_HOST_LEN).contains(&host.len())

@@ -31,10 +31,10 @@ pub(crate) struct Spool {
     dir: Option<PathBuf>,
     state: Mutex<State>,
     /// Held by the writing thread, so that other callers do not each block a thread while the disk hangs.
-    turn: Arc<tokio::sync::Mutex<()>>,
+    write_lock: Arc<tokio::sync::Mutex<()>>,
     changed: Notify,
     closed: Notify,
-    waiting: Gauge,
+    pending_gauge: Gauge,
 }
 
 #[derive(Debug)]
@@ -46,7 +46,7 @@ struct State {
     is_outdated: bool,
     /// Length of the file in bytes.
     length: usize,
-    folder: DirOwnership,
+    ownership: DirOwnership,
     /// File lock that shows other processes that this one owns the directory.
     _lock: Option<File>,
 }
@@ -55,9 +55,9 @@ struct State {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum DirOwnership {
     /// This process owns it.
-    Ours,
+    Owned,
     /// Another process is assumed to own it.
-    Taken,
+    OtherProcess,
     /// This process has no directory.
     None,
 }
@@ -76,24 +76,24 @@ const LOCK: &str = "traffic.lock";
 const COMPACTION_SLACK_BYTES: usize = 4 << 20;
 
 impl Spool {
-    /// Creates an empty spool. The directory is first read at the first save. `waiting` tracks the number of pending
+    /// Creates an empty spool. The directory is first read at the first save. `pending_gauge` tracks the number of pending
     /// records.
-    pub(crate) fn new(dir: Option<PathBuf>, waiting: Gauge) -> Self {
+    pub(crate) fn new(dir: Option<PathBuf>, pending_gauge: Gauge) -> Self {
         let state = State {
             records: Records::new(Numbering::new_series_after(0)),
             unsaved: Vec::new(),
             is_outdated: true,
             length: 0,
-            folder: if dir.is_some() { DirOwnership::Taken } else { DirOwnership::None },
+            ownership: if dir.is_some() { DirOwnership::OtherProcess } else { DirOwnership::None },
             _lock: None,
         };
         Self {
             dir,
             state: Mutex::new(state),
-            turn: Arc::default(),
+            write_lock: Arc::default(),
             changed: Notify::new(),
             closed: Notify::new(),
-            waiting,
+            pending_gauge,
         }
     }
 
@@ -114,7 +114,7 @@ impl Spool {
     /// Returns the next batch to send. The caller must save the spool before sending it.
     pub(crate) fn next_report(&self) -> Option<Report> {
         let mut state = self.state.lock();
-        if state.folder == DirOwnership::Taken || state.records.len() == 0 {
+        if state.ownership == DirOwnership::OtherProcess || state.records.len() == 0 {
             return None;
         }
         let records = state.records.next_batch();
@@ -129,7 +129,7 @@ impl Spool {
         if state.records.numbers().series != series {
             return false;
         }
-        let gone = state.records.acknowledge(number);
+        let removed = state.records.acknowledge(number);
         let numbers = state.records.numbers();
         if numbers.series != series {
             tracing::warn!(
@@ -139,16 +139,16 @@ impl Spool {
                  restored to an earlier state"
             );
         }
-        state.queue_entry(|| journal::numbers_entry(numbers, gone));
+        state.queue_entry(|| journal::numbers_entry(numbers, removed));
         self.after_change(&mut state);
-        gone > 0
+        removed > 0
     }
 
     /// Prepares for shutdown. If another process still holds the directory, records are sent from memory or lost.
     pub(crate) fn prepare_shutdown(&self) {
         let mut state = self.state.lock();
-        if state.folder == DirOwnership::Taken {
-            state.folder = DirOwnership::None;
+        if state.ownership == DirOwnership::OtherProcess {
+            state.ownership = DirOwnership::None;
         }
     }
 
@@ -171,36 +171,39 @@ impl Spool {
     /// Any I/O error. The next save then rewrites the whole file.
     pub(crate) async fn save(self: &Arc<Self>) -> io::Result<()> {
         let Some(dir) = self.dir.clone() else { return Ok(()) };
-        let turn = Arc::clone(&self.turn).lock_owned().await;
+        let write_guard = Arc::clone(&self.write_lock).lock_owned().await;
         let spool = Arc::clone(self);
         let saving = spawn_blocking(move || {
             let saved = spool.write(&dir);
-            drop(turn);
+            drop(write_guard);
             saved
         });
         saving.await.unwrap_or_else(|error| Err(io::Error::other(error)))
     }
 
     fn after_change(&self, state: &mut State) {
-        let counts = 2 * state.records.bytes();
-        state.is_outdated |= state.length + state.unsaved.len() > counts + COMPACTION_SLACK_BYTES;
-        self.waiting.set(i64::try_from(state.records.len()).unwrap_or(i64::MAX));
+        let twice_live_bytes = 2 * state.records.bytes();
+        state.is_outdated |=
+            state.length + state.unsaved.len() > twice_live_bytes + COMPACTION_SLACK_BYTES;
+        self.pending_gauge.set(i64::try_from(state.records.len()).unwrap_or(i64::MAX));
         self.changed.notify_one();
     }
 
     fn write(&self, dir: &Path) -> io::Result<()> {
-        let folder = self.state.lock().folder;
-        if folder == DirOwnership::None || folder == DirOwnership::Taken && !self.take_over(dir) {
+        let ownership = self.state.lock().ownership;
+        if ownership == DirOwnership::None
+            || ownership == DirOwnership::OtherProcess && !self.take_over(dir)
+        {
             return Ok(());
         }
-        let (bytes, is_whole) = self.state.lock().unsaved();
-        let written = match is_whole {
+        let (bytes, is_rewrite) = self.state.lock().unsaved();
+        let written = match is_rewrite {
             true => replace(dir, FILE, &bytes),
             false if bytes.is_empty() => Ok(()),
             false => append(&dir.join(FILE), &bytes),
         };
         let mut state = self.state.lock();
-        state.length = if is_whole { bytes.len() } else { state.length + bytes.len() };
+        state.length = if is_rewrite { bytes.len() } else { state.length + bytes.len() };
         state.is_outdated |= written.is_err();
         written
     }
@@ -218,13 +221,13 @@ impl Spool {
                 None
             }
         };
-        let kept = match fs::read(dir.join(FILE)) {
+        let saved = match fs::read(dir.join(FILE)) {
             Ok(bytes) => {
-                let kept = journal::decode(&bytes);
-                if kept.is_none() {
+                let saved = journal::decode(&bytes);
+                if saved.is_none() {
                     tracing::warn!(dir = %dir.display(), "the traffic record file is corrupt; unsent records are lost");
                 }
-                kept
+                saved
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => {
@@ -233,10 +236,10 @@ impl Spool {
             }
         };
         let mut state = self.state.lock();
-        if let Some(kept) = kept {
-            state.records.resume_from(kept);
+        if let Some(saved) = saved {
+            state.records.resume_from(saved);
         }
-        (state.folder, state._lock) = (DirOwnership::Ours, lock);
+        (state.ownership, state._lock) = (DirOwnership::Owned, lock);
         self.closed.notify_one();
         self.after_change(&mut state);
         true
@@ -339,7 +342,7 @@ mod tests {
         let spool = Arc::new(Spool::new(None, Gauge::default()));
         spool.add(&part(1), true);
         spool.save().await.unwrap();
-        assert_eq!((told(&spool), spool.waiting.get()), (vec![(1, 1)], 1));
+        assert_eq!((told(&spool), spool.pending_gauge.get()), (vec![(1, 1)], 1));
     }
 
     #[tokio::test]

@@ -18,8 +18,8 @@ pub(super) struct TrafficSum {
     sources: BTreeMap<String, Vec<u64>>,
     bytes: u64,
     origin_bytes: u64,
-    cut: u64,
-    heads: BTreeMap<u32, u64>,
+    responses_cut: u64,
+    latency_buckets: BTreeMap<u32, u64>,
     /// By content and vault ID. Contents beyond the limit have no ID but keep their vault, so that usage stays exact.
     contents: HashMap<(Option<ContentId>, String), Count, RandomState>,
     has_vaults: bool,
@@ -41,42 +41,42 @@ const CONTENTS_PER_RECORD: usize = 5_000;
 const KEYS_PER_RECORD: usize = 4_000;
 
 impl TrafficSum {
-    pub(super) fn add(&mut self, more: Traffic) {
-        self.from_ms = Some(self.from_ms.map_or(more.from_ms, |from| from.min(more.from_ms)));
-        self.until_ms = self.until_ms.max(more.until_ms);
-        for SourceTraffic { source, responses } in more.sources {
+    pub(super) fn add(&mut self, other: Traffic) {
+        self.from_ms = Some(self.from_ms.map_or(other.from_ms, |from| from.min(other.from_ms)));
+        self.until_ms = self.until_ms.max(other.until_ms);
+        for SourceTraffic { source, responses } in other.sources {
             let sums = self.sources.entry(source).or_default();
             sums.resize(sums.len().max(responses.len()), 0);
-            sums.iter_mut().zip(responses).for_each(|(sum, more)| add(sum, more));
+            sums.iter_mut().zip(responses).for_each(|(sum, other)| add(sum, other));
         }
-        add(&mut self.bytes, more.bytes);
-        add(&mut self.origin_bytes, more.origin_bytes);
-        add(&mut self.cut, more.cut);
-        for (class, count) in more.head_classes.into_iter().zip(more.heads) {
-            add(self.heads.entry(class).or_default(), count);
+        add(&mut self.bytes, other.bytes);
+        add(&mut self.origin_bytes, other.origin_bytes);
+        add(&mut self.responses_cut, other.cut);
+        for (class, count) in other.head_classes.into_iter().zip(other.heads) {
+            add(self.latency_buckets.entry(class).or_default(), count);
         }
-        for ContentTraffic { content, requests, bytes, vault } in more.contents {
+        for ContentTraffic { content, requests, bytes, vault } in other.contents {
             self.add_content(ContentId::try_from(&*content).ok(), vault, Count { requests, bytes });
         }
-        self.has_vaults |= more.has_vaults;
-        for NameTraffic { file, requests, bytes } in more.names {
+        self.has_vaults |= other.has_vaults;
+        for NameTraffic { file, requests, bytes } in other.names {
             // Names beyond the limit are dropped, because their combined total is never queried.
             if self.names.len() < MAX_CONTENTS || self.names.contains_key(&file) {
                 *self.names.entry(file).or_default() += Count { requests, bytes };
             }
         }
-        for KeyTraffic { id, requests, bytes } in more.keys {
+        for KeyTraffic { id, requests, bytes } in other.keys {
             *self.keys.entry(id).or_default() += Count { requests, bytes };
         }
-        self.sampled = self.sampled.max(more.sampled);
+        self.sampled = self.sampled.max(other.sampled);
         for (sums, names) in [
-            (&mut self.referrers, more.referrers),
-            (&mut self.countries, more.countries),
-            (&mut self.statuses, more.statuses),
+            (&mut self.referrers, other.referrers),
+            (&mut self.countries, other.countries),
+            (&mut self.statuses, other.statuses),
         ] {
             names.iter().for_each(|it| sums.add(&it.name, it.requests));
         }
-        self.viewers.merge(Sketch::unpack(&more.viewers));
+        self.viewers.merge(Sketch::unpack(&other.viewers));
     }
 
     fn add_content(&mut self, content: Option<ContentId>, vault: String, count: Count) {
@@ -115,7 +115,7 @@ impl TrafficSum {
             let has_vaults = self.has_vaults;
             Traffic { from_ms, until_ms, contents, names, keys, has_vaults, ..Traffic::default() }
         };
-        let (head_classes, heads) = self.heads.into_iter().unzip();
+        let (head_classes, heads) = self.latency_buckets.into_iter().unzip();
         let sources = self.sources.into_iter();
         let mut records = vec![Traffic {
             sources: sources
@@ -123,7 +123,7 @@ impl TrafficSum {
                 .collect(),
             bytes: self.bytes,
             origin_bytes: self.origin_bytes,
-            cut: self.cut,
+            cut: self.responses_cut,
             head_classes,
             heads,
             sampled: self.sampled,
@@ -143,8 +143,8 @@ impl TrafficSum {
     }
 }
 
-fn add(sum: &mut u64, more: u64) {
-    *sum = sum.saturating_add(more);
+fn add(sum: &mut u64, other: u64) {
+    *sum = sum.saturating_add(other);
 }
 
 #[cfg(test)]

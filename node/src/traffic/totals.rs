@@ -16,9 +16,9 @@ pub(crate) struct Totals {
     /// Bytes fetched from origins.
     pub(crate) origin_bytes: u64,
     /// Responses that ended before their last byte.
-    pub(crate) cut: u64,
+    pub(crate) responses_cut: u64,
     /// Histogram of the time to response headers.
-    pub(crate) heads: Vec<u64>,
+    pub(crate) latency_buckets: Vec<u64>,
 }
 
 /// Labels of the HTTP status classes.
@@ -37,20 +37,24 @@ impl Totals {
 
     /// Returns the traffic since an earlier snapshot.
     pub(crate) fn since(&self, before: &Self) -> Traffic {
-        let new = |now: &[u64], before: &[u64]| -> Vec<u64> {
+        let delta = |now: &[u64], before: &[u64]| -> Vec<u64> {
             let before = before.iter().copied().chain(repeat(0));
             now.iter().zip(before).map(|(now, before)| now.saturating_sub(before)).collect()
         };
         let sources = Source::ALL.iter().map(|source| SourceTraffic {
             source: source.as_str().to_owned(),
-            responses: new(&self.responses[*source as usize], &before.responses[*source as usize]),
+            responses: delta(
+                &self.responses[*source as usize],
+                &before.responses[*source as usize],
+            ),
         });
-        let (head_classes, heads) = heads_to_wire(&new(&self.heads, &before.heads));
+        let (head_classes, heads) =
+            heads_to_wire(&delta(&self.latency_buckets, &before.latency_buckets));
         Traffic {
             sources: sources.filter(|it| it.responses.iter().any(|count| *count > 0)).collect(),
             bytes: self.bytes.saturating_sub(before.bytes),
             origin_bytes: self.origin_bytes.saturating_sub(before.origin_bytes),
-            cut: self.cut.saturating_sub(before.cut),
+            cut: self.responses_cut.saturating_sub(before.responses_cut),
             head_classes,
             heads,
             ..Traffic::default()
@@ -71,10 +75,10 @@ mod tests {
     fn only_what_is_new_is_told() {
         let mut before = Totals::default();
         before.responses[Source::Memory as usize] = [5, 0, 0, 0];
-        before.heads = vec![3, 0, 2];
-        let mut now = Totals { bytes: 7, cut: 1, ..before.clone() };
+        before.latency_buckets = vec![3, 0, 2];
+        let mut now = Totals { bytes: 7, responses_cut: 1, ..before.clone() };
         now.responses[Source::Ipfs as usize] = [0, 0, 2, 1];
-        now.heads = vec![3, 1, 4];
+        now.latency_buckets = vec![3, 1, 4];
         let told = now.since(&before);
         let ipfs = SourceTraffic { source: "ipfs".to_owned(), responses: vec![0, 0, 2, 1] };
         assert_eq!((told.sources, told.bytes, told.cut), (vec![ipfs], 7, 1));

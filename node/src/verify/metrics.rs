@@ -37,18 +37,18 @@ impl VerifyMetrics {
     }
 
     /// Registers the verification metrics, but not the storage node metrics.
-    pub fn register(&self, to: &mut Registry) {
-        to.register(
+    pub fn register(&self, registry: &mut Registry) {
+        registry.register(
             "verifications",
             "Verifications of content against its ID",
             self.verified.clone(),
         );
-        to.register(
+        registry.register(
             "verify_seconds",
             "Duration of one verification, excluding time in the queue",
             self.verify_seconds.clone(),
         );
-        to.register(
+        registry.register(
             "verify_queue",
             "Verifications waiting for a worker thread",
             self.verify_queue.clone(),

@@ -60,8 +60,9 @@ impl Columns {
         let separator = SEPARATORS.into_iter().find(|it| line.contains(*it)).unwrap_or(',');
         let names: Vec<String> =
             cells(line, separator).ok()?.iter().map(|cell| normalize_header(cell)).collect();
-        let find =
-            |known: &[&str]| known.iter().find_map(|it| names.iter().position(|name| name == it));
+        let find = |candidates: &[&str]| {
+            candidates.iter().find_map(|it| names.iter().position(|name| name == it))
+        };
         Some(Self {
             separator,
             count: names.len(),
@@ -121,14 +122,14 @@ pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidL
     let (mut cells, mut rest) = (Vec::new(), line);
     loop {
         let cell = rest.trim_start_matches(' ');
-        let (said, after) =
+        let (quoted, after) =
             if cell.starts_with('"') { parse_quoted(cell)? } else { (String::new(), cell) };
         // Text after the closing quote belongs to the cell: `"a" b`.
-        let (more, next) = match after.split_once(separator) {
-            Some((more, next)) => (more, Some(next)),
+        let (unquoted, next) = match after.split_once(separator) {
+            Some((unquoted, next)) => (unquoted, Some(next)),
             None => (after, None),
         };
-        cells.push(format!("{said}{more}").trim().to_owned());
+        cells.push(format!("{quoted}{unquoted}").trim().to_owned());
         match next {
             Some(next) if cells.len() == MAX_CELLS => {
                 cells.push(next.trim_matches([separator, ' ']).to_owned());
@@ -142,16 +143,16 @@ pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidL
 
 /// Parses a quoted string, in which `""` is a literal quote, and returns it with the rest.
 fn parse_quoted(text: &str) -> Result<(String, &str), InvalidLine> {
-    let (mut said, mut rest) = (String::new(), text.strip_prefix('"').unwrap_or(text));
+    let (mut value, mut rest) = (String::new(), text.strip_prefix('"').unwrap_or(text));
     loop {
         let (part, after) = rest.split_once('"').ok_or(InvalidLine::Quote)?;
-        said.push_str(part);
+        value.push_str(part);
         match after.strip_prefix('"') {
             Some(after) => {
-                said.push('"');
+                value.push('"');
                 rest = after;
             }
-            None => return Ok((said, after)),
+            None => return Ok((value, after)),
         }
     }
 }

@@ -229,7 +229,7 @@ pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
             return Err(InvalidLine::IdInReason);
         }
         (ContentRef::Content(content), Some(_)) => Item::Allow(content),
-        (ContentRef::Elsewhere(kind), _) => Item::NotServed(kind),
+        (ContentRef::Unsupported(kind), _) => Item::NotServed(kind),
     })
 }
 

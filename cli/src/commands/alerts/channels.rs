@@ -14,7 +14,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{SaveMode, non_empty, severity_label};
 use crate::{
-    args::{ChannelArgs, ChannelWord, ChannelsArgs, ChannelsCommand},
+    args::{ChannelArgs, ChannelKindArg, ChannelsArgs, ChannelsCommand},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -71,34 +71,34 @@ async fn set(
     args: ChannelArgs,
     mode: SaveMode,
 ) -> Result<Outcome, Failure> {
-    let ChannelArgs { name, kind, settings, least, enable, disable } = args;
+    let ChannelArgs { name, kind, settings, least: min_severity, enable, disable } = args;
     let settings: BTreeMap<String, String> =
         settings.into_iter().map(resolve_setting).collect::<Result<_, _>>()?;
     let channels = fetch_channels(client).await?;
-    let before = channels.into_iter().find(|channel| channel.name == name);
-    mode.check("alerts channels", &name, before.is_some())?;
-    let before = before.unwrap_or_else(|| AlertChannel {
+    let existing = channels.into_iter().find(|channel| channel.name == name);
+    mode.check("alerts channels", &name, existing.is_some())?;
+    let existing = existing.unwrap_or_else(|| AlertChannel {
         name,
         least: Severity::Notice.into(),
         enabled: true,
         ..AlertChannel::default()
     });
-    let kind = kind.map_or(before.kind, |word| ChannelKind::from(word).into());
+    let kind = kind.map_or(existing.kind, |arg| ChannelKind::from(arg).into());
     // Changing the kind discards the old kind's settings.
-    let mut all = if kind == before.kind { before.settings } else { Default::default() };
-    all.extend(settings);
+    let mut merged = if kind == existing.kind { existing.settings } else { Default::default() };
+    merged.extend(settings);
     let channel = AlertChannel {
         kind,
-        settings: all,
-        least: least.map_or(before.least, |word| Severity::from(word).into()),
-        enabled: (before.enabled || enable) && !disable,
-        name: before.name,
+        settings: merged,
+        least: min_severity.map_or(existing.least, |arg| Severity::from(arg).into()),
+        enabled: (existing.enabled || enable) && !disable,
+        name: existing.name,
         problem: String::new(),
     };
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_channel(request).await;
     let request = SetChannelRequest { channel: Some(channel) };
-    let told = client.call(CHANNEL, request, rpc).await?;
-    print(output, vec![client.present(CHANNEL, told.channel, "no channel")?])
+    let response = client.call(CHANNEL, request, rpc).await?;
+    print(output, vec![client.present(CHANNEL, response.channel, "no channel")?])
 }
 
 pub(super) async fn test(
@@ -107,24 +107,24 @@ pub(super) async fn test(
     name: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.test_channel(request).await;
-    let told = client.call(CHANNEL, TestChannelRequest { name }, rpc).await?;
-    let (delivered, answer) = (told.delivered, told.answer);
+    let response = client.call(CHANNEL, TestChannelRequest { name }, rpc).await?;
+    let (delivered, answer) = (response.delivered, response.answer);
     if output.is_json() {
         output.document(&TestResultDocument { delivered, answer })?;
     } else {
-        let what = match delivered {
+        let label = match delivered {
             true => output.wording("test notification delivered", "it arrived"),
             false => output.wording("test notification failed", "it did not arrive"),
         };
-        output.line(&text::plain(&format!("{what}: {answer}")))?;
+        output.line(&text::plain(&format!("{label}: {answer}")))?;
     }
     Ok(if delivered { Outcome::Done } else { Outcome::Incomplete })
 }
 
 async fn fetch_channels(client: &mut Client) -> Result<Vec<AlertChannel>, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.list_channels(request).await;
-    let told = client.call("the channel list", ListChannelsRequest {}, rpc).await?;
-    Ok(told.channels)
+    let response = client.call("the channel list", ListChannelsRequest {}, rpc).await?;
+    Ok(response.channels)
 }
 
 /// Resolves a setting's value. `@PATH` reads a file and `@-` standard input, which keeps secrets out of the shell
@@ -132,11 +132,11 @@ async fn fetch_channels(client: &mut Client) -> Result<Vec<AlertChannel>, Failur
 fn resolve_setting((name, value): (String, String)) -> Result<(String, String), Failure> {
     let Some(path) = value.strip_prefix('@') else { return Ok((name, value)) };
     let mut text = String::new();
-    let reading = match path {
+    let contents = match path {
         "-" => io::stdin().lock().read_to_string(&mut text).map(|_| text),
         path => fs::read_to_string(path),
     };
-    match reading {
+    match contents {
         Ok(text) => Ok((name, text.trim_end().to_owned())),
         Err(error) => Err(Failure::Declined { told: format!("cannot read {path}: {error}") }),
     }
@@ -195,15 +195,15 @@ impl From<AlertChannel> for ChannelDocument {
     }
 }
 
-impl From<ChannelWord> for ChannelKind {
-    fn from(word: ChannelWord) -> Self {
-        match word {
-            ChannelWord::Slack => Self::Slack,
-            ChannelWord::Discord => Self::Discord,
-            ChannelWord::Email => Self::Email,
-            ChannelWord::Sms => Self::Sms,
-            ChannelWord::Pagerduty => Self::Pagerduty,
-            ChannelWord::Webhook => Self::Webhook,
+impl From<ChannelKindArg> for ChannelKind {
+    fn from(arg: ChannelKindArg) -> Self {
+        match arg {
+            ChannelKindArg::Slack => Self::Slack,
+            ChannelKindArg::Discord => Self::Discord,
+            ChannelKindArg::Email => Self::Email,
+            ChannelKindArg::Sms => Self::Sms,
+            ChannelKindArg::Pagerduty => Self::Pagerduty,
+            ChannelKindArg::Webhook => Self::Webhook,
         }
     }
 }

@@ -12,7 +12,7 @@ use wcdn_proto::{
 
 use super::{SaveMode, non_empty, severity_label};
 use crate::{
-    args::{KindWord, RuleArgs},
+    args::{RuleArgs, RuleKindArg},
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -64,19 +64,19 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome
 }
 
 pub(super) async fn list_metrics(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
-    let figures = fetch_rules(client).await?.figures;
+    let metrics = fetch_rules(client).await?.figures;
     if output.is_json() {
-        let figure = |Figure { name, unit, by, note }| MetricDocument { name, unit, by, note };
-        output.document(&MetricsDocument { figures: figures.into_iter().map(figure).collect() })?;
+        let metric = |Figure { name, unit, by, note }| MetricDocument { name, unit, by, note };
+        output.document(&MetricsDocument { figures: metrics.into_iter().map(metric).collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "UNIT", "GROUP BY", "DESCRIPTION"]);
-    for figure in &figures {
+    for metric in &metrics {
         table.row([
-            (&figure.name).into(),
-            (&figure.unit).into(),
-            figure.by.join(" ").into(),
-            (&figure.note).into(),
+            (&metric.name).into(),
+            (&metric.unit).into(),
+            metric.by.join(" ").into(),
+            (&metric.note).into(),
         ]);
     }
     output.table(&table)?;
@@ -91,19 +91,20 @@ pub(super) async fn set(
     mode: SaveMode,
 ) -> Result<Outcome, Failure> {
     let rules = fetch_rules(client).await?.rules;
-    let before = rules.into_iter().find(|rule| rule.name == args.name);
-    mode.check("alerts", &args.name, before.is_some())?;
-    let before = before.unwrap_or_else(|| AlertRule {
+    let existing = rules.into_iter().find(|rule| rule.name == args.name);
+    mode.check("alerts", &args.name, existing.is_some())?;
+    let existing = existing.unwrap_or_else(|| AlertRule {
         name: args.name.clone(),
         kind: RuleKind::Threshold.into(),
         severity: Severity::Warning.into(),
         enabled: true,
         ..AlertRule::default()
     });
-    let rule = Some(apply_flags(before, args));
+    let rule = Some(apply_flags(existing, args));
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_rule(request).await;
-    let told = client.call(RULE, SetRuleRequest { rule }, rpc).await.map_err(with_flag_names)?;
-    print(output, vec![client.present(RULE, told.rule, "no rule")?])
+    let response =
+        client.call(RULE, SetRuleRequest { rule }, rpc).await.map_err(with_flag_names)?;
+    print(output, vec![client.present(RULE, response.rule, "no rule")?])
 }
 
 pub(super) async fn delete(
@@ -162,8 +163,8 @@ fn apply_flags(mut rule: AlertRule, args: RuleArgs) -> AlertRule {
     if let Some(severity) = args.severity {
         rule.severity = Severity::from(severity).into();
     }
-    if let Some(bound) = args.above.or(args.below) {
-        (rule.bound, rule.below) = (bound, args.below.is_some());
+    if let Some(threshold) = args.above.or(args.below) {
+        (rule.bound, rule.below) = (threshold, args.below.is_some());
     }
     if args.any_channel || !args.channels.is_empty() {
         rule.channels = args.channels;
@@ -207,25 +208,25 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
 impl RuleDocument {
     /// Describes the rule's firing condition in words.
     fn describe_condition(&self, output: &Output) -> String {
-        let Self { figure, bound, time, .. } = self;
+        let Self { figure: metric, bound: threshold, time, .. } = self;
         let by = self.by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
-        let side = if self.below { "below" } else { "above" };
-        let held = if time == "0ms" { String::new() } else { format!(" for {time}") };
+        let direction = if self.below { "below" } else { "above" };
+        let duration_suffix = if time == "0ms" { String::new() } else { format!(" for {time}") };
         match self.kind {
             "pattern" => output.wording(
-                format!("{bound} {figure} events within {time}"),
-                format!("{bound} times {figure} within {time}"),
+                format!("{threshold} {metric} events within {time}"),
+                format!("{threshold} times {metric} within {time}"),
             ),
             "trend" => {
                 let trend = output.wording("at the current trend", "if it goes on so");
-                format!("{figure}{by} {side} {bound} within {time}, {trend}")
+                format!("{metric}{by} {direction} {threshold} within {time}, {trend}")
             }
             "anomaly" => {
-                let (unit, usual) =
+                let (unit, baseline) =
                     output.wording(("deviations", "its baseline"), ("spreads", "usual"));
-                format!("{figure}{by} {bound} {unit} {side} {usual}{held}")
+                format!("{metric}{by} {threshold} {unit} {direction} {baseline}{duration_suffix}")
             }
-            _ => format!("{figure}{by} {side} {bound}{held}"),
+            _ => format!("{metric}{by} {direction} {threshold}{duration_suffix}"),
         }
     }
 }
@@ -255,13 +256,13 @@ impl From<AlertRule> for RuleDocument {
     }
 }
 
-impl From<KindWord> for RuleKind {
-    fn from(word: KindWord) -> Self {
-        match word {
-            KindWord::Threshold => Self::Threshold,
-            KindWord::Anomaly => Self::Anomaly,
-            KindWord::Trend => Self::Trend,
-            KindWord::Pattern => Self::Pattern,
+impl From<RuleKindArg> for RuleKind {
+    fn from(arg: RuleKindArg) -> Self {
+        match arg {
+            RuleKindArg::Threshold => Self::Threshold,
+            RuleKindArg::Anomaly => Self::Anomaly,
+            RuleKindArg::Trend => Self::Trend,
+            RuleKindArg::Pattern => Self::Pattern,
         }
     }
 }

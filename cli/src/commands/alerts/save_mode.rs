@@ -13,11 +13,13 @@ pub(super) enum SaveMode {
 impl SaveMode {
     /// Fails if `exists` contradicts the mode. `group` is the parent command, such as `alerts channels`.
     pub(super) fn check(self, group: &str, name: &str, exists: bool) -> Result<(), Failure> {
-        let (problem, other) = match (self, exists) {
+        let (problem, alternative) = match (self, exists) {
             (Self::Create, true) => ("already exists", "update"),
             (Self::Update, false) => ("does not exist", "create"),
             _ => return Ok(()),
         };
-        Err(Failure::Declined { told: format!("{name:?} {problem}; use `wcdn {group} {other}`") })
+        Err(Failure::Declined {
+            told: format!("{name:?} {problem}; use `wcdn {group} {alternative}`"),
+        })
     }
 }

@@ -121,12 +121,15 @@ fn verify(
     for line in 1.. {
         let Some(text) = next(&mut lines, file, line)? else { break };
         if head.is_some() {
-            return Err(VerifyError::AfterHead { file: name(), line });
+            return Err(VerifyError::AfterSignature { file: name(), line });
         }
-        let broken = |broken| VerifyError::Broken { file: name(), line, broken };
+        let broken = |broken| VerifyError::BrokenChain { file: name(), line, broken };
         let parsed = AuditLine::parse(&text);
-        let parsed =
-            parsed.map_err(|cause| VerifyError::Line { file: name(), line, cause: Some(cause) })?;
+        let parsed = parsed.map_err(|cause| VerifyError::InvalidLine {
+            file: name(),
+            line,
+            cause: Some(cause),
+        })?;
         match parsed {
             AuditLine::Entry(entry) => chain.follow(&entry).map_err(broken)?,
             AuditLine::Head { head: last } => {
@@ -135,13 +138,13 @@ fn verify(
             }
         }
     }
-    let head = head.ok_or_else(|| VerifyError::NoHead { file: name() })?;
+    let head = head.ok_or_else(|| VerifyError::MissingSignature { file: name() })?;
     signed(file, &head, expected.issuer_key.as_deref())?;
     if let Some(most) = expected.max_age
         && now.unix_ms().saturating_sub(head.at_ms) > text::millis(most.duration())
     {
         let at = text::time(head.at_ms).unwrap_or_else(|| NOTHING.to_owned());
-        return Err(VerifyError::Old { file: name(), at, most });
+        return Err(VerifyError::TooOld { file: name(), at, most });
     }
     let first = chain.first().unwrap_or(0);
     Ok((head, first))
@@ -151,7 +154,8 @@ fn verify(
 fn signed(file: &str, head: &AuditHead, issuer_key: Option<&str>) -> Result<(), VerifyError> {
     let key = issuer_key.unwrap_or(&head.issuer);
     let public = bytes(key).filter(|it| it.len() == 32);
-    let public = public.ok_or_else(|| VerifyError::Key { key: key.chars().take(80).collect() })?;
+    let public =
+        public.ok_or_else(|| VerifyError::InvalidKey { key: key.chars().take(80).collect() })?;
     let signature = bytes(&head.signature).unwrap_or_default();
     let public = UnparsedPublicKey::new(&ED25519, public);
     let wrong = |_| VerifyError::Signature { file: file.to_owned(), key: key.to_owned() };
@@ -169,7 +173,7 @@ fn next(lines: &mut impl BufRead, file: &str, line: u64) -> Result<Option<String
     }
     let is_whole = text.last() == Some(&b'\n') || (read as u64) < MAX_LINE;
     let text = String::from_utf8(text).ok().filter(|_| is_whole);
-    let wrong = || VerifyError::Line { file: file.to_owned(), line, cause: None };
+    let wrong = || VerifyError::InvalidLine { file: file.to_owned(), line, cause: None };
     text.map(|text| Some(text.trim_end().to_owned())).ok_or_else(wrong)
 }
 

@@ -18,11 +18,11 @@ use crate::{
 const CALL_LABEL: &str = "the test upload";
 
 /// Uploads a file, waits until every region has it, and deletes it so that it is never retried or renewed.
-pub(super) async fn check(client: &mut Client, vault: String, limit: Span) -> Check {
+pub(super) async fn check(client: &mut Client, vault: String, time_limit: Span) -> Check {
     // Unique content, so that the publisher has to pay instead of finding the blob already stored.
     let name = format!("wcdn-doctor-{:016x}.txt", rand::random::<u64>());
     let (path, mut version) = (format!("{vault}/{name}"), None);
-    let stored = timeout(limit.duration(), store(client, &vault, name, &mut version)).await;
+    let stored = timeout(time_limit.duration(), store(client, &vault, name, &mut version)).await;
     let was_accepted = version.is_some();
     let (mut status, mut message, mut next_step) = match stored {
         Ok(Err(failure)) => (
@@ -30,7 +30,7 @@ pub(super) async fn check(client: &mut Client, vault: String, limit: Span) -> Ch
             failure.line(),
             "Use an existing, unencrypted vault and a key with the files:write scope.".to_owned(),
         ),
-        Ok(Ok(())) | Err(_) => evaluate(&version.unwrap_or_default(), limit),
+        Ok(Ok(())) | Err(_) => evaluate(&version.unwrap_or_default(), time_limit),
     };
     if was_accepted && !delete(client, &path).await.unwrap_or(false) {
         message.push_str("; the test file could not be deleted");
@@ -70,11 +70,11 @@ async fn store(
     Ok(())
 }
 
-fn evaluate(version: &Version, limit: Span) -> (CheckStatus, String, String) {
+fn evaluate(version: &Version, time_limit: Span) -> (CheckStatus, String, String) {
     let Version { publisher, cost_frost, problem, .. } = version;
     if version.state() != VersionState::Certified {
         let message = match problem.is_empty() {
-            true => format!("the file was not stored on Walrus within {limit}"),
+            true => format!("the file was not stored on Walrus within {time_limit}"),
             false => format!("the file was not stored on Walrus: {problem}"),
         };
         let next_step = "Check the publisher's wallet and log, storing.tokens and \
@@ -91,7 +91,7 @@ fn evaluate(version: &Version, limit: Span) -> (CheckStatus, String, String) {
         }
         false => (
             CheckStatus::Fail,
-            format!("{stored}, but {} did not fetch it within {limit}", missing.join(", ")),
+            format!("{stored}, but {} did not fetch it within {time_limit}", missing.join(", ")),
             "Check that the publisher and the aggregators belong to the same network.".to_owned(),
         ),
     }

@@ -23,7 +23,7 @@ use crate::{
 /// The destination folder of an export.
 pub(super) struct Folder {
     path: PathBuf,
-    record: ExportJournal,
+    journal: ExportJournal,
     fetcher: Fetcher,
     /// Device and inode of each file exported in this run. A file system may treat two names as the same file.
     seen: HashSet<(u64, u64)>,
@@ -31,7 +31,7 @@ pub(super) struct Folder {
 
 /// A file writer that hashes the bytes it writes.
 struct HashingWriter {
-    to: BufWriter<File>,
+    inner: BufWriter<File>,
     hasher: Hasher,
 }
 
@@ -45,9 +45,9 @@ const FALLBACK_DIR: &str = ".wcdn-aside";
 impl Folder {
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
         fs::create_dir_all(path)?;
-        let (record, seen) = (ExportJournal::open(path)?, HashSet::new());
+        let (journal, seen) = (ExportJournal::open(path)?, HashSet::new());
         let fetcher = Fetcher::new(path.to_owned(), SigningScope::Vault);
-        Ok(Self { path: path.to_owned(), record, fetcher, seen })
+        Ok(Self { path: path.to_owned(), journal, fetcher, seen })
     }
 
     /// Downloads a file, unless an earlier export left an unchanged copy.
@@ -56,61 +56,66 @@ impl Folder {
         client: &mut Client,
         file: &admin::File,
     ) -> Result<(), Failure> {
-        let mut place = self.local_path(file)?;
-        let mut there = digest_of(&place).await?;
-        if there.is_some_and(|there| !self.record.contains_digest(there)) {
-            place = self.fallback_path(
+        let mut local_file = self.local_path(file)?;
+        let mut existing_digest = digest_of(&local_file).await?;
+        if existing_digest
+            .is_some_and(|existing_digest| !self.journal.contains_digest(existing_digest))
+        {
+            local_file = self.fallback_path(
                 file,
                 "a local file with that name already exists and was not written by an export",
             )?;
-            there = digest_of(&place).await?;
+            existing_digest = digest_of(&local_file).await?;
         }
-        if there.is_none() || there != self.record.digest(file) {
-            let part = self.path.join(PARTIAL_FILE);
-            let into =
-                HashingWriter { to: BufWriter::new(File::create(&part)?), hasher: Hasher::new() };
-            let written = self.fetcher.fetch(client, file, DownloadRange::All, into).await;
-            let written = written.inspect_err(|_| drop(fs::remove_file(&part)))?;
+        if existing_digest.is_none() || existing_digest != self.journal.digest(file) {
+            let partial_path = self.path.join(PARTIAL_FILE);
+            let writer = HashingWriter {
+                inner: BufWriter::new(File::create(&partial_path)?),
+                hasher: Hasher::new(),
+            };
+            let written = self.fetcher.fetch(client, file, DownloadRange::All, writer).await;
+            let written = written.inspect_err(|_| drop(fs::remove_file(&partial_path)))?;
             // Record before renaming: a file that is missing from the journal is treated as the user's own.
-            self.record.append(file, written.finish()?)?;
-            fs::rename(&part, &place)?;
+            self.journal.append(file, written.finish()?)?;
+            fs::rename(&partial_path, &local_file)?;
         }
-        let about = fs::symlink_metadata(&place)?;
-        self.seen.insert((about.dev(), about.ino()));
+        let metadata = fs::symlink_metadata(&local_file)?;
+        self.seen.insert((metadata.dev(), metadata.ino()));
         Ok(())
     }
 
     /// Returns the local path for a file, or a fallback path if its name cannot be used.
     fn local_path(&self, file: &admin::File) -> io::Result<PathBuf> {
-        let place = self.path.join(&file.name);
-        match self.prepare_path(&file.name, &place) {
-            Ok(()) => Ok(place),
+        let local_file = self.path.join(&file.name);
+        match self.prepare_path(&file.name, &local_file) {
+            Ok(()) => Ok(local_file),
             Err(problem) => self.fallback_path(file, &problem),
         }
     }
 
     fn fallback_path(&self, file: &admin::File, problem: &str) -> io::Result<PathBuf> {
-        let aside = Path::new(FALLBACK_DIR).join(&file.id);
-        complain(&format!("saved {} as {}: {problem}", file.name, aside.display()));
+        let fallback = Path::new(FALLBACK_DIR).join(&file.id);
+        complain(&format!("saved {} as {}: {problem}", file.name, fallback.display()));
         fs::create_dir_all(self.path.join(FALLBACK_DIR))?;
-        Ok(self.path.join(aside))
+        Ok(self.path.join(fallback))
     }
 
     /// Creates a file's parent folders. The error explains why the path cannot be used.
-    fn prepare_path(&self, name: &str, place: &Path) -> Result<(), String> {
+    fn prepare_path(&self, name: &str, local_file: &Path) -> Result<(), String> {
         // Never write outside the folder, whatever name the control plane returns.
         let is_inside = Path::new(name).components().all(|it| matches!(it, Component::Normal(_)));
         if !is_inside || name.starts_with(RESERVED_PREFIX) {
             return Err("the file name is reserved or points outside the export folder".to_owned());
         }
-        fs::create_dir_all(place.parent().unwrap_or(place)).map_err(|error| error.to_string())?;
-        match fs::symlink_metadata(place) {
+        fs::create_dir_all(local_file.parent().unwrap_or(local_file))
+            .map_err(|error| error.to_string())?;
+        match fs::symlink_metadata(local_file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error.to_string()),
-            Ok(about) if !about.is_file() => {
+            Ok(metadata) if !metadata.is_file() => {
                 Err("a folder or symbolic link with that name already exists".to_owned())
             }
-            Ok(about) if self.seen.contains(&(about.dev(), about.ino())) => Err(
+            Ok(metadata) if self.seen.contains(&(metadata.dev(), metadata.ino())) => Err(
                 "this file system treats the name as identical to that of another exported file"
                     .to_owned(),
             ),
@@ -120,10 +125,10 @@ impl Folder {
 }
 
 /// Hashes a local file; `None` if it does not exist.
-async fn digest_of(place: &Path) -> io::Result<Option<Hash>> {
-    let place = place.to_owned();
-    let reading = spawn_blocking(move || {
-        let mut file = match File::open(place) {
+async fn digest_of(local_file: &Path) -> io::Result<Option<Hash>> {
+    let local_file = local_file.to_owned();
+    let task = spawn_blocking(move || {
+        let mut file = match File::open(local_file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             file => file?,
         };
@@ -131,25 +136,25 @@ async fn digest_of(place: &Path) -> io::Result<Option<Hash>> {
         io::copy(&mut file, &mut hasher)?;
         Ok(Some(hasher.finalize()))
     });
-    reading.await.expect("reading a file does not panic, and is not aborted")
+    task.await.expect("reading a file does not panic, and is not aborted")
 }
 
 impl HashingWriter {
     fn finish(mut self) -> io::Result<Hash> {
-        self.to.flush()?;
+        self.inner.flush()?;
         Ok(self.hasher.finalize())
     }
 }
 
 impl Write for HashingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.to.write(bytes)?;
+        let written = self.inner.write(bytes)?;
         self.hasher.update(bytes.get(..written).unwrap_or_default());
         Ok(written)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.to.flush()
+        self.inner.flush()
     }
 }
 

@@ -17,14 +17,14 @@ use crate::{commands::files::print::state_label, files, output, text};
 
 /// A manifest being written. It has a temporary name until it is complete.
 pub(super) struct ManifestWriter {
-    form: FormatWriter,
+    format: FormatWriter,
     /// The temporary path and the final path.
-    names: Option<[PathBuf; 2]>,
+    paths: Option<[PathBuf; 2]>,
 }
 
 enum FormatWriter {
-    Table(Box<csv::Writer<Box<dyn Write>>>),
-    Json { to: Box<dyn Write>, is_empty: bool },
+    Csv(Box<csv::Writer<Box<dyn Write>>>),
+    Json { writer: Box<dyn Write>, is_empty: bool },
 }
 
 /// One file version in the manifest.
@@ -54,65 +54,65 @@ impl ManifestWriter {
     /// Starts a manifest at `path`, or on standard output. A path's extension selects the format.
     pub(super) fn create(path: Option<&Path>, is_json: bool) -> io::Result<Self> {
         let is_json = path.map_or(is_json, |path| path.extension().is_some_and(|it| it == "json"));
-        let names = path.map(|path| [files::with_suffix(path, ".part"), path.to_owned()]);
-        let mut to: Box<dyn Write> = match &names {
+        let paths = path.map(|path| [files::with_suffix(path, ".part"), path.to_owned()]);
+        let mut writer: Box<dyn Write> = match &paths {
             Some([part, _]) => Box::new(BufWriter::new(File::create(part)?)),
             None => output::data(),
         };
-        let form = if is_json {
-            to.write_all(b"{\"versions\": [")?;
-            FormatWriter::Json { to, is_empty: true }
+        let format = if is_json {
+            writer.write_all(b"{\"versions\": [")?;
+            FormatWriter::Json { writer, is_empty: true }
         } else {
             // Quote fields with `#`, which readers would otherwise parse as a comment.
-            FormatWriter::Table(Box::new(
-                csv::WriterBuilder::new().comment(Some(b'#')).from_writer(to),
+            FormatWriter::Csv(Box::new(
+                csv::WriterBuilder::new().comment(Some(b'#')).from_writer(writer),
             ))
         };
-        Ok(Self { form, names })
+        Ok(Self { format, paths })
     }
 
     pub(super) fn add(&mut self, file: &admin::File, version: &Version) -> io::Result<()> {
         let current = file.current.as_ref().map(|current| current.number);
         let metadata: BTreeMap<_, _> = file.metadata.iter().collect();
-        let is_table = matches!(self.form, FormatWriter::Table(_));
+        let is_csv = matches!(self.format, FormatWriter::Csv(_));
         // Escape user-supplied text against formula injection. `wcdn import list` reverses this.
-        let said = |text: &str| if is_table { without_formulas(text) } else { text.to_owned() };
+        let escape = |text: &str| if is_csv { without_formulas(text) } else { text.to_owned() };
         let row = Row {
-            vault: said(&file.vault),
-            name: said(&file.name),
+            vault: escape(&file.vault),
+            name: escape(&file.name),
             version: version.number,
             current: current == Some(version.number),
             status: state_label(version.state()),
             blob_id: &version.content_id,
             size: version.size,
-            content_type: said(&version.media_type),
-            tags: said(&file.tags.join(", ")),
-            metadata: said(&serde_json::to_string(&metadata)?),
+            content_type: escape(&version.media_type),
+            tags: escape(&file.tags.join(", ")),
+            metadata: escape(&serde_json::to_string(&metadata)?),
             uploaded_at: text::time(version.created_at_ms),
-            uploaded_by: said(&version.created_by),
+            uploaded_by: escape(&version.created_by),
             end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
             ends_at: text::time(version.ends_at_ms).filter(|_| version.ends_at_ms > 0),
             file_id: &file.id,
         };
-        match &mut self.form {
-            FormatWriter::Table(table) => table.serialize(row).map_err(io::Error::from),
-            FormatWriter::Json { to, is_empty } => {
-                let between = if std::mem::take(is_empty) { "\n" } else { ",\n" };
-                write!(to, "{between}{}", visible_json(serde_json::to_string(&row)?))
+        match &mut self.format {
+            FormatWriter::Csv(table) => table.serialize(row).map_err(io::Error::from),
+            FormatWriter::Json { writer: writer, is_empty } => {
+                let separator = if std::mem::take(is_empty) { "\n" } else { ",\n" };
+                write!(writer, "{separator}{}", visible_json(serde_json::to_string(&row)?))
             }
         }
     }
 
     /// Flushes the manifest and renames it to its final path.
     pub(super) fn finish(self) -> io::Result<()> {
-        match self.form {
-            FormatWriter::Table(mut table) => table.flush()?,
-            FormatWriter::Json { mut to, .. } => {
-                to.write_all(b"\n]}\n")?;
-                to.flush()?;
+        match self.format {
+            FormatWriter::Csv(mut table) => table.flush()?,
+            FormatWriter::Json { writer: mut writer, .. } => {
+                writer.write_all(b"\n]}\n")?;
+                writer.flush()?;
             }
         }
-        match self.names {
+        match self.paths {
             Some([part, name]) => fs::rename(part, name),
             None => Ok(()),
         }

@@ -15,10 +15,10 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 /// The download journal of one export folder.
 pub(super) struct ExportJournal {
-    known: HashMap<Hash, Hash>,
+    digest_by_key: HashMap<Hash, Hash>,
     /// Content digests of all recorded files.
     digests: HashSet<Hash>,
-    to: File,
+    file: File,
 }
 
 /// The journal's file name in the export folder.
@@ -27,27 +27,27 @@ const JOURNAL_FILE: &str = ".wcdn-export";
 impl ExportJournal {
     /// Loads the journal and opens it for appending. Truncated lines are ignored.
     pub(super) fn open(folder: &Path) -> io::Result<Self> {
-        let mut to = OpenOptions::new()
+        let mut file = OpenOptions::new()
             .read(true)
             .append(true)
             .create(true)
             .open(folder.join(JOURNAL_FILE))?;
         let mut text = String::new();
-        to.read_to_string(&mut text)?;
-        let pair = |line: &str| {
+        file.read_to_string(&mut text)?;
+        let parse_line = |line: &str| {
             let (key, digest) = line.split_once(' ')?;
             Some((Hash::from_hex(key).ok()?, Hash::from_hex(digest).ok()?))
         };
         if !text.is_empty() && !text.ends_with('\n') {
-            to.write_all(b"\n")?;
+            file.write_all(b"\n")?;
         }
-        let known: HashMap<Hash, Hash> = text.lines().filter_map(pair).collect();
-        Ok(Self { digests: known.values().copied().collect(), known, to })
+        let digest_by_key: HashMap<Hash, Hash> = text.lines().filter_map(parse_line).collect();
+        Ok(Self { digests: digest_by_key.values().copied().collect(), digest_by_key, file })
     }
 
     /// Returns the digest recorded for a file, if it was downloaded and its content ID has not changed.
     pub(super) fn digest(&self, file: &admin::File) -> Option<Hash> {
-        self.known.get(&key(file)).copied()
+        self.digest_by_key.get(&key(file)).copied()
     }
 
     /// Returns whether any downloaded file had this digest.
@@ -58,9 +58,9 @@ impl ExportJournal {
     /// Records a file that is about to be moved into place.
     pub(super) fn append(&mut self, file: &admin::File, digest: Hash) -> io::Result<()> {
         let key = key(file);
-        self.known.insert(key, digest);
+        self.digest_by_key.insert(key, digest);
         self.digests.insert(digest);
-        self.to.write_all(format!("{key} {digest}\n").as_bytes())
+        self.file.write_all(format!("{key} {digest}\n").as_bytes())
     }
 }
 
@@ -80,7 +80,7 @@ mod tests {
         let digest = blake3::hash(b"its bytes");
         let mut record = ExportJournal::open(folder.path()).unwrap();
         record.append(&file("a"), digest).unwrap();
-        record.to.write_all(b"1234").unwrap();
+        record.file.write_all(b"1234").unwrap();
         let mut record = ExportJournal::open(folder.path()).unwrap();
         record.append(&file("b"), digest).unwrap();
         let record = ExportJournal::open(folder.path()).unwrap();

@@ -42,12 +42,12 @@ pub(super) async fn trash(
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
-    let done = client.call(CALL_LABEL, TrashFilesRequest { files }, rpc).await?;
-    let what = "moved to the trash; to undo, run `wcdn files restore`";
-    let show = |change: Option<&Change>| print_results(output, &done.results, what, change);
-    let outcome = propagation::report_change(client, output, done.change, wait, show).await?;
-    print_failures(&done.results);
-    require_all_succeeded(&done.results, "files could not be moved to the trash")
+    let response = client.call(CALL_LABEL, TrashFilesRequest { files }, rpc).await?;
+    let action = "moved to the trash; to undo, run `wcdn files restore`";
+    let show = |change: Option<&Change>| print_results(output, &response.results, action, change);
+    let outcome = propagation::report_change(client, output, response.change, wait, show).await?;
+    print_failures(&response.results);
+    require_all_succeeded(&response.results, "files could not be moved to the trash")
         .map(|_done| outcome)
 }
 
@@ -58,11 +58,12 @@ pub(super) async fn restore(
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.restore_files(request).await;
-    let done = client.call(CALL_LABEL, RestoreFilesRequest { files }, rpc).await?;
-    let show = |change: Option<&Change>| print_results(output, &done.results, "restored", change);
-    let outcome = propagation::report_change(client, output, done.change, wait, show).await?;
-    print_failures(&done.results);
-    require_all_succeeded(&done.results, "files could not be restored").map(|_done| outcome)
+    let response = client.call(CALL_LABEL, RestoreFilesRequest { files }, rpc).await?;
+    let show =
+        |change: Option<&Change>| print_results(output, &response.results, "restored", change);
+    let outcome = propagation::report_change(client, output, response.change, wait, show).await?;
+    print_failures(&response.results);
+    require_all_succeeded(&response.results, "files could not be restored").map(|_done| outcome)
 }
 
 pub(super) async fn remove(
@@ -73,38 +74,38 @@ pub(super) async fn remove(
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
     if !yes {
-        let some = count(files.len() as u64, "file");
-        let question = format!("This permanently deletes {some}, including all versions.");
+        let file_count = count(files.len() as u64, "file");
+        let question = format!("This permanently deletes {file_count}, including all versions.");
         confirm(&question, "cancelled; nothing was deleted")?;
     }
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
-    let done = client.call(CALL_LABEL, DeleteFilesRequest { files }, rpc).await?;
-    let is_printed = output.is_json() && (done.change.is_none() || !wait.wait);
+    let response = client.call(CALL_LABEL, DeleteFilesRequest { files }, rpc).await?;
+    let is_printed = output.is_json() && (response.change.is_none() || !wait.wait);
     if is_printed {
-        let change = done.change.as_ref().map(ChangeDocument::from);
-        output.document(&Document { results: documents(&done.results), change })?;
+        let change = response.change.as_ref().map(ChangeDocument::from);
+        output.document(&Document { results: documents(&response.results), change })?;
     }
-    print_failures(&done.results);
-    let outcome = match done.change {
+    print_failures(&response.results);
+    let outcome = match response.change {
         Some(change) if !is_printed => receipt::committed(client, output, change, wait).await?,
         _ => Outcome::Done,
     };
-    require_all_succeeded(&done.results, "files could not be deleted").map(|_done| outcome)
+    require_all_succeeded(&response.results, "files could not be deleted").map(|_done| outcome)
 }
 
 /// Prints the results of a batch operation.
 fn print_results(
     output: &Output,
     results: &[FileResult],
-    done: &str,
+    action: &str,
     change: Option<&Change>,
 ) -> io::Result<()> {
     if output.is_json() {
         let (results, change) = (documents(results), change.map(ChangeDocument::from));
         return output.document(&Document { results, change });
     }
-    let some = results.iter().filter(|result| succeeded(result)).count();
-    output.remark(&format!("{} {done}", count(some as u64, "file")))
+    let success_count = results.iter().filter(|result| succeeded(result)).count();
+    output.remark(&format!("{} {action}", count(success_count as u64, "file")))
 }
 
 fn documents(results: &[FileResult]) -> Vec<ResultDocument<'_>> {
@@ -122,14 +123,22 @@ fn succeeded(result: &FileResult) -> bool {
 }
 
 /// Fails unless every file succeeded.
-fn require_all_succeeded(results: &[FileResult], what: &'static str) -> Result<Outcome, Failure> {
-    let (of, failed) = (results.len(), results.iter().filter(|result| !succeeded(result)).count());
-    if failed == 0 { Ok(Outcome::Done) } else { Err(Failure::NotAll { failed, of, what }) }
+fn require_all_succeeded(
+    results: &[FileResult],
+    description: &'static str,
+) -> Result<Outcome, Failure> {
+    let (total, failed) =
+        (results.len(), results.iter().filter(|result| !succeeded(result)).count());
+    if failed == 0 {
+        Ok(Outcome::Done)
+    } else {
+        Err(Failure::NotAll { failed, of: total, what: description })
+    }
 }
 
 impl<'a> From<&'a FileResult> for ResultDocument<'a> {
     fn from(result: &'a FileResult) -> Self {
-        let some = |text: &'a str| Some(text).filter(|text| !text.is_empty());
-        Self { file: &result.file, id: some(&result.id), problem: some(&result.message) }
+        let non_empty = |text: &'a str| Some(text).filter(|text| !text.is_empty());
+        Self { file: &result.file, id: non_empty(&result.id), problem: non_empty(&result.message) }
     }
 }

@@ -177,7 +177,7 @@ fn print_fields(output: &Output, file: &FileDocument, extras: &Extras) -> io::Re
     };
     let metadata = file.metadata.iter().map(|(name, value)| format!("{name}={value}"));
     let metadata: Vec<String> = metadata.collect();
-    let ends = match version.end_epoch {
+    let expiry = match version.end_epoch {
         Some(epoch) => format!("at Walrus epoch {epoch}, about {}", time(&version.ends_at)),
         None => String::new(),
     };
@@ -185,7 +185,7 @@ fn print_fields(output: &Output, file: &FileDocument, extras: &Extras) -> io::Re
         0 => String::new(),
         frost => text::cost(frost, version.estimated_cost_frost.unwrap_or(0)),
     };
-    for (what, value) in [
+    for (label, value) in [
         ("id", file.id.clone()),
         ("file", format!("{}/{}", file.vault, file.name)),
         ("named URL", file.urls_by_name.values().next().cloned().unwrap_or_default()),
@@ -200,17 +200,17 @@ fn print_fields(output: &Output, file: &FileDocument, extras: &Extras) -> io::Re
         ("size", output.size(version.size)),
         ("content type", version.content_type.clone()),
         ("served in", served),
-        ("expires", ends),
+        ("expires", expiry),
         ("cost", cost),
         ("uploaded", time(&version.uploaded_at)),
         ("uploaded by", version.uploaded_by.clone()),
         ("trashed", time(&file.trashed_at)),
     ] {
-        if let Some(signed) = signed.filter(|_| what == "named URL") {
+        if let Some(signed) = signed.filter(|_| label == "named URL") {
             output.line(&text::plain(&format!("{:<15} {signed}", "signed URL")))?;
         }
         let value = if value.is_empty() { NOTHING } else { &value };
-        output.line(&text::plain(&format!("{what:<15} {value}")))?;
+        output.line(&text::plain(&format!("{label:<15} {value}")))?;
     }
     if signed.is_some() && !version.urls.is_empty() {
         output.line(&format!("{:<15} {BLOB_URLS}", "blob URLs"))?;

@@ -17,10 +17,10 @@ pub(super) async fn run(
     files: Vec<String>,
     vault: Option<String>,
 ) -> Result<Outcome, Failure> {
-    let of_file = |file| RetryUploadsRequest { file, vault: String::new() };
-    let of_vault = |vault| RetryUploadsRequest { file: String::new(), vault };
+    let file_request = |file| RetryUploadsRequest { file, vault: String::new() };
+    let vault_request = |vault| RetryUploadsRequest { file: String::new(), vault };
     let mut queued = 0;
-    for request in files.into_iter().map(of_file).chain(vault.map(of_vault)) {
+    for request in files.into_iter().map(file_request).chain(vault.map(vault_request)) {
         let rpc = async |admin: &mut Admin, request| admin.files.retry_uploads(request).await;
         queued += client.call("the retry", request, rpc).await?.queued;
     }

@@ -41,14 +41,15 @@ pub(in crate::commands) async fn url_or_hint(client: &mut Client, files: &[File]
         let request = CreateLinkRequest { vault, path, ..CreateLinkRequest::default() };
         let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
         if let Ok(link) = client.call("the signed URL", request, rpc).await {
-            let until = text::time(link.until_ms).unwrap_or_default();
+            let expires_at = text::time(link.until_ms).unwrap_or_default();
             return format!(
-                "{} (expires {until})",
+                "{} (expires {expires_at})",
                 first_region_url(&link.urls).unwrap_or(&link.path)
             );
         }
     }
     let example = files.first().map(path).unwrap_or_default();
-    let others = if files.len() > 1 { "; to sign a whole folder, end its path with /" } else { "" };
-    format!("run `wcdn link {}`{others}", text::quoted(&example))
+    let folder_hint =
+        if files.len() > 1 { "; to sign a whole folder, end its path with /" } else { "" };
+    format!("run `wcdn link {}`{folder_hint}", text::quoted(&example))
 }

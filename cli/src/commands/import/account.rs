@@ -10,7 +10,7 @@ use wcdn_proto::pb::admin::v1::{
 };
 
 use crate::{
-    args::AccountArgs,
+    args::ImportAccountArgs,
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -71,13 +71,13 @@ struct FailureDocument<'a> {
 pub(super) async fn import(
     client: &mut Client,
     output: &Output,
-    args: AccountArgs,
+    args: ImportAccountArgs,
 ) -> Result<Outcome, Failure> {
-    let AccountArgs { publisher, dry_run, vault_prefix } = args;
-    let question = BeginImportRequest { publisher, vault_prefix, dry_run };
+    let ImportAccountArgs { publisher, dry_run, vault_prefix } = args;
+    let req = BeginImportRequest { publisher, vault_prefix, dry_run };
     let rpc = async |admin: &mut Admin, request| admin.imports.begin_import(request).await;
-    let begun = client.call(CALL_LABEL, question, rpc).await?;
-    let mut import = client.present(CALL_LABEL, begun.import, "no import")?;
+    let response = client.call(CALL_LABEL, req, rpc).await?;
+    let mut import = client.present(CALL_LABEL, response.import, "no import")?;
     if dry_run && !import.dry_run {
         complain(
             "an import of this account is already running; showing its progress instead of a dry run",
@@ -85,7 +85,7 @@ pub(super) async fn import(
     }
     let progress = Progress::new(output.is_quiet());
     let is_interrupted = tokio::select! {
-        ended = follow(client, &mut import, &progress) => ended.map(|()| false)?,
+        result = follow(client, &mut import, &progress) => result.map(|()| false)?,
         signal = tokio::signal::ctrl_c() => signal.map(|()| true)?,
     };
     progress.clear();
@@ -106,8 +106,8 @@ pub(super) async fn stop(
     id: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.imports.stop_import(request).await;
-    let told = client.call(CALL_LABEL, StopImportRequest { id }, rpc).await?;
-    let import = client.present(CALL_LABEL, told.import, "no import")?;
+    let response = client.call(CALL_LABEL, StopImportRequest { id }, rpc).await?;
+    let import = client.present(CALL_LABEL, response.import, "no import")?;
     print(output, &import, &[])?;
     Ok(Outcome::Done)
 }
@@ -121,10 +121,10 @@ async fn follow(
     while matches!(import.state(), ImportState::Reading | ImportState::Moving) {
         progress.elapsed(&progress_line(import));
         sleep(POLL_INTERVAL).await;
-        let question = GetImportRequest { id: import.id.clone() };
+        let req = GetImportRequest { id: import.id.clone() };
         let rpc = async |admin: &mut Admin, request| admin.imports.get_import(request).await;
-        match client.call(CALL_LABEL, question, rpc).await {
-            Ok(told) => *import = client.present(CALL_LABEL, told.import, "no import")?,
+        match client.call(CALL_LABEL, req, rpc).await {
+            Ok(response) => *import = client.present(CALL_LABEL, response.import, "no import")?,
             Err(failure) if failure.may_heal() => client.turn().await,
             Err(failure) => return Err(failure),
         }
@@ -136,13 +136,13 @@ fn progress_line(import: &Import) -> String {
     let files = |count: Option<ImportCount>| count.map_or(0, |count| count.files);
     let failed = files(import.failed);
     let done = files(import.linked) + files(import.copied) + files(import.known) + failed;
-    let standing = match import.state() {
+    let status = match import.state() {
         ImportState::Reading => format!("{} found", count(done + files(import.left), "file")),
         _ => format!("{done} of {}", count(done + files(import.left), "file")),
     };
     let failed = if failed > 0 { format!(", {failed} failed") } else { String::new() };
-    let waits = if import.problem.is_empty() { "" } else { "; waiting: " };
-    format!("{}: {standing}{failed}{waits}{}", import.id, import.problem)
+    let waiting_label = if import.problem.is_empty() { "" } else { "; waiting: " };
+    format!("{}: {status}{failed}{waiting_label}{}", import.id, import.problem)
 }
 
 async fn report(client: &mut Client, output: &Output, import: &Import) -> Result<Outcome, Failure> {
@@ -153,17 +153,21 @@ async fn report(client: &mut Client, output: &Output, import: &Import) -> Result
         ImportState::Done if failed == 0 || import.dry_run => Ok(Outcome::Done),
         ImportState::Done => {
             let counts = [import.linked, import.copied, import.known, import.failed];
-            let of = counts.iter().flatten().map(|count| count.files).sum::<u64>();
-            let number = |count| usize::try_from(count).unwrap_or(usize::MAX);
-            let what = "files could not be imported";
-            Err(Failure::NotAll { failed: number(failed), of: number(of), what })
+            let total = counts.iter().flatten().map(|count| count.files).sum::<u64>();
+            let to_usize = |count| usize::try_from(count).unwrap_or(usize::MAX);
+            let description = "files could not be imported";
+            Err(Failure::NotAll {
+                failed: to_usize(failed),
+                of: to_usize(total),
+                what: description,
+            })
         }
         ImportState::Stopped => {
             Err(Failure::Declined { told: "the import was stopped before it finished".to_owned() })
         }
         _ => {
-            let told = format!("{}; run the same command again to resume", import.problem);
-            Err(Failure::Declined { told })
+            let message = format!("{}; run the same command again to resume", import.problem);
+            Err(Failure::Declined { told: message })
         }
     }
 }
@@ -172,14 +176,14 @@ async fn report(client: &mut Client, output: &Output, import: &Import) -> Result
 async fn failures(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Failure> {
     let (mut files, mut page_token) = (Vec::new(), String::new());
     while files.len() < MAX_REPORTED_FAILURES {
-        let question = ListImportFilesRequest {
+        let req = ListImportFilesRequest {
             id: id.to_owned(),
             page_size: PAGE_SIZE,
             page_token,
             outcome: ImportOutcome::Failed.into(),
         };
         let rpc = async |admin: &mut Admin, request| admin.imports.list_import_files(request).await;
-        let page = client.call(CALL_LABEL, question, rpc).await?;
+        let page = client.call(CALL_LABEL, req, rpc).await?;
         files.extend(page.files);
         page_token = page.next_page_token;
         if page_token.is_empty() {
@@ -194,7 +198,7 @@ fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Resul
         let failures = failures.iter().map(FailureDocument::from).collect();
         return output.document(&Document { import: import.into(), failures });
     }
-    let words = match import.dry_run {
+    let labels = match import.dry_run {
         true => output.wording(
             ["would be linked (already on Walrus)", "would be copied", "would fail"],
             ["Walrus has: would be linked", "only there: would be copied", "would not come"],
@@ -205,17 +209,17 @@ fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Resul
         ),
     };
     let mut table = Table::new(["FILES", "SIZE", "RESULT"]);
-    for (counted, what) in [
-        (import.linked, words[0]),
-        (import.copied, words[1]),
+    for (totals, label) in [
+        (import.linked, labels[0]),
+        (import.copied, labels[1]),
         (import.known, output.wording("already imported", "came before")),
-        (import.failed, words[2]),
+        (import.failed, labels[2]),
         (import.left, output.wording("remaining", "left")),
     ] {
-        let ImportCount { files, bytes } = counted.unwrap_or_default();
+        let ImportCount { files, bytes } = totals.unwrap_or_default();
         if files > 0 {
             let size = output.size(bytes);
-            table.row([files.to_string().into(), size.into(), what.into()]);
+            table.row([files.to_string().into(), size.into(), label.into()]);
         }
     }
     output.table(&table)?;

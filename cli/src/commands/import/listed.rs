@@ -13,7 +13,7 @@ use wcdn_proto::{
 
 use super::table::{self, InvalidRow, Row};
 use crate::{
-    args::ListedArgs,
+    args::ImportListArgs,
     client::{Admin, Client},
     failure::Failure,
     files,
@@ -39,7 +39,7 @@ const MAX_REPORTED_LINES: usize = 100;
 /// A parsed list, ready to import.
 pub(in crate::commands) struct ListImport {
     rows: Vec<Row>,
-    args: ListedArgs,
+    args: ImportListArgs,
 }
 
 #[derive(Debug, Serialize)]
@@ -66,25 +66,27 @@ struct FailureDocument<'a> {
 }
 
 impl ListImport {
-    pub(super) fn read(args: ListedArgs) -> Result<Self, InvalidList> {
+    pub(super) fn read(args: ImportListArgs) -> Result<Self, InvalidList> {
         let path = || args.file.clone();
         let unreadable = |cause| InvalidList::Unreadable { path: path(), cause };
         let text = files::text(&args.file, MAX_LIST_BYTES + 1).map_err(unreadable)?;
         if text.len() as u64 > MAX_LIST_BYTES {
             return Err(unreadable(io::ErrorKind::FileTooLarge.into()));
         }
-        let table::List { rows, damaged, warnings } = table::read(&text);
+        let table::List { rows, invalid_rows: invalid_rows, warnings } = table::read(&text);
         for warning in warnings.iter().take(MAX_REPORTED_LINES) {
             complain(warning);
         }
         if warnings.len() > MAX_REPORTED_LINES {
             complain(&format!("and {} more warnings", warnings.len() - MAX_REPORTED_LINES));
         }
-        if !damaged.is_empty() {
-            let told = describe_invalid_rows(&damaged);
+        if !invalid_rows.is_empty() {
+            let details = describe_invalid_rows(&invalid_rows);
             match args.lenient {
-                true => complain(&format!("skipped: {told}")),
-                false => return Err(InvalidList::Rows { wrong: damaged.len(), told }),
+                true => complain(&format!("skipped: {details}")),
+                false => {
+                    return Err(InvalidList::Rows { wrong: invalid_rows.len(), told: details });
+                }
             }
         }
         match rows.is_empty() {
@@ -101,23 +103,25 @@ impl ListImport {
     ) -> Result<Outcome, Failure> {
         // The control plane may wait for storage nodes before it adds each batch.
         client.raise_call_timeout(std::time::Duration::from_secs(30));
-        let (mut results, of) = (Vec::with_capacity(self.rows.len()), self.rows.len());
+        let (mut results, total) = (Vec::with_capacity(self.rows.len()), self.rows.len());
         let progress = Progress::new(output.is_quiet());
         for rows in self.rows.chunks(BATCH_SIZE) {
             let sent = results.len();
-            let answer = self.send(client, rows).await.inspect_err(|_| progress.clear());
-            results.extend(answer.map_err(|failure| failure.partly(sent, of))?.results);
+            let response = self.send(client, rows).await.inspect_err(|_| progress.clear());
+            results.extend(response.map_err(|failure| failure.partly(sent, total))?.results);
             progress.changed(&format!(
                 "processed {} of {}",
                 results.len(),
-                count(of as u64, "file")
+                count(total as u64, "file")
             ));
         }
         progress.clear();
         self.print(output, &results)?;
         match results.iter().filter(|result| !result.reason.is_empty()).count() {
             0 => Ok(Outcome::Done),
-            failed => Err(Failure::NotAll { failed, of, what: "files could not be imported" }),
+            failed => {
+                Err(Failure::NotAll { failed, of: total, what: "files could not be imported" })
+            }
         }
     }
 
@@ -144,24 +148,24 @@ impl ListImport {
                 client.turn().await;
                 client.call(CALL_LABEL, request, rpc).await
             }
-            answer => answer,
+            result => result,
         }
     }
 
     fn print(&self, output: &Output, results: &[ListedResult]) -> io::Result<()> {
-        let (failed, done): (Vec<_>, Vec<_>) =
+        let (failed, succeeded): (Vec<_>, Vec<_>) =
             results.iter().partition(|result| !result.reason.is_empty());
         let cost = renewal_cost(&self.rows, results);
         if output.is_json() {
             return output.document(&Document {
-                files: done.into_iter().map(FileDocument::from).collect(),
+                files: succeeded.into_iter().map(FileDocument::from).collect(),
                 failures: failed.into_iter().map(FailureDocument::from).collect(),
                 dry_run: self.args.dry_run,
                 renewal_cost_frost: cost,
             });
         }
         let mut table = Table::new(["FILE", "ID"]);
-        for result in &done {
+        for result in &succeeded {
             let id = if result.file.is_empty() { NOTHING } else { result.file.as_str() };
             table.row([(&result.name).into(), id.into()]);
         }
@@ -177,10 +181,10 @@ impl ListImport {
                 wal(cost)
             ));
         }
-        let would = if self.args.dry_run { "would be imported" } else { "imported" };
+        let action = if self.args.dry_run { "would be imported" } else { "imported" };
         output.remark(&format!(
-            "{} {would} into {}",
-            count(done.len() as u64, "file"),
+            "{} {action} into {}",
+            count(succeeded.len() as u64, "file"),
             self.args.vault
         ))
     }
@@ -197,10 +201,10 @@ fn renewal_cost(rows: &[Row], results: &[ListedResult]) -> Option<u64> {
     by_blob.into_values().reduce(u64::saturating_add)
 }
 
-fn describe_invalid_rows(damaged: &[InvalidRow]) -> String {
+fn describe_invalid_rows(invalid_rows: &[InvalidRow]) -> String {
     let line = |it: &InvalidRow| format!("line {} ({})", it.line, it.problem);
-    let lines: Vec<String> = damaged.iter().take(MAX_REPORTED_LINES).map(line).collect();
-    match damaged.len().saturating_sub(MAX_REPORTED_LINES) {
+    let lines: Vec<String> = invalid_rows.iter().take(MAX_REPORTED_LINES).map(line).collect();
+    match invalid_rows.len().saturating_sub(MAX_REPORTED_LINES) {
         0 => lines.join("; "),
         more => format!("{}; and {more} more", lines.join("; ")),
     }

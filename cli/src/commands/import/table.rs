@@ -15,7 +15,7 @@ use self::columns::{Columns, has_id, is_header};
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct List {
     pub(super) rows: Vec<Row>,
-    pub(super) damaged: Vec<InvalidRow>,
+    pub(super) invalid_rows: Vec<InvalidRow>,
     /// Notes on lines that could also have been read in another way.
     pub(super) warnings: Vec<String>,
 }
@@ -41,7 +41,7 @@ pub(super) struct InvalidRow {
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 
 /// Number of lines from which the separator and the columns are detected.
-const SAMPLE: usize = 1_000;
+const SAMPLE_LINES: usize = 1_000;
 
 /// Prefix that keeps the CSV reader from dropping a line that starts with `#`.
 const GUARD: char = '\0';
@@ -54,23 +54,23 @@ pub(super) fn read(text: &str) -> List {
     // The text is UTF-8 and rows may have any length, so reading cannot fail.
     let records = reader.records().map_while(Result::ok);
     let mut records = records.map(|it| unguard(it, &text)).filter(|it| !is_blank(it));
-    let sample: Vec<StringRecord> = records.by_ref().take(SAMPLE).collect();
+    let sample: Vec<StringRecord> = records.by_ref().take(SAMPLE_LINES).collect();
     let (columns, header) = Columns::detect(&sample, &mut list);
-    for (at, record) in sample.into_iter().chain(records).enumerate() {
-        let is_title = header.is_some_and(|header| at < header) && !mentions_id(&record);
+    for (index, record) in sample.into_iter().chain(records).enumerate() {
+        let is_title = header.is_some_and(|header| index < header) && !mentions_id(&record);
         let is_comment = record.as_slice().starts_with('#') && !has_id(&record);
-        if is_title || header == Some(at) || is_comment && is_header(&record) {
+        if is_title || header == Some(index) || is_comment && is_header(&record) {
             continue;
         }
         match columns.read(&record) {
             Ok(row) => list.rows.push(row),
             Err(problem) => {
-                let problem = match at == 0 && !mentions_id(&record) {
+                let problem = match index == 0 && !mentions_id(&record) {
                     true => "no blob ID found; if this line is a header or a title, add the header row name,id"
                         .to_owned(),
                     false => problem.to_string(),
                 };
-                list.damaged.push(InvalidRow { line: line_of(&record), problem });
+                list.invalid_rows.push(InvalidRow { line: line_of(&record), problem });
             }
         }
     }
@@ -95,15 +95,15 @@ fn cells(line: &str, separator: u8) -> StringRecord {
 
 /// Detects the separator from the first line that it splits into a header or a row. Lines that start with `#` are tried last.
 fn separator(text: &str) -> u8 {
-    let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE);
+    let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE_LINES);
     let (comments, others): (Vec<_>, Vec<_>) = lines.partition(|line| line.starts_with('#'));
-    let of_line = |line: &str| {
+    let detect_in_line = |line: &str| {
         let present = SEPARATORS.into_iter().filter(|it| line.as_bytes().contains(it));
         let split = present.map(|it| (it, cells(line, it)));
-        let fitting = split.filter(|(_, row)| row.len() > 1 && (has_id(row) || is_header(row)));
-        fitting.max_by_key(|(it, row)| (*it != b'|', row.len(), *it == b',')).map(|(it, _)| it)
+        let candidates = split.filter(|(_, row)| row.len() > 1 && (has_id(row) || is_header(row)));
+        candidates.max_by_key(|(it, row)| (*it != b'|', row.len(), *it == b',')).map(|(it, _)| it)
     };
-    others.into_iter().chain(comments).find_map(of_line).unwrap_or(b',')
+    others.into_iter().chain(comments).find_map(detect_in_line).unwrap_or(b',')
 }
 
 /// Marks the lines that start with `#` and are data: those with a valid ID in a cell, or with column titles.

@@ -112,9 +112,10 @@ impl Edit {
         let place = list.iter().position(|origin| origin.name == name.as_str());
         if let Self::Add(origin) = self {
             return match place {
-                Some(place) => {
-                    Err(PoolError::Taken { name: name.clone(), url: list[place].url.clone() })
-                }
+                Some(place) => Err(PoolError::AlreadyExists {
+                    name: name.clone(),
+                    url: list[place].url.clone(),
+                }),
                 None => {
                     list.push(origin.clone());
                     Ok(())
@@ -125,7 +126,7 @@ impl Edit {
         let origin = &mut list[place];
         match self {
             Self::Remove | Self::Eject { .. } if is_only => {
-                return Err(PoolError::Last { name: name.clone() });
+                return Err(PoolError::LastOrigin { name: name.clone() });
             }
             Self::Remove => {
                 list.remove(place);
@@ -256,7 +257,7 @@ pub(super) async fn tell(
 pub(super) fn read(path: &Path) -> Result<Pool, PoolError> {
     let text = text_of(path, MAX_BYTES)?;
     let pool: Pool = serde_json::from_str(&text)
-        .map_err(|cause| PoolError::Nonsense { path: path.to_owned(), cause })?;
+        .map_err(|cause| PoolError::InvalidFormat { path: path.to_owned(), cause })?;
     for origin in pool.origins.iter().chain(&pool.publishers) {
         checked(origin.url.clone())?;
     }
@@ -275,7 +276,7 @@ pub(super) fn checked(url: String) -> Result<String, PoolError> {
         matches!(uri.scheme_str(), Some("http" | "https"))
             && uri.host().is_some_and(|host| !host.is_empty())
     });
-    if is_web { Ok(url) } else { Err(PoolError::Url { url }) }
+    if is_web { Ok(url) } else { Err(PoolError::InvalidUrl { url }) }
 }
 
 impl From<OriginPool> for Pool {

@@ -27,7 +27,7 @@ pub(super) fn deliver_code(key: &PrivateKey, file: Option<&Path>) -> Result<(), 
     if let Some(path) = file {
         let written = write(key, path);
         let path = path.to_owned();
-        return Ok(written.map_err(|cause| EncryptionError::NotWritten { path, cause })?);
+        return Ok(written.map_err(|cause| EncryptionError::RecoveryCodeWrite { path, cause })?);
     }
     let mut stderr = io::stderr();
     if !io::stdin().is_terminal() || !stderr.is_terminal() {
@@ -57,7 +57,7 @@ pub(super) fn deliver_code(key: &PrivateKey, file: Option<&Path>) -> Result<(), 
 /// Reads a code from standard input, with a prompt on a terminal.
 pub(super) fn read_code() -> Result<PrivateKey, Failure> {
     let code = prompt_line("Recovery code: ")?;
-    Ok(code.parse().map_err(|_| EncryptionError::NoCode)?)
+    Ok(code.parse().map_err(|_| EncryptionError::InvalidRecoveryCode)?)
 }
 
 fn write(key: &PrivateKey, path: &Path) -> io::Result<()> {
@@ -67,11 +67,11 @@ fn write(key: &PrivateKey, path: &Path) -> io::Result<()> {
 }
 
 /// Reads a line from standard input. The prompt is shown only on a terminal.
-fn prompt_line(question: &str) -> io::Result<String> {
+fn prompt_line(prompt: &str) -> io::Result<String> {
     let stdin = io::stdin();
     if stdin.is_terminal() {
         let mut stderr = io::stderr();
-        write!(stderr, "{question}")?;
+        write!(stderr, "{prompt}")?;
         stderr.flush()?;
     }
     let mut line = String::new();

@@ -22,9 +22,9 @@ pub(super) fn percentage(part: u64, whole: u64) -> Option<String> {
 }
 
 /// Formats the share of cache lookups that were hits.
-pub(super) fn hit_rate(figures: &Figures) -> Option<String> {
-    let hits = figures.memory_hits.saturating_add(figures.redis_hits);
-    percentage(hits, hits.saturating_add(figures.misses))
+pub(super) fn hit_rate(metrics: &Figures) -> Option<String> {
+    let hits = metrics.memory_hits.saturating_add(metrics.redis_hits);
+    percentage(hits, hits.saturating_add(metrics.misses))
 }
 
 /// Describes the percentage change from the previous period; `None` if that was 0.
@@ -37,12 +37,12 @@ pub(super) fn describe_change(now: u64, before: u64) -> Option<String> {
     })
 }
 
-/// Draws a sparkline of at most `most` characters, oldest value first.
-pub(super) fn sparkline(counts: &[u64], most: usize) -> String {
+/// Draws a sparkline of at most `max_width` characters, oldest value first.
+pub(super) fn sparkline(counts: &[u64], max_width: usize) -> String {
     const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-    let each = counts.len().div_ceil(most.max(1)).max(1);
+    let bucket_len = counts.len().div_ceil(max_width.max(1)).max(1);
     let sums: Vec<u128> =
-        counts.chunks(each).map(|part| part.iter().copied().map(u128::from).sum()).collect();
+        counts.chunks(bucket_len).map(|part| part.iter().copied().map(u128::from).sum()).collect();
     let highest = sums.iter().copied().max().unwrap_or_default();
     let character = |sum: &u128| match (sum * (LEVELS.len() as u128 - 1)).checked_div(highest) {
         Some(level) if *sum > 0 => LEVELS[usize::try_from(level).unwrap_or_default()],

@@ -14,7 +14,7 @@ use super::{
     tables,
 };
 use crate::{
-    args::StatsOfArgs,
+    args::StatsFilterArgs,
     client::{Admin, Client},
     failure::Failure,
     outcome::Outcome,
@@ -49,32 +49,32 @@ struct NodeDocument {
 pub(super) async fn watch(
     client: &mut Client,
     output: &Output,
-    of: &StatsOfArgs,
+    filter: &StatsFilterArgs,
 ) -> Result<Outcome, Failure> {
     let screen = Screen::enter(output)?;
-    let watched = tokio::select! {
-        watched = follow(client, output, of, &screen) => watched,
+    let result = tokio::select! {
+        result = follow(client, output, filter, &screen) => result,
         signal = tokio::signal::ctrl_c() => signal.map_err(Failure::from),
     };
     drop(screen);
-    watched.map(|()| Outcome::Done)
+    result.map(|()| Outcome::Done)
 }
 
 async fn follow(
     client: &mut Client,
     output: &Output,
-    of: &StatsOfArgs,
+    filter: &StatsFilterArgs,
     screen: &Screen,
 ) -> Result<(), Failure> {
-    let mut heard = Instant::now();
+    let mut last_update_at = Instant::now();
     loop {
-        let failure = match show_stream(client, output, of, screen, &mut heard).await {
+        let failure = match show_stream(client, output, filter, screen, &mut last_update_at).await {
             // A control plane closes its streams on shutdown; continue with the next one.
             Ok(()) => None,
             Err(failure) if !failure.may_heal() => return Err(failure),
             Err(failure) => Some(failure),
         };
-        if heard.elapsed() > RECONNECT_TIMEOUT {
+        if last_update_at.elapsed() > RECONNECT_TIMEOUT {
             return failure.map_or(Ok(()), Err);
         }
         client.turn().await;
@@ -85,29 +85,32 @@ async fn follow(
 async fn show_stream(
     client: &mut Client,
     output: &Output,
-    of: &StatsOfArgs,
+    filter: &StatsFilterArgs,
     screen: &Screen,
-    heard: &mut Instant,
+    last_update_at: &mut Instant,
 ) -> Result<(), Failure> {
     let rpc = async |admin: &mut Admin, request| admin.analytics.watch_traffic(request).await;
     let mut stream = client.open(CALL_LABEL, WatchTrafficRequest {}, rpc).await?;
-    while let Some(mut second) = client.next(CALL_LABEL, &mut stream).await? {
-        *heard = Instant::now();
-        let (region, node) = (of.region.as_deref(), of.node.as_deref());
+    while let Some(mut update) = client.next(CALL_LABEL, &mut stream).await? {
+        *last_update_at = Instant::now();
+        let (region, node) = (filter.region.as_deref(), filter.node.as_deref());
         if region.is_some() || node.is_some() {
-            let is_one = |wanted: Option<&str>, name: &str| wanted.is_none_or(|it| it == name);
-            second.nodes.retain(|it| is_one(region, &it.region) && is_one(node, &it.node));
-            second.total = Some(sum_metrics(&second.nodes));
+            let matches_filter =
+                |wanted: Option<&str>, name: &str| wanted.is_none_or(|it| it == name);
+            update
+                .nodes
+                .retain(|it| matches_filter(region, &it.region) && matches_filter(node, &it.node));
+            update.total = Some(sum_metrics(&update.nodes));
         }
-        screen.show(output, second)?;
+        screen.show(output, update)?;
     }
     Ok(())
 }
 
 /// Sums the nodes' metrics. The latency is that of the slowest node.
 fn sum_metrics(nodes: &[LiveNode]) -> Figures {
-    let figures = nodes.iter().map(|node| node.figures.unwrap_or_default());
-    figures.fold(Figures::default(), |sum, more| Figures {
+    let metrics = nodes.iter().map(|node| node.figures.unwrap_or_default());
+    metrics.fold(Figures::default(), |sum, more| Figures {
         requests: sum.requests.saturating_add(more.requests),
         memory_hits: sum.memory_hits.saturating_add(more.memory_hits),
         redis_hits: sum.redis_hits.saturating_add(more.redis_hits),
@@ -137,18 +140,18 @@ impl Screen {
         Ok(Self { height: Some(height) })
     }
 
-    fn show(&self, output: &Output, second: WatchTrafficResponse) -> io::Result<()> {
-        let Some(height) = self.height else { return line(output, second) };
+    fn show(&self, output: &Output, update: WatchTrafficResponse) -> io::Result<()> {
+        let Some(height) = self.height else { return print_line(output, update) };
         output.write("\x1b[H\x1b[J")?;
-        output.line(&summary(&second))?;
+        output.line(&summary(&update))?;
         let mut table =
             Table::new(["NODE", "REGION", "REQUESTS", "HIT RATE", "BYTES", "P95", "5XX", "CPU"]);
-        let room = height - RESERVED_LINES;
-        for node in second.nodes.iter().take(room) {
+        let max_rows = height - RESERVED_LINES;
+        for node in update.nodes.iter().take(max_rows) {
             table.row(row(node));
         }
         output.table(&table)?;
-        match second.nodes.len().saturating_sub(room) {
+        match update.nodes.len().saturating_sub(max_rows) {
             0 => output.line("press Ctrl-C to exit"),
             more => output.line(&format!("and {more} more; press Ctrl-C to exit")),
         }
@@ -165,9 +168,9 @@ impl Drop for Screen {
 }
 
 /// Prints one update as a line or a JSON document, for non-interactive output.
-fn line(output: &Output, second: WatchTrafficResponse) -> io::Result<()> {
+fn print_line(output: &Output, update: WatchTrafficResponse) -> io::Result<()> {
     if !output.is_json() {
-        return output.line(&summary(&second));
+        return output.line(&summary(&update));
     }
     let node = |node: LiveNode| NodeDocument {
         node: node.node,
@@ -175,15 +178,15 @@ fn line(output: &Output, second: WatchTrafficResponse) -> io::Result<()> {
         figures: node.figures.unwrap_or_default().into(),
     };
     output.document(&Document {
-        at: text::time(second.at_ms),
-        total: second.total.unwrap_or_default().into(),
-        nodes: second.nodes.into_iter().map(node).collect(),
+        at: text::time(update.at_ms),
+        total: update.total.unwrap_or_default().into(),
+        nodes: update.nodes.into_iter().map(node).collect(),
     })
 }
 
-fn summary(second: &WatchTrafficResponse) -> String {
-    let total = second.total.unwrap_or_default();
-    let at = text::time(second.at_ms).unwrap_or_default();
+fn summary(update: &WatchTrafficResponse) -> String {
+    let total = update.total.unwrap_or_default();
+    let at = text::time(update.at_ms).unwrap_or_default();
     let [requests, errors] = [total.requests, total.server_errors].map(format_count);
     format!(
         "{at}  {requests} requests, {} hits, {}, 95 % within {}, {errors} errors",
@@ -193,22 +196,22 @@ fn summary(second: &WatchTrafficResponse) -> String {
     )
 }
 
-fn hits(figures: &Figures) -> String {
-    hit_rate(figures).unwrap_or_else(|| NOTHING.to_owned())
+fn hits(metrics: &Figures) -> String {
+    hit_rate(metrics).unwrap_or_else(|| NOTHING.to_owned())
 }
 
 fn row(node: &LiveNode) -> [Cell; 8] {
-    let figures = node.figures.unwrap_or_default();
+    let metrics = node.figures.unwrap_or_default();
     let cpu = node.load.unwrap_or_default().cpu;
-    let errors = if figures.server_errors > 0 { Tone::Bad } else { Tone::Plain };
+    let errors = if metrics.server_errors > 0 { Tone::Bad } else { Tone::Plain };
     [
         (&node.node).into(),
         (&node.region).into(),
-        format_count(figures.requests).into(),
-        hits(&figures).into(),
-        bytes(figures.bytes).into(),
-        text::after(figures.p95_us).into(),
-        Cell::toned(&format_count(figures.server_errors), errors),
+        format_count(metrics.requests).into(),
+        hits(&metrics).into(),
+        bytes(metrics.bytes).into(),
+        text::after(metrics.p95_us).into(),
+        Cell::toned(&format_count(metrics.server_errors), errors),
         format!("{} %", cpu / 10).into(),
     ]
 }

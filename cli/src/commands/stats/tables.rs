@@ -18,10 +18,10 @@ use crate::{
 /// The output format of a report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReportFormat {
-    People,
+    Table,
     Json,
     /// CSV.
-    Sheet,
+    Csv,
 }
 
 macro_rules! figures {
@@ -105,11 +105,11 @@ struct Usage {
 }
 
 impl ReportFormat {
-    pub(super) fn new(output: &Output, is_sheet: bool) -> Self {
-        match (output.is_json(), is_sheet) {
+    pub(super) fn new(output: &Output, is_csv: bool) -> Self {
+        match (output.is_json(), is_csv) {
             (true, _) => Self::Json,
-            (_, true) => Self::Sheet,
-            _ => Self::People,
+            (_, true) => Self::Csv,
+            _ => Self::Table,
         }
     }
 }
@@ -117,21 +117,21 @@ impl ReportFormat {
 /// Prints the time series as JSON, or as CSV with one row per interval.
 pub(super) fn traffic(
     output: &Output,
-    form: ReportFormat,
-    told: GetTrafficResponse,
+    format: ReportFormat,
+    response: GetTrafficResponse,
 ) -> io::Result<()> {
     let point = |point: admin::TrafficPoint| Point {
         at: text::time(point.at_ms),
         figures: point.figures.unwrap_or_default().into(),
     };
-    let points: Vec<Point> = told.points.into_iter().map(point).collect();
-    if form == ReportFormat::Json {
+    let points: Vec<Point> = response.points.into_iter().map(point).collect();
+    if format == ReportFormat::Json {
         return output.document(&Traffic {
-            total: told.total.unwrap_or_default().into(),
-            before: told.before.unwrap_or_default().into(),
+            total: response.total.unwrap_or_default().into(),
+            before: response.before.unwrap_or_default().into(),
             points,
-            step_s: told.step_ms / 1_000,
-            complete_until: text::time(told.complete_until_ms),
+            step_s: response.step_ms / 1_000,
+            complete_until: text::time(response.complete_until_ms),
         });
     }
     let line = |point: Point| {
@@ -142,11 +142,11 @@ pub(super) fn traffic(
 }
 
 /// Prints a top list.
-pub(super) fn top(output: &Output, form: ReportFormat, told: &[admin::Top]) -> io::Result<()> {
+pub(super) fn top(output: &Output, format: ReportFormat, entries: &[admin::Top]) -> io::Result<()> {
     let file = |it: &admin::Top| Some(it.file.clone()).filter(|file| !file.is_empty());
-    match form {
+    match format {
         ReportFormat::Json => {
-            let top = told.iter().map(|it| Top {
+            let top = entries.iter().map(|it| Top {
                 name: it.name.clone(),
                 requests: it.requests,
                 bytes: it.bytes,
@@ -154,29 +154,33 @@ pub(super) fn top(output: &Output, form: ReportFormat, told: &[admin::Top]) -> i
             });
             output.document(&Tops { top: top.collect() })
         }
-        ReportFormat::Sheet => {
+        ReportFormat::Csv => {
             let line = |it: &admin::Top| {
                 let counts = [it.requests, it.bytes].map(|count| count.to_string());
                 [vec![it.name.clone()], counts.to_vec(), vec![it.file.clone()]].concat()
             };
-            write_csv(&["name", "requests", "bytes", "file"], told.iter().map(line))
+            write_csv(&["name", "requests", "bytes", "file"], entries.iter().map(line))
         }
-        ReportFormat::People => {
+        ReportFormat::Table => {
             let mut table = Table::new(["REQUESTS", "BYTES", "NAME", "FILE"]);
-            for it in told {
+            for it in entries {
                 let (requests, bytes) = (format_count(it.requests), bytes(it.bytes));
                 table.row([requests.into(), bytes.into(), (&it.name).into(), (&it.file).into()]);
             }
             output.table(&table)?;
-            if told.is_empty() { output.remark("no requests in this period") } else { Ok(()) }
+            if entries.is_empty() { output.remark("no requests in this period") } else { Ok(()) }
         }
     }
 }
 
 /// Prints each vault's monthly usage.
-pub(super) fn usage(output: &Output, form: ReportFormat, told: GetUsageResponse) -> io::Result<()> {
-    let complete_until = text::time(told.complete_until_ms);
-    match form {
+pub(super) fn usage(
+    output: &Output,
+    format: ReportFormat,
+    response: GetUsageResponse,
+) -> io::Result<()> {
+    let complete_until = text::time(response.complete_until_ms);
+    match format {
         ReportFormat::Json => {
             let usage = |it: admin::Usage| Usage {
                 owner: it.owner,
@@ -189,10 +193,10 @@ pub(super) fn usage(output: &Output, form: ReportFormat, told: GetUsageResponse)
                 estimated_cost_frost: Some(it.estimated_cost_frost).filter(|frost| *frost > 0),
                 stored_bytes: it.stored_bytes,
             };
-            let usages = told.usages.into_iter().map(usage).collect();
-            output.document(&Month { month: told.month, usages, complete_until })
+            let usages = response.usages.into_iter().map(usage).collect();
+            output.document(&Month { month: response.month, usages, complete_until })
         }
-        ReportFormat::Sheet => {
+        ReportFormat::Csv => {
             let names =
                 ["requests", "bytes", "uploads", "upload_bytes", "cost_frost", "stored_bytes"];
             let line = |it: admin::Usage| {
@@ -205,15 +209,15 @@ pub(super) fn usage(output: &Output, form: ReportFormat, told: GetUsageResponse)
                     it.stored_bytes,
                 ];
                 let counts = counts.map(|count| count.to_string()).to_vec();
-                [vec![told.month.clone(), it.owner, it.vault], counts].concat()
+                [vec![response.month.clone(), it.owner, it.vault], counts].concat()
             };
             let names = [&["month", "owner", "vault"][..], &names].concat();
-            write_csv(&names, told.usages.into_iter().map(line))
+            write_csv(&names, response.usages.into_iter().map(line))
         }
-        ReportFormat::People => {
+        ReportFormat::Table => {
             let mut table =
                 Table::new(["OWNER", "VAULT", "REQUESTS", "BYTES", "UPLOADS", "STORED", "COST"]);
-            for it in &told.usages {
+            for it in &response.usages {
                 table.row([
                     (&it.owner).into(),
                     (&it.vault).into(),
@@ -225,8 +229,11 @@ pub(super) fn usage(output: &Output, form: ReportFormat, told: GetUsageResponse)
                 ]);
             }
             output.table(&table)?;
-            let whole = complete_until.unwrap_or_default();
-            output.remark(&format!("usage for {}; data is complete up to {whole}", told.month))
+            let complete_time = complete_until.unwrap_or_default();
+            output.remark(&format!(
+                "usage for {}; data is complete up to {complete_time}",
+                response.month
+            ))
         }
     }
 }

@@ -8,7 +8,7 @@ use wcdn_walrus::Encoding;
 use crate::text::{self, count, wal};
 
 /// How many times cheaper batching must be to get a hint.
-const MUCH_CHEAPER: u64 = 3;
+const BATCH_HINT_FACTOR: u64 = 3;
 
 /// The versions that an upload had to pay for, each content once.
 #[derive(Debug)]
@@ -34,21 +34,21 @@ impl<'a> Purchases<'a> {
 
     /// Describes the cost, and which part of it is an estimate or unknown.
     pub(super) fn describe(&self) -> String {
-        let is_open =
+        let is_unsettled =
             |it: &&Version| matches!(it.state(), VersionState::Received | VersionState::Storing);
-        let (open, closed): (Vec<&Version>, Vec<_>) =
-            self.versions.iter().copied().partition(is_open);
-        let paid: u64 = closed.iter().map(|it| it.cost_frost).sum();
-        let estimated = closed.iter().map(|it| it.estimated_cost_frost).sum();
-        let pending = count(open.len() as u64, "file");
+        let (unsettled, settled): (Vec<&Version>, Vec<_>) =
+            self.versions.iter().copied().partition(is_unsettled);
+        let paid: u64 = settled.iter().map(|it| it.cost_frost).sum();
+        let estimated = settled.iter().map(|it| it.estimated_cost_frost).sum();
+        let pending = count(unsettled.len() as u64, "file");
         match self.terms {
             _ if self.versions.is_empty() => format!("{}; all content was already stored", wal(0)),
-            _ if open.is_empty() => text::cost(paid, estimated),
+            _ if unsettled.is_empty() => text::cost(paid, estimated),
             Some(terms) => {
-                let total = paid.saturating_add(self.estimate(&open, terms, terms.batch));
+                let total = paid.saturating_add(self.estimate(&unsettled, terms, terms.batch));
                 format!("about {} (estimated at list prices; {pending} not stored yet)", wal(total))
             }
-            None if closed.is_empty() => {
+            None if settled.is_empty() => {
                 "not known yet; `wcdn files show` prints it once a file is stored".to_owned()
             }
             None => format!("{} so far; not known yet for {pending}", text::cost(paid, estimated)),
@@ -56,11 +56,11 @@ impl<'a> Purchases<'a> {
     }
 
     /// Returns the list prices without and with batching, if the vault does not batch and that would be much cheaper.
-    pub(super) fn batching_saves(&self) -> Option<(u64, u64)> {
+    pub(super) fn batching_savings(&self) -> Option<(u64, u64)> {
         let terms = self.terms.filter(|terms| !terms.batch)?;
-        let [apart, batched] =
+        let [unbatched, batched] =
             [false, true].map(|batch| self.estimate(&self.versions, terms, batch));
-        (batched > 0 && apart / batched >= MUCH_CHEAPER).then_some((apart, batched))
+        (batched > 0 && unbatched / batched >= BATCH_HINT_FACTOR).then_some((unbatched, batched))
     }
 
     fn estimate(&self, versions: &[&Version], terms: UploadTerms, batch: bool) -> u64 {
@@ -129,7 +129,7 @@ mod tests {
         let saves = |files: u8, size: u64, batch| {
             let versions: Vec<_> =
                 (0..files).map(|n| version(n, size, VersionState::Received, 0)).collect();
-            Purchases::new(versions.iter(), terms(batch)).batching_saves()
+            Purchases::new(versions.iter(), terms(batch)).batching_savings()
         };
         assert_eq!(saves(20, 13, false), Some((3_301_200_000, 165_060_000)));
         assert_eq!(

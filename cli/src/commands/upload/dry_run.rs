@@ -3,7 +3,7 @@
 use std::{borrow::Cow, io};
 
 use serde::Serialize;
-use wcdn_proto::composed;
+use wcdn_proto::normalize_nfc;
 
 use super::{Upload, prune::StaleFile};
 use crate::{
@@ -31,10 +31,10 @@ struct FileDocument<'a> {
 
 pub(super) fn print(output: &Output, upload: &Upload, deleted: &[StaleFile]) -> io::Result<()> {
     let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
-    let files = files.map(|found| FileDocument {
-        name: composed(&found.name),
-        path: found.path.to_string_lossy(),
-        size: found.stamp.map(|stamp| stamp.size),
+    let files = files.map(|local_file| FileDocument {
+        name: normalize_nfc(&local_file.name),
+        path: local_file.path.to_string_lossy(),
+        size: local_file.stamp.map(|stamp| stamp.size),
     });
     let excluded = upload.selection.excluded.iter().map(|path| path.to_string_lossy()).collect();
     let document = Document { dry_run: true, files: files.collect(), excluded, deleted };

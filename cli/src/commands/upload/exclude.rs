@@ -7,7 +7,7 @@ use std::{
 };
 
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
-use wcdn_proto::composed;
+use wcdn_proto::normalize_nfc;
 
 use crate::{failure::UploadError, files};
 
@@ -23,8 +23,8 @@ pub(super) struct Rules {
     /// The `--exclude` patterns, which take precedence over files.
     flags: Gitignore,
     /// Path from the working directory to the folder; empty if the folder is not below it.
-    lead: PathBuf,
-    /// The patterns of each `.wcdnignore`, by its folder. These paths start with `lead`.
+    base: PathBuf,
+    /// The patterns of each `.wcdnignore`, by its folder. These paths start with `base`.
     files: HashMap<PathBuf, Gitignore>,
     /// The working directory's `.wcdnignore`, if the folder is not below it. It has the lowest precedence.
     outer: Option<Gitignore>,
@@ -33,26 +33,29 @@ pub(super) struct Rules {
 impl Rules {
     /// Compiles `patterns`, and reads the `.wcdnignore` files from the working directory down to `folder`.
     pub(super) fn new(folder: &Path, patterns: &[String]) -> Result<Self, UploadError> {
-        let below = below_working_directory(folder);
-        let lead = below.as_deref().map(normalized).unwrap_or_default();
-        let typed = format!("{}/", normalized(folder).display());
+        let relative_folder = below_working_directory(folder);
+        let base = relative_folder.as_deref().map(normalized).unwrap_or_default();
+        let folder_prefix = format!("{}/", normalized(folder).display());
         let mut flags = GitignoreBuilder::new(".");
         for pattern in patterns {
-            let pattern = composed(pattern);
-            add(&mut flags, &pattern, "--exclude")?;
+            let pattern = normalize_nfc(pattern);
+            add_pattern(&mut flags, &pattern, "--exclude")?;
             // Tab completion includes the source folder: with the source `dist`, `dist/maps` means `/maps`.
-            let completed = pattern.strip_prefix("./").unwrap_or(&pattern).strip_prefix(&typed);
-            if let Some(rest) = completed.filter(|rest| !rest.is_empty() && typed != "/") {
-                add(&mut flags, &format!("/{rest}"), "--exclude")?;
+            let completed =
+                pattern.strip_prefix("./").unwrap_or(&pattern).strip_prefix(&folder_prefix);
+            if let Some(rest) = completed.filter(|rest| !rest.is_empty() && folder_prefix != "/") {
+                add_pattern(&mut flags, &format!("/{rest}"), "--exclude")?;
             }
         }
         let mut rules =
-            Self { flags: build(&flags, "--exclude")?, lead, files: HashMap::new(), outer: None };
-        if below.is_none() {
+            Self { flags: build(&flags, "--exclude")?, base, files: HashMap::new(), outer: None };
+        if relative_folder.is_none() {
             rules.read(Path::new(""), PathBuf::new())?;
             rules.outer = rules.files.remove(Path::new(""));
         }
-        for parent in below.iter().flat_map(|below| below.ancestors().skip(1)) {
+        for parent in
+            relative_folder.iter().flat_map(|relative_folder| relative_folder.ancestors().skip(1))
+        {
             rules.read(parent, normalized(parent))?;
         }
         rules.enter(folder, "")?;
@@ -61,13 +64,13 @@ impl Rules {
 
     /// Reads the `.wcdnignore` of a subfolder, if it has one.
     pub(super) fn enter(&mut self, folder: &Path, relative: &str) -> Result<(), UploadError> {
-        self.read(folder, self.lead.join(&*composed(relative)))
+        self.read(folder, self.base.join(&*normalize_nfc(relative)))
     }
 
     /// Whether the patterns exclude this entry. Its parent folders are not checked.
     pub(super) fn excludes(&self, relative: &str, is_folder: bool) -> bool {
-        let relative = composed(relative);
-        let path = self.lead.join(&*relative);
+        let relative = normalize_nfc(relative);
+        let path = self.base.join(&*relative);
         let by_files = path.ancestors().skip(1).filter_map(|folder| {
             Some(self.files.get(folder)?.matched(path.strip_prefix(folder).ok()?, is_folder))
         });
@@ -92,14 +95,18 @@ impl Rules {
             return Ok(());
         }
         let unreadable = |cause| UploadError::Unreadable { path: path.clone(), cause };
-        let about = path.metadata().map_err(unreadable)?;
-        if !about.is_file() || about.len() > MAX_IGNORE_FILE {
+        let metadata = path.metadata().map_err(unreadable)?;
+        if !metadata.is_file() || metadata.len() > MAX_IGNORE_FILE {
             return Err(unreadable(io::Error::other("it must be a text file of at most 1 MiB")));
         }
         let text = files::text(&path, MAX_IGNORE_FILE).map_err(unreadable)?;
         let mut builder = GitignoreBuilder::new(".");
         for (line, number) in text.lines().zip(1..) {
-            add(&mut builder, &composed(line), &format!("{} line {number}", path.display()))?;
+            add_pattern(
+                &mut builder,
+                &normalize_nfc(line),
+                &format!("{} line {number}", path.display()),
+            )?;
         }
         self.files.insert(key, build(&builder, &path.display().to_string())?);
         Ok(())
@@ -107,12 +114,16 @@ impl Rules {
 }
 
 /// Adds a pattern. One that can never match is an error, because the files it was meant for would be published.
-fn add(builder: &mut GitignoreBuilder, pattern: &str, place: &str) -> Result<(), UploadError> {
+fn add_pattern(
+    builder: &mut GitignoreBuilder,
+    pattern: &str,
+    location: &str,
+) -> Result<(), UploadError> {
     let invalid = |problem: &str| UploadError::Pattern {
-        place: place.to_owned(),
+        place: location.to_owned(),
         problem: format!("{pattern:?}: {problem}"),
     };
-    if pattern.starts_with('#') && place != "--exclude" {
+    if pattern.starts_with('#') && location != "--exclude" {
         return Ok(());
     }
     if pattern.contains(|c: char| c.is_control() && c != '\t' || c == '\u{feff}') {
@@ -131,17 +142,19 @@ fn add(builder: &mut GitignoreBuilder, pattern: &str, place: &str) -> Result<(),
     builder.add_line(None, &pattern).map(drop).map_err(|error| invalid(&error.to_string()))
 }
 
-fn build(builder: &GitignoreBuilder, place: &str) -> Result<Gitignore, UploadError> {
-    let invalid = |problem| UploadError::Pattern { place: place.to_owned(), problem };
+fn build(builder: &GitignoreBuilder, location: &str) -> Result<Gitignore, UploadError> {
+    let invalid = |problem| UploadError::Pattern { place: location.to_owned(), problem };
     builder.build().map_err(|error| invalid(error.to_string()))
 }
 
 /// Returns the path from the working directory to a folder. Symbolic links are resolved only until the path is inside it.
 fn below_working_directory(folder: &Path) -> Option<PathBuf> {
-    let working = canonical(Path::new(""))?;
+    let working_dir = canonical(Path::new(""))?;
     let below = |start: &Path| {
-        let relative =
-            canonical(start)?.strip_prefix(&working).ok()?.join(folder.strip_prefix(start).ok()?);
+        let relative = canonical(start)?
+            .strip_prefix(&working_dir)
+            .ok()?
+            .join(folder.strip_prefix(start).ok()?);
         let parts = relative.components().filter(|part| *part != Component::CurDir);
         parts.map(|part| matches!(part, Component::Normal(_)).then_some(part)).collect()
     };
@@ -151,7 +164,7 @@ fn below_working_directory(folder: &Path) -> Option<PathBuf> {
 /// Whether a folder is the working directory or one of its parents.
 pub(super) fn contains_working_directory(folder: &Path) -> bool {
     let paths = canonical(Path::new("")).zip(canonical(folder));
-    paths.is_some_and(|(working, folder)| working.starts_with(folder))
+    paths.is_some_and(|(working_dir, folder)| working_dir.starts_with(folder))
 }
 
 /// Resolves a path. An empty one is the working directory.
@@ -162,5 +175,5 @@ fn canonical(path: &Path) -> Option<PathBuf> {
 /// Returns a path in NFC, without `.` parts or a trailing slash.
 fn normalized(path: &Path) -> PathBuf {
     let path: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
-    composed(&path.to_string_lossy()).as_ref().into()
+    normalize_nfc(&path.to_string_lossy()).as_ref().into()
 }

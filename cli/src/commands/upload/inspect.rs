@@ -22,42 +22,44 @@ pub(super) struct Inspection {
 
 pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a LocalFile>) -> Inspection {
     let mut inspection = Inspection::default();
-    for found in files {
-        let is_rules = is_rule_file(&found.name);
-        let head =
-            head(found, if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { INSPECT_BYTES });
-        inspection.ignored_rules.extend(site_rules::warnings(&found.name, &head));
-        if found.name.rsplit_once('/').is_some_and(|(_, name)| is_rule_file(name)) {
+    for local_file in files {
+        let is_rules = is_rule_file(&local_file.name);
+        let head = head(
+            local_file,
+            if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { INSPECT_BYTES },
+        );
+        inspection.ignored_rules.extend(site_rules::warnings(&local_file.name, &head));
+        if local_file.name.rsplit_once('/').is_some_and(|(_, name)| is_rule_file(name)) {
             let problem = "ignored: rule files apply only at the top level of the vault";
-            inspection.ignored_rules.push(format!("{}: {problem}", found.name));
+            inspection.ignored_rules.push(format!("{}: {problem}", local_file.name));
         }
-        inspection.sensitive.extend(describe_secret(found, &head));
-        match is_page(&found.name, &head) {
-            true => inspection.pages.push(found.clone()),
-            false => inspection.assets.push(found.clone()),
+        inspection.sensitive.extend(describe_secret(local_file, &head));
+        match is_page(&local_file.name, &head) {
+            true => inspection.pages.push(local_file.clone()),
+            false => inspection.assets.push(local_file.clone()),
         }
     }
     inspection
 }
 
 /// Reads the start of a file. An unreadable file is reported when it is uploaded.
-fn head(found: &LocalFile, limit: u64) -> Vec<u8> {
+fn head(local_file: &LocalFile, limit: u64) -> Vec<u8> {
     let mut head = Vec::new();
-    if let Ok(file) = found.open(0) {
+    if let Ok(file) = local_file.open(0) {
         drop(file.take(limit).read_to_end(&mut head));
     }
     head
 }
 
 /// Checks the local path, the name in the vault, the target of a symbolic link, and the content.
-fn describe_secret(found: &LocalFile, head: &[u8]) -> Option<String> {
-    let path = found.path.to_string_lossy();
-    let target = fs::read_link(&found.path).unwrap_or_default();
-    let (place, reason) = sensitive::by_name(&path, head)
-        .or_else(|| sensitive::by_name(&found.name, head))
+fn describe_secret(local_file: &LocalFile, head: &[u8]) -> Option<String> {
+    let path = local_file.path.to_string_lossy();
+    let target = fs::read_link(&local_file.path).unwrap_or_default();
+    let (location, reason) = sensitive::by_name(&path, head)
+        .or_else(|| sensitive::by_name(&local_file.name, head))
         .or_else(|| Some((&*path, sensitive::by_name(&target.to_string_lossy(), head)?.1)))
         .or_else(|| Some((&*path, sensitive::by_content(head)?)))?;
-    Some(format!("{} ({reason})", if place == "-" { &found.name } else { place }))
+    Some(format!("{} ({reason})", if location == "-" { &local_file.name } else { location }))
 }
 
 fn is_rule_file(name: &str) -> bool {

@@ -31,7 +31,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) struct Pool<'a> {
     pub(super) args: &'a UploadArgs,
     /// The keys to encrypt for, if the vault is encrypted.
-    pub(super) target: Option<&'a EncryptionKeys>,
+    pub(super) keys: Option<&'a EncryptionKeys>,
     /// Whether small files get an upload token too.
     pub(super) needs_tokens: bool,
     pub(super) progress: &'a Progress,
@@ -41,36 +41,36 @@ pub(super) struct Pool<'a> {
 
 /// The state that the jobs share.
 struct Shared<'a> {
-    left: RefCell<std::slice::Iter<'a, LocalFile>>,
-    done: RefCell<&'a mut UploadResults>,
+    remaining: RefCell<std::slice::Iter<'a, LocalFile>>,
+    results: RefCell<&'a mut UploadResults>,
     /// A failure that every other file would get too.
     fatal: RefCell<Option<Failure>>,
     /// Bytes that each job has sent of its current file.
-    at: Vec<Cell<u64>>,
+    sent_bytes: Vec<Cell<u64>>,
 }
 
 impl Pool<'_> {
-    /// Uploads files, and records each result in `done`.
+    /// Uploads files, and records each result in `results`.
     ///
     /// # Errors
     /// A failure that is not specific to one file.
     ///
     /// # Cancel safety
-    /// `done` has the files that were finished.
+    /// `results` has the files that were finished.
     pub(super) async fn send(
         &self,
         client: &Client,
         files: &[LocalFile],
-        done: &mut UploadResults,
+        results: &mut UploadResults,
     ) -> Result<(), Failure> {
         let shared = Shared {
-            left: RefCell::new(files.iter()),
-            done: RefCell::new(done),
+            remaining: RefCell::new(files.iter()),
+            results: RefCell::new(results),
             fatal: RefCell::default(),
-            at: vec![Cell::new(0); files.len().min(self.args.jobs.into())],
+            sent_bytes: vec![Cell::new(0); files.len().min(self.args.jobs.into())],
         };
         tokio::select! {
-            _all = join_all(shared.at.iter().map(|at| self.work(client, &shared, at))) => {}
+            _all = join_all(shared.sent_bytes.iter().map(|sent_bytes| self.work(client, &shared, sent_bytes))) => {}
             () = self.watch(&shared) => {}
         }
         self.progress.clear();
@@ -78,35 +78,38 @@ impl Pool<'_> {
     }
 
     /// Runs one job, which takes the next file until none is left.
-    async fn work(&self, client: &Client, shared: &Shared<'_>, at: &Cell<u64>) {
+    async fn work(&self, client: &Client, shared: &Shared<'_>, sent_bytes: &Cell<u64>) {
         let mut job = match client.another().await {
-            Ok(client) => Job { client, pool: *self, at },
+            Ok(client) => Job { client, pool: *self, sent_bytes },
             Err(failure) => return shared.abort(failure),
         };
-        while let Some(found) = shared.next() {
-            let sent = job.send(found).await;
-            at.set(0);
-            shared.record_result(found, sent);
+        while let Some(local_file) = shared.next() {
+            let result = job.send(local_file).await;
+            sent_bytes.set(0);
+            shared.record_result(local_file, result);
         }
     }
 
     /// Reports progress until it is cancelled.
     async fn watch(&self, shared: &Shared<'_>) {
-        let mut looks = interval(PROGRESS_INTERVAL);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        for look in 0_u64.. {
-            looks.tick().await;
-            match look % 5 {
-                0 if look > 0 => self.progress.elapsed(&self.progress_line(shared)),
+        let mut ticks = interval(PROGRESS_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        for tick in 0_u64.. {
+            ticks.tick().await;
+            match tick % 5 {
+                0 if tick > 0 => self.progress.elapsed(&self.progress_line(shared)),
                 _ => self.progress.changed(&self.progress_line(shared)),
             }
         }
     }
 
     fn progress_line(&self, shared: &Shared<'_>) -> String {
-        let (done, (files, size)) = (shared.done.borrow(), self.total);
-        let sent = shared.at.iter().fold(done.passed, |sum, at| sum + at.get());
-        let failed = match done.failed.len() {
+        let (results, (files, size)) = (shared.results.borrow(), self.total);
+        let sent = shared
+            .sent_bytes
+            .iter()
+            .fold(results.processed_bytes, |sum, sent_bytes| sum + sent_bytes.get());
+        let failed = match results.failed.len() {
             0 => String::new(),
             failed => format!(", {failed} failed"),
         };
@@ -116,29 +119,33 @@ impl Pool<'_> {
             _ if sent <= size => format!(": {} of {}", bytes(sent), bytes(size)),
             _ => format!(": {}", bytes(sent)),
         };
-        format!("uploaded {} of {}{failed}{amount}", done.files.len(), count(files as u64, "file"))
+        format!(
+            "uploaded {} of {}{failed}{amount}",
+            results.files.len(),
+            count(files as u64, "file")
+        )
     }
 }
 
 impl<'a> Shared<'a> {
     fn next(&self) -> Option<&'a LocalFile> {
-        if self.fatal.borrow().is_some() { None } else { self.left.borrow_mut().next() }
+        if self.fatal.borrow().is_some() { None } else { self.remaining.borrow_mut().next() }
     }
 
-    fn record_result(&self, found: &LocalFile, sent: Result<AcceptedUpload, Failure>) {
-        let mut done = self.done.borrow_mut();
-        done.passed += found.size();
-        match sent {
+    fn record_result(&self, local_file: &LocalFile, result: Result<AcceptedUpload, Failure>) {
+        let mut results = self.results.borrow_mut();
+        results.processed_bytes += local_file.size();
+        match result {
             Ok(AcceptedUpload { file, terms, token }) => {
                 if file.current.as_ref().is_some_and(|it| it.state() == VersionState::Certified) {
-                    done.stored_before.insert(file.id.clone());
+                    results.already_stored.insert(file.id.clone());
                 }
-                done.tokens.insert(file.id.clone(), token);
-                done.terms = terms.or(done.terms);
-                done.files.push(file);
+                results.tokens.insert(file.id.clone(), token);
+                results.terms = terms.or(results.terms);
+                results.files.push(file);
             }
             Err(failure) if is_file_specific(&failure) => {
-                done.failed.push((found.name.clone(), failure))
+                results.failed.push((local_file.name.clone(), failure))
             }
             Err(failure) => self.abort(failure),
         }

@@ -36,8 +36,8 @@ struct FailedDocument<'a> {
 }
 
 /// Prints each file with its blob URL and named URL in one region.
-pub(super) fn results(output: &Output, done: &UploadResults) -> io::Result<()> {
-    let UploadResults { files, failed, .. } = done;
+pub(super) fn results(output: &Output, results: &UploadResults) -> io::Result<()> {
+    let UploadResults { files, failed, .. } = results;
     for (name, failure) in failed {
         complain(&format!("{name}: {}", failure.line()));
     }
@@ -46,8 +46,9 @@ pub(super) fn results(output: &Output, done: &UploadResults) -> io::Result<()> {
         let failed =
             failed.iter().map(|(name, failure)| FailedDocument { name, problem: failure.line() });
         let problem = || "not uploaded, because files that it may need are not live".to_owned();
-        let withheld = done.withheld.iter().map(|name| FailedDocument { name, problem: problem() });
-        let (failed, deleted) = (failed.chain(withheld).collect(), done.trashed.as_deref());
+        let held_pages =
+            results.held_pages.iter().map(|name| FailedDocument { name, problem: problem() });
+        let (failed, deleted) = (failed.chain(held_pages).collect(), results.trashed.as_deref());
         return output.document(&Document { files, failed, deleted });
     }
     if output.is_interactive() {
@@ -94,6 +95,6 @@ fn shortened(path: &str) -> String {
     if path.width() <= MAX_NAME {
         return path.to_owned();
     }
-    let mut ends = path.char_indices().map(|(at, _)| path.split_at(at).1);
-    format!("…{}", ends.find(|end| end.width() < MAX_NAME).unwrap_or_default())
+    let mut suffixes = path.char_indices().map(|(at, _)| path.split_at(at).1);
+    format!("…{}", suffixes.find(|end| end.width() < MAX_NAME).unwrap_or_default())
 }

@@ -88,7 +88,7 @@ fn is_stale(selection: &Selection, name: &str) -> bool {
     // The contents of a skipped link to a folder are unknown, so they are kept too.
     let mut paths = name.match_indices('/').filter_map(|(at, _)| name.get(..at)).chain([name]);
     let is_skipped = paths.any(|path| selection.skipped.contains(path));
-    let is_local = is_skipped || selection.found.contains_key(name);
+    let is_local = is_skipped || selection.files.contains_key(name);
     let folders = selection.folders.iter();
     let mut within = folders.filter_map(|it| Some((it, name.strip_prefix(&it.prefix)?))).peekable();
     !is_local

@@ -9,7 +9,7 @@ use std::{
 };
 
 use tokio::task::spawn_blocking;
-use wcdn_proto::composed;
+use wcdn_proto::normalize_nfc;
 
 use super::{
     exclude::{IGNORE_FILE, Rules, contains_working_directory},
@@ -36,14 +36,14 @@ pub(super) struct LocalFile {
 pub(super) struct FileStamp {
     pub(super) size: u64,
     /// Seconds and nanoseconds of mtime, then of ctime. The mtime alone can be set back.
-    changed: [i64; 4],
+    timestamps: [i64; 4],
 }
 
 /// The result of scanning the sources.
 #[derive(Debug, Default)]
 pub(super) struct Selection {
     /// The files to upload, by their names in NFC, as the vault stores them.
-    pub(super) found: BTreeMap<String, LocalFile>,
+    pub(super) files: BTreeMap<String, LocalFile>,
     /// Paths that a pattern excludes. Those of folders end with a slash.
     pub(super) excluded: Vec<PathBuf>,
     /// Names in NFC of the entries that exist locally and are not uploaded.
@@ -51,7 +51,7 @@ pub(super) struct Selection {
     /// The sources that are folders.
     pub(super) folders: Vec<Folder>,
     /// Entries that are neither regular files nor links to them.
-    left_out: Vec<PathBuf>,
+    unsupported: Vec<PathBuf>,
 }
 
 /// A source folder.
@@ -67,10 +67,10 @@ pub(super) struct Folder {
 /// # Errors
 /// If a source is missing, has no usable name, or has the same name as another.
 pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
-    let (mut finding, mut parents) = (Selection::default(), BTreeMap::new());
+    let (mut selection, mut parents) = (Selection::default(), BTreeMap::new());
     let folder = args.prefix.trim_matches('/');
     if args.name.is_some() && args.paths.len() > 1 {
-        return Err(UploadError::ManyNames);
+        return Err(UploadError::NameNeedsSingleFile);
     }
     for path in &args.paths {
         if path.as_os_str() == "-" {
@@ -80,33 +80,33 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
             if Stdin::default().read(&mut [0]).is_ok_and(|read| read == 0) {
                 return Err(UploadError::EmptyInput);
             }
-            finding.add(folder, name, path, None)?;
+            selection.add(folder, name, path, None)?;
             continue;
         }
-        let about = metadata(path)?;
+        let meta = metadata(path)?;
         // Of several sources, a shell may have chosen some with a wildcard.
-        let depth = if args.paths.len() > 1 { usize::MAX } else { usize::from(about.is_file()) };
+        let depth = if args.paths.len() > 1 { usize::MAX } else { usize::from(meta.is_file()) };
         if is_excluded(path.ancestors().take(depth), &args.exclude, &mut parents)? {
-            finding.exclude_source(path, folder, about.is_dir())?;
+            selection.exclude_source(path, folder, meta.is_dir())?;
             continue;
         }
-        if about.is_dir() {
+        if meta.is_dir() {
             if args.name.is_some() {
-                return Err(UploadError::ManyNames);
+                return Err(UploadError::NameNeedsSingleFile);
             }
             let inner = if selects_contents(path) { String::new() } else { utf8_file_name(path)? };
-            let files = finding.walk(path, &join_name(folder, &inner), &args.exclude)?;
+            let files = selection.walk(path, &join_name(folder, &inner), &args.exclude)?;
             if files == 0 && args.delete {
                 return Err(UploadError::EmptySource { path: path.clone() });
             }
-        } else if about.is_file() {
+        } else if meta.is_file() {
             let name = args.name.clone().map_or_else(|| utf8_file_name(path), Ok)?;
-            finding.add(folder, name, path, Some(FileStamp::from_metadata(&about)))?;
+            selection.add(folder, name, path, Some(FileStamp::from_metadata(&meta)))?;
         } else {
-            return Err(UploadError::NoFile { path: path.clone() });
+            return Err(UploadError::NotRegularFile { path: path.clone() });
         }
     }
-    if let [first, others @ ..] = finding.left_out.as_slice() {
+    if let [first, others @ ..] = selection.unsupported.as_slice() {
         let more = match others.len() {
             0 => String::new(),
             more => format!(" and {} more", count(more as u64, "path")),
@@ -116,20 +116,20 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
             first.display()
         ));
     }
-    finding.excluded.sort();
-    match finding.found.is_empty() {
-        true if finding.excluded.is_empty() => Err(UploadError::Nothing),
+    selection.excluded.sort();
+    match selection.files.is_empty() {
+        true if selection.excluded.is_empty() => Err(UploadError::NoFiles),
         true => Err(UploadError::AllExcluded),
-        false if args.delete && finding.folders.is_empty() => Err(UploadError::NoFolder),
-        false => Ok(finding),
+        false if args.delete && selection.folders.is_empty() => Err(UploadError::DeleteNeedsFolder),
+        false => Ok(selection),
     }
 }
 
-/// Whether the patterns exclude one of `paths`: a source and its parent folders. `known` caches the rules of each parent.
+/// Whether the patterns exclude one of `paths`: a source and its parent folders. `cache` holds the rules of each parent.
 fn is_excluded<'a>(
     paths: impl Iterator<Item = &'a Path>,
     patterns: &[String],
-    known: &mut BTreeMap<&'a Path, Rules>,
+    cache: &mut BTreeMap<&'a Path, Rules>,
 ) -> Result<bool, UploadError> {
     for path in paths {
         let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { break };
@@ -138,8 +138,8 @@ fn is_excluded<'a>(
         if is_folder && contains_working_directory(path) {
             break;
         }
-        let rules = match known.entry(parent) {
-            Entry::Occupied(known) => known.into_mut(),
+        let rules = match cache.entry(parent) {
+            Entry::Occupied(cache) => cache.into_mut(),
             Entry::Vacant(new) => new.insert(Rules::new(parent, patterns)?),
         };
         if rules.excludes(&name.to_string_lossy(), is_folder) {
@@ -158,31 +158,36 @@ fn selects_contents(folder: &Path) -> bool {
 impl Selection {
     /// Adds the files in a folder, and returns their number without placeholders. Links to folders are not followed, because
     /// they could form a cycle.
-    fn walk(&mut self, top: &Path, name: &str, patterns: &[String]) -> Result<usize, UploadError> {
-        let (mut rules, mut files) = (Rules::new(top, patterns)?, 0);
-        let mut folders = vec![(top.to_owned(), String::new())];
-        while let Some((folder, within)) = folders.pop() {
+    fn walk(&mut self, root: &Path, name: &str, patterns: &[String]) -> Result<usize, UploadError> {
+        let (mut rules, mut files) = (Rules::new(root, patterns)?, 0);
+        let mut folders = vec![(root.to_owned(), String::new())];
+        while let Some((folder, subfolder)) = folders.pop() {
             let unreadable = |cause| UploadError::Unreadable { path: folder.clone(), cause };
             for entry in fs::read_dir(&folder).map_err(unreadable)? {
                 let entry = entry.map_err(unreadable)?;
                 let path = entry.path();
                 let kind = entry.file_type().map_err(unreadable)?;
-                let relative = join_name(&within, &entry.file_name().to_string_lossy());
+                let relative = join_name(&subfolder, &entry.file_name().to_string_lossy());
                 let full = join_name(name, &relative);
                 if entry.file_name() == IGNORE_FILE || rules.excludes(&relative, kind.is_dir()) {
                     self.exclude(&path, &full, kind.is_dir());
                     continue;
                 }
                 if kind.is_dir() {
-                    let inner = join_name(&within, &utf8_file_name(&path)?);
+                    let inner = join_name(&subfolder, &utf8_file_name(&path)?);
                     rules.enter(&path, &inner)?;
                     folders.push((path, inner));
                     continue;
                 }
                 match fs::metadata(&path) {
-                    Ok(about) if about.is_file() => {
-                        let stamp = Some(FileStamp::from_metadata(&about));
-                        self.add(&join_name(name, &within), utf8_file_name(&path)?, &path, stamp)?;
+                    Ok(meta) if meta.is_file() => {
+                        let stamp = Some(FileStamp::from_metadata(&meta));
+                        self.add(
+                            &join_name(name, &subfolder),
+                            utf8_file_name(&path)?,
+                            &path,
+                            stamp,
+                        )?;
                         let is_placeholder = PLACEHOLDERS
                             .iter()
                             .any(|it| entry.file_name().eq_ignore_ascii_case(it));
@@ -193,13 +198,14 @@ impl Selection {
                     }
                     // A link to a folder, a dangling link, a socket or a pipe.
                     _ => {
-                        self.skipped.insert(composed(&full).into_owned());
-                        self.left_out.push(path);
+                        self.skipped.insert(normalize_nfc(&full).into_owned());
+                        self.unsupported.push(path);
                     }
                 }
             }
         }
-        let prefix = if name.is_empty() { String::new() } else { format!("{}/", composed(name)) };
+        let prefix =
+            if name.is_empty() { String::new() } else { format!("{}/", normalize_nfc(name)) };
         self.folders.push(Folder { prefix, rules });
         Ok(files)
     }
@@ -219,14 +225,14 @@ impl Selection {
         let unreadable = |cause| UploadError::Unreadable { path: path.to_owned(), cause };
         for entry in fs::read_dir(path).map_err(unreadable)? {
             let name = join_name(folder, &entry.map_err(unreadable)?.file_name().to_string_lossy());
-            self.skipped.insert(composed(&name).into_owned());
+            self.skipped.insert(normalize_nfc(&name).into_owned());
         }
         self.excluded.push(path.join(""));
         Ok(())
     }
 
     fn exclude(&mut self, path: &Path, name: &str, is_folder: bool) {
-        self.skipped.insert(composed(name).into_owned());
+        self.skipped.insert(normalize_nfc(name).into_owned());
         self.excluded.push(if is_folder { path.join("") } else { path.to_owned() });
     }
 
@@ -238,15 +244,15 @@ impl Selection {
         stamp: Option<FileStamp>,
     ) -> Result<(), UploadError> {
         let (name, path) = (join_name(folder, &name), path.to_owned());
-        let key = composed(&name).into_owned();
-        match self.found.get(&key) {
+        let key = normalize_nfc(&name).into_owned();
+        match self.files.get(&key) {
             // The same file was given twice.
-            Some(known) if known.path == path => Ok(()),
-            Some(known) => {
-                Err(UploadError::SameName { name, one: known.path.clone(), other: path })
+            Some(existing) if existing.path == path => Ok(()),
+            Some(existing) => {
+                Err(UploadError::DuplicateName { name, one: existing.path.clone(), other: path })
             }
             None => {
-                self.found.insert(key, LocalFile { name, path, stamp });
+                self.files.insert(key, LocalFile { name, path, stamp });
                 Ok(())
             }
         }
@@ -259,7 +265,7 @@ impl LocalFile {
         self.stamp.map_or(0, |stamp| stamp.size)
     }
 
-    /// Whether resuming it is pointless: sending it again takes no longer than asking for the offset, or it comes from a pipe.
+    /// Whether resuming is pointless: resending the file takes no longer than querying the offset, or it comes from a pipe.
     pub(super) fn is_small(&self) -> bool {
         self.size() <= 1 << 20
     }
@@ -269,9 +275,12 @@ impl LocalFile {
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         let path = path.as_os_str().as_bytes();
         match self.stamp {
-            Some(FileStamp { size, changed }) => {
-                let changed = changed.map(i64::to_le_bytes);
-                self.token_for_content(args, &[path, &size.to_le_bytes(), changed.as_flattened()])
+            Some(FileStamp { size, timestamps: timestamps }) => {
+                let timestamps = timestamps.map(i64::to_le_bytes);
+                self.token_for_content(
+                    args,
+                    &[path, &size.to_le_bytes(), timestamps.as_flattened()],
+                )
             }
             None => self.token_for_content(args, &[path]),
         }
@@ -294,14 +303,14 @@ impl LocalFile {
         format!("cli-{}", hash.finalize().to_hex())
     }
 
-    /// Opens the file at offset `from`, after checking that it has not changed.
-    pub(super) fn open(&self, from: u64) -> Result<Box<dyn Read + Send>, UploadError> {
+    /// Opens the file at `offset`, after checking that it has not changed.
+    pub(super) fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
         if self.stamp.is_none() {
             return Ok(Box::new(Stdin::default()));
         }
         self.check_unchanged()?;
         let mut file = File::open(&self.path).map_err(|cause| self.unreadable(cause))?;
-        file.seek(SeekFrom::Start(from)).map_err(|cause| self.unreadable(cause))?;
+        file.seek(SeekFrom::Start(offset)).map_err(|cause| self.unreadable(cause))?;
         Ok(Box::new(file))
     }
 
@@ -336,9 +345,9 @@ impl LocalFile {
 }
 
 impl FileStamp {
-    fn from_metadata(about: &Metadata) -> Self {
-        let changed = [about.mtime(), about.mtime_nsec(), about.ctime(), about.ctime_nsec()];
-        Self { size: about.len(), changed }
+    fn from_metadata(meta: &Metadata) -> Self {
+        let timestamps = [meta.mtime(), meta.mtime_nsec(), meta.ctime(), meta.ctime_nsec()];
+        Self { size: meta.len(), timestamps }
     }
 }
 
@@ -349,7 +358,7 @@ fn metadata(path: &Path) -> Result<Metadata, UploadError> {
 /// Returns the last component of a path.
 fn utf8_file_name(path: &Path) -> Result<String, UploadError> {
     let name = path.file_name().unwrap_or_default().to_str();
-    name.map(str::to_owned).ok_or_else(|| UploadError::NoText { path: path.to_owned() })
+    name.map(str::to_owned).ok_or_else(|| UploadError::NonUtf8Name { path: path.to_owned() })
 }
 
 /// Joins a folder and a name with `/`. Either may be empty.

@@ -41,7 +41,7 @@ pub(super) struct Job<'a> {
     pub(super) client: Client,
     pub(super) pool: Pool<'a>,
     /// Bytes sent of the current file, for the progress line.
-    pub(super) at: &'a Cell<u64>,
+    pub(super) sent_bytes: &'a Cell<u64>,
 }
 
 /// An upload that the control plane has acknowledged.
@@ -56,18 +56,19 @@ pub(super) struct AcceptedUpload {
 
 /// The control plane's progress on a resumable upload.
 pub(super) enum UploadProgress {
-    At(u64),
+    Partial(u64),
     Done(Box<File>),
 }
 
 impl Job<'_> {
     /// Uploads a file, and resumes it after transient failures.
-    pub(super) async fn send(&mut self, found: &LocalFile) -> Result<AcceptedUpload, Failure> {
-        let (mut source, mut furthest, mut trouble) = (None, 0, None);
+    pub(super) async fn send(&mut self, local_file: &LocalFile) -> Result<AcceptedUpload, Failure> {
+        let (mut source, mut max_offset, mut failing_since) = (None, 0, None);
         let mut throttle = Throttle::default();
         loop {
-            let sent = self.attempt(found, &mut source, &mut furthest, &mut trouble).await;
-            let failure = match sent {
+            let result =
+                self.attempt(local_file, &mut source, &mut max_offset, &mut failing_since).await;
+            let failure = match result {
                 Ok(file) => return Ok(file),
                 Err(failure) => failure,
             };
@@ -75,15 +76,15 @@ impl Job<'_> {
                 sleep(delay).await;
                 continue;
             }
-            let since = *trouble.get_or_insert_with(Instant::now);
+            let since = *failing_since.get_or_insert_with(Instant::now);
             // Input from a pipe cannot be read again.
-            let is_over = found.stamp.is_none() || since.elapsed() > RETRY_TIMEOUT;
+            let gives_up = local_file.stamp.is_none() || since.elapsed() > RETRY_TIMEOUT;
             // The control plane has more or fewer bytes than expected.
-            let goes_on =
+            let can_resume =
                 ["UPLOAD_OFFSET", "UPLOAD_BROKEN"].iter().any(|it| failure.is_refused_for(it));
             match failure.retry_after() {
-                _ if is_over => return Err(failure),
-                _ if failure.may_heal() || goes_on => self.client.turn().await,
+                _ if gives_up => return Err(failure),
+                _ if failure.may_heal() || can_resume => self.client.turn().await,
                 Some(wait) => sleep(wait.min(RETRY_TIMEOUT)).await,
                 None => return Err(failure),
             }
@@ -94,18 +95,18 @@ impl Job<'_> {
     /// before.
     async fn attempt<'f>(
         &mut self,
-        found: &'f LocalFile,
+        local_file: &'f LocalFile,
         source: &mut Option<Source<'f>>,
-        furthest: &mut u64,
-        trouble: &mut Option<Instant>,
+        max_offset: &mut u64,
+        failing_since: &mut Option<Instant>,
     ) -> Result<AcceptedUpload, Failure> {
         let is_first = source.is_none();
-        let known = match source.take() {
-            Some(known) => known,
-            None => Source::new(&mut self.client, found, &self.pool).await?,
+        let prepared = match source.take() {
+            Some(prepared) => prepared,
+            None => Source::new(&mut self.client, local_file, &self.pool).await?,
         };
-        let source = &*source.insert(known);
-        let token = if is_first && found.is_small() { "" } else { &source.token };
+        let source = &*source.insert(prepared);
+        let token = if is_first && local_file.is_small() { "" } else { &source.token };
         let offset = match query_progress(&mut self.client, token).await? {
             UploadProgress::Done(file) => {
                 return Ok(AcceptedUpload {
@@ -114,14 +115,14 @@ impl Job<'_> {
                     token: source.token.clone(),
                 });
             }
-            UploadProgress::At(offset) => offset,
+            UploadProgress::Partial(offset) => offset,
         };
-        if offset > *furthest {
-            (*furthest, *trouble) = (offset, None);
+        if offset > *max_offset {
+            (*max_offset, *failing_since) = (offset, None);
         }
         let head = UploadHead {
             vault: self.pool.args.vault.clone(),
-            name: source.found.name.clone(),
+            name: source.local_file.name.clone(),
             size: source.size(),
             tags: self.pool.args.tags.clone(),
             epochs: self.pool.args.epochs,
@@ -140,30 +141,33 @@ impl Job<'_> {
     ) -> Result<AcceptedUpload, Failure> {
         // Open first, so that the control plane does not wait for it.
         let bytes = source.open(head.offset).await?;
-        let (parts, taken) = mpsc::channel::<UploadFileRequest>(READ_AHEAD_CHUNKS);
-        let taken = stream::unfold(taken, |mut taken| async move {
-            taken.recv().await.map(|part| (part, taken))
+        let (parts, receiver) = mpsc::channel::<UploadFileRequest>(READ_AHEAD_CHUNKS);
+        let receiver = stream::unfold(receiver, |mut receiver| async move {
+            receiver.recv().await.map(|part| (part, receiver))
         });
         let rpc = async |admin: &mut Admin, request| admin.files.upload_file(request).await;
         let address = self.client.address().to_owned();
-        let overdue =
+        let timed_out =
             |waited| Failure::Overdue { what: CALL_LABEL, address: address.clone(), waited };
-        let mut sent = pin!(self.client.send(CALL_LABEL, taken, rpc));
-        let answer = tokio::select! {
+        let mut call = pin!(self.client.send(CALL_LABEL, receiver, rpc));
+        let response = tokio::select! {
             // The upload may be rejected before it is fully sent.
-            answer = &mut sent => answer?,
-            given = send_parts(source, bytes, head, &parts, self.at) => {
-                if !given? {
-                    return Err(overdue(STALL_TIMEOUT));
+            response = &mut call => response?,
+            all_sent = send_parts(source, bytes, head, &parts, self.sent_bytes) => {
+                if !all_sent? {
+                    return Err(timed_out(STALL_TIMEOUT));
                 }
                 // Closing the stream marks the end of the file.
                 drop(parts);
-                timeout(RESPONSE_TIMEOUT, sent).await.map_err(|_elapsed| overdue(RESPONSE_TIMEOUT))??
+                timeout(RESPONSE_TIMEOUT, call).await.map_err(|_elapsed| timed_out(RESPONSE_TIMEOUT))??
             }
         };
-        let file =
-            answer.file.ok_or(Failure::Nonsense { what: CALL_LABEL, address, wrong: "no file" })?;
-        Ok(AcceptedUpload { file, terms: answer.terms, token: source.token.clone() })
+        let file = response.file.ok_or(Failure::Nonsense {
+            what: CALL_LABEL,
+            address,
+            wrong: "no file",
+        })?;
+        Ok(AcceptedUpload { file, terms: response.terms, token: source.token.clone() })
     }
 }
 
@@ -173,16 +177,16 @@ pub(super) async fn query_progress(
     token: &str,
 ) -> Result<UploadProgress, Failure> {
     if token.is_empty() {
-        return Ok(UploadProgress::At(0));
+        return Ok(UploadProgress::Partial(0));
     }
     let rpc = async |admin: &mut Admin, request| admin.files.get_upload(request).await;
-    let question = GetUploadRequest { token: token.to_owned() };
-    match client.call(CALL_LABEL, question, rpc).await {
-        Ok(told) => Ok(match told.file {
+    let req = GetUploadRequest { token: token.to_owned() };
+    match client.call(CALL_LABEL, req, rpc).await {
+        Ok(response) => Ok(match response.file {
             Some(file) => UploadProgress::Done(file.into()),
-            None => UploadProgress::At(told.received),
+            None => UploadProgress::Partial(response.received),
         }),
-        Err(failure) if failure.is_refused_for("UPLOAD_UNKNOWN") => Ok(UploadProgress::At(0)),
+        Err(failure) if failure.is_refused_for("UPLOAD_UNKNOWN") => Ok(UploadProgress::Partial(0)),
         Err(failure) => Err(failure),
     }
 }
@@ -204,26 +208,26 @@ async fn send_parts(
             Err(_elapsed) => false,
         }
     };
-    let (size, mut at) = (head.size, head.offset);
+    let (size, mut offset) = (head.size, head.offset);
     if !send(Part::Head(head)).await {
         return Ok(false);
     }
     loop {
-        progress.set(at);
-        let left = size.map_or(CHUNK_SIZE, |size| size.saturating_sub(at)).min(CHUNK_SIZE);
-        if left == 0 {
+        progress.set(offset);
+        let chunk_len = size.map_or(CHUNK_SIZE, |size| size.saturating_sub(offset)).min(CHUNK_SIZE);
+        if chunk_len == 0 {
             return Ok(true);
         }
-        let (rest, piece) = read_chunk(bytes, left, source.found).await?;
+        let (rest, chunk) = read_chunk(bytes, chunk_len, source.local_file).await?;
         bytes = rest;
-        at += piece.len() as u64;
-        let is_short = (piece.len() as u64) < left;
+        offset += chunk.len() as u64;
+        let is_short = (chunk.len() as u64) < chunk_len;
         if is_short && size.is_some() {
-            return Err(UploadError::Changed { path: source.found.path.clone() }.into());
+            return Err(UploadError::Changed { path: source.local_file.path.clone() }.into());
         }
         // Do not send the last chunk of a file that has changed.
-        source.may_send(size == Some(at))?;
-        if !piece.is_empty() && !send(Part::Bytes(piece.into())).await {
+        source.check_before_send(size == Some(offset))?;
+        if !chunk.is_empty() && !send(Part::Bytes(chunk.into())).await {
             return Ok(false);
         }
         if is_short {
@@ -232,16 +236,16 @@ async fn send_parts(
     }
 }
 
-/// Reads up to `most` bytes on a blocking thread; fewer only at the end of the file.
+/// Reads up to `max_bytes` on a blocking thread; fewer only at the end of the file.
 async fn read_chunk(
     mut source: Box<dyn Read + Send>,
-    most: u64,
-    found: &LocalFile,
+    max_bytes: u64,
+    local_file: &LocalFile,
 ) -> Result<(Box<dyn Read + Send>, Vec<u8>), UploadError> {
     let read = spawn_blocking(move || {
-        let mut piece = Vec::new();
-        source.by_ref().take(most).read_to_end(&mut piece).map(|_length| (source, piece))
+        let mut chunk = Vec::new();
+        source.by_ref().take(max_bytes).read_to_end(&mut chunk).map(|_length| (source, chunk))
     });
     let read = read.await.expect("reading a file does not panic, and is not aborted");
-    read.map_err(|cause| found.unreadable(cause))
+    read.map_err(|cause| local_file.unreadable(cause))
 }

@@ -20,26 +20,26 @@ use crate::{
 
 /// The keys for encrypting uploads to a vault.
 pub(super) struct EncryptionKeys {
-    to: Recipients,
+    recipients: Recipients,
     /// The secret from which per-file seeds are derived.
-    root: [u8; 32],
+    seed_root: [u8; 32],
 }
 
 /// A file with its upload token and encryption state.
 #[derive(Debug)]
 pub(super) struct Source<'a> {
-    pub(super) found: &'a LocalFile,
+    pub(super) local_file: &'a LocalFile,
     /// Token for resuming the upload; empty if it restarts from the beginning.
     pub(super) token: String,
-    sealing: Option<FileEncryption>,
+    encryption: Option<FileEncryption>,
 }
 
 /// Encryption state of one file.
 #[derive(Debug)]
 struct FileEncryption {
-    sealer: Arc<FileEncryptor>,
+    encryptor: Arc<FileEncryptor>,
     /// The content hash from which the seed was derived; `None` for standard input.
-    content: Option<Hash>,
+    content_hash: Option<Hash>,
 }
 
 /// A plaintext reader that fails at the end unless the bytes match the hash from which the seed was derived. Writes
@@ -61,7 +61,9 @@ impl EncryptionKeys {
         args: &UploadArgs,
     ) -> Result<Option<Self>, Failure> {
         match Self::recipients(client, args).await? {
-            Some(to) => Ok(Some(Self { to, root: Identity::open()?.upload_seed_root() })),
+            Some(recipients) => {
+                Ok(Some(Self { recipients, seed_root: Identity::open()?.upload_seed_root() }))
+            }
             None => Ok(None),
         }
     }
@@ -71,16 +73,16 @@ impl EncryptionKeys {
         client: &mut Client,
         args: &UploadArgs,
     ) -> Result<Option<Recipients>, Failure> {
-        let to = match fetch_recipients(client, &args.vault).await {
+        let recipients = match fetch_recipients(client, &args.vault).await {
             // The upload itself reports the unknown vault, and sends nothing.
             Err(failure) if failure.is_unknown() && !args.encrypt && !args.dry_run => None,
-            to => to?,
+            recipients => recipients?,
         };
-        match to {
+        match recipients {
             None if args.encrypt => {
                 Err(EncryptionError::NotEncrypted { vault: args.vault.clone() }.into())
             }
-            to => Ok(to),
+            recipients => Ok(recipients),
         }
     }
 
@@ -89,15 +91,16 @@ impl EncryptionKeys {
     /// # Errors
     /// [`EncryptionError::NotEncrypted`] if the request reaches a control plane that predates encrypted vaults.
     async fn refresh(&self, client: &mut Client, vault: &str) -> Result<Self, Failure> {
-        let to = fetch_recipients(client, vault).await?;
-        let to = to.ok_or_else(|| EncryptionError::NotEncrypted { vault: vault.to_owned() })?;
-        Ok(Self { to, root: self.root })
+        let recipients = fetch_recipients(client, vault).await?;
+        let recipients =
+            recipients.ok_or_else(|| EncryptionError::NotEncrypted { vault: vault.to_owned() })?;
+        Ok(Self { recipients, seed_root: self.seed_root })
     }
 }
 
 impl fmt::Debug for EncryptionKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Target({})", self.to.vault)
+        write!(f, "Target({})", self.recipients.vault)
     }
 }
 
@@ -106,54 +109,65 @@ impl<'a> Source<'a> {
     /// content.
     pub(super) async fn new(
         client: &mut Client,
-        found: &'a LocalFile,
+        local_file: &'a LocalFile,
         pool: &Pool<'_>,
     ) -> Result<Self, Failure> {
-        let Pool { target, args, needs_tokens, .. } = *pool;
-        let is_small = found.is_small() && (!needs_tokens || found.stamp.is_none());
-        let Some(target) = target else {
-            let token = if is_small { String::new() } else { found.token(args) };
-            return Ok(Self { found, token, sealing: None });
+        let Pool { keys: keys, args, needs_tokens, .. } = *pool;
+        let is_small = local_file.is_small() && (!needs_tokens || local_file.stamp.is_none());
+        let Some(keys) = keys else {
+            let token = if is_small { String::new() } else { local_file.token(args) };
+            return Ok(Self { local_file, token, encryption: None });
         };
-        let EncryptionKeys { to, root } = target.refresh(client, &args.vault).await?;
-        let content = match found.stamp {
-            Some(_) => Some(found.hash().await?),
+        let EncryptionKeys { recipients: recipients, seed_root: seed_root } =
+            keys.refresh(client, &args.vault).await?;
+        let content_hash = match local_file.stamp {
+            Some(_) => Some(local_file.hash().await?),
             None => None,
         };
-        let seed = match &content {
-            Some(content) => Seed::from_content(&root, &to, &found.name, content),
+        let seed = match &content_hash {
+            Some(content_hash) => {
+                Seed::from_content(&seed_root, &recipients, &local_file.name, content_hash)
+            }
             None => Seed::random(),
         };
         let token = if is_small {
             String::new()
         } else {
-            found.token_for_content(args, &[&seed.public_id()])
+            local_file.token_for_content(args, &[&seed.public_id()])
         };
-        let sealer = FileEncryptor::new(&to, seed).map(Arc::new);
-        let sealer =
-            sealer.ok_or_else(|| EncryptionError::Unusable { vault: args.vault.clone() })?;
-        Ok(Self { found, token, sealing: Some(FileEncryption { sealer, content }) })
+        let encryptor = FileEncryptor::new(&recipients, seed).map(Arc::new);
+        let encryptor = encryptor
+            .ok_or_else(|| EncryptionError::InvalidVaultKey { vault: args.vault.clone() })?;
+        Ok(Self { local_file, token, encryption: Some(FileEncryption { encryptor, content_hash }) })
     }
 
     /// Returns the number of bytes to upload; `None` for standard input.
     pub(super) fn size(&self) -> Option<u64> {
-        let plain = self.found.stamp?.size;
-        Some(if self.sealing.is_some() { FileEncryptor::length(plain) } else { plain })
+        let plaintext_len = self.local_file.stamp?.size;
+        Some(if self.encryption.is_some() {
+            FileEncryptor::ciphertext_len(plaintext_len)
+        } else {
+            plaintext_len
+        })
     }
 
-    /// Opens the bytes to upload at offset `from`. For an encrypted file, the preceding plaintext is read again.
-    pub(super) async fn open(&self, from: u64) -> Result<Box<dyn Read + Send>, UploadError> {
-        let Some(FileEncryption { sealer, content }) = &self.sealing else {
-            return self.found.open(from);
+    /// Opens the bytes to upload at `offset`. For an encrypted file, the preceding plaintext is read again.
+    pub(super) async fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
+        let Some(FileEncryption { encryptor: encryptor, content_hash: content_hash }) =
+            &self.encryption
+        else {
+            return self.local_file.open(offset);
         };
-        let (found, sealer, content) = (self.found.clone(), Arc::clone(sealer), *content);
-        let opening = spawn_blocking(move || {
-            sealer.read(from, |at| {
-                let checked = VerifyingReader::new(found.open(0)?, &found.path, at, content);
-                checked.map_err(|cause| found.unreadable(cause))
+        let (local_file, encryptor, content_hash) =
+            (self.local_file.clone(), Arc::clone(encryptor), *content_hash);
+        let task = spawn_blocking(move || {
+            encryptor.read(offset, |skip| {
+                let checked =
+                    VerifyingReader::new(local_file.open(0)?, &local_file.path, skip, content_hash);
+                checked.map_err(|cause| local_file.unreadable(cause))
             })
         });
-        let sealed = opening.await.expect("reading a file does not panic, and is not aborted")?;
+        let sealed = task.await.expect("reading a file does not panic, and is not aborted")?;
         Ok(Box::new(sealed))
     }
 
@@ -162,33 +176,37 @@ impl<'a> Source<'a> {
     ///
     /// # Errors
     /// [`UploadError::Changed`].
-    pub(super) fn may_send(&self, is_last: bool) -> Result<(), UploadError> {
-        if is_last || self.sealing.is_some() { self.found.check_unchanged() } else { Ok(()) }
+    pub(super) fn check_before_send(&self, is_last: bool) -> Result<(), UploadError> {
+        if is_last || self.encryption.is_some() {
+            self.local_file.check_unchanged()
+        } else {
+            Ok(())
+        }
     }
 }
 
 impl VerifyingReader {
-    /// Wraps `file`, which must be at its start, and hashes the first `at` bytes to skip them.
+    /// Wraps `file`, which must be at its start, and hashes the first `skip` bytes to skip them.
     fn new(
         mut file: Box<dyn Read + Send>,
         path: &Path,
-        at: u64,
-        content: Option<Hash>,
+        skip: u64,
+        content_hash: Option<Hash>,
     ) -> io::Result<Self> {
-        let mut check = content.map(|content| (Hasher::new(), content));
+        let mut check = content_hash.map(|content_hash| (Hasher::new(), content_hash));
         if let Some((hasher, _)) = &mut check {
-            hasher.update_reader(file.by_ref().take(at))?;
+            hasher.update_reader(file.by_ref().take(skip))?;
         }
         Ok(Self { file, path: path.to_owned(), check })
     }
 }
 
 impl Read for VerifyingReader {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let read = self.file.read(into)?;
-        let Some((hasher, content)) = &mut self.check else { return Ok(read) };
-        hasher.update(&into[..read]);
-        match read == 0 && !into.is_empty() && hasher.finalize() != *content {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        let read = self.file.read(buf)?;
+        let Some((hasher, content_hash)) = &mut self.check else { return Ok(read) };
+        hasher.update(&buf[..read]);
+        match read == 0 && !buf.is_empty() && hasher.finalize() != *content_hash {
             true => Err(io::Error::other(UploadError::Changed { path: self.path.clone() })),
             false => Ok(read),
         }

@@ -9,24 +9,24 @@ use std::{
 const REPLAY_BUFFER_BYTES: usize = 32 << 20;
 
 /// The bytes read so far, up to [`REPLAY_BUFFER_BYTES`], and their total number.
-static SEEN: Mutex<(Vec<u8>, usize)> = Mutex::new((Vec::new(), 0));
+static REPLAY_BUFFER: Mutex<(Vec<u8>, usize)> = Mutex::new((Vec::new(), 0));
 
 /// A reader that starts at the first byte of standard input.
 #[derive(Debug, Default)]
 pub(super) struct Stdin {
-    at: usize,
+    position: usize,
 }
 
 impl Read for Stdin {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let mut seen = SEEN.lock().unwrap_or_else(PoisonError::into_inner);
-        let (kept, total) = &mut *seen;
-        let read = if self.at < kept.len() {
-            (&kept[self.at..]).read(into)?
-        } else if self.at == *total {
-            let read = io::stdin().read(into)?;
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        let mut replay = REPLAY_BUFFER.lock().unwrap_or_else(PoisonError::into_inner);
+        let (buffered, total) = &mut *replay;
+        let read = if self.position < buffered.len() {
+            (&buffered[self.position..]).read(buf)?
+        } else if self.position == *total {
+            let read = io::stdin().read(buf)?;
             if *total < REPLAY_BUFFER_BYTES {
-                kept.extend_from_slice(&into[..read]);
+                buffered.extend_from_slice(&buf[..read]);
             }
             *total += read;
             read
@@ -35,7 +35,7 @@ impl Read for Stdin {
                 "standard input cannot be read again to retry the upload",
             ));
         };
-        self.at += read;
+        self.position += read;
         Ok(read)
     }
 }

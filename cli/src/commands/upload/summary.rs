@@ -16,69 +16,70 @@ use crate::{
 const WIDTH: usize = 94;
 
 /// Offers the signed URL before the table shows the public ones, for a vault that is not public.
-pub(super) fn print_signed_url(output: &Output, done: &UploadResults) {
-    if let Some((first, offer)) = done.files.first().zip(done.signed.as_ref()) {
+pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
+    if let Some((first, url_or_hint)) = results.files.first().zip(results.signed_url.as_ref()) {
         // On a terminal the table has no URLs, and the summary ends with the signed one.
         if !output.is_interactive() {
-            complain(&format!("{} is not public; share by signed URL: {offer}", first.vault));
+            complain(&format!("{} is not public; share by signed URL: {url_or_hint}", first.vault));
         }
         complain(&format!("blob URLs (/cdn/ID) are {}", signed::BLOB_URLS));
     }
 }
 
 /// Prints the files, bytes, cost, expiry date and URL.
-pub(super) fn print(output: &Output, done: &UploadResults, excluded: usize) {
-    let Some(first) = done.files.first() else { return };
+pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
+    let Some(first) = results.files.first() else { return };
     let show = |line: &str| match output.is_interactive() && line.len() > WIDTH {
         true => line.split("; ").for_each(complain),
         false => complain(line),
     };
     let vault = text::quoted(&first.vault);
-    let size = done.files.iter().filter_map(|file| file.current.as_ref()).map(|it| it.size).sum();
-    let files = count(done.files.len() as u64, "file");
+    let size =
+        results.files.iter().filter_map(|file| file.current.as_ref()).map(|it| it.size).sum();
+    let files = count(results.files.len() as u64, "file");
     let mut line = format!("uploaded {files} ({}) to {}", bytes(size), first.vault);
-    let versions = done.files.iter().filter_map(|file| file.current.as_ref());
+    let versions = results.files.iter().filter_map(|file| file.current.as_ref());
     let unstored = versions.filter(|it| it.state() == VersionState::Failed).count();
-    for (number, what) in [
+    for (number, label) in [
         (unstored, "failed to reach Walrus"),
-        (done.stored_before.len(), "already stored"),
-        (done.failed.len() + done.withheld.len(), "not uploaded"),
+        (results.already_stored.len(), "already stored"),
+        (results.failed.len() + results.held_pages.len(), "not uploaded"),
         (excluded, "excluded"),
-        (done.trashed.as_ref().map_or(0, Vec::len), "moved to the trash"),
+        (results.trashed.as_ref().map_or(0, Vec::len), "moved to the trash"),
     ] {
         if number > 0 {
-            line = format!("{line}; {number} {what}");
+            line = format!("{line}; {number} {label}");
         }
     }
     show(&line);
-    let new = done.files.iter().filter(|file| !done.stored_before.contains(&file.id));
-    let purchases = Purchases::new(new.filter_map(|file| file.current.as_ref()), done.terms);
+    let new = results.files.iter().filter(|file| !results.already_stored.contains(&file.id));
+    let purchases = Purchases::new(new.filter_map(|file| file.current.as_ref()), results.terms);
     show(&format!("cost: {}", purchases.describe()));
-    let renewal = match done.terms.map(|terms| terms.renew) {
+    let renewal = match results.terms.map(|terms| terms.renew) {
         Some(true) => "; the vault renews its files automatically".to_owned(),
-        Some(false) if done.terms.is_some_and(|terms| terms.frost_per_mib > 0) => {
+        Some(false) if results.terms.is_some_and(|terms| terms.frost_per_mib > 0) => {
             format!("; to renew automatically, run: wcdn vaults update {vault} --renew")
         }
         _ => String::new(),
     };
-    show(&format!("expires: {}{renewal}", expiry(done)));
-    show(&url(done, first));
-    if let Some((apart, batched)) = purchases.batching_saves() {
+    show(&format!("expires: {}{renewal}", expiry(results)));
+    show(&url(results, first));
+    if let Some((unbatched, batched)) = purchases.batching_savings() {
         show(&format!(
             "hint: with batching these files would cost about {} instead of {}; for future uploads, run: \
              wcdn vaults update {vault} --batch",
             wal(batched),
-            wal(apart)
+            wal(unbatched)
         ));
     }
 }
 
 /// Describes the earliest expiry of the files.
-fn expiry(done: &UploadResults) -> String {
-    let versions = done.files.iter().filter_map(|file| file.current.as_ref());
+fn expiry(results: &UploadResults) -> String {
+    let versions = results.files.iter().filter_map(|file| file.current.as_ref());
     let stored: Vec<_> = versions.filter(|it| it.state() == VersionState::Certified).collect();
-    let is_pending = done.files.iter().any(waiting::is_in_progress);
-    let forecast = done.terms.map(|terms| terms.ends_at_ms).filter(|_| is_pending);
+    let is_pending = results.files.iter().any(waiting::is_in_progress);
+    let forecast = results.terms.map(|terms| terms.ends_at_ms).filter(|_| is_pending);
     let earliest = stored.iter().map(|it| it.ends_at_ms).chain(forecast).filter(|ms| *ms > 0).min();
     let time = earliest.and_then(text::time);
     let epoch = stored.iter().map(|it| it.end_epoch).filter(|epoch| *epoch > 0).min();
@@ -90,33 +91,34 @@ fn expiry(done: &UploadResults) -> String {
     }
 }
 
-fn url(done: &UploadResults, first: &File) -> String {
-    if let Some(offer) = &done.signed {
-        return format!("signed URL: {offer}");
+fn url(results: &UploadResults, first: &File) -> String {
+    if let Some(url_or_hint) = &results.signed_url {
+        return format!("signed URL: {url_or_hint}");
     }
-    let is_pending = done.files.iter().any(waiting::is_in_progress);
-    let later = if is_pending { " (live once stored)" } else { "" };
-    let named = url_by_name(first);
-    if named.is_empty() {
+    let is_pending = results.files.iter().any(waiting::is_in_progress);
+    let pending_note = if is_pending { " (live once stored)" } else { "" };
+    let named_url = url_by_name(first);
+    if named_url.is_empty() {
         return format!(
             "URL: not known, because no edge is connected; see: wcdn files show {}",
             text::quoted(&path(first))
         );
     }
-    match done.files.len() {
-        _ if done.terms.is_some_and(|terms| terms.site) => {
-            format!("site URL: {}{later}", site(done, first))
+    match results.files.len() {
+        _ if results.terms.is_some_and(|terms| terms.site) => {
+            format!("site URL: {}{pending_note}", site(results, first))
         }
-        1 => format!("URL: {named}{later}"),
-        _ => format!("URL of the first file: {named}{later}"),
+        1 => format!("URL: {named_url}{pending_note}"),
+        _ => format!("URL of the first file: {named_url}{pending_note}"),
     }
 }
 
 /// Returns the URL of the folder with the topmost uploaded `index.html`, or else of the vault.
-fn site<'a>(done: &'a UploadResults, first: &'a File) -> &'a str {
-    let folders = done.files.iter().filter_map(|file| url_by_name(file).strip_suffix("index.html"));
-    let named = url_by_name(first);
-    let root = named.rmatch_indices('/').nth(first.name.matches('/').count());
-    let root = root.and_then(|(at, _)| named.get(..=at)).unwrap_or(named);
+fn site<'a>(results: &'a UploadResults, first: &'a File) -> &'a str {
+    let folders =
+        results.files.iter().filter_map(|file| url_by_name(file).strip_suffix("index.html"));
+    let named_url = url_by_name(first);
+    let root = named_url.rmatch_indices('/').nth(first.name.matches('/').count());
+    let root = root.and_then(|(at, _)| named_url.get(..=at)).unwrap_or(named_url);
     folders.filter(|url| url.ends_with('/')).min_by_key(|url| url.len()).unwrap_or(root)
 }

@@ -31,9 +31,9 @@ pub(super) struct Wait<'a> {
     /// The upload tokens by file ID, for a key that cannot read files.
     pub(super) tokens: Option<&'a HashMap<String, String>>,
     pub(super) progress: &'a Progress,
-    pub(super) limit: Duration,
+    pub(super) timeout: Duration,
     /// The wait ends early after this time without progress, counted only while a pending file reports a problem.
-    pub(super) stall: Duration,
+    pub(super) stall_timeout: Duration,
 }
 
 /// The files with their latest known state.
@@ -54,30 +54,30 @@ impl Wait<'_> {
         client: &mut Client,
         files: &mut [File],
     ) -> Result<bool, Failure> {
-        let pending = (0..files.len()).filter(|at| !is_settled(&files[*at])).collect();
+        let pending = (0..files.len()).filter(|index| !is_settled(&files[*index])).collect();
         let tracked = RefCell::new(TrackedFiles { files, pending, progressed_at: Instant::now() });
-        let ended = tokio::select! {
+        let result = tokio::select! {
             biased;
-            followed = self.follow(client, &tracked) => followed.map(|()| true),
+            polled = self.follow(client, &tracked) => polled.map(|()| true),
             () = self.expire(&tracked) => Ok(false),
         };
         self.progress.clear();
-        ended
+        result
     }
 
     /// Reports progress, and returns when the time is up.
     async fn expire(&self, tracked: &RefCell<TrackedFiles<'_>>) {
-        let (began, mut ticks) = (Instant::now(), interval(TICK));
+        let (started, mut ticks) = (Instant::now(), interval(TICK));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut healthy_at = began;
+        let mut healthy_at = started;
         for tick in 0_u64.. {
             ticks.tick().await;
             let tracked = tracked.borrow();
             if !tracked.has_problem() {
                 healthy_at = Instant::now();
             }
-            let is_stalled = healthy_at.max(tracked.progressed_at).elapsed() >= self.stall;
-            if is_stalled || began.elapsed() >= self.limit {
+            let is_stalled = healthy_at.max(tracked.progressed_at).elapsed() >= self.stall_timeout;
+            if is_stalled || started.elapsed() >= self.timeout {
                 return;
             }
             match tick % 5 {
@@ -93,23 +93,23 @@ impl Wait<'_> {
         client: &mut Client,
         tracked: &RefCell<TrackedFiles<'_>>,
     ) -> Result<(), Failure> {
-        let (mut can_list, mut pause) = (true, POLL_INTERVALS[0]);
+        let (mut can_list, mut poll_interval) = (true, POLL_INTERVALS[0]);
         loop {
             let batch = tracked.borrow().batch();
-            let Some((at, id)) = batch.first() else { return Ok(()) };
+            let Some((index, id)) = batch.first() else { return Ok(()) };
             let step = match self.tokens {
-                Some(tokens) => poll_by_token(client, tracked, *at, tokens.get(id)).await,
+                Some(tokens) => poll_by_token(client, tracked, *index, tokens.get(id)).await,
                 None if can_list && batch.len() > 1 => {
                     poll(client, tracked, &batch).await.map(|is_listed| can_list = is_listed)
                 }
-                None => watch(client, tracked, *at, id).await,
+                None => watch(client, tracked, *index, id).await,
             };
             match step {
                 Err(failure) if failure.may_heal() => client.turn().await,
                 Err(failure) => return Err(failure),
-                Ok(()) if tracked.borrow().pending.first() == Some(at) => {
-                    sleep(pause).await;
-                    pause = POLL_INTERVALS[1].min(pause * 3 / 2);
+                Ok(()) if tracked.borrow().pending.first() == Some(index) => {
+                    sleep(poll_interval).await;
+                    poll_interval = POLL_INTERVALS[1].min(poll_interval * 3 / 2);
                 }
                 Ok(()) => {}
             }
@@ -123,7 +123,8 @@ async fn poll(
     tracked: &RefCell<TrackedFiles<'_>>,
     batch: &[(usize, String)],
 ) -> Result<bool, Failure> {
-    let mut wanted: HashMap<&String, usize> = batch.iter().map(|(at, id)| (id, *at)).collect();
+    let mut index_by_id: HashMap<&String, usize> =
+        batch.iter().map(|(index, id)| (id, *index)).collect();
     let request = ListFilesRequest {
         page_size: 1_000,
         vault: tracked.borrow().files[0].vault_id.clone(),
@@ -133,12 +134,14 @@ async fn poll(
     let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
     let page = client.call(CALL_LABEL, request, rpc).await?;
     for file in page.files {
-        let Some(at) = wanted.remove(&file.id) else { return Ok(false) };
-        tracked.borrow_mut().update(at, file);
+        let Some(index) = index_by_id.remove(&file.id) else { return Ok(false) };
+        tracked.borrow_mut().update(index, file);
     }
     // A file that was moved, trashed or deleted meanwhile is not listed.
-    if let Some((id, at)) = wanted.into_iter().next().filter(|_| page.next_page_token.is_empty()) {
-        watch(client, tracked, at, id).await?;
+    if let Some((id, index)) =
+        index_by_id.into_iter().next().filter(|_| page.next_page_token.is_empty())
+    {
+        watch(client, tracked, index, id).await?;
     }
     Ok(true)
 }
@@ -147,17 +150,17 @@ async fn poll(
 async fn watch(
     client: &mut Client,
     tracked: &RefCell<TrackedFiles<'_>>,
-    at: usize,
+    index: usize,
     id: &str,
 ) -> Result<(), Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.watch_file(request).await;
     let mut stream = client.open(CALL_LABEL, WatchFileRequest { file: id.to_owned() }, rpc).await?;
     while let Some(message) = client.next(CALL_LABEL, &mut stream).await? {
-        tracked.borrow_mut().update(at, client.present(CALL_LABEL, message.file, "no file")?);
+        tracked.borrow_mut().update(index, client.present(CALL_LABEL, message.file, "no file")?);
     }
     let mut tracked = tracked.borrow_mut();
-    if !is_in_progress(&tracked.files[at]) {
-        tracked.settle(at);
+    if !is_in_progress(&tracked.files[index]) {
+        tracked.settle(index);
     }
     Ok(())
 }
@@ -166,13 +169,13 @@ async fn watch(
 async fn poll_by_token(
     client: &mut Client,
     tracked: &RefCell<TrackedFiles<'_>>,
-    at: usize,
+    index: usize,
     token: Option<&String>,
 ) -> Result<(), Failure> {
     match query_progress(client, token.map_or("", String::as_str)).await? {
-        UploadProgress::Done(file) => tracked.borrow_mut().update(at, *file),
+        UploadProgress::Done(file) => tracked.borrow_mut().update(index, *file),
         // It has failed or was replaced.
-        UploadProgress::At(_) => tracked.borrow_mut().settle(at),
+        UploadProgress::Partial(_) => tracked.borrow_mut().settle(index),
     }
     Ok(())
 }
@@ -180,36 +183,41 @@ async fn poll_by_token(
 impl TrackedFiles<'_> {
     /// Returns the indexes and IDs of the oldest pending files.
     fn batch(&self) -> Vec<(usize, String)> {
-        self.pending.iter().take(BATCH).map(|at| (*at, self.files[*at].id.clone())).collect()
+        self.pending
+            .iter()
+            .take(BATCH)
+            .map(|index| (*index, self.files[*index].id.clone()))
+            .collect()
     }
 
     fn has_problem(&self) -> bool {
-        let mut versions = self.pending.iter().filter_map(|at| self.files[*at].current.as_ref());
+        let mut versions =
+            self.pending.iter().filter_map(|index| self.files[*index].current.as_ref());
         versions.any(|version| !version.problem.is_empty())
     }
 
-    fn update(&mut self, at: usize, file: File) {
+    fn update(&mut self, index: usize, file: File) {
         if is_settled(&file) {
-            self.settle(at);
-        } else if is_in_progress(&self.files[at]) && !is_in_progress(&file) {
+            self.settle(index);
+        } else if is_in_progress(&self.files[index]) && !is_in_progress(&file) {
             self.progressed_at = Instant::now();
         }
-        self.files[at] = file;
+        self.files[index] = file;
     }
 
-    fn settle(&mut self, at: usize) {
-        if let Ok(position) = self.pending.binary_search(&at) {
+    fn settle(&mut self, index: usize) {
+        if let Ok(position) = self.pending.binary_search(&index) {
             self.pending.remove(position);
             self.progressed_at = Instant::now();
         }
     }
 
     fn progress_line(&self) -> String {
-        let (settled, of) = (self.files.len() - self.pending.len(), self.files.len() as u64);
-        let line = format!("{settled} of {} finished", count(of, "file"));
-        let Some(file) = self.pending.first().map(|at| &self.files[*at]) else { return line };
+        let (settled, total) = (self.files.len() - self.pending.len(), self.files.len() as u64);
+        let line = format!("{settled} of {} finished", count(total, "file"));
+        let Some(file) = self.pending.first().map(|index| &self.files[*index]) else { return line };
         let current = file.current.clone().unwrap_or_default();
-        let standing = match current.state() {
+        let status = match current.state() {
             VersionState::Certified => {
                 let regions = count(current.urls.len() as u64, "region");
                 format!("available in {} of {regions}", current.served.len())
@@ -217,7 +225,7 @@ impl TrackedFiles<'_> {
             _ if current.problem.is_empty() => "waiting to be stored on Walrus".to_owned(),
             _ => current.problem,
         };
-        format!("{line}; {}: {standing}", path(file))
+        format!("{line}; {}: {status}", path(file))
     }
 }
 
@@ -253,7 +261,9 @@ mod tests {
             let began = Instant::now();
             let tracked =
                 RefCell::new(TrackedFiles { files, pending: vec![0], progressed_at: began });
-            Wait { tokens: None, progress: &progress, limit, stall }.expire(&tracked).await;
+            Wait { tokens: None, progress: &progress, timeout: limit, stall_timeout: stall }
+                .expire(&tracked)
+                .await;
             assert_eq!(began.elapsed() >= limit, problem.is_empty(), "{problem}");
         }
     }

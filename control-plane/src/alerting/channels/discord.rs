@@ -11,22 +11,22 @@ const MAX_ALERT_CHARS: usize = 600;
 
 /// Adds `wait=true` to the URL. Without it, Discord reports success even if it does not save the message.
 pub(super) fn with_confirmation(url: Url) -> Url {
-    let join = if url.uri().query().is_some() { '&' } else { '?' };
-    format!("{url}{join}wait=true").parse().unwrap_or(url)
+    let separator = if url.uri().query().is_some() { '&' } else { '?' };
+    format!("{url}{separator}wait=true").parse().unwrap_or(url)
 }
 
 pub(super) fn body(message: &Message) -> Value {
     // Characters reserved for the "and N more" line.
     const FOOTER_CHARS: usize = 100;
-    let (mut content, mut told) = (String::new(), 0);
+    let (mut content, mut included) = (String::new(), 0);
     for item in &message.items {
         let text = escape_and_truncate(&item.text(), MAX_ALERT_CHARS, escaped);
         if content.chars().count() + text.chars().count() > MAX_CONTENT - FOOTER_CHARS {
             break;
         }
-        (content, told) = (content + &text + "\n", told + 1);
+        (content, included) = (content + &text + "\n", included + 1);
     }
-    let more = message.items.len() - told;
+    let more = message.items.len() - included;
     if more > 0 {
         content.push_str(&format!("and {more} more; run \"wcdn alerts\" to list them"));
     }

@@ -59,9 +59,9 @@ pub(crate) enum MailError {
     #[error(
         "the mail server {host} has a private address; set alerts.private_relay = true to allow it"
     )]
-    Private { host: String },
+    PrivateAddress { host: String },
     #[error("the mail server {host} timed out after {} s", SEND_TIMEOUT.as_secs())]
-    Silent { host: String },
+    Timeout { host: String },
     #[error("the mail server sent the unexpected reply code {code}")]
     UnexpectedReply { code: String },
     /// The server rejected a command or violated the protocol.
@@ -88,46 +88,46 @@ impl Relay {
     }
 
     async fn addresses(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, MailError> {
-        let written = if host.eq_ignore_ascii_case("localhost") { "127.0.0.1" } else { host };
-        let mut found = match written.parse::<IpAddr>() {
+        let literal = if host.eq_ignore_ascii_case("localhost") { "127.0.0.1" } else { host };
+        let mut resolved = match literal.parse::<IpAddr>() {
             Ok(address) => vec![address],
             Err(_) => self.resolver.all(host).await?.to_vec(),
         };
-        found.retain(|address| self.allow_private || is_public(*address));
-        if found.is_empty() {
-            return Err(MailError::Private { host: host.to_owned() });
+        resolved.retain(|address| self.allow_private || is_public(*address));
+        if resolved.is_empty() {
+            return Err(MailError::PrivateAddress { host: host.to_owned() });
         }
-        let with_port = found.into_iter().take(MAX_ADDRESSES);
+        let with_port = resolved.into_iter().take(MAX_ADDRESSES);
         Ok(with_port.map(|address| SocketAddr::new(address, port)).collect())
     }
 }
 
 impl Mail {
-    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
-        let server = read.required("smtp")?.parse::<Authority>().ok();
+    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+        let server = reader.required("smtp")?.parse::<Authority>().ok();
         let Some(server) = server.filter(|server| !server.as_str().contains('@')) else {
-            read.reject("smtp", "must be a host, such as mail.example.com:587");
+            reader.reject("smtp", "must be a host, such as mail.example.com:587");
             return None;
         };
         let host = server.host().trim_matches(['[', ']']).to_owned();
-        let (encryption, port) = Encryption::read(read, &host)?;
-        let to = addresses(read.required("to")?);
+        let (encryption, port) = Encryption::read(reader, &host)?;
+        let to = addresses(reader.required("to")?);
         if to.is_empty() || to.len() > MAX_RECIPIENTS {
             let problem =
                 format!("must be a comma-separated list of 1 to {MAX_RECIPIENTS} email addresses");
-            read.reject("to", problem);
+            reader.reject("to", problem);
         }
-        let Some(from) = addresses(read.required("from")?).pop() else {
-            read.reject("from", "must be an email address, such as wcdn@example.com");
+        let Some(from) = addresses(reader.required("from")?).pop() else {
+            reader.reject("from", "must be an email address, such as wcdn@example.com");
             return None;
         };
-        let credentials = match (read.optional("user"), read.optional("password")) {
+        let credentials = match (reader.optional("user"), reader.optional("password")) {
             (Some(user), Some(password)) => {
                 Some(Credentials::new(user.to_owned(), password.to_owned()))
             }
             (None, None) => None,
             _ => {
-                read.reject("password", "and \"user\" must be set together");
+                reader.reject("password", "and \"user\" must be set together");
                 None
             }
         };
@@ -155,7 +155,7 @@ impl Mail {
         });
         let sent = timeout(SEND_TIMEOUT, sending).await;
         let result =
-            match sent.unwrap_or_else(|_| Err(MailError::Silent { host: self.host.clone() })) {
+            match sent.unwrap_or_else(|_| Err(MailError::Timeout { host: self.host.clone() })) {
                 Ok((mut smtp, reply)) => {
                     // The transaction is over, so a failed or slow QUIT must not cause a retry.
                     drop(timeout(CONNECT_TIMEOUT, smtp.quit()).await);
@@ -205,7 +205,7 @@ impl Mail {
         let addresses = relay.addresses(&self.host, self.port).await?;
         let mut connected = None;
         for address in addresses {
-            let wrapped = match &self.encryption {
+            let implicit_tls = match &self.encryption {
                 Encryption::Tls(tls) => Some(tls.clone()),
                 Encryption::StartTls(_) | Encryption::None => None,
             };
@@ -213,7 +213,7 @@ impl Mail {
                 address,
                 Some(CONNECT_TIMEOUT),
                 &hello,
-                wrapped,
+                implicit_tls,
                 None,
             );
             connected = Some(connecting.await);
@@ -244,11 +244,11 @@ fn expect_reply(reply: &Response, severity: Severity) -> Result<(), MailError> {
 
 impl Encryption {
     /// Parses the TLS mode, and returns it with its default port.
-    fn read(read: &mut SettingsReader<'_>, host: &str) -> Option<(Self, u16)> {
-        let kind = read.optional("tls").unwrap_or("starttls");
+    fn read(reader: &mut SettingsReader<'_>, host: &str) -> Option<(Self, u16)> {
+        let kind = reader.optional("tls").unwrap_or("starttls");
         if kind == "none" {
-            if read.optional("password").is_some() {
-                read.reject(
+            if reader.optional("password").is_some() {
+                reader.reject(
                     "tls",
                     "is none, which would send the password unencrypted; use starttls or tls",
                 );
@@ -256,21 +256,21 @@ impl Encryption {
             return Some((Self::None, 25));
         }
         let mut tls = TlsParameters::builder(host.to_owned());
-        if let Some(pem) = read.optional("ca") {
+        if let Some(pem) = reader.optional("ca") {
             match Certificate::from_pem(pem.as_bytes()) {
-                Ok(authority) => tls = tls.add_root_certificate(authority),
-                Err(_) => read.reject("ca", "is not a PEM certificate"),
+                Ok(ca_certificate) => tls = tls.add_root_certificate(ca_certificate),
+                Err(_) => reader.reject("ca", "is not a PEM certificate"),
             }
         }
         let Ok(tls) = tls.build() else {
-            read.reject("ca", "cannot be used as a CA certificate");
+            reader.reject("ca", "cannot be used as a CA certificate");
             return None;
         };
         match kind {
             "starttls" => Some((Self::StartTls(tls), 587)),
             "tls" => Some((Self::Tls(tls), 465)),
             _ => {
-                read.reject("tls", "must be starttls, tls or none");
+                reader.reject("tls", "must be starttls, tls or none");
                 None
             }
         }

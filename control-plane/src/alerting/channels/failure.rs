@@ -20,7 +20,7 @@ pub(crate) struct Failure {
 pub(crate) enum Retry {
     Never,
     Backoff,
-    /// The provider asked for a pause, with this `Retry-After` if it sent one.
+    /// The provider throttled the request, with this `Retry-After` if it sent one.
     Throttled(Option<Duration>),
 }
 
@@ -39,8 +39,8 @@ impl Failure {
 
 impl Retry {
     /// Classifies an unsuccessful HTTP response.
-    pub(super) fn from_response(answer: &OutboundResponse) -> Self {
-        match (answer.status, answer.retry_after) {
+    pub(super) fn from_response(response: &OutboundResponse) -> Self {
+        match (response.status, response.retry_after) {
             (StatusCode::TOO_MANY_REQUESTS, delay) => Self::Throttled(delay),
             (status, _) if !status.is_server_error() => Self::Never,
             (_, Some(delay)) => Self::Throttled(Some(delay)),
@@ -52,8 +52,8 @@ impl Retry {
 impl From<SendError> for Failure {
     fn from(error: SendError) -> Self {
         let retry = match error {
-            SendError::Plain | SendError::Private { .. } => Retry::Never,
-            SendError::Silent { .. } | SendError::Unanswered { .. } => Retry::Backoff,
+            SendError::InsecureUrl | SendError::PrivateAddress { .. } => Retry::Never,
+            SendError::Timeout { .. } | SendError::Transport { .. } => Retry::Backoff,
         };
         Self { problem: error.to_string(), retry }
     }
@@ -62,7 +62,7 @@ impl From<SendError> for Failure {
 impl From<MailError> for Failure {
     fn from(error: MailError) -> Self {
         let retry = match &error {
-            MailError::Private { .. } => Retry::Never,
+            MailError::PrivateAddress { .. } => Retry::Never,
             // In SMTP, 5xx is permanent and 4xx is transient. A client error means that the server lacks STARTTLS or AUTH.
             MailError::Smtp(error) if error.is_permanent() || error.is_client() => Retry::Never,
             _ => Retry::Backoff,

@@ -27,16 +27,16 @@ const ROUTING_KEY_LEN: usize = 32;
 const MAX_SUMMARY: usize = 1_024;
 
 impl Service {
-    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
-        let key = read.required("routing_key")?;
+    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+        let key = reader.required("routing_key")?;
         if key.len() != ROUTING_KEY_LEN || !key.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            read.reject(
+            reader.reject(
                 "routing_key",
                 "must be the 32-character integration key of a PagerDuty Events API v2 integration",
             );
         }
-        let url = match read.optional("url") {
-            Some(_) => read.url("url")?,
+        let url = match reader.optional("url") {
+            Some(_) => reader.url("url")?,
             None => URL.parse().expect("it is a URL"),
         };
         Some(Self { routing_key: key.to_owned(), url })

@@ -51,18 +51,20 @@ fn setting_specs(kind: ChannelKind) -> SettingSpecs {
 }
 
 impl Settings {
-    /// Builds settings from a request. `before` holds the stored settings if the channel's kind is unchanged.
+    /// Builds settings from a request. `stored` holds the stored settings if the channel's kind is unchanged.
     ///
     /// # Errors
     /// Unknown or invalid settings, and secrets that must be entered again.
     pub(crate) fn read(
         kind: ChannelKind,
-        sent: HashMap<String, String>,
-        before: Option<&Self>,
+        submitted: HashMap<String, String>,
+        stored: Option<&Self>,
     ) -> Result<Self, Vec<Violation>> {
-        let (mut all, mut problems, mut kept) = (BTreeMap::new(), Vec::new(), Vec::new());
-        for (name, value) in sent {
-            let Some((_, is_secret)) = setting_specs(kind).iter().find(|(known, _)| *known == name)
+        let (mut values, mut problems, mut kept_secrets) =
+            (BTreeMap::new(), Vec::new(), Vec::new());
+        for (name, value) in submitted {
+            let Some((_, is_secret)) =
+                setting_specs(kind).iter().find(|(spec_name, _)| *spec_name == name)
             else {
                 let names: Vec<&str> = setting_specs(kind).iter().map(|(name, _)| *name).collect();
                 let name: String = name.chars().take(60).collect();
@@ -76,31 +78,32 @@ impl Settings {
             if value.len() > MAX_SETTING || value.contains('\0') {
                 problems.push(violation(&name, "is too long or contains a NUL character"));
             } else if !(*is_secret && value.ends_with(SECRET_MASK)) {
-                all.insert(name, value);
-            } else if let Some(value) = before.and_then(|before| before.0.get(&name)) {
-                kept.push(name.clone());
-                all.insert(name, value.clone());
+                values.insert(name, value);
+            } else if let Some(value) = stored.and_then(|stored| stored.0.get(&name)) {
+                kept_secrets.push(name.clone());
+                values.insert(name, value.clone());
             } else {
                 problems.push(violation(&name, "is masked, but the channel has no stored value to keep; provide the full value"));
             }
         }
-        let is_other =
-            |name: &&str| before.is_some_and(|before| before.0.get(*name) != all.get(*name));
-        if let Some(whither) = DESTINATION_SETTINGS.into_iter().find(is_other) {
+        let has_changed =
+            |name: &&str| stored.is_some_and(|stored| stored.0.get(*name) != values.get(*name));
+        if let Some(changed_setting) = DESTINATION_SETTINGS.into_iter().find(has_changed) {
             let problem = format!(
-                "must be provided again because {whither:?} changed, so the secret would go to a different \
+                "must be provided again because {changed_setting:?} changed, so the secret would go to a different \
                 destination"
             );
-            problems.extend(kept.iter().map(|name| violation(name, &problem)));
+            problems.extend(kept_secrets.iter().map(|name| violation(name, &problem)));
         }
-        if problems.is_empty() { Ok(Self(all)) } else { Err(problems) }
+        if problems.is_empty() { Ok(Self(values)) } else { Err(problems) }
     }
 
     /// Returns the settings with secrets masked. A secret URL keeps its origin.
     pub(crate) fn masked(&self, kind: ChannelKind) -> HashMap<String, String> {
         let shown = |(name, value): (&String, &String)| {
-            let is_secret =
-                setting_specs(kind).iter().any(|(known, is_secret)| known == name && *is_secret);
+            let is_secret = setting_specs(kind)
+                .iter()
+                .any(|(spec_name, is_secret)| spec_name == name && *is_secret);
             let shown = match value.parse::<Url>() {
                 _ if !is_secret => value.clone(),
                 Ok(url) if name == "url" => format!("{}/{SECRET_MASK}", origin(&url)),
@@ -171,8 +174,8 @@ impl<'a> SettingsReader<'a> {
     }
 
     /// Returns the parsed channel, or the recorded violations.
-    pub(super) fn finish(self, way: Option<Notifier>) -> Result<Notifier, Vec<Violation>> {
-        way.filter(|_| self.problems.is_empty()).ok_or(self.problems)
+    pub(super) fn finish(self, notifier: Option<Notifier>) -> Result<Notifier, Vec<Violation>> {
+        notifier.filter(|_| self.problems.is_empty()).ok_or(self.problems)
     }
 }
 

@@ -18,7 +18,8 @@ const MAX_ALERT_CHARS: usize = 500;
 pub(super) fn body(message: &Message) -> Value {
     let title = message.title();
     let mut blocks = vec![json!({"type": "header", "text": plain(&title, MAX_HEADER)})];
-    let section = |text: &str, most| json!({"type": "section", "text": plain(text, most)});
+    let section =
+        |text: &str, max_chars| json!({"type": "section", "text": plain(text, max_chars)});
     match &message.items[..] {
         [one] => {
             // The body repeats the title only if the header had to cut it.
@@ -41,8 +42,8 @@ pub(super) fn body(message: &Message) -> Value {
     json!({"text": escape_and_truncate(&title, MAX_ALERT_CHARS, escaped), "blocks": blocks})
 }
 
-fn plain(text: &str, most: usize) -> Value {
-    json!({"type": "plain_text", "text": escape_and_truncate(text, most, escaped), "emoji": false})
+fn plain(text: &str, max_chars: usize) -> Value {
+    json!({"type": "plain_text", "text": escape_and_truncate(text, max_chars, escaped), "emoji": false})
 }
 
 fn escaped(c: char) -> String {

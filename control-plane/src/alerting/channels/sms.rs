@@ -33,27 +33,27 @@ const MAX_TEXT: usize = 300;
 const RESERVED_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "connection"];
 
 impl Gateway {
-    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
-        let (url, to) = (read.url("url"), read.required("to").map(numbers));
-        let body = read.required("body")?;
+    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+        let (url, to) = (reader.url("url"), reader.required("to").map(numbers));
+        let body = reader.required("body")?;
         let is_json = body.starts_with(['{', '[']);
         if !body.contains("{text}") {
-            read.reject("body", "must contain {text}, the placeholder for the message");
+            reader.reject("body", "must contain {text}, the placeholder for the message");
         } else if is_json
             && serde_json::from_str::<Value>(&render_template(body, true, "1", "a")).is_err()
         {
-            read.reject("body", "is not valid JSON; put \"{to}\" and \"{text}\" in quotes");
+            reader.reject("body", "is not valid JSON; put \"{to}\" and \"{text}\" in quotes");
         }
-        let headers = read.optional("headers").map_or_else(|| Some(HeaderMap::new()), headers);
+        let headers = reader.optional("headers").map_or_else(|| Some(HeaderMap::new()), headers);
         if headers.is_none() {
-            read.reject(
+            reader.reject(
                 "headers",
                 "must have one header per line, such as \"Authorization: Bearer …\"",
             );
         }
         let to = to?;
         if to.is_empty() || to.len() > MAX_NUMBERS {
-            read.reject(
+            reader.reject(
                 "to",
                 format!("must be 1 to {MAX_NUMBERS} phone numbers, such as +15550100"),
             );
@@ -76,9 +76,9 @@ impl Gateway {
             [one] => format!(" (rule: {})", one.alert.rule),
             _ => String::new(),
         };
-        let most = MAX_TEXT.saturating_sub(rule.len());
+        let max_chars = MAX_TEXT.saturating_sub(rule.len());
         let text =
-            escape_and_truncate(&format!("WCDN: {}", message.title()), most, visible) + &rule;
+            escape_and_truncate(&format!("WCDN: {}", message.title()), max_chars, visible) + &rule;
         ProviderRequest {
             url: self.url.clone(),
             headers: self.headers.clone(),
@@ -93,8 +93,8 @@ fn numbers(text: &str) -> Vec<String> {
         (3..=15).contains(&digits.len()) && digits.bytes().all(|digit| digit.is_ascii_digit())
     };
     let parts: Vec<&str> = text.split([',', '\n']).map(str::trim).collect();
-    let all_are = parts.iter().all(is_number);
-    if all_are { parts.into_iter().map(str::to_owned).collect() } else { Vec::new() }
+    let all_valid = parts.iter().all(is_number);
+    if all_valid { parts.into_iter().map(str::to_owned).collect() } else { Vec::new() }
 }
 
 /// Parses headers, one per line.
@@ -115,7 +115,7 @@ fn headers(text: &str) -> Option<HeaderMap> {
 
 /// Fills in the template. Substituted text is not scanned again, so a literal "{to}" in it is preserved.
 fn render_template(body: &str, is_json: bool, to: &str, text: &str) -> String {
-    let written = |value: &str| match is_json {
+    let escape = |value: &str| match is_json {
         true => {
             let quoted = Value::from(value).to_string();
             let inner = quoted.strip_prefix('"').and_then(|text| text.strip_suffix('"'));
@@ -123,8 +123,8 @@ fn render_template(body: &str, is_json: bool, to: &str, text: &str) -> String {
         }
         false => utf8_percent_encode(value, NON_ALPHANUMERIC).to_string(),
     };
-    let parts = body.split("{text}").map(|part| part.replace("{to}", &written(to)));
-    parts.collect::<Vec<_>>().join(&written(text))
+    let parts = body.split("{text}").map(|part| part.replace("{to}", &escape(to)));
+    parts.collect::<Vec<_>>().join(&escape(text))
 }
 
 impl std::fmt::Debug for Gateway {

@@ -234,9 +234,15 @@ fn only_429_5xx_and_network_errors_are_retried() {
     let retry = |status, retry_after| {
         let status = StatusCode::from_u16(status).unwrap();
         let (body, took) = (String::new(), Duration::ZERO);
-        accepted(&OutboundResponse { status, body, took, retry_after, location: None })
-            .unwrap_err()
-            .retry
+        check_response(&OutboundResponse {
+            status,
+            body,
+            latency: took,
+            retry_after,
+            location: None,
+        })
+        .unwrap_err()
+        .retry
     };
     let minute = Some(Duration::from_secs(60));
     for status in [301, 400, 401, 403, 404, 410] {
@@ -245,9 +251,9 @@ fn only_429_5xx_and_network_errors_are_retried() {
     assert_eq!(retry(500, None), Retry::Backoff);
     assert_eq!(retry(429, None), Retry::Throttled(None));
     assert_eq!([retry(429, minute), retry(503, minute)], [Retry::Throttled(minute); 2]);
-    let timeout = SendError::Silent { host: "a".to_owned(), waited: REQUEST_TIMEOUT };
+    let timeout = SendError::Timeout { host: "a".to_owned(), waited: REQUEST_TIMEOUT };
     assert_eq!(Failure::from(timeout).retry, Retry::Backoff);
-    assert_eq!(Failure::from(SendError::Plain).retry, Retry::Never);
+    assert_eq!(Failure::from(SendError::InsecureUrl).retry, Retry::Never);
 }
 
 #[test]

@@ -15,16 +15,17 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    pub(super) fn read(read: &mut SettingsReader<'_>) -> Option<Self> {
-        let url = read.url("url")?;
-        let authorization = match read.optional("authorization").map(HeaderValue::from_str) {
+    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+        let url = reader.url("url")?;
+        let authorization = match reader.optional("authorization").map(HeaderValue::from_str) {
             None => None,
             Some(Ok(mut value)) => {
                 value.set_sensitive(true);
                 Some(value)
             }
             Some(Err(_)) => {
-                read.reject("authorization", "must be a valid header value, such as \"Bearer …\"");
+                reader
+                    .reject("authorization", "must be a valid header value, such as \"Bearer …\"");
                 None
             }
         };
@@ -34,11 +35,11 @@ impl Receiver {
     pub(super) fn build_request(&self, message: &Message) -> ProviderRequest {
         let alerts: Vec<Value> = message.items.iter().map(alert_json).collect();
         let body = json!({"title": message.title(), "alerts": alerts});
-        let mut letter = ProviderRequest::json(&self.url, &body);
+        let mut request = ProviderRequest::json(&self.url, &body);
         if let Some(authorization) = &self.authorization {
-            letter.headers.insert(AUTHORIZATION, authorization.clone());
+            request.headers.insert(AUTHORIZATION, authorization.clone());
         }
-        letter
+        request
     }
 }
 

@@ -53,7 +53,7 @@ impl Scene {
         self.now_ms += PAUSE_MS;
         let listener = |(name, least): (&str, admin::Severity)| ChannelFilter {
             name: name.to_owned(),
-            least,
+            min_severity: least,
             enabled: name != "off",
         };
         let channels = [
@@ -67,22 +67,22 @@ impl Scene {
             silences: &self.silences,
             readings,
             trends: &HashMap::new(),
-            usual,
-            entries,
+            baselines: usual,
+            audit_matches: entries,
             now_ms: self.now_ms,
         });
         let changes = std::mem::take(&mut look.changes);
         self.book.commit(look);
-        for (watched, standing) in changes.standings {
+        for (watched, standing) in changes.states {
             match standing {
                 Some(standing) => drop(self.stored.insert(watched, standing)),
                 None => drop(self.stored.remove(&watched)),
             }
         }
         Changed {
-            begun: changes.begun.into_iter().map(|alert| alert.subject).collect(),
-            ended: changes.ended.into_iter().map(|ended| ended.watched.subject).collect(),
-            told: changes.told.into_iter().map(|(_, channels)| channels).collect(),
+            begun: changes.fired.into_iter().map(|alert| alert.subject).collect(),
+            ended: changes.resolved.into_iter().map(|ended| ended.rule_subject.subject).collect(),
+            told: changes.channels.into_iter().map(|(_, channels)| channels).collect(),
         }
     }
 
@@ -96,7 +96,14 @@ fn rule(how: DetectionMethod, figure: AlertMetric, by: GroupBy, bound: f64) -> R
     let time = Duration::from_secs(60);
     Rule {
         name: "rule".to_owned(),
-        on: RuleCondition::Figure(MetricCondition { how, figure, by, below: false, bound, time }),
+        condition: RuleCondition::Metric(MetricCondition {
+            method: how,
+            metric: figure,
+            group_by: by,
+            below: false,
+            threshold: bound,
+            duration: time,
+        }),
         severity: admin::Severity::Warning,
         channels: Vec::new(),
         enabled: true,
@@ -123,7 +130,7 @@ fn each_region_has_its_own_alert_that_is_told_to_whoever_listens() {
         assert_eq!(scene.errors(&[("eu", value)]), Changed::default(), "{value}");
     }
     assert_eq!(scene.errors(&[("eu", 0.0)]).ended, ["eu"]);
-    assert!(scene.book.standings.keys().all(|watched| watched.subject == "eu"));
+    assert!(scene.book.states.keys().all(|watched| watched.subject == "eu"));
 }
 
 #[test]
@@ -165,7 +172,7 @@ fn what_is_far_from_usual_is_wrong_and_nothing_is_while_that_is_not_known() {
     let mut scene = Scene::new(vec![rule(
         DetectionMethod::Anomaly,
         AlertMetric::Requests,
-        GroupBy::Nothing,
+        GroupBy::Ungrouped,
         4.0,
     )]);
     let mut look = |value: f64, usual: Option<Baseline>| {
@@ -182,8 +189,8 @@ fn what_is_far_from_usual_is_wrong_and_nothing_is_while_that_is_not_known() {
 #[test]
 fn entries_of_the_audit_log_are_wrong_at_once() {
     let (action, within) = ("key.refused".to_owned(), Duration::from_secs(600));
-    let on = RuleCondition::Entries { action, count: 3.0, within };
-    let mut scene = Scene::new(vec![Rule { on, ..errors() }]);
+    let on = RuleCondition::AuditEntries { action, count: 3.0, window: within };
+    let mut scene = Scene::new(vec![Rule { condition: on, ..errors() }]);
     let mut look = |count| {
         let entries = AuditMatches { count, latest: "k".to_owned() };
         let entries = HashMap::from([("rule".to_owned(), entries)]);

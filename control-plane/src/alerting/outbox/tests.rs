@@ -9,7 +9,11 @@ use super::*;
 
 fn notice(id: &str, is_end: bool, ended_at_ms: u64) -> Notice {
     let (id, rule) = (id.to_owned(), "errors".to_owned());
-    Notice { alert: Alert { id, rule, ended_at_ms, ..Alert::default() }, is_end, queued_at_ms: 0 }
+    Notice {
+        alert: Alert { id, rule, ended_at_ms, ..Alert::default() },
+        is_resolved: is_end,
+        queued_at_ms: 0,
+    }
 }
 
 fn load(notices: &[Notice], recipients: &[&str], stored: &[Delivery]) -> Outbox {
@@ -49,7 +53,7 @@ fn a_retry_skips_recipients_that_have_the_alert_or_rejected_it() {
     let (first, to) = (notice("a", false, 0), ["ann", "bob", "cy"]);
     let mut outbox = load(std::slice::from_ref(&first), &to, &[]);
     let stored = send(&mut outbox, &[Some(Retry::Never), Some(Retry::Backoff), None], 0);
-    assert_eq!(outbox.dispositions(0), [(first.clone(), NoticeDisposition::Later(30_000))]);
+    assert_eq!(outbox.dispositions(0), [(first.clone(), NoticeDisposition::RetryAt(30_000))]);
 
     let mut outbox = load(&[first, notice("b", false, 0)], &to, &stored);
     assert_eq!(pending(&outbox, 1), ["ann b", "bob a b", "cy b"]);

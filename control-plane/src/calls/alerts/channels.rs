@@ -30,9 +30,9 @@ pub(crate) async fn set(
     caller: &Caller,
     request: admin::SetChannelRequest,
 ) -> Result<admin::SetChannelResponse, Refusal> {
-    let asked = request.channel.ok_or_else(|| Refusal::invalid("channel", "is missing"))?;
-    let (kind, least) = (asked.kind(), asked.least());
-    let admin::AlertChannel { name, settings, enabled, .. } = asked;
+    let submitted = request.channel.ok_or_else(|| Refusal::invalid("channel", "is missing"))?;
+    let (kind, min_severity) = (submitted.kind(), submitted.least());
+    let admin::AlertChannel { name, settings, enabled, .. } = submitted;
     if !is_valid_name(&name) {
         let problem = "must be 1 to 60 characters from a-z, 0-9 and \"-\"";
         return Err(Refusal::invalid("channel.name", problem));
@@ -41,23 +41,35 @@ pub(crate) async fn set(
         let problem = "is missing; use slack, discord, email, sms, pagerduty or webhook";
         return Err(Refusal::invalid("channel.kind", problem));
     }
-    let known = find(records, &name).await?.filter(|known| known.kind == kind);
-    let before = known.as_ref().and_then(|known| alerting.settings(known));
+    let existing = find(records, &name).await?.filter(|existing| existing.kind == kind);
+    let stored_settings = existing.as_ref().and_then(|existing| alerting.settings(existing));
     let invalid = |violations| Refusal::Invalid { violations };
-    let settings = Settings::read(kind, settings, before.as_ref()).map_err(invalid)?;
+    let settings = Settings::read(kind, settings, stored_settings.as_ref()).map_err(invalid)?;
     // `created_by` records who set the destination, so other edits leave it unchanged.
-    let created_by = match known {
-        Some(known) if before.as_ref() == Some(&settings) => known.created_by,
+    let created_by = match existing {
+        Some(existing) if stored_settings.as_ref() == Some(&settings) => existing.created_by,
         _ => caller.key.name.clone(),
     };
     let settings = alerting.seal(&name, kind, &settings).map_err(invalid)?;
-    let least = if least == Severity::Unspecified { Severity::Notice } else { least };
+    let min_severity =
+        if min_severity == Severity::Unspecified { Severity::Notice } else { min_severity };
     let (failing_since_ms, problem) = (0, String::new());
-    let channel =
-        Channel { name, kind, settings, least, enabled, failing_since_ms, problem, created_by };
-    let by = caller.author();
-    let set = records.store.in_time(records.store.set_channel(&channel, &by)).await?;
-    set.map_err(|RowLimitReached(most)| Refusal::LimitReached { what: "alert channels", most })?;
+    let channel = Channel {
+        name,
+        kind,
+        settings,
+        min_severity,
+        enabled,
+        failing_since_ms,
+        problem,
+        created_by,
+    };
+    let author = caller.author();
+    let set = records.store.in_time(records.store.set_channel(&channel, &author)).await?;
+    set.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
+        what: "alert channels",
+        most: limit,
+    })?;
     Ok(admin::SetChannelResponse { channel: Some(to_wire(alerting, &channel)) })
 }
 
@@ -66,8 +78,8 @@ pub(crate) async fn delete(
     caller: &Caller,
     request: admin::DeleteChannelRequest,
 ) -> Result<admin::DeleteChannelResponse, Refusal> {
-    let (store, by) = (&records.store, caller.author());
-    match store.in_time(store.remove_channel(&request.name, &by)).await? {
+    let (store, author) = (&records.store, caller.author());
+    match store.in_time(store.remove_channel(&request.name, &author)).await? {
         true => Ok(admin::DeleteChannelResponse {}),
         false => Err(Refusal::NoChannel { channel: request.name }),
     }
@@ -81,10 +93,10 @@ pub(crate) async fn test(
 ) -> Result<admin::TestChannelResponse, Refusal> {
     let channel = find(records, &request.name).await?;
     let channel = channel.ok_or(Refusal::NoChannel { channel: request.name })?;
-    let tried = alerting.test(&channel, &caller.key.name).await?;
-    let delivered = tried.is_ok();
-    let (Ok(answer) | Err(answer)) = tried;
-    Ok(admin::TestChannelResponse { delivered, answer })
+    let result = alerting.test(&channel, &caller.key.name).await?;
+    let delivered = result.is_ok();
+    let (Ok(response) | Err(response)) = result;
+    Ok(admin::TestChannelResponse { delivered, answer: response })
 }
 
 async fn find(records: &Records, name: &str) -> Result<Option<Channel>, StoreError> {
@@ -98,7 +110,7 @@ fn to_wire(alerting: &Alerting, channel: &Channel) -> admin::AlertChannel {
         name: channel.name.clone(),
         kind: channel.kind.into(),
         settings: settings.unwrap_or_default(),
-        least: channel.least.into(),
+        least: channel.min_severity.into(),
         enabled: channel.enabled,
         problem: channel.problem.clone(),
     }

@@ -42,10 +42,10 @@ pub(crate) async fn ingest_report(
     request: edge::ReportTrafficRequest,
 ) -> Result<edge::ReportTrafficResponse, Refusal> {
     let now_ms = now_ms();
-    let told = parse_report(request, now_ms)?;
-    let node = told.node.clone();
-    let series = records.store.add_traffic(told, now_ms).await?;
-    if series.went_off {
+    let report = parse_report(request, now_ms)?;
+    let node = report.node.clone();
+    let series = records.store.add_traffic(report, now_ms).await?;
+    if series.became_skewed {
         tracing::warn!(%node, "node clock is skewed; recording its traffic at the current time");
     }
     Ok(edge::ReportTrafficResponse { number: series.number })
@@ -78,7 +78,7 @@ fn parse_report(
 }
 
 fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Refusal> {
-    for (name, count, most) in [
+    for (name, count, max) in [
         ("sources", traffic.sources.len(), MAX_SOURCES),
         ("head_classes", traffic.head_classes.len(), CLASSES),
         ("contents", traffic.contents.len(), MAX_CONTENTS),
@@ -88,19 +88,20 @@ fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Reco
         ("countries", traffic.countries.len(), MAX_NAMES),
         ("statuses", traffic.statuses.len(), MAX_NAMES),
     ] {
-        check_count(&format!("{field}.{name}"), count, most)?;
+        check_count(&format!("{field}.{name}"), count, max)?;
     }
-    let possible = |name: &str, counts: &[u64]| match counts.iter().find(|it| **it > MAX_COUNT) {
+    let check_counts = |name: &str, counts: &[u64]| match counts.iter().find(|it| **it > MAX_COUNT)
+    {
         None => Ok(()),
         Some(count) => {
             let problem = format!("has a count of {count}; the maximum per record is {MAX_COUNT}");
             Err(Refusal::invalid(format!("{field}.{name}"), problem))
         }
     };
-    let tally = parse_tally(&traffic, &possible)?;
+    let tally = parse_tally(&traffic, &check_counts)?;
     let mut contents = Vec::with_capacity(traffic.contents.len());
     for edge::ContentTraffic { content, requests, bytes, vault } in &traffic.contents {
-        possible("contents", &[*requests, *bytes])?;
+        check_counts("contents", &[*requests, *bytes])?;
         if !vault.is_empty() && vault.parse::<VaultId>().is_err() {
             let problem = "has a vault that is not a vault ID";
             return Err(Refusal::invalid(format!("{field}.contents"), problem));
@@ -126,7 +127,7 @@ fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Reco
     }
     let mut names = Vec::with_capacity(traffic.names.len());
     for edge::NameTraffic { file, requests, bytes } in traffic.names {
-        possible("names", &[requests, bytes])?;
+        check_counts("names", &[requests, bytes])?;
         if file.parse::<FileId>().is_err() {
             let problem = format!("has {file:?}, which is not a file ID");
             return Err(Refusal::invalid(format!("{field}.names"), problem));
@@ -140,20 +141,20 @@ fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Reco
     }
     let mut keys = Vec::with_capacity(traffic.keys.len());
     for edge::KeyTraffic { id, requests, bytes } in traffic.keys {
-        possible("keys", &[requests, bytes])?;
+        check_counts("keys", &[requests, bytes])?;
         let id = id.parse::<KeyId>().map_err(|error| {
             Refusal::invalid(format!("{field}.keys"), format!("has {id:?}: {error}"))
         })?;
         keys.push((id, Tally { requests, bytes, ..Tally::default() }));
     }
-    let is_off = traffic.from_ms > now_ms.saturating_add(MAX_CLOCK_AHEAD_MS)
+    let is_clock_skewed = traffic.from_ms > now_ms.saturating_add(MAX_CLOCK_AHEAD_MS)
         || traffic.from_ms < now_ms.saturating_sub(MAX_RECORD_AGE_MS);
-    let placed = |at_ms: u64| if is_off { now_ms } else { at_ms.min(now_ms) };
+    let clamp_time = |at_ms: u64| if is_clock_skewed { now_ms } else { at_ms.min(now_ms) };
     Ok(Record {
         number: traffic.number,
-        at_ms: placed(traffic.from_ms),
-        until_ms: placed(traffic.until_ms),
-        is_off,
+        at_ms: clamp_time(traffic.from_ms),
+        until_ms: clamp_time(traffic.until_ms),
+        is_clock_skewed,
         tally,
         contents,
         has_vaults: traffic.has_vaults,
@@ -164,11 +165,11 @@ fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Reco
 
 fn parse_tally(
     traffic: &edge::Traffic,
-    possible: &impl Fn(&str, &[u64]) -> Result<(), Refusal>,
+    check_counts: &impl Fn(&str, &[u64]) -> Result<(), Refusal>,
 ) -> Result<Tally, Refusal> {
     let edge::Traffic { head_classes, heads, viewers, .. } = traffic;
-    possible("bytes", &[traffic.bytes, traffic.origin_bytes])?;
-    possible("heads", heads)?;
+    check_counts("bytes", &[traffic.bytes, traffic.origin_bytes])?;
+    check_counts("heads", heads)?;
     let mut tally = Tally {
         bytes: traffic.bytes,
         origin_bytes: traffic.origin_bytes,
@@ -177,25 +178,25 @@ fn parse_tally(
         ..Tally::default()
     };
     for edge::SourceTraffic { source, responses } in &traffic.sources {
-        possible("sources", responses)?;
-        let all: u64 = responses.iter().take(STATUS_CLASSES).sum();
-        tally.requests += all;
+        check_counts("sources", responses)?;
+        let total: u64 = responses.iter().take(STATUS_CLASSES).sum();
+        tally.requests += total;
         match source.as_str() {
-            "memory" => tally.memory_hits += all,
-            "redis" => tally.redis_hits += all,
-            "peer" | "walrus" | "ipfs" => tally.misses += all,
+            "memory" => tally.memory_hits += total,
+            "redis" => tally.redis_hits += total,
+            "peer" | "walrus" | "ipfs" => tally.misses += total,
             // No lookup was needed, or the source was added in a later version.
             _ => {}
         }
-        let of = |class: usize| responses.get(class).copied().unwrap_or_default();
-        tally.redirects += of(1);
-        tally.client_errors += of(2);
-        tally.server_errors += of(3);
+        let class_count = |class: usize| responses.get(class).copied().unwrap_or_default();
+        tally.redirects += class_count(1);
+        tally.client_errors += class_count(2);
+        tally.server_errors += class_count(3);
     }
     // Classes normally arrive sorted; `add` sorts them otherwise.
     tally.add(&Tally {
-        head_classes: head_classes.clone(),
-        heads: heads.clone(),
+        latency_classes: head_classes.clone(),
+        latency_counts: heads.clone(),
         ..Tally::default()
     });
     Ok(tally)
@@ -203,7 +204,7 @@ fn parse_tally(
 
 /// Scales sampled counts up to estimates for all requests.
 fn samples(traffic: &edge::Traffic) -> Vec<Sample> {
-    let each = u64::from(traffic.sampled.max(1));
+    let sample_rate = u64::from(traffic.sampled.max(1));
     let kinds = [
         (TopKind::Referrer, &traffic.referrers),
         (TopKind::Country, &traffic.countries),
@@ -215,16 +216,14 @@ fn samples(traffic: &edge::Traffic) -> Vec<Sample> {
     let sample = |(kind, it): (TopKind, &edge::Sampled)| Sample {
         kind: kind.into(),
         name: it.name.chars().take(MAX_NAME).collect(),
-        requests: it.requests.saturating_mul(each),
+        requests: it.requests.saturating_mul(sample_rate),
     };
     named.map(sample).collect()
 }
 
-fn check_count(field: &str, count: usize, most: usize) -> Result<(), Refusal> {
-    match count <= most {
+fn check_count(field: &str, count: usize, max: usize) -> Result<(), Refusal> {
+    match count <= max {
         true => Ok(()),
-        false => {
-            Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {most}")))
-        }
+        false => Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {max}"))),
     }
 }

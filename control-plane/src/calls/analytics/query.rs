@@ -40,13 +40,13 @@ pub(super) struct QueryFilter {
     /// The binary content ID, if the filter selects one.
     pub(super) content: Option<Vec<u8>>,
     /// The vaults to include, if the subject is vaults.
-    pub(super) reach: VaultScope,
+    pub(super) scope: VaultScope,
 }
 
 /// Retention settings and the current time, which determine how much history is available.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct RetainedHistory<'a> {
-    pub(super) keeps: &'a config::Analytics,
+    pub(super) retention: &'a config::Analytics,
     pub(super) now_ms: u64,
 }
 
@@ -57,27 +57,27 @@ impl Range {
         (from_ms, until_ms): (u64, u64),
         step_ms: u64,
         subject: Subject,
-        past: RetainedHistory<'_>,
+        history: RetainedHistory<'_>,
     ) -> Result<Self, Refusal> {
         let steps = [Step::Minute, Step::Hour, Step::Day];
         if step_ms > 0 && !steps.iter().any(|step| step.millis() == step_ms) {
             let problem = format!("is {}; use 1m, 1h or 1d, or omit it", Span::millis(step_ms));
             return Err(Refusal::invalid("step_ms", problem));
         }
-        let until_ms = if until_ms == 0 { past.now_ms } else { until_ms.min(past.now_ms) };
+        let until_ms = if until_ms == 0 { history.now_ms } else { until_ms.min(history.now_ms) };
         let from_ms =
             if from_ms == 0 { until_ms.saturating_sub(DEFAULT_RANGE_MS) } else { from_ms };
         if from_ms >= until_ms {
             let problem = "must be in the past and before the end of the time range";
             return Err(Refusal::invalid("from_ms", problem));
         }
-        let most = if step_ms == 0 { DEFAULT_POINTS } else { MAX_POINTS };
+        let max_points = if step_ms == 0 { DEFAULT_POINTS } else { MAX_POINTS };
         let fits = |step: &Step| {
-            let kept_ms = retention_ms(past.keeps, *step, subject).unwrap_or(u64::MAX);
+            let max_age_ms = retention_ms(history.retention, *step, subject).unwrap_or(u64::MAX);
             step.millis() >= step_ms
                 && subject.steps().contains(step)
-                && from_ms >= past.now_ms.saturating_sub(kept_ms)
-                && (until_ms - from_ms) / step.millis() <= most
+                && from_ms >= history.now_ms.saturating_sub(max_age_ms)
+                && (until_ms - from_ms) / step.millis() <= max_points
         };
         let step = steps.into_iter().find(fits).unwrap_or(Step::Day);
         if (until_ms - from_ms) / step.millis() > MAX_POINTS {
@@ -95,10 +95,10 @@ impl Range {
     }
 
     /// Returns the preceding range of the same length.
-    pub(super) fn previous(self, subject: Subject, past: RetainedHistory<'_>) -> Option<Self> {
+    pub(super) fn previous(self, subject: Subject, history: RetainedHistory<'_>) -> Option<Self> {
         let from_ms =
             self.from_ms.checked_sub(self.until_ms - self.from_ms).filter(|it| *it > 0)?;
-        Self::parse((from_ms, self.from_ms), 0, subject, past).ok()
+        Self::parse((from_ms, self.from_ms), 0, subject, history).ok()
     }
 
     /// Returns the start time of each bucket, except those in the future.
@@ -111,7 +111,7 @@ impl Range {
 
 impl QueryFilter {
     fn all(subject: Subject) -> Self {
-        Self { subject, name: None, content: None, reach: VaultScope::All }
+        Self { subject, name: None, content: None, scope: VaultScope::All }
     }
 
     /// Resolves a filter, limited to the vaults that the caller can access.
@@ -132,8 +132,8 @@ impl QueryFilter {
                 "has more than one filter; use only one of region, node, vault, content and key";
             return Err(Refusal::invalid("filter", problem));
         }
-        let is_bound = caller.key.settings.is_bound();
-        if is_bound && !(region.is_empty() && node.is_empty() && key.is_empty()) {
+        let is_tenant = caller.key.settings.is_bound();
+        if is_tenant && !(region.is_empty() && node.is_empty() && key.is_empty()) {
             return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
         }
         if !region.is_empty() {
@@ -146,27 +146,27 @@ impl QueryFilter {
         }
         if !key.is_empty() {
             let name = parse::text("filter.key", key)?;
-            let known = records.store.in_time(records.store.key(&name)).await?;
-            let id = known.ok_or(Refusal::NoKey { key: name })?.id.to_string();
+            let found = records.store.in_time(records.store.key(&name)).await?;
+            let id = found.ok_or(Refusal::NoKey { key: name })?.id.to_string();
             return Ok(Self { name: Some(id), ..Self::all(Subject::Key) });
         }
-        let reach = match vault.is_empty() {
-            true if !is_bound => VaultScope::All,
+        let scope = match vault.is_empty() {
+            true if !is_tenant => VaultScope::All,
             true => caller.accessible_vaults(&records.store).await?,
             false => {
                 let vault = vaults::find(records, caller, &vault).await?;
                 VaultScope::Only { owners: Vec::new(), vaults: vec![vault.id] }
             }
         };
-        let is_of_vaults = reach != VaultScope::All;
+        let is_vault_scoped = scope != VaultScope::All;
         if !content.is_empty() {
             let content = Some(parse::content("filter.content", &content)?.id().to_vec());
             let subject =
-                if is_of_vaults { Subject::VaultContents } else { Subject::RegionContents };
-            return Ok(Self { content, reach, ..Self::all(subject) });
+                if is_vault_scoped { Subject::VaultContents } else { Subject::RegionContents };
+            return Ok(Self { content, scope, ..Self::all(subject) });
         }
-        let subject = if is_of_vaults { Subject::Vault } else { Subject::Region };
-        Ok(Self { reach, ..Self::all(subject) })
+        let subject = if is_vault_scoped { Subject::Vault } else { Subject::Region };
+        Ok(Self { scope, ..Self::all(subject) })
     }
 
     /// Selects a region or node that is present or has stored metrics. Any other name is rejected, because its zeros
@@ -177,23 +177,23 @@ impl QueryFilter {
         subject: Subject,
         name: String,
     ) -> Result<Self, Refusal> {
-        let here = nodes.tracker.lock().nodes(Instant::now());
-        let here = here.into_iter().map(|node| match subject {
+        let names = nodes.tracker.lock().nodes(Instant::now());
+        let names = names.into_iter().map(|node| match subject {
             Subject::Node => node.who.node.to_string(),
             _ => node.who.region.to_string(),
         });
-        let here: BTreeSet<String> = here.collect();
+        let names: BTreeSet<String> = names.collect();
         let store = &records.store;
-        if here.contains(&name) || store.in_time(store.has_traffic(subject, &name)).await? {
+        if names.contains(&name) || store.in_time(store.has_traffic(subject, &name)).await? {
             return Ok(Self { name: Some(name), ..Self::all(subject) });
         }
         if subject == Subject::Node {
             return Err(Refusal::NoNode { node: name });
         }
         let mut problem = format!("is {name:?}, but no node has ever been in that region");
-        if !here.is_empty() {
-            let here: Vec<String> = here.into_iter().collect();
-            problem = format!("{problem}; known regions: {}", here.join(", "));
+        if !names.is_empty() {
+            let names: Vec<String> = names.into_iter().collect();
+            problem = format!("{problem}; known regions: {}", names.join(", "));
         }
         Err(Refusal::invalid("filter.region", problem))
     }
@@ -202,7 +202,7 @@ impl QueryFilter {
     pub(super) fn to_query(&self, range: Range) -> TrafficFilter {
         TrafficFilter {
             name: self.name.clone(),
-            reach: self.reach.clone(),
+            scope: self.scope.clone(),
             ..TrafficFilter::all(self.subject, range.step, range.from_ms, range.until_ms)
         }
     }
@@ -210,17 +210,17 @@ impl QueryFilter {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::moment_ms;
+    use wcdn_proto::parse_time_ms;
 
     use super::*;
 
     /// From so many hours ago, for so many.
     fn read(ago: u64, hours: u64, step_ms: u64, subject: Subject) -> Result<(Step, u64), Refusal> {
         let (keeps, now_ms) =
-            (config::Analytics::default(), moment_ms("2026-12-22T10:30:30Z").unwrap());
+            (config::Analytics::default(), parse_time_ms("2026-12-22T10:30:30Z").unwrap());
         let from_ms = now_ms - ago * 3_600_000;
         let until_ms = from_ms + hours * 3_600_000;
-        let past = RetainedHistory { keeps: &keeps, now_ms };
+        let past = RetainedHistory { retention: &keeps, now_ms };
         let range = Range::parse((from_ms, until_ms), step_ms, subject, past)?;
         assert!(range.from_ms <= from_ms && range.until_ms >= until_ms);
         let count = range.bucket_starts(now_ms).count() as u64;

@@ -33,58 +33,58 @@ const MAX_NAME_LOOKUPS: usize = 2 * MAX_LIMIT as usize;
 const MAX_HOURLY_RANGE_MS: u64 = 7 * 86_400_000;
 
 /// A name with its request and byte counts.
-type Sum = (String, (u64, u64));
+type NamedTotals = (String, (u64, u64));
 
 pub(crate) async fn list(
     records: &Records,
     nodes: &Nodes,
-    keeps: &config::Analytics,
+    retention: &config::Analytics,
     caller: &Caller,
     request: admin::ListTopRequest,
 ) -> Result<admin::ListTopResponse, Refusal> {
     let (kind, by_bytes) = (request.kind(), request.by_bytes);
-    let of = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
-    let subject = subject(kind, &of, caller)?;
-    let past = RetainedHistory { keeps, now_ms: now_ms() };
+    let filter = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
+    let subject = subject(kind, &filter, caller)?;
+    let history = RetainedHistory { retention, now_ms: now_ms() };
     let times = (request.from_ms, request.until_ms);
-    let hours = Range::parse(times, Step::Hour.millis(), subject, past)?;
+    let hours = Range::parse(times, Step::Hour.millis(), subject, history)?;
     let range = match hours.until_ms - hours.from_ms > MAX_HOURLY_RANGE_MS {
-        true => Range::parse(times, Step::Day.millis(), subject, past)?,
+        true => Range::parse(times, Step::Day.millis(), subject, history)?,
         false => hours,
     };
-    let asked = TrafficFilter { subject, ..of.to_query(range) };
-    let most =
+    let query = TrafficFilter { subject, ..filter.to_query(range) };
+    let limit =
         if request.limit == 0 { DEFAULT_LIMIT } else { request.limit.min(MAX_LIMIT) } as usize;
     let store = &records.store;
     let sums = if matches!(kind, TopKind::Content | TopKind::Name) {
-        let mut taken = store.in_time(store.top_contents(&asked, by_bytes)).await?;
-        taken.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
+        let mut traffic = store.in_time(store.top_contents(&query, by_bytes)).await?;
+        traffic.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
         if kind == TopKind::Content {
-            taken.truncate(most);
-            let top = with_files(records, taken, &of.reach).await?;
+            traffic.truncate(limit);
+            let top = with_files(records, traffic, &filter.scope).await?;
             return Ok(admin::ListTopResponse { top });
         }
-        taken.truncate(MAX_NAME_LOOKUPS);
-        sum_by_file_name(records, taken, &of.reach).await?
+        traffic.truncate(MAX_NAME_LOOKUPS);
+        sum_by_file_name(records, traffic, &filter.scope).await?
     } else {
         // A node's rows have its region as their owner.
-        let asked = match (kind, asked.name) {
-            (TopKind::Node, region) => TrafficFilter { name: None, owner: region, ..asked },
-            (_, name) => TrafficFilter { name, ..asked },
+        let query = match (kind, query.name) {
+            (TopKind::Node, region) => TrafficFilter { name: None, owner: region, ..query },
+            (_, name) => TrafficFilter { name, ..query },
         };
-        let lines = store.in_time(store.traffic_rows(&asked)).await?;
-        if is_sampled(kind) { sum_samples(lines, kind) } else { sum_by_label(lines) }
+        let rows = store.in_time(store.traffic_rows(&query)).await?;
+        if is_sampled(kind) { sum_samples(rows, kind) } else { sum_by_label(rows) }
     };
     let top = |(name, (requests, bytes))| admin::Top { name, requests, bytes, file: String::new() };
     let mut top: Vec<admin::Top> = sums.into_iter().map(top).collect();
     top.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
-    top.truncate(most);
+    top.truncate(limit);
     Ok(admin::ListTopResponse { top })
 }
 
 /// Returns the subject whose metrics produce this kind of list, or an error if the filter does not apply to it.
-fn subject(kind: TopKind, of: &QueryFilter, caller: &Caller) -> Result<Subject, Refusal> {
-    let subject = match (kind, of.subject) {
+fn subject(kind: TopKind, filter: &QueryFilter, caller: &Caller) -> Result<Subject, Refusal> {
+    let subject = match (kind, filter.subject) {
         (TopKind::Unspecified, _) => {
             let problem = format!("is missing or unknown; use one of {}", kinds());
             return Err(Refusal::invalid("kind", problem));
@@ -94,11 +94,11 @@ fn subject(kind: TopKind, of: &QueryFilter, caller: &Caller) -> Result<Subject, 
         (TopKind::Name, Subject::Region) => Subject::RegionNames,
         (TopKind::Name, Subject::Vault) => Subject::VaultNames,
         (TopKind::Vault, Subject::Vault) => Subject::Vault,
-        (TopKind::Vault, Subject::Region) if of.name.is_none() => Subject::Vault,
+        (TopKind::Vault, Subject::Region) if filter.name.is_none() => Subject::Vault,
         _ if caller.key.settings.is_bound() => {
             return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
         }
-        (TopKind::Key, Subject::Region) if of.name.is_none() => Subject::Key,
+        (TopKind::Key, Subject::Region) if filter.name.is_none() => Subject::Key,
         (TopKind::Node, Subject::Region) => Subject::Node,
         (kind, Subject::Region) if is_sampled(kind) || kind == TopKind::Region => Subject::Region,
         _ => {
@@ -122,14 +122,16 @@ fn is_sampled(kind: TopKind) -> bool {
 }
 
 /// Sums rows by name, showing the label where there is one. Skips control-plane activity, which has no name.
-fn sum_by_label(lines: Vec<TrafficRow<Tally>>) -> Vec<Sum> {
+fn sum_by_label(rows: Vec<TrafficRow<Tally>>) -> Vec<NamedTotals> {
     let mut labels: BTreeMap<String, (String, u64, u64)> = BTreeMap::new();
-    for TrafficRow { name, figures, .. } in lines.into_iter().filter(|line| !line.name.is_empty()) {
+    for TrafficRow { name, counters: tally, .. } in
+        rows.into_iter().filter(|row| !row.name.is_empty())
+    {
         let (label, requests, bytes) = labels.entry(name).or_default();
-        *requests = requests.saturating_add(figures.requests);
-        *bytes = bytes.saturating_add(figures.bytes);
-        if !figures.label.is_empty() {
-            *label = figures.label;
+        *requests = requests.saturating_add(tally.requests);
+        *bytes = bytes.saturating_add(tally.bytes);
+        if !tally.label.is_empty() {
+            *label = tally.label;
         }
     }
     let named = |(name, (label, requests, bytes)): (String, (String, _, _))| {
@@ -138,9 +140,9 @@ fn sum_by_label(lines: Vec<TrafficRow<Tally>>) -> Vec<Sum> {
     labels.into_iter().map(named).filter(|(_, (requests, _))| *requests > 0).collect()
 }
 
-fn sum_samples(lines: Vec<TrafficRow<Tally>>, kind: TopKind) -> Vec<Sum> {
+fn sum_samples(rows: Vec<TrafficRow<Tally>>, kind: TopKind) -> Vec<NamedTotals> {
     let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
-    let samples = lines.into_iter().flat_map(|line| line.figures.samples);
+    let samples = rows.into_iter().flat_map(|row| row.counters.samples);
     for sample in samples.filter(|sample| sample.kind == i32::from(kind)) {
         let (requests, _) = sums.entry(sample.name).or_default();
         *requests = requests.saturating_add(sample.requests);
@@ -152,20 +154,22 @@ fn sum_samples(lines: Vec<TrafficRow<Tally>>, kind: TopKind) -> Vec<Sum> {
 /// the content most.
 async fn with_files(
     records: &Records,
-    taken: Vec<ContentTraffic>,
-    reach: &VaultScope,
+    traffic: Vec<ContentTraffic>,
+    scope: &VaultScope,
 ) -> Result<Vec<admin::Top>, Refusal> {
-    let contents: Vec<Vec<u8>> = taken.iter().map(|taken| taken.content.clone()).collect();
-    let whose = records.store.in_time(records.store.content_owners(&contents)).await?;
-    let mut top = Vec::with_capacity(taken.len());
-    for ContentTraffic { content, requests, bytes, vault } in taken {
-        let of = match whose.get(&content) {
-            Some(of) if !vault.is_empty() && of.vault != vault => {
+    let contents: Vec<Vec<u8>> = traffic.iter().map(|traffic| traffic.content.clone()).collect();
+    let owners = records.store.in_time(records.store.content_owners(&contents)).await?;
+    let mut top = Vec::with_capacity(traffic.len());
+    for ContentTraffic { content, requests, bytes, vault } in traffic {
+        let attribution = match owners.get(&content) {
+            Some(attribution) if !vault.is_empty() && attribution.vault != vault => {
                 records.store.in_time(records.store.file_with_content(&vault, &content)).await?
             }
-            of => of.cloned(),
+            attribution => attribution.cloned(),
         };
-        let file = of.and_then(|of| visible_name(reach, &of)).unwrap_or_default();
+        let file = attribution
+            .and_then(|attribution| visible_name(scope, &attribution))
+            .unwrap_or_default();
         let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
         top.push(admin::Top { name, requests, bytes, file });
     }
@@ -175,15 +179,17 @@ async fn with_files(
 /// Sums traffic by current file name, for files that the caller may see. Deleted files have no name and are skipped.
 async fn sum_by_file_name(
     records: &Records,
-    taken: Vec<ContentTraffic>,
-    reach: &VaultScope,
-) -> Result<Vec<Sum>, Refusal> {
-    let files: Vec<Vec<u8>> = taken.iter().map(|taken| taken.content.clone()).collect();
-    let places = records.store.in_time(records.store.file_owners(&files)).await?;
+    traffic: Vec<ContentTraffic>,
+    scope: &VaultScope,
+) -> Result<Vec<NamedTotals>, Refusal> {
+    let files: Vec<Vec<u8>> = traffic.iter().map(|traffic| traffic.content.clone()).collect();
+    let owners = records.store.in_time(records.store.file_owners(&files)).await?;
     let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
-    for ContentTraffic { content, requests, bytes, .. } in taken {
+    for ContentTraffic { content, requests, bytes, .. } in traffic {
         // The file may have moved to another tenant's vault.
-        if let Some(name) = places.get(&content).and_then(|of| visible_name(reach, of)) {
+        if let Some(name) =
+            owners.get(&content).and_then(|attribution| visible_name(scope, attribution))
+        {
             let sum = sums.entry(name).or_default();
             *sum = (sum.0.saturating_add(requests), sum.1.saturating_add(bytes));
         }
@@ -191,13 +197,14 @@ async fn sum_by_file_name(
     Ok(sums.into_iter().collect())
 }
 
-/// Returns "vault/path" if `reach` includes the vault.
-fn visible_name(reach: &VaultScope, of: &Attribution) -> Option<String> {
-    let is_within = match reach {
+/// Returns "vault/path" if `scope` includes the vault.
+fn visible_name(scope: &VaultScope, attribution: &Attribution) -> Option<String> {
+    let is_in_scope = match scope {
         VaultScope::All => true,
         VaultScope::Only { owners, vaults } => {
-            owners.contains(&of.owner) || vaults.iter().any(|vault| vault.as_str() == of.vault)
+            owners.contains(&attribution.owner)
+                || vaults.iter().any(|vault| vault.as_str() == attribution.vault)
         }
     };
-    is_within.then(|| format!("{}/{}", of.vault_name, of.file))
+    is_in_scope.then(|| format!("{}/{}", attribution.vault_name, attribution.file))
 }

@@ -19,31 +19,35 @@ use crate::{
 };
 
 /// How long a request waits for its job. It is below the default `limits.call_timeout`.
-const WAIT: Duration = Duration::from_secs(20);
+const JOB_WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Time reserved for the response before the caller's deadline.
-const MARGIN: Duration = Duration::from_secs(2);
+const DEADLINE_MARGIN: Duration = Duration::from_secs(2);
 
 /// Interval between checks whether another control plane has finished the job.
-const POLL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Whether a change is the provisional one of a job that is still running.
 pub(crate) fn is_running(change: &admin::Change) -> bool {
     change.committed_at_ms == 0
 }
 
-/// Deletes files: a few in the log's transaction, more in a job. The job also deletes the vault `removes` at its end.
+/// Deletes files: a few in the log's transaction, more in a job. The job then deletes `vault_to_delete`, if set.
 pub(crate) async fn delete_files(
     records: &Records,
     caller: &Caller,
     deletion: Deletion,
-    removes: Option<VaultId>,
+    vault_to_delete: Option<VaultId>,
 ) -> Result<admin::Change, Refusal> {
     if records.store.in_time(records.store.is_small(&deletion)).await? {
         return append(records, Action::DeleteFiles(deletion), caller, None).await;
     }
-    run(records, caller, Job { removes, ..Job::deletion(caller.author(), deletion, now_ms()) })
-        .await
+    run(
+        records,
+        caller,
+        Job { removes: vault_to_delete, ..Job::deletion(caller.author(), deletion, now_ms()) },
+    )
+    .await
 }
 
 /// Starts a job and waits for it, at most until shortly before the caller's deadline. The job continues either way.
@@ -52,16 +56,18 @@ pub(super) async fn run(
     caller: &Caller,
     job: Job,
 ) -> Result<admin::Change, Refusal> {
-    let deadline = caller.deadline.and_then(|deadline| deadline.checked_sub(MARGIN));
-    let until = deadline.into_iter().fold(Instant::now() + WAIT, Instant::min);
+    let deadline = caller.deadline.and_then(|deadline| deadline.checked_sub(DEADLINE_MARGIN));
+    let wait_deadline = deadline.into_iter().fold(Instant::now() + JOB_WAIT_TIMEOUT, Instant::min);
     let (mut finished, kind, store) =
         (records.log.finished_jobs(), job.summary.kind(), &records.store);
     let id = records.log.submit(store, job).await.map_err(Refusal::from);
     let id = id.inspect_err(|refusal| note_refused(records, kind, caller.author(), refusal))?;
     loop {
-        drop(timeout_at(until.min(Instant::now() + POLL), finished.changed()).await);
-        match running(records, &id).await? {
-            Some(change) if Instant::now() >= until => return Ok(change),
+        drop(
+            timeout_at(wait_deadline.min(Instant::now() + POLL_INTERVAL), finished.changed()).await,
+        );
+        match provisional_change(records, &id).await? {
+            Some(change) if Instant::now() >= wait_deadline => return Ok(change),
             Some(_) => {}
             None => {
                 let (change, _) =
@@ -73,7 +79,10 @@ pub(super) async fn run(
 }
 
 /// Returns the provisional change of a running job: its final ID, the count so far, and the current head of the log.
-pub(crate) async fn running(records: &Records, id: &str) -> Result<Option<admin::Change>, Refusal> {
+pub(crate) async fn provisional_change(
+    records: &Records,
+    id: &str,
+) -> Result<Option<admin::Change>, Refusal> {
     let job = records.store.in_time(records.store.running_job(id)).await?;
     Ok(job.map(|job| {
         let (head, kind) = (records.log.head(), job.summary.kind().to_owned());

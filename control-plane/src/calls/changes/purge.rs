@@ -53,9 +53,10 @@ async fn execute(
     mut request: admin::PurgeRequest,
     sent: &[String],
 ) -> Result<admin::PurgeResponse, Refusal> {
-    let refused = |refusal: &Refusal| note_refused(records, "purge", caller.author(), refusal);
+    let audit_rejection =
+        |refusal: &Refusal| note_refused(records, "purge", caller.author(), refusal);
     if request.all {
-        check_purge_all(caller).inspect_err(refused)?;
+        check_purge_all(caller).inspect_err(audit_rejection)?;
     }
     if let Some(files) = request.files.take() {
         return purge_files(records, caller, request, files).await;
@@ -85,15 +86,15 @@ async fn execute(
 pub(crate) fn selector_from_fields(
     ids: &[String],
     all: bool,
-    of_files: [Option<String>; 5],
+    values: [Option<String>; 5],
 ) -> Result<Option<admin::FileSelector>, Refusal> {
     let fields = ["vault", "owner", "tag", "prefix", "pattern"];
-    let empty = fields.iter().zip(&of_files).find(|(_, text)| text.as_deref() == Some(""));
+    let empty = fields.iter().zip(&values).find(|(_, text)| text.as_deref() == Some(""));
     if let Some((field, _)) = empty.filter(|_| ids.is_empty() && !all) {
         let problem = "is empty; set a value or omit the field";
         return Err(Refusal::invalid(*field, problem));
     }
-    let [vault, owner, tag, prefix, pattern] = of_files.map(Option::unwrap_or_default);
+    let [vault, owner, tag, prefix, pattern] = values.map(Option::unwrap_or_default);
     let files = admin::FileSelector { vault, owner, tag, prefix, pattern };
     Ok(Some(files).filter(|files| *files != admin::FileSelector::default()))
 }
@@ -116,9 +117,9 @@ async fn purge_tenant_ids(
     content: Vec<Removable>,
     token: Option<String>,
 ) -> Result<admin::PurgeResponse, Refusal> {
-    let (store, ids) = (&records.store, Removable::kept_under(&content));
-    let own = Selector::all(caller.accessible_vaults(store).await?);
-    let claims = store.claims(&own, &ids).await?;
+    let (store, ids) = (&records.store, Removable::cache_ids(&content));
+    let tenant_files = Selector::all(caller.accessible_vaults(store).await?);
+    let claims = store.claims(&tenant_files, &ids).await?;
     let is_foreign = |text: &String| {
         Removable::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
     };
@@ -126,13 +127,13 @@ async fn purge_tenant_ids(
         let problem = "was not uploaded to a vault that this API key can access";
         let refusal = match sent.get(n) {
             Some(sent) => {
-                let shown = VaultUrl::parse(sent).map_or_else(
+                let quoted = VaultUrl::parse(sent).map_or_else(
                     || text.chars().take(80).collect(),
                     |url| urls::redacted_url(&url),
                 );
                 Refusal::invalid(
                     format!("ids[{n}]"),
-                    format!("is {shown:?}, whose content {problem}"),
+                    format!("is {quoted:?}, whose content {problem}"),
                 )
             }
             None => {
@@ -148,7 +149,7 @@ async fn purge_tenant_ids(
     }
     let summary = Summary { ids: matched, ..Summary::of(&Action::purge(content, request.force)) };
     let job = Job::new(caller.author(), summary, Task::Flush, now_ms());
-    let blobs = store.evictable(&own.reach, &claims).await?;
+    let blobs = store.evictable(&tenant_files.reach, &claims).await?;
     let job = Job { token, force: request.force, blobs, ..job };
     let change = purge_resolved(records, caller, job, ids).await?;
     Ok(admin::PurgeResponse { change: Some(change), matched: 0 })
@@ -161,8 +162,8 @@ async fn purge_files(
     request: admin::PurgeRequest,
     files: admin::FileSelector,
 ) -> Result<admin::PurgeResponse, Refusal> {
-    for (field, is_given) in [("all", request.all), ("ids", !request.ids.is_empty())] {
-        if is_given {
+    for (field, is_set) in [("all", request.all), ("ids", !request.ids.is_empty())] {
+        if is_set {
             let problem = "cannot be combined with vault, owner, tag, prefix or pattern";
             return Err(Refusal::invalid(field, problem));
         }
@@ -195,8 +196,8 @@ async fn purge_selector(
     let detail = json!({"files": selector.to_string(), "force": force});
     let summary = Summary { is_deletion: false, digest, detail, ids: 0 };
     let mut job = Job { token, force, ..Job::new(caller.author(), summary, Task::Flush, now_ms()) };
-    if let Some(done) = find_idempotent_change(records, &job).await? {
-        return Ok(done);
+    if let Some(committed) = find_idempotent_change(records, &job).await? {
+        return Ok(committed);
     }
     let (mut claims, mut cursor) = (BTreeMap::new(), Cursor::Start);
     for _ in 0..INLINE_PAGES {
@@ -239,8 +240,8 @@ async fn purge_resolved(
         };
         return append(records, Action::Batch(batch.into()), caller, job.token).await;
     }
-    if let Some(done) = find_idempotent_change(records, &job).await? {
-        return Ok(done);
+    if let Some(committed) = find_idempotent_change(records, &job).await? {
+        return Ok(committed);
     }
     reject_pinned(records, caller, unless_pinned)?;
     bulk::run(records, caller, job).await

@@ -6,8 +6,9 @@ use std::{borrow::Cow, collections::HashMap, net::Ipv4Addr};
 
 use percent_encoding::percent_decode_str;
 use wcdn_proto::{
-    ContentId, Scope, VaultUrl, composed,
+    ContentId, Scope, VaultUrl,
     link::{Covers, Link, LinkRefused, LinkSecret, LinkUse, SignedLink},
+    normalize_nfc,
 };
 use wcdn_site::Rules;
 
@@ -26,7 +27,7 @@ const MAX_URLS: usize = 10_000;
 /// Maximum number of unresolved URLs that an error lists.
 const MAX_REPORTED: usize = 100;
 
-/// The same for a missing vault, a missing file and another tenant's file.
+/// Error text for a missing vault, a missing file and another tenant's file alike.
 const NOT_FOUND: &str =
     "matches no file that this API key can access; check the vault, the name and the version";
 
@@ -43,7 +44,7 @@ pub(crate) struct Resolver<'a> {
 }
 
 /// Why a URL was not resolved.
-enum Unresolved {
+enum ResolveError {
     /// A problem with this URL, as the predicate of a sentence about it.
     Url(Cow<'static, str>),
     /// A problem that ends the request.
@@ -51,7 +52,7 @@ enum Unresolved {
 }
 
 /// The decoded parts of a URL, as an edge reads them.
-struct Parts {
+struct UrlParts {
     link: Option<String>,
     vault: String,
     name: String,
@@ -66,7 +67,7 @@ pub(crate) async fn resolve_all(
     ids: &mut Vec<String>,
 ) -> Result<(), Refusal> {
     let mut resolver = Resolver::new(records, nodes, caller);
-    let (mut more, mut violations) = (Vec::new(), Vec::new());
+    let (mut extra_ids, mut violations) = (Vec::new(), Vec::new());
     for (n, text) in ids.iter_mut().enumerate().filter(|(_, text)| text.contains(['/', '%'])) {
         let Some(url) = VaultUrl::parse(text) else {
             // An error message may quote it.
@@ -77,7 +78,7 @@ pub(crate) async fn resolve_all(
             Ok(contents) => {
                 let mut contents = contents.iter().map(ToString::to_string);
                 *text = contents.next().unwrap_or_default();
-                more.extend(contents);
+                extra_ids.extend(contents);
             }
             Err(problem) => violations.push(violation(format!("ids[{n}]"), &url, &problem)),
         }
@@ -85,11 +86,11 @@ pub(crate) async fn resolve_all(
             break;
         }
     }
-    ids.append(&mut more);
+    ids.append(&mut extra_ids);
     if violations.is_empty() { Ok(()) } else { Err(Refusal::Invalid { violations }) }
 }
 
-/// Does the same for a request whose field `id` identifies one blob.
+/// Resolves the named or signed URL in a request whose field `id` identifies one blob.
 pub(crate) async fn resolve_one(
     records: &Records,
     nodes: &Nodes,
@@ -124,17 +125,17 @@ impl<'a> Resolver<'a> {
         &mut self,
         url: &VaultUrl,
     ) -> Result<Result<Vec<ContentId>, String>, Refusal> {
-        self.spend(1)?;
+        self.consume_budget(1)?;
         match Box::pin(self.contents(url)).await {
             Ok(contents) if contents.is_empty() => Ok(Err(NOT_FOUND.to_owned())),
             Ok(contents) => Ok(Ok(contents)),
-            Err(Unresolved::Url(problem)) => Ok(Err(problem.into_owned())),
-            Err(Unresolved::Request(refusal)) => Err(refusal),
+            Err(ResolveError::Url(problem)) => Ok(Err(problem.into_owned())),
+            Err(ResolveError::Request(refusal)) => Err(refusal),
         }
     }
 
-    async fn contents(&mut self, url: &VaultUrl) -> Result<Vec<ContentId>, Unresolved> {
-        let parts = Parts::parse(url).ok_or("is not a valid named or signed URL")?;
+    async fn contents(&mut self, url: &VaultUrl) -> Result<Vec<ContentId>, ResolveError> {
+        let parts = UrlParts::parse(url).ok_or("is not a valid named or signed URL")?;
         let vault = self.vault(&parts.vault).await?;
         let covers = match &parts.link {
             Some(link) => Some(self.verify(&vault, link, &parts.name).await?),
@@ -162,7 +163,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    async fn vault(&mut self, name: &str) -> Result<Vault, Unresolved> {
+    async fn vault(&mut self, name: &str) -> Result<Vault, ResolveError> {
         if let Some(vault) = self.vaults.get(name) {
             return Ok(vault.clone());
         }
@@ -175,7 +176,7 @@ impl<'a> Resolver<'a> {
 
     /// Checks that the URL was signed for this vault and path, and not for an earlier vault of the same name. An expired or revoked
     /// URL passes: the API key authorizes the request.
-    async fn verify(&self, vault: &Vault, link: &str, name: &str) -> Result<Covers, Unresolved> {
+    async fn verify(&self, vault: &Vault, link: &str, name: &str) -> Result<Covers, ResolveError> {
         let store = &self.records.store;
         let pepper = store.in_time(store.pepper()).await.map_err(Refusal::from)?.of_edges();
         let secret = |key| Some(LinkSecret::new(pepper.as_bytes(), vault.id.as_str(), key));
@@ -202,18 +203,18 @@ impl<'a> Resolver<'a> {
         &mut self,
         vault: &VaultId,
         prefix: &str,
-    ) -> Result<Vec<ContentId>, Unresolved> {
+    ) -> Result<Vec<ContentId>, ResolveError> {
         let store = &self.records.store;
         let names = store.in_time(store.names_under(vault, prefix, self.budget + 2)).await;
         let (names, mut contents) = (names.map_err(Refusal::from)?, Vec::new());
-        self.spend(names.len().saturating_sub(1))?;
+        self.consume_budget(names.len().saturating_sub(1))?;
         for name in names {
             contents.extend(self.content(vault, &name, None).await?);
         }
         Ok(contents)
     }
 
-    fn spend(&mut self, files: usize) -> Result<(), Refusal> {
+    fn consume_budget(&mut self, files: usize) -> Result<(), Refusal> {
         self.budget = self.budget.checked_sub(files).ok_or_else(|| {
             let problem = format!(
                 "has URLs of more than {MAX_URLS} files; split the request, or purge by vault and prefix"
@@ -224,7 +225,7 @@ impl<'a> Resolver<'a> {
     }
 }
 
-impl Parts {
+impl UrlParts {
     fn parse(url: &VaultUrl) -> Option<Self> {
         let (path, query) = split_query(url.expose());
         let (link, rest) = match path.strip_prefix("/cdn/l/") {
@@ -252,16 +253,16 @@ fn split_query(url: &str) -> (&str, Option<String>) {
 }
 
 fn decode(text: &str) -> Option<String> {
-    Some(composed(&percent_decode_str(text).decode_utf8().ok()?).into_owned())
+    Some(normalize_nfc(&percent_decode_str(text).decode_utf8().ok()?).into_owned())
 }
 
-impl From<Refusal> for Unresolved {
+impl From<Refusal> for ResolveError {
     fn from(refusal: Refusal) -> Self {
         Self::Request(refusal)
     }
 }
 
-impl From<&'static str> for Unresolved {
+impl From<&'static str> for ResolveError {
     fn from(problem: &'static str) -> Self {
         Self::Url(problem.into())
     }

@@ -13,7 +13,7 @@ use crate::{
     refusal::Refusal,
     store::{
         files::{Entry, FileQuery, ListPosition},
-        vaults::{composed, folded},
+        vaults::{folded, normalize_nfc},
     },
 };
 
@@ -79,16 +79,16 @@ async fn file_query(
     caller: &Caller,
     request: admin::ListFilesRequest,
 ) -> Result<FileQuery, Refusal> {
-    let words = [("query", &request.query), ("prefix", &request.prefix), ("tag", &request.tag)];
-    parse::search_terms(words)?;
+    let terms = [("query", &request.query), ("prefix", &request.prefix), ("tag", &request.tag)];
+    parse::search_terms(terms)?;
     let vault = match request.vault.is_empty() {
         true => None,
         false => Some(vaults::find(records, caller, &request.vault).await?.id),
     };
     Ok(FileQuery {
         vault,
-        reach: caller.accessible_vaults(&records.store).await?,
-        prefix: composed(&request.prefix),
+        scope: caller.accessible_vaults(&records.store).await?,
+        prefix: normalize_nfc(&request.prefix),
         text: folded(&request.query),
         tag: request.tag,
         content: parse::content_filter(&request.content_id)?,

@@ -27,10 +27,11 @@ pub(crate) struct FileView {
 }
 
 /// The URL of one live edge per region.
-type Regions = BTreeMap<String, String>;
+type RegionUrls = BTreeMap<String, String>;
 
 /// Characters to percent-encode in a path segment: all except the unreserved ones.
-const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const PATH_SEGMENT_ENCODE_SET: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 impl FileView {
     pub(crate) fn new(nodes: Arc<Nodes>, committees: Committees, config: &Config) -> Self {
@@ -54,21 +55,22 @@ impl FileView {
     }
 
     /// Returns the vault settings, list price and expiry that apply to an upload.
-    pub(crate) fn terms(&self, head: &UploadSpec) -> admin::UploadTerms {
-        let vault = head.vault.to_wire();
-        let epochs = [head.epochs, vault.epochs].into_iter().find(|epochs| *epochs > 0);
+    pub(crate) fn terms(&self, spec: &UploadSpec) -> admin::UploadTerms {
+        let vault = spec.vault.to_wire();
+        let epochs = [spec.epochs, vault.epochs].into_iter().find(|epochs| *epochs > 0);
         let epochs = epochs.unwrap_or(self.default_epochs);
-        let end_epoch = self.committees.epoch().map(|present| present.saturating_add(epochs));
-        let ends_at_ms = end_epoch.and_then(|epoch| self.committees.begins_at_ms(epoch));
+        let end_epoch =
+            self.committees.epoch().map(|current_epoch| current_epoch.saturating_add(epochs));
+        let expires_at_ms = end_epoch.and_then(|epoch| self.committees.begins_at_ms(epoch));
         // Tusky sets its own price and term.
-        let is_ours = vault.backend.is_empty();
+        let uses_walrus = vault.backend.is_empty();
         admin::UploadTerms {
             access: vault.access,
             site: vault.site,
             batch: vault.batch,
             renew: vault.renew,
-            frost_per_mib: if is_ours { Price::default().estimate(1 << 20, epochs) } else { 0 },
-            ends_at_ms: ends_at_ms.filter(|_| is_ours).unwrap_or(0),
+            frost_per_mib: if uses_walrus { Price::default().estimate(1 << 20, epochs) } else { 0 },
+            ends_at_ms: expires_at_ms.filter(|_| uses_walrus).unwrap_or(0),
             batch_bytes: self.quilt_bytes,
         }
     }
@@ -87,7 +89,7 @@ impl FileView {
         versions.iter().map(|version| self.version_in(version, &regions)).collect()
     }
 
-    pub(super) fn file_in(&self, file: &File, regions: &Regions) -> admin::File {
+    pub(super) fn file_in(&self, file: &File, regions: &RegionUrls) -> admin::File {
         let path = named_url_path(file);
         let url = |(region, base): (&String, &String)| (region.clone(), format!("{base}{path}"));
         admin::File {
@@ -108,7 +110,7 @@ impl FileView {
         }
     }
 
-    fn version_in(&self, version: &Version, regions: &Regions) -> admin::Version {
+    fn version_in(&self, version: &Version, regions: &RegionUrls) -> admin::Version {
         let stored = &version.stored;
         let content_id = stored.content.map(|content| content.to_string()).unwrap_or_default();
         let url = |(region, base): (&String, &String)| {
@@ -133,7 +135,7 @@ impl FileView {
             estimated_cost_frost: stored.estimated_cost_frost,
             publisher: stored.publisher.clone(),
             urls,
-            served: stored.served.clone(),
+            served: stored.served_regions.clone(),
             cid: version.cid.as_ref().map(ToString::to_string).unwrap_or_default(),
             content_id,
             n_shards: self.n_shards.into(),
@@ -153,12 +155,12 @@ impl FileView {
     }
 
     /// Returns one edge URL per region. This scans all nodes, so call it once per response.
-    pub(crate) fn regions(&self) -> Regions {
+    pub(crate) fn regions(&self) -> RegionUrls {
         let nodes = self.nodes.tracker.lock().nodes(Instant::now());
-        let is_there = |state: State| !matches!(state, State::Lost);
-        let there = nodes.into_iter().filter(|node| is_there(node.state));
+        let is_live = |state: State| !matches!(state, State::Lost);
+        let live_nodes = nodes.into_iter().filter(|node| is_live(node.state));
         let mut regions = BTreeMap::new();
-        for node in there.filter(|node| !node.who.edge_url.is_empty()) {
+        for node in live_nodes.filter(|node| !node.who.edge_url.is_empty()) {
             let url = node.who.edge_url.trim_end_matches('/').to_owned();
             regions.entry(node.who.region.to_string()).or_insert(url);
         }
@@ -171,7 +173,7 @@ pub(crate) fn encode_path(vault: &str, name: &str) -> String {
     let mut path = String::new();
     for part in iter::once(vault).chain(name.split('/').filter(|part| !part.is_empty())) {
         path.push('/');
-        path.extend(utf8_percent_encode(part, ENCODED));
+        path.extend(utf8_percent_encode(part, PATH_SEGMENT_ENCODE_SET));
     }
     path
 }
@@ -210,7 +212,7 @@ mod tests {
             end_epoch: 0,
             cost_frost: 0,
             estimated_cost_frost: 0,
-            served: Vec::new(),
+            served_regions: Vec::new(),
         };
         let current = Version {
             number: 1,

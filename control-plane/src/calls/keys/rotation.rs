@@ -17,25 +17,25 @@ const MAX_DAYS: u32 = 3_650;
 /// The interval is too long, or expiry is requested without an interval.
 pub(super) fn apply_schedule(
     settings: Settings,
-    given: &admin::KeySettings,
+    requested: &admin::KeySettings,
     before: Option<&Settings>,
 ) -> Result<Settings, Refusal> {
-    let former = before.map(|before| before.rotation).unwrap_or_default();
-    let every_days = given.rotate_every_days.unwrap_or(former.every_days);
+    let previous = before.map(|before| before.rotation).unwrap_or_default();
+    let every_days = requested.rotate_every_days.unwrap_or(previous.every_days);
     if every_days > MAX_DAYS {
         let problem = format!("is {every_days}; the maximum is {MAX_DAYS} days");
         return Err(Refusal::invalid("rotate_every_days", problem));
     }
-    if every_days == 0 && given.ends_if_not_rotated == Some(true) {
+    if every_days == 0 && requested.ends_if_not_rotated == Some(true) {
         let problem = "requires a rotation interval (rotate_every_days)";
         return Err(Refusal::invalid("ends_if_not_rotated", problem));
     }
-    let ends = every_days > 0 && given.ends_if_not_rotated.unwrap_or(former.ends);
-    let rotation = Rotation { every_days, ends };
+    let expires = every_days > 0 && requested.ends_if_not_rotated.unwrap_or(previous.ends);
+    let rotation = Rotation { every_days, ends: expires };
     let settings = Settings { rotation, ..settings };
     Ok(match before {
         // The schedule is unchanged, so keep the expiry that it set.
-        Some(before) if ends && former == rotation => {
+        Some(before) if expires && previous == rotation => {
             Settings { expires_at_ms: before.expires_at_ms, ..settings }
         }
         _ => settings.rotated(now_ms()),

@@ -21,53 +21,53 @@ const MAX_NETWORKS: usize = 100;
 const MAX_PER_MINUTE: u32 = 10_000_000;
 
 /// Validates the key settings of a request.
-pub(super) fn parse(given: Option<admin::KeySettings>) -> Result<Settings, Refusal> {
-    let given = given.ok_or_else(|| Refusal::invalid("settings", "is missing"))?;
+pub(super) fn parse(requested: Option<admin::KeySettings>) -> Result<Settings, Refusal> {
+    let requested = requested.ok_or_else(|| Refusal::invalid("settings", "is missing"))?;
     let mut scopes = Scopes::NONE;
-    for (n, name) in given.scopes.iter().enumerate() {
-        let wrong =
+    for (n, name) in requested.scopes.iter().enumerate() {
+        let invalid =
             |error| Refusal::invalid(format!("scopes[{n}]"), format!("is invalid: {error}"));
-        scopes.add(name).map_err(wrong)?;
+        scopes.add(name).map_err(invalid)?;
     }
     if scopes.is_empty() {
         let problem =
             "is empty; specify at least one scope, such as cache:purge, or * for all scopes";
         return Err(Refusal::invalid("scopes", problem));
     }
-    if given.per_minute > MAX_PER_MINUTE {
-        let problem = format!("is {}; the maximum is {MAX_PER_MINUTE}", given.per_minute);
+    if requested.per_minute > MAX_PER_MINUTE {
+        let problem = format!("is {}; the maximum is {MAX_PER_MINUTE}", requested.per_minute);
         return Err(Refusal::invalid("per_minute", problem));
     }
-    if given.expires_at_ms > 0 && given.expires_at_ms <= now_ms() {
+    if requested.expires_at_ms > 0 && requested.expires_at_ms <= now_ms() {
         return Err(Refusal::invalid("expires_at_ms", "is in the past"));
     }
     Ok(Settings {
         scopes,
-        vaults: parse_names("vaults", "vault", given.vaults)?,
-        owners: parse_names("owners", "owner", given.owners)?,
-        networks: networks(&given.networks)?,
-        per_minute: given.per_minute,
-        expires_at_ms: given.expires_at_ms,
-        max_file: given.max_file,
-        max_bytes: given.max_bytes,
-        member_only: given.member_only.unwrap_or(false),
+        vaults: parse_names("vaults", "vault", requested.vaults)?,
+        owners: parse_names("owners", "owner", requested.owners)?,
+        networks: networks(&requested.networks)?,
+        per_minute: requested.per_minute,
+        expires_at_ms: requested.expires_at_ms,
+        max_file: requested.max_file,
+        max_bytes: requested.max_bytes,
+        member_only: requested.member_only.unwrap_or(false),
         rotation: Rotation::default(),
     })
 }
 
 /// Validates and deduplicates vault or owner names.
-fn parse_names(list: &str, one: &str, names: Vec<String>) -> Result<Vec<String>, Refusal> {
-    check_count(list, names.len(), MAX_NAMES)?;
-    let mut once = BTreeSet::new();
+fn parse_names(list_field: &str, noun: &str, names: Vec<String>) -> Result<Vec<String>, Refusal> {
+    check_count(list_field, names.len(), MAX_NAMES)?;
+    let mut unique = BTreeSet::new();
     for (n, name) in names.into_iter().enumerate() {
-        let field = format!("{list}[{n}]");
+        let field = format!("{list_field}[{n}]");
         let name = text(&field, name)?;
         if name.is_empty() {
-            return Err(Refusal::invalid(field, format!("is empty; specify the {one}")));
+            return Err(Refusal::invalid(field, format!("is empty; specify the {noun}")));
         }
-        once.insert(name);
+        unique.insert(name);
     }
-    Ok(once.into_iter().collect())
+    Ok(unique.into_iter().collect())
 }
 
 fn networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
@@ -79,9 +79,9 @@ fn networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
 /// Parses a CIDR range or a single IP address.
 pub(in crate::calls) fn network(field: &str, text: &str) -> Result<IpNet, Refusal> {
     let text = text.trim();
-    let shown: String = text.chars().take(60).collect();
+    let quoted: String = text.chars().take(60).collect();
     let problem = format!(
-        "is {shown:?}; expected an IP address or a CIDR range such as 10.0.0.0/8 or 2001:db8::/32"
+        "is {quoted:?}; expected an IP address or a CIDR range such as 10.0.0.0/8 or 2001:db8::/32"
     );
     let parsed = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
     let network = parsed.map_err(|_| Refusal::invalid(field, problem))?;
@@ -89,11 +89,11 @@ pub(in crate::calls) fn network(field: &str, text: &str) -> Result<IpNet, Refusa
     Ok(proxy::plain(&network).map_or(network, IpNet::V4).trunc())
 }
 
-fn check_count(field: &str, count: usize, most: usize) -> Result<(), Refusal> {
-    if count <= most {
+fn check_count(field: &str, count: usize, max: usize) -> Result<(), Refusal> {
+    if count <= max {
         return Ok(());
     }
-    Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {most}")))
+    Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {max}")))
 }
 
 #[cfg(test)]

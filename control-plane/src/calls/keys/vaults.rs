@@ -4,9 +4,11 @@ use std::collections::{BTreeSet, HashMap};
 
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::{model::key::Settings, records::Records, refusal::Refusal, store::vaults::composed};
+use crate::{
+    model::key::Settings, records::Records, refusal::Refusal, store::vaults::normalize_nfc,
+};
 
-/// Replaces each vault name in `settings` with the vault's ID. Entries that the key already `has` are kept, even if the
+/// Replaces each vault name in `settings` with the vault's ID. Entries in `existing` are kept, even if the
 /// vault was deleted.
 ///
 /// # Errors
@@ -14,17 +16,17 @@ use crate::{model::key::Settings, records::Records, refusal::Refusal, store::vau
 pub(super) async fn resolve_ids(
     records: &Records,
     settings: Settings,
-    has: &[String],
+    existing: &[String],
 ) -> Result<Settings, Refusal> {
     // A name may be in either Unicode normalization form.
-    let called = settings.vaults.iter().flat_map(|text| [text.clone(), composed(text)]);
-    let called: Vec<String> = called.collect();
-    let there = records.store.in_time(records.store.vaults_by_id_or_name(&called)).await?;
+    let candidates = settings.vaults.iter().flat_map(|text| [text.clone(), normalize_nfc(text)]);
+    let candidates: Vec<String> = candidates.collect();
+    let found = records.store.in_time(records.store.vaults_by_id_or_name(&candidates)).await?;
     let id = |text: &String| {
-        let is_called = |name: &String| composed(name) == composed(text);
-        let vault = there.iter().find(|(id, name)| id == text || is_called(name));
+        let name_matches = |name: &String| normalize_nfc(name) == normalize_nfc(text);
+        let vault = found.iter().find(|(id, name)| id == text || name_matches(name));
         match vault {
-            _ if has.contains(text) => Ok(text.clone()),
+            _ if existing.contains(text) => Ok(text.clone()),
             Some((id, _)) => Ok(id.clone()),
             None => {
                 let problem = format!(
@@ -45,7 +47,7 @@ pub(super) async fn fill_names(records: &Records, keys: &mut [admin::ApiKey]) {
     let ids: Vec<String> = ids.into_iter().cloned().collect();
     let names: HashMap<String, String> =
         match records.store.in_time(records.store.vaults_by_id_or_name(&ids)).await {
-            Ok(there) => there.into_iter().collect(),
+            Ok(found) => found.into_iter().collect(),
             Err(error) => {
                 tracing::warn!(
                     error = &error as &dyn std::error::Error,

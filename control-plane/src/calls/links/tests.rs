@@ -1,8 +1,8 @@
 use percent_encoding::percent_decode_str;
 use proptest::prelude::*;
 use wcdn_proto::{
-    composed,
     link::{LinkRefused, LinkUse, SignedLink},
+    normalize_nfc,
 };
 
 use super::*;
@@ -23,7 +23,7 @@ fn found(address: &str) -> (&str, String, String) {
     let (link, rest) = address.strip_prefix("/cdn/l/").unwrap().split_once('/').unwrap();
     let (vault, path) = rest.split_once('/').unwrap();
     let decoded = |text| percent_decode_str(text).decode_utf8().unwrap().into_owned();
-    (link, decoded(vault), composed(&decoded(path)).into_owned())
+    (link, decoded(vault), normalize_nfc(&decoded(path)).into_owned())
 }
 
 fn check(link: &str, path: &str) -> Result<(), LinkRefused> {
@@ -52,7 +52,7 @@ fn a_link_is_good_for_what_it_names_whatever_that_is_called() {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-._~%".contains(&byte);
         assert!(address.bytes().all(is_plain), "{address}");
         let (link, vault, named) = found(&address);
-        assert_eq!((vault.as_str(), named.as_str()), ("Übung #1", &*composed(path)));
+        assert_eq!((vault.as_str(), named.as_str()), ("Übung #1", &*normalize_nfc(path)));
         assert_eq!(check(link, &named), Ok(()), "{address}");
         assert_eq!(check(link, "another"), Err(LinkRefused::Changed));
     }

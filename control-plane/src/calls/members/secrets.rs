@@ -19,7 +19,7 @@ use crate::{
 const MAX_COPIES: usize = 2_000;
 
 /// Maximum size of a sealed copy, in bytes.
-const MAX_SEALED: usize = 4 << 10;
+const MAX_SEALED_BYTES: usize = 4 << 10;
 
 /// Length of an age X25519 public key, in characters.
 const RECIPIENT_LEN: usize = 62;
@@ -32,8 +32,8 @@ pub(crate) async fn secrets(
     let vault = find(records, caller, &request.vault).await?;
     let encrypted = vault.settings.is_encrypted;
     let recipient = recipient_or_none(request.recipient)?;
-    let reading = records.store.secrets(&vault.id, &recipient);
-    let mut found = records.store.in_time(reading).await?;
+    let query = records.store.secrets(&vault.id, &recipient);
+    let mut found = records.store.in_time(query).await?;
     if caller.needs(Scope::FilesRead).is_err() {
         // An upload-only key may be embedded in a web page, so return only what it needs to encrypt.
         let latest = found.all.into_iter().take(1).map(|(secret, _)| secret.to_uploaders());
@@ -41,10 +41,10 @@ pub(crate) async fn secrets(
     }
     // Only the first secret in the list reports its recipients.
     let mut sealed_to = Some(std::mem::take(&mut found.sealed_to));
-    let told = |(secret, sealed): (VaultSecret, Option<Vec<u8>>)| {
+    let to_wire = |(secret, sealed): (VaultSecret, Option<Vec<u8>>)| {
         secret.to_wire(sealed_to.take().unwrap_or_default(), sealed.unwrap_or_default())
     };
-    let secrets = found.all.into_iter().map(told).collect();
+    let secrets = found.all.into_iter().map(to_wire).collect();
     Ok(admin::ListVaultSecretsResponse { secrets, encrypted })
 }
 
@@ -68,9 +68,9 @@ pub(crate) async fn add_secret(
     if !copies.iter().any(|copy| copy.recipient == secret.recovery) {
         return Err(Refusal::invalid("copies", "must include a copy for the recovery key"));
     }
-    let by = caller.author();
-    let adding = records.store.add_secret(&vault.id, &secret, &copies, &by);
-    records.store.in_time(adding).await??;
+    let author = caller.author();
+    let insert = records.store.add_secret(&vault.id, &secret, &copies, &author);
+    records.store.in_time(insert).await??;
     let sealed_to = copies.into_iter().map(|copy| copy.recipient).collect();
     Ok(admin::AddVaultSecretResponse { secret: Some(secret.to_wire(sealed_to, Vec::new())) })
 }
@@ -86,9 +86,9 @@ pub(crate) async fn seal_secrets(
     // Replacing needs an owner: the old copy may be the only way to decrypt the vault, and the new one may be invalid.
     let may_replace = is_owner && caller.needs(Scope::FilesWrite).is_ok();
     if !may_replace {
-        let shared = caller.membership(&records.store, &vault).await?;
-        let own = shared.map(|shared| shared.recipient).unwrap_or_default();
-        if copies.iter().any(|copy| copy.recipient != own) {
+        let membership = caller.membership(&records.store, &vault).await?;
+        let own_recipient = membership.map(|membership| membership.recipient).unwrap_or_default();
+        if copies.iter().any(|copy| copy.recipient != own_recipient) {
             if is_owner {
                 caller.needs(Scope::FilesWrite)?;
             }
@@ -96,9 +96,9 @@ pub(crate) async fn seal_secrets(
             return Err(Refusal::RoleMissing { vault: vault.name, role });
         }
     }
-    let by = caller.author();
-    let sealing = records.store.seal_secrets(&vault.id, &copies, may_replace, &by);
-    records.store.in_time(sealing).await??;
+    let author = caller.author();
+    let update = records.store.seal_secrets(&vault.id, &copies, may_replace, &author);
+    records.store.in_time(update).await??;
     Ok(admin::SealVaultSecretsResponse {})
 }
 
@@ -116,8 +116,8 @@ async fn find_encrypted_vault(
 
 /// Validates the format of an age public key.
 fn parse_recipient(field: &str, text: String) -> Result<String, Refusal> {
-    let is_digit = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    if text.len() == RECIPIENT_LEN && text.starts_with("age1") && text.bytes().all(is_digit) {
+    let is_key_char = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+    if text.len() == RECIPIENT_LEN && text.starts_with("age1") && text.bytes().all(is_key_char) {
         return Ok(text);
     }
     // Do not echo the value: it may be a private key sent by mistake.
@@ -130,21 +130,21 @@ pub(super) fn recipient_or_none(text: String) -> Result<String, Refusal> {
     if text.is_empty() { Ok(text) } else { parse_recipient("recipient", text) }
 }
 
-fn parse_copies(given: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Refusal> {
-    if given.is_empty() || given.len() > MAX_COPIES {
-        let problem = format!("has {} entries; expected 1 to {MAX_COPIES}", given.len());
+fn parse_copies(requested: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Refusal> {
+    if requested.is_empty() || requested.len() > MAX_COPIES {
+        let problem = format!("has {} entries; expected 1 to {MAX_COPIES}", requested.len());
         return Err(Refusal::invalid("copies", problem));
     }
     let copy = |(n, copy): (usize, admin::SealedCopy)| {
         let sealed = copy.sealed;
-        if sealed.len() > MAX_SEALED || !is_sealed(&sealed) {
-            let problem = format!("must be an age file of at most {MAX_SEALED} bytes");
+        if sealed.len() > MAX_SEALED_BYTES || !is_sealed(&sealed) {
+            let problem = format!("must be an age file of at most {MAX_SEALED_BYTES} bytes");
             return Err(Refusal::invalid(format!("copies[{n}]"), problem));
         }
         let recipient = parse_recipient(&format!("copies[{n}]"), copy.recipient)?;
         Ok(SealedCopy { number: copy.number, recipient, sealed: sealed.into() })
     };
-    given.into_iter().enumerate().map(copy).collect()
+    requested.into_iter().enumerate().map(copy).collect()
 }
 
 #[cfg(test)]

@@ -13,15 +13,15 @@ use crate::{
         vault::VaultScope,
     },
     refusal::Refusal,
-    store::vaults::composed,
+    store::vaults::normalize_nfc,
 };
 
 /// Maximum length of a tag, in characters.
-const MAX_TAG: usize = 100;
+const MAX_TAG_CHARS: usize = 100;
 
 /// Maximum lengths of a metadata field's name and value, in characters.
-const MAX_FIELD: usize = 100;
-const MAX_VALUE: usize = 1_000;
+const MAX_FIELD_NAME_CHARS: usize = 100;
+const MAX_FIELD_VALUE_CHARS: usize = 1_000;
 
 /// Maximum size of a search term in bytes, equal to the longest file name. A database rejects a much longer pattern,
 /// which also fails any writes batched with it.
@@ -40,20 +40,25 @@ pub(crate) fn tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
 }
 
 /// Validates and deduplicates tags, keeping their order.
-pub(crate) fn tags(given: Vec<String>) -> Result<Vec<String>, Refusal> {
-    replaced_tags(given, 0)
+pub(crate) fn tags(requested: Vec<String>) -> Result<Vec<String>, Refusal> {
+    replaced_tags(requested, 0)
 }
 
 /// Parses tags that replace `existing` ones.
-pub(crate) fn replaced_tags(given: Vec<String>, existing: usize) -> Result<Vec<String>, Refusal> {
-    tag_count(given.len(), existing)?;
+pub(crate) fn replaced_tags(
+    requested: Vec<String>,
+    existing: usize,
+) -> Result<Vec<String>, Refusal> {
+    tag_count(requested.len(), existing)?;
     let mut tags = Vec::new();
-    for (n, tag) in given.into_iter().enumerate() {
+    for (n, tag) in requested.into_iter().enumerate() {
         let tag = tag.trim().to_owned();
-        let fits = (1..=MAX_TAG).contains(&tag.chars().count()) && !tag.contains(char::is_control);
-        if !fits {
-            let shown: String = tag.chars().take(MAX_TAG).collect();
-            let problem = format!("is {shown:?}; use 1 to {MAX_TAG} characters on a single line");
+        let is_valid =
+            (1..=MAX_TAG_CHARS).contains(&tag.chars().count()) && !tag.contains(char::is_control);
+        if !is_valid {
+            let quoted: String = tag.chars().take(MAX_TAG_CHARS).collect();
+            let problem =
+                format!("is {quoted:?}; use 1 to {MAX_TAG_CHARS} characters on a single line");
             return Err(Refusal::invalid(format!("tags[{n}]"), problem));
         }
         if !tags.contains(&tag) {
@@ -65,29 +70,29 @@ pub(crate) fn replaced_tags(given: Vec<String>, existing: usize) -> Result<Vec<S
 
 /// Validates a file's user-defined metadata.
 pub(crate) fn metadata(
-    given: impl IntoIterator<Item = (String, String)>,
+    requested: impl IntoIterator<Item = (String, String)>,
 ) -> Result<BTreeMap<String, String>, Refusal> {
-    replaced_metadata(given, 0)
+    replaced_metadata(requested, 0)
 }
 
 /// Parses metadata that replaces `existing` fields. A file that already has more than the limit may keep that many.
 pub(crate) fn replaced_metadata(
-    given: impl IntoIterator<Item = (String, String)>,
+    requested: impl IntoIterator<Item = (String, String)>,
     existing: usize,
 ) -> Result<BTreeMap<String, String>, Refusal> {
-    let metadata: BTreeMap<String, String> = given.into_iter().collect();
+    let metadata: BTreeMap<String, String> = requested.into_iter().collect();
     if metadata.len() > MAX_FIELDS.max(existing) {
         let problem = format!("has {} fields; the maximum is {MAX_FIELDS}", metadata.len());
         return Err(Refusal::invalid("metadata", problem));
     }
     for (name, value) in &metadata {
-        let is_named = (1..=MAX_FIELD).contains(&name.chars().count());
+        let is_name_valid = (1..=MAX_FIELD_NAME_CHARS).contains(&name.chars().count());
         let has_nul = name.contains('\0') || value.contains('\0');
-        if !is_named || has_nul || value.chars().count() > MAX_VALUE {
-            let shown: String = name.chars().take(MAX_FIELD).collect();
+        if !is_name_valid || has_nul || value.chars().count() > MAX_FIELD_VALUE_CHARS {
+            let quoted: String = name.chars().take(MAX_FIELD_NAME_CHARS).collect();
             let problem = format!(
-                "has an invalid field {shown:?}; names must be 1 to {MAX_FIELD} characters, and values at \
-                 most {MAX_VALUE}"
+                "has an invalid field {quoted:?}; names must be 1 to {MAX_FIELD_NAME_CHARS} characters, and values at \
+                 most {MAX_FIELD_VALUE_CHARS}"
             );
             return Err(Refusal::invalid("metadata", problem));
         }
@@ -116,15 +121,15 @@ pub(crate) fn display_name(field: &str, name: String) -> Result<String, Refusal>
     if is_legible(&name) {
         return Ok(name);
     }
-    let shown: String = name.chars().take(MAX_NAME).collect();
-    Err(Refusal::invalid(field, format!("is {shown:?}; use 1 to {MAX_NAME} printable characters")))
+    let quoted: String = name.chars().take(MAX_NAME).collect();
+    Err(Refusal::invalid(field, format!("is {quoted:?}; use 1 to {MAX_NAME} printable characters")))
 }
 
 /// Validates search terms, given as pairs of field name and value.
 pub(crate) fn search_terms<'a>(
-    words: impl IntoIterator<Item = (&'a str, &'a String)>,
+    terms: impl IntoIterator<Item = (&'a str, &'a String)>,
 ) -> Result<(), Refusal> {
-    for (field, text) in words {
+    for (field, text) in terms {
         if text.contains('\0') {
             return Err(Refusal::invalid(field, "contains a NUL character"));
         }
@@ -146,29 +151,32 @@ pub(crate) fn content_filter(text: &str) -> Result<Option<ContentId>, Refusal> {
         .map_err(|error| Refusal::invalid("content_id", unreadable(text, &error)))
 }
 
-/// Validates a file selector and limits it to `reach`.
-pub(crate) fn selector(given: admin::FileSelector, reach: VaultScope) -> Result<Selector, Refusal> {
-    let admin::FileSelector { vault, owner, tag, prefix, pattern } = &given;
-    let said = [
+/// Validates a file selector and limits it to `scope`.
+pub(crate) fn selector(
+    requested: admin::FileSelector,
+    scope: VaultScope,
+) -> Result<Selector, Refusal> {
+    let admin::FileSelector { vault, owner, tag, prefix, pattern } = &requested;
+    let filters = [
         ("vault", vault),
         ("owner", owner),
         ("tag", tag),
         ("prefix", prefix),
         ("pattern", pattern),
     ];
-    if said.iter().all(|(_, text)| text.is_empty()) {
+    if filters.iter().all(|(_, text)| text.is_empty()) {
         let problem = "has no filter; specify a vault, owner, tag, prefix or pattern";
         return Err(Refusal::invalid("files", problem));
     }
-    search_terms(said)?;
-    let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
+    search_terms(filters)?;
+    let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
     Ok(Selector {
-        vault: some(vault),
-        owner: some(owner),
-        tag: some(tag),
-        prefix: some(&composed(prefix)),
-        pattern: some(&composed(pattern)),
-        reach,
+        vault: non_empty(vault),
+        owner: non_empty(owner),
+        tag: non_empty(tag),
+        prefix: non_empty(&normalize_nfc(prefix)),
+        pattern: non_empty(&normalize_nfc(pattern)),
+        reach: scope,
     })
 }
 

@@ -115,7 +115,7 @@ pub(super) async fn load(
     if file.current.number == uploaded.version {
         return Ok(Some(file));
     }
-    let loading = records.store.versions(&file.id, uploaded.version.saturating_add(1), 1);
-    let version = records.store.in_time(loading).await?.pop();
+    let query = records.store.versions(&file.id, uploaded.version.saturating_add(1), 1);
+    let version = records.store.in_time(query).await?.pop();
     Ok(version.map(|current| File { current, ..file }))
 }

@@ -18,23 +18,23 @@ use crate::{
 pub(crate) async fn read(
     records: &Records,
     caller: &Caller,
-    said: admin::UploadHead,
+    head: admin::UploadHead,
 ) -> Result<UploadSpec, Refusal> {
-    if said.vault.is_empty() {
+    if head.vault.is_empty() {
         return Err(Refusal::invalid("vault", "is missing; specify a vault ID or name"));
     }
-    let (name, tags) = (parse::file_name(&said.name)?, parse::tags(said.tags)?);
-    let (metadata, epochs) = (parse::metadata(said.metadata)?, parse::epochs(said.epochs)?);
+    let (name, tags) = (parse::file_name(&head.name)?, parse::tags(head.tags)?);
+    let (metadata, epochs) = (parse::metadata(head.metadata)?, parse::epochs(head.epochs)?);
     Ok(UploadSpec {
-        vault: vaults::find(records, caller, &said.vault).await?,
+        vault: vaults::find(records, caller, &head.vault).await?,
         name,
         tags,
         metadata,
         epochs,
         max_file: caller.key.settings.max_file,
-        media_type: said.media_type,
-        size: said.size,
-        by: caller.author(),
+        media_type: head.media_type,
+        size: head.size,
+        author: caller.author(),
         fence: None,
     })
 }
@@ -44,9 +44,11 @@ pub(crate) async fn read(
 /// # Errors
 /// [`Refusal::VaultFull`].
 pub(super) fn check_fits_quota(vault: &Vault, length: Option<u64>) -> Result<(), Refusal> {
-    let most = vault.settings.max_bytes;
+    let max_bytes = vault.settings.max_bytes;
     match length {
-        Some(length) if most > 0 && length > most => Err(Refusal::VaultFull { most }),
+        Some(length) if max_bytes > 0 && length > max_bytes => {
+            Err(Refusal::VaultFull { most: max_bytes })
+        }
         _ => Ok(()),
     }
 }

@@ -36,20 +36,20 @@ pub(crate) async fn begin(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
-    begun: UploadParams,
+    params: UploadParams,
 ) -> Result<UploadWriter, Refusal> {
-    let UploadParams { head: said, metadata, length, is_part } = begun;
+    let UploadParams { head: description, metadata, length, is_part } = params;
     if !is_part {
         // Fail early, before the client sends any data.
-        let vault = head::read(records, caller, said.clone()).await?.vault;
+        let vault = head::read(records, caller, description.clone()).await?.vault;
         head::check_fits_quota(&vault, length)?;
         intake.check_share(&vault, length.unwrap_or(0)).await?;
     }
     let (id, key) = (Spool::new_entry_name(), caller.key.id.to_string());
     let kind = if is_part { Kind::Part } else { Kind::Whole };
     let max_file = caller.key.settings.max_file;
-    let new = NewUpload { id, key, head: said, metadata, length, kind, max_file };
-    intake.begin(new).await?.ok_or(Refusal::UploadBusy)
+    let new_upload = NewUpload { id, key, head: description, metadata, length, kind, max_file };
+    intake.begin(new_upload).await?.ok_or(Refusal::UploadBusy)
 }
 
 /// Appends a part, and creates the file if it was the last. Returns the upload's state and the new file.
@@ -59,18 +59,18 @@ pub(crate) async fn begin(
 pub(crate) async fn append_part(
     records: &Records,
     caller: &Caller,
-    mut writing: UploadWriter,
+    mut writer: UploadWriter,
     part: Part,
     bytes: UploadStream<'_>,
 ) -> Result<(Upload, Option<File>), Refusal> {
-    if writing.upload().became.is_some() {
-        return Ok((writing.release().await?, None));
+    if writer.upload().version.is_some() {
+        return Ok((writer.release().await?, None));
     }
-    if let Err(refusal) = writing.receive(part, bytes).await {
-        writing.release().await?;
+    if let Err(refusal) = writer.receive(part, bytes).await {
+        writer.release().await?;
         return Err(refusal);
     }
-    Box::pin(finish(records, caller, writing)).await
+    Box::pin(finish(records, caller, writer)).await
 }
 
 /// Returns the state of the caller's upload. A complete upload that has no file yet, because the control plane crashed
@@ -85,14 +85,14 @@ pub(crate) async fn find(
     id: &str,
 ) -> Result<Upload, Refusal> {
     let upload = intake.upload(id, caller.key.id.as_str()).await?;
-    let is_whole = upload.length == Some(upload.received);
-    if upload.became.is_some() || upload.kind != Kind::Whole || !is_whole {
+    let is_complete = upload.length == Some(upload.received);
+    if upload.version.is_some() || upload.kind != Kind::Whole || !is_complete {
         return Ok(upload);
     }
-    let (records, taking, caller) = (records.clone(), intake.clone(), caller.clone());
+    let (records, task_intake, caller) = (records.clone(), intake.clone(), caller.clone());
     let work = async move {
-        let writing = taking.resume(&upload.id, caller.key.settings.max_file).await?;
-        Box::pin(finish(&records, &caller, writing)).await.map(|(upload, _file)| upload)
+        let writer = task_intake.resume(&upload.id, caller.key.settings.max_file).await?;
+        Box::pin(finish(&records, &caller, writer)).await.map(|(upload, _file)| upload)
     };
     intake.run_detached(work).await
 }
@@ -105,7 +105,7 @@ pub(crate) async fn concatenate(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
-    begun: UploadParams,
+    params: UploadParams,
     ids: Vec<String>,
 ) -> Result<Upload, Refusal> {
     let (mut parts, mut length) = (Vec::new(), 0_u64);
@@ -119,21 +119,21 @@ pub(crate) async fn concatenate(
         // A request can name a thousand parts, each with 32 KiB of metadata that is not used.
         parts.push(Upload { head: admin::UploadHead::default(), metadata: String::new(), ..part });
     }
-    let said = admin::UploadHead { size: Some(length), ..begun.head.clone() };
-    let head = head::read(records, caller, said).await?;
+    let description = admin::UploadHead { size: Some(length), ..params.head.clone() };
+    let spec = head::read(records, caller, description).await?;
     let bytes = pin!(concat_stream(intake, &parts));
-    let file = ingest(records, intake, &head, bytes).await?;
+    let file = ingest(records, intake, &spec, bytes).await?;
     let joined = Upload {
         id: Spool::new_entry_name(),
         key: caller.key.id.to_string(),
-        head: begun.head,
-        metadata: begun.metadata,
+        head: params.head,
+        metadata: params.metadata,
         length: Some(length),
         received: length,
-        kind: Kind::Joined(ids),
+        kind: Kind::Concatenated(ids),
         spool: String::new(),
         expires_at_ms: 0,
-        became: Some(UploadedVersion::of(&file)),
+        version: Some(UploadedVersion::of(&file)),
     };
     let joined = intake.record_concatenated(joined).await?;
     for part in &parts {
@@ -157,23 +157,23 @@ pub(crate) async fn remove(intake: &Intake, caller: &Caller, id: &str) -> Result
 async fn finish(
     records: &Records,
     caller: &Caller,
-    writing: UploadWriter,
+    writer: UploadWriter,
 ) -> Result<(Upload, Option<File>), Refusal> {
-    let upload = writing.upload();
-    if !writing.is_complete() || upload.kind != Kind::Whole || upload.became.is_some() {
-        return Ok((writing.release().await?, None));
+    let upload = writer.upload();
+    if !writer.is_complete() || upload.kind != Kind::Whole || upload.version.is_some() {
+        return Ok((writer.release().await?, None));
     }
-    let said = upload.head.clone();
+    let description = upload.head.clone();
     // The vault may have changed owner or been deleted since the upload began.
-    match head::read(records, caller, said).await {
-        Ok(head) => {
-            let finished = writing.finish(&head).await.map(|(upload, file)| (upload, Some(file)));
+    match head::read(records, caller, description).await {
+        Ok(spec) => {
+            let finished = writer.finish(&spec).await.map(|(upload, file)| (upload, Some(file)));
             finished.inspect_err(|refusal| {
                 note_refused(records, "file.upload", caller.author(), refusal);
             })
         }
         Err(refusal) => {
-            writing.release().await?;
+            writer.release().await?;
             Err(refusal)
         }
     }
@@ -184,16 +184,16 @@ fn concat_stream<'a>(
     intake: &'a Intake,
     parts: &'a [Upload],
 ) -> impl futures_util::Stream<Item = Result<Bytes, Refusal>> + Send + 'a {
-    stream::unfold((parts, 0), move |(mut parts, mut at)| async move {
+    stream::unfold((parts, 0), move |(mut parts, mut offset)| async move {
         loop {
             let (part, rest) = parts.split_first()?;
-            match intake.read_chunk(part, at).await {
-                Ok(bytes) if bytes.is_empty() => (parts, at) = (rest, 0),
+            match intake.read_chunk(part, offset).await {
+                Ok(bytes) if bytes.is_empty() => (parts, offset) = (rest, 0),
                 Ok(bytes) => {
-                    at += bytes.len() as u64;
-                    return Some((Ok(bytes), (parts, at)));
+                    offset += bytes.len() as u64;
+                    return Some((Ok(bytes), (parts, offset)));
                 }
-                Err(refusal) => return Some((Err(refusal), (parts, at))),
+                Err(refusal) => return Some((Err(refusal), (parts, offset))),
             }
         }
     })

@@ -22,7 +22,7 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// Sends a test message immediately, bypassing the queue. Works for disabled webhooks too.
 pub(crate) async fn test(
     records: &Records,
-    sending: &WebhookSender,
+    sender: &WebhookSender,
     caller: &Caller,
     request: admin::TestWebhookRequest,
 ) -> Result<admin::TestWebhookResponse, Refusal> {
@@ -36,18 +36,18 @@ pub(crate) async fn test(
         kind: TEST.to_owned(),
         subject: String::new(),
         state: DeliveryState::Waiting,
-        tries: 0,
+        attempts: 0,
         created_at_ms: now,
-        next_at_ms: 0,
+        next_attempt_at_ms: 0,
         body: message(TEST, now, &data),
-        last: AttemptRecord::default(),
+        last_attempt: AttemptRecord::default(),
     };
-    let (last, _) = Box::pin(sending.send(&webhook, &delivery, TEST_TIMEOUT)).await;
-    let state = match last.problem.is_empty() {
+    let (last_attempt, _) = Box::pin(sender.send(&webhook, &delivery, TEST_TIMEOUT)).await;
+    let state = match last_attempt.problem.is_empty() {
         true => DeliveryState::Delivered,
         false => DeliveryState::Failed,
     };
-    let delivery = Delivery { state, tries: 1, last, ..delivery };
+    let delivery = Delivery { state, attempts: 1, last_attempt, ..delivery };
     // The message was sent, so failing to record it is not an error.
     if let Err(error) = records.store.in_time(records.store.record_direct_delivery(&delivery)).await
     {
@@ -68,18 +68,18 @@ pub(crate) async fn list(
     if !page.cursor().is_empty() && page.text_cursor()?.parse::<DeliveryId>().is_err() {
         return Err(invalid_token());
     }
-    let wrong =
+    let invalid =
         || Refusal::invalid("state", "is invalid; use 1 (waiting), 2 (delivered) or 3 (failed)");
     let state = match request.state {
         0 => None,
-        number => Some(DeliveryState::of(number.into()).ok_or_else(wrong)?),
+        number => Some(DeliveryState::of(number.into()).ok_or_else(invalid)?),
     };
     let webhook = find(records, caller, &request.webhook).await?;
     check_event_scopes(caller, &webhook)?;
     while let Some(rows) = page.next_batch() {
         let before = page.text_cursor()?;
-        let listing = records.store.deliveries(&webhook.id, state, &before, rows);
-        let deliveries = records.store.in_time(listing).await?;
+        let query = records.store.deliveries(&webhook.id, state, &before, rows);
+        let deliveries = records.store.in_time(query).await?;
         page.extend(deliveries.iter().map(|it| (it.id.as_str().as_bytes().to_vec(), it.to_wire())));
     }
     let (deliveries, next_page_token) = page.finish();

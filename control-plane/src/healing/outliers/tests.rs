@@ -6,9 +6,9 @@ fn region(counts: &[(u64, u64)]) -> Vec<NodeObservation> {
         node: format!("eu-{n}").parse().unwrap(),
         region: "eu".parse().unwrap(),
         is_up: true,
-        is_out: false,
-        erring_since_ms: None,
-        heeds: true,
+        is_cordoned: false,
+        error_cordon_since_ms: None,
+        supports_cordon: true,
         requests: *requests,
         errors: *errors,
         cpu: 0.4,
@@ -53,7 +53,7 @@ fn nobody_is_taken_out_where_the_others_could_not_do_its_work() {
     lost[2].is_up = false;
     assert!(stays(&lost), "one is out already");
     let mut old = region(&[ill, (100, 0), (100, 0)]);
-    old[0].heeds = false;
+    old[0].supports_cordon = false;
     assert!(stays(&old), "it would not do what it is told");
 }
 
@@ -70,7 +70,8 @@ fn it_is_tried_again_after_five_minutes_and_then_after_twice_as_long() {
             } else {
                 spans.push((now_ms - out_ms) / 60_000);
             }
-            (nodes[0].is_out, nodes[0].erring_since_ms) = (is_out, is_out.then_some(now_ms));
+            (nodes[0].is_cordoned, nodes[0].error_cordon_since_ms) =
+                (is_out, is_out.then_some(now_ms));
         }
     }
     assert_eq!(spans[..3], [5, 10, 20]);
@@ -79,12 +80,12 @@ fn it_is_tried_again_after_five_minutes_and_then_after_twice_as_long() {
 #[test]
 fn all_return_at_once_when_the_others_have_too_much_to_do() {
     let mut nodes = region(&[(0, 0), (100, 0), (100, 0)]);
-    (nodes[0].is_out, nodes[0].erring_since_ms) = (true, Some(0));
+    (nodes[0].is_cordoned, nodes[0].error_cordon_since_ms) = (true, Some(0));
     let mut outliers = Outliers::default();
     assert!(outliers.evaluate(&nodes, 10_000).is_empty());
     nodes[1].cpu = 0.9;
     let returned = outliers.evaluate(&nodes, 20_000);
-    assert!(matches!(&returned[..], [Action::Return { node, .. }] if node.as_str() == "eu-0"));
+    assert!(matches!(&returned[..], [Action::Uncordon { node, .. }] if node.as_str() == "eu-0"));
     nodes[1].is_up = false;
     nodes[2].is_up = false;
     assert_eq!(outliers.evaluate(&nodes, 30_000).len(), 1);

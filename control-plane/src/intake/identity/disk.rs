@@ -11,28 +11,30 @@ const MAX_CONCURRENT_FILES: u64 = 4;
 /// A semaphore that counts file sizes in MiB.
 #[derive(Debug, Clone)]
 pub(super) struct DiskBudget {
-    free: Arc<Semaphore>,
-    all: u32,
+    free_mib: Arc<Semaphore>,
+    total_mib: u32,
 }
 
 impl DiskBudget {
     pub(super) fn new(max_file: u64) -> Self {
-        let all = mebibytes(max_file).saturating_mul(MAX_CONCURRENT_FILES);
+        let total_mib = mebibytes(max_file).saturating_mul(MAX_CONCURRENT_FILES);
         // The cap is effectively unlimited, and fits a semaphore on every platform.
-        let all = u32::try_from(all).unwrap_or(u32::MAX).clamp(1, 1 << 28);
-        Self { free: Arc::new(Semaphore::new(all as usize)), all }
+        let total_mib = u32::try_from(total_mib).unwrap_or(u32::MAX).clamp(1, 1 << 28);
+        Self { free_mib: Arc::new(Semaphore::new(total_mib as usize)), total_mib }
     }
 
     /// Waits for space. A file larger than the whole budget, which a key's own limit may allow, takes all of it.
     pub(super) async fn reserve(&self, length: u64) -> OwnedSemaphorePermit {
-        let share = u32::try_from(mebibytes(length)).unwrap_or(u32::MAX).min(self.all);
-        Arc::clone(&self.free).acquire_many_owned(share).await.expect("nobody closes it")
+        let needed_mib = u32::try_from(mebibytes(length)).unwrap_or(u32::MAX).min(self.total_mib);
+        Arc::clone(&self.free_mib).acquire_many_owned(needed_mib).await.expect("nobody closes it")
     }
 
     /// Reserves space if enough is free now.
     pub(super) fn try_reserve(&self, length: u64) -> Option<OwnedSemaphorePermit> {
-        let share = u32::try_from(mebibytes(length)).ok().filter(|share| *share <= self.all)?;
-        Arc::clone(&self.free).try_acquire_many_owned(share).ok()
+        let needed_mib = u32::try_from(mebibytes(length))
+            .ok()
+            .filter(|needed_mib| *needed_mib <= self.total_mib)?;
+        Arc::clone(&self.free_mib).try_acquire_many_owned(needed_mib).ok()
     }
 }
 

@@ -24,11 +24,11 @@ pub(in crate::intake) struct HashTask {
 #[derive(Debug, Clone, Copy)]
 pub(in crate::intake) struct UploadProgress {
     /// Bytes written to the spool.
-    pub(in crate::intake) there: u64,
+    pub(in crate::intake) written: u64,
     /// Total length, if known.
     pub(in crate::intake) length: Option<u64>,
     /// Maximum allowed length.
-    pub(in crate::intake) largest: u64,
+    pub(in crate::intake) max_length: u64,
 }
 
 impl ContentHasher {
@@ -40,20 +40,19 @@ impl ContentHasher {
         arrived: UploadProgress,
         lifecycle: &Lifecycle,
     ) -> Option<HashTask> {
-        let UploadProgress { there, length, largest } = arrived;
-        if there == 0 || length.unwrap_or(there) <= MAX_IN_MEMORY {
+        let UploadProgress { written: written, length, max_length: max_length } = arrived;
+        if written == 0 || length.unwrap_or(written) <= MAX_IN_MEMORY {
             return None;
         }
-        let disk = self.disk_ahead.try_reserve(length.unwrap_or(largest))?;
-        let (arrived, told) = watch::channel(arrived);
-        let (identifier, spool, name) = (self.clone(), spool.clone(), name.to_owned());
-        let following = async move {
-            let progress =
-                HashProgress::begin(&spool, &name, identifier.encoding, disk).await.ok()?;
-            identifier.hash_incrementally(progress, told).await
+        let disk = self.early_disk.try_reserve(length.unwrap_or(max_length))?;
+        let (arrived, updates) = watch::channel(arrived);
+        let (hasher, spool, name) = (self.clone(), spool.clone(), name.to_owned());
+        let hashing = async move {
+            let progress = HashProgress::begin(&spool, &name, hasher.encoding, disk).await.ok()?;
+            hasher.hash_incrementally(progress, updates).await
         };
-        let leaving = lifecycle.leaving.clone();
-        let task = async move { leaving.run_until_cancelled(following).await.flatten() };
+        let shutdown = lifecycle.shutdown.clone();
+        let task = async move { shutdown.run_until_cancelled(hashing).await.flatten() };
         Some(HashTask { arrived, task: lifecycle.tasks.spawn(Box::pin(task)) })
     }
 
@@ -62,21 +61,25 @@ impl ContentHasher {
     async fn hash_incrementally(
         &self,
         mut progress: HashProgress,
-        mut told: watch::Receiver<UploadProgress>,
+        mut updates: watch::Receiver<UploadProgress>,
     ) -> Option<HashProgress> {
         loop {
-            let at = progress.at();
-            let more =
-                timeout(IDLE_TIMEOUT, told.wait_for(|arrived| arrived.there > at)).await.ok()?;
-            let Ok(UploadProgress { there, length, .. }) = more.map(|arrived| *arrived) else {
+            let offset = progress.offset();
+            let update =
+                timeout(IDLE_TIMEOUT, updates.wait_for(|arrived| arrived.written > offset))
+                    .await
+                    .ok()?;
+            let Ok(UploadProgress { written: written, length, .. }) =
+                update.map(|arrived| *arrived)
+            else {
                 return Some(progress);
             };
             let _thread = self.acquire_thread(length.unwrap_or(0)).await;
-            if told.has_changed().is_err() {
+            if updates.has_changed().is_err() {
                 // The upload is complete; all threads together finish the rest faster.
                 return Some(progress);
             }
-            progress = progress.advance(there, length).await.ok()?;
+            progress = progress.advance(written, length).await.ok()?;
         }
     }
 }
@@ -89,7 +92,7 @@ impl HashTask {
 
     /// Returns the number of bytes reported to the task.
     pub(in crate::intake) fn bytes_reported(&self) -> u64 {
-        self.arrived.borrow().there
+        self.arrived.borrow().written
     }
 
     /// Returns whether the task has given up.

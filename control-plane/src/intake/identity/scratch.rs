@@ -12,41 +12,41 @@ use wcdn_walrus::Place;
 /// The source file, and a temporary file for its erasure-coded rows.
 #[derive(Debug)]
 pub(super) struct ScratchFiles {
-    pub(super) bytes: Arc<File>,
-    pub(super) room: File,
+    pub(super) source: Arc<File>,
+    pub(super) temp_file: File,
     /// The first read or write error.
-    pub(super) failed: Arc<OnceLock<io::Error>>,
+    pub(super) io_error: Arc<OnceLock<io::Error>>,
 }
 
 impl ScratchFiles {
-    fn record_error(&self, done: io::Result<()>) {
-        if let Err(error) = done {
-            let _first = self.failed.set(error).is_ok();
+    fn record_error(&self, result: io::Result<()>) {
+        if let Err(error) = result {
+            let _first = self.io_error.set(error).is_ok();
         }
     }
 }
 
 impl Place for ScratchFiles {
-    fn read(&self, offset: u64, to: &mut [u8]) {
-        self.record_error(fill(&self.bytes, offset, to));
+    fn read(&self, offset: u64, buffer: &mut [u8]) {
+        self.record_error(read_zero_padded(&self.source, offset, buffer));
     }
 
     fn keep(&self, offset: u64, bytes: &[u8]) {
-        self.record_error(self.room.write_all_at(bytes, offset));
+        self.record_error(self.temp_file.write_all_at(bytes, offset));
     }
 
-    fn kept(&self, offset: u64, to: &mut [u8]) {
-        self.record_error(fill(&self.room, offset, to));
+    fn kept(&self, offset: u64, buffer: &mut [u8]) {
+        self.record_error(read_zero_padded(&self.temp_file, offset, buffer));
     }
 }
 
 /// Reads at `offset`, padding with zeros past the end of the file.
-fn fill(file: &File, mut offset: u64, to: &mut [u8]) -> io::Result<()> {
+fn read_zero_padded(file: &File, mut offset: u64, buffer: &mut [u8]) -> io::Result<()> {
     let mut filled = 0;
-    while filled < to.len() {
-        match file.read_at(&mut to[filled..], offset) {
+    while filled < buffer.len() {
+        match file.read_at(&mut buffer[filled..], offset) {
             Ok(0) => {
-                to[filled..].fill(0);
+                buffer[filled..].fill(0);
                 return Ok(());
             }
             Ok(count) => {

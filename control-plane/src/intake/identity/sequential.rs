@@ -15,27 +15,27 @@ const CHUNK_SIZE: usize = 256 << 10;
 pub(super) struct SequentialHasher {
     digest: blake3::Hasher,
     cid: import::Hasher,
-    at: u64,
+    offset: u64,
 }
 
 impl SequentialHasher {
     /// Returns the number of bytes hashed.
-    pub(super) fn at(&self) -> u64 {
-        self.at
+    pub(super) fn offset(&self) -> u64 {
+        self.offset
     }
 
     pub(super) fn update(&mut self, bytes: &[u8]) {
         self.digest.update(bytes);
         self.cid.update(bytes);
-        self.at += bytes.len() as u64;
+        self.offset += bytes.len() as u64;
     }
 
     /// Hashes `file` from the current offset up to `until`.
     pub(super) fn read(&mut self, file: &File, until: u64) -> io::Result<()> {
         let mut bytes = vec![0; CHUNK_SIZE];
-        while self.at < until {
-            let count = usize::try_from(until - self.at).unwrap_or(usize::MAX).min(CHUNK_SIZE);
-            file.read_exact_at(&mut bytes[..count], self.at)?;
+        while self.offset < until {
+            let count = usize::try_from(until - self.offset).unwrap_or(usize::MAX).min(CHUNK_SIZE);
+            file.read_exact_at(&mut bytes[..count], self.offset)?;
             self.update(&bytes[..count]);
         }
         Ok(())

@@ -73,7 +73,7 @@ async fn an_id_is_the_same_however_much_was_seen_ahead(on: Backend) {
             HashProgress::begin(&spool, &name, Encoding::PUBLIC, disk).await.unwrap();
         for at in [4 << 20, first as u64] {
             progress = progress.advance(first as u64, said).await.unwrap();
-            assert_eq!(progress.at(), at);
+            assert_eq!(progress.offset(), at);
         }
         append(&spool, &name, first, &bytes.slice(first..)).await;
         progress.fill(length).await.unwrap();
@@ -91,7 +91,7 @@ async fn those_who_follow_have_room_of_their_own_and_give_it_back() {
         identifier.spawn_hash_task(
             &spool,
             &name,
-            UploadProgress { there, length, largest },
+            UploadProgress { written: there, length, max_length: largest },
             &lifecycle,
         )
     };
@@ -109,10 +109,10 @@ async fn those_who_follow_have_room_of_their_own_and_give_it_back() {
     }
     four.push(follow(MAX_IN_MEMORY + 1, None).expect("one has ended"));
     // A control plane that stops waits for none of them.
-    lifecycle.leaving.cancel();
+    lifecycle.shutdown.cancel();
     lifecycle.tasks.close();
     timeout(Duration::from_secs(30), lifecycle.tasks.wait()).await.unwrap();
-    assert!(identifier.disk_ahead.try_reserve(4 * largest).is_some());
+    assert!(identifier.early_disk.try_reserve(4 * largest).is_some());
     let found = identifier.resume_identify(&spool, &name, LARGE as u64, four.pop()).await.unwrap();
     assert_eq!(found, expected);
 }

@@ -6,7 +6,7 @@ use wcdn_walrus::Encoding;
 use super::*;
 use crate::{
     config::Uploads,
-    intake::{ContentHasher, Parts},
+    intake::{ContentHasher, IntakeDeps},
     jobs::Jobs,
     lifecycle::Lifecycle,
     store::{
@@ -31,13 +31,13 @@ fn intake_of(store: Store, spool: Spool) -> Intake {
     let lifecycle = Lifecycle::new(CancellationToken::new());
     let (node, tasks) = ("test".parse().unwrap(), lifecycle.tasks.clone());
     let jobs = Jobs::new(store.clone(), &node, tasks, CancellationToken::new());
-    let parts = Parts {
+    let parts = IntakeDeps {
         store,
         spool,
         lifecycle,
-        identifier: ContentHasher::new(Encoding::PUBLIC, &config),
-        patience: Duration::from_secs(20),
-        on_taken: Box::new(|| {}),
+        hasher: ContentHasher::new(Encoding::PUBLIC, &config),
+        stall_timeout: Duration::from_secs(20),
+        on_ingested: Box::new(|| {}),
     };
     Intake::start(&config, parts, &jobs)
 }
@@ -57,7 +57,7 @@ async fn begin(intake: &Intake, length: u64) -> UploadWriter {
 
 async fn send(writing: &mut UploadWriter, at: u64, text: &'static str) -> Result<(), Refusal> {
     let bytes = pin!(stream::iter([Ok::<_, Refusal>(Bytes::from_static(text.as_bytes()))]));
-    writing.receive(Part { at, ..Part::default() }, bytes).await
+    writing.receive(Part { offset: at, ..Part::default() }, bytes).await
 }
 
 async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
@@ -96,7 +96,7 @@ async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
     let part = |byte| Bytes::from(vec![byte; usize::try_from(PART).unwrap()]);
     let bring = async |writing: &mut UploadWriter, byte, checksum| {
         let (at, bytes) = (writing.upload.received, pin!(stream::iter([Ok(part(byte))])));
-        writing.receive(Part { at, checksum, ..Part::default() }, bytes).await
+        writing.receive(Part { offset: at, checksum, ..Part::default() }, bytes).await
     };
     let parts = [1, 2, 3].map(part);
     let id = wcdn_walrus::blob_id(Encoding::PUBLIC, &parts).unwrap();
@@ -124,9 +124,9 @@ async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
         writing.release().await.unwrap();
         writing = here.resume("one", 0).await.unwrap();
         bring(&mut writing, 3, None).await.unwrap();
-        let following = writing.ahead.take();
+        let following = writing.early_hashing.take();
         assert_eq!(following.is_some(), second == Second::Taken, "{second:?}");
-        let (identifier, spool) = (&here.0.identifier, &here.0.spool);
+        let (identifier, spool) = (&here.0.hasher, &here.0.spool);
         let found = identifier
             .resume_identify(spool, &writing.upload.spool, 3 * PART, following)
             .await

@@ -68,7 +68,7 @@ pub(crate) fn of_action(action: &Action, before: &Before) -> Value {
         }
         Action::Certify(certified) => json!({
             "ids": 1,
-            "some": [certified.told.id.to_string()],
+            "some": [certified.announced.id.to_string()],
             "files": certified.blobs.len(),
             "publisher": certified.publisher,
             "endEpoch": certified.end_epoch,

@@ -218,8 +218,8 @@ impl Job {
     /// Removes one batch from the pending events. Names come first, so that no name points to a purged blob.
     pub(crate) fn take_batch(&mut self) -> Batch {
         let names = self.names.split_off(self.names.len().saturating_sub(BATCH_FILES));
-        let most = if self.names.is_empty() { BATCH_BLOBS } else { 0 };
-        let blobs = self.blobs.split_off(self.blobs.len().saturating_sub(most));
+        let max_blobs = if self.names.is_empty() { BATCH_BLOBS } else { 0 };
+        let blobs = self.blobs.split_off(self.blobs.len().saturating_sub(max_blobs));
         Batch { names, blobs, ..Batch::default() }
     }
 }

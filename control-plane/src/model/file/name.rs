@@ -14,13 +14,13 @@ pub(crate) enum InvalidFileName {
     #[error("the file name is {length} bytes long; the maximum is {MAX_LEN}")]
     TooLong { length: usize },
     #[error("the file name has a path segment of {length} bytes; the maximum is {MAX_SEGMENT_LEN}")]
-    PartTooLong { length: usize },
+    SegmentTooLong { length: usize },
     #[error("the file name has the path segment {part:?}, which URLs cannot contain")]
-    Dots { part: String },
+    DotSegment { part: String },
     #[error(
         "the file name has an empty path segment; remove any leading, trailing or repeated \"/\""
     )]
-    EmptyPart,
+    EmptySegment,
     #[error("the file name contains the control character {character:?}")]
     Control { character: char },
 }
@@ -49,10 +49,10 @@ impl FileName {
         }
         for part in name.split('/') {
             match part {
-                "" => return Err(InvalidFileName::EmptyPart),
-                "." | ".." => return Err(InvalidFileName::Dots { part: part.to_owned() }),
+                "" => return Err(InvalidFileName::EmptySegment),
+                "." | ".." => return Err(InvalidFileName::DotSegment { part: part.to_owned() }),
                 _ if part.len() > MAX_SEGMENT_LEN => {
-                    return Err(InvalidFileName::PartTooLong { length: part.len() });
+                    return Err(InvalidFileName::SegmentTooLong { length: part.len() });
                 }
                 _ => {}
             }

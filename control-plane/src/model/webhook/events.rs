@@ -75,22 +75,22 @@ pub(crate) struct InvalidPattern {
 
 /// Returns the event types that an audit action can produce.
 pub(crate) fn of_action(action: &str) -> &'static [&'static str] {
-    EVENTS_BY_ACTION.iter().find(|(told, _)| *told == action).map_or(&[], |(_, kinds)| *kinds)
+    EVENTS_BY_ACTION.iter().find(|(name, _)| *name == action).map_or(&[], |(_, kinds)| *kinds)
 }
 
 /// Returns all built-in event types, sorted and deduplicated.
 pub(crate) fn builtin_types() -> Vec<&'static str> {
-    let mut known: Vec<&str> =
+    let mut types: Vec<&str> =
         EVENTS_BY_ACTION.iter().flat_map(|(_, kinds)| *kinds).copied().collect();
-    known.sort_unstable();
-    known.dedup();
-    known
+    types.sort_unstable();
+    types.dedup();
+    types
 }
 
 /// Returns the event type for a custom event name, or `None` if the name is invalid.
 pub(crate) fn custom(name: &str) -> Option<String> {
-    let is_usual = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit() || b"_.".contains(&c);
-    let is_name = (1..=MAX_NAME_LEN).contains(&name.len()) && name.bytes().all(is_usual);
+    let is_allowed = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit() || b"_.".contains(&c);
+    let is_name = (1..=MAX_NAME_LEN).contains(&name.len()) && name.bytes().all(is_allowed);
     is_name.then(|| format!("{CUSTOM_PREFIX}{name}"))
 }
 

@@ -12,7 +12,7 @@ use super::{NodeStatus, Tracker, node::Node};
 use crate::model::node::{Departure, PersistedNode};
 
 /// How long after a departure the node's last datagrams may still arrive.
-const IN_FLIGHT: Duration = Duration::from_secs(2);
+const IN_FLIGHT_GRACE: Duration = Duration::from_secs(2);
 
 impl Tracker {
     /// Records that a node has finished draining. Returns false if a newer session has taken over its name.
@@ -54,20 +54,20 @@ impl Tracker {
     }
 
     /// Applies a departure or a return that another control plane stored. Returns whether the record was handled.
-    pub(super) fn learn_departure(&mut self, known: &PersistedNode, now: Instant) -> bool {
-        let name = &known.who.node;
+    pub(super) fn learn_departure(&mut self, persisted: &PersistedNode, now: Instant) -> bool {
+        let name = &persisted.registration.node;
         let Some(node) = self.nodes.get_mut(name) else { return false };
-        let since = known.lost_ago.map(|ago| now.checked_sub(ago).unwrap_or(now));
-        match (node.departure, known.departure.zip(since)) {
+        let since = persisted.lost_ago.map(|ago| now.checked_sub(ago).unwrap_or(now));
+        match (node.departure, persisted.departure.zip(since)) {
             (None, None) => return false,
             (None, Some((departure, since))) => {
-                let is_back = node.who.incarnation > known.who.incarnation
-                    || node.last_message.is_some_and(|at| at > since + IN_FLIGHT);
-                if is_back && node.lost.is_none() {
+                let has_returned = node.who.incarnation > persisted.registration.incarnation
+                    || node.last_message.is_some_and(|at| at > since + IN_FLIGHT_GRACE);
+                if has_returned && node.lost.is_none() {
                     return false;
                 }
                 // A node that returned and was then lost stays lost, unless an operator forgot it.
-                if !is_back || departure == Departure::Forgotten {
+                if !has_returned || departure == Departure::Forgotten {
                     self.registered.remove(name);
                     self.depart(name, departure, since, now);
                 }
@@ -76,7 +76,7 @@ impl Tracker {
             (Some(_), _) if self.departed.contains(name) => {}
             (Some(_), Some((departure, _))) => node.departure = Some(departure),
             (Some(_), None) => {
-                (node.who, node.departure) = (known.who.clone(), None);
+                (node.who, node.departure) = (persisted.registration.clone(), None);
                 (node.lost, node.heard) = (since, now);
                 if since.is_none() {
                     let applied = node.applied;
@@ -97,7 +97,8 @@ impl Tracker {
     }
 }
 
-/// Returns whether a message that arrived at `heard` may have been sent before the node left.
-pub(super) fn predates_departure(node: &Node, heard: Instant) -> bool {
-    node.departure.is_some() && node.lost.is_some_and(|since| heard <= since + IN_FLIGHT)
+/// Returns whether a message that arrived at `received_at` may have been sent before the node left.
+pub(super) fn predates_departure(node: &Node, received_at: Instant) -> bool {
+    node.departure.is_some()
+        && node.lost.is_some_and(|since| received_at <= since + IN_FLIGHT_GRACE)
 }

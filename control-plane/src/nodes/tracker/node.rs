@@ -87,7 +87,7 @@ impl State {
 
 impl Node {
     pub(super) fn known(known: PersistedNode, now: Instant) -> Self {
-        let PersistedNode { who, applied, lost_ago, departure } = known;
+        let PersistedNode { registration: who, applied, lost_ago, departure } = known;
         let lost = lost_ago.map(|ago| now.checked_sub(ago).unwrap_or(now));
         let (session, latest_session, told) = (None, 0, 0);
         Self {
@@ -217,8 +217,12 @@ mod tests {
             incarnation: 7,
             ..NodeRegistration::unnamed(name, region, false, Duration::ZERO)
         };
-        let known =
-            PersistedNode { who, applied: Position::ORIGIN, lost_ago: None, departure: None };
+        let known = PersistedNode {
+            registration: who,
+            applied: Position::ORIGIN,
+            lost_ago: None,
+            departure: None,
+        };
         let mut node = Node::known(known, Instant::now());
         assert_eq!(numbers(node.untold(&report(1..=3))), [1, 2, 3]);
         assert_eq!(numbers(node.untold(&report(2..=5))), [4, 5]);

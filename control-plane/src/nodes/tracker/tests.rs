@@ -257,7 +257,7 @@ async fn a_node_that_joins_behind_is_waited_for_too() {
 async fn nodes_of_an_earlier_run_are_waited_for_before_they_are_heard() {
     let now = Instant::now();
     let known = |name: &str, lost_ago| PersistedNode {
-        who: who(name, false),
+        registration: who(name, false),
         applied: at(0),
         lost_ago,
         departure: None,

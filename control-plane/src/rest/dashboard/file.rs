@@ -21,46 +21,47 @@ pub(super) static EMBEDDED_FILES: &[EmbeddedFile] =
 pub(super) struct File {
     /// The path, without a leading "/".
     pub(super) name: &'static str,
-    kind: String,
+    content_type: String,
     plain: EncodedBody,
-    packed: Option<EncodedBody>,
+    gzipped: Option<EncodedBody>,
 }
 
 /// One encoding of a file, and the hash used as its ETag.
 #[derive(Debug)]
 struct EncodedBody {
     bytes: Bytes,
-    revision: u64,
+    etag: u64,
 }
 
 impl File {
-    pub(super) fn of(&(name, plain, packed): &EmbeddedFile) -> Self {
-        let kind = mime_guess::from_path(name).first_or_octet_stream();
-        let kind = match kind.type_() == mime_guess::mime::TEXT {
-            true => format!("{kind}; charset=utf-8"),
-            false => kind.to_string(),
+    pub(super) fn of(&(name, plain, gzipped): &EmbeddedFile) -> Self {
+        let content_type = mime_guess::from_path(name).first_or_octet_stream();
+        let content_type = match content_type.type_() == mime_guess::mime::TEXT {
+            true => format!("{content_type}; charset=utf-8"),
+            false => content_type.to_string(),
         };
-        let packed = (!packed.is_empty()).then(|| EncodedBody::of(packed));
-        Self { name, kind, plain: EncodedBody::of(plain), packed }
+        let gzipped = (!gzipped.is_empty()).then(|| EncodedBody::of(gzipped));
+        Self { name, content_type, plain: EncodedBody::of(plain), gzipped }
     }
 
     /// Returns the file, or 304 if the client's copy is current.
-    pub(super) fn respond(&self, asked: &HeaderMap) -> Response {
-        let packed = self.packed.as_ref().filter(|_| accepts_gzip(asked));
-        let EncodedBody { bytes, revision } = packed.unwrap_or(&self.plain);
-        let kind = [(CONTENT_TYPE, self.kind.as_str())];
-        let mut response = unless_known(asked, *revision, (kind, bytes.clone()).into_response());
+    pub(super) fn respond(&self, request_headers: &HeaderMap) -> Response {
+        let gzipped = self.gzipped.as_ref().filter(|_| accepts_gzip(request_headers));
+        let EncodedBody { bytes, etag: etag } = gzipped.unwrap_or(&self.plain);
+        let content_type = [(CONTENT_TYPE, self.content_type.as_str())];
+        let mut response =
+            unless_known(request_headers, *etag, (content_type, bytes.clone()).into_response());
         let headers = response.headers_mut();
-        if packed.is_some() {
+        if gzipped.is_some() {
             headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
         }
         headers.insert(VARY, HeaderValue::from_static("accept-encoding"));
         // Asset names contain a content hash.
-        let kept = match self.name.starts_with("assets/") {
+        let cache_control = match self.name.starts_with("assets/") {
             true => "public, max-age=31536000, immutable",
             false => "no-cache",
         };
-        headers.insert(CACHE_CONTROL, HeaderValue::from_static(kept));
+        headers.insert(CACHE_CONTROL, HeaderValue::from_static(cache_control));
         response
     }
 }
@@ -69,13 +70,14 @@ impl EncodedBody {
     fn of(bytes: &'static [u8]) -> Self {
         let hash = blake3::hash(bytes);
         let (first, _) = hash.as_bytes().split_first_chunk().expect("a hash has 32 bytes");
-        Self { bytes: Bytes::from_static(bytes), revision: u64::from_be_bytes(*first) }
+        Self { bytes: Bytes::from_static(bytes), etag: u64::from_be_bytes(*first) }
     }
 }
 
 /// Whether the client accepts gzip (RFC 9110 §12.5.3).
-fn accepts_gzip(asked: &HeaderMap) -> bool {
-    let lines = asked.get_all(ACCEPT_ENCODING).iter().filter_map(|line| line.to_str().ok());
+fn accepts_gzip(request_headers: &HeaderMap) -> bool {
+    let lines =
+        request_headers.get_all(ACCEPT_ENCODING).iter().filter_map(|line| line.to_str().ok());
     lines.flat_map(|line| line.split(',')).any(|coding| {
         let (name, weight) = coding.split_once(';').unwrap_or((coding, ""));
         let weight = weight.trim().strip_prefix("q=").and_then(|weight| weight.parse::<f32>().ok());

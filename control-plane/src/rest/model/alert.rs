@@ -143,12 +143,12 @@ pub(in crate::rest) struct AlertRule {
 #[derive(Debug, Serialize, ToSchema)]
 pub(in crate::rest) struct AlertRules {
     items: Vec<AlertRule>,
-    figures: Vec<Figure>,
+    figures: Vec<MetricInfo>,
 }
 
 /// A metric that alert rules can watch.
 #[derive(Debug, Serialize, ToSchema)]
-struct Figure {
+struct MetricInfo {
     name: String,
     /// Unit of the metric, such as "%" or "ms". Empty for a count.
     unit: String,
@@ -185,7 +185,8 @@ pub(in crate::rest) struct AlertChannel {
 
 /// The result of an alert channel test.
 #[derive(Debug, Serialize, ToSchema)]
-pub(in crate::rest) struct TriedChannel {
+#[schema(as = TriedChannel)]
+pub(in crate::rest) struct ChannelTestResponse {
     delivered: bool,
     /// The response to the test notification, or the reason why the notification could not be delivered.
     answer: String,
@@ -308,7 +309,7 @@ impl From<admin::ListRulesResponse> for AlertRules {
     fn from(list: admin::ListRulesResponse) -> Self {
         let figure = |figure: admin::Figure| {
             let admin::Figure { name, unit, by, note } = figure;
-            Figure { name, unit, by, note }
+            MetricInfo { name, unit, by, note }
         };
         Self {
             items: list.rules.into_iter().map(AlertRule::from).collect(),
@@ -340,9 +341,9 @@ impl From<AlertChannel> for admin::SetChannelRequest {
     }
 }
 
-impl From<admin::TestChannelResponse> for TriedChannel {
-    fn from(tried: admin::TestChannelResponse) -> Self {
-        Self { delivered: tried.delivered, answer: tried.answer }
+impl From<admin::TestChannelResponse> for ChannelTestResponse {
+    fn from(response: admin::TestChannelResponse) -> Self {
+        Self { delivered: response.delivered, answer: response.answer }
     }
 }
 

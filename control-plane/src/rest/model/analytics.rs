@@ -91,7 +91,8 @@ pub(in crate::rest) struct TrafficPoint {
 
 /// One entry in a traffic ranking.
 #[derive(Debug, Serialize, ToSchema)]
-pub(in crate::rest) struct Top {
+#[schema(as = Top)]
+pub(in crate::rest) struct TopEntry {
     /// Name of the ranked item, such as a blob ID, file, vault, referrer host, country code or HTTP status.
     name: String,
     requests: u64,
@@ -143,8 +144,8 @@ pub(in crate::rest) struct DailyReport {
     /// Totals for the previous day.
     pub(in crate::rest) before: Figures,
     /// The most requested content.
-    pub(in crate::rest) contents: Vec<Top>,
-    pub(in crate::rest) vaults: Vec<Top>,
+    pub(in crate::rest) contents: Vec<TopEntry>,
+    pub(in crate::rest) vaults: Vec<TopEntry>,
 }
 
 /// One second of traffic on the edges.
@@ -193,46 +194,46 @@ impl Traffic {
 
     /// Renders CSV with one row per data point.
     pub(in crate::rest) fn to_csv(&self) -> String {
-        let mut lines = format!("at{FIGURES}\r\n");
+        let mut csv = format!("at{FIGURES}\r\n");
         for point in &self.points {
             // UTC, in a format that spreadsheets parse.
             let at =
                 i64::try_from(point.at_ms).ok().and_then(|at| Timestamp::from_millisecond(at).ok());
             let at = at.map(|at| at.strftime("%Y-%m-%d %H:%M:%S").to_string());
-            lines.push_str(&at.unwrap_or_default());
-            point.figures.cells(&mut lines);
-            lines.push_str("\r\n");
+            csv.push_str(&at.unwrap_or_default());
+            point.figures.cells(&mut csv);
+            csv.push_str("\r\n");
         }
-        lines
+        csv
     }
 }
 
-impl Top {
+impl TopEntry {
     /// Renders CSV with one row per entry.
-    pub(in crate::rest) fn to_csv(tops: &[Self]) -> String {
-        let mut lines = "name,requests,bytes,file\r\n".to_owned();
-        for Self { name, requests, bytes, file } in tops {
-            field(&mut lines, name);
-            write!(lines, ",{requests},{bytes},").expect("writing to a string succeeds");
-            field(&mut lines, file.as_deref().unwrap_or_default());
-            lines.push_str("\r\n");
+    pub(in crate::rest) fn to_csv(entries: &[Self]) -> String {
+        let mut csv = "name,requests,bytes,file\r\n".to_owned();
+        for Self { name, requests, bytes, file } in entries {
+            field(&mut csv, name);
+            write!(csv, ",{requests},{bytes},").expect("writing to a string succeeds");
+            field(&mut csv, file.as_deref().unwrap_or_default());
+            csv.push_str("\r\n");
         }
-        lines
+        csv
     }
 }
 
 impl MonthlyUsage {
     /// Renders CSV with one row per vault.
     pub(in crate::rest) fn to_csv(&self) -> String {
-        let mut lines =
+        let mut csv =
             "month,owner,vault,requests,bytes,uploads,upload_bytes,cost_frost,stored_bytes\r\n"
                 .to_owned();
         for usage in &self.usages {
-            write!(lines, "{},", self.month).expect("writing to a string succeeds");
-            field(&mut lines, &usage.owner);
-            lines.push(',');
-            field(&mut lines, &usage.vault);
-            for figure in [
+            write!(csv, "{},", self.month).expect("writing to a string succeeds");
+            field(&mut csv, &usage.owner);
+            csv.push(',');
+            field(&mut csv, &usage.vault);
+            for value in [
                 usage.requests,
                 usage.bytes,
                 usage.uploads,
@@ -240,11 +241,11 @@ impl MonthlyUsage {
                 usage.cost_frost,
                 usage.stored_bytes,
             ] {
-                write!(lines, ",{figure}").expect("writing to a string succeeds");
+                write!(csv, ",{value}").expect("writing to a string succeeds");
             }
-            lines.push_str("\r\n");
+            csv.push_str("\r\n");
         }
-        lines
+        csv
     }
 }
 
@@ -265,14 +266,14 @@ impl From<admin::GetTrafficResponse> for Traffic {
     }
 }
 
-impl From<admin::Top> for Top {
+impl From<admin::Top> for TopEntry {
     fn from(admin::Top { name, requests, bytes, file }: admin::Top) -> Self {
         Self { name, requests, bytes, file: some(file) }
     }
 }
 
 impl From<admin::GetUsageResponse> for MonthlyUsage {
-    fn from(told: admin::GetUsageResponse) -> Self {
+    fn from(response: admin::GetUsageResponse) -> Self {
         let usage = |usage: admin::Usage| Usage {
             owner: usage.owner,
             vault: usage.vault,
@@ -285,30 +286,30 @@ impl From<admin::GetUsageResponse> for MonthlyUsage {
             stored_bytes: usage.stored_bytes,
         };
         Self {
-            month: told.month,
-            usages: told.usages.into_iter().map(usage).collect(),
-            complete_until: time(told.complete_until_ms),
+            month: response.month,
+            usages: response.usages.into_iter().map(usage).collect(),
+            complete_until: time(response.complete_until_ms),
         }
     }
 }
 
 impl From<admin::WatchTrafficResponse> for LiveTraffic {
-    fn from(told: admin::WatchTrafficResponse) -> Self {
+    fn from(response: admin::WatchTrafficResponse) -> Self {
         Self {
-            at: time(told.at_ms),
-            total: told.total.unwrap_or_default().into(),
-            nodes: told.nodes.into_iter().map(LiveNode::from).collect(),
+            at: time(response.at_ms),
+            total: response.total.unwrap_or_default().into(),
+            nodes: response.nodes.into_iter().map(LiveNode::from).collect(),
         }
     }
 }
 
 impl From<admin::LiveNode> for LiveNode {
-    fn from(told: admin::LiveNode) -> Self {
+    fn from(response: admin::LiveNode) -> Self {
         Self {
-            node: told.node,
-            region: told.region,
-            figures: told.figures.unwrap_or_default().into(),
-            load: told.load.unwrap_or_default().into(),
+            node: response.node,
+            region: response.region,
+            figures: response.figures.unwrap_or_default().into(),
+            load: response.load.unwrap_or_default().into(),
         }
     }
 }

@@ -299,8 +299,8 @@ impl From<admin::DeleteFilesResponse> for DeletedFiles {
     }
 }
 
-fn results(of: Vec<admin::FileResult>) -> Vec<FileResult> {
-    of.into_iter().map(FileResult::from).collect()
+fn results(items: Vec<admin::FileResult>) -> Vec<FileResult> {
+    items.into_iter().map(FileResult::from).collect()
 }
 
 impl FilePatch {

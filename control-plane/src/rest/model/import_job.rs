@@ -90,12 +90,13 @@ pub(in crate::rest) struct ImportFile {
 /// A request to add files to a vault when their content is already stored on Walrus.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(in crate::rest) struct LinkList {
+#[schema(as = LinkList)]
+pub(in crate::rest) struct ImportFilesRequest {
     /// ID or name of the destination vault.
     #[schema(example = "example")]
     vault: String,
     /// Up to 100 files to add.
-    files: Vec<ListedFile>,
+    files: Vec<FileToImport>,
     /// Preview the import without adding any files.
     #[serde(default)]
     #[schema(example = true)]
@@ -104,7 +105,7 @@ pub(in crate::rest) struct LinkList {
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct ListedFile {
+struct FileToImport {
     #[schema(example = "2026/cat.jpg")]
     name: String,
     /// ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
@@ -119,13 +120,14 @@ struct ListedFile {
 
 /// The result of importing each file in the request.
 #[derive(Debug, Serialize, ToSchema)]
-pub(in crate::rest) struct ListedResults {
-    results: Vec<ListedResult>,
+#[schema(as = ListedResults)]
+pub(in crate::rest) struct ImportFilesResults {
+    results: Vec<ImportedFileResult>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct ListedResult {
+struct ImportedFileResult {
     name: String,
     /// ID of the added file. Null in a dry run, or if the file was not added.
     id: Option<String>,
@@ -192,10 +194,10 @@ impl From<admin::ImportFile> for ImportFile {
     }
 }
 
-impl From<LinkList> for admin::ImportFilesRequest {
-    fn from(list: LinkList) -> Self {
-        let LinkList { vault, files, dry_run } = list;
-        let file = |file: ListedFile| admin::ListedFile {
+impl From<ImportFilesRequest> for admin::ImportFilesRequest {
+    fn from(list: ImportFilesRequest) -> Self {
+        let ImportFilesRequest { vault, files, dry_run } = list;
+        let file = |file: FileToImport| admin::ListedFile {
             name: file.name,
             content_id: file.blob_id,
             media_type: file.content_type.unwrap_or_default(),
@@ -205,9 +207,9 @@ impl From<LinkList> for admin::ImportFilesRequest {
     }
 }
 
-impl From<admin::ImportFilesResponse> for ListedResults {
+impl From<admin::ImportFilesResponse> for ImportFilesResults {
     fn from(response: admin::ImportFilesResponse) -> Self {
-        let result = |result: admin::ListedResult| ListedResult {
+        let result = |result: admin::ListedResult| ImportedFileResult {
             name: result.name,
             id: some(result.file),
             size: Some(result.size).filter(|_| result.reason.is_empty()),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wcdn_proto::{Span, moment_ms, pb::admin::v1 as admin};
+use wcdn_proto::{Span, parse_time_ms, pb::admin::v1 as admin};
 
 use super::{some, time};
 use crate::{refusal::Refusal, rest::error::Problem};
@@ -288,7 +288,8 @@ impl KeyPatch {
 /// What is no time.
 pub(in crate::rest) fn moment(field: &str, text: Option<String>) -> Result<u64, Problem> {
     let Some(text) = text else { return Ok(0) };
-    moment_ms(&text).map_err(|error| Refusal::invalid(field, format!("is invalid: {error}")).into())
+    parse_time_ms(&text)
+        .map_err(|error| Refusal::invalid(field, format!("is invalid: {error}")).into())
 }
 
 /// A length of time, in milliseconds.

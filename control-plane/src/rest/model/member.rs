@@ -82,7 +82,8 @@ pub(in crate::rest) struct Invitation {
 
 /// A new invitation. Save the invitation code, because it cannot be retrieved later.
 #[derive(Debug, Serialize, ToSchema)]
-pub(in crate::rest) struct MadeInvitation {
+#[schema(as = MadeInvitation)]
+pub(in crate::rest) struct CreatedInvitation {
     code: String,
     invitation: Invitation,
 }
@@ -116,7 +117,8 @@ pub(in crate::rest) struct NewInvitation {
 /// Options for accepting an invitation.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
-pub(in crate::rest) struct Acceptance {
+#[schema(as = Acceptance)]
+pub(in crate::rest) struct AcceptInvitationOptions {
     /// The new member's public key in age (X25519) format, used to share the keys of an encrypted vault.
     #[schema(example = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudzgtsysamjnxz")]
     recipient: Option<String>,
@@ -125,7 +127,8 @@ pub(in crate::rest) struct Acceptance {
 /// The vault that the API key has joined.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::rest) struct Joined {
+#[schema(as = Joined)]
+pub(in crate::rest) struct JoinedVault {
     vault_id: String,
     vault: String,
     member: Member,
@@ -174,7 +177,8 @@ pub(in crate::rest) struct NewSecret {
 /// Encrypted copies of a vault's private keys.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(in crate::rest) struct Copies {
+#[schema(as = Copies)]
+pub(in crate::rest) struct SealedCopies {
     #[schema(example = json!([]))]
     copies: Vec<SealedCopy>,
 }
@@ -239,13 +243,13 @@ impl From<admin::Invitation> for Invitation {
     }
 }
 
-impl From<admin::CreateInvitationResponse> for MadeInvitation {
-    fn from(made: admin::CreateInvitationResponse) -> Self {
-        Self { code: made.code, invitation: made.invitation.unwrap_or_default().into() }
+impl From<admin::CreateInvitationResponse> for CreatedInvitation {
+    fn from(response: admin::CreateInvitationResponse) -> Self {
+        Self { code: response.code, invitation: response.invitation.unwrap_or_default().into() }
     }
 }
 
-impl From<admin::AcceptInvitationResponse> for Joined {
+impl From<admin::AcceptInvitationResponse> for JoinedVault {
     fn from(joined: admin::AcceptInvitationResponse) -> Self {
         let member = joined.member.unwrap_or_default().into();
         Self { vault_id: joined.vault_id, vault: joined.vault, member }
@@ -301,7 +305,7 @@ impl NewInvitation {
     }
 }
 
-impl Acceptance {
+impl AcceptInvitationOptions {
     /// Converts to the gRPC request for the invitation with this code.
     pub(in crate::rest) fn request(self, code: String) -> admin::AcceptInvitationRequest {
         admin::AcceptInvitationRequest { code, recipient: self.recipient.unwrap_or_default() }
@@ -321,7 +325,7 @@ impl NewSecret {
     }
 }
 
-impl Copies {
+impl SealedCopies {
     /// # Errors
     /// If a key copy is not valid base64.
     pub(in crate::rest) fn request(
@@ -334,9 +338,9 @@ impl Copies {
 
 fn decode_copies(copies: Vec<SealedCopy>) -> Result<Vec<admin::SealedCopy>, Problem> {
     let copy = |(n, copy): (usize, SealedCopy)| {
-        let wrong =
+        let invalid =
             |_| Refusal::invalid(format!("copies[{n}]"), "has invalid base64 in \"sealed\"");
-        let sealed = STANDARD.decode(copy.sealed.as_bytes()).map_err(wrong)?.into();
+        let sealed = STANDARD.decode(copy.sealed.as_bytes()).map_err(invalid)?.into();
         Ok(admin::SealedCopy { number: copy.number, recipient: copy.recipient, sealed })
     };
     copies.into_iter().enumerate().map(copy).collect()

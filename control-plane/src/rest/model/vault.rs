@@ -171,7 +171,8 @@ pub(in crate::rest) struct ChangedVault {
 
 /// The result of deleting all files in a vault.
 #[derive(Debug, Serialize, ToSchema)]
-pub(in crate::rest) struct Emptied {
+#[schema(as = Emptied)]
+pub(in crate::rest) struct EmptyVaultResult {
     files: u64,
     /// The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, pass
     /// the last purge's ID to `GET /purges/{id}`.
@@ -271,7 +272,7 @@ impl VaultPatch {
     }
 }
 
-impl Emptied {
+impl EmptyVaultResult {
     /// Builds the result from the number of deleted files and their purges.
     pub(in crate::rest) fn new(files: u64, changes: Vec<admin::Change>) -> Self {
         let running = changes.iter().any(crate::calls::changes::bulk::is_running);

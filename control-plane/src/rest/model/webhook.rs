@@ -61,7 +61,8 @@ pub(in crate::rest) struct NewWebhook {
 
 /// A new webhook. Save the webhook's signing secret, because it cannot be retrieved later.
 #[derive(Debug, Serialize, ToSchema)]
-pub(in crate::rest) struct MadeWebhook {
+#[schema(as = MadeWebhook)]
+pub(in crate::rest) struct CreatedWebhook {
     pub(in crate::rest) webhook: Option<Webhook>,
     /// Secret for verifying the signatures of the requests that the webhook receives.
     #[schema(example = "whsec_…")]
@@ -182,9 +183,9 @@ impl From<admin::Webhook> for Webhook {
     }
 }
 
-impl From<admin::CreateWebhookResponse> for MadeWebhook {
-    fn from(made: admin::CreateWebhookResponse) -> Self {
-        Self { webhook: made.webhook.map(Webhook::from), secret: made.secret }
+impl From<admin::CreateWebhookResponse> for CreatedWebhook {
+    fn from(response: admin::CreateWebhookResponse) -> Self {
+        Self { webhook: response.webhook.map(Webhook::from), secret: response.secret }
     }
 }
 

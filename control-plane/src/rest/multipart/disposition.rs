@@ -13,28 +13,28 @@ pub(super) struct Disposition {
 impl Disposition {
     /// Parses `form-data; name="file"; filename="a.txt"`.
     pub(super) fn read(text: &str) -> Self {
-        let (mut said, mut extended) = (Self::default(), None);
+        let (mut disposition, mut extended) = (Self::default(), None);
         let mut rest = text.split_once(';').map_or("", |(_, rest)| rest);
         while let Some((name, after)) = rest.split_once('=') {
             let after = after.trim_start();
-            let (value, behind) = match after.strip_prefix('"') {
+            let (value, remainder) = match after.strip_prefix('"') {
                 Some(quoted) => unquoted(quoted),
                 None => {
-                    let (value, behind) = after.split_once(';').unwrap_or((after, ""));
-                    (value.trim().to_owned(), behind)
+                    let (value, remainder) = after.split_once(';').unwrap_or((after, ""));
+                    (value.trim().to_owned(), remainder)
                 }
             };
             let name = name.trim_start_matches([' ', '\t', ';']).trim_end();
             if name.eq_ignore_ascii_case("name") {
-                said.name = Some(decode_browser_escapes(&value));
+                disposition.name = Some(decode_browser_escapes(&value));
             } else if name.eq_ignore_ascii_case("filename") {
-                said.file_name = Some(decode_browser_escapes(&value));
+                disposition.file_name = Some(decode_browser_escapes(&value));
             } else if name.eq_ignore_ascii_case("filename*") {
                 extended = decode_rfc8187(&value);
             }
-            rest = behind;
+            rest = remainder;
         }
-        Self { file_name: extended.or(said.file_name), ..said }
+        Self { file_name: extended.or(disposition.file_name), ..disposition }
     }
 }
 
@@ -59,7 +59,9 @@ fn unquoted(text: &str) -> (String, &str) {
 /// Decodes the percent escapes that browsers use in names.
 fn decode_browser_escapes(value: &str) -> String {
     let pairs = [("%22", "\""), ("%0D", "\r"), ("%0d", "\r"), ("%0A", "\n"), ("%0a", "\n")];
-    pairs.into_iter().fold(value.to_owned(), |value, (written, is)| value.replace(written, is))
+    pairs
+        .into_iter()
+        .fold(value.to_owned(), |value, (escape, decoded)| value.replace(escape, decoded))
 }
 
 /// Decodes an RFC 8187 value. Only UTF-8 is supported.

@@ -26,19 +26,21 @@ fn read(form: &[u8], mark: &str, pieces: &[usize]) -> Result<Parts, Malformed> {
     let mut pieces = pieces.iter().cycle();
     loop {
         match parser.next()? {
-            ParseEvent::More if rest.is_empty() => return Err(Malformed("it broke off")),
-            ParseEvent::More => {
+            ParseEvent::NeedMore if rest.is_empty() => return Err(Malformed("it broke off")),
+            ParseEvent::NeedMore => {
                 let (now, later) = rest.split_at((*pieces.next().unwrap()).min(rest.len()));
-                parser.held.extend_from_slice(now);
+                parser.buffer.extend_from_slice(now);
                 rest = later;
                 // Bytes are given as soon as they are known.
-                assert!(parser.held.len() <= MAX_HEADER_BYTES + now.len() + parser.mark.len());
+                assert!(
+                    parser.buffer.len() <= MAX_HEADER_BYTES + now.len() + parser.delimiter.len()
+                );
             }
             ParseEvent::Part(FormPart { name, file_name, .. }) => {
                 parts.push((name, file_name, vec![]))
             }
             ParseEvent::Bytes(bytes) => parts.last_mut().unwrap().2.extend_from_slice(&bytes),
-            ParseEvent::PartEnds => {}
+            ParseEvent::PartEnd => {}
             ParseEvent::End => return Ok(parts),
         }
     }

@@ -9,30 +9,30 @@ pub(super) fn names_field(cause: &str) -> bool {
 }
 
 /// Converts axum's rejection of a query string.
-pub(super) fn of_query(text: &str) -> Problem {
+pub(super) fn query_problem(text: &str) -> Problem {
     to_problem(text.strip_prefix("Failed to deserialize query string: ").unwrap_or(text), "query")
 }
 
 /// Replaces Rust type names in a parser error with plain words.
 pub(super) fn simplify_type_names(cause: &str) -> String {
-    let mut told = cause.to_owned();
-    for (of_program, word) in [
+    let mut message = cause.to_owned();
+    for (rust_text, plain_text) in [
         ("expected u64", "expected a whole number"),
         ("expected u32", "expected a whole number"),
         ("expected a sequence", "expected a list"),
     ] {
-        told = told.replace(of_program, word);
+        message = message.replace(rust_text, plain_text);
     }
-    told
+    message
 }
 
-/// Converts a parser error to a validation error for the field that it names, or else for `whole`.
-pub(super) fn to_problem(text: &str, whole: &str) -> Problem {
-    let named = |mark: &str| {
-        let (_, rest) = text.split_once(mark)?;
+/// Converts a parser error to a validation error for the field that it names, or else for `default_field`.
+pub(super) fn to_problem(text: &str, default_field: &str) -> Problem {
+    let field_after = |marker: &str| {
+        let (_, rest) = text.split_once(marker)?;
         rest.split_once('`').map(|(field, _)| field.to_owned())
     };
-    let field = named("unknown field `").or_else(|| named("missing field `"));
+    let field = field_after("unknown field `").or_else(|| field_after("missing field `"));
     // Query errors have the form "ids: invalid type …".
     let is_name =
         |field: &str| field.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
@@ -42,6 +42,6 @@ pub(super) fn to_problem(text: &str, whole: &str) -> Problem {
     };
     let text =
         if text == "invalid digit found in string" { "expected a whole number" } else { text };
-    let field = field.or(prefix).unwrap_or_else(|| whole.to_owned());
+    let field = field.or(prefix).unwrap_or_else(|| default_field.to_owned());
     Refusal::invalid(field, format!("is invalid: {text}")).into()
 }

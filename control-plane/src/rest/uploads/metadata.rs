@@ -32,22 +32,22 @@ const EPOCHS: [&str; 1] = ["epochs"];
 /// # Errors
 /// If the header is malformed.
 pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
-    let mut said = pairs(header)?;
+    let mut fields = pairs(header)?;
     // Uppy sends "null" for missing values.
-    let is_said = |value: &String| !["", "null", "undefined"].contains(&value.as_str());
-    let tags = TAGS.iter().filter_map(|name| said.remove(*name)).filter(is_said);
+    let is_present = |value: &String| !["", "null", "undefined"].contains(&value.as_str());
+    let tags = TAGS.iter().filter_map(|name| fields.remove(*name)).filter(is_present);
     let tags = tags.collect::<Vec<_>>().join(",");
     let mut first = |names: &[&str]| {
-        let found = names.iter().filter_map(|name| said.remove(*name)).collect::<Vec<_>>();
-        found.into_iter().find(is_said)
+        let found = names.iter().filter_map(|name| fields.remove(*name)).collect::<Vec<_>>();
+        found.into_iter().find(is_present)
     };
     let (name, folder) = (first(&NAME).unwrap_or_default(), first(&FOLDER));
     let epochs = match first(&EPOCHS) {
         None => 0,
         Some(text) => {
-            let wrong =
+            let invalid =
                 || Refusal::invalid("epochs", format!("is {text:?}; expected a whole number"));
-            text.trim().parse().map_err(|_| wrong())?
+            text.trim().parse().map_err(|_| invalid())?
         }
     };
     Ok(admin::UploadHead {
@@ -61,7 +61,7 @@ pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
             .map(str::to_owned)
             .collect(),
         epochs,
-        metadata: said.into_iter().collect(),
+        metadata: fields.into_iter().collect(),
         ..admin::UploadHead::default()
     })
 }
@@ -80,14 +80,15 @@ fn pairs(header: &str) -> Result<BTreeMap<String, String>, Refusal> {
     let mut pairs = BTreeMap::new();
     for pair in header.split(',').map(str::trim).filter(|pair| !pair.is_empty()) {
         let (name, value) = pair.split_once(' ').unwrap_or((pair, ""));
-        let shown: String = name.chars().take(80).collect();
-        let wrong = |problem: &str| Refusal::invalid(HEADER, format!("has {shown:?}, {problem}"));
+        let truncated: String = name.chars().take(80).collect();
+        let invalid =
+            |problem: &str| Refusal::invalid(HEADER, format!("has {truncated:?}, {problem}"));
         let bytes =
-            BASE64.decode(value.trim()).map_err(|_| wrong("whose value is not valid base64"))?;
+            BASE64.decode(value.trim()).map_err(|_| invalid("whose value is not valid base64"))?;
         let value =
-            String::from_utf8(bytes).map_err(|_| wrong("whose value is not valid UTF-8"))?;
+            String::from_utf8(bytes).map_err(|_| invalid("whose value is not valid UTF-8"))?;
         if pairs.insert(name.to_owned(), value).is_some() {
-            return Err(wrong("which appears twice"));
+            return Err(invalid("which appears twice"));
         }
     }
     Ok(pairs)

@@ -46,7 +46,7 @@ const METHODS: HeaderValue = HeaderValue::from_static("GET,HEAD,PATCH,DELETE,OPT
 
 /// Handles `OPTIONS`: lists the supported version, extensions and limits.
 pub(in crate::rest) async fn options(call: ApiCall) -> Response {
-    let told = async {
+    let result = async {
         call.anybody().await?;
         let mut response = StatusCode::NO_CONTENT.into_response();
         let headers = response.headers_mut();
@@ -57,7 +57,7 @@ pub(in crate::rest) async fn options(call: ApiCall) -> Response {
         headers.insert(TUS_CHECKSUM_ALGORITHM, algorithms);
         Ok(response)
     };
-    with_tus_headers(told.await)
+    with_tus_headers(result.await)
 }
 
 /// Handles `POST`: creates an upload.
@@ -82,27 +82,27 @@ pub(in crate::rest) async fn delete(call: ApiCall, upload: Id) -> Response {
 
 /// Dispatches on `X-HTTP-Method-Override`, for clients that can only send `POST`.
 pub(in crate::rest) async fn method_override(call: ApiCall, upload: Id, body: Body) -> Response {
-    let meant = call.head.headers.get("x-http-method-override").map(HeaderValue::as_bytes);
-    let done = match meant.unwrap_or_default().to_ascii_uppercase().as_slice() {
+    let method = call.head.headers.get("x-http-method-override").map(HeaderValue::as_bytes);
+    let result = match method.unwrap_or_default().to_ascii_uppercase().as_slice() {
         b"PATCH" => patch_upload(&call, upload, body).await,
         b"DELETE" => delete_upload(&call, upload).await,
         b"HEAD" => upload_status(&call, upload).await,
         _ => {
-            let mut refused = with_tus_headers(Err(Problem::Method));
-            refused.headers_mut().insert(ALLOW, METHODS);
-            return refused;
+            let mut response = with_tus_headers(Err(Problem::Method));
+            response.headers_mut().insert(ALLOW, METHODS);
+            return response;
         }
     };
-    with_tus_headers(done)
+    with_tus_headers(result)
 }
 
 /// Adds the tus version headers to a response, including an error response.
-fn with_tus_headers(done: Result<Response, Problem>) -> Response {
-    let mut response = done.into_response();
-    let is_of_another = response.status() == StatusCode::PRECONDITION_FAILED;
+fn with_tus_headers(result: Result<Response, Problem>) -> Response {
+    let mut response = result.into_response();
+    let is_version_mismatch = response.status() == StatusCode::PRECONDITION_FAILED;
     let headers = response.headers_mut();
     headers.insert(TUS_RESUMABLE, headers::VERSION);
-    if is_of_another {
+    if is_version_mismatch {
         headers.insert(TUS_VERSION, headers::VERSION);
     }
     response
@@ -115,21 +115,21 @@ async fn create_upload(call: &ApiCall, body: Body) -> Result<Response, Problem> 
     let concat = headers::concat(headers)?;
     let text = headers::text(headers, &UPLOAD_METADATA)?;
     let is_part = matches!(concat, Concat::Partial);
-    let mut begun = UploadParams { metadata: text.to_owned(), is_part, ..UploadParams::default() };
-    begun.head = metadata::read(text)?;
+    let mut params = UploadParams { metadata: text.to_owned(), is_part, ..UploadParams::default() };
+    params.head = metadata::read(text)?;
     let services = Arc::clone(&call.services);
     let upload = if let Concat::Final(parts) = concat {
         let work = async move {
-            uploads::concatenate(&services.records, &services.intake, &caller, begun, parts).await
+            uploads::concatenate(&services.records, &services.intake, &caller, params, parts).await
         };
         call.services.intake.run_detached(work).await?
     } else {
-        begun.length = headers::length(headers)?;
+        params.length = headers::length(headers)?;
         let checksum = headers::checksum(headers)?;
         // An empty file is complete immediately.
-        let brings_some = headers::has_upload_body(headers)? || begun.length == Some(0);
-        let part = brings_some.then(|| Part { checksum, ..Part::default() });
-        let work = async move { begin(&services, &caller, begun, part, body).await };
+        let has_data = headers::has_upload_body(headers)? || params.length == Some(0);
+        let part = has_data.then(|| Part { checksum, ..Part::default() });
+        let work = async move { begin(&services, &caller, params, part, body).await };
         call.services.intake.run_detached(work).await?
     };
     let location = format!("{HOME}/uploads/{}", upload.id);
@@ -141,28 +141,28 @@ async fn create_upload(call: &ApiCall, body: Body) -> Result<Response, Problem> 
 async fn begin(
     services: &Services,
     caller: &Caller,
-    begun: UploadParams,
+    params: UploadParams,
     part: Option<Part>,
     body: Body,
 ) -> Result<Upload, Refusal> {
-    let writing = uploads::begin(&services.records, &services.intake, caller, begun).await?;
+    let writer = uploads::begin(&services.records, &services.intake, caller, params).await?;
     match part {
-        Some(part) => append_part(services, caller, writing, part, body).await,
-        None => writing.release().await,
+        Some(part) => append_part(services, caller, writer, part, body).await,
+        None => writer.release().await,
     }
 }
 
 async fn append_part(
     services: &Services,
     caller: &Caller,
-    writing: UploadWriter,
+    writer: UploadWriter,
     part: Part,
     body: Body,
 ) -> Result<Upload, Refusal> {
-    let bytes = body.into_data_stream().map(|some| some.map_err(|_| Refusal::UploadBroken));
+    let bytes = body.into_data_stream().map(|chunk| chunk.map_err(|_| Refusal::UploadBroken));
     let bytes = pin!(bytes);
-    let going_on = uploads::append_part(&services.records, caller, writing, part, bytes);
-    going_on.await.map(|(upload, _file)| upload)
+    let append = uploads::append_part(&services.records, caller, writer, part, bytes);
+    append.await.map(|(upload, _file)| upload)
 }
 
 async fn upload_status(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
@@ -170,14 +170,14 @@ async fn upload_status(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
     headers::check_version(&call.head.headers)?;
     let Services { records, intake, .. } = &*call.services;
     let id = upload.read()?;
-    let finding = async {
+    let lookup = async {
         let upload = uploads::find(records, intake, &caller, &id).await?;
         uploads::check_current(records, &caller, &upload).await.map(|()| upload)
     };
-    let found = Box::pin(finding).await;
+    let found = Box::pin(lookup).await;
     // Clients restart the upload after any error other than "busy", so report retryable errors as that.
-    let is_passing = |refusal: &Refusal| refusal.retry_after().is_some();
-    let upload = found.map_err(|it| if is_passing(&it) { Refusal::UploadBusy } else { it })?;
+    let is_retryable = |refusal: &Refusal| refusal.retry_after().is_some();
+    let upload = found.map_err(|it| if is_retryable(&it) { Refusal::UploadBusy } else { it })?;
     let mut response = StatusCode::OK.into_response();
     let headers = response.headers_mut();
     set_progress_headers(&upload, headers);
@@ -188,7 +188,7 @@ async fn upload_status(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
     let concat = match &upload.kind {
         Kind::Whole => String::new(),
         Kind::Part => "partial".to_owned(),
-        Kind::Joined(parts) => {
+        Kind::Concatenated(parts) => {
             let urls: Vec<_> = parts.iter().map(|id| format!("{HOME}/uploads/{id}")).collect();
             format!("final;{}", urls.join(" "))
         }
@@ -212,17 +212,17 @@ async fn patch_upload(call: &ApiCall, upload: Id, body: Body) -> Result<Response
     let at = at.ok_or_else(|| Refusal::invalid("Upload-Offset", "is missing"))?;
     let (length, checksum) =
         (headers::number(headers, &UPLOAD_LENGTH)?, headers::checksum(headers)?);
-    let part = Part { at, length, checksum, ..Part::default() };
+    let part = Part { offset: at, length, checksum, ..Part::default() };
     let upload = call.services.intake.upload(&upload.read()?, caller.key.id.as_str()).await?;
     uploads::check_current(&call.services.records, &caller, &upload).await?;
-    if let Kind::Joined(_) = upload.kind {
+    if let Kind::Concatenated(_) = upload.kind {
         return Err(Refusal::UploadJoined.into());
     }
     let services = Arc::clone(&call.services);
     let work = async move {
         let max_file = caller.key.settings.max_file;
-        let writing = services.intake.resume(&upload.id, max_file).await?;
-        append_part(&services, &caller, writing, part, body).await
+        let writer = services.intake.resume(&upload.id, max_file).await?;
+        append_part(&services, &caller, writer, part, body).await
     };
     let upload = call.services.intake.run_detached(work).await?;
     let mut response = StatusCode::NO_CONTENT.into_response();
@@ -240,8 +240,8 @@ async fn delete_upload(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
 /// Sets the headers for an upload's offset and expiry.
 fn set_progress_headers(upload: &Upload, headers: &mut HeaderMap) {
     headers.insert(UPLOAD_OFFSET, upload.received.into());
-    let is_whole = upload.length == Some(upload.received);
-    if let Some(until) = headers::date(upload.expires_at_ms).filter(|_| !is_whole) {
-        headers.insert(UPLOAD_EXPIRES, until);
+    let is_complete = upload.length == Some(upload.received);
+    if let Some(expires) = headers::date(upload.expires_at_ms).filter(|_| !is_complete) {
+        headers.insert(UPLOAD_EXPIRES, expires);
     }
 }

@@ -54,9 +54,9 @@ async fn any_status_is_an_answer_and_its_beginning_is_kept_as_text() {
 #[tokio::test]
 async fn whoever_says_nothing_or_nonsense_has_not_answered() {
     let silent = answered(b"", Duration::from_millis(200)).await.unwrap_err();
-    assert!(matches!(silent, SendError::Silent { .. }), "{silent}");
+    assert!(matches!(silent, SendError::Timeout { .. }), "{silent}");
     let broken = answered(b"what?\r\n\r\n", PATIENCE).await.unwrap_err();
-    assert!(matches!(broken, SendError::Unanswered { outage: Outage::Broken, .. }), "{broken}");
+    assert!(matches!(broken, SendError::Transport { outage: Outage::Broken, .. }), "{broken}");
 }
 
 #[tokio::test]
@@ -72,7 +72,7 @@ async fn what_only_this_program_can_reach_is_not_asked_and_the_message_names_the
     let accepted = tokio::time::timeout(Duration::ZERO, listener.accept()).await;
     assert!(accepted.is_err(), "somebody connected");
     let plain = "http://example.com/".parse().unwrap();
-    assert!(matches!(courier(false).check_url(&plain), Err(SendError::Plain)));
+    assert!(matches!(courier(false).check_url(&plain), Err(SendError::InsecureUrl)));
     assert!(courier(false).check_url(&"https://example.com/".parse().unwrap()).is_ok());
     assert!(courier(true).check_url(&plain).is_ok());
 }

@@ -21,7 +21,7 @@ pub(crate) struct Channel {
     /// Encrypted settings.
     pub(crate) settings: Vec<u8>,
     /// Minimum severity of the alerts that the channel receives.
-    pub(crate) least: Severity,
+    pub(crate) min_severity: Severity,
     pub(crate) enabled: bool,
     /// Start of the current delivery failures, as Unix time in milliseconds; 0 if healthy.
     pub(crate) failing_since_ms: u64,
@@ -47,12 +47,14 @@ from_row! {
 impl Row {
     fn channel(self) -> Result<Channel, StoreError> {
         let damaged = || StoreError::Damaged { what: "channel" };
-        let (kind, least) = (i32::try_from(self.kind).ok(), i32::try_from(self.least).ok());
+        let (kind, min_severity) = (i32::try_from(self.kind).ok(), i32::try_from(self.least).ok());
         Ok(Channel {
             name: self.name,
             kind: kind.and_then(|kind| kind.try_into().ok()).ok_or_else(damaged)?,
             settings: self.settings,
-            least: least.and_then(|least| least.try_into().ok()).ok_or_else(damaged)?,
+            min_severity: min_severity
+                .and_then(|min_severity| min_severity.try_into().ok())
+                .ok_or_else(damaged)?,
             enabled: self.enabled != 0,
             failing_since_ms: number(self.failing_since_ms),
             problem: self.problem,
@@ -77,7 +79,7 @@ impl Store {
     pub(crate) async fn set_channel(
         &self,
         channel: &Channel,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), RowLimitReached>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
@@ -90,7 +92,7 @@ impl Store {
         .bind(&channel.name)
         .bind(i64::from(i32::from(channel.kind)))
         .bind(&channel.settings[..])
-        .bind(i64::from(i32::from(channel.least)))
+        .bind(i64::from(i32::from(channel.min_severity)))
         .bind(i64::from(channel.enabled))
         .bind(&channel.created_by)
         .execute(&mut *tx)
@@ -107,10 +109,10 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         let detail = json!({
-            "kind": channel.kind.as_str_name(), "least": channel.least.as_str_name(),
+            "kind": channel.kind.as_str_name(), "least": channel.min_severity.as_str_name(),
             "enabled": channel.enabled,
         });
-        append_audit(&mut tx, "alert_channel.set", &channel.name, detail, by).await?;
+        append_audit(&mut tx, "alert_channel.set", &channel.name, detail, author).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -132,7 +134,11 @@ impl Store {
     }
 
     /// Deletes a channel and its queued notifications. Returns false if the name is unknown.
-    pub(crate) async fn remove_channel(&self, name: &str, by: &Author) -> Result<bool, StoreError> {
+    pub(crate) async fn remove_channel(
+        &self,
+        name: &str,
+        author: &Author,
+    ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         let removed = sqlx::query("DELETE FROM alert_channels WHERE name = $1")
             .bind(name)
@@ -145,7 +151,7 @@ impl Store {
             .bind(name)
             .execute(&mut *tx)
             .await?;
-        append_audit(&mut tx, "alert_channel.delete", name, json!({}), by).await?;
+        append_audit(&mut tx, "alert_channel.delete", name, json!({}), author).await?;
         tx.commit().await?;
         Ok(true)
     }

@@ -29,7 +29,7 @@ impl Row {
             node: self.node.parse().map_err(|_| damaged())?,
             cause: Cause::read(self.cause).ok_or_else(damaged)?,
             reason: self.reason,
-            by: self.created_by,
+            created_by: self.created_by,
             since_ms: number(self.created_at_ms),
         })
     }
@@ -51,13 +51,13 @@ impl Store {
     pub(crate) async fn cordon(
         &self,
         cordon: &Cordon,
-        by: &Author,
-        turn: Option<Fence>,
+        author: &Author,
+        job_fence: Option<Fence>,
     ) -> Result<(), StoreError> {
-        let mut tx = begin(self, turn).await?;
-        let gives_reason = !cordon.reason.is_empty();
-        let reason = if gives_reason { cordon.reason.as_str() } else { "manual" };
-        let done = sqlx::query(
+        let mut tx = begin(self, job_fence).await?;
+        let has_reason = !cordon.reason.is_empty();
+        let reason = if has_reason { cordon.reason.as_str() } else { "manual" };
+        let result = sqlx::query(
             "INSERT INTO cordons (node, cause, reason, created_by, created_at_ms) \
              VALUES ($1, $2, $3, $4, $5) ON CONFLICT (node) DO UPDATE SET cause = excluded.cause, \
              reason = excluded.reason, created_by = excluded.created_by, \
@@ -67,14 +67,14 @@ impl Store {
         .bind(cordon.node.as_str())
         .bind(cordon.cause.stored())
         .bind(reason)
-        .bind(&cordon.by)
+        .bind(&cordon.created_by)
         .bind(sql(cordon.since_ms))
-        .bind(i64::from(gives_reason))
+        .bind(i64::from(has_reason))
         .execute(&mut *tx)
         .await?;
-        if done.rows_affected() > 0 {
+        if result.rows_affected() > 0 {
             let detail = json!({"reason": reason});
-            append_audit(&mut tx, "node.cordon", &cordon.node, detail, by).await?;
+            append_audit(&mut tx, "node.cordon", &cordon.node, detail, author).await?;
         }
         Ok(tx.commit().await?)
     }
@@ -84,25 +84,25 @@ impl Store {
         &self,
         node: &NodeId,
         reason: &str,
-        by: &Author,
-        turn: Option<Fence>,
+        author: &Author,
+        job_fence: Option<Fence>,
     ) -> Result<(), StoreError> {
-        let mut tx = begin(self, turn).await?;
-        let done = sqlx::query("DELETE FROM cordons WHERE node = $1 AND (cause <> 1 OR $2 = 1)")
+        let mut tx = begin(self, job_fence).await?;
+        let result = sqlx::query("DELETE FROM cordons WHERE node = $1 AND (cause <> 1 OR $2 = 1)")
             .bind(node.as_str())
-            .bind(i64::from(turn.is_none()))
+            .bind(i64::from(job_fence.is_none()))
             .execute(&mut *tx)
             .await?;
-        if done.rows_affected() > 0 {
-            append_audit(&mut tx, "node.uncordon", node, json!({"reason": reason}), by).await?;
+        if result.rows_affected() > 0 {
+            append_audit(&mut tx, "node.uncordon", node, json!({"reason": reason}), author).await?;
         }
         Ok(tx.commit().await?)
     }
 }
 
-async fn begin(store: &Store, turn: Option<Fence>) -> Result<Tx, StoreError> {
+async fn begin(store: &Store, job_fence: Option<Fence>) -> Result<Tx, StoreError> {
     let mut tx = store.write().await?;
-    if let Some(fence) = turn {
+    if let Some(fence) = job_fence {
         fence.hold(&mut tx).await?;
     }
     Ok(tx)
@@ -113,9 +113,9 @@ async fn append_audit(
     action: &str,
     node: &NodeId,
     detail: serde_json::Value,
-    by: &Author,
+    author: &Author,
 ) -> Result<(), StoreError> {
-    let class = if by.key_id.is_empty() { Class::System } else { Class::Operation };
-    let done = AuditDraft::done(class, action, by.clone());
-    audit::append(tx, &[AuditDraft { target: node.to_string(), detail, ..done }]).await
+    let class = if author.key_id.is_empty() { Class::System } else { Class::Operation };
+    let draft = AuditDraft::done(class, action, author.clone());
+    audit::append(tx, &[AuditDraft { target: node.to_string(), detail, ..draft }]).await
 }

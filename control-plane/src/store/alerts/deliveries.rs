@@ -64,7 +64,7 @@ impl Store {
         &self,
         channel: &str,
         deliveries: &[Delivery],
-        at: AlertTimes,
+        times: AlertTimes,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
@@ -96,7 +96,7 @@ impl Store {
         let delivered = deliveries.iter().filter(|it| it.outcome == Outcome::Delivered);
         let alerts: BTreeMap<_, _> = delivered.map(|it| (&it.alert, it.is_resolved)).collect();
         for (alert, is_resolved) in alerts {
-            mark_notified(&mut tx, channel, alert, is_resolved, at).await?;
+            mark_notified(&mut tx, channel, alert, is_resolved, times).await?;
         }
         Ok(tx.commit().await?)
     }
@@ -109,7 +109,7 @@ async fn mark_notified(
     channel: &str,
     alert: &str,
     sent_as_resolved: bool,
-    at: AlertTimes,
+    times: AlertTimes,
 ) -> Result<(), StoreError> {
     let row: Option<(String, i64)> =
         sqlx::query_as("SELECT told, ended_at_ms FROM alerts WHERE id = $1")
@@ -125,7 +125,7 @@ async fn mark_notified(
             .await?;
     }
     if ended_at_ms > 0 && !sent_as_resolved {
-        queue(tx, channel, alert, true, at).await?;
+        queue(tx, channel, alert, true, times).await?;
     }
     Ok(())
 }

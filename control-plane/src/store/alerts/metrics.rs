@@ -44,14 +44,14 @@ impl Store {
         )
         .fetch_all(&self.readers)
         .await?;
-        let fails = |(name, since): (String, i64)| (name, since > 0);
+        let failure_status = |(name, since): (String, i64)| (name, since > 0);
         Ok(StoreMetrics {
             uploads_waiting: number(waiting),
             uploads_failed: number(failed),
             uploads_retained: number(retained),
             spent_frost: number(spent),
-            channels: channels.into_iter().map(fails).collect(),
-            webhooks: webhooks.into_iter().map(fails).collect(),
+            channels: channels.into_iter().map(failure_status).collect(),
+            webhooks: webhooks.into_iter().map(failure_status).collect(),
         })
     }
 
@@ -59,10 +59,10 @@ impl Store {
     pub(crate) async fn count_audit_entries(
         &self,
         action: &str,
-        within: Duration,
+        window: Duration,
         now_ms: u64,
     ) -> Result<(u64, String), StoreError> {
-        let from_ms = now_ms.saturating_sub(u64::try_from(within.as_millis()).unwrap_or(u64::MAX));
+        let from_ms = now_ms.saturating_sub(u64::try_from(window.as_millis()).unwrap_or(u64::MAX));
         // Times never decrease, so convert the start time to a sequence number, which the action index can search.
         let first: Option<i64> =
             sqlx::query_scalar("SELECT MIN(seq) FROM audit WHERE at_ms = (SELECT MIN(at_ms) FROM audit WHERE at_ms >= $1)")

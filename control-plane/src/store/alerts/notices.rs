@@ -11,7 +11,7 @@ use serde_json::json;
 use super::AlertRow;
 use crate::{
     model::{
-        alert::{AlertChanges, AlertTimes, EndedAlert, Notice, NoticeDisposition, RuleSubject},
+        alert::{AlertChanges, AlertTimes, Notice, NoticeDisposition, ResolvedAlert, RuleSubject},
         audit::AuditDraft,
     },
     store::{Store, StoreError, Tx, audit, jobs::Fence, number, row::from_row, sql},
@@ -38,7 +38,7 @@ impl Store {
             sqlx::query_as("SELECT rule, subject, standing FROM alert_standings")
                 .fetch_all(&self.readers)
                 .await?;
-        let read = |(rule, subject, standing)| (RuleSubject { rule, subject }, standing);
+        let read = |(rule, subject, state)| (RuleSubject { rule, subject }, state);
         Ok(rows.into_iter().map(read).collect())
     }
 
@@ -46,16 +46,16 @@ impl Store {
     pub(crate) async fn save_alert_changes(
         &self,
         changes: &AlertChanges,
-        at: AlertTimes,
+        times: AlertTimes,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        for (watched, standing) in &changes.standings {
-            save_rule_state(&mut tx, watched, standing.as_deref()).await?;
+        for (watched, state) in &changes.states {
+            save_rule_state(&mut tx, watched, state.as_deref()).await?;
         }
         let mut drafts = Vec::new();
-        for alert in &changes.begun {
+        for alert in &changes.fired {
             sqlx::query("INSERT INTO alerts (id, alert, ended_at_ms, told) VALUES ($1, $2, 0, '')")
                 .bind(&alert.id)
                 .bind(alert.encode_to_vec())
@@ -67,23 +67,23 @@ impl Store {
             });
             drafts.push(AuditDraft::system("alert.begin", alert.id.clone(), detail));
         }
-        for EndedAlert { id, watched, why } in &changes.ended {
-            let told: Option<String> = sqlx::query_scalar(
+        for ResolvedAlert { id, rule_subject: watched, reason: why } in &changes.resolved {
+            let notified: Option<String> = sqlx::query_scalar(
                 "UPDATE alerts SET ended_at_ms = $1 WHERE id = $2 AND ended_at_ms = 0 RETURNING told",
             )
-            .bind(sql(at.now_ms))
+            .bind(sql(times.now_ms))
             .bind(id)
             .fetch_optional(&mut *tx)
             .await?;
-            for channel in told.iter().flat_map(|told| told.lines()) {
-                queue(&mut tx, channel, id, true, at).await?;
+            for channel in notified.iter().flat_map(|notified| notified.lines()) {
+                queue(&mut tx, channel, id, true, times).await?;
             }
             let detail = json!({"rule": watched.rule, "subject": watched.subject, "why": why});
             drafts.push(AuditDraft::system("alert.end", id.clone(), detail));
         }
-        for (alert, channels) in &changes.told {
+        for (alert, channels) in &changes.channels {
             for channel in channels {
-                queue(&mut tx, channel, alert, false, at).await?;
+                queue(&mut tx, channel, alert, false, times).await?;
             }
         }
         audit::append(&mut tx, &drafts).await?;
@@ -109,7 +109,7 @@ impl Store {
         for NoticeRow { channel, ended, queued_at_ms, alert, ended_at_ms, told } in rows {
             let notice = Notice {
                 alert: AlertRow { alert, ended_at_ms, told }.alert()?,
-                is_end: ended != 0,
+                is_resolved: ended != 0,
                 queued_at_ms: number(queued_at_ms),
             };
             due.entry(channel).or_default().push(notice);
@@ -126,8 +126,8 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        for (notice, fate) in notices {
-            if let NoticeDisposition::Later(next_at_ms) = fate {
+        for (notice, disposition) in notices {
+            if let NoticeDisposition::RetryAt(next_at_ms) = disposition {
                 reschedule(&mut tx, channel, notice, *next_at_ms).await?;
                 continue;
             }
@@ -136,7 +136,7 @@ impl Store {
             )
             .bind(channel)
             .bind(&notice.alert.id)
-            .bind(i64::from(notice.is_end))
+            .bind(i64::from(notice.is_resolved))
             .execute(&mut *tx)
             .await?;
         }
@@ -166,19 +166,19 @@ impl Store {
 
 async fn save_rule_state(
     tx: &mut Tx,
-    watched: &RuleSubject,
-    standing: Option<&str>,
+    subject: &RuleSubject,
+    state: Option<&str>,
 ) -> Result<(), StoreError> {
-    let statement = match standing {
+    let statement = match state {
         None => sqlx::query("DELETE FROM alert_standings WHERE rule = $1 AND subject = $2"),
         Some(_) => sqlx::query(
             "INSERT INTO alert_standings (rule, subject, standing) VALUES ($1, $2, $3) \
              ON CONFLICT (rule, subject) DO UPDATE SET standing = excluded.standing",
         ),
     };
-    let mut statement = statement.bind(&watched.rule).bind(&watched.subject);
-    if let Some(standing) = standing {
-        statement = statement.bind(standing);
+    let mut statement = statement.bind(&subject.rule).bind(&subject.subject);
+    if let Some(state) = state {
+        statement = statement.bind(state);
     }
     statement.execute(&mut **tx).await?;
     Ok(())
@@ -189,7 +189,7 @@ pub(super) async fn queue(
     channel: &str,
     alert: &str,
     is_end: bool,
-    at: AlertTimes,
+    times: AlertTimes,
 ) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO alert_notices (channel, alert, ended, queued_at_ms, next_at_ms, tries) \
@@ -198,8 +198,8 @@ pub(super) async fn queue(
     .bind(channel)
     .bind(alert)
     .bind(i64::from(is_end))
-    .bind(sql(at.now_ms))
-    .bind(sql(at.tell_ms))
+    .bind(sql(times.now_ms))
+    .bind(sql(times.notify_at_ms))
     .execute(&mut **tx)
     .await?;
     Ok(())
@@ -218,7 +218,7 @@ async fn reschedule(
     .bind(sql(next_at_ms))
     .bind(channel)
     .bind(&notice.alert.id)
-    .bind(i64::from(notice.is_end))
+    .bind(i64::from(notice.is_resolved))
     .execute(&mut **tx)
     .await?;
     Ok(())

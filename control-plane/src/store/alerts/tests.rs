@@ -8,7 +8,7 @@ use super::*;
 use crate::{
     model::{
         alert::{
-            AlertChanges, AlertTimes, Delivery, EndedAlert, Notice, NoticeDisposition, Outcome,
+            AlertChanges, AlertTimes, Delivery, Notice, NoticeDisposition, Outcome, ResolvedAlert,
             RuleSubject,
         },
         cordon::{Cause, Cordon},
@@ -34,7 +34,7 @@ async fn turn(store: &Store) -> Fence {
 
 /// Whoever is to hear of it hears half a minute later.
 fn at(now_ms: u64) -> AlertTimes {
-    AlertTimes { now_ms, tell_ms: now_ms + 30_000 }
+    AlertTimes { now_ms, notify_at_ms: now_ms + 30_000 }
 }
 
 fn watched() -> RuleSubject {
@@ -46,19 +46,20 @@ async fn begin(store: &Store, fence: Fence, now_ms: u64, channels: &[&str]) {
     let alert = Alert { id: "alr_1".to_owned(), rule: "errors".to_owned(), ..Alert::default() };
     let channels = channels.iter().map(|channel| (*channel).to_owned()).collect();
     let changes = AlertChanges {
-        standings: vec![(watched(), Some("{}".to_owned()))],
-        begun: vec![alert],
-        told: vec![("alr_1".to_owned(), channels)],
-        ended: Vec::new(),
+        states: vec![(watched(), Some("{}".to_owned()))],
+        fired: vec![alert],
+        channels: vec![("alr_1".to_owned(), channels)],
+        resolved: Vec::new(),
     };
     store.save_alert_changes(&changes, at(now_ms), fence).await.unwrap();
 }
 
 async fn end(store: &Store, fence: Fence, now_ms: u64) {
-    let ended = EndedAlert { id: "alr_1".to_owned(), watched: watched(), why: "it is well" };
+    let ended =
+        ResolvedAlert { id: "alr_1".to_owned(), rule_subject: watched(), reason: "it is well" };
     let changes = AlertChanges {
-        standings: vec![(watched(), None)],
-        ended: vec![ended],
+        states: vec![(watched(), None)],
+        resolved: vec![ended],
         ..AlertChanges::default()
     };
     store.save_alert_changes(&changes, at(now_ms), fence).await.unwrap();
@@ -68,7 +69,7 @@ async fn end(store: &Store, fence: Fence, now_ms: u64) {
 async fn due(store: &Store, now_ms: u64) -> Vec<(String, bool)> {
     let due = store.due_notices(now_ms).await.unwrap();
     let notices = due.into_iter().flat_map(|(name, notices)| {
-        notices.into_iter().map(move |notice| (name.clone(), notice.is_end))
+        notices.into_iter().map(move |notice| (name.clone(), notice.is_resolved))
     });
     notices.collect()
 }
@@ -103,7 +104,7 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
         delivery("4", false, Outcome::ThrottledUntil(950_000)),
     ];
     store.record_alert_deliveries("sms", &attempts, at(30_000), first).await.unwrap();
-    settle(&store, first, "sms", 30_000, NoticeDisposition::Later(900_000)).await;
+    settle(&store, first, "sms", 30_000, NoticeDisposition::RetryAt(900_000)).await;
 
     let second = turn(&store).await;
     let stale = store.record_alert_deliveries("sms", &attempts, at(31_000), first).await;
@@ -126,7 +127,7 @@ async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(ba
     let begun = |name: &str| (name.to_owned(), false);
     assert_eq!(due(&store, 31_000).await, [begun("mail"), begun("pager")]);
     settle(&store, fence, "mail", 31_000, NoticeDisposition::Done).await;
-    settle(&store, fence, "pager", 31_000, NoticeDisposition::Later(60_000)).await;
+    settle(&store, fence, "pager", 31_000, NoticeDisposition::RetryAt(60_000)).await;
     end(&store, fence, 40_000).await;
     assert_eq!(due(&store, 60_000).await, [begun("pager")]);
     settle(&store, fence, "pager", 60_000, NoticeDisposition::Done).await;
@@ -160,8 +161,9 @@ async fn whoever_lost_the_job_writes_nothing_and_whoever_has_it_goes_on(backend:
     let one = turn(&store).await;
     begin(&store, one, 0, &["mail"]).await;
     let other = turn(&store).await;
-    let ended = EndedAlert { id: "alr_1".to_owned(), watched: watched(), why: "it is well" };
-    let changes = AlertChanges { ended: vec![ended], ..AlertChanges::default() };
+    let ended =
+        ResolvedAlert { id: "alr_1".to_owned(), rule_subject: watched(), reason: "it is well" };
+    let changes = AlertChanges { resolved: vec![ended], ..AlertChanges::default() };
     let refused = store.save_alert_changes(&changes, at(1), one).await;
     assert!(matches!(refused, Err(StoreError::Superseded { .. })), "{refused:?}");
     assert_eq!(store.alert_rule_states().await.unwrap(), [(watched(), "{}".to_owned())]);
@@ -176,20 +178,20 @@ async fn a_node_that_somebody_cordoned_is_not_returned_by_itself(backend: Backen
     let node: wcdn_proto::NodeId = "eu-1".parse().unwrap();
     let cordon = |cause| {
         let (reason, by) = (format!("{cause:?}"), "ann".to_owned());
-        Cordon { node: node.clone(), cause, reason, by, since_ms: 7 }
+        Cordon { node: node.clone(), cause, reason, created_by: by, since_ms: 7 }
     };
     let causes = async || {
         let cordons = store.cordons().await.unwrap();
         cordons.into_iter().map(|cordon| cordon.cause).collect::<Vec<_>>()
     };
-    store.cordon(&cordon(Cause::Erring), &ann, Some(fence)).await.unwrap();
-    assert_eq!(causes().await, [Cause::Erring]);
-    store.cordon(&cordon(Cause::Hand), &ann, None).await.unwrap();
-    let again = Cordon { reason: String::new(), since_ms: 9, ..cordon(Cause::Hand) };
+    store.cordon(&cordon(Cause::Errors), &ann, Some(fence)).await.unwrap();
+    assert_eq!(causes().await, [Cause::Errors]);
+    store.cordon(&cordon(Cause::Manual), &ann, None).await.unwrap();
+    let again = Cordon { reason: String::new(), since_ms: 9, ..cordon(Cause::Manual) };
     store.cordon(&again, &ann, None).await.unwrap();
-    store.cordon(&cordon(Cause::Cold), &ann, Some(fence)).await.unwrap();
+    store.cordon(&cordon(Cause::ColdCache), &ann, Some(fence)).await.unwrap();
     store.uncordon(&node, "", &ann, Some(fence)).await.unwrap();
-    assert_eq!(store.cordons().await.unwrap(), [cordon(Cause::Hand)]);
+    assert_eq!(store.cordons().await.unwrap(), [cordon(Cause::Manual)]);
     store.uncordon(&node, "", &ann, None).await.unwrap();
     assert!(causes().await.is_empty());
     let hour = Duration::from_secs(3_600);
@@ -222,7 +224,7 @@ async fn what_was_set_is_listed_until_it_is_removed(backend: Backend) {
         name: "mail".to_owned(),
         kind: ChannelKind::Email,
         settings: vec![1, 2],
-        least: Severity::Notice,
+        min_severity: Severity::Notice,
         enabled: true,
         failing_since_ms: 0,
         problem: String::new(),

@@ -33,7 +33,7 @@ pub(crate) async fn restore_from(
     mut input: impl Read + Send + 'static,
     store: &Path,
 ) -> Result<Option<PathBuf>, StoreError> {
-    let _claim = StoreLock::take(store).await?;
+    let _lock = StoreLock::take(store).await?;
     let received = Scratch::beside(store, ".receiving")?;
     let path = &received.0;
     let file = own(path).and_then(|()| File::options().write(true).open(path));

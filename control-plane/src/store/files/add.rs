@@ -32,15 +32,15 @@ use crate::{
 pub(crate) struct AddedVersion {
     pub(crate) file: File,
     /// Whether the spooled bytes are still needed. They are not if the same content was uploaded before.
-    pub(crate) is_kept: bool,
+    pub(crate) needs_spool: bool,
 }
 
 /// The source of a version's bytes.
 #[derive(Clone, Copy)]
 enum VersionSource<'a> {
-    AtOnce,
+    Direct,
     /// A resumable upload, which is linked to the new version.
-    InParts(&'a UploadLease),
+    Resumable(&'a UploadLease),
     /// Content that is already on Walrus.
     Linked(&'a LinkedContent),
 }
@@ -68,8 +68,8 @@ impl ExistingFile {
             ("metadata", self.metadata.len(), fields, MAX_FIELDS),
         ]
         .into_iter()
-        .find(|(_, existing, added, most)| *added > 0 && existing + added > *most)
-        .map(|(field, _, _, most)| FileRefused::TooMany { field, most })
+        .find(|(_, existing, added, limit)| *added > 0 && existing + added > *limit)
+        .map(|(field, _, _, limit)| FileRefused::TooMany { field, limit })
     }
 }
 
@@ -80,7 +80,7 @@ impl Store {
         &self,
         new: &NewVersion,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        self.add(new, VersionSource::AtOnce, None).await
+        self.add(new, VersionSource::Direct, None).await
     }
 
     /// Adds a version on behalf of a singleton job, checking its fence.
@@ -89,16 +89,16 @@ impl Store {
         new: &NewVersion,
         fence: Fence,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        self.add(new, VersionSource::AtOnce, Some(fence)).await
+        self.add(new, VersionSource::Direct, Some(fence)).await
     }
 
     /// Adds a version from a resumable upload, and marks the upload as complete in the same transaction.
     pub(crate) async fn add_version_from_upload(
         &self,
         new: &NewVersion,
-        turn: &UploadLease,
+        lease: &UploadLease,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        self.add(new, VersionSource::InParts(turn), None).await
+        self.add(new, VersionSource::Resumable(lease), None).await
     }
 
     /// Adds a version whose content is already on Walrus. A singleton job passes its fence.
@@ -114,16 +114,16 @@ impl Store {
     async fn add(
         &self,
         new: &NewVersion,
-        way: VersionSource<'_>,
+        source: VersionSource<'_>,
         fence: Option<Fence>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_add(new, way, fence)).await
+        retry_deadlocks(|| self.try_add(new, source, fence)).await
     }
 
     async fn try_add(
         &self,
         new: &NewVersion,
-        way: VersionSource<'_>,
+        source: VersionSource<'_>,
         fence: Option<Fence>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
@@ -133,69 +133,79 @@ impl Store {
         let Some(vault) = vaults::locked(&mut tx, &new.vault).await? else {
             return Ok(Err(FileRefused::NoVault));
         };
-        let mut known = find_existing(&mut tx, new).await?;
-        if let Some(file) = &known
+        let mut existing = find_existing(&mut tx, new).await?;
+        if let Some(file) = &existing
             && bulk::is_being_deleted(&mut tx, &file.id).await?
         {
             release_name(&mut tx, &file.id, new).await?;
-            known = None;
+            existing = None;
         }
-        if let Some(refused) = known.as_ref().and_then(|known| known.exceeded_by(new)) {
+        if let Some(refused) = existing.as_ref().and_then(|existing| existing.exceeded_by(new)) {
             return Ok(Err(refused));
         }
-        let is_same = known.as_ref().is_some_and(|known| known.blob.blob() == new.blob.id);
-        let more = if is_same { 0 } else { new.blob.length };
-        let most = vault.settings.max_bytes;
-        if most > 0 && more > 0 && vault.bytes.saturating_add(more) > most {
-            return Ok(Err(FileRefused::VaultFull { most }));
+        let is_same_content =
+            existing.as_ref().is_some_and(|existing| existing.blob.blob() == new.blob.id);
+        let added_bytes = if is_same_content { 0 } else { new.blob.length };
+        let max_bytes = vault.settings.max_bytes;
+        if max_bytes > 0 && added_bytes > 0 && vault.bytes.saturating_add(added_bytes) > max_bytes {
+            return Ok(Err(FileRefused::VaultQuotaExceeded { max_bytes }));
         }
         // A quilt or Tusky stores the type with the bytes, where no file name completes it.
         let name = new.name.as_str().as_bytes();
         let media_type = media_type::served(&new.media_type, name, vault.settings.is_encrypted);
-        let of_blob = &NewVersion { media_type, ..new.clone() };
-        let current = known.as_ref().filter(|_| is_same).map(|known| known.blob);
-        let key = scope::row_for(&mut tx, &vault, of_blob, current).await?;
-        let is_kept = match way {
+        let blob_version = &NewVersion { media_type, ..new.clone() };
+        let current = existing.as_ref().filter(|_| is_same_content).map(|existing| existing.blob);
+        let key = scope::row_for(&mut tx, &vault, blob_version, current).await?;
+        let needs_spool = match source {
             VersionSource::Linked(link) => {
                 record_linked_blob(&mut tx, key, link).await.map(|()| false)?
             }
-            VersionSource::AtOnce | VersionSource::InParts(_) => {
-                uploaded::receive(&mut tx, key, &vault, of_blob).await?
+            VersionSource::Direct | VersionSource::Resumable(_) => {
+                uploaded::receive(&mut tx, key, &vault, blob_version).await?
             }
         };
         // Linked content is not preloaded, so nothing waits for it to be served.
-        let served_at_ms = if matches!(way, VersionSource::Linked(_)) { -1 } else { 0 };
-        let (is_first, was_latest) =
-            (known.is_none(), known.as_ref().is_none_or(|it| it.is_latest));
-        let id = match known {
-            Some(known) => add_to_existing(&mut tx, known, key, new, is_same, served_at_ms).await?,
+        let served_at_ms = if matches!(source, VersionSource::Linked(_)) { -1 } else { 0 };
+        let (is_new_file, was_latest) =
+            (existing.is_none(), existing.as_ref().is_none_or(|it| it.is_latest));
+        let id = match existing {
+            Some(existing) => {
+                add_to_existing(&mut tx, existing, key, new, is_same_content, served_at_ms).await?
+            }
             None => create_file(&mut tx, key, new, served_at_ms).await?,
         };
-        let is_retyped = is_same && retype(&mut tx, &id, &new.media_type).await?;
-        vaults::adjust_counters(&mut tx, vault.id.as_str(), i64::from(is_first), sql(more)).await?;
+        let is_retyped = is_same_content && retype(&mut tx, &id, &new.media_type).await?;
+        vaults::adjust_counters(
+            &mut tx,
+            vault.id.as_str(),
+            i64::from(is_new_file),
+            sql(added_bytes),
+        )
+        .await?;
         let file = load_existing(&mut tx, &id).await?;
-        if let VersionSource::InParts(turn) = way
-            && !turn.complete(&mut tx, &file).await?
+        if let VersionSource::Resumable(lease) = source
+            && !lease.complete(&mut tx, &file).await?
         {
             return Ok(Err(FileRefused::Superseded));
         }
-        if more > 0
-            && let Some(most) = keys::usage::add(&mut tx, &new.by.name, more).await?
+        if added_bytes > 0
+            && let Some(max_bytes) =
+                keys::usage::add(&mut tx, &new.author.name, added_bytes).await?
         {
-            return Ok(Err(FileRefused::KeyFull { most }));
+            return Ok(Err(FileRefused::KeyQuotaExceeded { max_bytes }));
         }
         // Until this version is certified, the name resolves to the latest earlier one, which may have been rolled
         // back.
-        let is_there = file.current.stored.state == VersionState::Certified;
-        if is_retyped || !is_same && (is_there || !was_latest) {
+        let is_certified = file.current.stored.state == VersionState::Certified;
+        if is_retyped || !is_same_content && (is_certified || !was_latest) {
             names::enqueue_file(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
         }
-        if !is_same && !matches!(way, VersionSource::Linked(_)) {
+        if !is_same_content && !matches!(source, VersionSource::Linked(_)) {
             traffic::record_upload(&mut tx, &vault, new.blob.length).await?;
         }
-        audit::append(&mut tx, &[audit_draft(&vault, &file, new, way)]).await?;
+        audit::append(&mut tx, &[audit_draft(&vault, &file, new, source)]).await?;
         tx.commit().await?;
-        Ok(Ok(AddedVersion { file, is_kept }))
+        Ok(Ok(AddedVersion { file, needs_spool }))
     }
 }
 
@@ -224,7 +234,7 @@ async fn find_existing(tx: &mut Tx, new: &NewVersion) -> Result<Option<ExistingF
     .bind(new.name.as_str().as_bytes())
     .fetch_optional(&mut **tx)
     .await?;
-    let known = |(id, blob, latest, current, tags, metadata): Found| {
+    let existing = |(id, blob, latest, current, tags, metadata): Found| {
         Ok(ExistingFile {
             id: id.parse().map_err(|()| super::DAMAGED)?,
             blob: BlobKey::parse(&blob).ok_or(super::DAMAGED)?,
@@ -234,7 +244,7 @@ async fn find_existing(tx: &mut Tx, new: &NewVersion) -> Result<Option<ExistingF
             metadata: serde_json::from_str(&metadata).map_err(|_| super::DAMAGED)?,
         })
     };
-    found.map(known).transpose()
+    found.map(existing).transpose()
 }
 
 /// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
@@ -273,13 +283,13 @@ async fn create_file(
 
 async fn add_to_existing(
     tx: &mut Tx,
-    known: ExistingFile,
+    existing: ExistingFile,
     key: BlobKey,
     new: &NewVersion,
-    is_same: bool,
+    is_same_content: bool,
     served_at_ms: i64,
 ) -> Result<FileId, StoreError> {
-    let ExistingFile { id, latest, mut tags, mut metadata, .. } = known;
+    let ExistingFile { id, latest, mut tags, mut metadata, .. } = existing;
     for tag in &new.tags {
         if !tags.contains(tag) {
             tags.push(tag.clone());
@@ -293,7 +303,7 @@ async fn add_to_existing(
         .execute(&mut **tx)
         .await?;
     tagged::set(tx, id.as_str(), &tags).await?;
-    if !is_same {
+    if !is_same_content {
         insert(tx, &id, latest + 1, key, new, served_at_ms).await?;
         sqlx::query("UPDATE files SET current = $1, latest = $1 WHERE id = $2")
             .bind(latest + 1)
@@ -332,21 +342,26 @@ async fn insert(
     .bind(key.to_vec())
     .bind(&new.media_type)
     .bind(sql(now_ms()))
-    .bind(&new.by.name)
+    .bind(&new.author.name)
     .bind(served_at_ms)
     .execute(&mut **tx)
     .await?;
     Ok(())
 }
 
-fn audit_draft(vault: &Vault, file: &File, new: &NewVersion, way: VersionSource<'_>) -> AuditDraft {
-    let (action, blob) = match way {
+fn audit_draft(
+    vault: &Vault,
+    file: &File,
+    new: &NewVersion,
+    source: VersionSource<'_>,
+) -> AuditDraft {
+    let (action, blob) = match source {
         VersionSource::Linked(link) => ("file.import", link.content.to_string()),
-        VersionSource::AtOnce | VersionSource::InParts(_) => {
+        VersionSource::Direct | VersionSource::Resumable(_) => {
             ("file.upload", new.blob.id.to_string())
         }
     };
-    let done = AuditDraft::done(Class::Operation, action, new.by.clone());
+    let draft = AuditDraft::done(Class::Operation, action, new.author.clone());
     let detail = json!({
         "vault": vault.name,
         "name": file.name.as_str(),
@@ -354,5 +369,5 @@ fn audit_draft(vault: &Vault, file: &File, new: &NewVersion, way: VersionSource<
         "blob": blob,
         "bytes": new.blob.length,
     });
-    AuditDraft { target: file.id.to_string(), detail, ..done }
+    AuditDraft { target: file.id.to_string(), detail, ..draft }
 }

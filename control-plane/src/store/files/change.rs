@@ -38,9 +38,9 @@ impl Store {
         id: &FileId,
         revision: u64,
         change: FileChange,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_update_file(id, revision, change.clone(), by)).await
+        retry_deadlocks(|| self.try_update_file(id, revision, change.clone(), author)).await
     }
 
     async fn try_update_file(
@@ -48,25 +48,25 @@ impl Store {
         id: &FileId,
         revision: u64,
         change: FileChange,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
         let Some(before) = lock_and_load(&mut tx, id, change.vault.as_ref()).await? else {
-            return Ok(Err(FileRefused::Unknown));
+            return Ok(Err(FileRefused::NotFound));
         };
         if revision != 0 && revision != before.revision {
-            return Ok(Err(FileRefused::Changed { revision: before.revision }));
+            return Ok(Err(FileRefused::RevisionMismatch { revision: before.revision }));
         }
         let name = change.name.unwrap_or_else(|| before.name.clone());
         let vault = change.vault.unwrap_or_else(|| before.vault.clone());
         if vault != before.vault
-            && let Err(refused) = move_bytes(&mut tx, id, &before.vault, &vault).await?
+            && let Err(refused) = transfer_usage(&mut tx, id, &before.vault, &vault).await?
         {
             return Ok(Err(refused));
         }
         let tags = change.tags.unwrap_or_else(|| before.tags.clone());
         let metadata = change.metadata.unwrap_or_else(|| before.metadata.clone());
-        if is_taken(&mut tx, id, &vault, &name).await? {
+        if is_name_taken(&mut tx, id, &vault, &name).await? {
             return Ok(Err(FileRefused::NameTaken(name.to_string())));
         }
         sqlx::query(
@@ -96,7 +96,7 @@ impl Store {
             queue_name_change(&mut tx, &after).await?;
         }
         let detail = json!({"before": audit_snapshot(&before), "after": audit_snapshot(&after)});
-        audit::append(&mut tx, &[audit_draft("file.update", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_draft("file.update", id, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -106,28 +106,28 @@ impl Store {
         &self,
         id: &FileId,
         number: u32,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_use_version(id, number, by)).await
+        retry_deadlocks(|| self.try_use_version(id, number, author)).await
     }
 
     async fn try_use_version(
         &self,
         id: &FileId,
         number: u32,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
         let Some(before) = lock_and_load(&mut tx, id, None).await? else {
-            return Ok(Err(FileRefused::Unknown));
+            return Ok(Err(FileRefused::NotFound));
         };
-        let there: Option<i64> =
+        let existing: Option<i64> =
             sqlx::query_scalar("SELECT number FROM versions WHERE file = $1 AND number = $2")
                 .bind(id.as_str())
                 .bind(i64::from(number))
                 .fetch_optional(&mut *tx)
                 .await?;
-        if there.is_none() {
+        if existing.is_none() {
             return Ok(Err(FileRefused::NoVersion { number }));
         }
         sqlx::query("UPDATE files SET current = $1 WHERE id = $2")
@@ -142,7 +142,7 @@ impl Store {
         }
         let (name, before) = (after.name.as_str(), before.current.number);
         let detail = json!({"name": name, "before": before, "after": number});
-        audit::append(&mut tx, &[audit_draft("file.use", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_draft("file.use", id, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -152,26 +152,26 @@ impl Store {
         &self,
         id: &FileId,
         is_trashed: bool,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_set_trashed(id, is_trashed, by)).await
+        retry_deadlocks(|| self.try_set_trashed(id, is_trashed, author)).await
     }
 
     async fn try_set_trashed(
         &self,
         id: &FileId,
         is_trashed: bool,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), FileRefused>, StoreError> {
         let mut tx = self.write().await?;
         let Some(file) = lock_and_load(&mut tx, id, None).await? else {
-            return Ok(Err(FileRefused::Unknown));
+            return Ok(Err(FileRefused::NotFound));
         };
         if is_trashed == (file.trashed_at_ms > 0) {
             // Already in the requested state.
             return Ok(Ok(()));
         }
-        if !is_trashed && is_taken(&mut tx, id, &file.vault, &file.name).await? {
+        if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
             return Ok(Err(FileRefused::NameTaken(file.name.to_string())));
         }
         let now = now_ms();
@@ -184,7 +184,7 @@ impl Store {
         names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
         let action = if is_trashed { "file.trash" } else { "file.restore" };
         let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
-        audit::append(&mut tx, &[audit_draft(action, id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_draft(action, id, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -219,7 +219,7 @@ async fn queue_name_change(tx: &mut Tx, file: &File) -> Result<(), StoreError> {
     }
 }
 
-async fn is_taken(
+async fn is_name_taken(
     tx: &mut Tx,
     id: &FileId,
     vault: &VaultId,
@@ -237,7 +237,7 @@ async fn is_taken(
 }
 
 /// Transfers a file's usage to another vault, if that vault's quota allows it.
-async fn move_bytes(
+async fn transfer_usage(
     tx: &mut Tx,
     id: &FileId,
     from: &VaultId,
@@ -251,9 +251,9 @@ async fn move_bytes(
     .bind(id.as_str())
     .fetch_one(&mut **tx)
     .await?;
-    let most = vault.settings.max_bytes;
-    if most > 0 && sql(vault.bytes).saturating_add(bytes) > sql(most) {
-        return Ok(Err(FileRefused::VaultFull { most }));
+    let max_bytes = vault.settings.max_bytes;
+    if max_bytes > 0 && sql(vault.bytes).saturating_add(bytes) > sql(max_bytes) {
+        return Ok(Err(FileRefused::VaultQuotaExceeded { max_bytes }));
     }
     vaults::adjust_counters(tx, from.as_str(), -1, -bytes).await?;
     vaults::adjust_counters(tx, to.as_str(), 1, bytes).await?;
@@ -269,7 +269,7 @@ fn audit_snapshot(file: &File) -> Value {
     })
 }
 
-fn audit_draft(action: &str, id: &FileId, detail: Value, by: &Author) -> AuditDraft {
-    let done = AuditDraft::done(Class::Operation, action, by.clone());
-    AuditDraft { target: id.to_string(), detail, ..done }
+fn audit_draft(action: &str, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
+    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    AuditDraft { target: id.to_string(), detail, ..draft }
 }

@@ -38,10 +38,10 @@ impl Store {
         if ids.is_empty() || ids.len() > BATCH_FILES {
             return Ok(ids.is_empty());
         }
-        let mut beyond = Statement::new(&tx, "SELECT number FROM versions WHERE file IN ");
-        beyond.list(ids.into_iter().map(|(id, _)| id));
-        beyond.push(" ORDER BY file LIMIT 1 OFFSET ").bind(sql(BATCH_FILES as u64));
-        Ok(beyond.build_scalar::<i64>().fetch_optional(&mut *tx).await?.is_none())
+        let mut overflow = Statement::new(&tx, "SELECT number FROM versions WHERE file IN ");
+        overflow.list(ids.into_iter().map(|(id, _)| id));
+        overflow.push(" ORDER BY file LIMIT 1 OFFSET ").bind(sql(BATCH_FILES as u64));
+        Ok(overflow.build_scalar::<i64>().fetch_optional(&mut *tx).await?.is_none())
     }
 }
 
@@ -83,12 +83,12 @@ async fn page(
     deletion: &Deletion,
     created_until_ms: Option<u64>,
     from: &[u8],
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
     if let Deletion::Files(ids) = deletion {
-        return Ok(ids.iter().take(most).map(|id| (id.to_string(), Vec::new())).collect());
+        return Ok(ids.iter().take(limit).map(|id| (id.to_string(), Vec::new())).collect());
     }
-    let select = page_statement(tx, deletion, created_until_ms, from, most);
+    let select = page_statement(tx, deletion, created_until_ms, from, limit);
     Ok(select.build_as().fetch_all(&mut **tx).await?)
 }
 
@@ -97,7 +97,7 @@ pub(super) fn page_statement(
     deletion: &Deletion,
     created_until_ms: Option<u64>,
     from: &[u8],
-    most: usize,
+    limit: usize,
 ) -> Statement {
     let mut select = Statement::new(tx, "SELECT f.id, f.name FROM files f WHERE ");
     push_delete_condition(&mut select, deletion, created_until_ms);
@@ -107,7 +107,7 @@ pub(super) fn page_statement(
         }
         _ => select.push(" ORDER BY f.trashed_at_ms"),
     };
-    select.push(" LIMIT ").bind(sql(most as u64));
+    select.push(" LIMIT ").bind(sql(limit as u64));
     select
 }
 
@@ -147,7 +147,8 @@ async fn delete(
     select.push(" THEN 1 ELSE 0 END AS BIGINT) FROM files f WHERE f.id IN ");
     select.list(ids.iter().cloned());
     let ids: Vec<(String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
-    let ids: Vec<String> = ids.into_iter().filter(|(_, is)| *is == 1).map(|(id, _)| id).collect();
+    let ids: Vec<String> =
+        ids.into_iter().filter(|(_, matches)| *matches == 1).map(|(id, _)| id).collect();
     if ids.is_empty() {
         return Ok(Deleted::default());
     }
@@ -161,18 +162,18 @@ async fn delete(
     let found: Vec<(String, String, Vec<u8>, i64, String, String)> =
         select.build_as().fetch_all(&mut **tx).await?;
     let mut counts: BTreeMap<&str, (BTreeSet<&str>, i64)> = BTreeMap::new();
-    let mut of_keys: BTreeMap<&str, i64> = BTreeMap::new();
+    let mut bytes_by_key: BTreeMap<&str, i64> = BTreeMap::new();
     for (id, vault, _, length, key, _) in &found {
         let (files, bytes) = counts.entry(vault).or_default();
         files.insert(id);
         *bytes += length;
-        *of_keys.entry(key).or_default() += length;
+        *bytes_by_key.entry(key).or_default() += length;
     }
     for (vault, (files, bytes)) in counts {
         let files = i64::try_from(files.len()).unwrap_or(i64::MAX);
         vaults::adjust_counters(tx, vault, -files, -bytes).await?;
     }
-    for (key, bytes) in of_keys {
+    for (key, bytes) in bytes_by_key {
         keys::usage::remove(tx, key, bytes).await?;
     }
     for text in ["DELETE FROM tagged WHERE subject IN ", "DELETE FROM versions WHERE file IN "] {
@@ -183,17 +184,18 @@ async fn delete(
     let mut delete = Statement::new(tx, "DELETE FROM files WHERE id IN ");
     delete.list(ids.iter().map(ToString::to_string));
     delete.push(" RETURNING id, vault, name, trashed_at_ms");
-    let gone: Vec<(String, String, Vec<u8>, i64)> = delete.build_as().fetch_all(&mut **tx).await?;
+    let deleted_rows: Vec<(String, String, Vec<u8>, i64)> =
+        delete.build_as().fetch_all(&mut **tx).await?;
     // Names of trashed files did not resolve, and may now belong to other files.
-    let led = gone.iter().filter(|(.., trashed_at_ms)| *trashed_at_ms == 0);
+    let active = deleted_rows.iter().filter(|(.., trashed_at_ms)| *trashed_at_ms == 0);
     let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
-    let names = led.map(|(_, vault, name, _)| (vault.clone(), text(name))).collect();
-    let file = |(id, vault, name, _): (String, String, Vec<u8>, i64)| AffectedFile::Gone {
+    let names = active.map(|(_, vault, name, _)| (vault.clone(), text(name))).collect();
+    let file = |(id, vault, name, _): (String, String, Vec<u8>, i64)| AffectedFile::Deleted {
         id,
         vault,
         name: text(&name),
     };
-    let files = gone.into_iter().map(file).collect();
+    let files = deleted_rows.into_iter().map(file).collect();
     let owners = found.into_iter().map(|(_, _, blob, .., owner)| (blob, owner)).collect();
     let released = release(tx, &owners).await?;
     let count = released.iter().map(|it| it.content.blob()).collect::<BTreeSet<_>>().len();
@@ -221,9 +223,9 @@ async fn release(
             " AND NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = blobs.id) \
              RETURNING id, content, LENGTH(digest), received_at_ms",
         );
-        let gone: Vec<(Vec<u8>, Vec<u8>, i64, i64)> =
+        let deleted_rows: Vec<(Vec<u8>, Vec<u8>, i64, i64)> =
             delete.build_as().fetch_all(&mut **tx).await?;
-        for (key, content, digest, received_at_ms) in gone {
+        for (key, content, digest, received_at_ms) in deleted_rows {
             if !content.is_empty() {
                 released.push(Released {
                     content: content[..].try_into().map_err(|_| super::DAMAGED)?,

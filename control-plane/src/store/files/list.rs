@@ -21,7 +21,7 @@ use crate::{
 pub(crate) struct FileQuery {
     /// One vault, or `None` for all vaults that the caller can access.
     pub(crate) vault: Option<VaultId>,
-    pub(crate) reach: VaultScope,
+    pub(crate) scope: VaultScope,
     /// File name prefix.
     pub(crate) prefix: String,
     /// Lowercase substring of the file name.
@@ -90,20 +90,20 @@ impl Store {
         &self,
         query: &FileQuery,
         after: &ListPosition,
-        most: u32,
+        limit: u32,
     ) -> Result<FileBatch, StoreError> {
-        self.list_within(query, after, most, BUDGET).await
+        self.list_within(query, after, limit, BUDGET).await
     }
 
     async fn list_within(
         &self,
         query: &FileQuery,
         after: &ListPosition,
-        most: u32,
+        limit: u32,
         budget: Budget,
     ) -> Result<FileBatch, StoreError> {
         let mut tx = self.read_by_index().await?;
-        let scan = Scan { query, budget, after: after.clone(), wanted: most };
+        let scan = Scan { query, budget, after: after.clone(), remaining: limit };
         let (ids, resume) = Box::pin(scan.run(&mut tx)).await?;
         let files = load(&mut tx, &ids).await?;
         tx.rollback().await?;

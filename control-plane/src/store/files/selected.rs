@@ -15,7 +15,7 @@ use crate::{
         ROWS, Store, StoreError,
         files::list::prefix_upper_bound,
         statement::Statement,
-        vaults::{composed, escape_like, restrict_to_reach},
+        vaults::{escape_like, normalize_nfc, restrict_to_scope},
     },
 };
 
@@ -36,16 +36,16 @@ impl Store {
         selector: &Selector,
         cursor: &mut Cursor,
     ) -> Result<Claims, StoreError> {
-        let on = &mut *self.read_by_index().await?;
+        let connection = &mut *self.read_by_index().await?;
         let files;
         (files, *cursor) = match &*cursor {
-            Cursor::Start => (Vec::new(), start(on, selector).await?),
-            Cursor::Tagged { after } => tagged(on, selector, after).await?,
+            Cursor::Start => (Vec::new(), start(connection, selector).await?),
+            Cursor::Tagged { after } => tagged(connection, selector, after).await?,
             Cursor::NextVault { after, only_tagged } => {
-                (Vec::new(), next_vault(on, selector, after, *only_tagged).await?)
+                (Vec::new(), next_vault(connection, selector, after, *only_tagged).await?)
             }
             Cursor::InVault { id, from, only_tagged } => {
-                let (files, from) = in_vault(on, selector, id, from).await?;
+                let (files, from) = in_vault(connection, selector, id, from).await?;
                 let (id, only_tagged) = (id.clone(), *only_tagged);
                 match from {
                     Some(from) => (files, Cursor::InVault { id, from, only_tagged }),
@@ -57,8 +57,8 @@ impl Store {
         let ids: Vec<String> = files.into_iter().filter(|it| it.2 == 1).map(|it| it.0).collect();
         let mut claims = Claims::new();
         for ids in ids.chunks(ROWS) {
-            let select = contents(on, &selector.reach, ids).build_as::<(Vec<u8>, i64)>();
-            for (id, since) in select.fetch_all(&mut *on).await? {
+            let select = contents(connection, &selector.reach, ids).build_as::<(Vec<u8>, i64)>();
+            for (id, since) in select.fetch_all(&mut *connection).await? {
                 claims.insert(blob(&id)?, since);
             }
         }
@@ -91,28 +91,28 @@ impl Store {
 }
 
 /// Chooses the shorter scan: the subjects of the tag, or the files of the vaults.
-async fn start(on: &mut AnyConnection, selector: &Selector) -> Result<Cursor, StoreError> {
+async fn start(connection: &mut AnyConnection, selector: &Selector) -> Result<Cursor, StoreError> {
     let by_vault = Cursor::NextVault { after: String::new(), only_tagged: false };
     let Some(tag) = &selector.tag else { return Ok(by_vault) };
     let mut files = Statement::new(
-        on,
+        connection,
         "SELECT CAST(COALESCE(SUM(v.files), 0) AS BIGINT) FROM vaults v WHERE 1 = 1",
     );
     vault_matches(&mut files, selector);
-    let files: i64 = files.build_scalar().fetch_one(&mut *on).await?;
-    let beyond: Option<String> = sqlx::query_scalar(
+    let files: i64 = files.build_scalar().fetch_one(&mut *connection).await?;
+    let overflow: Option<String> = sqlx::query_scalar(
         "SELECT subject FROM tagged WHERE tag = $1 ORDER BY subject LIMIT 1 OFFSET $2",
     )
     .bind(tag)
     .bind(files.clamp(0, MAX_TAGGED))
-    .fetch_optional(on)
+    .fetch_optional(connection)
     .await?;
-    Ok(if beyond.is_some() { by_vault } else { Cursor::Tagged { after: String::new() } })
+    Ok(if overflow.is_some() { by_vault } else { Cursor::Tagged { after: String::new() } })
 }
 
 /// Examines the next files that have the tag themselves.
 async fn tagged(
-    on: &mut AnyConnection,
+    connection: &mut AnyConnection,
     selector: &Selector,
     after: &str,
 ) -> Result<(Vec<Examined>, Cursor), StoreError> {
@@ -122,23 +122,23 @@ async fn tagged(
     .bind(selector.tag.as_deref().unwrap_or_default())
     .bind(after)
     .bind(i64::from(PAGE))
-    .fetch_all(&mut *on)
+    .fetch_all(&mut *connection)
     .await?;
     let Some(after) = subjects.last().cloned() else {
         return Ok((Vec::new(), Cursor::NextVault { after: String::new(), only_tagged: true }));
     };
-    let mut select = examine(on, selector);
+    let mut select = examine(connection, selector);
     select.push("f.id IN ").list(subjects);
-    Ok((select.build_as().fetch_all(on).await?, Cursor::Tagged { after }))
+    Ok((select.build_as().fetch_all(connection).await?, Cursor::Tagged { after }))
 }
 
 async fn next_vault(
-    on: &mut AnyConnection,
+    connection: &mut AnyConnection,
     selector: &Selector,
     after: &str,
     only_tagged: bool,
 ) -> Result<Cursor, StoreError> {
-    let mut select = Statement::new(on, "SELECT v.id FROM vaults v WHERE v.id > ");
+    let mut select = Statement::new(connection, "SELECT v.id FROM vaults v WHERE v.id > ");
     select.bind(after.to_owned());
     vault_matches(&mut select, selector);
     if let Some(tag) = selector.tag.as_ref().filter(|_| only_tagged) {
@@ -146,33 +146,38 @@ async fn next_vault(
         select.bind(tag.clone()).push(") = 1");
     }
     select.push(" ORDER BY v.id LIMIT 1");
-    let id: Option<String> = select.build_scalar().fetch_optional(on).await?;
+    let id: Option<String> = select.build_scalar().fetch_optional(connection).await?;
     let from = selector.prefix.clone().unwrap_or_default().into_bytes();
     Ok(id.map_or(Cursor::End, |id| Cursor::InVault { id, from, only_tagged }))
 }
 
 /// Examines the next files of a vault. Also returns where the page after it starts, if there may be one.
 async fn in_vault(
-    on: &mut AnyConnection,
+    connection: &mut AnyConnection,
     selector: &Selector,
     vault: &str,
     from: &[u8],
 ) -> Result<(Vec<Examined>, Option<Vec<u8>>), StoreError> {
-    let page = vault_page(on, selector, vault, from).build_as();
-    let mut files: Vec<Examined> = page.fetch_all(&mut *on).await?;
+    let page = vault_page(connection, selector, vault, from).build_as();
+    let mut files: Vec<Examined> = page.fetch_all(&mut *connection).await?;
     let Some((_, last, _)) = files.get(usize::from(PAGE) - 1).cloned() else {
         return Ok((files, None));
     };
     // Files in the trash can share a name, and the limit may have split them.
-    let mut rest = examine(on, selector);
+    let mut rest = examine(connection, selector);
     rest.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name = ").bind(last.clone());
     files.retain(|(_, name, _)| *name != last);
-    files.extend(rest.build_as::<Examined>().fetch_all(on).await?);
+    files.extend(rest.build_as::<Examined>().fetch_all(connection).await?);
     Ok((files, Some([&last[..], &[0]].concat())))
 }
 
-fn vault_page(on: &AnyConnection, selector: &Selector, vault: &str, from: &[u8]) -> Statement {
-    let mut select = examine(on, selector);
+fn vault_page(
+    connection: &AnyConnection,
+    selector: &Selector,
+    vault: &str,
+    from: &[u8],
+) -> Statement {
+    let mut select = examine(connection, selector);
     select.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name >= ").bind(from.to_vec());
     if let Some(end) =
         selector.prefix.as_ref().and_then(|prefix| prefix_upper_bound(prefix.as_bytes()))
@@ -185,9 +190,9 @@ fn vault_page(on: &AnyConnection, selector: &Selector, vault: &str, from: &[u8])
 
 /// Starts a statement that returns [`Examined`] rows. The selector is a column, not a condition, so the cost of a page does not
 /// depend on how many files match.
-fn examine(on: &AnyConnection, selector: &Selector) -> Statement {
+fn examine(connection: &AnyConnection, selector: &Selector) -> Statement {
     let mut select = Statement::new(
-        on,
+        connection,
         "SELECT f.id, f.name, (SELECT COUNT(*) FROM vaults v WHERE v.id = f.vault",
     );
     file_matches(&mut select, selector);
@@ -195,14 +200,14 @@ fn examine(on: &AnyConnection, selector: &Selector) -> Statement {
     select
 }
 
-fn contents(on: &AnyConnection, reach: &VaultScope, files: &[String]) -> Statement {
+fn contents(connection: &AnyConnection, scope: &VaultScope, files: &[String]) -> Statement {
     let mut select = Statement::new(
-        on,
+        connection,
         "SELECT substr(b.content, 1, 32), b.received_at_ms FROM versions r \
          JOIN blobs b ON b.id = r.blob WHERE length(b.content) > 0 AND r.file IN ",
     );
     select.list(files.iter().cloned());
-    exclude_linked_content(&mut select, reach);
+    exclude_linked_content(&mut select, scope);
     select
 }
 
@@ -223,12 +228,12 @@ fn vault_matches(select: &mut Statement, selector: &Selector) {
     if let Some(vault) = &selector.vault {
         select.push(" AND (v.id = ").bind(vault.clone());
         // The name may be in composed or decomposed Unicode form.
-        select.push(" OR v.name IN ").list([vault.clone(), composed(vault)]).push(")");
+        select.push(" OR v.name IN ").list([vault.clone(), normalize_nfc(vault)]).push(")");
     }
     if let Some(owner) = &selector.owner {
         select.push(" AND v.owner = ").bind(owner.clone());
     }
-    restrict_to_reach(select, &selector.reach);
+    restrict_to_scope(select, &selector.reach);
 }
 
 /// Adds the conditions on the name of file `f`.
@@ -246,8 +251,8 @@ fn name_matches(select: &mut Statement, selector: &Selector) {
 
 /// Excludes content that was linked rather than uploaded, unless the caller is unrestricted. Anyone can link a patch of
 /// another tenant's quilt, and edges purge a quilt as a whole.
-fn exclude_linked_content(select: &mut Statement, reach: &VaultScope) {
-    if *reach != VaultScope::All {
+fn exclude_linked_content(select: &mut Statement, scope: &VaultScope) {
+    if *scope != VaultScope::All {
         select.push(" AND LENGTH(b.digest) > 0");
     }
 }

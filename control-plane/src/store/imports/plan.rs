@@ -62,7 +62,7 @@ impl Row {
             false => Some(ContentId::try_from(&self.content[..]).map_err(|_| DAMAGED)?),
         };
         Ok(ImportFile {
-            remote: self.remote,
+            remote_id: self.remote,
             vault: self.vault,
             name: name.ok_or(DAMAGED)?,
             media_type: self.media_type,
@@ -93,30 +93,30 @@ fn encode_outcome(outcome: ImportOutcome) -> i64 {
 
 /// Selects the files that are in progress. The order matches an index; ordered by ID, SQLite would scan the whole
 /// import.
-fn select_in_progress(on: &AnyConnection, import: &Import) -> Statement {
-    let mut select = Statement::new(on, select!(""));
+fn select_in_progress(connection: &AnyConnection, import: &Import) -> Statement {
+    let mut select = Statement::new(connection, select!(""));
     select.bind(import.id.to_string());
     select.push(" AND outcome = 0 ORDER BY vault, name, created_at_ms, remote");
     select
 }
 
 /// Selects the remaining files: remote ID, local vault name and local file name.
-fn select_remaining(on: &AnyConnection, import: &Import, most: u32) -> Statement {
+fn select_remaining(connection: &AnyConnection, import: &Import, limit: u32) -> Statement {
     let mut select =
-        Statement::new(on, "SELECT remote, vault, name FROM import_files WHERE import = ");
+        Statement::new(connection, "SELECT remote, vault, name FROM import_files WHERE import = ");
     select.bind(import.id.to_string()).push(" AND outcome = 1 ");
-    select.push("ORDER BY vault, name, created_at_ms, remote LIMIT ").bind(i64::from(most));
+    select.push("ORDER BY vault, name, created_at_ms, remote LIMIT ").bind(i64::from(limit));
     select
 }
 
 /// Selects those of these remote IDs that have already been imported.
 fn select_already_imported(
-    on: &AnyConnection,
+    connection: &AnyConnection,
     publisher: &str,
     remotes: impl Iterator<Item = String>,
 ) -> Statement {
     let mut select = Statement::new(
-        on,
+        connection,
         "SELECT i.remote FROM imported i JOIN files f ON f.id = i.file WHERE i.publisher = ",
     );
     select.bind(publisher.to_owned()).push(" AND i.remote IN ").list(remotes);
@@ -126,13 +126,13 @@ fn select_already_imported(
 /// Selects those of these names that belong to files that did not come from the account. An import never changes such
 /// files.
 fn select_name_conflicts(
-    on: &AnyConnection,
+    connection: &AnyConnection,
     publisher: &str,
     vault: &str,
     names: impl Iterator<Item = Vec<u8>>,
 ) -> Statement {
     let mut select = Statement::new(
-        on,
+        connection,
         "SELECT f.name FROM vaults v JOIN files f ON f.vault = v.id WHERE v.name = ",
     );
     select.bind(vault.to_owned()).push(" AND f.trashed_at_ms = 0 AND f.name IN ").list(names);
@@ -143,13 +143,13 @@ fn select_name_conflicts(
 
 /// Sets the outcome of one file. For several at once, SQLite would scan the whole import.
 fn update_outcome(
-    on: &AnyConnection,
+    connection: &AnyConnection,
     import: &Import,
     remote: &str,
     outcome: i64,
     problem: &str,
 ) -> Statement {
-    let mut update = Statement::new(on, "UPDATE import_files SET outcome = ");
+    let mut update = Statement::new(connection, "UPDATE import_files SET outcome = ");
     update.bind(outcome).push(", problem = ").bind(problem.to_owned());
     update.push(" WHERE import = ").bind(import.id.to_string());
     update.push(" AND remote = ").bind(remote.to_owned());
@@ -187,24 +187,24 @@ impl Store {
             return Ok(());
         }
         let (publisher, mut readers) = (&import.publisher, self.readers.acquire().await?);
-        let remotes = files.iter().map(|file| file.remote.clone());
-        let known: Vec<String> = select_already_imported(&readers, publisher, remotes)
+        let remotes = files.iter().map(|file| file.remote_id.clone());
+        let already_imported: Vec<String> = select_already_imported(&readers, publisher, remotes)
             .build_scalar()
             .fetch_all(&mut *readers)
             .await?;
-        let known: BTreeSet<String> = known.into_iter().collect();
+        let already_imported: BTreeSet<String> = already_imported.into_iter().collect();
         let mut names: BTreeMap<&str, BTreeSet<Vec<u8>>> = BTreeMap::new();
         for file in files {
             names.entry(&file.vault).or_default().insert(file.name.as_str().as_bytes().to_vec());
         }
         for (vault, names) in &mut names {
             let all = std::mem::take(names).into_iter();
-            let taken = select_name_conflicts(&readers, publisher, vault, all);
-            let taken: Vec<Vec<u8>> = taken.build_scalar().fetch_all(&mut *readers).await?;
-            names.extend(taken);
+            let conflicts = select_name_conflicts(&readers, publisher, vault, all);
+            let conflicts: Vec<Vec<u8>> = conflicts.build_scalar().fetch_all(&mut *readers).await?;
+            names.extend(conflicts);
         }
         drop(readers);
-        let is_taken =
+        let has_conflict =
             |file: &ImportFile| names[file.vault.as_str()].contains(file.name.as_str().as_bytes());
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
@@ -215,12 +215,12 @@ impl Store {
         );
         insert.rows(files, |row, file| {
             let (outcome, problem) = match file.outcome {
-                _ if known.contains(&file.remote) => (ImportOutcome::Known, ""),
+                _ if already_imported.contains(&file.remote_id) => (ImportOutcome::Known, ""),
                 ImportOutcome::Failed => (ImportOutcome::Failed, file.problem.as_str()),
-                _ if is_taken(file) => (ImportOutcome::Failed, NAME_CONFLICT),
+                _ if has_conflict(file) => (ImportOutcome::Failed, NAME_CONFLICT),
                 outcome => (outcome, ""),
             };
-            row.bind(import.id.to_string()).bind(file.remote.clone()).bind(file.vault.clone());
+            row.bind(import.id.to_string()).bind(file.remote_id.clone()).bind(file.vault.clone());
             row.bind(file.name.as_str().as_bytes().to_vec()).bind(file.media_type.clone());
             row.bind(sql(file.bytes));
             row.bind(file.content.map(|content| content.to_vec()).unwrap_or_default());
@@ -240,7 +240,7 @@ impl Store {
         &self,
         fence: Fence,
         import: &Import,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<ImportFile>, StoreError> {
         loop {
             let mut tx = self.write().await?;
@@ -251,7 +251,7 @@ impl Store {
                 return rows.into_iter().map(Row::file).collect();
             }
             let next: Vec<(String, String, Vec<u8>)> =
-                select_remaining(&tx, import, most).build_as().fetch_all(&mut *tx).await?;
+                select_remaining(&tx, import, limit).build_as().fetch_all(&mut *tx).await?;
             if next.is_empty() {
                 return Ok(Vec::new());
             }
@@ -263,10 +263,11 @@ impl Store {
                 }
                 // Only checked here: a file that is resumed may already be stored, and would conflict with its own
                 // name.
-                let taken =
+                let conflicts =
                     select_name_conflicts(&tx, &import.publisher, &vault, [name].into_iter());
-                let taken: Option<Vec<u8>> = taken.build_scalar().fetch_optional(&mut *tx).await?;
-                let (outcome, problem) = match taken {
+                let conflicts: Option<Vec<u8>> =
+                    conflicts.build_scalar().fetch_optional(&mut *tx).await?;
+                let (outcome, problem) = match conflicts {
                     Some(_) => (encode_outcome(ImportOutcome::Failed), NAME_CONFLICT),
                     None => (IN_PROGRESS, ""),
                 };
@@ -284,12 +285,12 @@ impl Store {
         &self,
         fence: Fence,
         import: &Import,
-        moved: &[(String, FileImportResult)],
+        result: &[(String, FileImportResult)],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        for (remote, moved) in moved {
-            let (outcome, file, problem) = match moved {
+        for (remote, result) in result {
+            let (outcome, file, problem) = match result {
                 FileImportResult::Linked(file) => (ImportOutcome::Linked, Some(file), ""),
                 FileImportResult::Copied(file) => (ImportOutcome::Copied, Some(file), ""),
                 FileImportResult::Failed(problem) => {
@@ -299,9 +300,9 @@ impl Store {
             if let Some(file) = file {
                 record_imported(&mut tx, &import.publisher, remote, file).await?;
             }
-            let settling =
+            let update =
                 update_outcome(&tx, import, remote, encode_outcome(outcome), problem).build();
-            settling.execute(&mut *tx).await?;
+            update.execute(&mut *tx).await?;
         }
         Ok(tx.commit().await?)
     }
@@ -312,7 +313,7 @@ impl Store {
         id: &ImportId,
         outcome: Option<ImportOutcome>,
         after: &str,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<ImportFile>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let mut list = Statement::new(&readers, select!(""));
@@ -322,7 +323,7 @@ impl Store {
             let first = if outcome == ImportOutcome::Left { IN_PROGRESS } else { last };
             list.push(" AND outcome BETWEEN ").bind(first).push(" AND ").bind(last);
         }
-        list.push(" ORDER BY remote LIMIT ").bind(i64::from(most));
+        list.push(" ORDER BY remote LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;
         rows.into_iter().map(Row::file).collect()
     }
@@ -331,18 +332,18 @@ impl Store {
 /// Returns each import statement with the index that SQLite must use for it.
 #[cfg(test)]
 pub(super) fn expected_plans(
-    on: &AnyConnection,
+    connection: &AnyConnection,
     import: &Import,
 ) -> [(Statement, &'static str); 5] {
     let one = || ["a".to_owned()].into_iter();
     [
-        (select_in_progress(on, import), "import_files_next (import=? AND outcome=?)"),
-        (select_remaining(on, import, 8), "import_files_next (import=? AND outcome=?)"),
-        (select_already_imported(on, "tusky", one()), "(publisher=? AND remote=?)"),
+        (select_in_progress(connection, import), "import_files_next (import=? AND outcome=?)"),
+        (select_remaining(connection, import, 8), "import_files_next (import=? AND outcome=?)"),
+        (select_already_imported(connection, "tusky", one()), "(publisher=? AND remote=?)"),
         (
-            select_name_conflicts(on, "tusky", "a", one().map(String::into_bytes)),
+            select_name_conflicts(connection, "tusky", "a", one().map(String::into_bytes)),
             "(vault=? AND name=?)",
         ),
-        (update_outcome(on, import, "a", 0, ""), "(import=? AND remote=?)"),
+        (update_outcome(connection, import, "a", 0, ""), "(import=? AND remote=?)"),
     ]
 }

@@ -63,19 +63,19 @@ fn new_import(is_dry: bool) -> Import {
         id: ImportId::new(now_ms()),
         publisher: "tusky".to_owned(),
         prefix: String::new(),
-        is_dry,
+        is_dry_run: is_dry,
         state: ImportState::Reading,
         problem: String::new(),
-        begun_at_ms: now_ms(),
+        started_at_ms: now_ms(),
         ended_at_ms: 0,
-        by: Author::internal("test"),
+        author: Author::internal("test"),
         counts: Counts::default(),
     }
 }
 
 fn file(remote: &str, name: &str, created_at_ms: u64) -> ImportFile {
     ImportFile {
-        remote: remote.to_owned(),
+        remote_id: remote.to_owned(),
         vault: "photos".to_owned(),
         name: FileName::parse(name).unwrap(),
         media_type: String::new(),
@@ -102,7 +102,7 @@ impl Scene {
     /// The ids of what is to come next.
     async fn next(&self, import: &Import) -> Vec<String> {
         let next = self.store.next_import_files(self.fence, import, 8).await.unwrap();
-        next.into_iter().map(|file| file.remote).collect()
+        next.into_iter().map(|file| file.remote_id).collect()
     }
 
     /// Adds a file as the import does, or as anybody else.
@@ -121,7 +121,7 @@ impl Scene {
             metadata: BTreeMap::new(),
             media_type: "text/plain".to_owned(),
             blob: ReceivedBlob { id, length: 7, digest, cid: None, spool, epochs: 0 },
-            by: Author::internal("test"),
+            author: Author::internal("test"),
         }
     }
 
@@ -240,7 +240,7 @@ async fn files_of_an_account_get_into_no_vault_of_somebody_else(on: Backend) {
     let scene = scene(on).await;
     let import = scene.begin().await;
     let may = async |name: &str| {
-        let new = vault(name, &import.by.name);
+        let new = vault(name, &import.author.name);
         scene.store.ensure_import_vault(scene.fence, &import, &new).await.unwrap()
     };
     assert!(may("letters").await && may("letters").await, "it is made, and the importer's");
@@ -250,8 +250,8 @@ async fn files_of_an_account_get_into_no_vault_of_somebody_else(on: Backend) {
     let id = scene.add("a.txt", 1).await;
     scene.note(&import, "a", FileImportResult::Copied(id)).await;
     assert!(may("photos").await, "some of them are there");
-    let dry = Import { is_dry: true, ..import.clone() };
-    let new = vault("new", &import.by.name);
+    let dry = Import { is_dry_run: true, ..import.clone() };
+    let new = vault("new", &import.author.name);
     assert!(scene.store.ensure_import_vault(scene.fence, &dry, &new).await.unwrap());
     assert!(scene.store.vault("new").await.unwrap().is_none());
 }

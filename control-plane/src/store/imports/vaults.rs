@@ -15,17 +15,17 @@ impl Store {
         new: &Vault,
     ) -> Result<bool, StoreError> {
         self.reserve_freed_names().await?;
-        if !import.is_dry {
+        if !import.is_dry_run {
             let mut tx = self.write().await?;
             fence.hold(&mut tx).await?;
-            if vaults::add(&mut tx, new, &import.by).await?.is_ok() {
+            if vaults::add(&mut tx, new, &import.author).await?.is_ok() {
                 tx.commit().await?;
                 return Ok(true);
             }
         }
         match self.vault(&new.name).await? {
-            Some(there) if there.settings.owner != import.by.name => {
-                self.has_imported_files(&there, &import.publisher).await
+            Some(existing) if existing.settings.owner != import.author.name => {
+                self.has_imported_files(&existing, &import.publisher).await
             }
             Some(_) => Ok(true),
             None => {

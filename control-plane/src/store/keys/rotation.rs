@@ -100,15 +100,16 @@ impl Store {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         let mut drafts = Vec::with_capacity(found.len());
-        for (id, name, end, expires) in found {
+        for (id, name, deadline_ms, expires_at_ms) in found {
             sqlx::query("UPDATE api_keys SET told_ms = $1 WHERE id = $2")
-                .bind(end - days * DAY_MS)
+                .bind(deadline_ms - days * DAY_MS)
                 .bind(&id)
                 .execute(&mut *tx)
                 .await?;
             // Whether the key expires at that time, or is only due for rotation.
-            let ends = end == expires;
-            let detail = json!({"name": name, "atMs": number(end), "days": days, "ends": ends});
+            let is_expiry = deadline_ms == expires_at_ms;
+            let detail =
+                json!({"name": name, "atMs": number(deadline_ms), "days": days, "ends": is_expiry});
             drafts.push(AuditDraft::system("key.expiring", id, detail));
         }
         audit::append(&mut tx, &drafts).await?;

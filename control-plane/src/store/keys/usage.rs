@@ -29,13 +29,18 @@ pub(in crate::store) async fn remove(tx: &mut Tx, key: &str, bytes: i64) -> Resu
 }
 
 /// Updates a usage row. Its lock serializes the uploads of one key, so that they cannot exceed the quota together.
-async fn adjust_usage(tx: &mut Tx, key: &str, is_gone: bool, bytes: i64) -> Result<(), StoreError> {
+async fn adjust_usage(
+    tx: &mut Tx,
+    key: &str,
+    is_deletion: bool,
+    bytes: i64,
+) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO api_key_bytes (name, is_gone, bytes) VALUES ($1, $2, $3) \
          ON CONFLICT (name, is_gone) DO UPDATE SET bytes = api_key_bytes.bytes + excluded.bytes",
     )
     .bind(key)
-    .bind(i64::from(is_gone))
+    .bind(i64::from(is_deletion))
     .bind(bytes)
     .execute(&mut **tx)
     .await?;

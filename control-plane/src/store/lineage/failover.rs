@@ -13,13 +13,13 @@ impl Store {
     }
 
     /// Continues the current epoch on a promoted server. Returns false, and changes nothing, if that is not enabled, if the
-    /// database was restored, or if its log ends before `known`.
-    pub(crate) async fn accept_failover(&self, known: Position) -> Result<bool, StoreError> {
+    /// database was restored, or if its log ends before `last_seen`.
+    pub(crate) async fn accept_failover(&self, last_seen: Position) -> Result<bool, StoreError> {
         if !self.keeps_epoch() {
             return Ok(false);
         }
         let (mut tx, end) = self.lock_log().await?;
-        if end.head < known {
+        if end.head < last_seen {
             return Ok(false);
         }
         if end.check().is_ok() {
@@ -61,7 +61,7 @@ impl Store {
 
 /// Returns whether two markers agree on the table's OID and, if both have one, on the cluster identifier. A promotion keeps
 /// both; `pg_restore` does not.
-fn is_same_database(stored: &str, present: &str) -> bool {
+fn is_same_database(stored: &str, current: &str) -> bool {
     fn identity(marker: &str) -> Option<(&str, Option<&str>)> {
         match marker.split(' ').collect::<Vec<_>>()[..] {
             ["started", _, table] => Some((table, None)),
@@ -69,7 +69,7 @@ fn is_same_database(stored: &str, present: &str) -> bool {
             _ => None,
         }
     }
-    match identity(stored).zip(identity(present)) {
+    match identity(stored).zip(identity(current)) {
         Some(((table, Some(cluster)), (other_table, Some(other_cluster)))) => {
             (table, cluster) == (other_table, other_cluster)
         }

@@ -16,9 +16,9 @@ use crate::{
 on_both!(the_format_of_d864193_opens, the_format_of_8926c1c_opens);
 
 /// Creates the schema as it was after the migration `version`, and runs statements whose `$1` is `blob`.
-async fn old_store(on: Backend, version: i64, blob: BlobId, statements: &[&str]) -> TestStore {
+async fn old_store(backend: Backend, version: i64, blob: BlobId, statements: &[&str]) -> TestStore {
     sqlx::any::install_default_drivers();
-    let fresh = on.fresh().await;
+    let fresh = backend.fresh().await;
     let mut connection = match &fresh.location {
         Location::File(path) => {
             AnyConnection::connect_with(&file_options(path, "rwc").unwrap()).await.unwrap()
@@ -39,17 +39,17 @@ async fn old_store(on: Backend, version: i64, blob: BlobId, statements: &[&str])
     fresh
 }
 
-async fn the_format_of_d864193_opens(on: Backend) {
+async fn the_format_of_d864193_opens(backend: Backend) {
     let blob = BlobId::from_bytes([1; 32]);
     let block = "INSERT INTO blocks VALUES ($1, 'law', 'ann', 1)";
-    let fresh = old_store(on, 10, blob, &[block]).await;
+    let fresh = old_store(backend, 10, blob, &[block]).await;
     let blocks = fresh.open().await.list_blocks(&[], 9).await.unwrap();
     let blocks: Vec<_> = blocks.iter().map(|it| (it.content.id(), &*it.reason)).collect();
     assert_eq!(blocks, [(ContentId::Blob(blob), "law")]);
 }
 
 /// That version kept one row for the same bytes in two vaults.
-async fn the_format_of_8926c1c_opens(on: Backend) {
+async fn the_format_of_8926c1c_opens(backend: Backend) {
     // These bytes are also the name of each file.
     let blob = BlobId::from_bytes([b'a'; 32]);
     let statements = [
@@ -66,13 +66,14 @@ async fn the_format_of_8926c1c_opens(on: Backend) {
          cost_frost, certified_at_ms, served) VALUES ($1, 5, $1, 'ann', 'text/plain', 1, 'place', 0, 1, \
          1, 1, 0, '', '', SUBSTR($1, 1, 0), '', '', 0, 0, 0, '')",
     ];
-    let fresh = old_store(on, 24, blob, &statements).await;
+    let fresh = old_store(backend, 24, blob, &statements).await;
     let (store, name) = (fresh.open().await, FileName::parse(&"a".repeat(32)).unwrap());
     for vault in ["ann", "bob"] {
         let version = store.file_named(vault, &name).await.unwrap().unwrap().current;
         assert_eq!((version.blob, version.stored.state), (blob, VersionState::Received));
     }
-    let open = store.due_blobs(BackendKind::Publishers, now_ms(), 9).await.unwrap();
-    let open: Vec<_> = open.iter().map(|it| (&*it.spool, &*it.vault, it.batches)).collect();
-    assert_eq!(open, [("place", "vlt_000000000000000000000001", false)], "it joins no quilt");
+    let pending = store.due_blobs(BackendKind::Publishers, now_ms(), 9).await.unwrap();
+    let pending: Vec<_> =
+        pending.iter().map(|it| (&*it.spool, &*it.vault, it.is_batchable)).collect();
+    assert_eq!(pending, [("place", "vlt_000000000000000000000001", false)], "it joins no quilt");
 }

@@ -100,7 +100,7 @@ fn is_lock_conflict(error: &MigrateError) -> bool {
 fn split(sql: &str) -> (String, Vec<Index>) {
     let code = sql.lines().map(|line| line.split_once("--").map_or(line, |(code, _)| code));
     let code = code.collect::<Vec<_>>().join("\n");
-    let (mut tables, mut kept, mut indexes) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut tables, mut transactional, mut indexes) = (Vec::new(), Vec::new(), Vec::new());
     for statement in code.split(';') {
         let words = statement.split(|c: char| c.is_whitespace() || c == '(');
         match words.filter(|word| !word.is_empty()).collect::<Vec<_>>()[..] {
@@ -112,9 +112,9 @@ fn split(sql: &str) -> (String, Vec<Index>) {
             ["CREATE", "TABLE", table, ..] => tables.push(table),
             _ => {}
         }
-        kept.push(statement);
+        transactional.push(statement);
     }
-    (kept.join(";"), indexes)
+    (transactional.join(";"), indexes)
 }
 
 impl Store {

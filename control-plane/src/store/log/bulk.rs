@@ -96,8 +96,8 @@ impl Store {
             (job.lease.job, job.summary.ids) = (running.lease.job, running.summary.ids);
             (job.names, job.blobs) = (running.names, running.blobs);
             job.removes = job.removes.or(running.removes);
-            let take = sqlx::query("UPDATE bulk_jobs SET holder = $1 WHERE id = $2");
-            take.bind(&job.lease.holder).bind(&job.lease.job).execute(&mut *tx).await?;
+            let takeover = sqlx::query("UPDATE bulk_jobs SET holder = $1 WHERE id = $2");
+            takeover.bind(&job.lease.holder).bind(&job.lease.job).execute(&mut *tx).await?;
             save(&mut tx, &job).await?;
         }
         tx.commit().await?;
@@ -214,7 +214,7 @@ impl Store {
 
 /// Whether a running job is going to delete this file.
 pub(in crate::store) async fn is_being_deleted(
-    on: &mut AnyConnection,
+    connection: &mut AnyConnection,
     file: &FileId,
 ) -> Result<bool, StoreError> {
     // The text match only avoids fetching and parsing unrelated jobs.
@@ -223,7 +223,7 @@ pub(in crate::store) async fn is_being_deleted(
          AND (j.state LIKE '%' || f.id || '%' OR j.state LIKE '%' || f.vault || '%')",
     )
     .bind(file.as_str())
-    .fetch_all(on)
+    .fetch_all(connection)
     .await?;
     Ok(jobs.iter().any(|(state, vault, created_at_ms)| {
         serde_json::from_str::<Job>(state)

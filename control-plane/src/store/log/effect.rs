@@ -34,7 +34,7 @@ pub(super) struct Effect {
     /// The key state to send to nodes.
     pub(super) key: Option<KeyState>,
     /// Content that is blocked because the same bytes are blocked under another ID.
-    pub(super) withheld: Vec<ContentId>,
+    pub(super) blocked: Vec<ContentId>,
     /// Blobs that are no longer referenced.
     pub(super) removed: Vec<BlobId>,
     /// Number of blobs of the deleted files, including those that stay cached for other files.
@@ -61,8 +61,8 @@ impl Effect {
     /// Converts the effect to events. Edges receive a block before the blob's certification, the certification before a
     /// name points to the blob, and a name's new target before its old blob is purged.
     pub(super) fn changes(self, action: &Action) -> Vec<Change> {
-        let Self { key, withheld, removed, names, .. } = self;
-        let mut changes = frame::split(Change::Block(withheld));
+        let Self { key, blocked: blocked, removed, names, .. } = self;
+        let mut changes = frame::split(Change::Block(blocked));
         if !matches!(action, Action::DeleteFiles(_) | Action::Batch(_) | Action::MoveNames) {
             changes.extend(action.changes(key));
         }
@@ -91,21 +91,21 @@ impl Batch {
             }
             Action::Block { ids, is_listed } => {
                 let names: Vec<&Removable> = ids.iter().map(|(id, _)| id).collect();
-                let called = aliases::all_ids_of(&mut self.tx, &names).await?;
-                if called.is_empty() {
+                let alias_groups = aliases::all_ids_of(&mut self.tx, &names).await?;
+                if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
-                let ids = blocks::by_every_name(ids, &called);
+                let ids = blocks::by_every_name(ids, &alias_groups);
                 Action::Block { ids, is_listed: *is_listed }
             }
             Action::Unblock(ids) => {
                 let names: Vec<&Removable> = ids.iter().collect();
-                let called = aliases::all_ids_of(&mut self.tx, &names).await?;
-                if called.is_empty() {
+                let alias_groups = aliases::all_ids_of(&mut self.tx, &names).await?;
+                if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
                 let all: BTreeSet<Removable> =
-                    ids.iter().cloned().chain(called.into_iter().flatten()).collect();
+                    ids.iter().cloned().chain(alias_groups.into_iter().flatten()).collect();
                 Action::Unblock(all.into_iter().collect())
             }
             _ => return Ok(Cow::Borrowed(request)),
@@ -125,17 +125,17 @@ impl Batch {
             }
             Action::Block { ids, .. } => {
                 let ids = ids.iter().map(|(id, _)| id.id().to_vec());
-                let has_room = self.blocks.takes(&mut self.tx, ids).await?;
-                (!has_room).then_some(Refused::BlocksFull { most: self.blocks.most() })
+                let has_capacity = self.blocks.takes(&mut self.tx, ids).await?;
+                (!has_capacity).then_some(Refused::BlocksFull { most: self.blocks.most() })
             }
             Action::Pin { ids, .. } => {
                 let ids = ids.iter().map(|id| id.as_bytes().to_vec());
-                let has_room = self.pins.takes(&mut self.tx, ids).await?;
-                (!has_room).then_some(Refused::PinsFull { most: self.pins.most() })
+                let has_capacity = self.pins.takes(&mut self.tx, ids).await?;
+                (!has_capacity).then_some(Refused::PinsFull { most: self.pins.most() })
             }
             Action::Purge(purge) => self.pinned_in_purge(purge).await?.map(Refused::Pinned),
             Action::PurgeContent { content, force: false } => {
-                let purge = Purge::Ids(Removable::kept_under(content));
+                let purge = Purge::Ids(Removable::cache_ids(content));
                 self.pinned_in_purge(&purge).await?.map(Refused::Pinned)
             }
             Action::Batch(batch) if !batch.unless_pinned.is_empty() => self
@@ -174,14 +174,14 @@ impl Batch {
         request: &Request,
     ) -> Result<Result<Effect, Refused>, StoreError> {
         let mut effect = Effect::default();
-        let (tx, by, at) = (&mut self.tx, &request.by.name, sql(self.now_ms));
+        let (tx, by, now) = (&mut self.tx, &request.by.name, sql(self.now_ms));
         match &request.action {
-            Action::Block { ids, .. } => blocks::insert(tx, ids, by, at).await?,
+            Action::Block { ids, .. } => blocks::insert(tx, ids, by, now).await?,
             Action::Unblock(ids) => self.blocks.gone(blocks::delete(tx, ids).await?),
-            Action::Pin { ids, note } => pins::insert(tx, ids, note, by, at).await?,
+            Action::Pin { ids, note } => pins::insert(tx, ids, note, by, now).await?,
             Action::Unpin(ids) => self.pins.gone(pins::delete(tx, ids).await?),
             Action::Key(change) => {
-                let changed = keys::change(tx, change, &request.by, at, self.max_keys).await?;
+                let changed = keys::change(tx, change, &request.by, now, self.max_keys).await?;
                 match changed {
                     Ok(key) => effect.key = Some(key),
                     Err(refused) => return Ok(Err(Refused::Key(refused))),
@@ -189,10 +189,10 @@ impl Batch {
             }
             Action::DeleteFiles(deletion) => {
                 let deleted = delete::files(tx, deletion).await?;
-                let nowhere = |(vault, name): &(String, String)| {
+                let unresolved = |(vault, name): &(String, String)| {
                     names::without_target(vault, name.as_bytes())
                 };
-                effect.names = deleted.names.iter().map(nowhere).collect();
+                effect.names = deleted.names.iter().map(unresolved).collect();
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
             }
@@ -202,42 +202,44 @@ impl Batch {
                 {
                     return Ok(Err(Refused::Superseded));
                 }
-                let places = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
-                effect.names = names::resolve(tx, places.collect()).await?;
+                let paths = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
+                effect.names = names::resolve(tx, paths.collect()).await?;
                 effect.removed.clone_from(&batch.blobs);
             }
-            Action::Certify(certified) => match certify::mark_certified(tx, certified, at).await {
+            Action::Certify(certified) => match certify::mark_certified(tx, certified, now).await {
                 // The other requests in this transaction need not fail.
                 Err(StoreError::Superseded { .. }) => return Ok(Err(Refused::Superseded)),
                 // The newest pending names of a kind are taken first, so these are included.
-                noted => {
-                    let (moved, blobs) = noted?;
-                    effect.files = blobs.into_iter().map(AffectedFile::Of).collect();
-                    let own = certified.blobs.iter();
-                    let own: Vec<_> =
-                        own.map(|blob| Removable::from(ContentId::Blob(blob.id.blob()))).collect();
-                    let called = aliases::all_ids_of(tx, &own.iter().collect::<Vec<_>>()).await?;
-                    effect.withheld = blocks::complete(tx, &called, at).await?;
-                    self.blocks.added(effect.withheld.len() as u64);
+                result => {
+                    let (moved, blobs) = result?;
+                    effect.files = blobs.into_iter().map(AffectedFile::WithContent).collect();
+                    let certified_ids = certified.blobs.iter();
+                    let certified_ids: Vec<_> = certified_ids
+                        .map(|blob| Removable::from(ContentId::Blob(blob.id.blob())))
+                        .collect();
+                    let alias_groups =
+                        aliases::all_ids_of(tx, &certified_ids.iter().collect::<Vec<_>>()).await?;
+                    effect.blocked = blocks::complete(tx, &alias_groups, now).await?;
+                    self.blocks.added(effect.blocked.len() as u64);
                     if moved > 0 {
-                        let most = u32::try_from(moved)
+                        let limit = u32::try_from(moved)
                             .unwrap_or(u32::MAX)
                             .saturating_add(NAME_BATCH_SIZE);
-                        let most = most.min(MAX_CERTIFIED_NAMES);
+                        let limit = limit.min(MAX_CERTIFIED_NAMES);
                         effect.names =
-                            names::take_at_most(tx, NameChangeCause::WithBlobs, most).await?;
+                            names::take_at_most(tx, NameChangeCause::BlobState, limit).await?;
                     }
                 }
             },
             Action::MoveNames if !request.is_noted() => {
-                for moved in [NameChangeCause::ByCallers, NameChangeCause::WithBlobs] {
+                for moved in [NameChangeCause::Caller, NameChangeCause::BlobState] {
                     effect.names.extend(names::take_at_most(tx, moved, NAME_BATCH_SIZE).await?);
                 }
             }
             Action::MoveNames => {
                 // Callers changed their names before this transaction, so publishing once covers them all.
                 if !std::mem::replace(&mut self.has_told_names, true) {
-                    effect.names = names::take(tx, NameChangeCause::ByCallers).await?;
+                    effect.names = names::take(tx, NameChangeCause::Caller).await?;
                 }
             }
             Action::Purge(_)

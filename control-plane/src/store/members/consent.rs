@@ -93,7 +93,7 @@ async fn key(tx: &mut Tx, id: &str) -> Result<Option<Key>, StoreError> {
 
 /// Whether the audit log shows that the member accepted an invitation during its current membership.
 async fn has_accepted(
-    on: &mut AnyConnection,
+    connection: &mut AnyConnection,
     vault: &str,
     member: &str,
 ) -> Result<bool, StoreError> {
@@ -105,7 +105,7 @@ async fn has_accepted(
     .bind(vault)
     .bind(member)
     .bind(CLOCK_SKEW_MS)
-    .fetch_optional(on)
+    .fetch_optional(connection)
     .await?;
     Ok(seq.is_some())
 }

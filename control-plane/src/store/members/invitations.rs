@@ -66,9 +66,9 @@ pub(in crate::store) async fn revoke_invitations(
     tx: &mut Tx,
     vault: Option<&VaultId>,
     key: &KeyId,
-    by: &Author,
+    author: &Author,
 ) -> Result<(), StoreError> {
-    let gone: Vec<(String, String, String)> = sqlx::query_as(
+    let deleted: Vec<(String, String, String)> = sqlx::query_as(
         "DELETE FROM invitations WHERE ($1 = '' OR vault = $1) \
          AND (created_by = (SELECT name FROM api_keys WHERE id = $2) OR accepted_by LIKE $3) \
          RETURNING id, vault, recipient",
@@ -78,11 +78,11 @@ pub(in crate::store) async fn revoke_invitations(
     .bind(format!("%{key}%"))
     .fetch_all(&mut **tx)
     .await?;
-    let mut drafts = Vec::with_capacity(gone.len());
-    for (id, vault, recipient) in gone {
+    let mut drafts = Vec::with_capacity(deleted.len());
+    for (id, vault, recipient) in deleted {
         delete_sealed_copies(tx, &vault, &recipient).await?;
         let detail = json!({"id": id, "with": key.as_str()});
-        drafts.push(audit_entry("invitation.delete", vault, detail, by));
+        drafts.push(audit_entry("invitation.delete", vault, detail, author));
     }
     audit::append(tx, &drafts).await
 }
@@ -93,20 +93,20 @@ impl Store {
         &self,
         new: &Invitation,
         hash: &[u8; 32],
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
         if locked(&mut tx, &new.vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
-        let ended: Vec<String> = sqlx::query_scalar(
+        let expired: Vec<String> = sqlx::query_scalar(
             "DELETE FROM invitations WHERE vault = $1 AND expires_at_ms <= $2 RETURNING recipient",
         )
         .bind(new.vault.as_str())
         .bind(sql(now_ms()))
         .fetch_all(&mut *tx)
         .await?;
-        for recipient in ended {
+        for recipient in expired {
             delete_sealed_copies(&mut tx, new.vault.as_str(), &recipient).await?;
         }
         let count: i64 =
@@ -115,8 +115,8 @@ impl Store {
                 .fetch_one(&mut *tx)
                 .await?;
         if count >= MAX_INVITATIONS {
-            let (what, most) = ("invitations", MAX_INVITATIONS);
-            return Ok(Err(MemberRefused::Full { what, most }));
+            let (resource, limit) = ("invitations", MAX_INVITATIONS);
+            return Ok(Err(MemberRefused::LimitReached { resource, limit }));
         }
         sqlx::query(
             "INSERT INTO invitations (id, hash, vault, role, until_ms, expires_at_ms, uses, accepted_by, \
@@ -135,7 +135,8 @@ impl Store {
         .execute(&mut *tx)
         .await?;
         let detail = json!({"id": new.id.as_str(), "role": new.role.as_str(), "uses": new.uses});
-        audit::append(&mut tx, &[audit_entry("invitation.create", &new.vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("invitation.create", &new.vault, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -156,7 +157,7 @@ impl Store {
         &self,
         vault: &VaultId,
         id: &InvitationId,
-        by: &Author,
+        author: &Author,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         if locked(&mut tx, vault).await?.is_none() {
@@ -172,7 +173,7 @@ impl Store {
         let Some(recipient) = removed else { return Ok(false) };
         delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
         let detail = json!({"id": id.as_str()});
-        audit::append(&mut tx, &[audit_entry("invitation.delete", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("invitation.delete", vault, detail, author)]).await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -186,7 +187,7 @@ impl Store {
         &self,
         hash: &[u8; 32],
         (key, recipient): (&KeyId, &str),
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(Vault, Member), MemberRefused>, StoreError> {
         let (mut tx, now) = (self.write().await?, now_ms());
         let row: Option<Row> = sqlx::query_as(select!("hash = $1 AND expires_at_ms > $2"))
@@ -195,55 +196,55 @@ impl Store {
             .fetch_optional(&mut *tx)
             .await?;
         let Some(row) = row else { return Ok(Err(MemberRefused::NoInvitation)) };
-        let is_again = row.accepted_by.lines().any(|it| it == key.as_str());
-        let asked = row.invitation()?;
-        let Some(vault) = locked(&mut tx, &asked.vault).await? else {
+        let is_repeat = row.accepted_by.lines().any(|it| it == key.as_str());
+        let invitation = row.invitation()?;
+        let Some(vault) = locked(&mut tx, &invitation.vault).await? else {
             return Ok(Err(MemberRefused::NoInvitation));
         };
-        let known = find_member(&mut tx, &vault.id, key).await?;
-        let stays = known.filter(|it| {
+        let existing = find_member(&mut tx, &vault.id, key).await?;
+        let kept_member = existing.filter(|it| {
             let is_member = it.until_ms == 0 || it.until_ms > now;
-            is_member && (is_again || it.role >= asked.role)
+            is_member && (is_repeat || it.role >= invitation.role)
         });
-        if is_again && stays.is_none() {
+        if is_repeat && kept_member.is_none() {
             return Ok(Err(MemberRefused::NoInvitation));
         }
-        if !is_again {
+        if !is_repeat {
             // The invitation may have been used up or revoked in the meantime.
-            let noted = sqlx::query(
+            let updated = sqlx::query(
                 "UPDATE invitations SET uses = uses - $1, accepted_by = accepted_by || $2 \
                  WHERE id = $3 AND uses >= $1",
             )
-            .bind(i64::from(stays.is_none()))
+            .bind(i64::from(kept_member.is_none()))
             .bind(format!("{key}\n"))
-            .bind(asked.id.as_str())
+            .bind(invitation.id.as_str())
             .execute(&mut *tx)
             .await?;
-            if noted.rows_affected() == 0 {
+            if updated.rows_affected() == 0 {
                 return Ok(Err(MemberRefused::NoInvitation));
             }
         }
         let recipient = recipient.to_owned();
-        let member = match stays {
-            Some(known) => Member { recipient, ..known },
+        let member = match kept_member {
+            Some(existing) => Member { recipient, ..existing },
             None => Member {
                 key: key.clone(),
-                name: by.name.clone(),
-                role: asked.role,
-                until_ms: asked.until_ms,
+                name: author.name.clone(),
+                role: invitation.role,
+                until_ms: invitation.until_ms,
                 recipient,
                 created_at_ms: now,
-                created_by: asked.created_by,
+                created_by: invitation.created_by,
             },
         };
         if !upsert_member(&mut tx, &vault.id, &member, true).await? {
-            let most = super::MAX_MEMBERS;
-            return Ok(Err(MemberRefused::Full { what: "members", most }));
+            let limit = super::MAX_MEMBERS;
+            return Ok(Err(MemberRefused::LimitReached { resource: "members", limit }));
         }
         let member = find_member(&mut tx, &vault.id, key).await?.ok_or(DAMAGED)?;
         audit::append(
             &mut tx,
-            &[audit_entry("invitation.accept", &vault.id, audit_detail(&member), by)],
+            &[audit_entry("invitation.accept", &vault.id, audit_detail(&member), author)],
         )
         .await?;
         tx.commit().await?;

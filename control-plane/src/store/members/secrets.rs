@@ -69,10 +69,10 @@ async fn store_sealed_copies(
     may_replace: bool,
 ) -> Result<(), StoreError> {
     // An upsert must not contain the same row twice.
-    let once: HashMap<(u32, &str), &SealedCopy> =
+    let unique: HashMap<(u32, &str), &SealedCopy> =
         copies.iter().map(|copy| ((copy.number, copy.recipient.as_str()), copy)).collect();
-    let once: Vec<&SealedCopy> = once.into_values().collect();
-    for copies in once.chunks(ROWS) {
+    let unique: Vec<&SealedCopy> = unique.into_values().collect();
+    for copies in unique.chunks(ROWS) {
         let mut upsert = Statement::new(
             tx,
             "INSERT INTO sealed_copies (vault, number, recipient, sealed) VALUES ",
@@ -158,7 +158,7 @@ impl Store {
         vault: &VaultId,
         secret: &VaultSecret,
         copies: &[SealedCopy],
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
         if locked(&mut tx, vault).await?.is_none() {
@@ -166,10 +166,13 @@ impl Store {
         }
         let latest = latest_secret_number(&mut tx, vault).await?;
         if latest.checked_add(1) != Some(secret.number) {
-            return Ok(Err(MemberRefused::Secret { latest }));
+            return Ok(Err(MemberRefused::SecretMismatch { latest }));
         }
         if i64::from(latest) >= MAX_SECRETS {
-            return Ok(Err(MemberRefused::Full { what: "secrets", most: MAX_SECRETS }));
+            return Ok(Err(MemberRefused::LimitReached {
+                resource: "secrets",
+                limit: MAX_SECRETS,
+            }));
         }
         sqlx::query(
             "INSERT INTO vault_secrets (vault, number, recipient, recovery, created_at_ms, created_by) \
@@ -185,7 +188,7 @@ impl Store {
         .await?;
         store_sealed_copies(&mut tx, vault, copies, true).await?;
         let detail = json!({"number": secret.number, "sealedTo": copies.len()});
-        audit::append(&mut tx, &[audit_entry("vault.rotate", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.rotate", vault, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -196,7 +199,7 @@ impl Store {
         vault: &VaultId,
         copies: &[SealedCopy],
         may_replace: bool,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
         if locked(&mut tx, vault).await?.is_none() {
@@ -204,13 +207,13 @@ impl Store {
         }
         let latest = latest_secret_number(&mut tx, vault).await?;
         if copies.iter().any(|copy| copy.number == 0 || copy.number > latest) {
-            return Ok(Err(MemberRefused::Secret { latest }));
+            return Ok(Err(MemberRefused::SecretMismatch { latest }));
         }
         store_sealed_copies(&mut tx, vault, copies, may_replace).await?;
         let recipients: BTreeSet<&str> =
             copies.iter().map(|copy| copy.recipient.as_str()).collect();
         let detail = json!({"copies": copies.len(), "sealedTo": recipients.len()});
-        audit::append(&mut tx, &[audit_entry("vault.seal", vault, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.seal", vault, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }

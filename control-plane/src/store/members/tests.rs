@@ -208,16 +208,16 @@ async fn a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it(on: Back
     let by = Author::internal("test");
     store.set_member(&vault, &member(&ann, Role::Viewer, 0), &by).await.unwrap().unwrap();
     let add = async |number| add_secret(&store, &vault, number).await;
-    assert_eq!(add(2).await, Err(MemberRefused::Secret { latest: 0 }));
+    assert_eq!(add(2).await, Err(MemberRefused::SecretMismatch { latest: 0 }));
     assert_eq!((add(1).await, add(2).await), (Ok(()), Ok(())));
-    assert_eq!(add(2).await, Err(MemberRefused::Secret { latest: 2 }));
+    assert_eq!(add(2).await, Err(MemberRefused::SecretMismatch { latest: 2 }));
     let found = store.secrets(&vault, "age1a").await.unwrap();
     let copies: Vec<_> =
         found.all.into_iter().map(|(secret, copy)| (secret.number, copy)).collect();
     assert_eq!(copies, [(2, Some(b"2 age1a".to_vec())), (1, Some(b"1 age1a".to_vec()))]);
     assert_eq!(found.sealed_to, ["age1a", "age1r"]);
     let wrong = store.seal_secrets(&vault, &[copy(3, "age1b")], true, &by).await.unwrap();
-    assert_eq!(wrong, Err(MemberRefused::Secret { latest: 2 }));
+    assert_eq!(wrong, Err(MemberRefused::SecretMismatch { latest: 2 }));
     store.seal_secrets(&vault, &[copy(2, "age1b")], true, &by).await.unwrap().unwrap();
     assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
     assert_eq!(store.secrets(&vault, "").await.unwrap().sealed_to, ["age1b", "age1r"]);

@@ -121,7 +121,7 @@ impl Scene {
     async fn certify(&self, n: u8) -> Vec<Change> {
         let certification = Certification {
             blobs: vec![Certified { id: blob(n).into(), content: ContentId::Blob(blob(n)) }],
-            told: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
+            announced: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
             publisher: "one".to_owned(),
             object: String::new(),
             epochs: 2,
@@ -333,10 +333,10 @@ async fn a_vault_has_changed_however_its_name_is_written(on: Backend) {
     enqueue_vault(&mut tx, &["u\u{308}"]).await.unwrap();
     let changed =
         |text| Name { key: NameKey::of_vault(text), leads_to: Some(LeadsTo::ChangedVault) };
-    let told = take(&mut tx, NameChangeCause::ByCallers).await.unwrap();
+    let told = take(&mut tx, NameChangeCause::Caller).await.unwrap();
     assert_eq!(told.len(), 2);
     assert!(told.contains(&changed("u\u{308}")) && told.contains(&changed("\u{fc}")));
-    assert!(take(&mut tx, NameChangeCause::ByCallers).await.unwrap().is_empty());
+    assert!(take(&mut tx, NameChangeCause::Caller).await.unwrap().is_empty());
 }
 
 /// Whoever changes something waits for it.

@@ -66,7 +66,7 @@ fn new(vault: &Vault, name: &str, n: u8) -> NewVersion {
             spool: format!("spool-{name}-{n}"),
             epochs: 0,
         },
-        by: author(),
+        author: author(),
     }
 }
 
@@ -83,7 +83,7 @@ async fn certify(store: &Store, n: u8) {
     let content = ContentId::Blob(blob(n));
     let certification = Certification {
         blobs: vec![Certified { id: blob(n).into(), content }],
-        told: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
+        announced: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
         publisher: "mine".to_owned(),
         object: "0x1".to_owned(),
         epochs: 2,
@@ -101,7 +101,7 @@ async fn a_new_upload_of_a_name_is_a_version_and_the_same_bytes_are_none(on: Bac
     let (_fresh, store) = on.store().await;
     let vault = vault(&store, "photos", "ann").await;
     let first = upload(&store, &vault, "a/b.txt", 1).await;
-    assert!(first.is_kept && first.file.current.number == 1);
+    assert!(first.needs_spool && first.file.current.number == 1);
     let second = upload(&store, &vault, "a/b.txt", 2).await;
     assert_eq!((second.file.current.number, second.file.id.clone()), (2, first.file.id.clone()));
     assert_eq!(second.file.tags, ["t1", "t2"]);
@@ -109,7 +109,7 @@ async fn a_new_upload_of_a_name_is_a_version_and_the_same_bytes_are_none(on: Bac
     assert_eq!(again.file.current.number, 2);
     // Somebody else's file of the same bytes needs them once.
     let other = upload(&store, &vault, "c.txt", 1).await;
-    assert!(!other.is_kept);
+    assert!(!other.needs_spool);
     let numbers: Vec<u32> = store
         .versions(&first.file.id, 0, 10)
         .await
@@ -212,7 +212,7 @@ async fn lists_go_on_where_they_ended_whatever_names_are_like(on: Backend) {
     }
     let all = FileQuery {
         vault: None,
-        reach: VaultScope::All,
+        scope: VaultScope::All,
         prefix: String::new(),
         text: String::new(),
         tag: String::new(),
@@ -254,9 +254,13 @@ async fn a_vault_takes_no_more_than_it_may_and_whoever_is_bound_sees_no_other(on
     store.update_vault(&ann.id, 1, small, &author()).await.unwrap().unwrap();
     upload(&store, &ann, "a", 1).await;
     let full = store.add_version(&new(&ann, "b", 2)).await.unwrap();
-    assert_eq!(full.unwrap_err(), FileRefused::VaultFull { most: 15 });
-    let query =
-        |reach| VaultQuery { reach, text: String::new(), owner: String::new(), tag: String::new() };
+    assert_eq!(full.unwrap_err(), FileRefused::VaultQuotaExceeded { max_bytes: 15 });
+    let query = |reach| VaultQuery {
+        scope: reach,
+        text: String::new(),
+        owner: String::new(),
+        tag: String::new(),
+    };
     let named = |owners: &[&str], vaults: &[&Vault]| VaultScope::Only {
         owners: owners.iter().map(ToString::to_string).collect(),
         vaults: vaults.iter().map(|vault| vault.id.clone()).collect(),
@@ -276,7 +280,7 @@ async fn a_vault_takes_no_more_than_it_may_and_whoever_is_bound_sees_no_other(on
     let taken = store.update_vault(&ann.id, 0, taken, &author()).await.unwrap();
     assert_eq!(taken.unwrap_err(), VaultRefused::NameTaken("b".to_owned()));
     let old = store.update_vault(&ann.id, 1, VaultChange::default(), &author()).await.unwrap();
-    assert_eq!(old.unwrap_err(), VaultRefused::Changed { revision: 2 });
+    assert_eq!(old.unwrap_err(), VaultRefused::RevisionMismatch { revision: 2 });
     let kept = store.remove_vault(&ann.id, &author()).await.unwrap();
     assert_eq!(kept.unwrap_err(), VaultRefused::NotEmpty { files: 1 });
 }

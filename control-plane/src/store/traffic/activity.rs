@@ -89,21 +89,21 @@ pub(in crate::store) async fn record_api_calls(
     tx: &mut Tx,
     uses: &[(&KeyId, &Use)],
 ) -> Result<(), StoreError> {
-    let news = |(key, used): &(&KeyId, &Use)| {
+    let to_activity = |(key, used): &(&KeyId, &Use)| {
         let tally = Tally { api_calls: used.count, label: used.name.clone(), ..Tally::default() };
         Activity { subject: Subject::Key, name: key.to_string(), owner: String::new(), tally }
     };
-    enqueue_activity(tx, uses.iter().map(news).collect()).await
+    enqueue_activity(tx, uses.iter().map(to_activity).collect()).await
 }
 
-async fn enqueue_activity(tx: &mut Tx, news: Vec<Activity>) -> Result<(), StoreError> {
+async fn enqueue_activity(tx: &mut Tx, activities: Vec<Activity>) -> Result<(), StoreError> {
     let now = sql(now_ms());
-    for news in news.chunks(ROWS) {
+    for activities in activities.chunks(ROWS) {
         let mut insert = Statement::new(
             tx,
             "INSERT INTO traffic_news (id, at_ms, subject, name, owner, figures) VALUES ",
         );
-        insert.rows(news, |row, Activity { subject, name, owner, tally }| {
+        insert.rows(activities, |row, Activity { subject, name, owner, tally }| {
             row.bind(base32::encode(&rand::random::<[u8; 15]>()))
                 .bind(now)
                 .bind(subject.code())
@@ -125,7 +125,7 @@ impl Store {
         if any.is_none() {
             return Ok(false);
         }
-        let _turn = self.traffic.turn.lock().await;
+        let _guard = self.traffic.write_lock.lock().await;
         self.in_time(self.aggregate_activity_batch(fence)).await
     }
 
@@ -139,15 +139,15 @@ impl Store {
         .bind(BATCH_SIZE)
         .fetch_all(&mut *tx)
         .await?;
-        let mut sums = Increments::default();
+        let mut increments = Increments::default();
         for Row { at_ms, subject, name, owner, figures } in &rows {
             let subject = Subject::from_code(*subject).ok_or(DAMAGED)?;
             let tally = Tally::decode(&figures[..]).map_err(|_| DAMAGED)?;
-            sums.count(subject, (name, owner), number(*at_ms), &tally);
+            increments.count(subject, (name, owner), number(*at_ms), &tally);
             let all = Tally { label: String::new(), ..tally };
-            sums.count(Subject::Region, ("", ""), number(*at_ms), &all);
+            increments.count(Subject::Region, ("", ""), number(*at_ms), &all);
         }
-        sums.add(&mut tx).await?;
+        increments.add(&mut tx).await?;
         tx.commit().await?;
         Ok(number(BATCH_SIZE) == rows.len() as u64)
     }

@@ -179,13 +179,13 @@ fn month_start(at_ms: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wcdn_proto::moment_ms;
+    use wcdn_proto::parse_time_ms;
 
     use super::*;
 
     #[test]
     fn a_moment_lies_in_a_minute_an_hour_a_day_and_a_month() {
-        let at = |text: &str| moment_ms(text).unwrap();
+        let at = |text: &str| parse_time_ms(text).unwrap();
         let moment = at("2028-02-29T13:14:15Z");
         for (step, begin) in [
             (Step::Minute, "2028-02-29T13:14:00Z"),

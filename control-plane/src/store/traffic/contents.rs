@@ -36,12 +36,12 @@ impl RecentTraffic {
         &mut self,
         table: Table,
         (hour, region): (u64, &str),
-        taken: &ContentTraffic,
+        traffic: &ContentTraffic,
         vault: &str,
     ) {
         let rows = self.0.entry((table, hour, region.to_owned())).or_default();
-        let sum = rows.entry((taken.content.clone(), vault.to_owned())).or_default();
-        *sum = (sum.0.saturating_add(taken.requests), sum.1.saturating_add(taken.bytes));
+        let sum = rows.entry((traffic.content.clone(), vault.to_owned())).or_default();
+        *sum = (sum.0.saturating_add(traffic.requests), sum.1.saturating_add(traffic.bytes));
     }
 }
 
@@ -52,15 +52,15 @@ pub(super) async fn add(
     open_ms: u64,
 ) -> Result<(), StoreError> {
     for ((table, hour, region), rows) in hours {
-        let taken = |((content, vault), (requests, bytes))| ContentTraffic {
+        let traffic = |((content, vault), (requests, bytes))| ContentTraffic {
             content,
             requests,
             bytes,
             vault,
         };
-        let mut tops = TopList { contents: rows.into_iter().map(taken).collect() };
-        tops.keep_top(MAX_ROWS_PER_REGION);
-        for contents in tops.contents.chunks(ROWS) {
+        let mut top_list = TopList { contents: rows.into_iter().map(traffic).collect() };
+        top_list.keep_top(MAX_ROWS_PER_REGION);
+        for contents in top_list.contents.chunks(ROWS) {
             let mut upsert = Statement::new(tx, "INSERT INTO ");
             upsert.push(table.name());
             upsert.push(" AS young (batch, hour, region, content, vault, requests, bytes) VALUES ");
@@ -91,60 +91,62 @@ impl Store {
     /// Returns the traffic of the most requested contents or file names, unordered.
     pub(crate) async fn top_contents(
         &self,
-        asked: &TrafficFilter,
+        filter: &TrafficFilter,
         by_bytes: bool,
     ) -> Result<Vec<ContentTraffic>, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let packed = rows::range::<TopList>(&mut tx, asked).await?;
+        let compacted = rows::range::<TopList>(&mut tx, filter).await?;
         let mut select = Statement::new(
             &tx,
             "SELECT content, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT), named FROM ",
         );
-        push_recent_rows(&mut select, asked);
+        push_recent_rows(&mut select, filter);
         select.push(" GROUP BY content, named ORDER BY ").push(if by_bytes { "3" } else { "2" });
         select.push(" DESC LIMIT ").bind(MAX_QUERIED_ROWS);
-        let young: Vec<(Vec<u8>, i64, i64, String)> = select.build_as().fetch_all(&mut *tx).await?;
+        let recent: Vec<(Vec<u8>, i64, i64, String)> =
+            select.build_as().fetch_all(&mut *tx).await?;
         tx.rollback().await?;
-        let taken = |(content, requests, bytes, vault)| ContentTraffic {
+        let traffic = |(content, requests, bytes, vault)| ContentTraffic {
             content,
             vault,
             requests: number(requests),
             bytes: number(bytes),
         };
         let mut all = TopList::default();
-        let packed = packed.into_iter().flat_map(|line| line.figures.contents);
-        all.add(packed.chain(young.into_iter().map(taken)));
+        let compacted = compacted.into_iter().flat_map(|row| row.counters.contents);
+        all.add(compacted.chain(recent.into_iter().map(traffic)));
         Ok(all.contents)
     }
 
     /// Returns one content's traffic per time bucket, for the buckets in which it was among the top entries.
     pub(crate) async fn content_by_time(
         &self,
-        asked: &TrafficFilter,
+        filter: &TrafficFilter,
         content: &[u8],
     ) -> Result<BTreeMap<u64, Tally>, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let packed = rows::range::<TopList>(&mut tx, asked).await?;
+        let compacted = rows::range::<TopList>(&mut tx, filter).await?;
         let mut select = Statement::new(
             &tx,
             "SELECT hour, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT) FROM ",
         );
-        push_recent_rows(&mut select, asked);
+        push_recent_rows(&mut select, filter);
         select.push(" WHERE content = ").bind(content.to_vec()).push(" GROUP BY hour");
-        let young: Vec<(i64, i64, i64)> = select.build_as().fetch_all(&mut *tx).await?;
+        let recent: Vec<(i64, i64, i64)> = select.build_as().fetch_all(&mut *tx).await?;
         tx.rollback().await?;
-        let of_line = |line: TrafficRow<TopList>| {
-            let found = line.figures.contents.into_iter().find(|taken| taken.content == content);
-            found.map(|taken| (line.at_ms, taken.requests, taken.bytes))
+        let from_row = |row: TrafficRow<TopList>| {
+            let found =
+                row.counters.contents.into_iter().find(|traffic| traffic.content == content);
+            found.map(|traffic| (row.at_ms, traffic.requests, traffic.bytes))
         };
-        let packed = packed.into_iter().filter_map(of_line);
-        let young = young.into_iter().map(|(hour, requests, bytes)| {
-            (asked.step.bucket_start(number(hour)), number(requests), number(bytes))
+        let compacted = compacted.into_iter().filter_map(from_row);
+        let recent = recent.into_iter().map(|(hour, requests, bytes)| {
+            (filter.step.bucket_start(number(hour)), number(requests), number(bytes))
         });
         let mut sums: BTreeMap<u64, Tally> = BTreeMap::new();
-        for (at_ms, requests, bytes) in packed.chain(young) {
-            let taken = Tally { requests, bytes, ..Tally::default() };
-            sums.entry(at_ms).or_default().add(&taken);
+        for (at_ms, requests, bytes) in compacted.chain(recent) {
+            let traffic = Tally { requests, bytes, ..Tally::default() };
+            sums.entry(at_ms).or_default().add(&traffic);
         }
         Ok(sums)
     }
@@ -152,19 +154,19 @@ impl Store {
 
 /// Appends a subquery for the rows that are not compacted yet. Its column `named` is the vault in the URL, if there was
 /// one.
-fn push_recent_rows(select: &mut Statement, asked: &TrafficFilter) {
-    for (n, table) in asked.subject.recent_tables().iter().enumerate() {
+fn push_recent_rows(select: &mut Statement, filter: &TrafficFilter) {
+    for (n, table) in filter.subject.recent_tables().iter().enumerate() {
         select.push(if n == 0 { "(" } else { " UNION ALL " });
         select.push("SELECT hour, content, requests, bytes, ");
         select.push(if *table == Table::VaultContents { "vault" } else { "''" });
         select.push(" AS named FROM ").push(table.name());
         select.push(" WHERE batch >= (SELECT packed_ms FROM traffic_head) AND hour >= ");
-        select.bind(sql(asked.from_ms)).push(" AND hour < ").bind(sql(asked.until_ms));
-        if let Some(region) = &asked.name {
+        select.bind(sql(filter.from_ms)).push(" AND hour < ").bind(sql(filter.until_ms));
+        if let Some(region) = &filter.name {
             select.push(" AND region = ").bind(region);
         }
-        if asked.subject.is_vault_top_list() {
-            rows::filter_by_reach(select, "vault", &asked.reach);
+        if filter.subject.is_vault_top_list() {
+            rows::filter_by_scope(select, "vault", &filter.scope);
         }
     }
     select.push(") young");

@@ -19,15 +19,19 @@ const PRUNE_BATCH_SIZE: i64 = 1_000;
 const SERIES_RETENTION_MS: u64 = 90 * 86_400_000;
 
 /// Returns the retention of analytics rows in milliseconds, or `None` if they are kept forever.
-pub(crate) fn retention_ms(keeps: &config::Analytics, step: Step, subject: Subject) -> Option<u64> {
+pub(crate) fn retention_ms(
+    retention: &config::Analytics,
+    step: Step,
+    subject: Subject,
+) -> Option<u64> {
     let span = match (step, subject) {
         (Step::Month, _) => return None,
-        (Step::Minute, _) => keeps.minutes,
-        (Step::Hour, Subject::Region | Subject::Node) => keeps.hours,
+        (Step::Minute, _) => retention.minutes,
+        (Step::Hour, Subject::Region | Subject::Node) => retention.hours,
         // These rows are either numerous (one per vault) or large.
-        (Step::Hour, _) => keeps.minutes,
-        (Step::Day, Subject::VaultContents | Subject::VaultNames) => keeps.hours,
-        (Step::Day, _) => keeps.days,
+        (Step::Hour, _) => retention.minutes,
+        (Step::Day, Subject::VaultContents | Subject::VaultNames) => retention.hours,
+        (Step::Day, _) => retention.days,
     };
     Some(u64::try_from(span.duration().as_millis()).unwrap_or(u64::MAX))
 }
@@ -49,7 +53,7 @@ impl Store {
         detail: Value,
         fence: Fence,
     ) -> Result<(), StoreError> {
-        let _turn = self.traffic.turn.lock().await;
+        let _guard = self.traffic.write_lock.lock().await;
         self.in_time(async {
             let (mut tx, head) = self.begin_traffic_write().await?;
             fence.hold(&mut tx).await?;
@@ -70,19 +74,19 @@ impl Store {
     /// Deletes one batch of analytics rows that are past their retention. Returns whether more may remain.
     pub(crate) async fn prune_analytics(
         &self,
-        keeps: &config::Analytics,
+        retention: &config::Analytics,
         now_ms: u64,
         fence: Fence,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        let mut is_more = false;
+        let mut has_more = false;
         for subject in Subject::ALL {
             for step in subject.steps().iter().copied() {
-                let Some(kept_ms) = retention_ms(keeps, step, subject) else { continue };
+                let Some(keep_ms) = retention_ms(retention, step, subject) else { continue };
                 // A bucket that is partly within the retention period is kept.
-                let before_ms = now_ms.saturating_sub(kept_ms).saturating_sub(step.millis());
-                let done = sqlx::query(
+                let before_ms = now_ms.saturating_sub(keep_ms).saturating_sub(step.millis());
+                let deleted = sqlx::query(
                     "DELETE FROM traffic WHERE step = $1 AND subject = $2 AND at_ms < $3 \
                      AND at_ms <= COALESCE((SELECT at_ms FROM traffic WHERE step = $1 \
                      AND subject = $2 AND at_ms < $3 ORDER BY at_ms LIMIT 1 OFFSET $4), $3)",
@@ -93,7 +97,7 @@ impl Store {
                 .bind(PRUNE_BATCH_SIZE)
                 .execute(&mut *tx)
                 .await?;
-                is_more |= done.rows_affected() > number(PRUNE_BATCH_SIZE);
+                has_more |= deleted.rows_affected() > number(PRUNE_BATCH_SIZE);
             }
         }
         sqlx::query("DELETE FROM traffic_series WHERE told_at_ms < $1")
@@ -101,6 +105,6 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         tx.commit().await?;
-        Ok(is_more)
+        Ok(has_more)
     }
 }

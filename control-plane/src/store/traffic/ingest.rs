@@ -39,7 +39,7 @@ pub(crate) struct Record {
     pub(crate) at_ms: u64,
     pub(crate) until_ms: u64,
     /// Whether the node reported an implausible time.
-    pub(crate) is_off: bool,
+    pub(crate) is_clock_skewed: bool,
     pub(crate) tally: Tally,
     /// An entry without a content stands for many contents of its vault.
     pub(crate) contents: Vec<ContentTraffic>,
@@ -57,21 +57,21 @@ pub(crate) struct ReportAck {
     /// The number of the last stored record.
     pub(crate) number: u64,
     /// Whether the node's clock was correct before and is now skewed.
-    pub(crate) went_off: bool,
+    pub(crate) became_skewed: bool,
 }
 
 /// A queued report, with the channel for its acknowledgement.
 #[derive(Debug)]
 pub(super) struct QueuedReport {
-    told: NodeTrafficReport,
-    answer: oneshot::Sender<ReportAck>,
+    report: NodeTrafficReport,
+    reply: oneshot::Sender<ReportAck>,
 }
 
 /// The increments accumulated from one batch of reports.
 #[derive(Debug, Default)]
 struct BatchTotals {
-    sums: Increments,
-    young: RecentTraffic,
+    increments: Increments,
+    recent: RecentTraffic,
 }
 
 impl Store {
@@ -85,69 +85,70 @@ impl Store {
     /// Returns a store error, also if the write failed in another caller's batch. The node must then resend the report.
     pub(crate) async fn add_traffic(
         &self,
-        told: NodeTrafficReport,
+        report: NodeTrafficReport,
         now_ms: u64,
     ) -> Result<ReportAck, StoreError> {
-        let (answer, mut answered) = oneshot::channel();
+        let (reply, mut receiver) = oneshot::channel();
         {
-            let mut waiting = self.traffic.waiting.lock();
+            let mut queued = self.traffic.pending.lock();
             // A node whose request was cancelled resends its report.
-            waiting.retain(|it| !it.answer.is_closed());
-            waiting.push(QueuedReport { told, answer });
+            queued.retain(|it| !it.reply.is_closed());
+            queued.push(QueuedReport { report, reply });
         }
-        let _turn = self.traffic.turn.lock().await;
+        let _guard = self.traffic.write_lock.lock().await;
         loop {
-            match answered.try_recv() {
-                Ok(series) => return Ok(series),
+            match receiver.try_recv() {
+                Ok(ack) => return Ok(ack),
                 Err(TryRecvError::Closed) => return Err(StoreError::Overdue),
                 Err(TryRecvError::Empty) => {}
             }
-            let some = next_batch(&mut self.traffic.waiting.lock());
-            self.in_time(self.ingest_reports(some, now_ms)).await?;
+            let batch = next_batch(&mut self.traffic.pending.lock());
+            self.in_time(self.ingest_reports(batch, now_ms)).await?;
         }
     }
 
     async fn ingest_reports(
         &self,
-        mut waiting: Vec<QueuedReport>,
+        mut queued: Vec<QueuedReport>,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let old = distinct(
-            &waiting,
+        let legacy_files = distinct(
+            &queued,
             |it| &it.names,
             |record, file| (!record.has_vaults).then_some(&file.content[..]),
         );
-        let current = self.current_contents(&old).await?;
-        let records = waiting.iter_mut().flat_map(|it| &mut it.told.records);
+        let current = self.current_contents(&legacy_files).await?;
+        let records = queued.iter_mut().flat_map(|it| &mut it.report.records);
         records.filter(|it| !it.has_vaults).for_each(|it| derive_vaults(it, &current));
         let contents = distinct(
-            &waiting,
+            &queued,
             |it| &it.contents,
-            |_, taken| taken.vault.is_empty().then_some(&taken.content[..]),
+            |_, traffic| traffic.vault.is_empty().then_some(&traffic.content[..]),
         );
         let vaults = distinct(
-            &waiting,
+            &queued,
             |it| &it.contents,
-            |_, taken| (!taken.vault.is_empty()).then_some(taken.vault.as_bytes()),
+            |_, traffic| (!traffic.vault.is_empty()).then_some(traffic.vault.as_bytes()),
         );
-        let files = distinct(&waiting, |it| &it.names, |_, file| Some(&file.content[..]));
+        let files = distinct(&queued, |it| &it.names, |_, file| Some(&file.content[..]));
         // IDs of contents, files and vaults never collide.
-        let mut owned = self.content_owners(&contents).await?;
-        owned.extend(self.file_owners(&files).await?);
-        owned.extend(self.vault_owners(&vaults).await?);
+        let mut attributions = self.content_owners(&contents).await?;
+        attributions.extend(self.file_owners(&files).await?);
+        attributions.extend(self.vault_owners(&vaults).await?);
         let (mut tx, head) = self.begin_traffic_write().await?;
-        let (mut counted, mut answers) =
-            (BatchTotals::default(), Vec::with_capacity(waiting.len()));
-        for QueuedReport { told, answer } in waiting {
-            answers
-                .push((answer, ingest_report(&mut tx, &told, &owned, &mut counted, now_ms).await?));
+        let (mut totals, mut replies) = (BatchTotals::default(), Vec::with_capacity(queued.len()));
+        for QueuedReport { report: report, reply: reply } in queued {
+            replies.push((
+                reply,
+                ingest_report(&mut tx, &report, &attributions, &mut totals, now_ms).await?,
+            ));
         }
-        counted.sums.add(&mut tx).await?;
-        contents::add(&mut tx, counted.young, head.open_ms).await?;
+        totals.increments.add(&mut tx).await?;
+        contents::add(&mut tx, totals.recent, head.open_ms).await?;
         tx.commit().await?;
-        for (answer, series) in answers {
+        for (reply, ack) in replies {
             // A node that has disconnected resends its report, and is acknowledged then.
-            let _is_heard = answer.send(series).is_ok();
+            let _is_delivered = reply.send(ack).is_ok();
         }
         Ok(())
     }
@@ -164,11 +165,11 @@ impl Store {
 
 /// Collects the distinct IDs that `id` selects from one list of every record.
 fn distinct(
-    waiting: &[QueuedReport],
+    queued: &[QueuedReport],
     list: fn(&Record) -> &Vec<ContentTraffic>,
     id: for<'a> fn(&Record, &'a ContentTraffic) -> Option<&'a [u8]>,
 ) -> Vec<Vec<u8>> {
-    let records = waiting.iter().flat_map(|it| &it.told.records);
+    let records = queued.iter().flat_map(|it| &it.report.records);
     let ids = records.flat_map(|record| list(record).iter().filter_map(move |it| id(record, it)));
     ids.collect::<BTreeSet<_>>().into_iter().map(<[u8]>::to_vec).collect()
 }
@@ -178,9 +179,9 @@ fn distinct(
 fn derive_vaults(record: &mut Record, current: &HashMap<Vec<u8>, (Vec<u8>, String)>) {
     let mut totals: HashMap<&[u8], &mut ContentTraffic> = HashMap::new();
     let wanted: BTreeSet<&[u8]> = current.values().map(|(content, _)| &content[..]).collect();
-    for taken in &mut record.contents {
-        if let Some(content) = wanted.get(&taken.content[..]) {
-            totals.insert(content, taken);
+    for traffic in &mut record.contents {
+        if let Some(content) = wanted.get(&traffic.content[..]) {
+            totals.insert(content, traffic);
         }
     }
     let mut named = Vec::new();
@@ -197,75 +198,77 @@ fn derive_vaults(record: &mut Record, current: &HashMap<Vec<u8>, (Vec<u8>, Strin
         });
     }
     record.contents.append(&mut named);
-    record.contents.retain(|taken| taken.requests > 0 || taken.bytes > 0);
+    record.contents.retain(|traffic| traffic.requests > 0 || traffic.bytes > 0);
 }
 
 /// Removes the next batch of reports from the queue.
-fn next_batch(waiting: &mut Vec<QueuedReport>) -> Vec<QueuedReport> {
+fn next_batch(queued: &mut Vec<QueuedReport>) -> Vec<QueuedReport> {
     let mut contents = 0;
     let fits = |it: &&QueuedReport| {
-        let records = it.told.records.iter();
+        let records = it.report.records.iter();
         contents += records.map(|it| it.contents.len() + it.names.len()).sum::<usize>();
         contents <= MAX_BATCH_CONTENTS
     };
-    let count = waiting.iter().take(MAX_BATCH_REPORTS).take_while(fits).count().max(1);
-    waiting.drain(..count.min(waiting.len())).collect()
+    let count = queued.iter().take(MAX_BATCH_REPORTS).take_while(fits).count().max(1);
+    queued.drain(..count.min(queued.len())).collect()
 }
 
 /// Counts a report's new records, and advances the node's position in its series.
 async fn ingest_report(
     tx: &mut Tx,
-    told: &NodeTrafficReport,
-    owned: &HashMap<Vec<u8>, Attribution>,
-    BatchTotals { sums, young }: &mut BatchTotals,
+    report: &NodeTrafficReport,
+    attributions: &HashMap<Vec<u8>, Attribution>,
+    BatchTotals { increments: increments, recent: recent }: &mut BatchTotals,
     now_ms: u64,
 ) -> Result<ReportAck, StoreError> {
-    let (last, was_off) = last_record(tx, told).await?;
-    let new: Vec<&Record> = told.records.iter().filter(|it| it.number > last).collect();
+    let (last, was_off) = last_record(tx, report).await?;
+    let new: Vec<&Record> = report.records.iter().filter(|it| it.number > last).collect();
     let Some(latest) = new.last() else {
-        return Ok(ReportAck { number: last, went_off: false });
+        return Ok(ReportAck { number: last, became_skewed: false });
     };
-    let (region, node) = (told.region.as_str(), told.node.as_str());
+    let (region, node) = (report.region.as_str(), report.node.as_str());
     for Record { at_ms, tally, contents, names, keys, .. } in &new {
-        sums.count(Subject::Region, (region, ""), *at_ms, tally);
-        sums.count(Subject::Node, (node, region), *at_ms, tally);
+        increments.count(Subject::Region, (region, ""), *at_ms, tally);
+        increments.count(Subject::Node, (node, region), *at_ms, tally);
         for (key, tally) in keys {
-            sums.count(Subject::Key, (key.as_str(), ""), *at_ms, tally);
+            increments.count(Subject::Key, (key.as_str(), ""), *at_ms, tally);
         }
-        for (Attribution { vault, owner, .. }, tally) in sum_by_vault(contents, owned) {
-            sums.count(Subject::Vault, (vault, owner), *at_ms, &tally);
+        for (Attribution { vault, owner, .. }, tally) in sum_by_vault(contents, attributions) {
+            increments.count(Subject::Vault, (vault, owner), *at_ms, &tally);
         }
         let place = (Step::Hour.bucket_start(*at_ms), region);
-        for taken in contents.iter().filter(|taken| !taken.content.is_empty()) {
-            if taken.vault.is_empty() {
-                let vault = owned.get(&taken.content).map_or("", |owned| &owned.vault);
-                young.count(Table::Contents, place, taken, vault);
+        for traffic in contents.iter().filter(|traffic| !traffic.content.is_empty()) {
+            if traffic.vault.is_empty() {
+                let vault = attributions.get(&traffic.content).map_or("", |it| &it.vault);
+                recent.count(Table::Contents, place, traffic, vault);
             } else {
-                young.count(Table::VaultContents, place, taken, &taken.vault);
+                recent.count(Table::VaultContents, place, traffic, &traffic.vault);
             }
         }
         // A file that was deleted in the meantime no longer has a name.
-        for (taken, of) in names.iter().filter_map(|it| Some((it, owned.get(&it.content)?))) {
-            young.count(Table::Names, place, taken, &of.vault);
+        for (traffic, of) in
+            names.iter().filter_map(|it| Some((it, attributions.get(&it.content)?)))
+        {
+            recent.count(Table::Names, place, traffic, &of.vault);
         }
     }
-    let is_off = new.iter().any(|record| record.is_off);
-    save_position(tx, told, latest, is_off, now_ms).await?;
-    Ok(ReportAck { number: latest.number, went_off: is_off && !was_off })
+    let is_off = new.iter().any(|record| record.is_clock_skewed);
+    save_position(tx, report, latest, is_off, now_ms).await?;
+    Ok(ReportAck { number: latest.number, became_skewed: is_off && !was_off })
 }
 
 /// Sums the traffic per vault.
 fn sum_by_vault<'a>(
     contents: &[ContentTraffic],
-    owned: &'a HashMap<Vec<u8>, Attribution>,
+    attributions: &'a HashMap<Vec<u8>, Attribution>,
 ) -> Vec<(&'a Attribution, Tally)> {
     let mut sums: BTreeMap<(&str, &str), (&Attribution, Tally)> = BTreeMap::new();
     for ContentTraffic { content, requests, bytes, vault } in contents {
         let id = if vault.is_empty() { content } else { vault.as_bytes() };
-        let Some(of) = owned.get(id) else { continue };
-        let label = of.vault_name.clone();
-        let begin = || (of, Tally { label, ..Tally::default() });
-        let (_, sum) = sums.entry((&of.vault, &of.owner)).or_insert_with(begin);
+        let Some(attribution) = attributions.get(id) else { continue };
+        let label = attribution.vault_name.clone();
+        let init = || (attribution, Tally { label, ..Tally::default() });
+        let (_, sum) = sums.entry((&attribution.vault, &attribution.owner)).or_insert_with(init);
         sum.requests = sum.requests.saturating_add(*requests);
         sum.bytes = sum.bytes.saturating_add(*bytes);
     }
@@ -273,21 +276,21 @@ fn sum_by_vault<'a>(
 }
 
 /// Returns the number of the last stored record of a series, and whether the node's clock was skewed then.
-async fn last_record(tx: &mut Tx, told: &NodeTrafficReport) -> Result<(u64, bool), StoreError> {
+async fn last_record(tx: &mut Tx, report: &NodeTrafficReport) -> Result<(u64, bool), StoreError> {
     let row: Option<(i64, i64)> =
         sqlx::query_as("SELECT number, is_off FROM traffic_series WHERE node = $1 AND series = $2")
-            .bind(told.node.as_str())
-            .bind(told.series.cast_signed())
+            .bind(report.node.as_str())
+            .bind(report.series.cast_signed())
             .fetch_optional(&mut **tx)
             .await?;
-    Ok(row.map_or((0, false), |(last, is_off)| (number(last), is_off != 0)))
+    Ok(row.map_or((0, false), |(last, is_clock_skewed)| (number(last), is_clock_skewed != 0)))
 }
 
 async fn save_position(
     tx: &mut Tx,
-    told: &NodeTrafficReport,
+    report: &NodeTrafficReport,
     latest: &Record,
-    is_off: bool,
+    is_clock_skewed: bool,
     now_ms: u64,
 ) -> Result<(), StoreError> {
     sqlx::query(
@@ -296,12 +299,12 @@ async fn save_position(
          number = excluded.number, until_ms = excluded.until_ms, told_at_ms = excluded.told_at_ms, \
          is_off = excluded.is_off",
     )
-    .bind(told.node.as_str())
-    .bind(told.series.cast_signed())
+    .bind(report.node.as_str())
+    .bind(report.series.cast_signed())
     .bind(sql(latest.number))
     .bind(sql(latest.until_ms))
     .bind(sql(now_ms))
-    .bind(i64::from(is_off))
+    .bind(i64::from(is_clock_skewed))
     .execute(&mut **tx)
     .await?;
     Ok(())
@@ -320,7 +323,7 @@ mod tests {
             number: 1,
             at_ms: 0,
             until_ms: 0,
-            is_off: false,
+            is_clock_skewed: false,
             tally: Tally::default(),
             contents: vec![taken; contents],
             has_vaults: true,
@@ -329,7 +332,7 @@ mod tests {
         };
         let (node, region) = ("a".parse().unwrap(), "eu".parse().unwrap());
         let told = NodeTrafficReport { node, region, series: 1, records: vec![record] };
-        QueuedReport { told, answer: oneshot::channel().0 }
+        QueuedReport { report: told, reply: oneshot::channel().0 }
     }
 
     #[test]

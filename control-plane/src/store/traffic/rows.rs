@@ -14,7 +14,7 @@ use crate::{
     model::vault::VaultScope,
     store::{
         ROWS, Store, StoreError, Tx, number, row::from_row, sql, statement::Statement,
-        vaults::restrict_to_reach,
+        vaults::restrict_to_scope,
     },
 };
 
@@ -37,7 +37,7 @@ pub(crate) struct TrafficFilter {
     /// Selects only rows with this owner, if set.
     pub(crate) owner: Option<String>,
     /// Selects only the vaults that the caller may access.
-    pub(crate) reach: VaultScope,
+    pub(crate) scope: VaultScope,
 }
 
 /// The counters of one subject in one time bucket.
@@ -46,7 +46,7 @@ pub(crate) struct TrafficRow<T> {
     pub(crate) at_ms: u64,
     pub(crate) name: String,
     pub(crate) owner: String,
-    pub(crate) figures: T,
+    pub(crate) counters: T,
 }
 
 from_row! {
@@ -69,25 +69,25 @@ impl Increments {
     ) {
         for step in subject.steps().iter().copied() {
             let (name, owner) = (name.to_owned(), owner.to_owned());
-            let place = BucketKey { step, subject, at_ms: step.bucket_start(at_ms), name, owner };
-            self.0.entry(place).or_default().add(&tally.stored_part(step, subject));
+            let key = BucketKey { step, subject, at_ms: step.bucket_start(at_ms), name, owner };
+            self.0.entry(key).or_default().add(&tally.stored_part(step, subject));
         }
     }
 
     /// Adds the increments to the stored rows. The transaction must hold the traffic write lock.
     pub(super) async fn add(self, tx: &mut Tx) -> Result<(), StoreError> {
-        let (places, more): (Vec<BucketKey>, Vec<Tally>) = self.0.into_iter().unzip();
-        let mut sums: Vec<Tally> = read(tx, &places).await?;
-        sums.iter_mut().zip(&more).for_each(|(sum, more)| sum.add(more));
-        write(tx, &places, &sums).await
+        let (keys, increments): (Vec<BucketKey>, Vec<Tally>) = self.0.into_iter().unzip();
+        let mut sums: Vec<Tally> = read(tx, &keys).await?;
+        sums.iter_mut().zip(&increments).for_each(|(sum, increments)| sum.add(increments));
+        write(tx, &keys, &sums).await
     }
 }
 
 impl TrafficFilter {
     /// Selects all rows of one subject kind and bucket size in a time range.
     pub(crate) fn all(subject: Subject, step: Step, from_ms: u64, until_ms: u64) -> Self {
-        let (name, owner, reach) = (None, None, VaultScope::All);
-        Self { subject, step, from_ms, until_ms, name, owner, reach }
+        let (name, owner, scope) = (None, None, VaultScope::All);
+        Self { subject, step, from_ms, until_ms, name, owner, scope }
     }
 }
 
@@ -95,9 +95,9 @@ impl Store {
     /// Returns the matching rows in time order.
     pub(crate) async fn traffic_rows<T: Message + Default>(
         &self,
-        asked: &TrafficFilter,
+        filter: &TrafficFilter,
     ) -> Result<Vec<TrafficRow<T>>, StoreError> {
-        range(&mut *self.readers.acquire().await?, asked).await
+        range(&mut *self.readers.acquire().await?, filter).await
     }
 
     /// Returns whether a subject has any analytics. Checks the daily rows, which are kept longest and start with the
@@ -131,41 +131,43 @@ impl Store {
         let name = node.or(region).map(str::to_owned);
         let owner = region.filter(|_| node.is_some()).map(str::to_owned);
         let hours = sum_by_time(self.traffic_rows(&TrafficFilter { name, owner, ..all }).await?);
-        Ok(hours.into_iter().map(|(at_ms, tally)| (at_ms, tally.figures())).collect())
+        Ok(hours.into_iter().map(|(at_ms, tally)| (at_ms, tally.to_metrics())).collect())
     }
 }
 
 /// Sums the rows of all subjects per time bucket.
-pub(crate) fn sum_by_time(lines: Vec<TrafficRow<Tally>>) -> BTreeMap<u64, Tally> {
+pub(crate) fn sum_by_time(rows: Vec<TrafficRow<Tally>>) -> BTreeMap<u64, Tally> {
     let mut sums: BTreeMap<u64, Tally> = BTreeMap::new();
-    for line in lines {
-        sums.entry(line.at_ms).or_default().add(&line.figures);
+    for row in rows {
+        sums.entry(row.at_ms).or_default().add(&row.counters);
     }
     sums
 }
 
 /// Reads the rows with these keys, in the same order. A missing row yields the default value.
 pub(super) async fn read<T: Message + Default>(
-    on: &mut AnyConnection,
-    places: &[BucketKey],
+    connection: &mut AnyConnection,
+    keys: &[BucketKey],
 ) -> Result<Vec<T>, StoreError> {
-    let mut found: Vec<T> = places.iter().map(|_| T::default()).collect();
-    for (places, found) in places.chunks(ROWS).zip(found.chunks_mut(ROWS)) {
-        let mut select =
-            Statement::new(on, "WITH asked (nth, step, subject, at_ms, name, owner) AS (VALUES ");
-        select.rows((0_i64..).zip(places), |row, (nth, place)| {
-            row.bind(nth);
-            place.bind(row);
+    let mut found: Vec<T> = keys.iter().map(|_| T::default()).collect();
+    for (keys, found) in keys.chunks(ROWS).zip(found.chunks_mut(ROWS)) {
+        let mut select = Statement::new(
+            connection,
+            "WITH asked (nth, step, subject, at_ms, name, owner) AS (VALUES ",
+        );
+        select.rows((0_i64..).zip(keys), |row, (index, key)| {
+            row.bind(index);
+            key.bind(row);
         });
         select.push(
             ") SELECT a.nth, t.figures FROM asked a JOIN traffic t ON t.step = a.step \
              AND t.subject = a.subject AND t.at_ms = a.at_ms AND t.name = a.name \
              AND t.owner = a.owner",
         );
-        let rows: Vec<(i64, Vec<u8>)> = select.build_as().fetch_all(&mut *on).await?;
-        for (nth, figures) in rows {
-            let place = usize::try_from(nth).ok().and_then(|nth| found.get_mut(nth));
-            *place.ok_or(DAMAGED)? = decoded(&figures)?;
+        let rows: Vec<(i64, Vec<u8>)> = select.build_as().fetch_all(&mut *connection).await?;
+        for (index, encoded) in rows {
+            let key = usize::try_from(index).ok().and_then(|index| found.get_mut(index));
+            *key.ok_or(DAMAGED)? = decoded(&encoded)?;
         }
     }
     Ok(found)
@@ -174,17 +176,17 @@ pub(super) async fn read<T: Message + Default>(
 /// Inserts or replaces the rows with these keys.
 pub(super) async fn write<T: Message>(
     tx: &mut Tx,
-    places: &[BucketKey],
-    figures: &[T],
+    keys: &[BucketKey],
+    counters: &[T],
 ) -> Result<(), StoreError> {
-    for (places, figures) in places.chunks(ROWS).zip(figures.chunks(ROWS)) {
+    for (keys, counters) in keys.chunks(ROWS).zip(counters.chunks(ROWS)) {
         let mut upsert = Statement::new(
             tx,
             "INSERT INTO traffic (step, subject, at_ms, name, owner, figures) VALUES ",
         );
-        upsert.rows(places.iter().zip(figures), |row, (place, figures)| {
-            place.bind(row);
-            row.bind(figures.encode_to_vec());
+        upsert.rows(keys.iter().zip(counters), |row, (key, counters)| {
+            key.bind(row);
+            row.bind(counters.encode_to_vec());
         });
         upsert.push(
             " ON CONFLICT (step, subject, at_ms, name, owner) DO UPDATE SET figures = excluded.figures",
@@ -196,24 +198,24 @@ pub(super) async fn write<T: Message>(
 
 /// Returns the rows that match a query, in time order.
 pub(super) async fn range<T: Message + Default>(
-    on: &mut AnyConnection,
-    asked: &TrafficFilter,
+    connection: &mut AnyConnection,
+    filter: &TrafficFilter,
 ) -> Result<Vec<TrafficRow<T>>, StoreError> {
     let mut select =
-        Statement::new(on, "SELECT at_ms, name, owner, figures FROM traffic WHERE step = ");
-    select.bind(asked.step.code()).push(" AND subject = ").bind(asked.subject.code());
-    select.push(" AND at_ms >= ").bind(sql(asked.from_ms));
-    select.push(" AND at_ms < ").bind(sql(asked.until_ms));
-    if let Some(name) = &asked.name {
+        Statement::new(connection, "SELECT at_ms, name, owner, figures FROM traffic WHERE step = ");
+    select.bind(filter.step.code()).push(" AND subject = ").bind(filter.subject.code());
+    select.push(" AND at_ms >= ").bind(sql(filter.from_ms));
+    select.push(" AND at_ms < ").bind(sql(filter.until_ms));
+    if let Some(name) = &filter.name {
         select.push(" AND name = ").bind(name);
     }
-    if let Some(owner) = &asked.owner {
+    if let Some(owner) = &filter.owner {
         select.push(" AND owner = ").bind(owner);
     }
-    match &asked.reach {
+    match &filter.scope {
         VaultScope::All => {}
         // Top lists belong to the vault's current owner.
-        reach if asked.subject.is_vault_top_list() => filter_by_reach(&mut select, "name", reach),
+        scope if filter.subject.is_vault_top_list() => filter_by_scope(&mut select, "name", scope),
         VaultScope::Only { owners, vaults } => {
             select.push(" AND (1 = 0");
             if !owners.is_empty() {
@@ -226,20 +228,20 @@ pub(super) async fn range<T: Message + Default>(
         }
     }
     select.push(" ORDER BY at_ms, name, owner");
-    let rows: Vec<Row> = select.build_as().fetch_all(on).await?;
-    let line = |Row { at_ms, name, owner, figures }| {
-        Ok(TrafficRow { at_ms: number(at_ms), name, owner, figures: decoded(&figures)? })
+    let rows: Vec<Row> = select.build_as().fetch_all(connection).await?;
+    let to_row = |Row { at_ms, name, owner, figures }| {
+        Ok(TrafficRow { at_ms: number(at_ms), name, owner, counters: decoded(&figures)? })
     };
-    rows.into_iter().map(line).collect()
+    rows.into_iter().map(to_row).collect()
 }
 
-/// Appends a condition that `column` is the ID of a vault within `reach`.
-pub(super) fn filter_by_reach(select: &mut Statement, column: &'static str, reach: &VaultScope) {
+/// Appends a condition that `column` is the ID of a vault within `scope`.
+pub(super) fn filter_by_scope(select: &mut Statement, column: &'static str, scope: &VaultScope) {
     select.push(" AND ").push(column).push(" IN (SELECT v.id FROM vaults v WHERE 1 = 1");
-    restrict_to_reach(select, reach);
+    restrict_to_scope(select, scope);
     select.push(")");
 }
 
-fn decoded<T: Message + Default>(figures: &[u8]) -> Result<T, StoreError> {
-    T::decode(figures).map_err(|_| DAMAGED)
+fn decoded<T: Message + Default>(bytes: &[u8]) -> Result<T, StoreError> {
+    T::decode(bytes).map_err(|_| DAMAGED)
 }

@@ -54,11 +54,11 @@ pub(crate) struct Tally {
     /// The subject's latest display name, if it differs from the row's name.
     #[prost(string, tag = "15")]
     pub(crate) label: String,
-    /// Histogram of the time to response headers: the latency classes in order, with their counts in `heads`.
+    /// Histogram of the time to response headers: the latency classes in order, with their counts in `latency_counts`.
     #[prost(uint32, repeated, tag = "16")]
-    pub(crate) head_classes: Vec<u32>,
+    pub(crate) latency_classes: Vec<u32>,
     #[prost(uint64, repeated, tag = "17")]
-    pub(crate) heads: Vec<u64>,
+    pub(crate) latency_counts: Vec<u64>,
     /// A HyperLogLog sketch of the client networks.
     #[prost(bytes = "vec", tag = "18")]
     pub(crate) viewers: Vec<u8>,
@@ -80,36 +80,36 @@ pub(crate) struct Sample {
 
 impl Tally {
     /// Merges other counters into these.
-    pub(crate) fn add(&mut self, more: &Self) {
-        for (sum, more) in [
-            (&mut self.requests, more.requests),
-            (&mut self.memory_hits, more.memory_hits),
-            (&mut self.redis_hits, more.redis_hits),
-            (&mut self.misses, more.misses),
-            (&mut self.redirects, more.redirects),
-            (&mut self.client_errors, more.client_errors),
-            (&mut self.server_errors, more.server_errors),
-            (&mut self.bytes, more.bytes),
-            (&mut self.origin_bytes, more.origin_bytes),
-            (&mut self.uploads, more.uploads),
-            (&mut self.upload_bytes, more.upload_bytes),
-            (&mut self.api_calls, more.api_calls),
-            (&mut self.cost_frost, more.cost_frost),
-            (&mut self.estimated_cost_frost, more.estimated_cost_frost),
+    pub(crate) fn add(&mut self, other: &Self) {
+        for (sum, other) in [
+            (&mut self.requests, other.requests),
+            (&mut self.memory_hits, other.memory_hits),
+            (&mut self.redis_hits, other.redis_hits),
+            (&mut self.misses, other.misses),
+            (&mut self.redirects, other.redirects),
+            (&mut self.client_errors, other.client_errors),
+            (&mut self.server_errors, other.server_errors),
+            (&mut self.bytes, other.bytes),
+            (&mut self.origin_bytes, other.origin_bytes),
+            (&mut self.uploads, other.uploads),
+            (&mut self.upload_bytes, other.upload_bytes),
+            (&mut self.api_calls, other.api_calls),
+            (&mut self.cost_frost, other.cost_frost),
+            (&mut self.estimated_cost_frost, other.estimated_cost_frost),
         ] {
-            *sum = sum.saturating_add(more);
+            *sum = sum.saturating_add(other);
         }
-        if !more.label.is_empty() {
-            self.label.clone_from(&more.label);
+        if !other.label.is_empty() {
+            self.label.clone_from(&other.label);
         }
-        if !more.heads.is_empty() {
-            self.add_latencies(more);
+        if !other.latency_counts.is_empty() {
+            self.add_latencies(other);
         }
-        if !more.viewers.is_empty() {
-            self.viewers = viewers::merge(&self.viewers, &more.viewers);
+        if !other.viewers.is_empty() {
+            self.viewers = viewers::merge(&self.viewers, &other.viewers);
         }
-        if !more.samples.is_empty() {
-            self.add_samples(&more.samples);
+        if !other.samples.is_empty() {
+            self.add_samples(&other.samples);
         }
     }
 
@@ -120,16 +120,16 @@ impl Tally {
         Self {
             viewers: if has_viewers { self.viewers.clone() } else { Vec::new() },
             samples: if has_samples { self.samples.clone() } else { Vec::new() },
-            head_classes: self.head_classes.clone(),
-            heads: self.heads.clone(),
+            latency_classes: self.latency_classes.clone(),
+            latency_counts: self.latency_counts.clone(),
             label: self.label.clone(),
             ..*self
         }
     }
 
     /// Converts the counters to their API representation.
-    pub(crate) fn figures(&self) -> admin::Figures {
-        let within = |share| latency::quantile(self.latency_histogram(), share);
+    pub(crate) fn to_metrics(&self) -> admin::Figures {
+        let percentile = |fraction| latency::quantile(self.latency_histogram(), fraction);
         admin::Figures {
             requests: self.requests,
             memory_hits: self.memory_hits,
@@ -140,9 +140,9 @@ impl Tally {
             server_errors: self.server_errors,
             bytes: self.bytes,
             origin_bytes: self.origin_bytes,
-            p50_us: within(0.5),
-            p95_us: within(0.95),
-            p99_us: within(0.99),
+            p50_us: percentile(0.5),
+            p95_us: percentile(0.95),
+            p99_us: percentile(0.99),
             uploads: self.uploads,
             upload_bytes: self.upload_bytes,
             api_calls: self.api_calls,
@@ -151,24 +151,24 @@ impl Tally {
     }
 
     fn latency_histogram(&self) -> impl Iterator<Item = (usize, u64)> + Clone {
-        let classes = self.head_classes.iter().map(|class| *class as usize);
-        classes.zip(self.heads.iter().copied())
+        let classes = self.latency_classes.iter().map(|class| *class as usize);
+        classes.zip(self.latency_counts.iter().copied())
     }
 
-    fn add_latencies(&mut self, more: &Self) {
+    fn add_latencies(&mut self, other: &Self) {
         let mut counts = [0_u64; CLASSES];
-        for (class, count) in self.latency_histogram().chain(more.latency_histogram()) {
+        for (class, count) in self.latency_histogram().chain(other.latency_histogram()) {
             if let Some(sum) = counts.get_mut(class) {
                 *sum = sum.saturating_add(count);
             }
         }
-        let met = (0_u32..).zip(counts).filter(|(_, count)| *count > 0);
-        (self.head_classes, self.heads) = met.unzip();
+        let nonzero = (0_u32..).zip(counts).filter(|(_, count)| *count > 0);
+        (self.latency_classes, self.latency_counts) = nonzero.unzip();
     }
 
-    fn add_samples(&mut self, more: &[Sample]) {
+    fn add_samples(&mut self, other: &[Sample]) {
         let mut sums: BTreeMap<(i32, String), u64> = BTreeMap::new();
-        let all = mem::take(&mut self.samples).into_iter().chain(more.iter().cloned());
+        let all = mem::take(&mut self.samples).into_iter().chain(other.iter().cloned());
         for Sample { kind, name, requests } in all {
             let sum = sums.entry((kind, name)).or_default();
             *sum = sum.saturating_add(requests);
@@ -176,11 +176,11 @@ impl Tally {
         let sample = |((kind, name), requests)| Sample { kind, name, requests };
         self.samples = sums.into_iter().map(sample).collect();
         self.samples.sort_by_key(|sample| (sample.kind, Reverse(sample.requests)));
-        let (mut last, mut nth) = (None, 0);
+        let (mut last, mut rank) = (None, 0);
         self.samples.retain(|sample| {
-            nth = if last == Some(sample.kind) { nth + 1 } else { 1 };
+            rank = if last == Some(sample.kind) { rank + 1 } else { 1 };
             last = Some(sample.kind);
-            nth <= MAX_SAMPLES_PER_KIND
+            rank <= MAX_SAMPLES_PER_KIND
         });
     }
 }
@@ -198,8 +198,8 @@ mod tests {
             sum.add(&Tally {
                 requests: 1,
                 bytes: *micros,
-                head_classes: vec![u32::try_from(latency::class(*micros)).unwrap()],
-                heads: vec![1],
+                latency_classes: vec![u32::try_from(latency::class(*micros)).unwrap()],
+                latency_counts: vec![1],
                 samples: vec![Sample { kind: 5, name: country.to_owned(), requests: 1 }],
                 ..Tally::default()
             });
@@ -216,7 +216,7 @@ mod tests {
             let mut parts = tally(&one, "DE");
             parts.add(&tally(&other, "DE"));
             let whole = tally(&[one, other].concat(), "DE");
-            prop_assert_eq!(parts.figures(), whole.figures());
+            prop_assert_eq!(parts.to_metrics(), whole.to_metrics());
             prop_assert_eq!(parts, whole);
         }
     }

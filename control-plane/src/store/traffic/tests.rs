@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use wcdn_proto::{BlobId, CertifiedBlob, ContentId, latency, moment_ms};
+use wcdn_proto::{BlobId, CertifiedBlob, ContentId, latency, parse_time_ms};
 
 use super::*;
 use crate::{
@@ -35,7 +35,7 @@ const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 
 fn noon() -> u64 {
-    moment_ms("2026-12-22T12:00:00Z").unwrap()
+    parse_time_ms("2026-12-22T12:00:00Z").unwrap()
 }
 
 /// So many requests for contents, of each 10 bytes, which took as many microseconds.
@@ -50,8 +50,8 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record 
     let tally = Tally {
         requests,
         bytes: 10 * requests,
-        head_classes: vec![u32::try_from(latency::class(requests)).unwrap()],
-        heads: vec![requests],
+        latency_classes: vec![u32::try_from(latency::class(requests)).unwrap()],
+        latency_counts: vec![requests],
         viewers: viewers::tests::of(0..number),
         samples: vec![Sample { kind: 5, name: "DE".to_owned(), requests }],
         ..Tally::default()
@@ -63,7 +63,7 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record 
         number,
         at_ms,
         until_ms,
-        is_off: false,
+        is_clock_skewed: false,
         tally,
         contents,
         has_vaults: true,
@@ -83,7 +83,7 @@ async fn all(store: &Store, subject: Subject, step: Step) -> Vec<TrafficRow<Tall
 }
 
 async fn requests(store: &Store, subject: Subject, step: Step) -> u64 {
-    all(store, subject, step).await.iter().map(|line| line.figures.requests).sum()
+    all(store, subject, step).await.iter().map(|line| line.counters.requests).sum()
 }
 
 pub(crate) async fn turn(store: &Store) -> Fence {
@@ -106,9 +106,10 @@ async fn a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody(on: Backe
     assert_eq!(requests(&store, Subject::Region, Step::Day).await, 50);
     assert_eq!(store.reported_until().await.unwrap()["a"], noon() + MINUTE);
 
-    let off = |number| Record { is_off: true, ..record(number, noon(), &[]) };
-    let went_off =
-        async |records| store.add_traffic(told("a", 1, records), noon()).await.unwrap().went_off;
+    let off = |number| Record { is_clock_skewed: true, ..record(number, noon(), &[]) };
+    let went_off = async |records| {
+        store.add_traffic(told("a", 1, records), noon()).await.unwrap().became_skewed
+    };
     assert!(went_off(vec![off(2), off(3)]).await);
     assert!(!went_off(vec![off(4)]).await, "that is known");
     assert!(!went_off(vec![record(5, noon(), &[])]).await);
@@ -132,13 +133,13 @@ async fn minutes_hours_and_days_are_what_came_in(on: Backend) {
         let stretches = sum_by_time(all(&store, Subject::Region, step).await);
         let mut found = Tally::default();
         stretches.values().for_each(|tally| found.add(tally));
-        assert_eq!(found.figures(), sum.figures(), "{step:?}");
+        assert_eq!(found.to_metrics(), sum.to_metrics(), "{step:?}");
         assert!(stretches.keys().all(|at_ms| step.bucket_start(*at_ms) == *at_ms));
         assert_eq!(requests(&store, Subject::Node, step).await, sum.requests);
     }
     let days = all(&store, Subject::Region, Step::Day).await;
     assert_eq!(days.len(), 3);
-    assert_eq!(days.iter().map(|day| day.figures.samples[0].requests).sum::<u64>(), sum.requests);
+    assert_eq!(days.iter().map(|day| day.counters.samples[0].requests).sum::<u64>(), sum.requests);
     let hours = async |region: Option<&str>, node: Option<&str>| {
         let hours = store.hourly_totals(noon() - DAY, noon(), region, node).await.unwrap();
         hours.iter().map(|(_, figures)| figures.requests).sum::<u64>()
@@ -189,7 +190,7 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
     let blob = BlobId::from_bytes([1; 32]);
     let certification = Certification {
         blobs: vec![Certified { id: blob.into(), content: ContentId::Blob(blob) }],
-        told: CertifiedBlob { id: blob, length: 10, digest: [1; 32] },
+        announced: CertifiedBlob { id: blob, length: 10, digest: [1; 32] },
         publisher: "one".to_owned(),
         object: String::new(),
         epochs: 1,
@@ -286,7 +287,7 @@ async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
             (Subject::VaultNames, of("bob"), vec![]),
         ] {
             let day = TrafficFilter::all(subject, Step::Day, noon() - DAY, noon() + DAY);
-            let asked = TrafficFilter { reach, ..day };
+            let asked = TrafficFilter { scope: reach, ..day };
             assert_eq!(store.top_contents(&asked, false).await.unwrap(), found, "{asked:?}");
         }
     }

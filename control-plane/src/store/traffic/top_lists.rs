@@ -26,9 +26,9 @@ pub(crate) struct ContentTraffic {
 
 impl TopList {
     /// Adds entries, and merges those with the same content.
-    pub(crate) fn add(&mut self, more: impl IntoIterator<Item = ContentTraffic>) {
+    pub(crate) fn add(&mut self, entries: impl IntoIterator<Item = ContentTraffic>) {
         let mut parts = mem::take(&mut self.contents);
-        parts.extend(more);
+        parts.extend(entries);
         parts.sort_by(|a, b| (&a.content, b.requests).cmp(&(&b.content, a.requests)));
         parts.dedup_by(|part, sum| {
             let is_same = part.content == sum.content;
@@ -41,15 +41,15 @@ impl TopList {
         self.contents = parts;
     }
 
-    /// Keeps the top `places` entries by requests, and the top `places` of the rest by bytes.
-    pub(super) fn keep_top(&mut self, places: usize) {
-        if self.contents.len() <= 2 * places {
+    /// Keeps the top `limit` entries by requests, and the top `limit` of the rest by bytes.
+    pub(super) fn keep_top(&mut self, limit: usize) {
+        if self.contents.len() <= 2 * limit {
             return;
         }
-        self.contents.sort_by_key(|taken| Reverse(taken.requests));
-        let mut others = self.contents.split_off(places);
-        others.sort_by_key(|taken| Reverse(taken.bytes));
-        others.truncate(places);
+        self.contents.sort_by_key(|traffic| Reverse(traffic.requests));
+        let mut others = self.contents.split_off(limit);
+        others.sort_by_key(|traffic| Reverse(traffic.bytes));
+        others.truncate(limit);
         self.contents.append(&mut others);
     }
 }

@@ -13,7 +13,7 @@ use crate::{
     model::vault::VaultScope,
     store::{
         Store, StoreError, jobs::Fence, number, row::from_row, statement::Statement,
-        vaults::restrict_to_reach,
+        vaults::restrict_to_scope,
     },
 };
 
@@ -30,18 +30,18 @@ from_row! {
 }
 
 impl Store {
-    /// Returns the usage of the vaults within `reach` in the month that starts at `month_ms`. For the current month,
+    /// Returns the usage of the vaults within `scope` in the month that starts at `month_ms`. For the current month,
     /// stored bytes are the live values.
     pub(crate) async fn usage(
         &self,
         month_ms: u64,
         now_ms: u64,
-        reach: &VaultScope,
+        scope: &VaultScope,
     ) -> Result<Usages, StoreError> {
         let mut tx = self.read_at_once().await?;
         let usages = match Step::Month.bucket_start(now_ms) == month_ms {
-            true => live_usage(&mut tx, month_ms, reach).await?,
-            false => recorded_usage(&mut tx, month_ms, reach).await?,
+            true => live_usage(&mut tx, month_ms, scope).await?,
+            false => recorded_usage(&mut tx, month_ms, scope).await?,
         };
         tx.rollback().await?;
         Ok(usages)
@@ -53,15 +53,15 @@ impl Store {
         now_ms: u64,
         fence: Fence,
     ) -> Result<(), StoreError> {
-        let _turn = self.traffic.turn.lock().await;
+        let _guard = self.traffic.write_lock.lock().await;
         self.in_time(async {
             let (mut tx, _) = self.begin_traffic_write().await?;
             fence.hold(&mut tx).await?;
             let at_ms = Step::Month.bucket_start(now_ms);
-            let known = recorded_usage(&mut tx, at_ms, &VaultScope::All).await?;
+            let recorded = recorded_usage(&mut tx, at_ms, &VaultScope::All).await?;
             let mut usages = live_usage(&mut tx, at_ms, &VaultScope::All).await?;
-            usages.retain(|key, tally| known.get(key) != Some(&*tally));
-            let place = |(name, owner)| BucketKey {
+            usages.retain(|key, tally| recorded.get(key) != Some(&*tally));
+            let bucket_key = |(name, owner)| BucketKey {
                 step: Step::Month,
                 subject: Subject::Vault,
                 at_ms,
@@ -69,8 +69,8 @@ impl Store {
                 owner,
             };
             let (keys, tallies): (Vec<_>, Vec<Tally>) = usages.into_iter().unzip();
-            let places: Vec<BucketKey> = keys.into_iter().map(place).collect();
-            rows::write(&mut tx, &places, &tallies).await?;
+            let bucket_keys: Vec<BucketKey> = keys.into_iter().map(bucket_key).collect();
+            rows::write(&mut tx, &bucket_keys, &tallies).await?;
             Ok(tx.commit().await?)
         })
         .await
@@ -78,28 +78,31 @@ impl Store {
 }
 
 async fn recorded_usage(
-    on: &mut AnyConnection,
+    connection: &mut AnyConnection,
     month_ms: u64,
-    reach: &VaultScope,
+    scope: &VaultScope,
 ) -> Result<Usages, StoreError> {
     let all = TrafficFilter::all(Subject::Vault, Step::Month, month_ms, month_ms + 1);
-    let lines = rows::range(on, &TrafficFilter { reach: reach.clone(), ..all }).await?;
-    Ok(lines.into_iter().map(|line| ((line.name, line.owner), line.figures)).collect())
+    let month_rows =
+        rows::range(connection, &TrafficFilter { scope: scope.clone(), ..all }).await?;
+    Ok(month_rows.into_iter().map(|row| ((row.name, row.owner), row.counters)).collect())
 }
 
 /// Returns a month's usage with each vault's live stored bytes. A vault that was deleted or transferred counts as empty
 /// for its former owner.
 async fn live_usage(
-    on: &mut AnyConnection,
+    connection: &mut AnyConnection,
     month_ms: u64,
-    reach: &VaultScope,
+    scope: &VaultScope,
 ) -> Result<Usages, StoreError> {
-    let mut usages = recorded_usage(on, month_ms, reach).await?;
+    let mut usages = recorded_usage(connection, month_ms, scope).await?;
     usages.values_mut().for_each(|tally| tally.stored_bytes = 0);
-    let mut select =
-        Statement::new(on, "SELECT v.id, v.name, v.owner, v.bytes FROM vaults v WHERE 1 = 1");
-    restrict_to_reach(&mut select, reach);
-    let vaults: Vec<Row> = select.build_as().fetch_all(on).await?;
+    let mut select = Statement::new(
+        connection,
+        "SELECT v.id, v.name, v.owner, v.bytes FROM vaults v WHERE 1 = 1",
+    );
+    restrict_to_scope(&mut select, scope);
+    let vaults: Vec<Row> = select.build_as().fetch_all(connection).await?;
     for Row { id, name, owner, bytes } in vaults {
         let tally = usages.entry((id, owner)).or_default();
         (tally.label, tally.stored_bytes) = (name, number(bytes));

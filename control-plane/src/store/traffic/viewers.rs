@@ -16,11 +16,11 @@ pub(crate) fn is_sketch(bytes: &[u8]) -> bool {
 
 /// Returns the union of two sketches.
 pub(super) fn merge(one: &[u8], other: &[u8]) -> Vec<u8> {
-    let mut joined = decode(one);
-    for (register, other) in joined.iter_mut().zip(decode(other)) {
+    let mut merged = decode(one);
+    for (register, other) in merged.iter_mut().zip(decode(other)) {
         *register = other.max(*register);
     }
-    encode(&joined)
+    encode(&merged)
 }
 
 /// Estimates the number of distinct networks in a sketch.
@@ -28,10 +28,14 @@ pub(super) fn count(sketch: &[u8]) -> u64 {
     const ALL: f64 = REGISTERS as f64;
     let registers = decode(sketch);
     let sum: f64 = registers.iter().map(|register| 0.5_f64.powi((*register).into())).sum();
-    let silent = registers.iter().filter(|register| **register == 0).count() as f64;
+    let zero_registers = registers.iter().filter(|register| **register == 0).count() as f64;
     let raw = 0.7213 / (1.0 + 1.079 / ALL) * ALL * ALL / sum;
     // While many registers are empty, linear counting is more accurate.
-    let count = if raw <= 2.5 * ALL && silent > 0.0 { ALL * (ALL / silent).ln() } else { raw };
+    let count = if raw <= 2.5 * ALL && zero_registers > 0.0 {
+        ALL * (ALL / zero_registers).ln()
+    } else {
+        raw
+    };
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -43,9 +47,9 @@ pub(super) fn count(sketch: &[u8]) -> u64 {
 
 fn decode(sketch: &[u8]) -> [u8; REGISTERS] {
     let mut registers = [0; REGISTERS];
-    let threes = sketch.chunks_exact(3).filter_map(|three| <[u8; 3]>::try_from(three).ok());
+    let triples = sketch.chunks_exact(3).filter_map(|triple| <[u8; 3]>::try_from(triple).ok());
     if sketch.len() != DENSE_BYTES {
-        for [low, high, value] in threes {
+        for [low, high, value] in triples {
             if let Some(register) = registers.get_mut(usize::from(u16::from_le_bytes([low, high])))
             {
                 *register = value;
@@ -53,9 +57,9 @@ fn decode(sketch: &[u8]) -> [u8; REGISTERS] {
         }
         return registers;
     }
-    for (four, [low, middle, high]) in registers.chunks_exact_mut(4).zip(threes) {
+    for (group, [low, middle, high]) in registers.chunks_exact_mut(4).zip(triples) {
         let bits = u32::from_le_bytes([low, middle, high, 0]);
-        for (n, register) in four.iter_mut().enumerate() {
+        for (n, register) in group.iter_mut().enumerate() {
             *register = ((bits >> (6 * n)) & 63).to_le_bytes()[0];
         }
     }
@@ -63,20 +67,20 @@ fn decode(sketch: &[u8]) -> [u8; REGISTERS] {
 }
 
 fn encode(registers: &[u8; REGISTERS]) -> Vec<u8> {
-    let few = registers.iter().enumerate().filter(|(_, register)| **register > 0);
-    if few.clone().count() < DENSE_BYTES / 3 {
-        let three = |(n, register): (usize, &u8)| {
+    let nonzero = registers.iter().enumerate().filter(|(_, register)| **register > 0);
+    if nonzero.clone().count() < DENSE_BYTES / 3 {
+        let pack = |(n, register): (usize, &u8)| {
             let [low, high, ..] = n.to_le_bytes();
             [low, high, *register]
         };
-        return few.flat_map(three).collect();
+        return nonzero.flat_map(pack).collect();
     }
-    let three = |four: &[u8]| {
-        let bits = four.iter().rev().fold(0_u32, |bits, it| (bits << 6) | u32::from(*it & 63));
+    let pack = |group: &[u8]| {
+        let bits = group.iter().rev().fold(0_u32, |bits, it| (bits << 6) | u32::from(*it & 63));
         let [low, middle, high, _] = bits.to_le_bytes();
         [low, middle, high]
     };
-    registers.chunks_exact(4).flat_map(three).collect()
+    registers.chunks_exact(4).flat_map(pack).collect()
 }
 
 #[cfg(test)]
@@ -99,7 +103,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn whoever_was_seen_twice_counts_once() {
+    fn network_seen_twice_counts_once() {
         for count in [0, 1, 100, 3_000, 40_000, 200_000] {
             let joined = merge(&of(0..count), &of(count / 2..count));
             let told = super::count(&joined);

@@ -85,7 +85,7 @@ async fn cids_of(tx: &mut Tx, contents: &[ContentId]) -> Result<Vec<String>, Sto
 
 impl Store {
     /// Looks up the CID of an uploaded blob.
-    pub(crate) async fn copy_of_blob(
+    pub(crate) async fn cid_for_blob(
         &self,
         id: &BlobId,
     ) -> Result<Option<BlobWithCid>, StoreError> {
@@ -97,7 +97,7 @@ impl Store {
     }
 
     /// Looks up the uploaded blob that has this CID.
-    pub(crate) async fn copy_of_cid(&self, cid: &Cid) -> Result<Option<BlobWithCid>, StoreError> {
+    pub(crate) async fn blob_for_cid(&self, cid: &Cid) -> Result<Option<BlobWithCid>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("cid"))
             .bind(cid.to_string())
             .fetch_optional(&self.readers)

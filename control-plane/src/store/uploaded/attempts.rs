@@ -71,7 +71,7 @@ impl Store {
         attempt: &Attempt<'_>,
         outcome: Outcome,
     ) -> Result<(), StoreError> {
-        let Attempt { blob, payer, publisher, frost, .. } = attempt;
+        let Attempt { blob, payer, publisher, max_cost_frost: frost, .. } = attempt;
         let (mut tx, now) = (self.write().await?, now_ms());
         fence.hold(&mut tx).await?;
         let counted = if outcome == Outcome::Unknown { *frost } else { 0 };
@@ -124,7 +124,15 @@ fn ledger_key(blob: &BlobId, payer: &str) -> Vec<u8> {
 
 /// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
 pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, StoreError> {
-    let Attempt { blob, payer, publisher, frost, max_frost_per_day, estimate, .. } = attempt;
+    let Attempt {
+        blob,
+        payer,
+        publisher,
+        max_cost_frost: frost,
+        max_frost_per_day,
+        estimated_cost_frost: estimate,
+        ..
+    } = attempt;
     let now = now_ms();
     let needed = frost.saturating_sub(budget::held(tx, blob, publisher, now).await?);
     if !budget::reserve(tx, blob, needed, *max_frost_per_day, now).await? {

@@ -12,12 +12,12 @@ use crate::store::{StoreError, Tx, number, sql};
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Reserves what a purchase may cost, unless more than `most` would be spent within a day; 0 is no limit.
+/// Reserves what a purchase may cost, unless more than `daily_limit` would be spent within a day; 0 is no limit.
 pub(super) async fn reserve(
     tx: &mut Tx,
     blob: &BlobId,
     frost: u64,
-    most: u64,
+    daily_limit: u64,
     now_ms: u64,
 ) -> Result<bool, StoreError> {
     let spent: i64 = sqlx::query_scalar(
@@ -27,7 +27,7 @@ pub(super) async fn reserve(
     .bind(blob.to_string())
     .fetch_one(&mut **tx)
     .await?;
-    if most > 0 && number(spent).saturating_add(frost) > most {
+    if daily_limit > 0 && number(spent).saturating_add(frost) > daily_limit {
         return Ok(false);
     }
     add(tx, blob.to_string(), frost, now_ms).await?;

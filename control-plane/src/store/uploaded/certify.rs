@@ -22,10 +22,10 @@ pub(in crate::store) async fn mark_certified(
     now: i64,
 ) -> Result<(u64, Vec<Vec<u8>>), StoreError> {
     certification.fence.hold(tx).await?;
-    let there = already_certified(tx, &certification.blobs).await?;
+    let certified_before = already_certified(tx, &certification.blobs).await?;
     // The budget has counted the estimated part already, when its attempts failed.
     let reported = certification.cost_frost.saturating_sub(certification.estimated_cost_frost);
-    let id = &certification.told.id;
+    let id = &certification.announced.id;
     budget::settle(tx, id, reported, number(now)).await?;
     if reported > 0 && certification.estimated_cost_frost == 0 {
         // The publisher had no earlier purchase to reuse.
@@ -63,10 +63,14 @@ pub(in crate::store) async fn mark_certified(
     }
     traffic::record_purchase(tx, certification).await?;
     // A blob whose term was only extended keeps its content ID.
-    let place = |blob: &Certified| (blob.id.to_vec(), blob.content.to_vec());
-    let places = certification.blobs.iter().map(place).filter(|place| !there.contains(place));
-    let moved: Vec<Vec<u8>> = places.map(|(id, _)| id).collect();
-    Ok((names::enqueue_for_blobs(tx, &moved).await?, moved))
+    let id_and_content = |blob: &Certified| (blob.id.to_vec(), blob.content.to_vec());
+    let changed = certification
+        .blobs
+        .iter()
+        .map(id_and_content)
+        .filter(|id_and_content| !certified_before.contains(id_and_content));
+    let newly_certified: Vec<Vec<u8>> = changed.map(|(id, _)| id).collect();
+    Ok((names::enqueue_for_blobs(tx, &newly_certified).await?, newly_certified))
 }
 
 /// Returns the keys of the rows that the paying vault uses.
@@ -94,15 +98,15 @@ async fn already_certified(
     tx: &mut Tx,
     blobs: &[Certified],
 ) -> Result<BTreeSet<(Vec<u8>, Vec<u8>)>, StoreError> {
-    let mut there = BTreeSet::new();
+    let mut certified_before = BTreeSet::new();
     for blobs in blobs.chunks(ROWS) {
         let mut select =
             Statement::new(tx, "SELECT id, content FROM blobs WHERE state = 3 AND id IN ");
         select.list(blobs.iter().map(|blob| blob.id.to_vec()));
         let found: Vec<(Vec<u8>, Vec<u8>)> = select.build_as().fetch_all(&mut **tx).await?;
-        there.extend(found);
+        certified_before.extend(found);
     }
-    Ok(there)
+    Ok(certified_before)
 }
 
 /// Returns whether a blob has failed or expired. Locks its row until the transaction ends.

@@ -53,14 +53,14 @@ impl Store {
         }
     }
 
-    /// Records an expiry warning for the next `most` vaults of a census, and returns them; none once all have been warned.
+    /// Records an expiry warning for the next `limit` vaults in `totals`, and returns them; none once all have been warned.
     pub(crate) async fn record_expiry_warnings(
         &self,
         fence: Fence,
-        census: &ExpiryTotals,
-        most: usize,
+        totals: &ExpiryTotals,
+        limit: usize,
     ) -> Result<Vec<ExpiringFiles>, StoreError> {
-        let UpcomingExpiry { epoch, at_ms, days } = census.ending;
+        let UpcomingExpiry { epoch, at_ms, days } = totals.expiry;
         let last: Option<String> =
             sqlx::query_scalar("SELECT vault FROM told WHERE epoch = $1 AND days = $2")
                 .bind(i64::from(epoch))
@@ -72,7 +72,7 @@ impl Store {
         }
         let last = last.unwrap_or_default();
         let vaults: Vec<_> =
-            census.vaults.iter().filter(|(id, _)| **id > last).take(most).collect();
+            totals.vaults.iter().filter(|(id, _)| **id > last).take(limit).collect();
         let draft = |(id, ExpiringFiles { vault, files }): &(&String, &ExpiringFiles)| {
             let detail = json!({"name": vault, "files": files, "endsAtMs": at_ms, "days": days});
             AuditDraft::system("vault.expiring", (*id).clone(), detail)
@@ -135,7 +135,7 @@ impl Store {
                 .execute(&mut *tx)
                 .await?;
             // A blob that is being stored again is checked after that succeeds or fails.
-            let ended: Vec<Vec<u8>> = sqlx::query_scalar(
+            let expired: Vec<Vec<u8>> = sqlx::query_scalar(
                 "UPDATE blobs SET state = 5 WHERE id IN (SELECT id FROM blobs WHERE state = 3 \
                  AND end_epoch > 0 AND end_epoch <= $1 AND spool = '' LIMIT $2) RETURNING id",
             )
@@ -144,10 +144,10 @@ impl Store {
             .fetch_all(&mut *tx)
             .await?;
             // Their names now resolve to a version that is still on Walrus, or to nothing.
-            names::enqueue_for_blobs(&mut tx, &ended).await?;
+            names::enqueue_for_blobs(&mut tx, &expired).await?;
             tx.commit().await?;
-            count += ended.len() as u64;
-            if ended.is_empty() {
+            count += expired.len() as u64;
+            if expired.is_empty() {
                 return Ok(count);
             }
         }

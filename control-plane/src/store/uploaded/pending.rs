@@ -29,7 +29,7 @@ pub(crate) struct PendingBlob {
     pub(crate) spool: String,
     pub(crate) epochs: Epochs,
     /// Whether the upload may join a quilt.
-    pub(crate) batches: bool,
+    pub(crate) is_batchable: bool,
     /// The quilt that holds or will hold the upload, if known.
     pub(crate) quilt: Option<BlobId>,
     /// The epoch at whose start the blob expires, if it is already on Walrus.
@@ -38,7 +38,7 @@ pub(crate) struct PendingBlob {
     pub(crate) received_at_ms: u64,
     pub(crate) attempts: u32,
     /// The publisher of the last attempt; empty before the first.
-    pub(crate) asked: String,
+    pub(crate) last_publisher: String,
     /// The Tusky endpoint that stores the upload. Empty for Walrus publishers, which are used if any vault with these
     /// bytes wants them, or if a client has already been given the content ID.
     pub(crate) backend: String,
@@ -58,32 +58,32 @@ pub(crate) enum BackendKind {
 /// An attempt to store a blob on Walrus.
 #[derive(Debug)]
 pub(crate) struct Attempt<'a> {
-    /// The resulting blob ID: that of the single upload in `of`, or of their quilt.
+    /// The resulting blob ID: that of the single upload in `uploads`, or of their quilt.
     pub(crate) blob: BlobId,
     /// The pending uploads in this attempt; empty if they are already stored.
-    pub(crate) of: &'a [BlobKey],
+    pub(crate) uploads: &'a [BlobKey],
     /// The ID of the vault that pays.
     pub(crate) payer: &'a str,
     /// The attempt number, starting at 1. One attempt may try several publishers.
     pub(crate) attempt: u32,
     pub(crate) publisher: &'a str,
     /// The time before which no other attempt starts.
-    pub(crate) until_ms: u64,
+    pub(crate) deadline_ms: u64,
     /// The maximum cost in FROST. `max_frost_per_day` is the daily budget, where 0 means unlimited.
-    pub(crate) frost: u64,
+    pub(crate) max_cost_frost: u64,
     pub(crate) max_frost_per_day: u64,
     /// The cost to record if the publisher pays without reporting it, in FROST; 0 if no wallet pays.
-    pub(crate) estimate: u64,
+    pub(crate) estimated_cost_frost: u64,
 }
 
 /// The result of trying to start an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AttemptStart {
-    Yes,
+    Started,
     /// The attempt could exceed the daily budget.
-    TooDear,
+    OverBudget,
     /// The blob's files were deleted.
-    Gone,
+    Deleted,
 }
 
 from_row! {
@@ -145,7 +145,7 @@ impl Row {
             Some(ContentId::Patch(patch)) => Some(patch.quilt()),
             Some(ContentId::Blob(_)) | None => None,
         };
-        let is_there = self.state == state_code(VersionState::Certified);
+        let is_certified = self.state == state_code(VersionState::Certified);
         let end_epoch = u32::try_from(self.end_epoch).map_err(|_| DAMAGED)?;
         Ok(PendingBlob {
             id: BlobKey::parse(&self.id).ok_or(DAMAGED)?,
@@ -157,12 +157,12 @@ impl Row {
             spool: self.spool,
             epochs: Epochs(self.epochs),
             // Bytes that several vaults share stay out of quilts.
-            batches: self.batches != 0 && self.legacy_vaults <= 1,
+            is_batchable: self.batches != 0 && self.legacy_vaults <= 1,
             quilt,
-            end_epoch: is_there.then_some(end_epoch),
+            end_epoch: is_certified.then_some(end_epoch),
             received_at_ms: number(self.received_at_ms),
             attempts: u32::try_from(self.attempts).unwrap_or(u32::MAX),
-            asked: self.asked,
+            last_publisher: self.asked,
             backend: self.backend,
             remote: self.remote,
         })
@@ -173,11 +173,11 @@ impl Store {
     /// Returns the pending blobs that are due for one kind of backend, longest overdue first.
     pub(crate) async fn due_blobs(
         &self,
-        at: BackendKind,
+        kind: BackendKind,
         now_ms: u64,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<PendingBlob>, StoreError> {
-        let due = match at {
+        let query = match kind {
             BackendKind::Publishers => select!(
                 "b.next_at_ms <= $1 AND ",
                 backend!(),
@@ -189,9 +189,9 @@ impl Store {
                 " <> '' ORDER BY b.next_at_ms, b.id LIMIT $2"
             ),
         };
-        let rows: Vec<Row> = sqlx::query_as(due)
+        let rows: Vec<Row> = sqlx::query_as(query)
             .bind(sql(now_ms))
-            .bind(i64::from(most))
+            .bind(i64::from(limit))
             .fetch_all(&self.readers)
             .await?;
         rows.into_iter().map(Row::blob).collect()
@@ -240,36 +240,36 @@ impl Store {
         fence: Fence,
         attempt: &Attempt<'_>,
     ) -> Result<AttemptStart, StoreError> {
-        let Attempt { blob, of, publisher, until_ms, .. } = attempt;
+        let Attempt { blob, uploads: uploads, publisher, deadline_ms: deadline_ms, .. } = attempt;
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         if !attempts::reserve(&mut tx, attempt).await? {
-            return Ok(AttemptStart::TooDear);
+            return Ok(AttemptStart::OverBudget);
         }
-        if !of.is_empty() {
+        if !uploads.is_empty() {
             let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE attempts = 0 ");
-            select.push("AND state <> 3 AND spool <> '' AND id IN ").list(ids(of));
-            let untold: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
+            select.push("AND state <> 3 AND spool <> '' AND id IN ").list(ids(uploads));
+            let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
             let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
             update
                 .bind(i64::from(attempt.attempt))
                 .push(", asked = ")
                 .bind((*publisher).to_owned());
-            update.push(", next_at_ms = ").bind(sql(*until_ms));
+            update.push(", next_at_ms = ").bind(sql(*deadline_ms));
             // A certified blob keeps its state.
             update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
             update
                 .bind(state_code(VersionState::Storing))
                 .push(" END WHERE spool <> '' AND id IN ");
-            update.list(ids(of));
+            update.list(ids(uploads));
             if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
-                return Ok(AttemptStart::Gone);
+                return Ok(AttemptStart::Deleted);
             }
-            audit_blobs(&mut tx, "file.store", blob, untold, json!({"publisher": publisher}))
+            audit_blobs(&mut tx, "file.store", blob, to_audit, json!({"publisher": publisher}))
                 .await?;
         }
         tx.commit().await?;
-        Ok(AttemptStart::Yes)
+        Ok(AttemptStart::Started)
     }
 
     /// Schedules a retry, and records the reason and whether it needs action from an operator.
@@ -302,10 +302,10 @@ impl Store {
         let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE problem <> ");
         select.bind(problem.to_owned()).push(" AND state <> 3 AND spool <> '' AND id IN ");
         select.list(ids(blobs));
-        let untold: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
+        let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
         postpone(&mut tx, blobs, problem, true, next_at_ms).await?;
         let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
-        audit_blobs(&mut tx, "file.delay", blob, untold, detail).await?;
+        audit_blobs(&mut tx, "file.delay", blob, to_audit, detail).await?;
         Ok(tx.commit().await?)
     }
 
@@ -335,19 +335,19 @@ impl Store {
         &self,
         fence: Fence,
         vault: &str,
-        places: &[(BlobKey, Option<ContentId>)],
+        assignments: &[(BlobKey, Option<ContentId>)],
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        for (id, content) in places {
-            let holder: Option<String> = sqlx::query_scalar(
+        for (id, content) in assignments {
+            let row_vault: Option<String> = sqlx::query_scalar(
                 "UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> '' RETURNING vault",
             )
             .bind(content.map(|content| content.to_vec()).unwrap_or_default())
             .bind(id.to_vec())
             .fetch_optional(&mut *tx)
             .await?;
-            if content.is_some() && !holder.is_some_and(|it| it.is_empty() || it == vault) {
+            if content.is_some() && !row_vault.is_some_and(|it| it.is_empty() || it == vault) {
                 return Ok(false);
             }
         }
@@ -386,7 +386,7 @@ pub(super) async fn audit_blobs(
         return Ok(());
     }
     detail["blobs"] = json!(blobs.len());
-    let files = blobs.into_iter().map(AffectedFile::Of).collect();
+    let files = blobs.into_iter().map(AffectedFile::WithContent).collect();
     let draft = AuditDraft::system(action, blob.to_string(), detail);
     audit::append(tx, &[AuditDraft { files, ..draft }]).await?;
     Ok(())

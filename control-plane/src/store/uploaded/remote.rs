@@ -42,14 +42,14 @@ impl Store {
         .bind(backend)
         .fetch_optional(&self.readers)
         .await?;
-        let place = |row: Row| {
+        let to_destination = |row: Row| {
             Ok(RemoteDestination {
                 vault: row.vault,
                 file: row.file.parse().map_err(|()| DAMAGED)?,
                 name: String::from_utf8_lossy(&row.name).into_owned(),
             })
         };
-        row.map(place).transpose()
+        row.map(to_destination).transpose()
     }
 
     /// Records a blob's file ID at an endpoint before any bytes are sent. A later import of that account recognizes the

@@ -62,7 +62,7 @@ impl Store {
         &self,
         vault: &VaultId,
         file: Option<&FileId>,
-        by: &Author,
+        author: &Author,
     ) -> Result<u64, StoreError> {
         let (mut tx, now) = (self.write().await?, sql(now_ms()));
         let mut update = Statement::new(
@@ -82,9 +82,9 @@ impl Store {
         let queued = update.build().execute(&mut *tx).await?.rows_affected();
         if queued > 0 {
             let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
-            let done = AuditDraft::done(Class::Operation, "file.retry", by.clone());
+            let draft = AuditDraft::done(Class::Operation, "file.retry", author.clone());
             let detail = json!({"uploads": queued});
-            audit::append(&mut tx, &[AuditDraft { target, detail, ..done }]).await?;
+            audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
         }
         tx.commit().await?;
         Ok(queued)

@@ -27,21 +27,21 @@ pub(in crate::store) async fn row_for(
     if let Some(key) = current {
         return adopt(tx, key, vault).await;
     }
-    let (from, before) = BlobKey::range(&new.blob.id);
+    let (start, end) = BlobKey::range(&new.blob.id);
     // An older row of another owner is not reused: its content may be a patch of that owner's quilt.
-    let own: Option<Vec<u8>> = sqlx::query_scalar(
+    let existing: Option<Vec<u8>> = sqlx::query_scalar(
         "SELECT b.id FROM blobs b WHERE b.id >= $1 AND b.id < $2 AND (b.vault = $3 \
          OR (b.vault = '' AND b.owner = $4 AND EXISTS (SELECT 1 FROM versions r \
          JOIN files f ON f.id = r.file WHERE r.blob = b.id AND f.vault = $3))) \
          ORDER BY CASE WHEN b.state = 3 THEN 0 ELSE b.state END LIMIT 1",
     )
-    .bind(from)
-    .bind(before)
+    .bind(start)
+    .bind(end)
     .bind(vault.id.as_str())
     .bind(&vault.settings.owner)
     .fetch_optional(&mut **tx)
     .await?;
-    match own {
+    match existing {
         Some(key) => adopt(tx, BlobKey::parse(&key).ok_or(DAMAGED)?, vault).await,
         None => create(tx, vault, new).await,
     }
@@ -49,11 +49,11 @@ pub(in crate::store) async fn row_for(
 
 async fn create(tx: &mut Tx, vault: &Vault, new: &NewVersion) -> Result<BlobKey, StoreError> {
     let plain = BlobKey::from(new.blob.id);
-    let (from, before) = BlobKey::range(&new.blob.id);
+    let (start, end) = BlobKey::range(&new.blob.id);
     let others: Option<i64> =
         sqlx::query_scalar("SELECT state FROM blobs WHERE id >= $1 AND id < $2 LIMIT 1")
-            .bind(from)
-            .bind(before)
+            .bind(start)
+            .bind(end)
             .fetch_optional(&mut **tx)
             .await?;
     // The plain ID is preferred because older control planes can read it.
@@ -127,15 +127,15 @@ async fn reuse_owners_blob(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<(
 
 /// Gives a vault its own row for the versions that refer to `key`, copying the row if other vaults use it too.
 async fn adopt(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, StoreError> {
-    let holder: String =
+    let row_vault: String =
         sqlx::query_scalar("UPDATE blobs SET state = state WHERE id = $1 RETURNING vault")
             .bind(key.to_vec())
             .fetch_one(&mut **tx)
             .await?;
-    if holder == vault.id.as_str() {
+    if row_vault == vault.id.as_str() {
         return Ok(key);
     }
-    let taken = sqlx::query(
+    let claimed = sqlx::query(
         "UPDATE blobs SET vault = $1, owner = $2 WHERE id = $3 AND NOT EXISTS (SELECT 1 FROM \
          versions r JOIN files f ON f.id = r.file WHERE r.blob = $3 AND f.vault <> $1)",
     )
@@ -144,7 +144,7 @@ async fn adopt(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, Stor
     .bind(key.to_vec())
     .execute(&mut **tx)
     .await?;
-    if taken.rows_affected() > 0 {
+    if claimed.rows_affected() > 0 {
         return Ok(key);
     }
     let copy = BlobKey::random(key.blob());

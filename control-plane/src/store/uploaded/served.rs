@@ -24,14 +24,14 @@ pub(in crate::store) fn content_upper_bound(blob: &BlobId) -> Vec<u8> {
 
 /// Selects the blobs of versions that a region may lack. The time condition makes SQLite use the index of those
 /// versions.
-pub(super) fn unserved(on: &AnyConnection, most: u32) -> Statement {
+pub(super) fn unserved(conn: &AnyConnection, limit: u32) -> Statement {
     let mut select = Statement::new(
-        on,
+        conn,
         "SELECT SUBSTR(b.content, 1, 32) AS blob FROM versions r JOIN blobs b ON b.id = r.blob \
          WHERE r.served_at_ms = 0 AND r.created_at_ms >= 0 AND b.state = 3 \
          GROUP BY SUBSTR(b.content, 1, 32) ORDER BY RANDOM() LIMIT ",
     );
-    select.bind(i64::from(most));
+    select.bind(i64::from(limit));
     select
 }
 
@@ -40,7 +40,7 @@ impl Store {
     pub(crate) async fn certified_since(
         &self,
         at_ms: u64,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<BlobId>, StoreError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
             "SELECT SUBSTR(content, 1, 32) AS blob, MAX(certified_at_ms) AS latest FROM blobs \
@@ -48,7 +48,7 @@ impl Store {
              ORDER BY latest DESC LIMIT $2",
         )
         .bind(sql(at_ms))
-        .bind(i64::from(most))
+        .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
         let blob = |(id, _): (Vec<u8>, i64)| BlobId::try_from(&id[..]).map_err(|_| DAMAGED);
@@ -60,7 +60,7 @@ impl Store {
         &self,
         blobs: &[BlobId],
     ) -> Result<Vec<BlobId>, StoreError> {
-        let mut there = Vec::with_capacity(blobs.len());
+        let mut referenced = Vec::with_capacity(blobs.len());
         for blob in blobs {
             let found: Option<i64> = sqlx::query_scalar(
                 "SELECT state FROM blobs WHERE state = 3 AND content >= $1 AND content < $2 LIMIT 1",
@@ -69,9 +69,9 @@ impl Store {
             .bind(content_upper_bound(blob))
             .fetch_optional(&self.readers)
             .await?;
-            there.extend(found.map(|_| *blob));
+            referenced.extend(found.map(|_| *blob));
         }
-        Ok(there)
+        Ok(referenced)
     }
 
     /// Returns the owner who last uploaded a blob or quilt, and the size of its files. `None` if they have been deleted.
@@ -123,9 +123,9 @@ impl Store {
 
     /// Returns blobs of versions that a region may lack. The choice is random, so that blobs that are never fetched do
     /// not starve the others.
-    pub(crate) async fn unserved_blobs(&self, most: u32) -> Result<Vec<BlobId>, StoreError> {
+    pub(crate) async fn unserved_blobs(&self, limit: u32) -> Result<Vec<BlobId>, StoreError> {
         let mut readers = self.readers.acquire().await?;
-        let select = unserved(&readers, most);
+        let select = unserved(&readers, limit);
         let rows: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *readers).await?;
         let blob = |id: Vec<u8>| BlobId::try_from(&id[..]).map_err(|_| DAMAGED);
         rows.into_iter().map(blob).collect()
@@ -141,7 +141,7 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        let (mut files, mut some) = (Vec::new(), Vec::new());
+        let (mut files, mut sample) = (Vec::new(), Vec::new());
         for blob in blobs {
             let versions: Vec<(String, i64)> = sqlx::query_as(
                 "UPDATE versions SET served_at_ms = $1 WHERE served_at_ms = 0 AND blob IN \
@@ -153,8 +153,8 @@ impl Store {
             .bind(content_upper_bound(blob))
             .fetch_all(&mut *tx)
             .await?;
-            if !versions.is_empty() && some.len() < NAMED {
-                some.push(blob.to_string());
+            if !versions.is_empty() && sample.len() < NAMED {
+                sample.push(blob.to_string());
             }
             files.extend(
                 versions.into_iter().map(|(id, number)| AffectedFile::Version { id, number }),
@@ -163,7 +163,7 @@ impl Store {
         if files.is_empty() {
             return Ok(());
         }
-        let detail = json!({"files": files.len(), "some": some, "regions": regions});
+        let detail = json!({"files": files.len(), "some": sample, "regions": regions});
         let served = AuditDraft::system("file.serve", "", detail);
         audit::append(&mut tx, &[AuditDraft { count: files.len() as u64, files, ..served }])
             .await?;

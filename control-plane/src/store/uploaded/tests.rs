@@ -107,9 +107,9 @@ impl Scene {
             metadata: BTreeMap::new(),
             media_type: media_type.to_owned(),
             blob,
-            by: Author::internal("test"),
+            author: Author::internal("test"),
         };
-        self.store.add_version(&new).await.unwrap().unwrap().is_kept
+        self.store.add_version(&new).await.unwrap().unwrap().needs_spool
     }
 
     async fn open(&self) -> Vec<PendingBlob> {
@@ -159,7 +159,7 @@ impl Scene {
         let blobs = files.iter().map(|(n, content)| Certified { id: key(*n), content: *content });
         Certification {
             blobs: blobs.collect(),
-            told: CertifiedBlob { id: blob(told), length: 100, digest: [told; 32] },
+            announced: CertifiedBlob { id: blob(told), length: 100, digest: [told; 32] },
             publisher: "one".to_owned(),
             object: "0x7".to_owned(),
             epochs,
@@ -190,7 +190,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     let open = scene.open().await;
     assert_eq!((open.len(), open[0].spool.as_str()), (1, "place of a"));
     assert_eq!((open[0].media_type.as_str(), open[0].end_epoch), ("text/plain", None));
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
     assert!(scene.open().await.is_empty(), "somebody is at it");
     assert_eq!(scene.version("a").await.stored.state, VersionState::Storing);
     let ids = [key(1)];
@@ -198,7 +198,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     let stored = scene.version("b").await.stored;
     assert_eq!((stored.state, &*stored.problem), (VersionState::Received, "one is busy"));
     let open = scene.open().await;
-    assert_eq!((open[0].attempts, open[0].asked.as_str()), (1, "one"));
+    assert_eq!((open[0].attempts, open[0].last_publisher.as_str()), (1, "one"));
 
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 7).await;
     assert_eq!(scene.store.count_pending_blobs().await.unwrap(), 0);
@@ -211,7 +211,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
 
     assert!(scene.upload("c", 1, 0).await, "it may end too early");
     assert_eq!(scene.open().await[0].end_epoch, Some(40));
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
     scene.give_up(1, "no").await;
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
@@ -224,7 +224,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     assert!(scene.upload("e", 2, 0).await, "it is tried anew");
     assert_eq!(scene.version("d").await.stored.state, VersionState::Received);
     let gone = scene.begin(9, 0).await;
-    assert_eq!(gone, AttemptStart::Gone);
+    assert_eq!(gone, AttemptStart::Deleted);
 }
 
 async fn what_is_wanted_for_the_longest_time_counts(on: Backend) {
@@ -244,7 +244,7 @@ async fn what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again(on: 
     let content = [(1, ContentId::Blob(blob(1)))];
     scene.upload("staging", 1, 1).await;
     let before = scene.open().await.remove(0);
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Yes);
+    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
     assert!(!scene.upload("production", 1, 7).await);
     scene.certify_for(1, 1, &content, 35, 0).await;
     let open = scene.open().await.remove(0);
@@ -269,18 +269,18 @@ async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) 
     for n in 1..=3 {
         scene.upload(&n.to_string(), n, 0).await;
     }
-    assert_eq!(scene.begin(1, 60).await, AttemptStart::Yes);
-    assert_eq!(scene.begin(2, 60).await, AttemptStart::TooDear);
-    assert_eq!(scene.begin(1, 70).await, AttemptStart::Yes, "the same is tried again");
+    assert_eq!(scene.begin(1, 60).await, AttemptStart::Started);
+    assert_eq!(scene.begin(2, 60).await, AttemptStart::OverBudget);
+    assert_eq!(scene.begin(1, 70).await, AttemptStart::Started, "the same is tried again");
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 30).await;
-    assert_eq!(scene.begin(2, 60).await, AttemptStart::Yes, "it was cheaper");
+    assert_eq!(scene.begin(2, 60).await, AttemptStart::Started, "it was cheaper");
     scene.fail(2, "one", 60, Outcome::Unknown).await;
-    assert_eq!(scene.begin(2, 60).await, AttemptStart::TooDear, "it may have been paid for");
-    assert_eq!(scene.begin(3, 10).await, AttemptStart::Yes);
+    assert_eq!(scene.begin(2, 60).await, AttemptStart::OverBudget, "it may have been paid for");
+    assert_eq!(scene.begin(3, 10).await, AttemptStart::Started);
     // Whoever takes over does not know what became of that.
     scene.store.take_over_storing(scene.fence).await.unwrap();
     assert_eq!(scene.open().await.len(), 2);
-    assert_eq!(scene.begin(3, 1).await, AttemptStart::TooDear);
+    assert_eq!(scene.begin(3, 1).await, AttemptStart::OverBudget);
 
     scene.store.run("INSERT INTO spent (id, at_ms, frost) VALUES ('old', 1, 5)").await;
     scene.give_up(3, "no").await;
@@ -309,7 +309,7 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
     );
     let of = scene.store.pending_blobs_in_quilt(&blob(9)).await.unwrap();
     assert_eq!(of.len(), 2);
-    assert!(of.iter().all(|file| file.quilt == Some(blob(9)) && file.batches));
+    assert!(of.iter().all(|file| file.quilt == Some(blob(9)) && file.is_batchable));
     assert_eq!(scene.version("1").await.stored.content, Some(patch(1)));
     scene.store.assign_patch_ids(scene.fence, "", &[(key(2), None)]).await.unwrap();
     assert_eq!(scene.store.pending_blobs_in_quilt(&blob(9)).await.unwrap().len(), 1);
@@ -334,8 +334,8 @@ async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
     for region in ["us-west", "west", "us-west"] {
         scene.store.mark_served(scene.fence, region, &[blob(1)]).await.unwrap();
     }
-    assert_eq!(scene.version("1").await.stored.served, ["us-west", "west"]);
-    assert!(scene.version("2").await.stored.served.is_empty());
+    assert_eq!(scene.version("1").await.stored.served_regions, ["us-west", "west"]);
+    assert!(scene.version("2").await.stored.served_regions.is_empty());
     let there = scene.store.referenced_blobs(&[blob(1), blob(9)]).await.unwrap();
     assert_eq!(there, [blob(1)]);
     let recent = scene.store.certified_since(now_ms() - DAY_MS, 10).await.unwrap();

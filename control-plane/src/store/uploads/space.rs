@@ -7,15 +7,15 @@ use crate::store::{StoreError, Tx, number, sql};
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SpoolCapacity {
     /// Unused bytes.
-    pub(crate) free: u64,
+    pub(crate) free_bytes: u64,
     /// Maximum bytes for the uploads of one key, so that other keys still find space. A key's first upload may exceed
     /// it.
-    pub(crate) of_key: u64,
+    pub(crate) max_bytes_per_key: u64,
     /// The size assumed for an upload of unknown length.
-    pub(crate) largest: u64,
+    pub(crate) max_upload_bytes: u64,
     /// Uploads that expire after this time count as active. The others are idle, and reserve only the bytes that they
     /// have received.
-    pub(crate) silent_until_ms: u64,
+    pub(crate) idle_cutoff_ms: u64,
 }
 
 impl SpoolCapacity {
@@ -25,7 +25,7 @@ impl SpoolCapacity {
         tx: &mut Tx,
         upload: &Upload,
     ) -> Result<bool, StoreError> {
-        let (expected, of_key): (i64, i64) = sqlx::query_as(
+        let (reserved, key_bytes): (i64, i64) = sqlx::query_as(
             "SELECT CAST(COALESCE(SUM(CASE WHEN expires_at_ms > $1 THEN whole - received ELSE 0 END), 0) \
              AS BIGINT), \
              CAST(COALESCE(SUM(CASE WHEN key <> $2 THEN 0 WHEN expires_at_ms > $1 THEN whole \
@@ -33,14 +33,14 @@ impl SpoolCapacity {
              FROM (SELECT key, received, expires_at_ms, CASE WHEN length < 0 THEN $3 ELSE length END \
              AS whole FROM uploads WHERE spool <> '') AS begun",
         )
-        .bind(sql(self.silent_until_ms))
+        .bind(sql(self.idle_cutoff_ms))
         .bind(&upload.key)
-        .bind(sql(self.largest))
+        .bind(sql(self.max_upload_bytes))
         .fetch_one(&mut **tx)
         .await?;
-        let whole = upload.length.unwrap_or(self.largest);
-        let of_key = number(of_key);
-        Ok(number(expected).saturating_add(whole) <= self.free
-            && (of_key == 0 || of_key.saturating_add(whole) <= self.of_key))
+        let length = upload.length.unwrap_or(self.max_upload_bytes);
+        let key_bytes = number(key_bytes);
+        Ok(number(reserved).saturating_add(length) <= self.free_bytes
+            && (key_bytes == 0 || key_bytes.saturating_add(length) <= self.max_bytes_per_key))
     }
 }

@@ -33,17 +33,17 @@ pub(crate) fn upload(id: &str) -> Upload {
         metadata: "filename YQ==".to_owned(),
         length: None,
         received: 0,
-        kind: Kind::Joined(vec!["x".to_owned(), "y".to_owned()]),
+        kind: Kind::Concatenated(vec!["x".to_owned(), "y".to_owned()]),
         spool: format!("place-{id}"),
         expires_at_ms: 7,
-        became: None,
+        version: None,
     }
 }
 
 /// Begins it.
 pub(crate) async fn begin(store: &Store, upload: &Upload) -> UploadLease {
     match store.add_upload(upload, None).await.unwrap() {
-        CreateUploadOutcome::Yes(turn) => turn,
+        CreateUploadOutcome::Created(turn) => turn,
         other => panic!("{other:?}"),
     }
 }
@@ -52,7 +52,10 @@ async fn an_upload_is_of_the_key_that_began_it(on: Backend) {
     let (_fresh, store) = on.store().await;
     let one = upload("one");
     begin(&store, &one).await;
-    assert!(matches!(store.add_upload(&one, None).await.unwrap(), CreateUploadOutcome::Known));
+    assert!(matches!(
+        store.add_upload(&one, None).await.unwrap(),
+        CreateUploadOutcome::AlreadyExists
+    ));
     assert_eq!(store.upload("one", "k1").await.unwrap(), Some(one));
     assert_eq!(store.upload("one", "k2").await.unwrap(), None);
     assert_eq!(store.upload("two", "k1").await.unwrap(), None);
@@ -128,7 +131,7 @@ pub(crate) async fn whole(store: &Store, of: &Upload) -> NewVersion {
             spool: of.spool.clone(),
             epochs: 0,
         },
-        by: Author::internal("test"),
+        author: Author::internal("test"),
     }
 }
 
@@ -138,11 +141,11 @@ async fn what_an_upload_became_has_its_bytes_whatever_becomes_of_the_upload(on: 
     let turn = begin(&store, &one).await;
     let new = whole(&store, &one).await;
     let added = store.add_version_from_upload(&new, &turn).await.unwrap().unwrap();
-    assert!(added.is_kept);
+    assert!(added.needs_spool);
     let (_next, seen) =
         store.acquire_upload_lease("one", 8).await.unwrap().expect("the turn is over");
     assert_eq!((seen.spool.as_str(), seen.length, seen.received), ("", Some(10), 10));
-    assert_eq!(seen.became, Some(UploadedVersion::of(&added.file)));
+    assert_eq!(seen.version, Some(UploadedVersion::of(&added.file)));
     // Whoever asked for its end before that does not end what it became.
     assert_eq!(store.remove_upload("one", None).await.unwrap(), None);
     assert_eq!(store.upload("one", "k1").await.unwrap(), None);
@@ -164,11 +167,16 @@ async fn whoever_lost_the_turn_adds_no_version(on: Backend) {
 
 async fn as_many_begin_as_can_end_and_no_key_takes_it_all(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let space = SpoolCapacity { free: 100, of_key: 50, largest: 30, silent_until_ms: 5 };
+    let space = SpoolCapacity {
+        free_bytes: 100,
+        max_bytes_per_key: 50,
+        max_upload_bytes: 30,
+        idle_cutoff_ms: 5,
+    };
     let begins = async |id: &str, key: &str, length: Option<u64>| {
         let upload = Upload { key: key.to_owned(), length, ..upload(id) };
         match store.add_upload(&upload, Some(space)).await.unwrap() {
-            CreateUploadOutcome::Yes(turn) => Some((turn, upload)),
+            CreateUploadOutcome::Created(turn) => Some((turn, upload)),
             _ => None,
         }
     };

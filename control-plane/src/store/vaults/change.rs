@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::{
-    VaultRefused, audit_detail, audit_entry, composed, find_by_normalized_name, folded, locked,
-    reserved, size_limit,
+    VaultRefused, audit_detail, audit_entry, find_by_normalized_name, folded, locked,
+    normalize_nfc, reserved, size_limit,
 };
 use crate::{
     model::{
@@ -56,17 +56,17 @@ impl Store {
         id: &VaultId,
         revision: u64,
         mut change: VaultChange,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<Vault, VaultRefused>, StoreError> {
         if change.name.is_some() {
             self.reserve_freed_names().await?;
         }
         let mut tx = self.write().await?;
         let Some(before) = locked(&mut tx, id).await? else {
-            return Ok(Err(VaultRefused::Unknown));
+            return Ok(Err(VaultRefused::NotFound));
         };
         if revision != 0 && revision != before.revision {
-            return Ok(Err(VaultRefused::Changed { revision: before.revision }));
+            return Ok(Err(VaultRefused::RevisionMismatch { revision: before.revision }));
         }
         let name = change.name.take().unwrap_or_else(|| before.name.clone());
         if name != before.name
@@ -74,8 +74,8 @@ impl Store {
         {
             return Ok(Err(VaultRefused::NameTaken(name)));
         }
-        let caller = size_limit::reach_of(&mut tx, &by.key_id).await?;
-        let former_limit = size_limit::of_operator(&mut tx, &before).await?;
+        let caller = size_limit::scope_of_key(&mut tx, &author.key_id).await?;
+        let former_limit = size_limit::operator_limit(&mut tx, &before).await?;
         let mut operator_limit = former_limit;
         if let Some(requested) = change.max_bytes {
             let current = before.settings.max_bytes;
@@ -87,7 +87,7 @@ impl Store {
         }
         let settings = change.applied_to(before.settings.clone());
         if settings.conflicts_with_tusky() {
-            return Ok(Err(VaultRefused::BeyondBackend));
+            return Ok(Err(VaultRefused::UnsupportedByBackend));
         }
         let mut after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
         if let Err(error) = write(&mut tx, &after).await {
@@ -96,7 +96,7 @@ impl Store {
             let refused = || Ok(Err(VaultRefused::NameTaken(after.name.clone())));
             return if is_taken { refused() } else { Err(error.into()) };
         }
-        let is_renamed = composed(&after.name) != composed(&before.name);
+        let is_renamed = normalize_nfc(&after.name) != normalize_nfc(&before.name);
         if is_renamed {
             let inherited = match reserved::claim(&mut tx, &after, &caller).await? {
                 Ok(limit) => limit,
@@ -109,8 +109,8 @@ impl Store {
         size_limit::save(&mut tx, &after, operator_limit).await?;
         tagged::set(&mut tx, id.as_str(), &after.settings.tags).await?;
         if after.needs_edge_update(&before) {
-            let called = [id.as_str(), &before.name, &after.name];
-            names::enqueue_vault(&mut tx, &called).await?;
+            let aliases = [id.as_str(), &before.name, &after.name];
+            names::enqueue_vault(&mut tx, &aliases).await?;
         }
         let mut detail = json!({
             "name": after.name,
@@ -120,7 +120,7 @@ impl Store {
         if is_renamed {
             detail[reserved::AUDIT_FIELD] = json!(before.name);
         }
-        audit::append(&mut tx, &[audit_entry("vault.update", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.update", id, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -129,15 +129,17 @@ impl Store {
     pub(crate) async fn remove_vault(
         &self,
         id: &VaultId,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<(), VaultRefused>, StoreError> {
         self.reserve_freed_names().await?;
         let mut tx = self.write().await?;
-        let Some(vault) = locked(&mut tx, id).await? else { return Ok(Err(VaultRefused::Unknown)) };
+        let Some(vault) = locked(&mut tx, id).await? else {
+            return Ok(Err(VaultRefused::NotFound));
+        };
         if vault.files > 0 {
             return Ok(Err(VaultRefused::NotEmpty { files: vault.files }));
         }
-        let operator_limit = size_limit::of_operator(&mut tx, &vault).await?;
+        let operator_limit = size_limit::operator_limit(&mut tx, &vault).await?;
         reserved::reserve(&mut tx, &vault, operator_limit).await?;
         tagged::set(&mut tx, id.as_str(), &[]).await?;
         members::delete_for_vault(&mut tx, id).await?;
@@ -145,7 +147,7 @@ impl Store {
         names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
         let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
         detail[reserved::AUDIT_FIELD] = json!(vault.name);
-        audit::append(&mut tx, &[audit_entry("vault.delete", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("vault.delete", id, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }

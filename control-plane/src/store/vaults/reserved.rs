@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wcdn_proto::pb::admin::v1::ReservedName;
 
-use super::{VaultRefused, composed, find_by_normalized_name};
+use super::{VaultRefused, find_by_normalized_name, normalize_nfc};
 use crate::{
     model::{
         audit::{AuditDraft, Class},
@@ -37,7 +37,7 @@ pub(super) async fn reserve(
     insert(tx, &name, operator_limit).await
 }
 
-/// Claims the new name of `vault` for a caller with this reach. Returns the operator's size limit that the vault inherits
+/// Claims the new name of `vault` for a caller with this scope. Returns the operator's size limit that the vault inherits
 /// from the name's previous vault, or 0. After a refusal the transaction must be rolled back.
 ///
 /// Call it after writing the vault's row: that write waits for a concurrent transaction that frees the name.
@@ -49,7 +49,7 @@ pub(super) async fn claim(
     let reserved: Option<(String, String, i64)> = sqlx::query_as(
         "DELETE FROM reserved_names WHERE name = $1 RETURNING owner, vault, operator_max_bytes",
     )
-    .bind(composed(&vault.name))
+    .bind(normalize_nfc(&vault.name))
     .fetch_optional(&mut **tx)
     .await?;
     let refused = || Err(VaultRefused::NameReserved(vault.name.clone()));
@@ -70,7 +70,7 @@ pub(super) async fn claim(
                     .await?;
             match count < MAX_PER_OWNER {
                 true => Ok(0),
-                false => Err(VaultRefused::TooManyReserved { most: MAX_PER_OWNER }),
+                false => Err(VaultRefused::TooManyReserved { limit: MAX_PER_OWNER }),
             }
         }
     })
@@ -82,7 +82,7 @@ impl Store {
         &self,
         owner: &str,
         after: &str,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<ReservedName>, StoreError> {
         self.reserve_freed_names().await?;
         let mut readers = self.readers.acquire().await?;
@@ -94,7 +94,7 @@ impl Store {
         if !owner.is_empty() {
             list.push(" AND owner = ").bind(owner.to_owned());
         }
-        list.push(" ORDER BY name LIMIT ").bind(i64::from(most));
+        list.push(" ORDER BY name LIMIT ").bind(i64::from(limit));
         let rows: Vec<(String, String, String, i64)> =
             list.build_as().fetch_all(&mut *readers).await?;
         let reserved = |(name, owner, vault_id, at_ms)| ReservedName {
@@ -112,13 +112,17 @@ impl Store {
         name: &str,
     ) -> Result<Option<String>, StoreError> {
         let select = sqlx::query_scalar("SELECT owner FROM reserved_names WHERE name = $1");
-        Ok(select.bind(composed(name)).fetch_optional(&self.readers).await?)
+        Ok(select.bind(normalize_nfc(name)).fetch_optional(&self.readers).await?)
     }
 
     /// Makes a name available to every owner. Returns false if it was not reserved.
-    pub(crate) async fn release_name(&self, name: &str, by: &Author) -> Result<bool, StoreError> {
+    pub(crate) async fn release_name(
+        &self,
+        name: &str,
+        author: &Author,
+    ) -> Result<bool, StoreError> {
         self.reserve_freed_names().await?;
-        let (mut tx, name) = (self.write().await?, composed(name));
+        let (mut tx, name) = (self.write().await?, normalize_nfc(name));
         let released: Option<(String, String)> =
             sqlx::query_as("DELETE FROM reserved_names WHERE name = $1 RETURNING owner, vault")
                 .bind(&name)
@@ -126,8 +130,8 @@ impl Store {
                 .await?;
         let Some((owner, target)) = released else { return Ok(false) };
         let detail = json!({"name": name, "owner": owner});
-        let done = AuditDraft::done(Class::Operation, "vault.release_name", by.clone());
-        audit::append(&mut tx, &[AuditDraft { target, detail, ..done }]).await?;
+        let draft = AuditDraft::done(Class::Operation, "vault.release_name", author.clone());
+        audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -166,7 +170,7 @@ impl Store {
             for (seq, at_ms, action, vault_id, detail) in entries {
                 let detail = serde_json::from_str(&detail).unwrap_or_default();
                 if let Some((name, owner)) =
-                    freed(&mut tx, seq, &action, &vault_id, &detail).await?
+                    freed_name(&mut tx, seq, &action, &vault_id, &detail).await?
                     && find_by_normalized_name(&mut tx, &name, "").await?.is_none()
                 {
                     let name =
@@ -183,14 +187,14 @@ impl Store {
 }
 
 /// Returns the name that an audit entry freed without reserving it, and its owner.
-async fn freed(
+async fn freed_name(
     tx: &mut Tx,
     seq: i64,
     action: &str,
     vault: &str,
     detail: &Value,
 ) -> Result<Option<(String, String)>, StoreError> {
-    let text = |value: &Value| value.as_str().map(composed);
+    let text = |value: &Value| value.as_str().map(normalize_nfc);
     let owner = |value: &Value| value["owner"].as_str().map(str::to_owned);
     if !detail[AUDIT_FIELD].is_null() {
         return Ok(None);
@@ -221,7 +225,7 @@ async fn insert(tx: &mut Tx, name: &ReservedName, operator_limit: u64) -> Result
          vault = excluded.vault, operator_max_bytes = excluded.operator_max_bytes, \
          reserved_at_ms = excluded.reserved_at_ms",
     )
-    .bind(composed(&name.name))
+    .bind(normalize_nfc(&name.name))
     .bind(&name.owner)
     .bind(&name.vault_id)
     .bind(sql(operator_limit))

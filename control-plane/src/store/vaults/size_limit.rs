@@ -9,10 +9,10 @@ use crate::{
 };
 
 /// Audit entries of one vault that are searched for the operator's last change.
-const HISTORY: i64 = 1_000;
+const MAX_AUDIT_ENTRIES: i64 = 1_000;
 
 /// Returns the vaults that the key with this ID can access. The control plane itself has no key, and counts as an operator.
-pub(super) async fn reach_of(tx: &mut Tx, key_id: &str) -> Result<VaultScope, StoreError> {
+pub(super) async fn scope_of_key(tx: &mut Tx, key_id: &str) -> Result<VaultScope, StoreError> {
     let Ok(id) = key_id.parse() else { return Ok(VaultScope::All) };
     Ok(keys::present(tx, &id).await?.map_or(VaultScope::All, |key| VaultScope::of(&key.settings)))
 }
@@ -27,12 +27,12 @@ pub(super) fn check(operator: u64, current: u64, requested: u64) -> Result<(), V
     let is_within = |limit| stricter(limit, requested) == requested;
     match is_within(operator) || is_within(current) {
         true => Ok(()),
-        false => Err(VaultRefused::OperatorLimit { most: operator }),
+        false => Err(VaultRefused::OperatorLimit { limit: operator }),
     }
 }
 
 /// Returns the operator's limit on a locked vault, or 0 if there is none.
-pub(super) async fn of_operator(tx: &mut Tx, vault: &Vault) -> Result<u64, StoreError> {
+pub(super) async fn operator_limit(tx: &mut Tx, vault: &Vault) -> Result<u64, StoreError> {
     let (recorded, checked): (i64, i64) =
         sqlx::query_as("SELECT operator_max_bytes, checked_max_bytes FROM vaults WHERE id = $1")
             .bind(vault.id.as_str())
@@ -48,13 +48,14 @@ pub(super) async fn of_operator(tx: &mut Tx, vault: &Vault) -> Result<u64, Store
          AND action IN ('vault.create', 'vault.update') ORDER BY seq DESC LIMIT $2",
     )
     .bind(vault.id.as_str())
-    .bind(HISTORY)
+    .bind(MAX_AUDIT_ENTRIES)
     .fetch_all(&mut **tx)
     .await?;
     for (action, key_id, detail) in entries {
         let detail: Value = serde_json::from_str(&detail).unwrap_or_default();
         let Some(after) = detail["after"]["maxBytes"].as_u64() else { break };
-        if detail["before"]["maxBytes"] != after && reach_of(tx, &key_id).await? == VaultScope::All
+        if detail["before"]["maxBytes"] != after
+            && scope_of_key(tx, &key_id).await? == VaultScope::All
         {
             return Ok(after);
         }

@@ -24,7 +24,7 @@ async fn a_vault_is_found_however_its_name_is_written(on: Backend) {
     let vault = whole(&store, &upload("one")).await.vault;
     let found = async |text: &str| {
         let (owner, tag) = Default::default();
-        let query = VaultQuery { reach: VaultScope::All, text: folded(text), owner, tag };
+        let query = VaultQuery { scope: VaultScope::All, text: folded(text), owner, tag };
         store.list_vaults(&query, "", 9).await.unwrap().len()
     };
     assert_eq!((found("A").await, found("b").await), (1, 0));

@@ -38,14 +38,14 @@ pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result
     .bind(id.as_str())
     .fetch_optional(&mut **tx)
     .await?;
-    let Some((name, maker)) = found else { return Ok(()) };
-    audit::append(tx, &[disable_audit_entry(id.as_str(), &name, &maker, reason)]).await?;
+    let Some((name, creator)) = found else { return Ok(()) };
+    audit::append(tx, &[disable_audit_entry(id.as_str(), &name, &creator, reason)]).await?;
     update_subscriptions(tx).await
 }
 
 /// Disables the webhooks that a key created. Otherwise its former holder would keep receiving events.
 pub(in crate::store) async fn disable_for_key(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
-    let ended: Vec<(String, String)> = sqlx::query_as(
+    let disabled: Vec<(String, String)> = sqlx::query_as(
         "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE created_by = $2 AND enabled = 1 \
          RETURNING id, name",
     )
@@ -53,17 +53,17 @@ pub(in crate::store) async fn disable_for_key(tx: &mut Tx, key: &str) -> Result<
     .bind(key)
     .fetch_all(&mut **tx)
     .await?;
-    if ended.is_empty() {
+    if disabled.is_empty() {
         return Ok(());
     }
     let draft =
         |(id, name): &(String, String)| disable_audit_entry(id, name, key, KEY_INVALID_REASON);
-    audit::append(tx, &ended.iter().map(draft).collect::<Vec<_>>()).await?;
+    audit::append(tx, &disabled.iter().map(draft).collect::<Vec<_>>()).await?;
     update_subscriptions(tx).await
 }
 
-fn disable_audit_entry(id: &str, name: &str, maker: &str, reason: &str) -> AuditDraft {
-    let detail = json!({"name": name, "reason": reason, "madeBy": maker});
+fn disable_audit_entry(id: &str, name: &str, creator: &str, reason: &str) -> AuditDraft {
+    let detail = json!({"name": name, "reason": reason, "madeBy": creator});
     AuditDraft::system("webhook.disable", id, detail)
 }
 
@@ -73,7 +73,7 @@ impl Store {
         &self,
         id: &WebhookId,
         change: WebhookChange,
-        by: &Author,
+        author: &Author,
     ) -> Result<Result<Webhook, WebhookRefused>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query("UPDATE webhooks SET name = name WHERE id = $1")
@@ -81,11 +81,11 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         let Some(before) = find(&mut tx, id.as_str()).await? else {
-            return Ok(Err(WebhookRefused::Unknown));
+            return Ok(Err(WebhookRefused::NotFound));
         };
-        let is_begun = change.enabled == Some(true) && !before.enabled;
-        if is_begun && !is_key_valid(&mut tx, &before.created_by).await? {
-            return Ok(Err(WebhookRefused::MakerEnded));
+        let is_reenabled = change.enabled == Some(true) && !before.enabled;
+        if is_reenabled && !is_key_valid(&mut tx, &before.created_by).await? {
+            return Ok(Err(WebhookRefused::CreatorKeyInvalid));
         }
         let after = Webhook {
             name: change.name.unwrap_or_else(|| before.name.clone()),
@@ -99,7 +99,7 @@ impl Store {
             let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
             return if is_taken { Ok(Err(WebhookRefused::NameTaken)) } else { Err(error.into()) };
         }
-        if is_begun {
+        if is_reenabled {
             // A re-enabled webhook starts with no failure history.
             sqlx::query(
                 "UPDATE webhooks SET enabled_at_ms = $1, disabled_reason = '', failures = 0, \
@@ -111,7 +111,7 @@ impl Store {
             .await?;
         }
         let detail = json!({"before": audit_detail(&before), "after": audit_detail(&after)});
-        audit::append(&mut tx, &[audit_entry("webhook.update", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("webhook.update", id, detail, author)]).await?;
         update_subscriptions(&mut tx).await?;
         let after = find(&mut tx, id.as_str()).await?.ok_or(DAMAGED)?;
         tx.commit().await?;
@@ -124,7 +124,7 @@ impl Store {
         &self,
         id: &WebhookId,
         former_until_ms: u64,
-        by: &Author,
+        author: &Author,
     ) -> Result<Option<Webhook>, StoreError> {
         let mut tx = self.write().await?;
         sqlx::query("UPDATE webhooks SET secret = secret + 1, former_until_ms = $1 WHERE id = $2")
@@ -134,7 +134,7 @@ impl Store {
             .await?;
         let Some(webhook) = find(&mut tx, id.as_str()).await? else { return Ok(None) };
         let detail = json!({"name": webhook.name, "formerUntilMs": former_until_ms});
-        audit::append(&mut tx, &[audit_entry("webhook.rotate", id, detail, by)]).await?;
+        audit::append(&mut tx, &[audit_entry("webhook.rotate", id, detail, author)]).await?;
         tx.commit().await?;
         Ok(Some(webhook))
     }
@@ -143,7 +143,7 @@ impl Store {
     pub(crate) async fn remove_webhook(
         &self,
         id: &WebhookId,
-        by: &Author,
+        author: &Author,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         let name: Option<String> =
@@ -152,7 +152,7 @@ impl Store {
                 .fetch_optional(&mut *tx)
                 .await?;
         let Some(name) = name else { return Ok(false) };
-        audit::append(&mut tx, &[audit_entry("webhook.delete", id, json!({"name": name}), by)])
+        audit::append(&mut tx, &[audit_entry("webhook.delete", id, json!({"name": name}), author)])
             .await?;
         update_subscriptions(&mut tx).await?;
         tx.commit().await?;

@@ -16,10 +16,10 @@ use crate::{
 pub(crate) enum DeliveryOutcome {
     Delivered,
     /// The delivery is retried at this time.
-    Again {
+    Retry {
         at_ms: u64,
     },
-    GivenUp,
+    Failed,
 }
 
 /// The result of one attempt to deliver a message.
@@ -27,19 +27,19 @@ pub(crate) enum DeliveryOutcome {
 pub(crate) struct DeliveryResult {
     pub(crate) id: DeliveryId,
     pub(crate) subject: String,
-    pub(crate) tried: AttemptRecord,
-    pub(crate) verdict: DeliveryOutcome,
+    pub(crate) attempt: AttemptRecord,
+    pub(crate) outcome: DeliveryOutcome,
 }
 
 /// The results of a batch of messages sent to one webhook.
 #[derive(Debug)]
 pub(crate) struct DeliveryBatch {
     pub(crate) webhook: Webhook,
-    pub(crate) settled: Vec<DeliveryResult>,
+    pub(crate) results: Vec<DeliveryResult>,
     /// The time until which deliveries to the webhook are paused, or 0.
-    pub(crate) rests_until_ms: u64,
+    pub(crate) paused_until_ms: u64,
     /// The reason to disable the webhook, if this batch does so.
-    pub(crate) end: Option<String>,
+    pub(crate) disable_reason: Option<String>,
     pub(crate) now_ms: u64,
 }
 
@@ -77,22 +77,22 @@ const PRUNE_BATCH_SIZE: i64 = 5_000;
 
 impl Row {
     fn delivery(self) -> Result<Delivery, StoreError> {
-        let small = |number: i64| u32::try_from(number).unwrap_or(u32::MAX);
+        let to_u32 = |number: i64| u32::try_from(number).unwrap_or(u32::MAX);
         Ok(Delivery {
             id: self.id.parse().map_err(|()| DAMAGED)?,
             webhook: self.webhook.parse().map_err(|()| DAMAGED)?,
             kind: self.kind,
             subject: self.subject,
             state: DeliveryState::of(self.state).ok_or(DAMAGED)?,
-            tries: small(self.tries),
+            attempts: to_u32(self.tries),
             created_at_ms: number(self.created_at_ms),
-            next_at_ms: number(self.next_at_ms),
+            next_attempt_at_ms: number(self.next_at_ms),
             body: self.body,
-            last: AttemptRecord {
+            last_attempt: AttemptRecord {
                 at_ms: number(self.tried_at_ms),
-                took_ms: small(self.took_ms),
+                duration_ms: to_u32(self.took_ms),
                 status: u16::try_from(self.status).unwrap_or(0),
-                answer: self.answer,
+                response_body: self.answer,
                 problem: self.problem,
             },
         })
@@ -137,7 +137,7 @@ impl Store {
         &self,
         webhook: &WebhookId,
         now_ms: u64,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<Delivery>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(deliveries!(
             "WHERE d.webhook = $1 AND d.next_at_ms > 0 AND d.next_at_ms <= $2 \
@@ -145,7 +145,7 @@ impl Store {
         ))
         .bind(webhook.as_str())
         .bind(sql(now_ms))
-        .bind(i64::from(most))
+        .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
         rows.into_iter().map(Row::delivery).collect()
@@ -155,18 +155,25 @@ impl Store {
     pub(crate) async fn record_delivery_batch(
         &self,
         fence: Fence,
-        round: &DeliveryBatch,
+        batch: &DeliveryBatch,
     ) -> Result<(), StoreError> {
-        let DeliveryBatch { webhook, settled, rests_until_ms, end, now_ms } = round;
+        let DeliveryBatch {
+            webhook,
+            results: results,
+            paused_until_ms: paused_until_ms,
+            disable_reason: disable_reason,
+            now_ms,
+        } = batch;
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        save_results(&mut tx, settled).await?;
-        let is_over = |it: &&DeliveryResult| !matches!(it.verdict, DeliveryOutcome::Again { .. });
-        let over = settled.iter().filter(is_over).map(|it| it.subject.as_str());
-        let over: BTreeSet<&str> = over.filter(|subject| !subject.is_empty()).collect();
-        unblock_next(&mut tx, &webhook.id, &Vec::from_iter(over), *now_ms).await?;
-        let failures = settled.iter().filter(|it| it.verdict != DeliveryOutcome::Delivered).count();
-        let has_success = failures < settled.len();
+        save_results(&mut tx, results).await?;
+        let is_finished =
+            |it: &&DeliveryResult| !matches!(it.outcome, DeliveryOutcome::Retry { .. });
+        let finished = results.iter().filter(is_finished).map(|it| it.subject.as_str());
+        let finished: BTreeSet<&str> = finished.filter(|subject| !subject.is_empty()).collect();
+        unblock_next(&mut tx, &webhook.id, &Vec::from_iter(finished), *now_ms).await?;
+        let failures = results.iter().filter(|it| it.outcome != DeliveryOutcome::Delivered).count();
+        let has_success = failures < results.len();
         sqlx::query(
             "UPDATE webhooks SET rests_until_ms = $1, \
              last_success_at_ms = CASE WHEN $2 = 1 THEN $3 ELSE last_success_at_ms END, \
@@ -174,14 +181,14 @@ impl Store {
              failing_since_ms = CASE WHEN $2 = 1 THEN 0 WHEN failing_since_ms = 0 THEN $3 \
                ELSE failing_since_ms END WHERE id = $5",
         )
-        .bind(sql(*rests_until_ms))
+        .bind(sql(*paused_until_ms))
         .bind(i64::from(has_success))
         .bind(sql(*now_ms))
         .bind(i64::try_from(failures).unwrap_or(i64::MAX))
         .bind(webhook.id.as_str())
         .execute(&mut *tx)
         .await?;
-        if let Some(reason) = end {
+        if let Some(reason) = disable_reason {
             disable(&mut tx, &webhook.id, reason).await?;
         }
         Ok(tx.commit().await?)
@@ -193,7 +200,7 @@ impl Store {
         webhook: &WebhookId,
         state: Option<DeliveryState>,
         before: &str,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<Delivery>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let mut list = Statement::new(&readers, deliveries!("WHERE d.webhook = "));
@@ -208,7 +215,7 @@ impl Store {
         if !before.is_empty() {
             list.push(" AND d.id < ").bind(before.to_owned());
         }
-        list.push(" ORDER BY d.id DESC LIMIT ").bind(i64::from(most));
+        list.push(" ORDER BY d.id DESC LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;
         rows.into_iter().map(Row::delivery).collect()
     }
@@ -255,12 +262,12 @@ impl Store {
         .bind(sql(delivery.created_at_ms))
         .execute(&mut *tx)
         .await?;
-        let verdict = match delivery.state {
+        let outcome = match delivery.state {
             DeliveryState::Delivered => DeliveryOutcome::Delivered,
-            DeliveryState::Waiting | DeliveryState::Failed => DeliveryOutcome::GivenUp,
+            DeliveryState::Waiting | DeliveryState::Failed => DeliveryOutcome::Failed,
         };
-        let (id, tried) = (delivery.id.clone(), delivery.last.clone());
-        save_results(&mut tx, &[DeliveryResult { id, subject: String::new(), tried, verdict }])
+        let (id, attempt) = (delivery.id.clone(), delivery.last_attempt.clone());
+        save_results(&mut tx, &[DeliveryResult { id, subject: String::new(), attempt, outcome }])
             .await?;
         Ok(tx.commit().await?)
     }
@@ -274,7 +281,7 @@ impl Store {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         // Delivery IDs start with their timestamp.
-        let done = sqlx::query(
+        let deleted = sqlx::query(
             "DELETE FROM deliveries WHERE id IN \
              (SELECT id FROM deliveries WHERE id < $1 ORDER BY id LIMIT $2)",
         )
@@ -283,15 +290,15 @@ impl Store {
         .execute(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(done.rows_affected() == number(PRUNE_BATCH_SIZE))
+        Ok(deleted.rows_affected() == number(PRUNE_BATCH_SIZE))
     }
 
-    /// Disables each webhook that has more than `most` pending deliveries created since it was enabled. Returns their
+    /// Disables each webhook that has more than `max_pending` pending deliveries created since it was enabled. Returns their
     /// names.
     pub(crate) async fn disable_full_webhooks(
         &self,
         fence: Fence,
-        most: u64,
+        max_pending: u64,
     ) -> Result<Vec<String>, StoreError> {
         // Counting can be slow, so it runs on a reader and blocks no writer.
         let full: Vec<(String, String)> = sqlx::query_as(
@@ -299,7 +306,7 @@ impl Store {
              (SELECT COUNT(*) FROM deliveries d WHERE d.webhook = w.id AND d.state = 1 \
              AND d.created_at_ms >= w.enabled_at_ms)",
         )
-        .bind(sql(most))
+        .bind(sql(max_pending))
         .fetch_all(&self.readers)
         .await?;
         if full.is_empty() {
@@ -307,7 +314,7 @@ impl Store {
         }
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        let reason = format!("more than {most} deliveries are pending");
+        let reason = format!("more than {max_pending} deliveries are pending");
         for (id, _) in &full {
             disable(&mut tx, &id.parse().map_err(|()| DAMAGED)?, &reason).await?;
         }
@@ -317,29 +324,32 @@ impl Store {
 }
 
 /// Stores the results of delivery attempts.
-async fn save_results(tx: &mut Tx, settled: &[DeliveryResult]) -> Result<(), StoreError> {
-    for settled in settled.chunks(ROWS) {
+async fn save_results(tx: &mut Tx, results: &[DeliveryResult]) -> Result<(), StoreError> {
+    for results in results.chunks(ROWS) {
         let mut update = Statement::new(
             tx,
             "UPDATE deliveries SET state = v.column2, next_at_ms = v.column3, tries = tries + 1, \
              tried_at_ms = v.column4, took_ms = v.column5, status = v.column6, answer = v.column7, \
              problem = v.column8 FROM (VALUES ",
         );
-        update.rows(settled, |row, DeliveryResult { id, tried, verdict, .. }| {
-            let (state, next_at_ms) = match verdict {
-                DeliveryOutcome::Delivered => (DeliveryState::Delivered, 0),
-                DeliveryOutcome::Again { at_ms } => (DeliveryState::Waiting, *at_ms),
-                DeliveryOutcome::GivenUp => (DeliveryState::Failed, 0),
-            };
-            row.bind(id.to_string())
-                .bind(state.number())
-                .bind(sql(next_at_ms))
-                .bind(sql(tried.at_ms))
-                .bind(i64::from(tried.took_ms))
-                .bind(i64::from(tried.status))
-                .bind(&tried.answer)
-                .bind(&tried.problem);
-        });
+        update.rows(
+            results,
+            |row, DeliveryResult { id, attempt: attempt, outcome: outcome, .. }| {
+                let (state, next_at_ms) = match outcome {
+                    DeliveryOutcome::Delivered => (DeliveryState::Delivered, 0),
+                    DeliveryOutcome::Retry { at_ms } => (DeliveryState::Waiting, *at_ms),
+                    DeliveryOutcome::Failed => (DeliveryState::Failed, 0),
+                };
+                row.bind(id.to_string())
+                    .bind(state.number())
+                    .bind(sql(next_at_ms))
+                    .bind(sql(attempt.at_ms))
+                    .bind(i64::from(attempt.duration_ms))
+                    .bind(i64::from(attempt.status))
+                    .bind(&attempt.response_body)
+                    .bind(&attempt.problem);
+            },
+        );
         update.push(") AS v WHERE deliveries.id = v.column1");
         update.build().execute(&mut **tx).await?;
     }

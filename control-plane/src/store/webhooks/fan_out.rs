@@ -35,7 +35,7 @@ struct NewDelivery<'a> {
     number: i64,
     event: &'a Event,
     /// Whether an earlier delivery about the same subject is still pending.
-    is_behind: bool,
+    is_blocked: bool,
 }
 
 /// Approximate maximum number of deliveries created per transaction. Other changes wait during it.
@@ -66,14 +66,14 @@ impl Store {
         fence.hold(&mut tx).await?;
         let listeners = listeners::all(&mut tx).await?;
         events.truncate((MAX_DELIVERIES_PER_TX / listeners.len().max(1)).max(1));
-        let mut open = pending_subjects(&mut tx, &events, &listeners).await?;
+        let mut pending = pending_subjects(&mut tx, &events, &listeners).await?;
         let mut new = Vec::new();
         for (number, event) in &events {
             for listener in listeners.iter().filter(|listener| listener.accepts(event)) {
                 let (webhook, subject) = (listener.id().as_str(), &event.subject);
-                let is_behind =
-                    !subject.is_empty() && !open.insert((webhook.to_owned(), subject.clone()));
-                new.push(NewDelivery { webhook, number: *number, event, is_behind });
+                let is_blocked =
+                    !subject.is_empty() && !pending.insert((webhook.to_owned(), subject.clone()));
+                new.push(NewDelivery { webhook, number: *number, event, is_blocked });
             }
         }
         insert(&mut tx, &new).await?;
@@ -87,11 +87,12 @@ impl Store {
     pub(crate) async fn send_events(&self, events: Vec<Event>) -> Result<Vec<u32>, StoreError> {
         let mut tx = self.write().await?;
         let listeners = listeners::all(&mut tx).await?;
-        let hear =
+        let count_listeners =
             |event: &Event| listeners.iter().filter(|listener| listener.accepts(event)).count();
-        let counts: Vec<usize> = events.iter().map(hear).collect();
-        let told = events.into_iter().zip(&counts).filter(|(_, count)| **count > 0);
-        outbox::append_events(&mut tx, &told.map(|(event, _)| event).collect::<Vec<_>>()).await?;
+        let counts: Vec<usize> = events.iter().map(count_listeners).collect();
+        let subscribed = events.into_iter().zip(&counts).filter(|(_, count)| **count > 0);
+        outbox::append_events(&mut tx, &subscribed.map(|(event, _)| event).collect::<Vec<_>>())
+            .await?;
         tx.commit().await?;
         Ok(counts.into_iter().map(|count| u32::try_from(count).unwrap_or(u32::MAX)).collect())
     }
@@ -114,8 +115,8 @@ async fn pending_subjects(
     );
     select.list(listeners.iter().map(|listener| listener.id().to_string()));
     select.push(" AND subject IN ").list(subjects);
-    let open: Vec<(String, String)> = select.build_as().fetch_all(&mut **tx).await?;
-    Ok(open.into_iter().collect())
+    let pending: Vec<(String, String)> = select.build_as().fetch_all(&mut **tx).await?;
+    Ok(pending.into_iter().collect())
 }
 
 async fn insert(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<(), StoreError> {
@@ -126,7 +127,7 @@ async fn insert(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<(), StoreError> 
             "INSERT INTO deliveries (id, webhook, number, kind, subject, body, state, created_at_ms, \
              next_at_ms) VALUES ",
         );
-        insert.rows(new, |row, NewDelivery { webhook, number, event, is_behind }| {
+        insert.rows(new, |row, NewDelivery { webhook, number, event, is_blocked: is_blocked }| {
             row.bind(DeliveryId::new(now).to_string())
                 .bind((*webhook).to_owned())
                 .bind(*number)
@@ -135,7 +136,7 @@ async fn insert(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<(), StoreError> 
                 .bind(&event.body)
                 .bind(DeliveryState::Waiting.number())
                 .bind(sql(now))
-                .bind(if *is_behind { 0 } else { sql(now) });
+                .bind(if *is_blocked { 0 } else { sql(now) });
         });
         insert.build().execute(&mut **tx).await?;
     }

@@ -20,9 +20,9 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Listener {
     webhook: Webhook,
-    /// The API key that created the webhook. `reach` holds the vaults that it may access.
-    maker: Key,
-    reach: VaultScope,
+    /// The API key that created the webhook. `scope` holds the vaults that it may access.
+    creator: Key,
+    scope: VaultScope,
 }
 
 /// Returns all enabled webhooks whose key is valid.
@@ -33,17 +33,18 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
         return Ok(Vec::new());
     }
     let names: BTreeSet<String> = rows.iter().map(|row| row.created_by.clone()).collect();
-    let makers = keys::good(tx, names).await?;
-    let shared = memberships_of(tx, &makers).await?;
+    let creators = keys::good(tx, names).await?;
+    let memberships = memberships_of(tx, &creators).await?;
     let mut listeners = Vec::with_capacity(rows.len());
     for row in rows {
         let webhook = row.webhook()?;
-        let Some(maker) = makers.iter().find(|key| key.name == webhook.created_by) else {
+        let Some(creator) = creators.iter().find(|key| key.name == webhook.created_by) else {
             continue;
         };
-        let mut reach = VaultScope::of(&maker.settings);
-        if let VaultScope::Only { vaults, .. } = &mut reach {
-            for (_, vault, consents) in shared.iter().filter(|it| it.0 == maker.id.as_str()) {
+        let mut scope = VaultScope::of(&creator.settings);
+        if let VaultScope::Only { vaults, .. } = &mut scope {
+            for (_, vault, consents) in memberships.iter().filter(|it| it.0 == creator.id.as_str())
+            {
                 let vault = vault.parse().map_err(|()| DAMAGED)?;
                 // Naming the vault in a webhook is consent for that webhook.
                 if *consents || webhook.vaults.contains(&vault) {
@@ -51,7 +52,7 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
                 }
             }
         }
-        listeners.push(Listener { webhook, maker: maker.clone(), reach });
+        listeners.push(Listener { webhook, creator: creator.clone(), scope });
     }
     Ok(listeners)
 }
@@ -73,12 +74,12 @@ async fn memberships_of(
     select.bind(sql(now_ms())).push(") AND member IN ").list(bound);
     select.push(" ORDER BY vault, member");
     let rows: Vec<(String, String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
-    let mut shared = Vec::with_capacity(rows.len());
+    let mut memberships = Vec::with_capacity(rows.len());
     for (member, vault, stored) in rows {
         let consents = consent::is_given(tx, &vault, &member, stored).await?;
-        shared.push((member, vault, consents));
+        memberships.push((member, vault, consents));
     }
-    Ok(shared)
+    Ok(memberships)
 }
 
 impl Listener {
@@ -89,23 +90,23 @@ impl Listener {
     /// Returns whether the webhook subscribes to an event and may receive it.
     pub(super) fn accepts(&self, event: &Event) -> bool {
         let Webhook { events, vaults, .. } = &self.webhook;
-        let is_wanted = match events.is_empty() {
+        let is_subscribed = match events.is_empty() {
             true => Pattern::is_matched_by_wildcard(&event.kind),
             false => events.iter().any(|pattern| pattern.matches(&event.kind)),
         };
-        let is_of_vault =
+        let matches_vault =
             vaults.is_empty() || vaults.iter().any(|vault| vault.as_str() == event.vault);
-        is_wanted && is_of_vault && self.may_receive(event)
+        is_subscribed && matches_vault && self.may_receive(event)
     }
 
     fn may_receive(&self, event: &Event) -> bool {
         // A key always receives events about itself.
-        if event.key == self.maker.id.as_str() {
+        if event.key == self.creator.id.as_str() {
             return true;
         }
         let has_scope =
-            required_scope(&event.kind).is_none_or(|scope| self.maker.settings.scopes.has(scope));
-        let is_within = match &self.reach {
+            required_scope(&event.kind).is_none_or(|scope| self.creator.settings.scopes.has(scope));
+        let can_access_vault = match &self.scope {
             VaultScope::All => true,
             VaultScope::Only { owners, vaults } => {
                 !event.vault.is_empty()
@@ -113,6 +114,6 @@ impl Listener {
                         || vaults.iter().any(|vault| vault.as_str() == event.vault))
             }
         };
-        has_scope && is_within
+        has_scope && can_access_vault
     }
 }

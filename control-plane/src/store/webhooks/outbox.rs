@@ -16,23 +16,23 @@ use crate::{
     store::{ROWS, StoreError, Tx, number, statement::Statement},
 };
 
-/// Queues the subscribed events for audit entries that are being written at the time `at`.
+/// Queues the subscribed events for audit entries that are being written at the time `at_ms`.
 pub(in crate::store) async fn enqueue_for_audit(
     tx: &mut Tx,
     drafts: &[AuditDraft],
-    wanted: &str,
-    at: i64,
+    subscriptions: &str,
+    at_ms: i64,
 ) -> Result<(), StoreError> {
-    let wanted = super::patterns(wanted);
-    let is_wanted = |kind: &str| wanted.iter().any(|pattern| pattern.matches(kind));
+    let subscriptions = super::patterns(subscriptions);
+    let is_subscribed = |kind: &str| subscriptions.iter().any(|pattern| pattern.matches(kind));
     let mut events = Vec::new();
     for draft in drafts.iter().filter(|draft| draft.outcome == Outcome::Done) {
-        if of_action(&draft.action).iter().any(|kind| is_wanted(kind)) {
+        if of_action(&draft.action).iter().any(|kind| is_subscribed(kind)) {
             events.extend(events_for_entry(tx, draft).await?);
         }
     }
-    events.retain(|told| is_wanted(&told.event.kind));
-    let events = events.into_iter().map(|told| told.into_event(number(at)));
+    events.retain(|event_draft| is_subscribed(&event_draft.event.kind));
+    let events = events.into_iter().map(|event_draft| event_draft.into_event(number(at_ms)));
     append_events(tx, &events.collect::<Result<Vec<_>, _>>()?).await
 }
 
@@ -96,8 +96,8 @@ async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDr
     Ok(match (class, draft.action.as_str()) {
         (_, "certify" | "file.store" | "file.delay" | "file.fail") => {
             let blobs = draft.files.iter().filter_map(|file| match file {
-                AffectedFile::Of(blob) => Some(blob.clone()),
-                AffectedFile::Gone { .. } | AffectedFile::Version { .. } => None,
+                AffectedFile::WithContent(blob) => Some(blob.clone()),
+                AffectedFile::Deleted { .. } | AffectedFile::Version { .. } => None,
             });
             let files = VersionSnapshot::of_blobs(tx, blobs.collect()).await?;
             files.iter().map(|file| file.to_event(kind, draft)).collect()
@@ -118,8 +118,8 @@ async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDr
         ("vault", _) => vec![vault_event(tx, kind, draft).await?],
         ("key", _) => vec![key_event(tx, kind, &draft.target, draft).await?],
         ("webhook", _) => {
-            let maker = draft.detail["madeBy"].as_str().unwrap_or_default();
-            vec![key_event(tx, kind, maker, draft).await?]
+            let creator = draft.detail["madeBy"].as_str().unwrap_or_default();
+            vec![key_event(tx, kind, creator, draft).await?]
         }
         (_, "origins") => origin_events(draft),
         _ => vec![EventDraft::new(kind, subject(draft), audit_payload(draft))],
@@ -143,7 +143,9 @@ fn audit_payload(draft: &AuditDraft) -> Value {
 /// in order.
 fn subject(draft: &AuditDraft) -> &str {
     match draft.action.as_str() {
-        action if ["node.", "alert.", "region."].iter().any(|of| action.starts_with(of)) => {
+        action
+            if ["node.", "alert.", "region."].iter().any(|prefix| action.starts_with(prefix)) =>
+        {
             &draft.target
         }
         _ if draft.detail["ids"] == 1 => draft.detail["some"][0].as_str().unwrap_or_default(),
@@ -161,11 +163,11 @@ async fn vault_event(
         .fetch_optional(&mut **tx)
         .await?;
     // For a deleted vault, the audit entry has the owner.
-    let gone = || draft.detail["owner"].as_str().unwrap_or_default().to_owned();
-    let mut told = EventDraft::new(kind, &draft.target, audit_payload(draft));
-    told.event.vault.clone_from(&draft.target);
-    told.event.owner = owner.unwrap_or_else(gone);
-    Ok(told)
+    let audited_owner = || draft.detail["owner"].as_str().unwrap_or_default().to_owned();
+    let mut event_draft = EventDraft::new(kind, &draft.target, audit_payload(draft));
+    event_draft.event.vault.clone_from(&draft.target);
+    event_draft.event.owner = owner.unwrap_or_else(audited_owner);
+    Ok(event_draft)
 }
 
 /// Builds an event about an API key, given by ID or name. A name never looks like an ID.
@@ -181,12 +183,12 @@ async fn key_event(
             .fetch_optional(&mut **tx)
             .await?;
     let (id, name) = found.unwrap_or_default();
-    let mut told = EventDraft::new(kind, &draft.target, audit_payload(draft));
-    if told.data["name"].is_null() {
-        told.data["name"] = json!(name);
+    let mut event_draft = EventDraft::new(kind, &draft.target, audit_payload(draft));
+    if event_draft.data["name"].is_null() {
+        event_draft.data["name"] = json!(name);
     }
-    told.event.key = id;
-    Ok(told)
+    event_draft.event.key = id;
+    Ok(event_draft)
 }
 
 /// Builds an event for each origin that was ejected or has returned, or else one general change event.

@@ -52,9 +52,9 @@ async fn make(store: &Store, name: &str, events: &[&str]) -> Webhook {
         last_success_at_ms: 0,
         failures: 0,
         failing_since_ms: 0,
-        waiting: 0,
-        secret: 1,
-        former_until_ms: 0,
+        pending_deliveries: 0,
+        secret_version: 1,
+        previous_secret_until_ms: 0,
     };
     store.add_webhook(&webhook, &Author::internal("test")).await.unwrap().unwrap();
     webhook
@@ -83,9 +83,16 @@ async fn settle(
     verdict: DeliveryOutcome,
 ) {
     let tried = AttemptRecord { at_ms: now_ms(), status: 200, ..AttemptRecord::default() };
-    let settled = vec![DeliveryResult { id: due.id, subject: due.subject, tried, verdict }];
+    let settled =
+        vec![DeliveryResult { id: due.id, subject: due.subject, attempt: tried, outcome: verdict }];
     let (webhook, now_ms) = (webhook.clone(), now_ms());
-    let round = DeliveryBatch { webhook, settled, rests_until_ms: 0, end: None, now_ms };
+    let round = DeliveryBatch {
+        webhook,
+        results: settled,
+        paused_until_ms: 0,
+        disable_reason: None,
+        now_ms,
+    };
     store.record_delivery_batch(fence, &round).await.unwrap();
 }
 
@@ -110,7 +117,7 @@ async fn events_about_one_thing_leave_in_their_order(on: Backend) {
     let first = due(&store, &webhook).await;
     assert_eq!(kinds(&first), [registered, ("eu-2", "system.node_registered")]);
     let head = first.into_iter().find(|it| it.subject == "eu-1").unwrap();
-    let later = DeliveryOutcome::Again { at_ms: now_ms() + 60_000 };
+    let later = DeliveryOutcome::Retry { at_ms: now_ms() + 60_000 };
     settle(&store, fence, &webhook, head.clone(), later).await;
     assert_eq!(due(&store, &webhook).await.len(), 1, "what comes after it waits with it");
     let mut left = head;
@@ -165,7 +172,13 @@ async fn whoever_does_nothing_but_fail_is_disabled_and_others_are_told(on: Backe
     spread(&store, fence).await;
     let round = |end: Option<&str>| {
         let (webhook, end) = (dead.clone(), end.map(str::to_owned));
-        DeliveryBatch { webhook, settled: Vec::new(), rests_until_ms: 0, end, now_ms: now_ms() }
+        DeliveryBatch {
+            webhook,
+            results: Vec::new(),
+            paused_until_ms: 0,
+            disable_reason: end,
+            now_ms: now_ms(),
+        }
     };
     store.record_delivery_batch(fence, &round(Some("it is gone"))).await.unwrap();
     let shown = store.webhook("dead").await.unwrap().unwrap();

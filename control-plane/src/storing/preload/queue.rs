@@ -27,13 +27,13 @@ pub(in crate::storing) struct PreloadQueues {
     /// Blobs stored by the current leader that no node has failed to fetch.
     pub(super) new: Queue,
     /// Blobs that a node has failed to fetch, or may have.
-    pub(super) again: Queue,
+    pub(super) retry: Queue,
 }
 
 /// A queue that yields the blobs with the fewest attempts first, round-robin among their owners.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    /// By tries and owner. No entry is empty.
+    /// Queued blobs by attempt count and owner. No entry is empty.
     waiting: Mutex<BTreeMap<(u32, u64), VecDeque<QueuedBlob>>>,
     last_owner: AtomicU64,
     arrived: Notify,
@@ -44,8 +44,8 @@ pub(super) struct Queue {
 pub(super) struct QueuedBlob {
     pub(super) blob: BlobId,
     /// The earliest time of the next attempt.
-    from: Instant,
-    tries: u32,
+    due_at: Instant,
+    attempts: u32,
     /// Hash of the owner's name; 0 if it is not known.
     owner: u64,
 }
@@ -56,7 +56,7 @@ pub(super) struct MissingBlobs {
     /// Blobs that a node failed to fetch.
     pub(super) failed: BTreeSet<BlobId>,
     /// Blobs that were not tried, because a region had no node available.
-    pub(super) unasked: BTreeSet<BlobId>,
+    pub(super) not_attempted: BTreeSet<BlobId>,
 }
 
 /// Capacity of one queue. Blobs that do not fit are fetched on demand.
@@ -93,11 +93,11 @@ impl PreloadQueues {
     /// Queues the blobs certified shortly before this control plane became the leader, newest first. The previous
     /// leader may not have preloaded them successfully.
     pub(super) fn add_recent(&self, blobs: Vec<BlobId>) {
-        let from = Instant::now();
-        self.again.push(blobs.into_iter().map(|blob| QueuedBlob {
+        let due_at = Instant::now();
+        self.retry.push(blobs.into_iter().map(|blob| QueuedBlob {
             blob,
-            from,
-            tries: 1,
+            due_at,
+            attempts: 1,
             owner: 0,
         }));
     }
@@ -105,18 +105,18 @@ impl PreloadQueues {
     /// Queues one more attempt for blobs that ran out of retries, or that the previous leader missed. Blobs that are
     /// already queued are skipped.
     pub(super) fn add_missing(&self, blobs: Vec<BlobId>) {
-        let waiting: BTreeSet<BlobId> = [&self.submitted, &self.skipped, &self.new, &self.again]
+        let waiting: BTreeSet<BlobId> = [&self.submitted, &self.skipped, &self.new, &self.retry]
             .into_iter()
             .flat_map(Queue::blobs)
             .collect();
-        let (from, tries) = (Instant::now(), MAX_ATTEMPTS);
+        let (due_at, attempts) = (Instant::now(), MAX_ATTEMPTS);
         let more = blobs.into_iter().filter(|blob| !waiting.contains(blob));
-        self.again.push(more.map(|blob| QueuedBlob { blob, from, tries, owner: 0 }));
+        self.retry.push(more.map(|blob| QueuedBlob { blob, due_at, attempts, owner: 0 }));
     }
 
     /// Returns whether untried blobs are waiting for a worker of this queue. The retry queue never holds up new blobs.
     pub(super) fn has_waiting_blobs(&self, queue: &Queue) -> bool {
-        let has_untried = || queue.waiting.lock().keys().any(|(tries, _)| *tries == 0);
+        let has_untried = || queue.waiting.lock().keys().any(|(attempts, _)| *attempts == 0);
         std::ptr::eq(queue, &self.new) && has_untried()
     }
 
@@ -124,22 +124,22 @@ impl PreloadQueues {
     pub(super) fn finish_attempt(
         &self,
         queue: &Queue,
-        wanted: Vec<QueuedBlob>,
-        lacking: &MissingBlobs,
+        queued: Vec<QueuedBlob>,
+        missing: &MissingBlobs,
     ) {
-        let from = Instant::now() + RETRY_DELAY;
-        let wanted = wanted.into_iter().filter(|it| it.tries < MAX_ATTEMPTS);
-        let wanted = wanted.map(|it| QueuedBlob { from, tries: it.tries + 1, ..it });
+        let due_at = Instant::now() + RETRY_DELAY;
+        let queued = queued.into_iter().filter(|it| it.attempts < MAX_ATTEMPTS);
+        let queued = queued.map(|it| QueuedBlob { due_at, attempts: it.attempts + 1, ..it });
         let (failed, rest): (Vec<_>, Vec<_>) =
-            wanted.partition(|it| lacking.failed.contains(&it.blob));
-        self.again.push(failed);
-        queue.push(rest.into_iter().filter(|it| lacking.unasked.contains(&it.blob)));
+            queued.partition(|it| missing.failed.contains(&it.blob));
+        self.retry.push(failed);
+        queue.push(rest.into_iter().filter(|it| missing.not_attempted.contains(&it.blob)));
     }
 }
 
 impl QueuedBlob {
     fn new(blob: BlobId, owner: &str) -> Self {
-        Self { blob, from: Instant::now(), tries: 0, owner: hash(owner) }
+        Self { blob, due_at: Instant::now(), attempts: 0, owner: hash(owner) }
     }
 }
 
@@ -148,11 +148,11 @@ fn hash(owner: &str) -> u64 {
 }
 
 impl Queue {
-    fn push(&self, wanted: impl IntoIterator<Item = QueuedBlob>) {
+    fn push(&self, queued: impl IntoIterator<Item = QueuedBlob>) {
         let mut waiting = self.waiting.lock();
-        let room = CAPACITY.saturating_sub(waiting.values().map(VecDeque::len).sum());
-        for it in wanted.into_iter().take(room) {
-            waiting.entry((it.tries, it.owner)).or_default().push_back(it);
+        let free_slots = CAPACITY.saturating_sub(waiting.values().map(VecDeque::len).sum());
+        for it in queued.into_iter().take(free_slots) {
+            waiting.entry((it.attempts, it.owner)).or_default().push_back(it);
         }
         drop(waiting);
         self.arrived.notify_one();
@@ -162,10 +162,10 @@ impl Queue {
         self.waiting.lock().values().flatten().map(|it| it.blob).collect()
     }
 
-    /// Waits for due blobs, and returns up to `most` that have the same number of attempts.
-    pub(super) async fn take(&self, most: usize) -> Vec<QueuedBlob> {
+    /// Waits for due blobs, and returns up to `limit` that have the same number of attempts.
+    pub(super) async fn take(&self, limit: usize) -> Vec<QueuedBlob> {
         loop {
-            let due = self.due(most);
+            let due = self.due(limit);
             if !due.is_empty() {
                 return due;
             }
@@ -173,17 +173,19 @@ impl Queue {
         }
     }
 
-    fn due(&self, most: usize) -> Vec<QueuedBlob> {
+    fn due(&self, limit: usize) -> Vec<QueuedBlob> {
         let (now, mut waiting) = (Instant::now(), self.waiting.lock());
         let last_owner = self.last_owner.load(Relaxed);
         // Among blobs with equal attempts, the one queued first is due first.
-        let due =
-            waiting.iter_mut().filter(|(_, all)| all.front().is_some_and(|it| it.from <= now));
-        let next = due.min_by_key(|((tries, owner), _)| (*tries, *owner <= last_owner, *owner));
-        let Some((&key, all)) = next else { return Vec::new() };
-        let count = all.iter().take(most).take_while(|it| it.from <= now).count();
-        let taken = all.drain(..count).collect();
-        if all.is_empty() {
+        let due = waiting
+            .iter_mut()
+            .filter(|(_, entries)| entries.front().is_some_and(|it| it.due_at <= now));
+        let next =
+            due.min_by_key(|((attempts, owner), _)| (*attempts, *owner <= last_owner, *owner));
+        let Some((&key, entries)) = next else { return Vec::new() };
+        let count = entries.iter().take(limit).take_while(|it| it.due_at <= now).count();
+        let taken = entries.drain(..count).collect();
+        if entries.is_empty() {
             waiting.remove(&key);
         }
         self.last_owner.store(key.1, Relaxed);
@@ -193,7 +195,7 @@ impl Queue {
 
 impl MissingBlobs {
     pub(super) fn has(&self, blob: &BlobId) -> bool {
-        self.failed.contains(blob) || self.unasked.contains(blob)
+        self.failed.contains(blob) || self.not_attempted.contains(blob)
     }
 }
 
@@ -211,7 +213,7 @@ mod tests {
     }
 
     async fn taken(queue: &Queue, most: usize) -> Vec<(BlobId, u32)> {
-        queue.take(most).await.into_iter().map(|it| (it.blob, it.tries)).collect()
+        queue.take(most).await.into_iter().map(|it| (it.blob, it.attempts)).collect()
     }
 
     #[tokio::test(start_paused = true)]
@@ -233,11 +235,11 @@ mod tests {
         regions.add(new, "ann");
         regions.add_missing(vec![old, new]);
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
-        let tried = regions.again.take(9).await;
-        assert_eq!((tried.len(), tried[0].blob, tried[0].tries), (1, old, MAX_ATTEMPTS));
+        let tried = regions.retry.take(9).await;
+        assert_eq!((tried.len(), tried[0].blob, tried[0].attempts), (1, old, MAX_ATTEMPTS));
         let lacking = MissingBlobs { failed: BTreeSet::from([old]), ..MissingBlobs::default() };
-        regions.finish_attempt(&regions.again, tried, &lacking);
-        assert!(regions.again.blobs().is_empty());
+        regions.finish_attempt(&regions.retry, tried, &lacking);
+        assert!(regions.retry.blobs().is_empty());
     }
 
     #[tokio::test(start_paused = true)]
@@ -252,14 +254,14 @@ mod tests {
         assert_eq!(taken(&regions.new, 20).await, [(new, 0)], "and none of them beside it");
 
         // Of those that are tried again, what failed once comes before what always does.
-        let tried = regions.again.take(299).await;
-        regions.finish_attempt(&regions.again, tried, &lacking);
+        let tried = regions.retry.take(299).await;
+        regions.finish_attempt(&regions.retry, tried, &lacking);
         let lacking = MissingBlobs { failed: BTreeSet::from([next]), ..MissingBlobs::default() };
         regions.add(next, "ann");
         regions.finish_attempt(&regions.new, regions.new.take(1).await, &lacking);
         tokio::time::advance(RETRY_DELAY).await;
-        assert_eq!(taken(&regions.again, 2).await, [(hopeless[299], 1), (next, 1)]);
-        assert_eq!(taken(&regions.again, 2).await, [(hopeless[0], 2), (hopeless[1], 2)]);
+        assert_eq!(taken(&regions.retry, 2).await, [(hopeless[299], 1), (next, 1)]);
+        assert_eq!(taken(&regions.retry, 2).await, [(hopeless[0], 2), (hopeless[1], 2)]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -267,9 +269,10 @@ mod tests {
         let regions = PreloadQueues::default();
         let [first, second] = blobs(0);
         let waited =
-            || [&regions.new, &regions.again].map(|queue| regions.has_waiting_blobs(queue));
+            || [&regions.new, &regions.retry].map(|queue| regions.has_waiting_blobs(queue));
         regions.add(first, "ann");
-        let lacking = MissingBlobs { unasked: BTreeSet::from([first]), ..MissingBlobs::default() };
+        let lacking =
+            MissingBlobs { not_attempted: BTreeSet::from([first]), ..MissingBlobs::default() };
         regions.finish_attempt(&regions.new, regions.new.take(1).await, &lacking);
         assert_eq!(waited(), [false, false]);
         regions.add(second, "ann");
@@ -283,7 +286,7 @@ mod tests {
         regions.add_recent(vec![latest, earlier]);
         regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
-        assert_eq!(taken(&regions.again, 9).await, [(latest, 1), (earlier, 1)]);
+        assert_eq!(taken(&regions.retry, 9).await, [(latest, 1), (earlier, 1)]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -293,12 +296,12 @@ mod tests {
         regions.add(unasked, "ann");
         regions.add(served, "ann");
         let lacking =
-            MissingBlobs { unasked: BTreeSet::from([unasked]), ..MissingBlobs::default() };
+            MissingBlobs { not_attempted: BTreeSet::from([unasked]), ..MissingBlobs::default() };
         regions.finish_attempt(&regions.new, regions.new.take(2).await, &lacking);
         regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
         // Nobody has to tell: it is due after a while.
         assert_eq!(taken(&regions.new, 9).await, [(unasked, 1)]);
-        assert!(regions.again.blobs().is_empty());
+        assert!(regions.retry.blobs().is_empty());
     }
 }

@@ -8,18 +8,18 @@ use wcdn_proto::pb::admin::v1::PreloadedRegion;
 use super::is_done;
 
 /// Time without progress after which a preload is stalled, once one region has shown that the blobs are available.
-const GRACE: Duration = Duration::from_secs(10);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Progress tracker that records when any region last fetched a blob.
 #[derive(Debug)]
 pub(super) struct StallDetector {
     fetched: u64,
-    since: Instant,
+    last_progress_at: Instant,
 }
 
 impl StallDetector {
-    pub(super) fn new(began: Instant) -> Self {
-        Self { fetched: 0, since: began }
+    pub(super) fn new(started: Instant) -> Self {
+        Self { fetched: 0, last_progress_at: started }
     }
 
     /// Updates the progress and returns whether the preload is stalled. A region whose fetches all failed does not show
@@ -27,10 +27,10 @@ impl StallDetector {
     pub(super) fn is_stuck(&mut self, regions: &[PreloadedRegion], now: Instant) -> bool {
         let fetched = regions.iter().map(|region| u64::from(region.done)).sum();
         if fetched != self.fetched {
-            *self = Self { fetched, since: now };
+            *self = Self { fetched, last_progress_at: now };
         }
-        let is_shown = regions.iter().any(|region| is_done(region) && region.done > 0);
-        is_shown && now > self.since + GRACE
+        let is_available = regions.iter().any(|region| is_done(region) && region.done > 0);
+        is_available && now > self.last_progress_at + STALL_TIMEOUT
     }
 }
 

@@ -28,9 +28,9 @@ pub(super) struct EndpointBackoffs(Mutex<HashMap<String, EndpointBackoff>>);
 #[derive(Debug, Clone)]
 struct EndpointBackoff {
     until: Instant,
-    pause: Duration,
+    delay: Duration,
     /// Human-readable cause.
-    why: String,
+    reason: String,
 }
 
 /// Initial backoff. It doubles after each failure, up to `MAX_BACKOFF`.
@@ -48,31 +48,31 @@ impl EndpointBackoffs {
     pub(super) fn record_failure(
         &self,
         name: &OriginName,
-        verdict: &ClassifiedFailure,
+        failure: &ClassifiedFailure,
         now: Instant,
     ) {
-        let mut rests = self.0.lock();
-        let before = rests.get(name.as_str());
+        let mut backoffs = self.0.lock();
+        let before = backoffs.get(name.as_str());
         // Concurrent requests fail together; count them as one failure.
-        let has_begun = before.is_some_and(|rest| now < rest.until);
-        if has_begun || !ENDPOINT_FAILURE_REASONS.contains(&verdict.reason) {
+        let is_active = before.is_some_and(|backoff| now < backoff.until);
+        if is_active || !ENDPOINT_FAILURE_REASONS.contains(&failure.reason) {
             return;
         }
-        let pause = before.map_or(INITIAL_BACKOFF, |rest| (rest.pause * 2).min(MAX_BACKOFF));
-        let why = format!("{name} {}", verdict.told);
-        rests.insert(name.to_string(), EndpointBackoff { until: now + pause, pause, why });
+        let delay = before.map_or(INITIAL_BACKOFF, |backoff| (backoff.delay * 2).min(MAX_BACKOFF));
+        let reason = format!("{name} {}", failure.description);
+        backoffs.insert(name.to_string(), EndpointBackoff { until: now + delay, delay, reason });
     }
 
     fn active_backoff(&self, backend: &str, now: Instant) -> Option<EndpointBackoff> {
-        self.0.lock().get(backend).filter(|rest| now < rest.until).cloned()
+        self.0.lock().get(backend).filter(|backoff| now < backoff.until).cloned()
     }
 }
 
 impl StoringLeader {
     /// Returns whether the job's endpoint is in backoff.
     pub(in crate::storing) fn is_backing_off(&self, job: &Job) -> bool {
-        let Job::AtTusky(blob) = job else { return false };
-        self.remotes.rests.active_backoff(&blob.backend, Instant::now()).is_some()
+        let Job::Tusky(blob) = job else { return false };
+        self.tusky_state.backoffs.active_backoff(&blob.backend, Instant::now()).is_some()
     }
 
     /// Returns the due blobs whose endpoints are not in backoff. The others are postponed until the backoff ends, or
@@ -80,38 +80,41 @@ impl StoringLeader {
     pub(in crate::storing) async fn postpone_backed_off(
         &self,
         due: Vec<PendingBlob>,
-        under_way: &BTreeSet<BlobKey>,
+        in_flight: &BTreeSet<BlobKey>,
     ) -> Vec<PendingBlob> {
         let (now, mut others) = (Instant::now(), Vec::new());
         let mut waiting: BTreeMap<String, (EndpointBackoff, Vec<PendingBlob>)> = BTreeMap::new();
         for blob in due {
-            match self.remotes.rests.active_backoff(&blob.backend, now) {
-                Some(rest) if !under_way.contains(&blob.id) => {
+            match self.tusky_state.backoffs.active_backoff(&blob.backend, now) {
+                Some(backoff) if !in_flight.contains(&blob.id) => {
                     let backend = blob.backend.clone();
-                    waiting.entry(backend).or_insert_with(|| (rest, Vec::new())).1.push(blob);
+                    waiting.entry(backend).or_insert_with(|| (backoff, Vec::new())).1.push(blob);
                 }
                 _ => others.push(blob),
             }
         }
-        let (now_ms, patience) = (now_ms(), self.shared.config.give_up_after.duration());
+        let (now_ms, give_up_after) = (now_ms(), self.shared.config.give_up_after.duration());
         let is_old = |blob: &PendingBlob| {
-            Duration::from_millis(now_ms.saturating_sub(blob.received_at_ms)) >= patience
+            Duration::from_millis(now_ms.saturating_sub(blob.received_at_ms)) >= give_up_after
         };
-        for (EndpointBackoff { until, why, .. }, blobs) in waiting.into_values() {
+        for (EndpointBackoff { until, reason: reason, .. }, blobs) in waiting.into_values() {
             let (old, young): (Vec<_>, Vec<_>) = blobs.into_iter().partition(is_old);
             for blob in old {
                 // Count this as if the attempts had been made.
-                let (problem, next, asked) = (why.clone(), RetrySchedule::Late, MIN_ATTEMPTS);
-                let failure = PublishFailure { problem, next, needs_operator: false, asked };
+                let (problem, retry, attempts_made) =
+                    (reason.clone(), RetrySchedule::LongBackoff, MIN_ATTEMPTS);
+                let failure =
+                    PublishFailure { problem, retry, needs_operator: false, attempts_made };
                 self.retry_or_give_up(&blob.id.blob(), &[&blob], &failure).await;
             }
             let ids: Vec<BlobKey> = young.iter().map(|blob| blob.id).collect();
             if ids.is_empty() {
                 continue;
             }
-            let pause = u64::try_from((until - now).as_millis()).unwrap_or(u64::MAX);
-            let at = now_ms.saturating_add(pause);
-            let postponing = || self.store().postpone_blobs(self.fence, &ids, &why, false, at);
+            let delay_ms = u64::try_from((until - now).as_millis()).unwrap_or(u64::MAX);
+            let next_at_ms = now_ms.saturating_add(delay_ms);
+            let postponing =
+                || self.store().postpone_blobs(self.fence, &ids, &reason, false, next_at_ms);
             self.retry_forever("postpone", postponing).await;
         }
         others
@@ -136,13 +139,13 @@ mod tests {
             }
             let rest = rests.active_backoff("tusky", now).unwrap();
             assert_eq!(rest.until - now, Duration::from_secs(seconds));
-            assert_eq!(rest.why, "tusky did not respond within 10 s");
+            assert_eq!(rest.reason, "tusky did not respond within 10 s");
             now = rest.until;
             assert!(rests.active_backoff("tusky", now).is_none());
         }
         rests.record_success(&name);
         rests.record_failure(&name, &silent, now);
-        assert_eq!(rests.active_backoff("tusky", now).unwrap().pause, INITIAL_BACKOFF);
+        assert_eq!(rests.active_backoff("tusky", now).unwrap().delay, INITIAL_BACKOFF);
     }
 
     #[test]

@@ -11,17 +11,17 @@ pub(super) struct LookupCache<K, V>(Mutex<VecDeque<(K, Option<V>)>>);
 /// The cache state of one key.
 #[derive(Debug)]
 pub(super) enum CacheLookup<'a, K: PartialEq, V> {
-    Known(V),
+    Hit(V),
     /// Not cached. The caller must perform the lookup.
-    Open(LookupGuard<'a, K, V>),
+    Miss(LookupGuard<'a, K, V>),
     /// Another caller is performing the lookup.
-    Sought,
+    InFlight,
 }
 
 /// The exclusive right to look up a key. Dropping it lets the next caller try.
 #[derive(Debug)]
 pub(super) struct LookupGuard<'a, K: PartialEq, V> {
-    findings: &'a LookupCache<K, V>,
+    cache: &'a LookupCache<K, V>,
     key: K,
 }
 
@@ -36,39 +36,39 @@ impl<K, V> Default for LookupCache<K, V> {
 
 impl<K: PartialEq + Clone, V: Clone> LookupCache<K, V> {
     pub(super) fn lookup(&self, key: &K) -> CacheLookup<'_, K, V> {
-        let mut all = self.0.lock();
-        match all.iter().find(|(known, _)| known == key) {
-            Some((_, Some(value))) => CacheLookup::Known(value.clone()),
-            Some((_, None)) => CacheLookup::Sought,
+        let mut entries = self.0.lock();
+        match entries.iter().find(|(cached, _)| cached == key) {
+            Some((_, Some(value))) => CacheLookup::Hit(value.clone()),
+            Some((_, None)) => CacheLookup::InFlight,
             None => {
-                all.push_back((key.clone(), None));
-                CacheLookup::Open(LookupGuard { findings: self, key: key.clone() })
+                entries.push_back((key.clone(), None));
+                CacheLookup::Miss(LookupGuard { cache: self, key: key.clone() })
             }
         }
     }
 
     /// Removes a stale entry.
     pub(super) fn invalidate(&self, key: &K) {
-        self.0.lock().retain(|(known, _)| known != key);
+        self.0.lock().retain(|(cached, _)| cached != key);
     }
 }
 
 impl<K: PartialEq, V> LookupGuard<'_, K, V> {
     pub(super) fn complete(self, value: V) {
-        let mut all = self.findings.0.lock();
-        if let Some((_, known)) = all.iter_mut().find(|(key, _)| *key == self.key) {
-            *known = Some(value);
+        let mut entries = self.cache.0.lock();
+        if let Some((_, cached)) = entries.iter_mut().find(|(key, _)| *key == self.key) {
+            *cached = Some(value);
         }
-        let oldest = all.iter().position(|(_, known)| known.is_some());
-        if let Some(oldest) = oldest.filter(|_| all.len() > MAX_ENTRIES) {
-            all.remove(oldest);
+        let oldest = entries.iter().position(|(_, cached)| cached.is_some());
+        if let Some(oldest) = oldest.filter(|_| entries.len() > MAX_ENTRIES) {
+            entries.remove(oldest);
         }
     }
 }
 
 impl<K: PartialEq, V> Drop for LookupGuard<'_, K, V> {
     fn drop(&mut self) {
-        self.findings.0.lock().retain(|(key, known)| known.is_some() || *key != self.key);
+        self.cache.0.lock().retain(|(key, cached)| cached.is_some() || *key != self.key);
     }
 }
 
@@ -80,25 +80,25 @@ mod tests {
     fn one_finds_it_out_and_the_next_does_if_that_one_fails() {
         let findings = LookupCache::default();
         for is_found in [false, true] {
-            let CacheLookup::Open(search) = findings.lookup(&1) else { panic!("nobody is at it") };
-            assert!(matches!(findings.lookup(&1), CacheLookup::Sought));
+            let CacheLookup::Miss(search) = findings.lookup(&1) else { panic!("nobody is at it") };
+            assert!(matches!(findings.lookup(&1), CacheLookup::InFlight));
             if is_found {
                 search.complete("one");
             }
         }
-        assert!(matches!(findings.lookup(&1), CacheLookup::Known("one")));
+        assert!(matches!(findings.lookup(&1), CacheLookup::Hit("one")));
         findings.invalidate(&1);
-        assert!(matches!(findings.lookup(&1), CacheLookup::Open(_)));
+        assert!(matches!(findings.lookup(&1), CacheLookup::Miss(_)));
     }
 
     #[test]
     fn the_oldest_is_forgotten_for_the_latest() {
         let findings = LookupCache::default();
         for key in 0..=MAX_ENTRIES {
-            let CacheLookup::Open(search) = findings.lookup(&key) else { panic!("{key}") };
+            let CacheLookup::Miss(search) = findings.lookup(&key) else { panic!("{key}") };
             search.complete(());
         }
-        assert!(matches!(findings.lookup(&MAX_ENTRIES), CacheLookup::Known(())));
-        assert!(matches!(findings.lookup(&0), CacheLookup::Open(_)));
+        assert!(matches!(findings.lookup(&MAX_ENTRIES), CacheLookup::Hit(())));
+        assert!(matches!(findings.lookup(&0), CacheLookup::Miss(_)));
     }
 }

@@ -4,7 +4,7 @@
 
 use tokio::time::timeout;
 use wcdn_proto::OriginName;
-use wcdn_tusky::{NewFile, RemoteId, TuskyError, Upload, in_time};
+use wcdn_tusky::{NewFile, RemoteId, TuskyError, Upload, with_timeout};
 use wcdn_walrus::Pieces;
 
 use super::{
@@ -25,39 +25,42 @@ const MAX_PAGES: usize = 100;
 const VAULT_LOOKUP_MESSAGE: &str = "is looking up the vault for another upload";
 
 impl StoringLeader {
-    /// Sends the data that the endpoint lacks: all of it, unless `begun` names an upload to resume.
+    /// Sends the data that the endpoint lacks: all of it, unless `existing` names an upload to resume.
     pub(super) async fn send_to_tusky(
         &self,
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
-        begun: Option<RemoteId>,
+        existing: Option<RemoteId>,
     ) -> Result<TuskyProgress, RemoteError> {
-        let resumed = match begun {
+        let resumed = match existing {
             Some(id) => {
                 self.record_tusky_attempt(account.name, blob).await?;
-                match in_time(REQUEST_TIMEOUT, account.tusky.resume(id, blob.length)).await {
+                match with_timeout(REQUEST_TIMEOUT, account.tusky.resume(id, blob.length)).await {
                     Err(TuskyError::SessionLost) => None,
                     upload => Some(upload?),
                 }
             }
             None => None,
         };
-        let begun = match resumed {
+        let existing = match resumed {
             Some(upload) => Some(upload),
             None => self.create_tusky_upload(account, blob).await?,
         };
-        let Some(mut upload) = begun else { return Ok(TuskyProgress::Busy(VAULT_LOOKUP_MESSAGE)) };
+        let Some(mut upload) = existing else {
+            return Ok(TuskyProgress::Busy(VAULT_LOOKUP_MESSAGE));
+        };
         while let Some(range) = upload.next() {
-            let limit = self.publish_timeout(range.end - range.start);
-            let (into, pieces) = Pieces::new(range.end - range.start);
-            let reading = stream_from_spool(&self.shared.spool, &blob.spool, range, into);
+            let request_timeout = self.publish_timeout(range.end - range.start);
+            let (sender, pieces) = Pieces::new(range.end - range.start);
+            let reading = stream_from_spool(&self.shared.spool, &blob.spool, range, sender);
             let both = async { tokio::join!(reading, upload.send(pieces)) };
-            let done = timeout(limit, both).await;
-            let (read, sent) = done.map_err(|_| TuskyError::Silent { waited: limit })?;
+            let result = timeout(request_timeout, both).await;
+            let (read, sent) =
+                result.map_err(|_| TuskyError::Silent { waited: request_timeout })?;
             read?;
             sent?;
         }
-        Ok(TuskyProgress::There(NOT_STORED_MESSAGE))
+        Ok(TuskyProgress::Received(NOT_STORED_MESSAGE))
     }
 
     /// Creates an upload. Returns `None` while another upload is looking up the vault.
@@ -66,39 +69,40 @@ impl StoringLeader {
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
     ) -> Result<Option<Upload>, RemoteError> {
-        let looking = || self.store().remote_destination(&blob.id, &blob.backend);
-        let place = self.retry_forever("look", looking).await.ok_or(RemoteError::Unwanted)?;
-        let key = (account.name.clone(), place.vault);
-        let known = match self.remotes.vaults.lookup(&key) {
-            CacheLookup::Known(id) => Ok(id),
-            CacheLookup::Open(search) => Err(search),
-            CacheLookup::Sought => return Ok(None),
+        let lookup = || self.store().remote_destination(&blob.id, &blob.backend);
+        let destination =
+            self.retry_forever("look", lookup).await.ok_or(RemoteError::NoDestination)?;
+        let key = (account.name.clone(), destination.vault);
+        let cached = match self.tusky_state.vaults.lookup(&key) {
+            CacheLookup::Hit(id) => Ok(id),
+            CacheLookup::Miss(guard) => Err(guard),
+            CacheLookup::InFlight => return Ok(None),
         };
         self.record_tusky_attempt(account.name, blob).await?;
-        let vault = match known {
+        let vault = match cached {
             Ok(id) => id,
-            Err(search) => {
+            Err(guard) => {
                 let id = self.find_or_create_tusky_vault(account, &key.1).await?;
-                search.complete(id.clone());
+                guard.complete(id.clone());
                 id
             }
         };
         let file = NewFile {
             vault,
-            name: place.name,
+            name: destination.name,
             media_type: Some(blob.media_type.clone()).filter(|media| !media.is_empty()),
             length: blob.length,
         };
-        let begun = in_time(REQUEST_TIMEOUT, account.tusky.begin(&file)).await;
-        if let Err(TuskyError::NotFound) = &begun {
+        let created = with_timeout(REQUEST_TIMEOUT, account.tusky.begin(&file)).await;
+        if let Err(TuskyError::NotFound) = &created {
             // The remote vault was deleted. The next attempt creates a new one.
-            self.remotes.vaults.invalidate(&key);
+            self.tusky_state.vaults.invalidate(&key);
         }
-        let upload = begun?;
+        let upload = created?;
         let (endpoint, id) = (account.name.as_str(), upload.id().as_str());
-        let noting =
-            || self.store().set_remote_file(self.fence, &blob.id, endpoint, id, &place.file);
-        self.retry_forever("note", noting).await;
+        let record =
+            || self.store().set_remote_file(self.fence, &blob.id, endpoint, id, &destination.file);
+        self.retry_forever("note", record).await;
         Ok(Some(upload))
     }
 
@@ -107,24 +111,24 @@ impl StoringLeader {
         name: &OriginName,
         blob: &PendingBlob,
     ) -> Result<(), RemoteError> {
-        let limit =
+        let timeout_ms =
             u64::try_from(self.publish_timeout(blob.length).as_millis()).unwrap_or(u64::MAX);
         let attempt = Attempt {
             blob: blob.id.blob(),
-            of: &[blob.id],
+            uploads: &[blob.id],
             payer: &blob.vault,
             attempt: blob.attempts.saturating_add(1),
             publisher: name.as_str(),
-            until_ms: now_ms().saturating_add(limit),
+            deadline_ms: now_ms().saturating_add(timeout_ms),
             // The Tusky account pays, so no local wallet budget applies.
-            frost: 0,
+            max_cost_frost: 0,
             max_frost_per_day: 0,
-            estimate: 0,
+            estimated_cost_frost: 0,
         };
         match self.retry_forever("begin", || self.store().begin_attempt(self.fence, &attempt)).await
         {
-            AttemptStart::Yes => Ok(()),
-            AttemptStart::Gone | AttemptStart::TooDear => Err(RemoteError::Unwanted),
+            AttemptStart::Started => Ok(()),
+            AttemptStart::Deleted | AttemptStart::OverBudget => Err(RemoteError::NoDestination),
         }
     }
 
@@ -136,7 +140,8 @@ impl StoringLeader {
     ) -> Result<RemoteId, RemoteError> {
         let (mut found, mut after) = (None, None);
         for _ in 0..MAX_PAGES {
-            let page = in_time(REQUEST_TIMEOUT, account.tusky.vaults(after.as_deref())).await?;
+            let page =
+                with_timeout(REQUEST_TIMEOUT, account.tusky.vaults(after.as_deref())).await?;
             found = page.items.into_iter().find(|it| !it.is_encrypted && it.name == name);
             after = page.next;
             if found.is_some() || after.is_none() {
@@ -145,7 +150,7 @@ impl StoringLeader {
         }
         match found {
             Some(vault) => Ok(vault.id),
-            None => Ok(in_time(REQUEST_TIMEOUT, account.tusky.create_vault(name)).await?.id),
+            None => Ok(with_timeout(REQUEST_TIMEOUT, account.tusky.create_vault(name)).await?.id),
         }
     }
 }

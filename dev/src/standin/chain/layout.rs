@@ -48,8 +48,8 @@ impl Writer {
 
     fn committee(&mut self, members: &[usize], n_shards: u16) -> &mut Self {
         self.length(members.len());
-        for (place, member) in members.iter().enumerate() {
-            let is_own = |shard: &u16| usize::from(*shard) % members.len() == place;
+        for (index, member) in members.iter().enumerate() {
+            let is_own = |shard: &u16| usize::from(*shard) % members.len() == index;
             let shards: Vec<_> = (0..n_shards).filter(is_own).collect();
             self.put(node_id(*member).as_bytes()).length(shards.len());
             for shard in shards {

@@ -8,8 +8,8 @@ use crate::standin::answer::too_many;
 /// The concurrency limiter of one route.
 #[derive(Debug)]
 pub(super) struct ConcurrencyLimiter {
-    all: Semaphore,
-    working: Semaphore,
+    admitted: Semaphore,
+    active: Semaphore,
 }
 
 /// The permits that an active request holds.
@@ -21,7 +21,10 @@ const MAX_QUEUED: usize = 8;
 
 impl Default for ConcurrencyLimiter {
     fn default() -> Self {
-        Self { all: Semaphore::new(MAX_ACTIVE + MAX_QUEUED), working: Semaphore::new(MAX_ACTIVE) }
+        Self {
+            admitted: Semaphore::new(MAX_ACTIVE + MAX_QUEUED),
+            active: Semaphore::new(MAX_ACTIVE),
+        }
     }
 }
 
@@ -31,8 +34,8 @@ impl ConcurrencyLimiter {
     /// # Errors
     /// Returns the overload response if the queue is full.
     pub(super) async fn acquire(&self) -> Result<RequestPermits<'_>, Response> {
-        let place = self.all.try_acquire().map_err(|_| too_many("publisher"))?;
-        let turn = self.working.acquire().await.expect("nobody closes the room");
-        Ok([place, turn])
+        let admission = self.admitted.try_acquire().map_err(|_| too_many("publisher"))?;
+        let permit = self.active.acquire().await.expect("nobody closes the room");
+        Ok([admission, permit])
     }
 }

@@ -104,8 +104,8 @@ impl Daemon {
         if claims.exp.ok_or(INVALID_TOKEN)? < now {
             return Err(EXPIRED.into());
         }
-        let name = claims.jti.clone().ok_or(INVALID_TOKEN)?;
-        if !self.memory.tokens.used.lock().insert(name) {
+        let token_id = claims.jti.clone().ok_or(INVALID_TOKEN)?;
+        if !self.memory.tokens.used.lock().insert(token_id) {
             return Err(USED.into());
         }
         Ok(Claims { is_compared: faults.jwt_verify, ..claims })
@@ -117,22 +117,24 @@ impl Claims {
     ///
     /// # Errors
     /// Returns the error response for the first claim that does not match.
-    pub(super) fn permit(&self, asked: &Parameters, length: usize) -> Result<(), Refusal> {
+    pub(super) fn permit(&self, parameters: &Parameters, length: usize) -> Result<(), Refusal> {
         if !self.is_compared {
             return Ok(());
         }
         let Self { epochs, max_epochs, size, max_size, send_object_to, .. } = self;
-        let (wanted, length) = (asked.epochs, length as u64);
+        let (requested_epochs, length) = (parameters.epochs, length as u64);
         if (epochs.is_some() && max_epochs.is_some()) || (size.is_some() && max_size.is_some()) {
             return Err(INCONSISTENT.into());
         }
-        if epochs.is_some_and(|it| wanted != it) || max_epochs.is_some_and(|most| wanted > most) {
+        if epochs.is_some_and(|it| requested_epochs != it)
+            || max_epochs.is_some_and(|max| requested_epochs > max)
+        {
             return Err(INVALID_EPOCHS.into());
         }
-        if size.is_some_and(|it| length != it) || max_size.is_some_and(|most| length > most) {
+        if size.is_some_and(|it| length != it) || max_size.is_some_and(|max| length > max) {
             return Err(INVALID_SIZE.into());
         }
-        if send_object_to.is_some() && *send_object_to != asked.send_object_to {
+        if send_object_to.is_some() && *send_object_to != parameters.send_object_to {
             return Err(INVALID_OWNER.into());
         }
         Ok(())
@@ -144,8 +146,8 @@ fn parse_claims(token: &str) -> Option<Claims> {
     let mut parts = token.split('.');
     let header: Header = decode_segment(parts.next()?)?;
     let claims = decode_segment(parts.next()?)?;
-    let is_whole = parts.next().is_some() && parts.next().is_none();
-    (is_whole && header.alg == "HS256").then_some(claims)
+    let has_three_parts = parts.next().is_some() && parts.next().is_none();
+    (has_three_parts && header.alg == "HS256").then_some(claims)
 }
 
 fn decode_segment<T: DeserializeOwned>(text: &str) -> Option<T> {

@@ -18,7 +18,7 @@ use crate::standin::{
 /// The publisher's wallets, used round-robin.
 #[derive(Debug, Default)]
 pub(super) struct Wallets {
-    turns: AtomicUsize,
+    next_wallet: AtomicUsize,
     /// End epochs of the blobs that each wallet has registered but not certified.
     registered: Mutex<HashMap<(usize, BlobId), u32>>,
 }
@@ -60,17 +60,17 @@ impl Daemon {
         let encoded = self.store.encoding().encoded_len(length as u64).unwrap_or_default();
         let (epochs, end) = (parameters.epochs, parameters.end_epoch());
         let (wallets, count) = (&self.memory.wallets, self.faults.lock().wallets.max(1));
-        let wallet = wallets.turns.fetch_add(1, Relaxed) % count;
+        let wallet = wallets.next_wallet.fetch_add(1, Relaxed) % count;
         let mut registered = wallets.registered.lock();
-        let is_there = registered.get(&(wallet, *id)).is_some_and(|until| *until >= end);
-        if is_there && parameters.reuse_resources {
+        let is_registered = registered.get(&(wallet, *id)).is_some_and(|until| *until >= end);
+        if is_registered && parameters.reuse_resources {
             let operation = json!({"reuseRegistration": {"encodedLength": encoded}});
             return Ok(Purchase { wallet, cost: 0, encoded, operation });
         }
         let price = STORAGE_PRICE * u64::from(epochs) + WRITE_PRICE;
         let cost = encoded.div_ceil(1 << 20) * price;
-        if let Some(left) = &mut self.faults.lock().wallet_frost {
-            *left = left.checked_sub(cost).ok_or_else(internal)?;
+        if let Some(balance) = &mut self.faults.lock().wallet_frost {
+            *balance = balance.checked_sub(cost).ok_or_else(internal)?;
         }
         registered.insert((wallet, *id), end);
         self.stats.lock().paid(id, cost);

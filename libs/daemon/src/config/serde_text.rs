@@ -12,13 +12,13 @@ pub(super) fn is_missing_field(message: &str) -> bool {
 }
 
 /// Adds an example to a parser's error message that lacks one.
-pub(super) fn with_example(told: &str) -> String {
+pub(super) fn with_example(message: &str) -> String {
     const ADDRESS: &str = "invalid socket address syntax";
     let example =
         "use an IP address and a port, such as 127.0.0.1:4510, or 0.0.0.0:4510 for all interfaces";
-    if told.contains(ADDRESS) {
-        told.replace(ADDRESS, &format!("{ADDRESS}: {example}"))
+    if message.contains(ADDRESS) {
+        message.replace(ADDRESS, &format!("{ADDRESS}: {example}"))
     } else {
-        told.to_owned()
+        message.to_owned()
     }
 }

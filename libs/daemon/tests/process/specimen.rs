@@ -111,7 +111,7 @@ fn main() -> ExitCode {
             Then::Stall => {
                 let health = Health::new();
                 health.ready();
-                let _supervisor = Supervisor::tell(&health, &shutdown);
+                let _supervisor = Supervisor::start(&health, &shutdown);
                 reload.expect("it was kept for this").requested().await;
                 TaskTracker::new().spawn(async move {
                     println!("stalled");

@@ -18,25 +18,25 @@ const FANOUT: usize = 256;
 const BITS: u32 = 8;
 
 /// Returns the CID of a folder, sharding it if it is too large for one block. Each entry is a name, a CID and the total
-/// size of its blocks in bytes. `keep` receives the folder's own blocks.
-pub fn folder(entries: &[(String, Cid, u64)], keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
+/// size of its blocks in bytes. `emit` receives the folder's own blocks.
+pub fn folder(entries: &[(String, Cid, u64)], emit: &mut dyn FnMut(Cid, Bytes)) -> Cid {
     let size: usize =
         entries.iter().map(|(name, cid, _)| name.len() + cid.as_written().len()).sum();
     if size > MAX_UNSHARDED_BYTES {
-        return sharded(entries, keep);
+        return sharded(entries, emit);
     }
     let mut links: Vec<Entry> = entries.iter().map(|entry| link("", entry)).collect();
     links.sort_by(|one, other| one.name.cmp(&other.name));
-    node("", &links, &UnixFs::new(Kind::Folder), keep).cid
+    node("", &links, &UnixFs::new(Kind::Folder), emit).cid
 }
 
 /// Returns the CID of a sharded folder, regardless of size. If names have the same 64-bit hash, which takes a
 /// deliberate collision, only the first is kept.
-pub fn sharded(entries: &[(String, Cid, u64)], keep: &mut dyn FnMut(Cid, Bytes)) -> Cid {
+pub fn sharded(entries: &[(String, Cid, u64)], emit: &mut dyn FnMut(Cid, Bytes)) -> Cid {
     let hashed = entries.iter().map(|entry| (murmur3::hash(entry.0.as_bytes()), entry));
     let mut hashed: Vec<Hashed<'_>> = hashed.collect();
     hashed.sort_by_key(|(hash, _)| *hash);
-    shard("", &hashed, 0, keep).cid
+    shard("", &hashed, 0, emit).cid
 }
 
 /// An entry, with the hash of its name.
@@ -47,28 +47,28 @@ fn shard(
     name: &str,
     entries: &[Hashed<'_>],
     shared: u32,
-    keep: &mut dyn FnMut(Cid, Bytes),
+    emit: &mut dyn FnMut(Cid, Bytes),
 ) -> Entry {
     let slot_of = |(hash, _): &Hashed<'_>| (hash << shared).to_be_bytes()[0];
-    let (mut links, mut there) = (Vec::new(), [0_u8; FANOUT / 8]);
+    let (mut links, mut bitmap) = (Vec::new(), [0_u8; FANOUT / 8]);
     for group in entries.chunk_by(|one, other| slot_of(one) == slot_of(other)) {
         let slot = slot_of(&group[0]);
         let label = format!("{slot:02X}");
         links.push(match group {
-            [_, _, ..] if shared + BITS < u64::BITS => shard(&label, group, shared + BITS, keep),
+            [_, _, ..] if shared + BITS < u64::BITS => shard(&label, group, shared + BITS, emit),
             _ => link(&label, group[0].1),
         });
-        there[FANOUT / 8 - 1 - usize::from(slot / 8)] |= 1 << (slot % 8);
+        bitmap[FANOUT / 8 - 1 - usize::from(slot / 8)] |= 1 << (slot % 8);
     }
     // The bitmap is big-endian, without leading zero bytes.
-    let zeros = there.iter().take_while(|byte| **byte == 0).count();
+    let zeros = bitmap.iter().take_while(|byte| **byte == 0).count();
     let shard = UnixFs {
-        data: &there[zeros..],
+        data: &bitmap[zeros..],
         hash: MURMUR3,
         fanout: FANOUT as u64,
         ..UnixFs::new(Kind::Shard)
     };
-    node(name, &links, &shard, keep)
+    node(name, &links, &shard, emit)
 }
 
 fn link(label: &str, (name, cid, size): &(String, Cid, u64)) -> Entry {

@@ -51,31 +51,31 @@ impl FileNode {
     pub(super) fn new(
         data: Bytes,
         links: Vec<Entry>,
-        said: &UnixFs<'_>,
+        unixfs: &UnixFs<'_>,
     ) -> Result<Self, InvalidNode> {
-        let mut sizes = said.parts.iter();
+        let mut sizes = unixfs.block_sizes.iter();
         let sum = sizes.try_fold(data.len() as u64, |sum, size| sum.checked_add(*size));
-        if links.len() != said.parts.len() || sum != Some(said.size) {
+        if links.len() != unixfs.block_sizes.len() || sum != Some(unixfs.size) {
             return Err(InvalidNode::Sizes);
         }
         if links.iter().any(|link| !link.name.is_empty()) {
             return Err(InvalidNode::Malformed);
         }
         let part = |(link, size): (Entry, &u64)| Part { cid: link.cid, size: *size };
-        let parts = links.into_iter().zip(&said.parts).map(part).collect();
-        Ok(Self { size: said.size, data, parts })
+        let parts = links.into_iter().zip(&unixfs.block_sizes).map(part).collect();
+        Ok(Self { size: unixfs.size, data, parts })
     }
 
     /// Splits a range into inline data and ranges of parts, in order. Bytes past the end of the file are omitted.
     pub fn within(&self, range: Range<u64>) -> Vec<Piece> {
-        let own = self.data.len() as u64;
+        let inline_len = self.data.len() as u64;
         let mut pieces = Vec::new();
-        if let Some(range) = overlap(&range, 0, own) {
-            let at =
-                |place: u64| usize::try_from(place).expect("it lies in bytes that are in memory");
-            pieces.push(Piece::Bytes(self.data.slice(at(range.start)..at(range.end))));
+        if let Some(range) = overlap(&range, 0, inline_len) {
+            let to_index =
+                |offset: u64| usize::try_from(offset).expect("it lies in bytes that are in memory");
+            pieces.push(Piece::Bytes(self.data.slice(to_index(range.start)..to_index(range.end))));
         }
-        let mut start = own;
+        let mut start = inline_len;
         for Part { cid, size } in &self.parts {
             if let Some(range) = overlap(&range, start, *size) {
                 pieces.push(Piece::Part { cid: cid.clone(), size: *size, range });
@@ -88,7 +88,7 @@ impl FileNode {
 
 /// Intersects `range` with `size` bytes at `start`. The result is relative to `start`, or `None` if it is empty.
 fn overlap(range: &Range<u64>, start: u64, size: u64) -> Option<Range<u64>> {
-    let from = |place: u64| place.saturating_sub(start).min(size);
-    let inner = from(range.start)..from(range.end);
+    let relative = |offset: u64| offset.saturating_sub(start).min(size);
+    let inner = relative(range.start)..relative(range.end);
     (!inner.is_empty()).then_some(inner)
 }

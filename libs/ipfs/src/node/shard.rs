@@ -14,7 +14,7 @@ pub struct Shard {
     /// Entries with their slots.
     entries: Vec<(u64, Entry)>,
     /// Child shards with their slots.
-    deeper: Vec<(u64, Cid)>,
+    children: Vec<(u64, Cid)>,
 }
 
 /// The state of a name lookup in a sharded folder, starting at the root shard.
@@ -23,7 +23,7 @@ pub struct ShardPath {
     name: Box<str>,
     hash: u64,
     /// Number of hash bits consumed so far.
-    used: u32,
+    used_bits: u32,
 }
 
 /// The result of one lookup step.
@@ -41,8 +41,8 @@ const MAX_FANOUT: u64 = 1024;
 impl Shard {
     /// Parses a shard. Each link name starts with its slot in fixed-width hexadecimal. A name with nothing after the
     /// slot links to a child shard.
-    pub(super) fn new(links: Vec<Entry>, said: &UnixFs<'_>) -> Result<Self, InvalidNode> {
-        let UnixFs { fanout, hash, .. } = *said;
+    pub(super) fn new(links: Vec<Entry>, unixfs: &UnixFs<'_>) -> Result<Self, InvalidNode> {
+        let UnixFs { fanout, hash, .. } = *unixfs;
         if hash != MURMUR3 || !fanout.is_power_of_two() || !(8..=MAX_FANOUT).contains(&fanout) {
             return Err(InvalidNode::Fanout { fanout, hash });
         }
@@ -50,11 +50,11 @@ impl Shard {
             return Err(InvalidNode::Malformed);
         }
         let bits = fanout.trailing_zeros();
-        let mut shard = Self { bits, entries: Vec::new(), deeper: Vec::new() };
+        let mut shard = Self { bits, entries: Vec::new(), children: Vec::new() };
         for link in links {
             let (slot, name) = split(&link.name, bits).ok_or(InvalidNode::Malformed)?;
             if name.is_empty() {
-                shard.deeper.push((slot, link.cid));
+                shard.children.push((slot, link.cid));
             } else {
                 shard.entries.push((slot, Entry { name: name.into(), ..link }));
             }
@@ -69,7 +69,7 @@ impl Shard {
 
     /// Returns the child shards, which hold the remaining entries.
     pub fn deeper(&self) -> impl Iterator<Item = &Cid> {
-        self.deeper.iter().map(|(_, cid)| cid)
+        self.children.iter().map(|(_, cid)| cid)
     }
 }
 
@@ -83,21 +83,22 @@ fn split(name: &str, bits: u32) -> Option<(u64, &str)> {
 impl ShardPath {
     /// Starts a lookup of `name`.
     pub fn new(name: &str) -> Self {
-        Self { name: name.into(), hash: murmur3::hash(name.as_bytes()), used: 0 }
+        Self { name: name.into(), hash: murmur3::hash(name.as_bytes()), used_bits: 0 }
     }
 
     /// Takes the next step in `shard`, which the previous step pointed to. Returns `None` if the name does not exist.
     /// The length of the hash limits a lookup to 21 steps.
     pub fn next(&mut self, shard: &Shard) -> Option<ShardStep> {
-        let used = Some(self.used + shard.bits).filter(|used| *used <= u64::BITS)?;
-        let slot = self.hash << self.used >> (u64::BITS - shard.bits);
-        self.used = used;
+        let used_bits =
+            Some(self.used_bits + shard.bits).filter(|used_bits| *used_bits <= u64::BITS)?;
+        let slot = self.hash << self.used_bits >> (u64::BITS - shard.bits);
+        self.used_bits = used_bits;
         let mut entries = shard.entries.iter();
         let entry = entries.find(|(at, entry)| *at == slot && entry.name == self.name);
         if let Some((_, entry)) = entry {
             return Some(ShardStep::Entry(entry.cid.clone()));
         }
-        let (_, deeper) = shard.deeper.iter().find(|(at, _)| *at == slot)?;
-        Some(ShardStep::Deeper(deeper.clone()))
+        let (_, child) = shard.children.iter().find(|(at, _)| *at == slot)?;
+        Some(ShardStep::Deeper(child.clone()))
     }
 }

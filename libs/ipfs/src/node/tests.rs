@@ -23,7 +23,7 @@ fn block(names: &[&str], said: &UnixFs<'_>) -> Vec<u8> {
 }
 
 fn file(size: u64, parts: &[u64]) -> UnixFs<'static> {
-    UnixFs { data: b"own", size, parts: parts.to_vec(), ..UnixFs::new(Kind::File) }
+    UnixFs { data: b"own", size, block_sizes: parts.to_vec(), ..UnixFs::new(Kind::File) }
 }
 
 fn shard(fanout: u64) -> UnixFs<'static> {

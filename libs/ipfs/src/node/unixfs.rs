@@ -23,7 +23,7 @@ pub(crate) struct UnixFs<'a> {
     /// File size in bytes, including all parts.
     pub(crate) size: u64,
     /// Number of file bytes under each link.
-    pub(crate) parts: Vec<u64>,
+    pub(crate) block_sizes: Vec<u64>,
     /// Multicodec code of a shard's hash function.
     pub(crate) hash: u64,
     /// Number of slots in a shard.
@@ -43,38 +43,38 @@ const FANOUT: u64 = 6;
 
 impl<'a> UnixFs<'a> {
     pub(crate) fn new(kind: Kind) -> Self {
-        Self { kind, data: &[], size: 0, parts: Vec::new(), hash: 0, fanout: 0 }
+        Self { kind, data: &[], size: 0, block_sizes: Vec::new(), hash: 0, fanout: 0 }
     }
 
     /// Parses a message, ignoring modes, timestamps and unknown fields.
     pub(super) fn read(message: &'a [u8]) -> Result<Self, InvalidNode> {
-        let (mut said, mut kind, mut fields) = (Self::new(Kind::File), None, Fields::of(message));
+        let (mut unixfs, mut kind, mut fields) = (Self::new(Kind::File), None, Fields::of(message));
         while let Some(field) = fields.next()? {
             match field {
                 (TYPE, Value::Number(number)) => kind = Some(Kind::from_number(number)?),
-                (DATA, Value::Bytes(data)) => said.data = data,
-                (FILE_SIZE, Value::Number(size)) => said.size = size,
-                (BLOCK_SIZES, Value::Number(size)) => said.add_part(size)?,
+                (DATA, Value::Bytes(data)) => unixfs.data = data,
+                (FILE_SIZE, Value::Number(size)) => unixfs.size = size,
+                (BLOCK_SIZES, Value::Number(size)) => unixfs.add_part(size)?,
                 (BLOCK_SIZES, Value::Bytes(mut packed)) => {
                     while !packed.is_empty() {
                         let size = varint::take(&mut packed).ok_or(InvalidNode::Malformed)?;
-                        said.add_part(size)?;
+                        unixfs.add_part(size)?;
                     }
                 }
-                (HASH_TYPE, Value::Number(hash)) => said.hash = hash,
-                (FANOUT, Value::Number(fanout)) => said.fanout = fanout,
+                (HASH_TYPE, Value::Number(hash)) => unixfs.hash = hash,
+                (FANOUT, Value::Number(fanout)) => unixfs.fanout = fanout,
                 _ => (),
             }
         }
-        said.kind = kind.ok_or(InvalidNode::Malformed)?;
-        Ok(said)
+        unixfs.kind = kind.ok_or(InvalidNode::Malformed)?;
+        Ok(unixfs)
     }
 
     fn add_part(&mut self, size: u64) -> Result<(), InvalidNode> {
-        if self.parts.len() == MAX_LINKS {
+        if self.block_sizes.len() == MAX_LINKS {
             return Err(InvalidNode::Links);
         }
-        self.parts.push(size);
+        self.block_sizes.push(size);
         Ok(())
     }
 
@@ -86,7 +86,7 @@ impl<'a> UnixFs<'a> {
             put_bytes(&mut message, DATA, self.data);
         }
         let size = [(FILE_SIZE, self.size)].into_iter().filter(|(_, size)| *size > 0);
-        let parts = self.parts.iter().map(|part| (BLOCK_SIZES, *part));
+        let parts = self.block_sizes.iter().map(|part| (BLOCK_SIZES, *part));
         let shard = [(HASH_TYPE, self.hash), (FANOUT, self.fanout)];
         let shard = shard.into_iter().filter(|(_, number)| *number > 0);
         for (field, number) in size.chain(parts).chain(shard) {

@@ -15,7 +15,7 @@ pub enum TextEncoding {
 /// Finds the [`TextEncoding`] of bytes that arrive in chunks.
 #[derive(Debug, Default)]
 pub struct EncodingScan {
-    so_far: TextEncoding,
+    encoding: TextEncoding,
     /// The start of a character that the last chunk cut off.
     partial: Vec<u8>,
 }
@@ -32,7 +32,7 @@ impl TextEncoding {
     pub(super) fn of_beginning(beginning: &[u8]) -> Self {
         let mut scan = EncodingScan::default();
         scan.update(beginning);
-        scan.so_far
+        scan.encoding
     }
 }
 
@@ -52,23 +52,23 @@ impl EncodingScan {
 
     /// Whether further bytes can no longer change the result.
     pub fn is_settled(&self) -> bool {
-        self.so_far == TextEncoding::Other
+        self.encoding == TextEncoding::Other
     }
 
     /// Returns the result for all chunks.
     pub fn finish(self) -> TextEncoding {
-        if self.partial.is_empty() { self.so_far } else { TextEncoding::Other }
+        if self.partial.is_empty() { self.encoding } else { TextEncoding::Other }
     }
 
     fn check(&mut self, bytes: &[u8]) {
         if self.is_settled() || bytes.is_ascii() {
             return;
         }
-        self.so_far = TextEncoding::Utf8;
+        self.encoding = TextEncoding::Utf8;
         if let Err(error) = std::str::from_utf8(bytes) {
             match error.error_len() {
                 None => self.partial = bytes[error.valid_up_to()..].to_vec(),
-                Some(_) => self.so_far = TextEncoding::Other,
+                Some(_) => self.encoding = TextEncoding::Other,
             }
         }
     }

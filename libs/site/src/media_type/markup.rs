@@ -24,14 +24,14 @@ pub(crate) fn markup(beginning: &[u8]) -> Option<&'static str> {
     let trimmed = beginning.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(beginning).trim_ascii_start();
     let begins =
         |tag: &[u8]| trimmed.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag));
-    let ends_there = |tag: &[u8]| {
+    let is_tag_end = |tag: &[u8]| {
         matches!(trimmed.get(tag.len()), None | Some(b' ' | b'>' | b'\t' | b'\n' | b'\r' | b'/'))
     };
     if root(trimmed).is_some_and(is_svg) {
         Some("image/svg+xml")
     } else if begins(b"<?xml") {
         Some("text/xml")
-    } else if PAGE.into_iter().any(|tag| begins(tag) && (tag == b"<!--" || ends_there(tag))) {
+    } else if PAGE.into_iter().any(|tag| begins(tag) && (tag == b"<!--" || is_tag_end(tag))) {
         Some("text/html")
     } else {
         None
@@ -47,28 +47,28 @@ fn is_svg(name: &[u8]) -> bool {
 /// Returns the name of the root element, skipping declarations, comments and entities. If the input ends within those,
 /// returns the name from the `DOCTYPE`.
 fn root(markup: &[u8]) -> Option<&[u8]> {
-    let (mut rest, mut said) = (markup, None);
+    let (mut rest, mut doctype) = (markup, None);
     loop {
         rest = rest.trim_ascii_start().strip_prefix(b"<")?;
         rest = if let Some(comment) = rest.strip_prefix(b"!--") {
             match skip_past(comment, b"-->") {
                 Some(rest) => rest,
-                None => return said,
+                None => return doctype,
             }
         } else if rest.starts_with(b"?") {
             match skip_past(rest, b"?>") {
                 Some(rest) => rest,
-                None => return said,
+                None => return doctype,
             }
         } else if rest.get(..8).is_some_and(|word| word.eq_ignore_ascii_case(b"!doctype")) {
             let name = rest[8..].trim_ascii_start();
-            said = Some(name_of(name));
-            if said.is_some_and(|said| said.eq_ignore_ascii_case(b"html")) {
-                return said;
+            doctype = Some(name_of(name));
+            if doctype.is_some_and(|doctype| doctype.eq_ignore_ascii_case(b"html")) {
+                return doctype;
             }
             match skip_doctype(name) {
                 Some(rest) => rest,
-                None => return said,
+                None => return doctype,
             }
         } else {
             return Some(name_of(rest));

@@ -52,17 +52,18 @@ pub fn recover(
     let size = length / usize::from(encoding.columns());
     let extra = usize::from(encoding.n_shards() - needed);
     // Decoder setup dominates the cost, so decode several symbols at once.
-    let (shard, together) = (Chunks { size }, (STRIPE / size.next_multiple_of(CHUNK)).max(1));
-    let mut found = vec![Vec::with_capacity(length); missing.len()];
-    let mut symbols = vec![0; together * size];
-    for at in (0..length).step_by(together * size) {
-        let symbols = &mut symbols[..(length - at).min(together * size)];
+    let (layout, symbols_per_stripe) =
+        (Chunks { size }, (STRIPE / size.next_multiple_of(CHUNK)).max(1));
+    let mut recovered = vec![Vec::with_capacity(length); missing.len()];
+    let mut symbols = vec![0; symbols_per_stripe * size];
+    for at in (0..length).step_by(symbols_per_stripe * size) {
+        let symbols = &mut symbols[..(length - at).min(symbols_per_stripe * size)];
         let bytes = symbols.len() / size * size.next_multiple_of(CHUNK);
         let mut decoder =
             ReedSolomonDecoder::new(usize::from(needed), extra, bytes).expect(INVARIANT);
         for row in rows {
             read(*row, at, symbols);
-            let packed = shard.pack(symbols);
+            let packed = layout.pack(symbols);
             match row.checked_sub(needed) {
                 None => decoder.add_original_shard(usize::from(*row), packed),
                 Some(extra) => decoder.add_recovery_shard(usize::from(extra), packed),
@@ -70,12 +71,12 @@ pub fn recover(
             .expect(INVARIANT);
         }
         let decoded = decoder.decode().expect(INVARIANT);
-        for (row, to) in missing.iter().zip(&mut found) {
+        for (row, to) in missing.iter().zip(&mut recovered) {
             let symbols = decoded.restored_original(usize::from(*row)).expect(INVARIANT);
-            shard.unpack(symbols, to);
+            layout.unpack(symbols, to);
         }
     }
-    Ok(missing.into_iter().zip(found.into_iter().map(Bytes::from)).collect())
+    Ok(missing.into_iter().zip(recovered.into_iter().map(Bytes::from)).collect())
 }
 
 /// The decoder's layout for several symbols: chunks that hold the low bytes of their elements, then the high bytes. The

@@ -90,7 +90,7 @@ pub struct Symbols {
     size: usize,
     blob: Rope,
     /// The recovery symbols of each source row.
-    ends: Vec<Vec<u8>>,
+    row_recovery: Vec<Vec<u8>>,
     /// The Merkle tree of each column.
     trees: Vec<Tree>,
 }
@@ -104,10 +104,10 @@ impl Symbols {
     pub fn new(encoding: Encoding, slices: &[Bytes]) -> Result<Self, BlobTooLarge> {
         let blob = Rope::new(slices.to_vec());
         let size = encoding.symbol_size(blob.length())?;
-        let (ends, trees) = (Vec::new(), Vec::new());
-        let mut this = Self { encoding, size, blob, ends, trees };
+        let (row_recovery, trees) = (Vec::new(), Vec::new());
+        let mut this = Self { encoding, size, blob, row_recovery, trees };
         let (columns, n) = (encoding.columns(), encoding.n_shards());
-        this.ends = (0..encoding.rows())
+        this.row_recovery = (0..encoding.rows())
             .map(|row| extend((0..columns).map(|column| this.source(row, column)), n, size))
             .collect();
         let column = |column| merkle::leaves(&this.column(column), size);
@@ -156,15 +156,15 @@ impl Symbols {
                 self.blob.read(at as u64, &mut symbol);
                 symbol
             }
-            Some(column) => self.ends[row][column * self.size..][..self.size].to_vec(),
+            Some(column) => self.row_recovery[row][column * self.size..][..self.size].to_vec(),
         }
     }
 }
 
 /// Computes the recovery symbols that extend `symbols` to `n` in total.
 fn extend(symbols: impl ExactSizeIterator<Item = Vec<u8>>, n: u16, size: usize) -> Vec<u8> {
-    let (given, extra) = (symbols.len(), usize::from(n) - symbols.len());
-    let mut encoder = ReedSolomonEncoder::new(given, extra, size).expect(INVARIANT);
+    let (source_count, extra) = (symbols.len(), usize::from(n) - symbols.len());
+    let mut encoder = ReedSolomonEncoder::new(source_count, extra, size).expect(INVARIANT);
     symbols.for_each(|symbol| encoder.add_original_shard(symbol).expect(INVARIANT));
     encoder.encode().expect(INVARIANT).recovery_iter().flatten().copied().collect()
 }

@@ -23,7 +23,7 @@ use super::{
 };
 use crate::http::{Body, error_text};
 
-/// What responses have revealed about an aggregator's support for partial reads.
+/// An aggregator's support for partial reads, as observed in its responses.
 #[derive(Debug, Default)]
 pub(super) struct RangeSupport {
     ignores_range: AtomicBool,
@@ -31,7 +31,7 @@ pub(super) struct RangeSupport {
     route: Mutex<Route>,
 }
 
-/// What is known about the `/byte-range` route.
+/// Observed state of the `/byte-range` route.
 #[derive(Debug, Default)]
 struct Route {
     has_worked: bool,
@@ -43,7 +43,7 @@ struct Route {
 /// Time until a missing `/byte-range` route is tried again. The operator may have upgraded.
 const ROUTE_RETRY: Duration = Duration::from_secs(600);
 
-/// The same after a rejection by a route that has worked, which is probably a firewall's rate limit.
+/// Retry delay after a rejection by a route that has worked, which is probably a firewall's rate limit.
 const REJECTION_RETRY: Duration = Duration::from_secs(2);
 
 /// Time after which a `Range` request is assumed to have become a read of a whole large blob. A cold

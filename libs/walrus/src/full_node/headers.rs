@@ -28,9 +28,9 @@ impl Headers {
             .map(Self)
     }
 
-    pub(super) fn put(&self, to: &mut MetadataMap) {
+    pub(super) fn insert_into(&self, metadata: &mut MetadataMap) {
         for (name, value) in &self.0 {
-            to.insert(name.clone(), value.clone());
+            metadata.insert(name.clone(), value.clone());
         }
     }
 }
@@ -40,8 +40,10 @@ fn header(line: &str) -> Option<(MetadataKey<Ascii>, MetadataValue<Ascii>)> {
     let (name, mut value) = (name.trim(), value.trim().parse::<MetadataValue<Ascii>>().ok()?);
     value.set_sensitive(true);
     // Headers reserved by gRPC cannot be overridden.
-    let is_free = !value.is_empty() && !name.starts_with("grpc-") && name != "te";
-    MetadataKey::from_bytes(name.to_ascii_lowercase().as_bytes()).ok().zip(is_free.then_some(value))
+    let is_allowed = !value.is_empty() && !name.starts_with("grpc-") && name != "te";
+    MetadataKey::from_bytes(name.to_ascii_lowercase().as_bytes())
+        .ok()
+        .zip(is_allowed.then_some(value))
 }
 
 impl fmt::Debug for Headers {
@@ -58,7 +60,7 @@ mod tests {
     fn each_line_is_a_header_and_none_is_shown() {
         let headers = Headers::parse("X-Token: se:cret \n\nx-api-key:other\r\n").unwrap();
         let mut sent = MetadataMap::new();
-        headers.put(&mut sent);
+        headers.insert_into(&mut sent);
         let value = |name: &str| sent.get(name).unwrap().to_str().unwrap();
         assert_eq!((value("x-token"), value("x-api-key")), ("se:cret", "other"));
         assert!(!format!("{headers:?} {sent:?}").contains("cret"), "{headers:?} {sent:?}");

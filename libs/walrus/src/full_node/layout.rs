@@ -69,15 +69,15 @@ impl Staking {
             _ => return None,
         };
         let shards = committee.iter().chain(&previous).flat_map(|seat| &seat.shards);
-        let is_sound = shards.into_iter().all(|shard| *shard < n_shards);
-        is_sound.then_some(Self { n_shards, epoch, committee, previous, ends_at_ms })
+        let is_valid = shards.into_iter().all(|shard| *shard < n_shards);
+        is_valid.then_some(Self { n_shards, epoch, committee, previous, ends_at_ms })
     }
 }
 
 impl Node {
     pub(super) fn read(pool: &[u8]) -> Option<Self> {
         let mut reader = Reader::new(pool);
-        let id_of_pool = id(&mut reader)?;
+        let pool_id = id(&mut reader)?;
         match reader.u8()? {
             0 | 2 => {}
             1 => reader.u32().map(drop)?,
@@ -85,12 +85,12 @@ impl Node {
         }
         reader.array::<24>()?;
         let name = reader.string()?;
-        let id_of_node = id(&mut reader)?;
+        let node_id = id(&mut reader)?;
         let address = reader.string()?;
         let _bls_key = reader.list(Reader::u8)?;
         let _next_bls_key = reader.option(|reader| reader.list(Reader::u8))?;
         let network_key = reader.list(Reader::u8)?;
-        (id_of_pool == id_of_node).then_some(Self { id: id_of_node, name, address, network_key })
+        (pool_id == node_id).then_some(Self { id: node_id, name, address, network_key })
     }
 }
 

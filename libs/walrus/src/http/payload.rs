@@ -24,8 +24,8 @@ pub enum Payload {
 #[derive(Debug)]
 pub struct Pieces {
     /// Number of bytes remaining.
-    left: u64,
-    coming: mpsc::Receiver<io::Result<Bytes>>,
+    remaining_bytes: u64,
+    receiver: mpsc::Receiver<io::Result<Bytes>>,
 }
 
 /// Number of chunks that can be buffered.
@@ -35,23 +35,23 @@ impl Pieces {
     /// Creates a body of `length` bytes and the sender that feeds it. Sending an error, or dropping the sender early,
     /// aborts the request. The channel closes when the request ends.
     pub fn new(length: u64) -> (mpsc::Sender<io::Result<Bytes>>, Self) {
-        let (sender, coming) = mpsc::channel(CHANNEL_CAPACITY);
-        (sender, Self { left: length, coming })
+        let (sender, receiver) = mpsc::channel(CHANNEL_CAPACITY);
+        (sender, Self { remaining_bytes: length, receiver })
     }
 
     /// Returns the number of bytes remaining.
-    pub(crate) fn left(&self) -> u64 {
-        self.left
+    pub(crate) fn remaining(&self) -> u64 {
+        self.remaining_bytes
     }
 
     fn poll_piece(&mut self, cx: &mut Context<'_>) -> Poll<Option<io::Result<Bytes>>> {
-        if self.left == 0 {
+        if self.remaining_bytes == 0 {
             return Poll::Ready(None);
         }
-        let piece = ready!(self.coming.poll_recv(cx));
+        let piece = ready!(self.receiver.poll_recv(cx));
         let piece = piece.unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()))?;
-        let left = self.left.checked_sub(piece.len() as u64);
-        self.left = left.ok_or(io::ErrorKind::InvalidData)?;
+        let remaining = self.remaining_bytes.checked_sub(piece.len() as u64);
+        self.remaining_bytes = remaining.ok_or(io::ErrorKind::InvalidData)?;
         Poll::Ready(Some(Ok(piece)))
     }
 }
@@ -85,14 +85,14 @@ impl Body for Payload {
     fn is_end_stream(&self) -> bool {
         match self {
             Self::Whole(whole) => whole.is_end_stream(),
-            Self::Pieces(pieces) => pieces.left == 0,
+            Self::Pieces(pieces) => pieces.remaining_bytes == 0,
         }
     }
 
     fn size_hint(&self) -> SizeHint {
         match self {
             Self::Whole(whole) => whole.size_hint(),
-            Self::Pieces(pieces) => SizeHint::with_exact(pieces.left),
+            Self::Pieces(pieces) => SizeHint::with_exact(pieces.remaining_bytes),
         }
     }
 }

@@ -30,12 +30,13 @@ struct PinnedKeyVerifier {
 /// Builds a TLS configuration pinned to `key`.
 pub(super) fn config(key: NetworkKey) -> ClientConfig {
     let provider = Arc::new(aws_lc_rs::default_provider());
-    let holder = PinnedKeyVerifier { key, algorithms: provider.signature_verification_algorithms };
+    let verifier =
+        PinnedKeyVerifier { key, algorithms: provider.signature_verification_algorithms };
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("the provider supports TLS 1.2 and 1.3")
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(holder))
+        .with_custom_certificate_verifier(Arc::new(verifier))
         .with_no_client_auth();
     // Each host has its own configuration, so one session is enough.
     config.resumption = Resumption::in_memory_sessions(1);
@@ -51,8 +52,8 @@ impl ServerCertVerifier for PinnedKeyVerifier {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let shown = ParsedCertificate::try_from(end_entity)?.subject_public_key_info();
-        match self.key.matches_spki(shown.as_ref()) {
+        let spki = ParsedCertificate::try_from(end_entity)?.subject_public_key_info();
+        match self.key.matches_spki(spki.as_ref()) {
             true => Ok(ServerCertVerified::assertion()),
             false => Err(CertificateError::ApplicationVerificationFailure.into()),
         }

@@ -64,7 +64,7 @@ impl TokenSecret {
     /// [`InvalidTokenSecret`].
     pub fn parse(text: &str, lifetime: Duration) -> Result<Self, InvalidTokenSecret> {
         let bytes = match text.strip_prefix("0x") {
-            Some(digits) => hexadecimal(digits).ok_or(InvalidTokenSecret)?,
+            Some(digits) => decode_hex(digits).ok_or(InvalidTokenSecret)?,
             None => text.as_bytes().to_vec(),
         };
         Ok(Self { key: hmac::Key::new(hmac::HMAC_SHA256, &bytes), lifetime })
@@ -91,7 +91,7 @@ fn signature(key: &hmac::Key, text: &str) -> String {
     URL_SAFE_NO_PAD.encode(hmac::sign(key, text.as_bytes()))
 }
 
-fn hexadecimal(digits: &str) -> Option<Vec<u8>> {
+fn decode_hex(digits: &str) -> Option<Vec<u8>> {
     HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok().filter(|bytes| !bytes.is_empty())
 }
 

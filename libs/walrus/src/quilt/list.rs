@@ -29,8 +29,8 @@ impl QuiltIndex {
         let mut patches: Vec<QuiltPatch> = Vec::with_capacity(listed.len());
         for Listed { identifier, patch_id, tags } in listed {
             let id: QuiltPatchId = patch_id.parse().map_err(|_| MALFORMED)?;
-            let follows = patches.last().is_none_or(|last| last.end == id.start());
-            if id.quilt() != *quilt || id.end() > encoding.columns() || !follows {
+            let is_contiguous = patches.last().is_none_or(|last| last.end == id.start());
+            if id.quilt() != *quilt || id.end() > encoding.columns() || !is_contiguous {
                 return Err(MALFORMED);
             }
             patches.push(QuiltPatch { identifier, start: id.start(), end: id.end(), tags });

@@ -48,15 +48,15 @@ impl StorageNode {
             }
         }
         let height = usize::from(hashes.encoding().n_shards()).next_power_of_two().ilog2() as usize;
-        let each = FRAME_BYTES + hashes.symbol_len() + height * HASH_BYTES;
-        let most = FRAME_BYTES + rows.len() * columns.len() * each;
+        let bytes_per_symbol = FRAME_BYTES + hashes.symbol_len() + height * HASH_BYTES;
+        let max_bytes = FRAME_BYTES + rows.len() * columns.len() * bytes_per_symbol;
         let body = self.open(&path).await?;
-        let answer = read_limited_body(body, most).await;
-        let answer = answer.ok_or(StorageNodeError::Length { expected: most })?;
-        let is_wanted = |it: &Symbol| rows.contains(&it.row) && columns.contains(&it.column);
-        let mut symbols = parse(&answer, rows.len() * columns.len(), height)
+        let response = read_limited_body(body, max_bytes).await;
+        let response = response.ok_or(StorageNodeError::Length { expected: max_bytes })?;
+        let is_requested = |it: &Symbol| rows.contains(&it.row) && columns.contains(&it.column);
+        let mut symbols = parse(&response, rows.len() * columns.len(), height)
             .ok_or(StorageNodeError::NoSymbols)?;
-        symbols.retain(|symbol| is_wanted(symbol) && hashes.is_symbol(symbol));
+        symbols.retain(|symbol| is_requested(symbol) && hashes.is_symbol(symbol));
         if symbols.is_empty() { Err(StorageNodeError::NoSymbols) } else { Ok(symbols) }
     }
 
@@ -103,12 +103,12 @@ fn parse_unverified(body: &[u8], rows: &[u16], n_shards: u16, size: usize) -> Op
     reader.is_at_end().then(|| by_row.into_iter().flatten().collect())
 }
 
-/// Parses up to `most` symbols with `height` hashes each, and returns those that have a column proof.
-fn parse(answer: &[u8], most: usize, height: usize) -> Option<Vec<Symbol>> {
-    let mut reader = Reader::new(answer);
+/// Parses up to `max_symbols` symbols with `height` hashes each, and returns those that have a column proof.
+fn parse(body: &[u8], max_symbols: usize, height: usize) -> Option<Vec<Symbol>> {
+    let mut reader = Reader::new(body);
     let mut symbols = Vec::new();
-    for _ in 0..Some(reader.length()?).filter(|count| *count <= most)? {
-        let is_by_row = match reader.u8()? {
+    for _ in 0..Some(reader.length()?).filter(|count| *count <= max_symbols)? {
+        let has_row_proof = match reader.u8()? {
             0 => false,
             1 => true,
             _ => return None,
@@ -121,7 +121,7 @@ fn parse(answer: &[u8], most: usize, height: usize) -> Option<Vec<Symbol>> {
         for _ in 0..Some(reader.length()?).filter(|count| *count == height)? {
             path.push(reader.option(Reader::array)?.unwrap_or_default());
         }
-        if !is_by_row {
+        if !has_row_proof {
             symbols.push(Symbol { row, column, bytes, path });
         }
     }

@@ -73,7 +73,13 @@ impl Fills {
         account: &Account,
     ) -> Result<Obtained, Arc<FillError>> {
         let Ask { key, total, least, patience, .. } = *ask;
-        let request = FillRequest { key, total, least, is_peers: true, way: FillSource::Walrus };
+        let request = FillRequest {
+            key,
+            total,
+            min_position: least,
+            is_from_peer: true,
+            source: FillSource::Walrus,
+        };
         self.obtain_as(&request, account, Want::Beginning, patience).await
     }
 
@@ -88,7 +94,7 @@ impl Fills {
         for _ in 0..MAX_OVERTAKEN {
             let (mut reader, collapsed) = match self.join_for(request, account).map_err(Arc::new)? {
                 Joined::Reader { reader, collapsed } => (reader, collapsed),
-                Joined::Hit(entry) if entry.record().token < request.least => {
+                Joined::Hit(entry) if entry.record().token < request.min_position => {
                     self.shared.cache.remove(&request.key);
                     continue;
                 }
@@ -101,7 +107,7 @@ impl Fills {
             };
             match ready {
                 // A peer knows of an event that is on its way here.
-                Ok(ready) if ready.token() < request.least => self.shared.leave_of(reader),
+                Ok(ready) if ready.token() < request.min_position => self.shared.leave_of(reader),
                 Ok(ready) => return Ok(Obtained::Filled { ready, reader, collapsed }),
                 Err(error) if matches!(*error, FillError::Overtaken) => {
                     self.shared.leave_of(reader)

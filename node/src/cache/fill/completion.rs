@@ -43,7 +43,7 @@ impl Shared {
 
 /// Removes `fill`, but not a newer fill for the same key.
 fn remove(table: &mut Table, fill: &Fill) {
-    if table.get(&fill.key).is_some_and(|there| std::ptr::eq(Arc::as_ptr(there), fill)) {
+    if table.get(&fill.key).is_some_and(|current| std::ptr::eq(Arc::as_ptr(current), fill)) {
         table.remove(&fill.key);
     }
 }

@@ -21,9 +21,9 @@ use crate::{
 /// Result of comparing a body with a second origin's copy.
 enum CrossCheck {
     /// The copies match.
-    Same,
+    Match,
     /// This origin returned different bytes.
-    Other(Arc<Origin>),
+    Mismatch(Arc<Origin>),
 }
 
 /// Timeout for downloading the second copy.
@@ -42,23 +42,23 @@ impl Task {
         &self,
         failover: &mut Failover,
         entry: Arc<Entry>,
-        mut finding: Finding,
+        mut pending_verification: Finding,
         sources: Vec<From>,
     ) -> Result<BodyVerdict, FillError> {
-        let opinion = tokio::select! {
+        let comparison = tokio::select! {
             biased;
-            found = &mut finding => return Ok(self.verdict_from(found.ok(), entry, sources)),
-            opinion = timeout(CROSS_CHECK_TIMEOUT, self.compare_with_next_origin(failover, &entry)) => opinion.ok().flatten(),
+            result = &mut pending_verification => return Ok(self.verdict_from(result.ok(), entry, sources)),
+            comparison = timeout(CROSS_CHECK_TIMEOUT, self.compare_with_next_origin(failover, &entry)) => comparison.ok().flatten(),
         };
-        let Some(CrossCheck::Other(other)) = opinion else {
-            return Ok(BodyVerdict::Kept(entry, sources, Some(finding)));
+        let Some(CrossCheck::Mismatch(other)) = comparison else {
+            return Ok(BodyVerdict::Accepted(entry, sources, Some(pending_verification)));
         };
-        match timeout(DISPUTE_TIMEOUT, finding).await {
-            Ok(found) => {
-                if matches!(found, Ok(true)) {
+        match timeout(DISPUTE_TIMEOUT, pending_verification).await {
+            Ok(result) => {
+                if matches!(result, Ok(true)) {
                     other.lied(&self.fill.key.id);
                 }
-                Ok(self.verdict_from(found.ok(), entry, sources))
+                Ok(self.verdict_from(result.ok(), entry, sources))
             }
             Err(_) => Err(FillError::Shed(ShedReason::Verify)),
         }
@@ -72,13 +72,13 @@ impl Task {
         sources: Vec<From>,
     ) -> BodyVerdict {
         match matches {
-            Some(false) => BodyVerdict::Wrong(sources),
+            Some(false) => BodyVerdict::Corrupt(sources),
             Some(true) => {
                 let entry = Arc::new(entry.verified(Level::Full, self.etag(Level::Full)));
                 self.shared.announce_verified(self.fill.key, &entry);
-                BodyVerdict::Kept(entry, sources, None)
+                BodyVerdict::Accepted(entry, sources, None)
             }
-            None => BodyVerdict::Kept(entry, sources, None),
+            None => BodyVerdict::Accepted(entry, sources, None),
         }
     }
 
@@ -101,7 +101,7 @@ impl Task {
         let origin = Arc::clone(download.origin());
         failover.put_back(Arc::clone(&origin));
         if download.total() != record.total {
-            return Some(CrossCheck::Other(origin));
+            return Some(CrossCheck::Mismatch(origin));
         }
         let mut hasher = blake3::Hasher::new();
         loop {
@@ -112,9 +112,9 @@ impl Task {
                 }
                 Ok(None) if hasher.finalize() == record.digest => {
                     origin.served();
-                    return Some(CrossCheck::Same);
+                    return Some(CrossCheck::Match);
                 }
-                Ok(None) => return Some(CrossCheck::Other(origin)),
+                Ok(None) => return Some(CrossCheck::Mismatch(origin)),
                 Err(error) => {
                     failover.failed(&origin, &error);
                     return None;

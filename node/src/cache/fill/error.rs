@@ -68,10 +68,10 @@ impl From<IpfsError> for FillError {
         let refusals = match error {
             IpfsError::NotFound => return Self::NotFound,
             IpfsError::Blocked => return Self::Blocked,
-            IpfsError::Full => return Self::Shed(ShedReason::Fills),
+            IpfsError::TooManyLookups => return Self::Shed(ShedReason::Fills),
             IpfsError::Exhausted(refusals) => refusals,
             // It is as it is, whoever gives it.
-            error @ (IpfsError::Unreadable { .. } | IpfsError::Scattered) => {
+            error @ (IpfsError::Unreadable { .. } | IpfsError::TooManyBlocks) => {
                 let mut tried = Tried::default();
                 tried.push("ipfs".parse().expect("it is a name"), &error);
                 return Self::Exhausted { tried, kind: Exhaustion::Broken };
@@ -79,7 +79,7 @@ impl From<IpfsError> for FillError {
         };
         let kind = if refusals.is_busy {
             Exhaustion::Busy(refusals.retry_after)
-        } else if refusals.is_late {
+        } else if refusals.has_timeout {
             Exhaustion::TimedOut
         } else {
             Exhaustion::Broken

@@ -32,8 +32,8 @@ impl Task {
     /// Fetches a body, or the requested part of it.
     pub(super) async fn read_blocks(&self, body: &Body) -> Result<(Arc<Entry>, Source), Stop> {
         self.charge.spend();
-        let asked = *self.asked.get_or_init(|| self.shared.cache.log().positions.known());
-        self.adopted.get_or_init(|| asked);
+        let position = *self.asked.get_or_init(|| self.shared.cache.log().positions.known());
+        self.adopted.get_or_init(|| position);
         if !self.is_verified_by_cid() {
             // Start fetching the verification hashes in the background.
             self.coming();
@@ -44,19 +44,19 @@ impl Task {
             false => self.row_verifier_for(opened.size()).await,
         };
         let partial = rows.and_then(|rows| self.begin(opened.size(), rows));
-        let mut partial = partial.map_err(|trouble| self.stop_reason(trouble))?;
+        let mut partial = partial.map_err(|failure| self.stop_reason(failure))?;
         partial.begin_part(Upstream::Ipfs);
         let range = match self.fill.key.part {
             // The first block already gave the length.
             Part::Probe => 0..0,
             _ => partial.base..partial.base + partial.length,
         };
-        let mut reading = opened.read(range).map_err(|error| self.map_ipfs_error(error))?;
-        while let Some(bytes) = reading.next().await.map_err(|error| self.map_ipfs_error(error))? {
+        let mut reader = opened.read(range).map_err(|error| self.map_ipfs_error(error))?;
+        while let Some(bytes) = reader.next().await.map_err(|error| self.map_ipfs_error(error))? {
             match partial.rows {
                 Some(_) => {
-                    let proved = self.verify_rows(&mut partial, &bytes).await;
-                    proved.map_err(|trouble| self.stop_reason(trouble))?;
+                    let verified = self.verify_rows(&mut partial, &bytes).await;
+                    verified.map_err(|failure| self.stop_reason(failure))?;
                 }
                 None => self.append(&mut partial, &bytes),
             }
@@ -65,8 +65,8 @@ impl Task {
     }
 
     /// Converts a failure into the final outcome, since there is no other source to try.
-    fn stop_reason(&self, trouble: Trouble) -> Stop {
-        match trouble {
+    fn stop_reason(&self, failure: Trouble) -> Stop {
+        match failure {
             Trouble::Stop(stop) => stop,
             Trouble::Large { total } if self.is_verified_by_cid() => Stop::Large { total },
             // The copy does not match the blob, or cannot be verified.
@@ -81,7 +81,7 @@ impl Task {
     ) -> Result<(Arc<Entry>, Source), Stop> {
         let digest = partial.end_part();
         let PartialBody { sources, held, total, rows, .. } = partial;
-        let (entry, finding) = if self.is_verified_by_cid() {
+        let (entry, pending_verification) = if self.is_verified_by_cid() {
             let slices = self.fill.state.borrow().slices.clone();
             let entry = self.entry(total, digest, slices, held);
             (Arc::new(entry.verified(Level::Full, self.etag(Level::Full))), None)
@@ -91,17 +91,19 @@ impl Task {
             // There is no other source to fail over to.
             let mut failover = Failover::new(self.shared.pool.clone(), Vec::new());
             match self.verify_body(assembly, &mut failover).await? {
-                BodyVerdict::Kept(entry, sources, finding) => {
-                    (entry, finding.map(|finding| (finding, sources)))
-                }
-                BodyVerdict::Wrong(_) => {
+                BodyVerdict::Accepted(entry, sources, pending_verification) => (
+                    entry,
+                    pending_verification
+                        .map(|pending_verification| (pending_verification, sources)),
+                ),
+                BodyVerdict::Corrupt(_) => {
                     return Err(FillError::Corrupt { tried: Tried::default() }.into());
                 }
             }
         };
         self.shared.cache.admit(self.fill.key, Arc::clone(&entry));
-        if let Some((finding, sources)) = finding {
-            self.await_late_verification(finding, Arc::clone(&entry), sources);
+        if let Some((pending_verification, sources)) = pending_verification {
+            self.await_late_verification(pending_verification, Arc::clone(&entry), sources);
         }
         Ok((entry, Source::Ipfs))
     }
@@ -113,8 +115,8 @@ impl Task {
         range: Range<u64>,
     ) -> Result<Bytes, FillError> {
         let mut slice = BytesMut::new();
-        let mut reading = body.open().await?.read(range)?;
-        while let Some(bytes) = reading.next().await? {
+        let mut reader = body.open().await?.read(range)?;
+        while let Some(bytes) = reader.next().await? {
             slice.extend_from_slice(&bytes);
         }
         Ok(slice.freeze())

@@ -181,7 +181,7 @@ impl Task {
             _ => return Ok(opened),
         };
         let (log, id) = (self.shared.cache.log(), self.fill.key.id);
-        if matches!(refusal, Refusal::Withheld) && log.withholds(&ContentId::Blob(id)) {
+        if matches!(refusal, Refusal::Withheld) && log.is_blocked(&ContentId::Blob(id)) {
             return Err(FillError::Withheld.into());
         }
         if !matches!(refusal, Refusal::Withheld | Refusal::Behind | Refusal::Busy(_)) {

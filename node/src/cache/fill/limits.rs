@@ -86,6 +86,6 @@ impl Limits {
 
     /// Fills at once.
     pub(super) fn fills_for(&self, request: &FillRequest) -> usize {
-        if request.is_peers { self.fills_behind() } else { self.fills }
+        if request.is_from_peer { self.fills_behind() } else { self.fills }
     }
 }

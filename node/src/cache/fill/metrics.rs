@@ -45,10 +45,10 @@ impl FillMetrics {
     }
 
     /// Registers the fill metrics, but not the origin or peer metrics.
-    pub fn register(&self, to: &mut Registry) {
-        to.register("fills_in_flight", "Cache fills in progress", self.fills.clone());
-        to.register("fills", "Finished cache fills, by result", self.fills_total.clone());
-        to.register(
+    pub fn register(&self, registry: &mut Registry) {
+        registry.register("fills_in_flight", "Cache fills in progress", self.fills.clone());
+        registry.register("fills", "Finished cache fills, by result", self.fills_total.clone());
+        registry.register(
             "false_attestations",
             "Blobs that another node reported as verified but that failed verification",
             self.false_attestations.clone(),

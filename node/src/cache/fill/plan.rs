@@ -24,13 +24,13 @@ pub(super) type Piece = Range<u64>;
 /// Download state of a body's rows, and the origins that serve them.
 pub(super) struct Plan {
     loads: Vec<OriginLoad>,
-    waiting: VecDeque<Piece>,
+    queued: VecDeque<Piece>,
     /// Pieces in flight, with their start times.
-    asked: Vec<(Piece, Instant)>,
+    in_flight: Vec<(Piece, Instant)>,
     /// Verified pieces by offset, buffered until all earlier pieces have arrived.
-    here: BTreeMap<u64, Vec<Bytes>>,
+    received: BTreeMap<u64, Vec<Bytes>>,
     /// Offset of the first byte not yet delivered.
-    next: u64,
+    next_offset: u64,
     /// Pieces that no origin appears able to serve.
     missing: Vec<Piece>,
     deadlines: Deadlines,
@@ -39,9 +39,9 @@ pub(super) struct Plan {
 /// An origin and its share of this download.
 struct OriginLoad {
     origin: Arc<Origin>,
-    under_way: usize,
+    in_flight: usize,
     /// Number of consecutive late pieces.
-    late: usize,
+    consecutive_late: usize,
 }
 
 /// Maximum concurrent piece requests per origin.
@@ -90,8 +90,8 @@ impl Deadlines {
         if self.is_measured { self.late_after() } else { self.late_after() * 2 }
     }
 
-    fn record_arrival(&mut self, took: Duration) {
-        self.latency = self.average_with(took).max(took);
+    fn record_arrival(&mut self, elapsed: Duration) {
+        self.latency = self.average_with(elapsed).max(elapsed);
         self.is_measured = true;
     }
 
@@ -109,7 +109,7 @@ impl Deadlines {
 impl Plan {
     /// Plans the download of `body`, which must start at a row boundary, from these origins.
     pub(super) fn new(hashes: &SliverHashes, body: &Range<u64>, origins: Vec<Arc<Origin>>) -> Self {
-        let load = |origin| OriginLoad { origin, under_way: 0, late: 0 };
+        let load = |origin| OriginLoad { origin, in_flight: 0, consecutive_late: 0 };
         let step = hashes.row_len() as u64;
         let pieces = (0..).map(|n| body.start + n * step).take_while(|start| *start < body.end);
         let piece = |start| start..body.end.min(start + step);
@@ -118,10 +118,10 @@ impl Plan {
         let latency = loads.iter().filter_map(|load| load.origin.expected_latency()).max();
         Self {
             loads,
-            waiting: pieces.map(piece).collect(),
-            asked: Vec::new(),
-            here: BTreeMap::new(),
-            next: body.start,
+            queued: pieces.map(piece).collect(),
+            in_flight: Vec::new(),
+            received: BTreeMap::new(),
+            next_offset: body.start,
             missing: Vec::new(),
             deadlines: Deadlines::new(latency.unwrap_or_default(), step),
         }
@@ -129,16 +129,16 @@ impl Plan {
 
     /// Returns the next piece to request, with a permit for the least loaded origin.
     pub(super) fn next(&mut self) -> Option<(Permit, Piece)> {
-        self.waiting.front()?;
-        self.loads.sort_by_key(|load| load.under_way);
-        let is_free = |load: &&mut OriginLoad| load.under_way < MAX_PIECES_PER_ORIGIN;
-        let (load, permit) = self.loads.iter_mut().filter(is_free).find_map(|load| {
+        self.queued.front()?;
+        self.loads.sort_by_key(|load| load.in_flight);
+        let has_capacity = |load: &&mut OriginLoad| load.in_flight < MAX_PIECES_PER_ORIGIN;
+        let (load, permit) = self.loads.iter_mut().filter(has_capacity).find_map(|load| {
             let permit = load.origin.acquire(Need::Part).ok()?;
             Some((load, permit))
         })?;
-        load.under_way += 1;
-        let piece = self.waiting.pop_front()?;
-        self.asked.push((piece.clone(), Instant::now()));
+        load.in_flight += 1;
+        let piece = self.queued.pop_front()?;
+        self.in_flight.push((piece.clone(), Instant::now()));
         Some((permit, piece))
     }
 
@@ -149,29 +149,29 @@ impl Plan {
 
     /// Returns whether pieces remain but no origin is left to request them from.
     pub(super) fn is_stuck(&self) -> bool {
-        self.asked.is_empty() && !self.waiting.is_empty() && self.loads.is_empty()
+        self.in_flight.is_empty() && !self.queued.is_empty() && self.loads.is_empty()
     }
 
     /// Records the result of a piece request.
-    pub(super) fn record_result(&mut self, id: &BlobId, ended: PieceResult) {
-        let PieceResult { piece, origin, took, result } = ended;
-        self.asked.retain(|(asked, _)| *asked != piece);
+    pub(super) fn record_result(&mut self, id: &BlobId, outcome: PieceResult) {
+        let PieceResult { piece, origin, took, result } = outcome;
+        self.in_flight.retain(|(requested, _)| *requested != piece);
         let mut loads = self.loads.iter_mut();
         let load = loads.find(|load| Arc::ptr_eq(&load.origin, &origin));
-        let mut gone = 0;
+        let mut dropped_origin_late = 0;
         let late = match load {
             Some(load) => {
-                load.under_way -= 1;
-                &mut load.late
+                load.in_flight -= 1;
+                &mut load.consecutive_late
             }
             // The origin was dropped while this request was in flight.
-            None => &mut gone,
+            None => &mut dropped_origin_late,
         };
         let (mut is_late, mut lacks_route) = (false, false);
-        if matches!(result, Err(PieceFailure::Late)) {
+        if matches!(result, Err(PieceFailure::Timeout)) {
             self.deadlines.record_timeout(took);
         }
-        let is_of_use = match result {
+        let keep_origin = match result {
             Ok(slices) => {
                 origin.served();
                 *late = 0;
@@ -179,29 +179,29 @@ impl Plan {
                 self.add_piece(piece.start, slices);
                 return;
             }
-            Err(PieceFailure::Lied) => {
+            Err(PieceFailure::Corrupt) => {
                 origin.lied(id);
                 false
             }
             // It has no `/byte-range`, but may serve the whole blob.
-            Err(PieceFailure::Broke(AttemptError::Refused(error)))
+            Err(PieceFailure::Origin(AttemptError::Refused(error)))
                 if error.is_byte_range_unusable() =>
             {
                 lacks_route = true;
                 false
             }
-            Err(PieceFailure::Broke(error)) if !error.may_be_about_blob() => {
+            Err(PieceFailure::Origin(error)) if !error.may_be_about_blob() => {
                 origin.failed(&error);
                 false
             }
             // Storage nodes may be down, which is not the origin's fault.
-            Err(PieceFailure::Late | PieceFailure::Broke(_)) => {
+            Err(PieceFailure::Timeout | PieceFailure::Origin(_)) => {
                 *late += 1;
                 is_late = true;
                 *late < MAX_CONSECUTIVE_LATE
             }
         };
-        if !is_of_use {
+        if !keep_origin {
             self.loads.retain(|load| !Arc::ptr_eq(&load.origin, &origin));
         }
         if self.has(&piece) {
@@ -210,12 +210,12 @@ impl Plan {
         if is_late || self.loads.is_empty() && !lacks_route {
             self.missing.push(piece);
         } else {
-            self.waiting.push_front(piece);
+            self.queued.push_front(piece);
         }
     }
 
     fn has(&self, piece: &Piece) -> bool {
-        piece.start < self.next || self.here.contains_key(&piece.start)
+        piece.start < self.next_offset || self.received.contains_key(&piece.start)
     }
 
     /// Returns whether any piece is unavailable through range requests.
@@ -225,10 +225,11 @@ impl Plan {
 
     /// Returns the pieces that are missing, late or likely to be late, in offset order.
     pub(super) fn late_pieces(&self, is_likely: impl Fn(&Piece) -> bool) -> Vec<Piece> {
-        let patience = self.deadlines.late_after();
-        let is_late =
-            |(piece, since): &&(Piece, Instant)| since.elapsed() >= patience || is_likely(piece);
-        let late = self.asked.iter().filter(is_late);
+        let late_after = self.deadlines.late_after();
+        let is_late = |(piece, started_at): &&(Piece, Instant)| {
+            started_at.elapsed() >= late_after || is_likely(piece)
+        };
+        let late = self.in_flight.iter().filter(is_late);
         let mut late: Vec<_> = late.map(|(piece, _)| piece).chain(&self.missing).cloned().collect();
         late.retain(|piece| !self.has(piece));
         late.sort_by_key(|piece| piece.start);
@@ -237,23 +238,23 @@ impl Plan {
 
     /// Returns the time at which the next in-flight piece becomes late.
     pub(super) fn next_late(&self) -> Option<Instant> {
-        let patience = self.deadlines.late_after();
-        let ends = self.asked.iter().map(|(_, since)| *since + patience);
-        ends.filter(|end| *end > Instant::now()).min()
+        let late_after = self.deadlines.late_after();
+        let deadlines = self.in_flight.iter().map(|(_, started_at)| *started_at + late_after);
+        deadlines.filter(|deadline| *deadline > Instant::now()).min()
     }
 
     /// Adds a verified piece from any source.
     pub(super) fn add_piece(&mut self, start: u64, slices: Vec<Bytes>) {
         self.missing.retain(|piece| piece.start != start);
-        if start >= self.next {
-            self.here.insert(start, slices);
+        if start >= self.next_offset {
+            self.received.insert(start, slices);
         }
     }
 
     /// Removes and returns the next piece in order, if it has arrived.
     pub(super) fn pop_in_order(&mut self) -> Option<Vec<Bytes>> {
-        let slices = self.here.remove(&self.next)?;
-        self.next += slices.iter().map(|slice| slice.len() as u64).sum::<u64>();
+        let slices = self.received.remove(&self.next_offset)?;
+        self.next_offset += slices.iter().map(|slice| slice.len() as u64).sum::<u64>();
         Some(slices)
     }
 }

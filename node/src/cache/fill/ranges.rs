@@ -42,11 +42,11 @@ pub(super) struct PieceResult {
 /// Reason that a piece request failed.
 pub(super) enum PieceFailure {
     /// The request timed out.
-    Late,
+    Timeout,
     /// The bytes failed verification.
-    Lied,
+    Corrupt,
     /// The origin failed.
-    Broke(AttemptError),
+    Origin(AttemptError),
 }
 
 /// Minimum size of a blob that is fetched in ranges. An aggregator reads smaller blobs within seconds.
@@ -66,8 +66,8 @@ impl Task {
             Part::Probe | Part::Beginning | Part::Patch { .. } => false,
         };
         if may_range
-            && let Some(coming) = self.coming()
-            && let Some(hashes) = coming.within(Duration::MAX).await
+            && let Some(pending_hashes) = self.coming()
+            && let Some(hashes) = pending_hashes.within(Duration::MAX).await
             && hashes.length() >= MIN_RANGED_BYTES
         {
             return hashes;
@@ -89,7 +89,7 @@ impl Task {
             none => {
                 let begun =
                     self.begin(hashes.length(), Some(RowVerifier::new(Arc::clone(&hashes))));
-                none.insert(begun.map_err(|trouble| match trouble {
+                none.insert(begun.map_err(|failure| match failure {
                     Trouble::Stop(stop) => stop,
                     // The slice was requested on the basis of a length reported earlier.
                     _ => Stop::Failed(FillError::Unverifiable { total: hashes.length() }),
@@ -109,11 +109,11 @@ impl Task {
         let mut plan = Plan::new(&hashes, &body, origins);
         let is_recently_certified = self.shared.cache.is_recently_certified(&self.fill.key.id);
         let mut recovery = Recovery::new(self, &hashes);
-        let (mut under_way, mut pauses) = (FuturesUnordered::new(), 0);
-        while partial.got < partial.length && pauses < MAX_CAPACITY_POLLS {
+        let (mut in_flight, mut capacity_polls) = (FuturesUnordered::new(), 0);
+        while partial.got < partial.length && capacity_polls < MAX_CAPACITY_POLLS {
             while let Some((permit, piece)) = plan.next() {
                 let permit = permit.bypassing_cached_404(is_recently_certified);
-                under_way.push(self.fetch_piece(permit, piece, &hashes, plan.timeout()));
+                in_flight.push(self.fetch_piece(permit, piece, &hashes, plan.timeout()));
             }
             let late = if recovery.can_start() {
                 plan.late_pieces(|piece| recovery.is_likely_missing(piece))
@@ -128,18 +128,18 @@ impl Task {
             }
             let next_late = plan.next_late().filter(|_| recovery.can_start());
             tokio::select! {
-                Some(ended) = under_way.next() => {
-                    pauses = 0;
-                    plan.record_result(&self.fill.key.id, ended);
+                Some(outcome) = in_flight.next() => {
+                    capacity_polls = 0;
+                    plan.record_result(&self.fill.key.id, outcome);
                 }
-                found = recovery.wait_for_batch() => {
-                    pauses = 0;
-                    for (start, row) in found {
+                recovered = recovery.wait_for_batch() => {
+                    capacity_polls = 0;
+                    for (start, row) in recovered {
                         plan.add_piece(start, slicing::split_into_slices(start - partial.base, &row));
                     }
                 }
                 () = sleep_until(next_late.unwrap_or_else(Instant::now)), if next_late.is_some() => {}
-                () = sleep(CAPACITY_POLL_INTERVAL), if under_way.is_empty() && !recovery.is_busy() => pauses += 1,
+                () = sleep(CAPACITY_POLL_INTERVAL), if in_flight.is_empty() && !recovery.is_busy() => capacity_polls += 1,
             }
             while let Some(rows) = plan.pop_in_order() {
                 self.add(partial, rows);
@@ -154,25 +154,29 @@ impl Task {
         permit: Permit,
         piece: Piece,
         hashes: &Arc<SliverHashes>,
-        patience: Duration,
+        piece_timeout: Duration,
     ) -> PieceResult {
-        let (origin, asked) = (Arc::clone(permit.origin()), Instant::now());
-        let result =
-            match timeout(patience, self.download_piece(permit, &piece, hashes.length())).await {
-                Ok(Ok(slices)) => {
-                    let (id, range) = (self.fill.key.id, piece.clone());
-                    let hashes = Arc::clone(hashes);
-                    match self.shared.verifier.rows(id, hashes, range, slices.clone()).await {
-                        Some(true) => Ok(slices),
-                        Some(false) => Err(PieceFailure::Lied),
-                        None => Err(PieceFailure::Late),
-                    }
+        let (origin, started_at) = (Arc::clone(permit.origin()), Instant::now());
+        let result = match timeout(
+            piece_timeout,
+            self.download_piece(permit, &piece, hashes.length()),
+        )
+        .await
+        {
+            Ok(Ok(slices)) => {
+                let (id, range) = (self.fill.key.id, piece.clone());
+                let hashes = Arc::clone(hashes);
+                match self.shared.verifier.rows(id, hashes, range, slices.clone()).await {
+                    Some(true) => Ok(slices),
+                    Some(false) => Err(PieceFailure::Corrupt),
+                    None => Err(PieceFailure::Timeout),
                 }
-                // An aggregator waits 10 s for a storage node that is down, so silence is not its fault.
-                Ok(Err(AttemptError::Silent(_))) | Err(_) => Err(PieceFailure::Late),
-                Ok(Err(error)) => Err(PieceFailure::Broke(error)),
-            };
-        PieceResult { piece, origin, took: asked.elapsed(), result }
+            }
+            // An aggregator waits 10 s for a storage node that is down, so silence is not its fault.
+            Ok(Err(AttemptError::Silent(_))) | Err(_) => Err(PieceFailure::Timeout),
+            Ok(Err(error)) => Err(PieceFailure::Origin(error)),
+        };
+        PieceResult { piece, origin, took: started_at.elapsed(), result }
     }
 
     async fn download_piece(
@@ -185,11 +189,11 @@ impl Task {
         let mut download =
             Download::open_byte_range(permit, &id, piece.clone(), total, fetch).await?;
         let base = self.slice().map_or(0, |slice| slice.start);
-        let mut slicing = Slicer::new(piece.start - base..piece.end - base);
-        while let Some(more) = download.next().await? {
-            self.shared.metrics.origin.bytes.inc_by(more.len() as u64);
-            slicing.extend(&more);
+        let mut slicer = Slicer::new(piece.start - base..piece.end - base);
+        while let Some(chunk) = download.next().await? {
+            self.shared.metrics.origin.bytes.inc_by(chunk.len() as u64);
+            slicer.extend(&chunk);
         }
-        Ok(slicing.take_complete())
+        Ok(slicer.take_complete())
     }
 }

@@ -15,7 +15,7 @@ type RecoveredRows = Vec<(u64, Bytes)>;
 pub(super) struct Recovery<'a> {
     task: &'a Task,
     hashes: Arc<SliverHashes>,
-    under_way: Option<BoxFuture<'a, RecoveredRows>>,
+    in_flight: Option<BoxFuture<'a, RecoveredRows>>,
     /// Number of consecutive batches that recovered nothing.
     failures: u32,
 }
@@ -32,7 +32,7 @@ const MAX_FAILURES: u32 = 2;
 
 impl<'a> Recovery<'a> {
     pub(super) fn new(task: &'a Task, hashes: &Arc<SliverHashes>) -> Self {
-        Self { task, hashes: Arc::clone(hashes), under_way: None, failures: 0 }
+        Self { task, hashes: Arc::clone(hashes), in_flight: None, failures: 0 }
     }
 
     /// Returns whether a new batch can start.
@@ -42,7 +42,7 @@ impl<'a> Recovery<'a> {
 
     /// Returns whether a batch is in flight.
     pub(super) fn is_busy(&self) -> bool {
-        self.under_way.is_some()
+        self.in_flight.is_some()
     }
 
     /// Returns whether recovery has stopped after repeated failures.
@@ -54,8 +54,9 @@ impl<'a> Recovery<'a> {
     pub(super) fn is_likely_missing(&self, piece: &Range<u64>) -> bool {
         let row = self.hashes.rows_of(piece).start;
         let storage_nodes = self.task.shared.verifier.storage_nodes();
-        storage_nodes
-            .is_some_and(|storage_nodes| storage_nodes.is_missed(&self.task.fill.key.id, row))
+        storage_nodes.is_some_and(|storage_nodes| {
+            storage_nodes.is_row_owner_down(&self.task.fill.key.id, row)
+        })
     }
 
     /// Starts recovering the first batch of `lost`. Each range is one row; the last may be truncated at the end of the
@@ -66,18 +67,20 @@ impl<'a> Recovery<'a> {
         let lost = lost[..count].to_vec();
         // Reserve memory for the symbols, the decoder and the decoded rows.
         let storage_nodes = PROOF_BYTES * usize::from(hashes.encoding().columns());
-        let room =
+        let reservation =
             task.shared.cache.reserve((count * (4 * hashes.row_len() + storage_nodes)) as u64);
-        let (Some(room), Some(storage_nodes)) = (room, task.shared.verifier.storage_nodes()) else {
+        let (Some(reservation), Some(storage_nodes)) =
+            (reservation, task.shared.verifier.storage_nodes())
+        else {
             self.failures += 1;
             return;
         };
-        self.under_way = Some(Box::pin(async move {
-            let _room = room;
+        self.in_flight = Some(Box::pin(async move {
+            let _reservation = reservation;
             let rows: Vec<u16> = lost.iter().map(|range| hashes.rows_of(range).start).collect();
-            let found = storage_nodes.rows(&task.fill.key.id, &hashes, &rows).await;
+            let recovered = storage_nodes.rows(&task.fill.key.id, &hashes, &rows).await;
             let part = |(range, row): (&Range<u64>, &u16)| {
-                let mut bytes = found.get(row)?.clone();
+                let mut bytes = recovered.get(row)?.clone();
                 task.shared.metrics.origin.bytes.inc_by(bytes.len() as u64);
                 bytes.truncate(usize::try_from(range.end - range.start).ok()?);
                 Some((range.start, bytes))
@@ -91,10 +94,10 @@ impl<'a> Recovery<'a> {
     /// # Cancel safety
     /// Cancel safe.
     pub(super) async fn wait_for_batch(&mut self) -> RecoveredRows {
-        let Some(under_way) = &mut self.under_way else { return std::future::pending().await };
-        let found = under_way.await;
-        self.under_way = None;
-        self.failures = if found.is_empty() { self.failures + 1 } else { 0 };
-        found
+        let Some(batch) = &mut self.in_flight else { return std::future::pending().await };
+        let recovered = batch.await;
+        self.in_flight = None;
+        self.failures = if recovered.is_empty() { self.failures + 1 } else { 0 };
+        recovered
     }
 }

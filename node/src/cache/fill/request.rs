@@ -13,10 +13,10 @@ pub(super) struct FillRequest {
     /// Length of the blob in bytes, if known.
     pub(super) total: Option<u64>,
     /// Minimum event log position. Bytes fetched before it are stale.
-    pub(super) least: Position,
+    pub(super) min_position: Position,
     /// Whether the request comes from a peer.
-    pub(super) is_peers: bool,
-    pub(super) way: FillSource,
+    pub(super) is_from_peer: bool,
+    pub(super) source: FillSource,
 }
 
 /// Network from which a fill fetches its bytes.
@@ -32,7 +32,13 @@ pub(crate) enum FillSource {
 
 impl FillRequest {
     /// Creates a request on behalf of a viewer of this node.
-    pub(super) fn for_viewer(key: Key, total: Option<u64>, way: &FillSource) -> Self {
-        Self { key, total, least: Position::ORIGIN, is_peers: false, way: way.clone() }
+    pub(super) fn for_viewer(key: Key, total: Option<u64>, source: &FillSource) -> Self {
+        Self {
+            key,
+            total,
+            min_position: Position::ORIGIN,
+            is_from_peer: false,
+            source: source.clone(),
+        }
     }
 }

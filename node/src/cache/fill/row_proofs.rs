@@ -18,7 +18,7 @@ use crate::{cache::length, entry::Part, overload::ShedReason};
 pub(super) struct RowVerifier {
     pub(super) hashes: Arc<SliverHashes>,
     /// Unverified bytes from the current source, starting at a row boundary.
-    waiting: BytesMut,
+    unverified: BytesMut,
 }
 
 /// Minimum bytes to verify at once. Shorter rows are batched.
@@ -26,12 +26,12 @@ const MIN_BATCH_BYTES: usize = 256 << 10;
 
 impl RowVerifier {
     pub(super) fn new(hashes: Arc<SliverHashes>) -> Self {
-        Self { hashes, waiting: BytesMut::new() }
+        Self { hashes, unverified: BytesMut::new() }
     }
 
     /// Discards the incomplete row when the source changes, so that a corrupt row can be attributed to one source.
     pub(super) fn begin_part(&mut self) {
-        self.waiting.clear();
+        self.unverified.clear();
     }
 }
 
@@ -46,20 +46,21 @@ impl Task {
         total: u64,
     ) -> Result<Option<RowVerifier>, Trouble> {
         let limits = &self.shared.limits;
-        let leaves_early = match self.fill.key.part {
+        let is_streamed = match self.fill.key.part {
             Part::Whole => total > limits.hold,
             Part::Slice(_) => true,
             Part::Probe | Part::Beginning | Part::Patch { .. } => false,
         };
-        let Some(coming) = self.coming().filter(|_| leaves_early && limits.proves_rows) else {
+        let Some(pending_hashes) = self.coming().filter(|_| is_streamed && limits.proves_rows)
+        else {
             return Ok(None);
         };
         // Readers of a verified blob expect every slice to be verified.
-        let promised = matches!(self.fill.key.part, Part::Slice(_))
-            && length::known(&self.shared.cache, self.fill.key.id)
+        let must_verify = matches!(self.fill.key.part, Part::Slice(_))
+            && length::cached(&self.shared.cache, self.fill.key.id)
                 .is_some_and(|(_, level)| level.is_verified());
-        let patience = if promised { LONG_PROOF_PATIENCE } else { PROOF_PATIENCE };
-        match coming.until_overdue(patience).await {
+        let timeout = if must_verify { LONG_PROOF_PATIENCE } else { PROOF_PATIENCE };
+        match pending_hashes.until_overdue(timeout).await {
             // `/byte-range` does not state the length, so a slice's wrong length came from another origin.
             Some(hashes)
                 if hashes.length() != total
@@ -82,24 +83,26 @@ impl Task {
         partial: &mut PartialBody,
         bytes: &[u8],
     ) -> Result<(), Trouble> {
-        let (got, length) = (partial.got, partial.length);
-        let Some(RowVerifier { hashes, waiting }) = &mut partial.rows else { return Ok(()) };
-        waiting.extend_from_slice(bytes);
-        let is_end = got + waiting.len() as u64 >= length;
+        let (received, length) = (partial.got, partial.length);
+        let Some(RowVerifier { hashes, unverified: unverified }) = &mut partial.rows else {
+            return Ok(());
+        };
+        unverified.extend_from_slice(bytes);
+        let is_end = received + unverified.len() as u64 >= length;
         let complete = match is_end {
-            true => waiting.len(),
-            false => waiting.len() - waiting.len() % hashes.row_len(),
+            true => unverified.len(),
+            false => unverified.len() - unverified.len() % hashes.row_len(),
         };
         if complete == 0 || complete < MIN_BATCH_BYTES && !is_end {
             return Ok(());
         }
-        let (rows, start) = (waiting.split_to(complete), partial.base + got);
+        let (rows, start) = (unverified.split_to(complete), partial.base + received);
         let (hashes, range) = (Arc::clone(hashes), start..start + complete as u64);
-        let slices = slicing::split_into_slices(got, &rows);
+        let slices = slicing::split_into_slices(received, &rows);
         drop(rows);
-        if waiting.is_empty() {
+        if unverified.is_empty() {
             // Release the remainder, which would keep the whole buffer allocated during verification.
-            *waiting = BytesMut::new();
+            *unverified = BytesMut::new();
         }
         match self.shared.verifier.rows(self.fill.key.id, hashes, range, slices.clone()).await {
             Some(true) => {

@@ -12,7 +12,7 @@ use crate::entry::SLICE;
 #[derive(Debug)]
 pub(super) struct Slicer {
     /// Offset of the next byte in the body.
-    at: u64,
+    offset: u64,
     end: u64,
     complete: Vec<Bytes>,
     partial: BytesMut,
@@ -21,25 +21,27 @@ pub(super) struct Slicer {
 impl Slicer {
     /// Creates a splitter for this range of the body.
     pub(super) fn new(range: Range<u64>) -> Self {
-        let Range { start: at, end } = range;
-        Self { at, end, complete: Vec::new(), partial: BytesMut::new() }
+        let Range { start: offset, end } = range;
+        Self { offset, end, complete: Vec::new(), partial: BytesMut::new() }
     }
 
     /// Appends the next bytes.
     pub(super) fn extend(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
-            let room = SLICE - usize::try_from(self.at % SLICE as u64).expect("below SLICE");
+            let capacity =
+                SLICE - usize::try_from(self.offset % SLICE as u64).expect("below SLICE");
             if self.partial.is_empty() {
-                let left = usize::try_from(self.end.saturating_sub(self.at)).unwrap_or(room);
-                self.partial.reserve(left.min(room));
+                let remaining =
+                    usize::try_from(self.end.saturating_sub(self.offset)).unwrap_or(capacity);
+                self.partial.reserve(remaining.min(capacity));
             }
-            let (now, later) = bytes.split_at(room.min(bytes.len()));
-            self.partial.extend_from_slice(now);
-            self.at += now.len() as u64;
-            if now.len() == room || self.at == self.end {
+            let (head, tail) = bytes.split_at(capacity.min(bytes.len()));
+            self.partial.extend_from_slice(head);
+            self.offset += head.len() as u64;
+            if head.len() == capacity || self.offset == self.end {
                 self.complete.push(mem::take(&mut self.partial).freeze());
             }
-            bytes = later;
+            bytes = tail;
         }
     }
 
@@ -51,9 +53,9 @@ impl Slicer {
 
 /// Splits `bytes`, which start at offset `at` in the body, into slices.
 pub(super) fn split_into_slices(at: u64, bytes: &[u8]) -> Vec<Bytes> {
-    let mut slicing = Slicer::new(at..at + bytes.len() as u64);
-    slicing.extend(bytes);
-    slicing.take_complete()
+    let mut slicer = Slicer::new(at..at + bytes.len() as u64);
+    slicer.extend(bytes);
+    slicer.take_complete()
 }
 
 #[cfg(test)]

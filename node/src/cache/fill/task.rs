@@ -81,11 +81,11 @@ impl Task {
     ) -> Self {
         shared.metrics.fills.inc();
         shared.running.fetch_add(1, Relaxed);
-        let FillRequest { total, least, .. } = *request;
+        let FillRequest { total, min_position: least, .. } = *request;
         Self {
             shared,
             fill,
-            way: request.way.clone(),
+            way: request.source.clone(),
             total,
             least,
             began: Instant::now(),
@@ -266,7 +266,7 @@ impl Task {
         loop {
             let assembly = self.assemble(&mut route, &mut failover).await?;
             match self.verify_body(assembly, &mut failover).await? {
-                BodyVerdict::Kept(entry, sources, finding) => {
+                BodyVerdict::Accepted(entry, sources, finding) => {
                     acquit_or_accuse(&id, &entry, suspects);
                     // The others broke off, which is not forgiven because one went on.
                     sources.last().into_iter().for_each(|part| part.upstream.served());
@@ -279,7 +279,7 @@ impl Task {
                     }
                     return Ok((entry, source_of(&sources)));
                 }
-                BodyVerdict::Wrong(sources) => {
+                BodyVerdict::Corrupt(sources) => {
                     route.clear();
                     self.accuse(&id, &mut failover, &mut suspects, sources);
                     self.restart(&failover)?;

@@ -21,9 +21,9 @@ use crate::{
 /// Outcome of verifying a body.
 pub(super) enum BodyVerdict {
     /// The body is served. Its verification may still be pending.
-    Kept(Arc<Entry>, Vec<From>, Option<Finding>),
+    Accepted(Arc<Entry>, Vec<From>, Option<Finding>),
     /// The body does not match the blob ID.
-    Wrong(Vec<From>),
+    Corrupt(Vec<From>),
 }
 
 impl Task {
@@ -53,16 +53,21 @@ impl Task {
             _ => Some(Verdict::Skipped),
         };
         let verdict = match verdict {
-            Some(Verdict::Late(finding)) => {
-                return Box::pin(self.cross_check_or_verify(failover, entry, finding, sources))
-                    .await;
+            Some(Verdict::Late(pending_verification)) => {
+                return Box::pin(self.cross_check_or_verify(
+                    failover,
+                    entry,
+                    pending_verification,
+                    sources,
+                ))
+                .await;
             }
             verdict => verdict,
         };
         let level = match &verdict {
             None => Level::Attested,
             Some(Verdict::Match) => Level::Full,
-            Some(Verdict::Mismatch) => return Ok(BodyVerdict::Wrong(sources)),
+            Some(Verdict::Mismatch) => return Ok(BodyVerdict::Corrupt(sources)),
             Some(Verdict::Busy) if self.shared.limits.strict => {
                 return Err(FillError::Shed(ShedReason::Verify));
             }
@@ -79,7 +84,7 @@ impl Task {
             Some(Verdict::Match) => self.shared.announce_verified(self.fill.key, &entry),
             Some(_) => {}
         }
-        Ok(BodyVerdict::Kept(entry, sources, None))
+        Ok(BodyVerdict::Accepted(entry, sources, None))
     }
 
     /// Builds an unverified entry from the fetched bytes.
@@ -88,7 +93,7 @@ impl Task {
         total: u64,
         digest: blake3::Hash,
         slices: Vec<Bytes>,
-        held: Reservation,
+        reservation: Reservation,
     ) -> Entry {
         let length = slices.iter().map(|slice| slice.len() as u64).sum();
         let media = media_type::sniff(self.fill.state.borrow().beginning(), None);
@@ -96,7 +101,7 @@ impl Task {
         let (level, token) = (Level::Origin, self.token());
         let record = Record { length, total, media, level, digest, token, inserted };
         let etag = self.etag(level);
-        Entry::new(record, etag, slices, held).with_checked_charset()
+        Entry::new(record, etag, slices, reservation).with_checked_charset()
     }
 
     /// Returns the `ETag` for this fill. An unverified whole body has none, because another fill could return different
@@ -116,18 +121,18 @@ impl Task {
     /// Marks an entry as verified, or evicts it, when its delayed verification finishes.
     pub(super) fn await_late_verification(
         &self,
-        finding: Finding,
+        pending_verification: Finding,
         entry: Arc<Entry>,
         sources: Vec<From>,
     ) {
         let (shared, key) = (Arc::clone(&self.shared), self.fill.key);
         let shutdown = self.shared.shutdown.clone();
         self.shared.tasks.spawn(async move {
-            let found = tokio::select! {
-                found = finding => found,
+            let result = tokio::select! {
+                result = pending_verification => result,
                 () = shutdown.cancelled() => return,
             };
-            match found {
+            match result {
                 Ok(true) => {
                     let entry = Arc::new(entry.verified(Level::Full, etag::etag(&key.id)));
                     shared.cache.admit(key, Arc::clone(&entry));

@@ -41,7 +41,7 @@ pub(super) fn may_be_on_walrus(error: &ServeError) -> bool {
 /// `error`, if no copy is available.
 pub(in crate::edge) async fn blob_from_ipfs(
     edge: &Edge,
-    asked: &Asked,
+    request: &Asked,
     id: BlobId,
     error: ServeError,
 ) -> Result<Found, ServeError> {
@@ -49,20 +49,20 @@ pub(in crate::edge) async fn blob_from_ipfs(
         return Err(error);
     }
     // Larger blobs are read in slices, which could not be verified.
-    let copied = edge.ipfs.copies().of_blob(&id).await;
-    let Some(copied) = copied.filter(|copied| copied.length <= edge.fills.whole()) else {
+    let mapping = edge.ipfs.copies().of_blob(&id).await;
+    let Some(mapping) = mapping.filter(|mapping| mapping.length <= edge.fills.whole()) else {
         return Err(error);
     };
-    let fills = edge.fills.by(FillSource::Copy(Arc::new(edge.ipfs.file(&copied.cid))));
-    fetch_with_timeout(edge, "ipfs", lookup::body(edge, &fills, asked, id)).await.ok_or(error)
+    let fills = edge.fills.by(FillSource::Copy(Arc::new(edge.ipfs.file(&mapping.cid))));
+    fetch_with_timeout(edge, "ipfs", lookup::body(edge, &fills, request, id)).await.ok_or(error)
 }
 
 /// Fetches an IPFS file from Walrus, if it has a known copy there that is not blocked.
-pub(super) async fn cid_from_walrus(edge: &Edge, asked: &Asked, cid: &Cid) -> Option<Found> {
+pub(super) async fn cid_from_walrus(edge: &Edge, request: &Asked, cid: &Cid) -> Option<Found> {
     let blob = edge.ipfs.copies().of_cid(cid).await?.blob;
     may_ask(&edge.log, &ContentId::Blob(blob)).ok()?;
     let mut found =
-        fetch_with_timeout(edge, "walrus", lookup::body(edge, &edge.fills, asked, blob)).await?;
+        fetch_with_timeout(edge, "walrus", lookup::body(edge, &edge.fills, request, blob)).await?;
     // Only the control plane's mapping links these bytes to the CID; it is not verified.
     found.facts.name_is_immutable = false;
     Some(found)
@@ -72,9 +72,9 @@ pub(super) async fn cid_from_walrus(edge: &Edge, asked: &Asked, cid: &Cid) -> Op
 async fn fetch_with_timeout(
     edge: &Edge,
     network: &'static str,
-    looked_for: impl Future<Output = Result<Found, ServeError>>,
+    fetch: impl Future<Output = Result<Found, ServeError>>,
 ) -> Option<Found> {
-    let found = timeout(COPY_TIMEOUT, looked_for).await.ok().and_then(Result::ok);
+    let found = timeout(COPY_TIMEOUT, fetch).await.ok().and_then(Result::ok);
     edge.ipfs.metrics().record_fallback(network, if found.is_some() { "served" } else { "failed" });
     found
 }

@@ -42,13 +42,13 @@ const LINE_OVERHEAD: usize = 100;
 /// If the cache has no memory for the page.
 pub(super) fn respond(
     edge: &Edge,
-    asked: &Asked,
+    request: &Asked,
     folder: &Cid,
     entries: &[Entry],
 ) -> Result<Response<Body>, ServeError> {
     // The CID does not cover the page's markup, so the `ETag` includes a format version.
     let etag = etag::etag(&format_args!("DirIndex-1_CID-{folder}"));
-    if conditions::if_none_match(&asked.headers, Some(&etag)) != Match::No {
+    if conditions::if_none_match(&request.headers, Some(&etag)) != Match::No {
         let mut response = Response::new(Body::empty());
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         response::validators(response.headers_mut(), Some(etag), false);
@@ -56,10 +56,10 @@ pub(super) fn respond(
     }
     let page = page(folder, entries);
     let length = page.len() as u64;
-    let room = edge.cache.reserve(length).ok_or(FillError::Shed(ShedReason::Memory));
-    let room = room.map_err(|error| ServeError::from(&error))?;
-    let held = Content::Held(page.into(), Arc::new(room));
-    let mut response = Response::new(Body::new(held, length));
+    let reservation = edge.cache.reserve(length).ok_or(FillError::Shed(ShedReason::Memory));
+    let reservation = reservation.map_err(|error| ServeError::from(&error))?;
+    let content = Content::Reserved(page.into(), Arc::new(reservation));
+    let mut response = Response::new(Body::new(content, length));
     let headers = response.headers_mut();
     for (name, value) in [
         (CONTENT_TYPE, "text/html; charset=utf-8"),
@@ -76,7 +76,7 @@ fn page(folder: &Cid, entries: &[Entry]) -> String {
     let mut page = format!(
         "<!doctype html><meta charset=\"utf-8\"><title>{folder}</title><h1>{folder}</h1><ul>\n"
     );
-    let mut left = entries.len();
+    let mut remaining = entries.len();
     for entry in entries {
         if page.len() + MAX_NAME_EXPANSION * entry.name.len() + LINE_OVERHEAD > MAX_PAGE_BYTES {
             break;
@@ -89,10 +89,10 @@ fn page(folder: &Cid, entries: &[Entry]) -> String {
             _ => String::new(),
         };
         writeln!(page, "<li><a href=\"./{link}\">{name}</a>{size}").expect("a string grows");
-        left -= 1;
+        remaining -= 1;
     }
-    if left > 0 {
-        writeln!(page, "<li>and {left} more").expect("a string grows");
+    if remaining > 0 {
+        writeln!(page, "<li>and {remaining} more").expect("a string grows");
     }
     page + "</ul>\n"
 }

@@ -32,43 +32,43 @@ use crate::{
 /// `error`, unless the request is for one range and the first block of that range is available.
 pub(super) async fn range_only(
     edge: &Edge,
-    asked: &Asked,
+    request: &Asked,
     cid: &Cid,
     etag: HeaderValue,
     error: ServeError,
 ) -> Result<Found, ServeError> {
     let lacks_block = [Code::BlobNotFound, Code::OriginsFailed].contains(&error.code());
-    let is_range = !asked.is_head
-        && asked.headers.contains_key(RANGE)
-        && conditions::if_range_holds(&asked.headers, Some(&etag));
+    let is_range = !request.is_head
+        && request.headers.contains_key(RANGE)
+        && conditions::if_range_holds(&request.headers, Some(&etag));
     if !lacks_block || !is_range {
         return Err(error);
     }
-    timeout(edge.patience, read(edge, asked, cid, etag)).await.ok().flatten().ok_or(error)
+    timeout(edge.patience, read(edge, request, cid, etag)).await.ok().flatten().ok_or(error)
 }
 
-async fn read(edge: &Edge, asked: &Asked, cid: &Cid, etag: HeaderValue) -> Option<Found> {
+async fn read(edge: &Edge, request: &Asked, cid: &Cid, etag: HeaderValue) -> Option<Found> {
     let body = Some(edge.ipfs.file(cid)).filter(|body| body.may_span_blocks())?;
-    let charge = edge.fills.charge(asked.account()).ok()?;
+    let charge = edge.fills.charge(request.account()).ok()?;
     charge.spend();
     let opened = body.open().await.ok()?;
     let length = opened.size();
-    let Resolved::Single(range) = range::of(&asked.headers).resolve(length) else { return None };
+    let Resolved::Single(range) = range::of(&request.headers).resolve(length) else { return None };
     if range == (0..length) {
         return None;
     }
-    let mut reading = opened.read(range).ok()?;
-    let first = reading.next().await.ok()??;
+    let mut reader = opened.read(range).ok()?;
+    let first = reader.next().await.ok()??;
     // The charge lasts as long as the stream, so the client's limit on concurrent fills applies.
-    let rest = stream::try_unfold((reading, charge), |(mut reading, charge)| async move {
-        Ok::<_, FillError>(reading.next().await?.map(|bytes| (bytes, (reading, charge))))
+    let rest = stream::try_unfold((reader, charge), |(mut reader, charge)| async move {
+        Ok::<_, FillError>(reader.next().await?.map(|bytes| (bytes, (reader, charge))))
     });
     let cache = Arc::clone(&edge.cache);
     let chunks = stream::iter([Ok(first)]).chain(rest).map(move |bytes| {
         let bytes = bytes.map_err(Arc::new)?;
         let memory = cache.reserve(bytes.len() as u64);
         let memory = memory.ok_or_else(|| Arc::new(FillError::Shed(ShedReason::Memory)))?;
-        Ok(Content::Held(bytes, Arc::new(memory)))
+        Ok(Content::Reserved(bytes, Arc::new(memory)))
     });
     let about = About::Arriving { etag, media: Some(MediaType::OCTET_STREAM) };
     let mut facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Ipfs);

@@ -37,7 +37,7 @@ pub(super) enum Format {
     /// The CID's raw block.
     Block,
     /// An unsupported format.
-    Other,
+    Unsupported,
 }
 
 /// Maximum number of path segments after the CID.
@@ -56,11 +56,11 @@ impl<'a> IpfsRequest<'a> {
     ///
     /// # Errors
     /// [`Code::InvalidId`], [`Code::InvalidIdentifier`].
-    pub(super) fn parse(sent: &'a PathAndQuery) -> Result<Self, ServeError> {
-        let (path, query) = (sent.path(), sent.query());
+    pub(super) fn parse(path_and_query: &'a PathAndQuery) -> Result<Self, ServeError> {
+        let (path, query) = (path_and_query.path(), path_and_query.query());
         // Skip the leading slash and the `ipfs` or `cdn` segment.
-        let below = path.splitn(3, '/').last().unwrap_or_default();
-        let (root, names) = below.split_once('/').unwrap_or((below, ""));
+        let subpath = path.splitn(3, '/').last().unwrap_or_default();
+        let (root, names) = subpath.split_once('/').unwrap_or((subpath, ""));
         let root = id_in(root).parse::<Cid>();
         let root = root.map_err(|error| ServeError::new(Code::InvalidId, error.to_string()))?;
         let names = names.split('/').filter(|name| !name.is_empty());
@@ -76,7 +76,7 @@ impl<'a> IpfsRequest<'a> {
         let format = match format {
             None => Format::File,
             Some("raw") => Format::Block,
-            Some(_) => Format::Other,
+            Some(_) => Format::Unsupported,
         };
         let download = Download::from_query(query);
         Ok(Self { root, names, path, query, format, has_format_parameter, download })
@@ -96,12 +96,12 @@ impl<'a> IpfsRequest<'a> {
     /// # Errors
     /// If the format is unsupported, or a service worker's scope would cover other publishers' content.
     pub(super) fn check(&self, headers: &HeaderMap) -> Result<(), ServeError> {
-        let is_for_all = self.names.is_empty() && !self.path.ends_with('/');
-        if is_for_all && headers.get(SERVICE_WORKER).is_some_and(|value| value == "script") {
+        let has_global_scope = self.names.is_empty() && !self.path.ends_with('/');
+        if has_global_scope && headers.get(SERVICE_WORKER).is_some_and(|value| value == "script") {
             let message = "a service worker must be inside a folder; at this path its scope would cover all IPFS content";
             return Err(ServeError::new(Code::ServiceWorker, message));
         }
-        if self.format == Format::Other {
+        if self.format == Format::Unsupported {
             let message =
                 "unsupported format; an edge serves only files and single blocks (format=raw)";
             return Err(ServeError::new(Code::NotAcceptable, message));
@@ -140,7 +140,7 @@ fn format_from_accept(headers: &HeaderMap) -> Format {
     if block > 0.0 && block >= file {
         Format::Block
     } else if other > 0.0 && file <= 0.0 {
-        Format::Other
+        Format::Unsupported
     } else {
         Format::File
     }
@@ -208,7 +208,7 @@ mod tests {
             ("", RAW_BLOCK, Format::Block),
             ("", "*/*, Application/Vnd.Ipld.Raw", Format::Block),
             ("", "application/vnd.ipld.car, application/vnd.ipld.raw;q=0.5", Format::Block),
-            ("", car, Format::Other),
+            ("", car, Format::Unsupported),
             ("", "application/vnd.ipld.car, */*;q=0.1", Format::File),
             ("", "application/vnd.ipld.raw;q=0", Format::File),
             ("", "text/html, application/vnd.ipld.raw;q=0.5", Format::File),
@@ -236,7 +236,7 @@ mod tests {
         #[test]
         fn whatever_a_file_is_called_browsers_are_told(name in "\\PC{0,200}") {
             let text = disposition("attachment", &name);
-            let fields = OwnerHeaders::by([("content-disposition", text.as_str())].into_iter());
+            let fields = OwnerHeaders::from_attributes([("content-disposition", text.as_str())].into_iter());
             prop_assert_eq!(fields.fields().count(), 1);
         }
     }

@@ -28,7 +28,7 @@ pub(super) struct PathResolver<'a> {
     account: &'a Account,
     /// Whether the request has `Cache-Control: only-if-cached`.
     pub(super) is_only_if_cached: bool,
-    until: Instant,
+    deadline: Instant,
 }
 
 /// The kind of content that a CID identifies.
@@ -42,14 +42,15 @@ pub(super) enum CidKind {
 const MAX_SHARDS: usize = 32;
 
 impl<'a> PathResolver<'a> {
-    pub(super) fn new(edge: &'a Edge, asked: &'a Asked) -> Self {
-        let mut wishes = asked.headers.get_all(CACHE_CONTROL).iter();
-        let is_only_if_cached = wishes.any(|wish| {
-            let mut words = wish.as_bytes().split(|byte| *byte == b',');
-            words.any(|word| word.trim_ascii().eq_ignore_ascii_case(b"only-if-cached"))
+    pub(super) fn new(edge: &'a Edge, request: &'a Asked) -> Self {
+        let mut values = request.headers.get_all(CACHE_CONTROL).iter();
+        let is_only_if_cached = values.any(|value| {
+            let mut directives = value.as_bytes().split(|byte| *byte == b',');
+            directives
+                .any(|directive| directive.trim_ascii().eq_ignore_ascii_case(b"only-if-cached"))
         });
-        let until = Instant::now() + edge.patience;
-        Self { edge, account: asked.account(), is_only_if_cached, until }
+        let deadline = Instant::now() + edge.patience;
+        Self { edge, account: request.account(), is_only_if_cached, deadline }
     }
 
     /// Resolves a path to the CID of each segment, starting with `root`.
@@ -61,17 +62,17 @@ impl<'a> PathResolver<'a> {
         root: &Cid,
         names: &[String],
     ) -> Result<Vec<Cid>, ServeError> {
-        let (mut cids, mut here) = (vec![root.clone()], root.clone());
+        let (mut cids, mut current) = (vec![root.clone()], root.clone());
         for name in names {
-            let entry = match here.codec() {
-                Codec::DagPb => self.entry(self.node(&here).await?, name).await?,
+            let entry = match current.codec() {
+                Codec::DagPb => self.entry(self.node(&current).await?, name).await?,
                 // Other codecs have no children.
                 Codec::Raw | Codec::Other(_) => None,
             };
-            here = entry.ok_or_else(|| {
-                ServeError::new(Code::IpfsNotFound, format!("{name:?} was not found in {here}"))
+            current = entry.ok_or_else(|| {
+                ServeError::new(Code::IpfsNotFound, format!("{name:?} was not found in {current}"))
             })?;
-            cids.push(here.clone());
+            cids.push(current.clone());
         }
         Ok(cids)
     }
@@ -135,12 +136,12 @@ impl<'a> PathResolver<'a> {
     /// Returns whether the CID's body or length is cached, which shows that it is a file.
     pub(super) fn is_known_file(&self, cid: &Cid) -> bool {
         let (cache, id) = (&self.edge.cache, ipfs::id(cid));
-        matches!(cache.lookup(&blob_key(id)), Lookup::Hit(_)) || length::known(cache, id).is_some()
+        matches!(cache.lookup(&blob_key(id)), Lookup::Hit(_)) || length::cached(cache, id).is_some()
     }
 
     /// Returns a node from the cache, or fetches it and charges the client.
     async fn node(&self, cid: &Cid) -> Result<Arc<Node>, ServeError> {
-        let Self { edge, account, until, .. } = self;
+        let Self { edge, account, deadline: deadline, .. } = self;
         verifiable(cid)?;
         super::check_not_blocked(&edge.log, cid)?;
         if let Some(node) = edge.ipfs.cached_node(cid) {
@@ -151,11 +152,11 @@ impl<'a> PathResolver<'a> {
         }
         let charge = edge.fills.charge(account).map_err(|error| ServeError::from(&error))?;
         charge.spend();
-        let found = match timeout_at(*until, Box::pin(edge.ipfs.node(cid))).await {
-            Ok(found) => found.map_err(FillError::from),
+        let result = match timeout_at(*deadline, Box::pin(edge.ipfs.node(cid))).await {
+            Ok(result) => result.map_err(FillError::from),
             Err(_) => Err(FillError::Slow { waited: edge.patience, tried: Tried::default() }),
         };
-        found.map_err(|error| ServeError::from(&error))
+        result.map_err(|error| ServeError::from(&error))
     }
 }
 

@@ -22,9 +22,9 @@ use crate::{
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audience {
     /// Any client.
-    Everybody,
+    Public,
     /// Only the requesting client, until this Unix time in milliseconds.
-    Until(u64),
+    PrivateUntil(u64),
 }
 
 /// Reason that access was denied.
@@ -88,13 +88,13 @@ impl Audience {
         self,
         vault: &Vault,
         names: &Names,
-        is_checked: bool,
+        is_verified: bool,
     ) -> HeaderValue {
         match self {
-            Self::Everybody => vault.public_cache_control(is_checked).clone(),
-            Self::Until(until_ms) => {
-                let left_ms = until_ms.saturating_sub(names.clock().now_ms());
-                vault.private_cache_control(is_checked, left_ms / 1_000)
+            Self::Public => vault.public_cache_control(is_verified).clone(),
+            Self::PrivateUntil(until_ms) => {
+                let remaining_ms = until_ms.saturating_sub(names.clock().now_ms());
+                vault.private_cache_control(is_verified, remaining_ms / 1_000)
             }
         }
     }
@@ -105,51 +105,58 @@ impl Audience {
 /// # Errors
 /// [`AccessDenied`], or an error if signed URLs or API keys cannot be verified yet.
 pub(super) fn authorize(
-    visit: &NamedRequest<'_>,
+    named_request: &NamedRequest<'_>,
     vault: &Vault,
 ) -> Result<ControlFlow<KeyId, Audience>, ServeError> {
-    let NamedRequest { edge, asked, path, view, .. } = visit;
+    let NamedRequest { edge, request: request, path, view, .. } = named_request;
     // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
     if matches!(vault.access(), Access::Public | Access::Key)
-        && let Err(refused) = check_issuer(visit, vault, path)?
+        && let Err(denial) = check_issuer(named_request, vault, path)?
     {
-        let refused = AccessDenied::Link(refused);
-        edge.names.metrics().record_denied(refused.credential_label());
-        return Err(refused.into());
+        let denial = AccessDenied::Link(denial);
+        edge.names.metrics().record_denied(denial.credential_label());
+        return Err(denial.into());
     }
     if vault.access() == Access::Public {
-        return Ok(ControlFlow::Continue(Audience::Everybody));
+        return Ok(ControlFlow::Continue(Audience::Public));
     }
-    let link =
-        path.link.as_deref().map(|link| verify_signed_url(visit, vault, link)).transpose()?;
+    let link = path
+        .link
+        .as_deref()
+        .map(|link| verify_signed_url(named_request, vault, link))
+        .transpose()?;
     let key = || {
-        let key = api_key::known(edge, &asked.headers)?;
-        let reads = match view.read_access_until(vault, &key.id) {
-            Resolution::Something(until_ms) if until_ms <= edge.names.clock().now_ms() => {
-                Resolution::Nothing
+        let key = api_key::known(edge, &request.headers)?;
+        let permission = match view.read_access_until(vault, &key.id) {
+            Resolution::Found(until_ms) if until_ms <= edge.names.clock().now_ms() => {
+                Resolution::NotFound
             }
-            reads => reads,
+            permission => permission,
         };
-        Some((key.id, reads))
+        Some((key.id, permission))
     };
-    decide(vault.access(), link, key).map_err(|refused| {
-        if refused == AccessDenied::NoKey && api_key::may_be_told(edge, &asked.headers) {
+    decide(vault.access(), link, key).map_err(|denial| {
+        if denial == AccessDenied::NoKey && api_key::may_be_told(edge, &request.headers) {
             return ServeError::unresolved();
         }
-        edge.names.metrics().record_denied(refused.credential_label());
-        refused.with_expiry(path.link.as_deref()).into()
+        edge.names.metrics().record_denied(denial.credential_label());
+        denial.with_expiry(path.link.as_deref()).into()
     })
 }
 
 /// Returns the prefix for a redirect to the path `to` in the same vault. That is the request's own prefix, except where a
 /// signed URL to a public vault does not cover the target: the target is then addressed by name.
-pub(super) fn redirect_base<'a>(visit: &NamedRequest<'a>, vault: &Vault, to: &str) -> Cow<'a, str> {
-    let base = visit.path.base;
-    if visit.path.link.is_none() || vault.access() != Access::Public {
+pub(super) fn redirect_base<'a>(
+    named_request: &NamedRequest<'a>,
+    vault: &Vault,
+    to: &str,
+) -> Cow<'a, str> {
+    let base = named_request.path.base;
+    if named_request.path.link.is_none() || vault.access() != Access::Public {
         return base.into();
     }
     let target = format!("{base}{}", to.split(['?', '#']).next().unwrap_or_default());
-    let is_covered = |path| matches!(check_issuer(visit, vault, &path), Ok(Ok(())));
+    let is_covered = |path| matches!(check_issuer(named_request, vault, &path), Ok(Ok(())));
     match NamedPath::parse(&target).is_ok_and(is_covered) {
         true => base.into(),
         false => format!("/cdn/n/{}", base.rsplit('/').next().unwrap_or_default()).into(),
@@ -159,18 +166,18 @@ pub(super) fn redirect_base<'a>(visit: &NamedRequest<'a>, vault: &Vault, to: &st
 /// Checks that a signed URL was signed for this vault and path, and not for an earlier vault of the same name. It may have
 /// expired or been revoked. A URL that contains the vault's ID needs no check, because IDs are never reused.
 fn check_issuer(
-    visit: &NamedRequest<'_>,
+    named_request: &NamedRequest<'_>,
     vault: &Vault,
     path: &NamedPath<'_>,
 ) -> Result<Result<(), LinkRefused>, ServeError> {
     let Some(link) = path.link.as_deref().filter(|_| path.vault != vault.id()) else {
         return Ok(Ok(()));
     };
-    let pepper = visit.edge.names.pepper().ok_or_else(ServeError::unresolved)?;
-    let usage = LinkUse { now_s: 0, client: visit.asked.client, is_head: true };
+    let pepper = named_request.edge.names.pepper().ok_or_else(ServeError::unresolved)?;
+    let usage = LinkUse { now_s: 0, client: named_request.request.client, is_head: true };
     let secret = |number| Some(LinkSecret::new(&pepper, vault.id(), number));
     Ok(match SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)) {
-        Err(refused @ (LinkRefused::Malformed | LinkRefused::Changed)) => Err(refused),
+        Err(denial @ (LinkRefused::Malformed | LinkRefused::Changed)) => Err(denial),
         // Other conditions are checked after the signature.
         _ => Ok(()),
     })
@@ -178,14 +185,14 @@ fn check_issuer(
 
 /// Verifies a signed URL for the request's path.
 fn verify_signed_url(
-    visit: &NamedRequest<'_>,
+    named_request: &NamedRequest<'_>,
     vault: &Vault,
     link: &str,
 ) -> Result<Result<Link, LinkRefused>, ServeError> {
-    let NamedRequest { edge, asked, path, .. } = visit;
+    let NamedRequest { edge, request: request, path, .. } = named_request;
     let pepper = edge.names.pepper().ok_or_else(ServeError::unresolved)?;
     let now_ms = edge.names.clock().now_ms();
-    let usage = LinkUse { now_s: now_ms / 1_000, client: asked.client, is_head: asked.is_head };
+    let usage = LinkUse { now_s: now_ms / 1_000, client: request.client, is_head: request.is_head };
     let secret = |number| vault.link_secret(number, &pepper, now_ms);
     Ok(SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)))
 }
@@ -197,11 +204,11 @@ fn decide(
     key: impl FnOnce() -> Option<(KeyId, Resolution<u64>)>,
 ) -> Result<ControlFlow<KeyId, Audience>, AccessDenied> {
     let link = match (access, link) {
-        (Access::Public, _) => return Ok(ControlFlow::Continue(Audience::Everybody)),
+        (Access::Public, _) => return Ok(ControlFlow::Continue(Audience::Public)),
         (Access::Unspecified, _) => return Err(AccessDenied::Nobody),
         (_, Some(Ok(link))) => {
             let until_ms = link.until_s.saturating_mul(1_000);
-            return Ok(ControlFlow::Continue(Audience::Until(until_ms)));
+            return Ok(ControlFlow::Continue(Audience::PrivateUntil(until_ms)));
         }
         (_, link) => link.and_then(Result::err).map(AccessDenied::Link),
     };
@@ -209,11 +216,11 @@ fn decide(
         return Err(link.unwrap_or(AccessDenied::NoLink));
     }
     match key() {
-        Some((_, Resolution::Something(until_ms))) => {
-            Ok(ControlFlow::Continue(Audience::Until(until_ms)))
+        Some((_, Resolution::Found(until_ms))) => {
+            Ok(ControlFlow::Continue(Audience::PrivateUntil(until_ms)))
         }
         Some((key, Resolution::Unknown)) => Ok(ControlFlow::Break(key)),
-        Some((_, Resolution::Nothing)) => Err(link.unwrap_or(AccessDenied::Key)),
+        Some((_, Resolution::NotFound)) => Err(link.unwrap_or(AccessDenied::Key)),
         None => Err(link.unwrap_or(AccessDenied::NoKey)),
     }
 }
@@ -258,21 +265,21 @@ mod tests {
     #[test]
     fn who_is_shown_a_file_depends_on_the_vault_and_on_what_is_shown() {
         const EVERYBODY: Result<ControlFlow<KeyId, Audience>, AccessDenied> =
-            Ok(ControlFlow::Continue(Audience::Everybody));
-        let until = |until_ms| Ok(ControlFlow::Continue(Audience::Until(until_ms)));
+            Ok(ControlFlow::Continue(Audience::Public));
+        let until = |until_ms| Ok(ControlFlow::Continue(Audience::PrivateUntil(until_ms)));
         let (ended, good) = (Some(Err(LinkRefused::Ended)), Some(Ok(())));
         let link_ended = Err(AccessDenied::Link(LinkRefused::Ended));
-        let reads = || Some(Resolution::Something(7));
+        let reads = || Some(Resolution::Found(7));
         for (access, link, key, expected) in [
             (Access::Public, None, None, EVERYBODY),
-            (Access::Public, ended, Some(Resolution::Nothing), EVERYBODY),
+            (Access::Public, ended, Some(Resolution::NotFound), EVERYBODY),
             (Access::Key, None, None, Err(AccessDenied::NoKey)),
             (Access::Key, None, reads(), until(7)),
-            (Access::Key, None, Some(Resolution::Nothing), Err(AccessDenied::Key)),
+            (Access::Key, None, Some(Resolution::NotFound), Err(AccessDenied::Key)),
             (Access::Key, None, Some(Resolution::Unknown), Ok(ControlFlow::Break(id()))),
-            (Access::Key, good, Some(Resolution::Nothing), until(END * 1_000)),
+            (Access::Key, good, Some(Resolution::NotFound), until(END * 1_000)),
             (Access::Key, ended, reads(), until(7)),
-            (Access::Key, ended, Some(Resolution::Nothing), link_ended.clone()),
+            (Access::Key, ended, Some(Resolution::NotFound), link_ended.clone()),
             (Access::Key, ended, None, link_ended.clone()),
             (Access::Private, None, reads(), Err(AccessDenied::NoLink)),
             (Access::Private, good, None, until(END * 1_000)),

@@ -23,9 +23,9 @@ pub(in crate::edge) struct ResolvedFile {
     pub(super) file: Arc<File>,
     /// The response status, which website rules can change.
     pub(super) status: StatusCode,
-    pub(super) admitted: Audience,
-    pub(super) is_by_link: bool,
-    pub(super) said: Option<Box<HeaderOverrides>>,
+    pub(super) audience: Audience,
+    pub(super) is_signed_url: bool,
+    pub(super) overrides: Option<Box<HeaderOverrides>>,
 }
 
 /// Response headers that override the defaults for one path, mainly from a site's `_headers` file.
@@ -44,10 +44,10 @@ pub(in crate::edge) struct NamedHeaders {
     status: StatusCode,
     cache_control: HeaderValue,
     /// Opaque `ETag` that replaces the content's own, if the vault is not public.
-    sealed: Option<Box<HeaderValue>>,
+    opaque_etag: Option<Box<HeaderValue>>,
     sandbox: &'static str,
-    is_by_link: bool,
-    said: Option<Box<HeaderOverrides>>,
+    is_signed_url: bool,
+    overrides: Option<Box<HeaderOverrides>>,
 }
 
 /// Key derivation context for `ETag` values that do not reveal the content ID.
@@ -63,26 +63,26 @@ impl ResolvedFile {
     ///
     /// A non-public vault must not reveal the content ID, which would give the holder of a signed URL permanent access.
     /// All edges derive the same value, because they receive the same secret from control planes.
-    pub(super) fn validator(&self, names: &Names, of_bytes: &HeaderValue) -> HeaderValue {
-        match self.admitted {
-            Audience::Everybody => of_bytes.clone(),
-            Audience::Until(_) if of_bytes.is_empty() => etag::NONE,
-            Audience::Until(_) => {
+    pub(super) fn validator(&self, names: &Names, content_etag: &HeaderValue) -> HeaderValue {
+        match self.audience {
+            Audience::Public => content_etag.clone(),
+            Audience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
+            Audience::PrivateUntil(_) => {
                 let Some(pepper) = names.pepper() else { return etag::NONE };
                 let mut hasher = blake3::Hasher::new_derive_key(ETAG_KEY_CONTEXT);
                 hasher.update(&pepper).update(self.vault.id().as_bytes());
-                hasher.update(of_bytes.as_bytes());
+                hasher.update(content_etag.as_bytes());
                 etag::etag(&hasher.finalize().to_hex())
             }
         }
     }
 
     /// Returns the `Cache-Control` header. A website can override it only for public, verified content.
-    pub(super) fn cache_control(&self, names: &Names, is_checked: bool) -> HeaderValue {
-        let said = self.said.as_ref().and_then(|said| said.cache_control.as_ref());
-        match said.filter(|_| is_checked && self.admitted == Audience::Everybody) {
-            Some(said) => said.clone(),
-            None => self.admitted.cache_control(&self.vault, names, is_checked),
+    pub(super) fn cache_control(&self, names: &Names, is_verified: bool) -> HeaderValue {
+        let custom = self.overrides.as_ref().and_then(|custom| custom.cache_control.as_ref());
+        match custom.filter(|_| is_verified && self.audience == Audience::Public) {
+            Some(custom) => custom.clone(),
+            None => self.audience.cache_control(&self.vault, names, is_verified),
         }
     }
 
@@ -90,15 +90,22 @@ impl ResolvedFile {
     pub(in crate::edge) fn into_headers(
         self,
         names: &Names,
-        of_bytes: &HeaderValue,
-        is_checked: bool,
+        content_etag: &HeaderValue,
+        is_verified: bool,
     ) -> NamedHeaders {
-        let cache_control = self.cache_control(names, is_checked);
-        let is_sealed = self.admitted != Audience::Everybody;
-        let sealed = is_sealed.then(|| Box::new(self.validator(names, of_bytes)));
-        let Self { vault, file, status, admitted: _, is_by_link, said } = self;
+        let cache_control = self.cache_control(names, is_verified);
+        let is_private = self.audience != Audience::Public;
+        let opaque_etag = is_private.then(|| Box::new(self.validator(names, content_etag)));
+        let Self {
+            vault,
+            file,
+            status,
+            audience: _,
+            is_signed_url: is_signed_url,
+            overrides: overrides,
+        } = self;
         let sandbox = if vault.is_site() { SITE_SANDBOX } else { SANDBOX };
-        NamedHeaders { file, status, cache_control, sealed, sandbox, is_by_link, said }
+        NamedHeaders { file, status, cache_control, opaque_etag, sandbox, is_signed_url, overrides }
     }
 }
 
@@ -120,7 +127,7 @@ impl HeaderOverrides {
     /// yet, and browsers would otherwise cache the fallback for the script's lifetime, such as a year.
     pub(super) fn for_fallback_page(mut self: Box<Self>, vault: &Vault) -> Box<Self> {
         self.cache_control =
-            self.cache_control.take().and_then(|said| cap_cache_control(said, vault));
+            self.cache_control.take().and_then(|value| cap_cache_control(value, vault));
         self
     }
 }
@@ -128,13 +135,15 @@ impl HeaderOverrides {
 /// Caps `Cache-Control` at the vault's maximum age. Returns `None` if the vault's default applies.
 fn cap_cache_control(cache_control: HeaderValue, vault: &Vault) -> Option<HeaderValue> {
     let text = cache_control.to_str().ok()?.to_ascii_lowercase();
-    let words: Vec<&str> = text.split(',').map(str::trim).collect();
-    let age = words.iter().find_map(|word| word.strip_prefix("max-age=")?.parse::<u64>().ok());
+    let directives: Vec<&str> = text.split(',').map(str::trim).collect();
+    let age = directives
+        .iter()
+        .find_map(|directive| directive.strip_prefix("max-age=")?.parse::<u64>().ok());
     let is_short = age.is_some_and(|age| age <= vault.max_age_s());
-    if is_short || words.contains(&"no-store") || words.contains(&"no-cache") {
+    if is_short || directives.contains(&"no-store") || directives.contains(&"no-cache") {
         return Some(cache_control);
     }
-    words.contains(&"private").then(|| vault.private_cache_control(true, u64::MAX))
+    directives.contains(&"private").then(|| vault.private_cache_control(true, u64::MAX))
 }
 
 impl NamedHeaders {
@@ -149,19 +158,24 @@ impl NamedHeaders {
     }
 
     /// Returns the quoted `ETag`, or an empty value if there is none.
-    pub(in crate::edge) fn validator<'t>(&'t self, of_bytes: &'t HeaderValue) -> &'t HeaderValue {
-        self.sealed.as_deref().unwrap_or(of_bytes)
+    pub(in crate::edge) fn validator<'t>(
+        &'t self,
+        content_etag: &'t HeaderValue,
+    ) -> &'t HeaderValue {
+        self.opaque_etag.as_deref().unwrap_or(content_etag)
     }
 
     /// Returns the declared media type, if any.
     pub(in crate::edge) fn media(&self) -> Option<&MediaType> {
-        let said = self.said.as_ref().and_then(|said| said.media.as_ref());
-        said.or(self.file.media.as_ref())
+        let custom = self.overrides.as_ref().and_then(|custom| custom.media.as_ref());
+        custom.or(self.file.media.as_ref())
     }
 
     /// Whether the site's `_headers` give the file a `Content-Encoding`.
     pub(in crate::edge) fn is_compressed(&self) -> bool {
-        self.said.as_ref().is_some_and(|said| said.headers.contains_key(CONTENT_ENCODING))
+        self.overrides
+            .as_ref()
+            .is_some_and(|overrides| overrides.headers.contains_key(CONTENT_ENCODING))
     }
 
     /// Returns the CSP sandbox directive for content that browsers can execute.
@@ -172,25 +186,25 @@ impl NamedHeaders {
     /// Returns the `Referrer-Policy`. A signed URL is a credential, and all vaults share one host, so by default
     /// browsers would send the full URL to other vaults' pages.
     pub(in crate::edge) fn referrer_policy(&self) -> Option<HeaderValue> {
-        self.is_by_link.then(|| HeaderValue::from_static("no-referrer"))
+        self.is_signed_url.then(|| HeaderValue::from_static("no-referrer"))
     }
 
     /// Returns whether there are no extra header overrides.
     pub(in crate::edge) fn has_no_overrides(&self) -> bool {
-        self.said.as_ref().is_none_or(|said| said.headers.is_empty())
+        self.overrides.as_ref().is_none_or(|overrides| overrides.headers.is_empty())
     }
 
     /// Applies the header overrides. A site's CSP adds to the edge's, and a site cannot change a signed URL's referrer
     /// policy.
     pub(in crate::edge) fn apply_overrides(&self, headers: &mut HeaderMap) {
-        let Some(said) = &self.said else { return };
-        let is_heard = |name: &HeaderName| *name != REFERRER_POLICY || !self.is_by_link;
-        for name in said.headers.keys().filter(|name| is_heard(name)) {
+        let Some(overrides) = &self.overrides else { return };
+        let is_overridable = |name: &HeaderName| *name != REFERRER_POLICY || !self.is_signed_url;
+        for name in overrides.headers.keys().filter(|name| is_overridable(name)) {
             if *name != CONTENT_SECURITY_POLICY {
                 headers.remove(name);
             }
         }
-        for (name, value) in said.headers.iter().filter(|(name, _)| is_heard(name)) {
+        for (name, value) in overrides.headers.iter().filter(|(name, _)| is_overridable(name)) {
             headers.append(name.clone(), value.clone());
         }
     }
@@ -240,7 +254,14 @@ mod tests {
         let tally = Tally::default();
         let file = Arc::new(File { content, id: "fil_1".into(), version: 1, media, tally });
         let vault = Arc::new(Vault::new(told).unwrap());
-        ResolvedFile { vault, file, status: StatusCode::OK, admitted, is_by_link: false, said }
+        ResolvedFile {
+            vault,
+            file,
+            status: StatusCode::OK,
+            audience: admitted,
+            is_signed_url: false,
+            overrides: said,
+        }
     }
 
     /// What a hit says for whom a name leads to it, in fields; and in lines, if it is written so.
@@ -274,7 +295,7 @@ mod tests {
     #[test]
     fn a_hit_by_a_name_says_how_long_the_name_holds_and_what_the_file_is() {
         for (site, sandbox) in [(false, SANDBOX), (true, SITE_SANDBOX)] {
-            let (fields, lines) = said(lead(Audience::Everybody, site, None));
+            let (fields, lines) = said(lead(Audience::Public, site, None));
             let lines = lines.unwrap();
             for (name, value) in [
                 (CACHE_CONTROL, "public, max-age=300, must-revalidate"),
@@ -294,26 +315,27 @@ mod tests {
     fn no_page_is_told_the_address_of_a_link() {
         let rules = Rules::parse(b"", b"/*\n Referrer-Policy: unsafe-url");
         for said_of_it in [None, HeaderOverrides::for_path(&rules, "a")] {
-            let lead = lead(Audience::Until(u64::MAX), true, said_of_it);
-            let (fields, lines) = said(ResolvedFile { is_by_link: true, ..lead });
+            let lead = lead(Audience::PrivateUntil(u64::MAX), true, said_of_it);
+            let (fields, lines) = said(ResolvedFile { is_signed_url: true, ..lead });
             assert_eq!(fields[REFERRER_POLICY], "no-referrer");
             let is_said = |lines: &String| lines.contains("\r\nreferrer-policy: no-referrer\r\n");
             assert!(lines.is_none_or(|lines| is_said(&lines)));
         }
         let (fields, _) =
-            said(lead(Audience::Everybody, true, HeaderOverrides::for_path(&rules, "a")));
+            said(lead(Audience::Public, true, HeaderOverrides::for_path(&rules, "a")));
         assert_eq!(fields[REFERRER_POLICY], "unsafe-url");
     }
 
     #[test]
     fn whoever_may_have_it_for_a_time_is_not_told_its_id() {
-        let (fields, lines) = said(lead(Audience::Until(0), false, None));
+        let (fields, lines) = said(lead(Audience::PrivateUntil(0), false, None));
         assert_eq!(fields[CACHE_CONTROL], "private, max-age=0, must-revalidate");
         assert!(!lines.unwrap().contains("blob"));
         let etag = |vault: &str, of_bytes| {
             let told = NamedVault { id: vault.to_owned(), ..NamedVault::default() };
             let vault = Arc::new(Vault::new(told).unwrap());
-            let lead = ResolvedFile { vault, ..lead(Audience::Until(u64::MAX), false, None) };
+            let lead =
+                ResolvedFile { vault, ..lead(Audience::PrivateUntil(u64::MAX), false, None) };
             lead.validator(&names(), &HeaderValue::from_static(of_bytes))
         };
         assert_eq!(etag("vlt_1", BLOB), fields[ETAG], "it is the same on all edges");
@@ -328,11 +350,11 @@ mod tests {
             "/*\n Content-Security-Policy: script-src 'none'\n Cache-Control: max-age=9\n X-A: 1";
         let rules = Rules::parse(b"", rules.as_bytes());
         let site = |admitted| said(lead(admitted, true, HeaderOverrides::for_path(&rules, "a")));
-        let (fields, lines) = site(Audience::Everybody);
+        let (fields, lines) = site(Audience::Public);
         assert_eq!((&fields[CACHE_CONTROL], lines), (&HeaderValue::from_static("max-age=9"), None));
         let policies: Vec<_> = fields.get_all(CONTENT_SECURITY_POLICY).iter().collect();
         assert_eq!(policies, [SITE_SANDBOX, "script-src 'none'"]);
-        let (fields, _) = site(Audience::Until(u64::MAX));
+        let (fields, _) = site(Audience::PrivateUntil(u64::MAX));
         assert_eq!(fields[CACHE_CONTROL], "private, max-age=300, must-revalidate");
         assert_eq!(fields["x-a"], "1");
     }
@@ -348,10 +370,10 @@ mod tests {
         ] {
             let rules = format!("/*\n X-A: 1\n Cache-Control: {said_of_it}");
             let rules = Rules::parse(b"", rules.as_bytes());
-            let lead = lead(Audience::Everybody, true, None);
+            let lead = lead(Audience::Public, true, None);
             let stand_in = HeaderOverrides::for_path(&rules, "a")
                 .map(|said| said.for_fallback_page(&lead.vault));
-            let (fields, _) = said(ResolvedFile { said: stand_in, ..lead });
+            let (fields, _) = said(ResolvedFile { overrides: stand_in, ..lead });
             assert_eq!(fields[CACHE_CONTROL], expected);
             assert_eq!(fields["x-a"], "1");
         }

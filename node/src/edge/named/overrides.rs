@@ -1,4 +1,4 @@
-//! Headers of a response by name that depend on the file that answers, on its bytes, or on the query.
+//! Named-response headers that depend on the served file, on its bytes, or on the query.
 
 use http::{
     HeaderValue, StatusCode,
@@ -23,81 +23,82 @@ const COMPRESSED: [&str; 4] = [".gz", ".br", ".zst", ".unityweb"];
 /// An encoding describes stored bytes, so the rules for `name` apply. The rules for `path` apply too, except to a
 /// fallback page that is not named as compressed: a missing `a.js.gz` must not mark `404.html` as gzip.
 pub(super) fn with_encoding(
-    said: Option<Box<HeaderOverrides>>,
+    overrides: Option<Box<HeaderOverrides>>,
     rules: &Rules,
     path: &str,
     name: &str,
     is_fallback: bool,
 ) -> Option<Box<HeaderOverrides>> {
     if !rules.has_encodings() {
-        return said;
+        return overrides;
     }
     let inner_name = COMPRESSED.iter().find_map(|extension| name.strip_suffix(extension));
     let encoding_of = |path| rules.headers(path).remove(CONTENT_ENCODING);
-    let of_path = encoding_of(path).filter(|_| !is_fallback || inner_name.is_some());
-    let Some(encoding) = encoding_of(name).or(of_path) else {
-        let mut said = said?;
-        said.headers.remove(CONTENT_ENCODING);
-        return Some(said);
+    let path_encoding = encoding_of(path).filter(|_| !is_fallback || inner_name.is_some());
+    let Some(encoding) = encoding_of(name).or(path_encoding) else {
+        let mut overrides = overrides?;
+        overrides.headers.remove(CONTENT_ENCODING);
+        return Some(overrides);
     };
-    let mut said = said.unwrap_or_default();
-    said.headers.insert(CONTENT_ENCODING, encoding);
+    let mut overrides = overrides.unwrap_or_default();
+    overrides.headers.insert(CONTENT_ENCODING, encoding);
     // The type describes the decompressed bytes: `app.js.gz` is a script.
     let by_extension = || MediaType::declared(media_type::of_extension(inner_name?, false)?);
-    said.media =
-        said.media.take().or_else(|| rules.media_type(name).cloned()).or_else(by_extension);
-    Some(said)
+    overrides.media =
+        overrides.media.take().or_else(|| rules.media_type(name).cloned()).or_else(by_extension);
+    Some(overrides)
 }
 
 /// Sets `Content-Disposition` if the query asks for it. An error page is never offered as the download.
 pub(super) fn with_download(
-    said: Option<Box<HeaderOverrides>>,
+    overrides: Option<Box<HeaderOverrides>>,
     path: &str,
     query: Option<&str>,
     status: StatusCode,
 ) -> Option<Box<HeaderOverrides>> {
     if query.is_none() || status != StatusCode::OK {
-        return said;
+        return overrides;
     }
     let download = Download::from_query(query);
     let value = download.disposition(path.rsplit('/').next().unwrap_or_default());
     let Some(value) = value.and_then(|value| HeaderValue::try_from(value).ok()) else {
-        return said;
+        return overrides;
     };
-    let mut said = said.unwrap_or_default();
+    let mut overrides = overrides.unwrap_or_default();
     // A viewer cannot make a browser show what the site offers only as a download.
-    if download.is_attachment || !said.headers.contains_key(CONTENT_DISPOSITION) {
-        said.headers.insert(CONTENT_DISPOSITION, value);
+    if download.is_attachment || !overrides.headers.contains_key(CONTENT_DISPOSITION) {
+        overrides.headers.insert(CONTENT_DISPOSITION, value);
     }
-    Some(said)
+    Some(overrides)
 }
 
 impl ResolvedFile {
-    /// Corrects what the bytes contradict. The control plane never sees the bytes of linked content, and `_headers`
-    /// applies to paths whatever they hold.
+    /// Corrects headers that contradict the body. The control plane never sees the bytes of linked content, and `_headers`
+    /// applies to paths regardless of their content.
     pub(in crate::edge) fn checked_against(mut self, about: &About) -> Self {
-        if let (About::Entry(entry), Some(said)) = (about, &mut self.said)
-            && let Some(encoding) = said.headers.get(CONTENT_ENCODING)
+        if let (About::Entry(entry), Some(overrides)) = (about, &mut self.overrides)
+            && let Some(encoding) = overrides.headers.get(CONTENT_ENCODING)
             && !may_be_encoded(encoding, entry.beginning())
         {
-            said.headers.remove(CONTENT_ENCODING);
+            overrides.headers.remove(CONTENT_ENCODING);
         }
-        let said = self.said.as_deref();
-        if said.is_some_and(|said| said.headers.contains_key(CONTENT_ENCODING))
-            || about.owner_headers().is_some_and(OwnerHeaders::is_packed)
+        let overrides = self.overrides.as_deref();
+        if overrides.is_some_and(|overrides| overrides.headers.contains_key(CONTENT_ENCODING))
+            || about.owner_headers().is_some_and(OwnerHeaders::is_compressed)
         {
             return self;
         }
-        let media = said.and_then(|said| said.media.as_ref()).or(self.file.media.as_ref());
-        if let Some(media) = media.and_then(|media| corrected(media, about)) {
-            self.said.get_or_insert_default().media = Some(media);
+        let media =
+            overrides.and_then(|overrides| overrides.media.as_ref()).or(self.file.media.as_ref());
+        if let Some(media) = media.and_then(|media| corrected_media_type(media, about)) {
+            self.overrides.get_or_insert_default().media = Some(media);
         }
         self
     }
 }
 
 /// Returns another type for a body that contradicts `media`.
-fn corrected(media: &MediaType, about: &About) -> Option<MediaType> {
+fn corrected_media_type(media: &MediaType, about: &About) -> Option<MediaType> {
     let About::Entry(entry) = about else { return None };
     let start = &entry.beginning()[..entry.beginning().len().min(media_type::MARKUP)];
     if media.as_bytes() == MPEG_TS.as_bytes() && media_type::is_text(start) {

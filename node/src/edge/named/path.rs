@@ -4,8 +4,8 @@ use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
 use wcdn_proto::{
-    composed,
     link::{Covers, Link},
+    normalize_nfc,
 };
 
 use crate::edge::path::PathError;
@@ -44,8 +44,8 @@ impl<'a> NamedPath<'a> {
             Some((vault, name)) => (vault, Some(name)),
             None => (rest, None),
         };
-        let behind = name.map_or(0, |name| name.len() + 1);
-        let base = path.get(..path.len() - behind).unwrap_or(path);
+        let suffix_len = name.map_or(0, |name| name.len() + 1);
+        let base = path.get(..path.len() - suffix_len).unwrap_or(path);
         let vault = decoded(vault)?;
         if vault.is_empty() || vault.contains('/') || vault.len() > MAX_NAME {
             return Err(PathError::Unknown);
@@ -71,9 +71,9 @@ impl<'a> NamedPath<'a> {
             Some(Covers::File) => !is_fallback || name == self.name(),
             Some(Covers::Folder(depth)) => {
                 let mut folders = self.name().split('/').take(depth.into());
-                let below = folders
+                let subpath = folders
                     .try_fold(name, |rest, folder| rest.strip_prefix(folder)?.strip_prefix('/'));
-                below.is_some()
+                subpath.is_some()
             }
         }
     }
@@ -90,11 +90,11 @@ pub(super) fn version(query: Option<&str>) -> Option<u32> {
 
 fn decoded(text: &str) -> Result<Cow<'_, str>, PathError> {
     if !text.contains('%') {
-        return Ok(composed(text));
+        return Ok(normalize_nfc(text));
     }
     let text = percent_decode_str(text).decode_utf8();
     let text = text.map_err(|_| PathError::Identifier("is not valid UTF-8"))?;
-    Ok(composed(&text).into_owned().into())
+    Ok(normalize_nfc(&text).into_owned().into())
 }
 
 /// Error for a name with an empty, "." or ".." segment.
@@ -221,7 +221,7 @@ mod tests {
             let encoded: String = name.bytes().map(|byte| format!("%{byte:02X}")).collect();
             let path = format!("/cdn/n/v/{encoded}");
             let read = NamedPath::parse(&path).unwrap();
-            prop_assert_eq!(read.name(), &*composed(&name));
+            prop_assert_eq!(read.name(), &*normalize_nfc(&name));
         }
 
         #[test]

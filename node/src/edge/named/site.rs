@@ -50,54 +50,61 @@ impl SiteRulesCache {
 }
 
 /// Routes a request to a website vault.
-pub(super) fn decide(open: AuthorizedRequest<'_>) -> Result<Decision, ServeError> {
-    let (visit, query) = (open.visit, open.visit.query());
-    let Some(path) = &visit.path.name else {
+pub(super) fn decide(authorized: AuthorizedRequest<'_>) -> Result<Decision, ServeError> {
+    let (named_request, query) = (authorized.named_request, authorized.named_request.query());
+    let Some(path) = &named_request.path.name else {
         // Relative links resolve correctly only after a trailing slash.
         let query = query.map_or_else(String::new, |query| format!("?{query}"));
-        return open.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT);
+        return authorized.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT);
     };
     let mut files = RuleFiles::default();
     for (name, file) in RULE_FILE_NAMES.into_iter().zip(&mut files) {
-        match visit.view.file(&open.vault, name) {
-            Resolution::Something(found) => {
-                *file = Some(found.content).filter(|content| !visit.edge.log.withholds(content));
+        match named_request.view.file(&authorized.vault, name) {
+            Resolution::Found(found) => {
+                *file = Some(found.content)
+                    .filter(|content| !named_request.edge.log.is_blocked(content));
             }
-            Resolution::Nothing => {}
+            Resolution::NotFound => {}
             Resolution::Unknown => {
-                return Ok(open.query_paths(RULE_FILE_NAMES.map(str::to_owned).to_vec()));
+                return Ok(authorized.query_paths(RULE_FILE_NAMES.map(str::to_owned).to_vec()));
             }
         }
     }
-    let Some(rules) = visit.rules(&files) else { return Ok(Decision::Read(files)) };
+    let Some(rules) = named_request.rules(&files) else { return Ok(Decision::LoadRules(files)) };
     let mut search = Search::new(&rules, path, query);
     let mut last: Option<(Arc<File>, String)> = None;
     loop {
         match search.next(last.is_some()) {
-            Step::Look(name) if !is_served(&name) || !open.covers(&name, search.stands_in()) => {
+            Step::Look(name)
+                if !is_served(&name) || !authorized.covers(&name, search.is_fallback()) =>
+            {
                 last = None
             }
             Step::Look(name) => {
-                last = match visit.view.file(&open.vault, &name) {
-                    Resolution::Something(file) => Some((file, name)),
-                    Resolution::Nothing => None,
+                last = match named_request.view.file(&authorized.vault, &name) {
+                    Resolution::Found(file) => Some((file, name)),
+                    Resolution::NotFound => None,
                     Resolution::Unknown => {
                         let others = search.names().into_iter().filter(|name| is_served(name));
-                        return Ok(open.query_paths([name].into_iter().chain(others).collect()));
+                        return Ok(
+                            authorized.query_paths([name].into_iter().chain(others).collect())
+                        );
                     }
                 }
             }
             Step::Serve(status) => {
                 let (file, name) = last.ok_or_else(ServeError::nameless)?;
-                let said = HeaderOverrides::for_path(&rules, path);
-                let said = with_encoding(said, &rules, path, &name, search.stands_in());
-                let said = match search.stands_in() {
-                    true => said.map(|said| said.for_fallback_page(&open.vault)),
-                    false => said,
+                let overrides = HeaderOverrides::for_path(&rules, path);
+                let overrides = with_encoding(overrides, &rules, path, &name, search.is_fallback());
+                let overrides = match search.is_fallback() {
+                    true => {
+                        overrides.map(|overrides| overrides.for_fallback_page(&authorized.vault))
+                    }
+                    false => overrides,
                 };
-                return open.serve(file, status, said);
+                return authorized.serve(file, status, overrides);
             }
-            Step::Redirect { to, status } => return open.redirect(&to, status),
+            Step::Redirect { to, status } => return authorized.redirect(&to, status),
             Step::Nothing => return Err(ServeError::nameless()),
         }
     }
@@ -116,23 +123,23 @@ fn is_served(name: &str) -> bool {
 /// If a rule file cannot be fetched. A file that is not on Walrus counts as empty.
 pub(super) async fn load_rules(
     edge: &Edge,
-    asked: &Asked,
+    request: &Asked,
     files: RuleFiles,
 ) -> Result<Arc<Rules>, ServeError> {
-    let (mut bytes, mut are_there) = ([Vec::new(), Vec::new()], true);
+    let (mut bytes, mut is_complete) = ([Vec::new(), Vec::new()], true);
     for (file, bytes) in files.into_iter().zip(&mut bytes) {
         let Some(content) = file else { continue };
-        match fetch_rule_entry(edge, asked.account(), content).await {
+        match fetch_rule_entry(edge, request.account(), content).await {
             Ok(Some(entry)) if is_readable(&entry) => *bytes = entry.slices().concat(),
             Ok(_) => {}
             // The file may appear shortly, so do not cache these rules.
-            Err(error) if error.is_absence() => are_there = false,
+            Err(error) if error.is_absence() => is_complete = false,
             Err(error) => return Err(error),
         }
     }
     let [redirects, headers] = &bytes;
     let rules = Arc::new(Rules::parse(redirects, headers));
-    if are_there {
+    if is_complete {
         edge.sites.0.insert(files, Arc::clone(&rules));
     }
     Ok(rules)
@@ -140,7 +147,7 @@ pub(super) async fn load_rules(
 
 /// Returns a rule file for a control plane: empty if this edge would ignore it, and `None` if it cannot be fetched.
 pub(crate) async fn rule_file(edge: &Edge, content: ContentId) -> Option<Vec<u8>> {
-    if edge.log.withholds(&content) {
+    if edge.log.is_blocked(&content) {
         return Some(Vec::new());
     }
     match fetch_rule_entry(edge, &edge.viewers.clients.own_account(), content).await {
@@ -156,18 +163,18 @@ async fn fetch_rule_entry(
     account: &Account,
     content: ContentId,
 ) -> Result<Option<Arc<Entry>>, ServeError> {
-    let patience = edge.patience;
+    let timeout = edge.patience;
     let key = match content {
         ContentId::Blob(id) => lookup::blob_key(id),
         ContentId::Patch(id) => {
-            return Ok(match edge.quilts.patch(id, account, patience).await? {
+            return Ok(match edge.quilts.patch(id, account, timeout).await? {
                 quilt::File::Entry(entry) => Some(entry),
                 quilt::File::Large(_) => None,
             });
         }
     };
-    let had = edge.fills.obtain(key, None, account, Want::Beginning, patience).await;
-    let mut reader = match had.map_err(|error| ServeError::from(&*error))? {
+    let obtained = edge.fills.obtain(key, None, account, Want::Beginning, timeout).await;
+    let mut reader = match obtained.map_err(|error| ServeError::from(&*error))? {
         Obtained::Hit(entry) | Obtained::Filled { ready: Ready::Entry(entry, _), .. } => {
             return Ok(Some(entry));
         }
@@ -178,13 +185,13 @@ async fn fetch_rule_entry(
         }
         Obtained::Filled { .. } => return Ok(None),
     };
-    match reader.entry(patience).await.map_err(|error| ServeError::from(&*error))? {
+    match reader.entry(timeout).await.map_err(|error| ServeError::from(&*error))? {
         Ready::Entry(entry, _) => Ok(Some(entry)),
         Ready::Streaming(_) | Ready::Large { .. } => Ok(None),
     }
 }
 
 fn is_readable(entry: &Entry) -> bool {
-    let is_packed = entry.owner_headers().is_some_and(|said| said.is_packed());
-    entry.record().length <= MAX_FILE as u64 && !is_packed
+    let is_compressed = entry.owner_headers().is_some_and(|headers| headers.is_compressed());
+    entry.record().length <= MAX_FILE as u64 && !is_compressed
 }

@@ -75,8 +75,8 @@ async fn a_block_is_there_after_a_crash_and_its_end_too() {
     disk.journal(vec![(blob(8), Word { at: at(2, 33), is_set: false })]).await;
     let (_, again) = open(home.path()).unwrap();
     let log = log(&again);
-    assert!(log.withholds(&blob(7)) && log.withholds(&blob(1)) && log.withholds(&file(2)));
-    assert!(!log.withholds(&blob(8)));
+    assert!(log.is_blocked(&blob(7)) && log.is_blocked(&blob(1)) && log.is_blocked(&file(2)));
+    assert!(!log.is_blocked(&blob(8)));
 }
 
 #[tokio::test]
@@ -92,7 +92,7 @@ async fn an_end_that_was_saved_outlasts_the_block_in_the_journal() {
     log.positions.advance(at(2, 32));
     disk.save(&log).unwrap();
     let (_, again) = open(home.path()).unwrap();
-    assert!(!super::tests::log(&again).withholds(&blob(7)));
+    assert!(!super::tests::log(&again).is_blocked(&blob(7)));
 }
 
 #[tokio::test]

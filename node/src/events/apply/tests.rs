@@ -62,7 +62,7 @@ async fn events_that_come_twice_or_late_change_nothing_more() {
     scene.log.positions.advance(at(1, 8));
     scene.log.blocked.forget_ends(at(1, 8));
     scene.applier.apply(&first);
-    assert!(!scene.log.withholds(&ContentId::Blob(id(2))));
+    assert!(!scene.log.is_blocked(&ContentId::Blob(id(2))));
     assert_eq!(scene.outcomes.after(0, 10).outcomes.len(), 3);
     assert_eq!(scene.log.positions.known(), at(1, 8));
 }
@@ -103,9 +103,9 @@ async fn a_new_log_proves_nothing_that_was_fetched_under_the_old_and_keeps_its_b
     scene.admit(id(1), Part::Whole, at(1, 6));
     scene.applier.apply(&events(at(2, 4), vec![Change::Barrier]));
     assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Miss));
-    assert!(scene.log.withholds(&ContentId::Blob(id(9))));
+    assert!(scene.log.is_blocked(&ContentId::Blob(id(9))));
     scene.applier.apply(&events(at(1, 7), vec![Change::Unblock(vec![ContentId::Blob(id(9))])]));
-    assert!(scene.log.withholds(&ContentId::Blob(id(9))), "the old log is over");
+    assert!(scene.log.is_blocked(&ContentId::Blob(id(9))), "the old log is over");
     scene.admit(id(1), Part::Whole, at(2, 4));
     assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Hit(_)));
 }
@@ -124,7 +124,7 @@ async fn a_snapshot_says_what_is_removed_and_withheld_and_lets_a_node_begin() {
     };
     assert!(scene.applier.replace(snapshot.clone()).await);
     assert!(scene.log.has_begun() && scene.log.positions.has_caught_up());
-    assert!(scene.log.withholds(&ContentId::Patch(file)));
+    assert!(scene.log.is_blocked(&ContentId::Patch(file)));
     assert!(scene.log.removed.covers(&id(1), at(3, 29)));
     assert!(!scene.log.removed.covers(&id(1), at(3, 30)));
     assert!(scene.log.removed.covers(&id(2), at(3, 9)), "under the floor");
@@ -152,7 +152,7 @@ async fn a_snapshot_of_what_is_true_already_changes_nothing() {
     for seq in [4, 6] {
         assert!(scene.applier.replace(snapshot(seq)).await, "all of it is true");
         assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Hit(_)), "{seq}");
-        assert!(scene.log.withholds(&ContentId::Blob(id(9))));
+        assert!(scene.log.is_blocked(&ContentId::Blob(id(9))));
     }
 }
 
@@ -168,7 +168,7 @@ async fn a_block_is_on_the_disk_when_it_counts_as_applied() {
     let node = "edge-1".parse().unwrap();
     let (_, kept) = Disk::open(home.path(), &node, Arc::default()).unwrap();
     let after_a_crash = Log::new(Follows::Log(LEASE), Some(&kept), Arc::default());
-    assert!((9..=11).all(|n| after_a_crash.withholds(&ContentId::Blob(id(n)))));
+    assert!((9..=11).all(|n| after_a_crash.is_blocked(&ContentId::Blob(id(n)))));
 }
 
 #[tokio::test]

@@ -135,7 +135,7 @@ async fn withheld_bytes_are_not_given_to_peers_either() {
     let block = |scene: &Scene| {
         let word = Word { at: at(1, 0), is_set: true };
         scene.log.blocked.hear(&[ContentId::Blob(id)], word);
-        scene.log.cut();
+        scene.log.abort_blocked_responses();
     };
     block(&pair.owner);
     assert_eq!(pair.asker.get(id).await.unwrap().source, Source::Walrus, "it knows of no block");

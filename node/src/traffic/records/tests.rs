@@ -6,7 +6,7 @@ use super::*;
 const RECORD_MS: u64 = 10_000;
 
 fn records() -> Records {
-    Records::new(Numbering { series: 7, first: 1, told: 0 })
+    Records::new(Numbering { series: 7, first: 1, sent: 0 })
 }
 
 /// Closes a record of the n-th ten seconds, with so many bytes.
@@ -36,7 +36,7 @@ fn what_was_not_answered_is_told_again_under_the_same_numbers() {
     // A late answer to the first report.
     assert_eq!(records.acknowledge(1), 0);
     assert_eq!((records.acknowledge(4), records.len(), records.bytes()), (3, 0, 0));
-    assert_eq!(records.numbers(), Numbering { series: 7, first: 5, told: 0 });
+    assert_eq!(records.numbers(), Numbering { series: 7, first: 5, sent: 0 });
 }
 
 #[test]
@@ -188,7 +188,7 @@ proptest! {
                     }
                 }
                 Step::Shrink => {
-                    let begin = records.numbers().told;
+                    let begin = records.numbers().sent;
                     if let Some(run) = records.mergeable_run(60_000) {
                         prop_assert!(run.start >= begin);
                         records.merge_run(run);

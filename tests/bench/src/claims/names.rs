@@ -156,7 +156,7 @@ pub(crate) fn remember(count: u32, memory: u64) -> anyhow::Result<()> {
     for event in 0..count.div_ceil(OF_EVENT) {
         let first = event * OF_EVENT;
         let moved: Vec<Name> = (first..count.min(first + OF_EVENT)).map(name).collect();
-        names.hear(&moved, Position { epoch: 1, seq: u64::from(event) + 1 });
+        names.apply_event(&moved, Position { epoch: 1, seq: u64::from(event) + 1 });
     }
     println!("{}", resident()? - before);
     Ok(())

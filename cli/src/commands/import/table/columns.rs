@@ -8,10 +8,10 @@ use wcdn_proto::{ContentId, InvalidLine, written::with_formulas};
 use super::{InvalidRow, List, Row, line_of};
 
 /// Titles of ID columns, in order of precedence: the blob ID of a file in a quilt identifies the whole quilt.
-const IDS: [&str; 9] =
+const ID_TITLES: [&str; 9] =
     ["quiltpatchid", "patchid", "contentid", "blobid", "blob", "id", "cid", "url", "link"];
 /// Titles of name columns, in order of precedence.
-const NAMES: [&str; 11] = [
+const NAME_TITLES: [&str; 11] = [
     "path",
     "name",
     "filename",
@@ -24,20 +24,20 @@ const NAMES: [&str; 11] = [
     "identifier",
     "title",
 ];
-const MEDIA: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
+const MEDIA_TYPE_TITLES: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
 
 /// Title of a column that `wcdn export` writes.
-const VERSION: &str = "version";
+const VERSION_TITLE: &str = "version";
 
 /// The roles of a list's columns. Without a header, cells are recognized by their content.
 #[derive(Debug, Default)]
 pub(super) struct Columns {
     ids: Vec<usize>,
     name: Option<usize>,
-    media: Option<usize>,
+    media_type: Option<usize>,
     has_header: bool,
     /// Whether spaces around a name belong to it, as they do in an export.
-    is_exact: bool,
+    keeps_whitespace: bool,
 }
 
 impl Columns {
@@ -45,41 +45,48 @@ impl Columns {
     pub(super) fn detect(sample: &[StringRecord], list: &mut List) -> (Self, Option<usize>) {
         let first_row = sample.iter().position(has_id).unwrap_or(sample.len());
         let (above, rows) = sample.split_at(first_row);
-        let candidates = above.iter().enumerate().filter_map(|(at, record)| {
+        let candidates = above.iter().enumerate().filter_map(|(index, record)| {
             let columns = Self::from_header(record);
             let fits = rows.first().is_some_and(|row| columns.read(row).is_ok());
-            let known = columns.ids.len() + usize::from(columns.name.is_some());
+            let known_columns = columns.ids.len() + usize::from(columns.name.is_some());
             // A single word or a comment can look like a header by accident.
-            let is_sure = !columns.ids.is_empty() && !record.as_slice().starts_with('#');
+            let is_certain = !columns.ids.is_empty() && !record.as_slice().starts_with('#');
             let is_likely = fits && record.len() > 1 && rows[0].len() <= record.len();
-            (known > 0 && (is_sure || is_likely)).then_some((at, columns, (fits, known)))
+            (known_columns > 0 && (is_certain || is_likely)).then_some((
+                index,
+                columns,
+                (fits, known_columns),
+            ))
         });
-        let best = candidates.max_by_key(|(at, _, score)| (*score, Reverse(*at)));
-        let Some((at, mut columns, _)) = best else { return (Self::default(), None) };
+        let best = candidates.max_by_key(|(index, _, score)| (*score, Reverse(*index)));
+        let Some((index, mut columns, _)) = best else { return (Self::default(), None) };
         if columns.name.is_none() {
-            columns.name = columns.infer_name(&sample[at], rows, list);
+            columns.name = columns.infer_name(&sample[index], rows, list);
         }
-        let names: Vec<&str> =
-            sample[at].iter().filter(|it| NAMES.contains(&title(it).as_str())).collect();
+        let names: Vec<&str> = sample[index]
+            .iter()
+            .filter(|it| NAME_TITLES.contains(&normalize_title(it).as_str()))
+            .collect();
         if let Some(name) = columns.name.filter(|_| names.len() > 1) {
             list.warnings.push(format!(
                 "line {}: several columns could hold file names ({names:?}); using {:?}; to use another \
                  column, remove the others",
-                line_of(&sample[at]),
-                &sample[at][name]
+                line_of(&sample[index]),
+                &sample[index][name]
             ));
         }
-        (columns, Some(at))
+        (columns, Some(index))
     }
 
     fn from_header(header: &StringRecord) -> Self {
-        let titles: Vec<String> = header.iter().map(title).collect();
-        let all = |known: &[&str]| -> Vec<usize> {
-            known.iter().filter_map(|it| titles.iter().position(|title| title == it)).collect()
+        let titles: Vec<String> = header.iter().map(normalize_title).collect();
+        let find_columns = |candidates: &[&str]| -> Vec<usize> {
+            candidates.iter().filter_map(|it| titles.iter().position(|title| title == it)).collect()
         };
-        let [name, media] = [&NAMES[..], &MEDIA[..]].map(|known| all(known).first().copied());
-        let is_exact = titles.iter().any(|title| title == VERSION);
-        Self { ids: all(&IDS), name, media, has_header: true, is_exact }
+        let [name, media_type] = [&NAME_TITLES[..], &MEDIA_TYPE_TITLES[..]]
+            .map(|candidates| find_columns(candidates).first().copied());
+        let keeps_whitespace = titles.iter().any(|title| title == VERSION_TITLE);
+        Self { ids: find_columns(&ID_TITLES), name, media_type, has_header: true, keeps_whitespace }
     }
 
     /// Chooses the name column by its values, for a header without a known title for it.
@@ -89,39 +96,40 @@ impl Columns {
         rows: &[StringRecord],
         list: &mut List,
     ) -> Option<usize> {
-        let values = |at: usize| -> Vec<&str> {
-            let cells = rows.iter().filter_map(|row| row.get(at)).map(str::trim);
+        let values = |index: usize| -> Vec<&str> {
+            let cells = rows.iter().filter_map(|row| row.get(index)).map(str::trim);
             cells.filter(|cell| !cell.is_empty()).collect()
         };
-        let unknown =
-            (0..header.len()).filter(|at| !self.ids.contains(at) && self.media != Some(*at));
-        let unknown: Vec<usize> = unknown.filter(|at| !values(*at).is_empty()).collect();
-        let is_text = |at: &usize| values(*at).into_iter().any(|it| !is_numeric(it) && !is_id(it));
+        let unknown = (0..header.len())
+            .filter(|index| !self.ids.contains(index) && self.media_type != Some(*index));
+        let unknown: Vec<usize> = unknown.filter(|index| !values(*index).is_empty()).collect();
+        let is_text =
+            |index: &usize| values(*index).into_iter().any(|it| !is_numeric(it) && !is_id(it));
         let texts: Vec<usize> = unknown.iter().copied().filter(is_text).collect();
-        let are_file_names = |at: &usize| {
-            let values = values(*at);
+        let are_file_names = |index: &usize| {
+            let values = values(*index);
             2 * values.iter().filter(|it| has_extension(it)).count() > values.len()
         };
-        let are_distinct = |at: usize| {
-            let values = values(at);
+        let are_distinct = |index: usize| {
+            let values = values(index);
             values.iter().collect::<HashSet<_>>().len() == values.len()
         };
         let file_names: Vec<usize> = texts.iter().copied().filter(are_file_names).collect();
         let titles = |columns: &[usize]| {
-            let titles = columns.iter().map(|at| format!("{:?}", header[*at].trim()));
+            let titles = columns.iter().map(|index| format!("{:?}", header[*index].trim()));
             titles.collect::<Vec<_>>().join(", ")
         };
         let chosen = match (file_names.as_slice(), texts.as_slice()) {
-            ([at], _) => Some(*at),
-            ([], [at]) if are_distinct(*at) => Some(*at),
+            ([index], _) => Some(*index),
+            ([], [index]) if are_distinct(*index) => Some(*index),
             _ => None,
         };
         let line = line_of(header);
         match chosen {
-            Some(at) => {
+            Some(index) => {
                 list.warnings.push(format!(
                     "line {line}: file names are read from column {}",
-                    titles(&[at])
+                    titles(&[index])
                 ));
             }
             None if !texts.is_empty() => {
@@ -130,7 +138,7 @@ impl Columns {
                      \"name\", or remove the other columns to name files by ID",
                     titles(&texts)
                 );
-                list.damaged.push(InvalidRow { line, problem });
+                list.invalid_rows.push(InvalidRow { line, problem });
             }
             None if !unknown.is_empty() => {
                 list.warnings.push(format!(
@@ -143,7 +151,7 @@ impl Columns {
     }
 
     pub(super) fn read(&self, record: &StringRecord) -> Result<Row, InvalidLine> {
-        let cell = |at: &usize| record.get(*at).unwrap_or_default().trim();
+        let cell = |index: &usize| record.get(*index).unwrap_or_default().trim();
         let (ids, others): (Vec<&str>, Vec<&str>) = match self.ids.is_empty() {
             false => (self.ids.iter().map(cell).collect(), Vec::new()),
             true => record.iter().map(str::trim).partition(|cell| is_id(cell)),
@@ -153,13 +161,15 @@ impl Columns {
         // If no cell has an ID, the first one explains the error.
         let content = first.or_else(|problem| ids.find_map(Result::ok).ok_or(problem))?;
         let name = match &self.name {
-            Some(at) if self.is_exact => with_formulas(record.get(*at).unwrap_or_default()),
-            Some(at) => cell(at).to_owned(),
+            Some(index) if self.keeps_whitespace => {
+                with_formulas(record.get(*index).unwrap_or_default())
+            }
+            Some(index) => cell(index).to_owned(),
             None if self.has_header => String::new(),
             None => likely_name(&others).to_owned(),
         };
         let name = if name.is_empty() { content.to_string() } else { name };
-        let media_type = self.media.as_ref().map(cell).unwrap_or_default().to_owned();
+        let media_type = self.media_type.as_ref().map(cell).unwrap_or_default().to_owned();
         Ok(Row { name, content, media_type })
     }
 }
@@ -171,7 +181,10 @@ pub(super) fn has_id(record: &StringRecord) -> bool {
 
 /// Whether a cell of the record is a known title of an ID or name column.
 pub(super) fn is_header(record: &StringRecord) -> bool {
-    record.iter().map(title).any(|it| IDS.contains(&it.as_str()) || NAMES.contains(&it.as_str()))
+    record
+        .iter()
+        .map(normalize_title)
+        .any(|it| ID_TITLES.contains(&it.as_str()) || NAME_TITLES.contains(&it.as_str()))
 }
 
 /// Returns the first cell that is not empty, unless it is a row number in front of a file name.
@@ -201,6 +214,6 @@ fn has_extension(cell: &str) -> bool {
 }
 
 /// Normalizes a title: `Blob_ID`, `blob id` and `BlobId` are the same.
-fn title(cell: &str) -> String {
+fn normalize_title(cell: &str) -> String {
     cell.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }

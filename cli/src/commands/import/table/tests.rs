@@ -5,13 +5,13 @@ use super::*;
 
 fn read(text: &str) -> (Vec<Row>, Vec<InvalidRow>) {
     let list = super::read(text);
-    (list.rows, list.damaged)
+    (list.rows, list.invalid_rows)
 }
 
 /// Returns the names of a list without damaged lines, in which `A` and `B` stand for two IDs, and its warnings.
 fn names(text: &str) -> (Vec<String>, Vec<String>) {
     let list = super::read(&with_ids(text));
-    assert_eq!(list.damaged, [], "{text}");
+    assert_eq!(list.invalid_rows, [], "{text}");
     (list.rows.into_iter().map(|row| row.name).collect(), list.warnings)
 }
 

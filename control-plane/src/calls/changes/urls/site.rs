@@ -7,16 +7,16 @@ use tokio::time::Instant;
 use wcdn_proto::{ContentId, link::Covers, pb::edge::v1::Ask};
 use wcdn_site::{HEADERS, REDIRECTS, Rules, Search, Step};
 
-use super::{Parts, Resolver, Unresolved, decode, split_query};
+use super::{ResolveError, Resolver, UrlParts, decode, split_query};
 use crate::{model::vault::VaultId, nodes::tracker::State, refusal::Refusal};
 
 /// Maximum number of redirects within the site that are followed.
 const MAX_REDIRECTS: usize = 5;
 
-/// Number of edges that are asked for a rule file, one after the other.
+/// Number of edges that are queried for a rule file, one after the other.
 const MAX_EDGE_ATTEMPTS: usize = 3;
 
-/// How long each edge has to return it.
+/// Timeout for reading a rule file from one edge.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Resolver<'_> {
@@ -25,11 +25,11 @@ impl Resolver<'_> {
     pub(super) async fn site_content(
         &mut self,
         vault: &VaultId,
-        url: &Parts,
+        url: &UrlParts,
         covers: Option<Covers>,
-    ) -> Result<Option<ContentId>, Unresolved> {
+    ) -> Result<Option<ContentId>, ResolveError> {
         let rules = match self.rules.take() {
-            Some((of, rules)) if of == *vault => rules,
+            Some((cached_vault, rules)) if cached_vault == *vault => rules,
             _ => self.read_rules(vault).await?,
         };
         let found = self.follow(vault, &rules, url, covers).await;
@@ -41,9 +41,9 @@ impl Resolver<'_> {
         &self,
         vault: &VaultId,
         rules: &Rules,
-        url: &Parts,
+        url: &UrlParts,
         covers: Option<Covers>,
-    ) -> Result<Option<ContentId>, Unresolved> {
+    ) -> Result<Option<ContentId>, ResolveError> {
         let (mut path, mut query) = (url.name.clone(), url.query.clone());
         // A signed folder URL serves nothing outside its folder.
         let depth = if let Some(Covers::Folder(depth)) = covers { depth } else { 0 };
@@ -76,7 +76,7 @@ impl Resolver<'_> {
     }
 
     /// Reads the site's `_redirects` file through an edge, which has verified its bytes.
-    async fn read_rules(&self, vault: &VaultId) -> Result<Rules, Unresolved> {
+    async fn read_rules(&self, vault: &VaultId) -> Result<Rules, ResolveError> {
         let store = &self.records.store;
         let file = store.in_time(store.content_at(vault, REDIRECTS, None)).await;
         let Some((content, true)) = file.map_err(Refusal::from)? else {
@@ -87,9 +87,10 @@ impl Resolver<'_> {
         // A retry then reaches other edges, in case these are too old to respond.
         rand::seq::SliceRandom::shuffle(&mut nodes[..], &mut rand::rng());
         for node in nodes.iter().take(MAX_EDGE_ATTEMPTS) {
-            let ask = Ask { content: content.to_vec().into(), read_rules: true, ..Ask::default() };
-            let answer = self.nodes.sessions.request(&node.who.node, ask, READ_TIMEOUT).await;
-            if let Some(redirects) = answer.ok().and_then(|answer| answer.rules) {
+            let request =
+                Ask { content: content.to_vec().into(), read_rules: true, ..Ask::default() };
+            let response = self.nodes.sessions.request(&node.who.node, request, READ_TIMEOUT).await;
+            if let Some(redirects) = response.ok().and_then(|response| response.rules) {
                 return Ok(Rules::parse(&redirects, b""));
             }
         }

@@ -12,7 +12,7 @@ fn awaited(tracker: &Tracker, id: &str) -> Vec<String> {
 
 fn stored(who: NodeRegistration, departure: Option<Departure>) -> Vec<PersistedNode> {
     vec![PersistedNode {
-        who,
+        registration: who,
         applied: at(0),
         lost_ago: departure.map(|_| Duration::ZERO),
         departure,

@@ -30,7 +30,7 @@ async fn in_another_log_a_change_is_applied_only_if_that_has_it() {
 async fn a_node_that_registered_elsewhere_is_waited_for() {
     let (mut tracker, mut clock) = two();
     let known = |name: &str, lost_ago| PersistedNode {
-        who: who(name, false),
+        registration: who(name, false),
         applied: at(0),
         lost_ago,
         departure: None,

@@ -66,10 +66,10 @@ pub(super) fn number(headers: &HeaderMap, name: &HeaderName) -> Result<Option<u6
     }
     let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
     let number = text.parse().ok().filter(|_| is_number);
-    let shown: String = text.chars().take(40).collect();
-    let wrong =
-        || Refusal::invalid(name.as_str(), format!("is {shown:?}; expected a number of bytes"));
-    number.map(Some).ok_or_else(wrong)
+    let truncated: String = text.chars().take(40).collect();
+    let invalid =
+        || Refusal::invalid(name.as_str(), format!("is {truncated:?}; expected a number of bytes"));
+    number.map(Some).ok_or_else(invalid)
 }
 
 /// Returns the length of a new upload, or `None` if it is deferred.
@@ -88,7 +88,8 @@ pub(super) fn length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
 /// Parses `Upload-Concat`.
 pub(super) fn concat(headers: &HeaderMap) -> Result<Concat, Refusal> {
     let text = text(headers, &UPLOAD_CONCAT)?;
-    let wrong = || Refusal::invalid("Upload-Concat", "must be \"partial\" or \"final;URL URL …\"");
+    let invalid =
+        || Refusal::invalid("Upload-Concat", "must be \"partial\" or \"final;URL URL …\"");
     match text.split_once(';') {
         None if text.is_empty() => Ok(Concat::None),
         None if text == "partial" => Ok(Concat::Partial),
@@ -97,9 +98,9 @@ pub(super) fn concat(headers: &HeaderMap) -> Result<Concat, Refusal> {
             let id =
                 |url: &str| url.trim_end_matches('/').rsplit('/').next().unwrap_or("").to_owned();
             let ids: Vec<String> = urls.split_whitespace().map(id).collect();
-            if ids.is_empty() { Err(wrong()) } else { Ok(Concat::Final(ids)) }
+            if ids.is_empty() { Err(invalid()) } else { Ok(Concat::Final(ids)) }
         }
-        _ => Err(wrong()),
+        _ => Err(invalid()),
     }
 }
 
@@ -112,12 +113,12 @@ pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal>
     let checksum = text.split_once(' ').and_then(|(algorithm, digest)| {
         Checksum::new(algorithm, STANDARD.decode(digest.trim()).ok()?)
     });
-    let wrong = || {
+    let invalid = || {
         let problem =
             format!("must be one of {}, followed by a base64 checksum", Checksum::ALGORITHMS);
         Refusal::invalid("Upload-Checksum", problem)
     };
-    checksum.map(Some).ok_or_else(wrong)
+    checksum.map(Some).ok_or_else(invalid)
 }
 
 /// Whether the request body is upload data.
@@ -125,8 +126,8 @@ pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal>
 /// # Errors
 /// If there is a body of another content type.
 pub(super) fn has_upload_body(headers: &HeaderMap) -> Result<bool, Problem> {
-    let kind = text(headers, &CONTENT_TYPE)?.split(';').next().unwrap_or_default();
-    if kind.trim().eq_ignore_ascii_case(UPLOAD_CONTENT_TYPE) {
+    let content_type = text(headers, &CONTENT_TYPE)?.split(';').next().unwrap_or_default();
+    if content_type.trim().eq_ignore_ascii_case(UPLOAD_CONTENT_TYPE) {
         return Ok(true);
     }
     let is_empty = headers.get(CONTENT_LENGTH).is_none_or(|length| length == "0");

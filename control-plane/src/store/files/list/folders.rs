@@ -24,21 +24,21 @@ pub(crate) enum Entry {
 }
 
 impl Store {
-    /// Returns up to `most` entries after `after` in name order, each with the position that follows it.
+    /// Returns up to `limit` entries after `after` in name order, each with the position that follows it.
     ///
     /// `query` must select one vault. Its name, tag, content and ID filters are not applied. Every seek finds at least one entry,
-    /// so the work is proportional to `most`, however large the folders are.
+    /// so the work is proportional to `limit`, however large the folders are.
     pub(crate) async fn list_level(
         &self,
         query: &FileQuery,
         after: ListPosition,
-        most: u32,
+        limit: u32,
     ) -> Result<Vec<(ListPosition, Entry)>, StoreError> {
         let mut tx = self.read_by_index().await?;
-        let mut scan = Scan { query, budget: BUDGET, after, wanted: most };
+        let mut scan = Scan { query, budget: BUDGET, after, remaining: limit };
         let (mut found, mut ids) = (Vec::<(ListPosition, Option<String>)>::new(), Vec::new());
         let mut has_more = true;
-        while has_more && found.len() < most as usize {
+        while has_more && found.len() < limit as usize {
             let mut select = Statement::new(&tx, "SELECT f.vault, f.name, f.id FROM (");
             scan.range(&mut select, &tx, ROWS_PER_SEEK);
             select.push(") f ORDER BY f.name, f.id");
@@ -46,7 +46,7 @@ impl Store {
                 select.build_as().fetch_all(&mut *tx).await?;
             has_more = rows.len() == ROWS_PER_SEEK as usize;
             for (vault, name, id) in rows {
-                if found.len() == most as usize {
+                if found.len() == limit as usize {
                     break;
                 }
                 let folder = subfolder(&name, &query.prefix);

@@ -14,7 +14,7 @@ use crate::{
         StoreError, Tx,
         statement::Statement,
         uploaded::content_upper_bound,
-        vaults::{contains_pattern, restrict_to_reach},
+        vaults::{contains_pattern, restrict_to_scope},
     },
 };
 
@@ -44,7 +44,7 @@ pub(super) struct Scan<'a> {
     /// Files up to this one were already returned or rejected.
     pub(super) after: ListPosition,
     /// Number of files that are still wanted.
-    pub(super) wanted: u32,
+    pub(super) remaining: u32,
 }
 
 /// Where candidate files come from.
@@ -69,7 +69,7 @@ impl Scan<'_> {
             self.take(tx, Source::Ids, &mut found).await?;
             true
         } else if text.is_empty() && tag.is_empty() && content.is_none() {
-            self.take(tx, Source::Range(self.wanted), &mut found).await?;
+            self.take(tx, Source::Range(self.remaining), &mut found).await?;
             true
         } else {
             (content.is_some() && self.look_up(tx, Source::Content, &mut found).await?)
@@ -83,12 +83,14 @@ impl Scan<'_> {
 
     async fn take(
         &mut self,
-        on: &mut AnyConnection,
+        connection: &mut AnyConnection,
         source: Source,
         found: &mut Vec<String>,
     ) -> Result<(), sqlx::Error> {
-        let ids: Vec<String> = self.matches(on, source).build_scalar().fetch_all(on).await?;
-        self.wanted = self.wanted.saturating_sub(u32::try_from(ids.len()).unwrap_or(u32::MAX));
+        let ids: Vec<String> =
+            self.matches(connection, source).build_scalar().fetch_all(connection).await?;
+        self.remaining =
+            self.remaining.saturating_sub(u32::try_from(ids.len()).unwrap_or(u32::MAX));
         found.extend(ids);
         Ok(())
     }
@@ -101,7 +103,7 @@ impl Scan<'_> {
         found: &mut Vec<String>,
     ) -> Result<bool, StoreError> {
         self.take(tx, Source::Range(rows), found).await?;
-        if self.wanted == 0 {
+        if self.remaining == 0 {
             return Ok(true);
         }
         // The position goes into a page token, so it must be a file that the caller may list.
@@ -159,11 +161,11 @@ impl Scan<'_> {
     }
 
     /// Selects the IDs of the next files from `source` that pass every filter.
-    pub(super) fn matches(&self, on: &AnyConnection, source: Source) -> Statement {
+    pub(super) fn matches(&self, connection: &AnyConnection, source: Source) -> Statement {
         let FileQuery { text, tag, content, .. } = self.query;
-        let mut select = Statement::new(on, "SELECT f.id FROM (");
+        let mut select = Statement::new(connection, "SELECT f.id FROM (");
         if let Source::Range(rows) = source {
-            self.range(&mut select, on, rows);
+            self.range(&mut select, connection, rows);
             select.push(") f WHERE 1 = 1");
         } else {
             // The inner LIMIT or OFFSET keeps the planner from walking the files in list order instead.
@@ -196,7 +198,7 @@ impl Scan<'_> {
             has_content(&mut select, content);
             select.push(" LIMIT 1) IS NOT NULL");
         }
-        select.push(order(self.query)).push(" LIMIT ").bind(i64::from(self.wanted));
+        select.push(order(self.query)).push(" LIMIT ").bind(i64::from(self.remaining));
         select
     }
 
@@ -224,21 +226,21 @@ impl Scan<'_> {
     }
 
     /// Selects the next `rows` files in list order, without reading any file that is outside the range.
-    pub(super) fn range(&self, select: &mut Statement, on: &AnyConnection, rows: u32) {
-        let FileQuery { vault, reach, prefix, trashed, .. } = self.query;
+    pub(super) fn range(&self, select: &mut Statement, connection: &AnyConnection, rows: u32) {
+        let FileQuery { vault, scope: scope, prefix, trashed, .. } = self.query;
         let (first_vault, first_name) = self.start();
         select.push(COLUMNS);
-        if vault.is_some() || (*reach == VaultScope::All && prefix.is_empty()) {
+        if vault.is_some() || (*scope == VaultScope::All && prefix.is_empty()) {
             select.push("files f WHERE ");
             self.bounds(select);
             select.push(order(self.query)).push(" LIMIT ").bind(i64::from(rows));
             return;
         }
         // The index is ordered by vault first, so each vault has a range of its own.
-        let is_sqlite = on.backend_name() == "SQLite";
+        let is_sqlite = connection.backend_name() == "SQLite";
         select.push(if is_sqlite { "vaults v CROSS JOIN files f WHERE v.id IN (" } else { "(" });
         select.push("SELECT v.id FROM vaults v WHERE v.id >= ").bind(first_vault.clone());
-        restrict_to_reach(select, reach);
+        restrict_to_scope(select, scope);
         if is_sqlite {
             select.push(") AND ");
         } else {
@@ -260,7 +262,7 @@ impl Scan<'_> {
 
     /// Adds the conditions for vault, owner, prefix, trash and position.
     fn bounds(&self, select: &mut Statement) {
-        let FileQuery { vault, reach, prefix, .. } = self.query;
+        let FileQuery { vault, scope: scope, prefix, .. } = self.query;
         let (first_vault, first_name) = self.start();
         self.push_common_bounds(select);
         if vault.is_some() {
@@ -280,13 +282,13 @@ impl Scan<'_> {
                 select.push(" AND f.name >= ").bind(prefix.as_bytes().to_vec());
             }
         }
-        if *reach != VaultScope::All {
+        if *scope != VaultScope::All {
             select.push(" AND (SELECT 1 FROM vaults v WHERE v.id = ");
             match vault {
                 Some(vault) => select.bind(vault.to_string()),
                 None => select.push("f.vault"),
             };
-            restrict_to_reach(select, reach);
+            restrict_to_scope(select, scope);
             select.push(") IS NOT NULL");
         }
     }

@@ -22,7 +22,7 @@ on_both!(
 
 fn all() -> FileQuery {
     let (vault, prefix, text, tag, content, trashed, ids) = Default::default();
-    FileQuery { vault, reach: VaultScope::All, prefix, text, tag, content, trashed, ids }
+    FileQuery { vault, scope: VaultScope::All, prefix, text, tag, content, trashed, ids }
 }
 
 fn owners(names: &[&str]) -> VaultScope {
@@ -105,7 +105,7 @@ async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
             for filter in &filters {
                 let query = FileQuery {
                     vault: vault.cloned(),
-                    reach: reach.clone(),
+                    scope: reach.clone(),
                     trashed,
                     ..filter.clone()
                 };
@@ -157,8 +157,8 @@ async fn no_list_reads_the_whole_store(on: Backend) {
             let query = FileQuery { trashed, prefix: prefix.into(), ..all() };
             let reach = owners(&["large", "tenant-7"]);
             let queries = [
-                FileQuery { vault: Some(large.clone()), reach: reach.clone(), ..query.clone() },
-                FileQuery { reach, ..query.clone() },
+                FileQuery { vault: Some(large.clone()), scope: reach.clone(), ..query.clone() },
+                FileQuery { scope: reach, ..query.clone() },
                 query,
             ];
             cases.extend(queries.map(|query| (query, Source::Range(20))));
@@ -171,7 +171,7 @@ async fn no_list_reads_the_whole_store(on: Backend) {
                 sqlx::query("SET LOCAL enable_bitmapscan = on").execute(&mut *tx).await.unwrap();
             }
             let select =
-                Scan { query: &query, budget: BUDGET, after, wanted: 20 }.matches(&tx, source);
+                Scan { query: &query, budget: BUDGET, after, remaining: 20 }.matches(&tx, source);
             let plan = plan::explain(&mut tx, select).await;
             plan.assert_reads_at_most(400, &query);
             if matches!((on, source), (Backend::Sqlite, Source::Range(_))) {
@@ -235,6 +235,6 @@ async fn a_level_has_each_file_and_folder_once_in_byte_order(on: Backend) {
             assert_eq!(read_level(&store, &query, most).await, expected, "{query:?} {most}");
         }
     }
-    let foreign = FileQuery { vault: Some(vault), reach: owners(&["ben"]), ..all() };
+    let foreign = FileQuery { vault: Some(vault), scope: owners(&["ben"]), ..all() };
     assert!(read_level(&store, &foreign, 9).await.is_empty());
 }

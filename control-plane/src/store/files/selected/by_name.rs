@@ -36,12 +36,12 @@ impl Store {
         Ok(Some((content[..].try_into().map_err(|_| DAMAGED)?, state == 3)))
     }
 
-    /// Returns up to `most` file names that start with `prefix`, excluding the trash.
+    /// Returns up to `limit` file names that start with `prefix`, excluding the trash.
     pub(crate) async fn names_under(
         &self,
         vault: &VaultId,
         prefix: &str,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<String>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let mut select =
@@ -50,7 +50,7 @@ impl Store {
         if let Some(end) = prefix_upper_bound(prefix.as_bytes()) {
             select.push(" AND name < ").bind(end);
         }
-        select.push(" ORDER BY name LIMIT ").bind(sql(most as u64));
+        select.push(" ORDER BY name LIMIT ").bind(sql(limit as u64));
         let names: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *readers).await?;
         names.into_iter().map(|name| String::from_utf8(name).map_err(|_| DAMAGED)).collect()
     }

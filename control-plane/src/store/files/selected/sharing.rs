@@ -15,7 +15,7 @@ use crate::{
     model::{file_change::Selector, vault::VaultScope},
     store::{
         ROWS, Store, StoreError, Tx, files::blob, statement::Statement,
-        uploaded::content_upper_bound, vaults::restrict_to_reach,
+        uploaded::content_upper_bound, vaults::restrict_to_scope,
     },
 };
 
@@ -81,19 +81,19 @@ impl Store {
         Ok(claims)
     }
 
-    /// Returns the claimed blobs that a caller with this reach may evict.
+    /// Returns the claimed blobs that a caller with this scope may evict.
     pub(crate) async fn evictable(
         &self,
-        reach: &VaultScope,
+        scope: &VaultScope,
         claims: &Claims,
     ) -> Result<Vec<BlobId>, StoreError> {
-        if *reach == VaultScope::All {
+        if *scope == VaultScope::All {
             return Ok(claims.keys().copied().collect());
         }
         let mut evictable = Vec::new();
         for claims in Vec::from_iter(claims).chunks(CHUNK) {
             let rows: Vec<(Vec<u8>,)> =
-                self.lookup(|tx| evictable_statement(tx, reach, claims)).await?;
+                self.lookup(|tx| evictable_statement(tx, scope, claims)).await?;
             for (id,) in rows {
                 evictable.push(blob(&id)?);
             }
@@ -132,7 +132,7 @@ pub(super) fn claims_statement(tx: &Tx, selector: &Selector, ids: &[BlobId]) -> 
 
 pub(super) fn evictable_statement(
     tx: &Tx,
-    reach: &VaultScope,
+    scope: &VaultScope,
     claims: &[(&BlobId, &i64)],
 ) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind, since) AS (VALUES ");
@@ -141,7 +141,7 @@ pub(super) fn evictable_statement(
     });
     select.push(UNPROTECTED).push(ROWS_OF_BLOB).push(PROTECTS_BLOB).push(HAS_FILE);
     select.push(" AND NOT (1 = 1");
-    restrict_to_reach(&mut select, reach);
+    restrict_to_scope(&mut select, scope);
     select.push(")").push(END_HAS_FILE).push(END_ROWS).push(" IS NULL");
     select
 }
@@ -157,8 +157,8 @@ pub(in crate::store) async fn unused(
     for released in released.chunks(ROWS) {
         let mut select = Statement::new(tx, "SELECT content FROM blobs WHERE content IN ");
         select.list(released.iter().map(|it| it.content.to_vec()));
-        let kept: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut **tx).await?;
-        for it in released.iter().filter(|it| !kept.contains(&it.content.to_vec())) {
+        let still_used: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut **tx).await?;
+        for it in released.iter().filter(|it| !still_used.contains(&it.content.to_vec())) {
             // An import has no claim: every pin and every other row takes precedence.
             let (owner, since) = it.uploaded_at_ms.map_or(("", i64::MAX), |at| (&it.owner, at));
             candidates.entry((it.content.blob(), owner)).or_insert(since);

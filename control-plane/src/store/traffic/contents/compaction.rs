@@ -62,12 +62,12 @@ impl Store {
         now_ms: u64,
         fence: Fence,
     ) -> Result<(), StoreError> {
-        let TrafficWatermarks { open_ms, packed_ms, .. } =
+        let TrafficWatermarks { open_ms, compacted_ms: compacted_ms, .. } =
             self.close_batches(now_ms, fence).await?;
-        if packed_ms < open_ms {
-            let gathered = self.read_closed_batches(packed_ms, open_ms).await?;
-            let _turn = self.traffic.turn.lock().await;
-            self.in_time(self.write_compacted(gathered, open_ms, fence)).await?;
+        if compacted_ms < open_ms {
+            let closed = self.read_closed_batches(compacted_ms, open_ms).await?;
+            let _guard = self.traffic.write_lock.lock().await;
+            self.in_time(self.write_compacted(closed, open_ms, fence)).await?;
         }
         for table in Table::ALL {
             while self.in_time(self.delete_compacted(table, fence)).await? {}
@@ -92,15 +92,15 @@ impl Store {
         .bind(MAX_UNCOMPACTED_ROWS)
         .fetch_one(&self.readers)
         .await?;
-        let over_ms = match count < MAX_UNCOMPACTED_ROWS {
+        let cutoff_ms = match count < MAX_UNCOMPACTED_ROWS {
             true => Step::Hour.bucket_start(now_ms.saturating_sub(REPORT_GRACE_MS)),
             false => now_ms,
         };
-        let _turn = self.traffic.turn.lock().await;
+        let _guard = self.traffic.write_lock.lock().await;
         self.in_time(async {
             let (mut tx, head) = self.begin_traffic_write().await?;
             fence.hold(&mut tx).await?;
-            let open_ms = over_ms.max(head.open_ms);
+            let open_ms = cutoff_ms.max(head.open_ms);
             sqlx::query("UPDATE traffic_head SET open_ms = $1")
                 .bind(sql(open_ms))
                 .execute(&mut *tx)
@@ -114,12 +114,12 @@ impl Store {
     /// Reads the closed batches, which are immutable.
     async fn read_closed_batches(
         &self,
-        packed_ms: u64,
+        compacted_ms: u64,
         open_ms: u64,
     ) -> Result<ClosedBatches, StoreError> {
-        let mut gathered = ClosedBatches::default();
+        let mut closed = ClosedBatches::default();
         for table in Table::ALL {
-            let mut last = ((sql(packed_ms), -1_i64, String::new(), Vec::new()), String::new());
+            let mut last = ((sql(compacted_ms), -1_i64, String::new(), Vec::new()), String::new());
             loop {
                 let mut readers = self.readers.acquire().await?;
                 let mut select = Statement::new(
@@ -127,8 +127,8 @@ impl Store {
                     "SELECT batch, hour, region, content, vault, requests, bytes FROM ",
                 );
                 select.push(table.name()).push(" WHERE (batch, hour, region, content, vault) > ");
-                select.rows([last], |row, (in_order, vault)| {
-                    bind_sort_key(row, in_order);
+                select.rows([last], |row, (sort_key, vault)| {
+                    bind_sort_key(row, sort_key);
                     row.bind(vault);
                 });
                 select.push(" AND batch < ").bind(sql(open_ms));
@@ -141,32 +141,32 @@ impl Store {
                     (row.batch, row.hour, row.region.clone(), row.content.clone()),
                     row.vault.clone(),
                 );
-                rows.into_iter().for_each(|row| gathered.count(table, row));
+                rows.into_iter().for_each(|row| closed.count(table, row));
             }
         }
-        gathered.add_days();
-        Ok(gathered)
+        closed.add_days();
+        Ok(closed)
     }
 
     async fn write_compacted(
         &self,
-        ClosedBatches(more): ClosedBatches,
+        ClosedBatches(additions): ClosedBatches,
         open_ms: u64,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let (mut tx, _) = self.begin_traffic_write().await?;
         fence.hold(&mut tx).await?;
-        let (places, more): (Vec<BucketKey>, Vec<TopList>) = more.into_iter().unzip();
-        let mut all: Vec<TopList> = rows::read(&mut tx, &places).await?;
-        for ((place, tops), more) in places.iter().zip(&mut all).zip(more) {
-            tops.add(more.contents);
-            tops.keep_top(match (place.subject, place.step) {
+        let (keys, additions): (Vec<BucketKey>, Vec<TopList>) = additions.into_iter().unzip();
+        let mut all: Vec<TopList> = rows::read(&mut tx, &keys).await?;
+        for ((key, top_list), additions) in keys.iter().zip(&mut all).zip(additions) {
+            top_list.add(additions.contents);
+            top_list.keep_top(match (key.subject, key.step) {
                 (Subject::VaultContents | Subject::VaultNames, _) => TOP_PER_VAULT,
                 (_, Step::Day) => TOP_FOR_CURRENT_DAY,
                 _ => TOP_PER_REGION,
             });
         }
-        rows::write(&mut tx, &places, &all).await?;
+        rows::write(&mut tx, &keys, &all).await?;
         sqlx::query("UPDATE traffic_head SET packed_ms = $1")
             .bind(sql(open_ms))
             .execute(&mut *tx)
@@ -184,7 +184,7 @@ impl Store {
             .push(" ORDER BY batch, hour, region, content LIMIT 1 OFFSET ")
             .bind(DELETE_BATCH_SIZE);
         let next: Option<SortKey> = select.build_as().fetch_optional(&mut *tx).await?;
-        let is_more = next.is_some();
+        let has_more = next.is_some();
         let mut delete = Statement::new(&tx, "DELETE FROM ");
         delete.push(table.name());
         match next {
@@ -195,7 +195,7 @@ impl Store {
         };
         delete.build().execute(&mut *tx).await?;
         tx.commit().await?;
-        Ok(is_more)
+        Ok(has_more)
     }
 }
 
@@ -204,16 +204,16 @@ pub(in crate::store::traffic) async fn trim_finished_day(
     tx: &mut Tx,
     day_ms: u64,
 ) -> Result<(), StoreError> {
-    let (mut places, mut all) = (Vec::new(), Vec::new());
+    let (mut keys, mut all) = (Vec::new(), Vec::new());
     for subject in Subject::REGION_TOP_LISTS {
         let day = rows::TrafficFilter::all(subject, Step::Day, day_ms, day_ms + 1);
-        for mut line in rows::range::<TopList>(tx, &day).await? {
-            line.figures.keep_top(TOP_PER_REGION);
-            places.push(row_key(Step::Day, subject, day_ms, line.name));
-            all.push(line.figures);
+        for mut row in rows::range::<TopList>(tx, &day).await? {
+            row.counters.keep_top(TOP_PER_REGION);
+            keys.push(row_key(Step::Day, subject, day_ms, row.name));
+            all.push(row.counters);
         }
     }
-    rows::write(tx, &places, &all).await
+    rows::write(tx, &keys, &all).await
 }
 
 fn bind_sort_key(row: &mut statement::Row<'_>, (batch, hour, region, content): SortKey) {
@@ -225,30 +225,30 @@ impl ClosedBatches {
         let subject = table.subject();
         let Row { hour, region, content, vault, requests, bytes, .. } = row;
         let (hour, requests, bytes) = (number(hour), number(requests), number(bytes));
-        let named = if table == Table::VaultContents { vault.clone() } else { String::new() };
-        let taken = ContentTraffic { content, requests, bytes, vault: named };
+        let url_vault = if table == Table::VaultContents { vault.clone() } else { String::new() };
+        let traffic = ContentTraffic { content, requests, bytes, vault: url_vault };
         if !vault.is_empty() {
-            self.push(row_key(Step::Day, subject.of_vault(), hour, vault), taken.clone());
+            self.push(row_key(Step::Day, subject.of_vault(), hour, vault), traffic.clone());
         }
-        self.push(row_key(Step::Hour, subject, hour, region), taken);
+        self.push(row_key(Step::Hour, subject, hour, region), traffic);
     }
 
-    fn push(&mut self, place: BucketKey, taken: ContentTraffic) {
-        let tops = self.0.entry(place).or_default();
-        tops.contents.push(taken);
-        if tops.contents.len() > MAX_BUFFERED {
-            tops.add([]);
-            tops.keep_top(TOP_FOR_CURRENT_DAY);
+    fn push(&mut self, key: BucketKey, traffic: ContentTraffic) {
+        let top_list = self.0.entry(key).or_default();
+        top_list.contents.push(traffic);
+        if top_list.contents.len() > MAX_BUFFERED {
+            top_list.add([]);
+            top_list.keep_top(TOP_FOR_CURRENT_DAY);
         }
     }
 
     /// Adds each region's hourly entries to their day.
     fn add_days(&mut self) {
         let mut days = BTreeMap::<BucketKey, TopList>::new();
-        for (hour, tops) in &self.0 {
+        for (hour, top_list) in &self.0 {
             if hour.step == Step::Hour {
                 let day = row_key(Step::Day, hour.subject, hour.at_ms, hour.name.clone());
-                days.entry(day).or_default().add(tops.contents.iter().cloned());
+                days.entry(day).or_default().add(top_list.contents.iter().cloned());
             }
         }
         self.0.extend(days);

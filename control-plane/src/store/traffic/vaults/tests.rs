@@ -41,13 +41,13 @@ async fn billed(store: &Store, owner: &str) -> (u64, u64) {
         .await
         .unwrap();
     let own = lines.iter().filter(|line| line.owner == owner);
-    own.fold((0, 0), |sum, line| (sum.0 + line.figures.requests, sum.1 + line.figures.bytes))
+    own.fold((0, 0), |sum, line| (sum.0 + line.counters.requests, sum.1 + line.counters.bytes))
 }
 
 async fn top(store: &Store, vault: &VaultId) -> Vec<ContentTraffic> {
     let reach = VaultScope::Only { owners: Vec::new(), vaults: vec![vault.clone()] };
     let asked = TrafficFilter {
-        reach,
+        scope: reach,
         ..TrafficFilter::all(Subject::VaultContents, Step::Day, 0, u64::MAX)
     };
     store.top_contents(&asked, false).await.unwrap()

@@ -45,7 +45,7 @@ pub(crate) struct ExpiryCounts {
 /// Totals over the pages of one end epoch.
 #[derive(Debug)]
 pub(crate) struct ExpiryTotals {
-    pub(super) ending: UpcomingExpiry,
+    pub(super) expiry: UpcomingExpiry,
     /// The renewal of a file that was certified before this time is overdue; 0 if none is.
     overdue_before_ms: u64,
     /// Files to warn about, by vault ID.
@@ -99,23 +99,23 @@ impl ExpiryPage {
             let entry = longest.entry(blob).or_insert(term);
             *entry = term.max(*entry);
         }
-        let renewal = |(blob, (epochs, payer)): (_, (_, &String))| Renewal {
+        let to_renewal = |(blob, (epochs, payer)): (_, (_, &String))| Renewal {
             blob,
             epochs,
             payer: payer.clone(),
         };
-        longest.into_iter().map(renewal).collect()
+        longest.into_iter().map(to_renewal).collect()
     }
 }
 
 impl ExpiryTotals {
-    pub(crate) fn new(ending: UpcomingExpiry, overdue_before_ms: u64) -> Self {
-        Self { ending, overdue_before_ms, vaults: BTreeMap::new(), counts: ExpiryCounts::default() }
+    pub(crate) fn new(expiry: UpcomingExpiry, overdue_before_ms: u64) -> Self {
+        Self { expiry, overdue_before_ms, vaults: BTreeMap::new(), counts: ExpiryCounts::default() }
     }
 
     /// Counts the files of a page.
     pub(crate) fn add(&mut self, page: &ExpiryPage) {
-        let UpcomingExpiry { at_ms, days, .. } = self.ending;
+        let UpcomingExpiry { at_ms, days, .. } = self.expiry;
         let warning_at_ms = at_ms.saturating_sub(u64::from(days) * DAY_MS);
         for row in &page.rows {
             let (files, certified_at_ms, renews) =
@@ -143,9 +143,9 @@ fn blob_of(content: &[u8]) -> Option<BlobId> {
 }
 
 /// Selects the next contents of an epoch. Only `blobs_expiry` has this order, so the planner cannot choose `blobs_content`.
-pub(super) fn contents(on: &AnyConnection, epoch: u32, start: &[u8], rows: u32) -> Statement {
-    let mut select = Statement::new(on, "SELECT content FROM blobs WHERE state = 3 AND ");
-    if on.backend_name() == "SQLite" {
+pub(super) fn contents(conn: &AnyConnection, epoch: u32, start: &[u8], rows: u32) -> Statement {
+    let mut select = Statement::new(conn, "SELECT content FROM blobs WHERE state = 3 AND ");
+    if conn.backend_name() == "SQLite" {
         select
             .push("end_epoch = ")
             .bind(i64::from(epoch))
@@ -164,9 +164,9 @@ pub(super) fn contents(on: &AnyConnection, epoch: u32, start: &[u8], rows: u32) 
 }
 
 /// Counts the files of each vault for each row of `blobs` up to `last`.
-pub(super) fn files(on: &AnyConnection, epoch: u32, start: &[u8], last: &BlobId) -> Statement {
+pub(super) fn files(conn: &AnyConnection, epoch: u32, start: &[u8], last: &BlobId) -> Statement {
     let mut select = Statement::new(
-        on,
+        conn,
         // An older row that several vaults share has the longest term of them all.
         "SELECT b.content, CASE WHEN b.vault = '' AND EXISTS (SELECT 1 FROM versions s \
          CROSS JOIN files g WHERE s.blob = b.id AND g.id = s.file AND g.vault <> v.id) \

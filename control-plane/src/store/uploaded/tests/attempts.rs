@@ -19,14 +19,14 @@ pub(super) fn attempt<'a>(
     let (blob, until_ms) = (of[0].blob(), now_ms() + DAY_MS);
     Attempt {
         blob,
-        of,
+        uploads: of,
         payer: scene.vault.id.as_str(),
         attempt: 1,
         publisher,
-        until_ms,
-        frost,
+        deadline_ms: until_ms,
+        max_cost_frost: frost,
         max_frost_per_day: 100,
-        estimate: frost,
+        estimated_cost_frost: frost,
     }
 }
 
@@ -37,7 +37,7 @@ impl Scene {
         let attempt = attempt(self, &of, publisher, frost);
         assert_eq!(
             self.store.begin_attempt(self.fence, &attempt).await.unwrap(),
-            AttemptStart::Yes
+            AttemptStart::Started
         );
         self.store.fail_attempt(self.fence, &attempt, outcome).await.unwrap();
     }
@@ -63,8 +63,8 @@ async fn server_errors_count_once_for_each_blob_and_publisher(on: Backend) {
         purchases.iter().map(|it| (&*it.publisher, it.attempts)).collect();
     assert_eq!(attempts, BTreeMap::from([("one", 4), ("two", 2)]));
     scene.upload("b", 2, 0).await;
-    assert_eq!(scene.begin(2, 1).await, AttemptStart::TooDear);
-    assert_eq!(scene.begin(1, 50).await, AttemptStart::Yes, "a retry draws on its hold");
+    assert_eq!(scene.begin(2, 1).await, AttemptStart::OverBudget);
+    assert_eq!(scene.begin(1, 50).await, AttemptStart::Started, "a retry draws on its hold");
 }
 
 async fn a_hold_is_released_when_nothing_was_bought(on: Backend) {
@@ -92,7 +92,7 @@ async fn a_reused_purchase_counts_once_and_is_recorded_as_an_estimate(on: Backen
     for (n, outcome) in [(1, Outcome::ServerError), (2, Outcome::Unknown)] {
         scene.upload(&n.to_string(), n, 0).await;
         scene.fail(n, "one", 30, outcome).await;
-        assert_eq!(scene.begin(n, 30).await, AttemptStart::Yes);
+        assert_eq!(scene.begin(n, 30).await, AttemptStart::Started);
         let mut certification = scene.certification(5, n, &[(n, ContentId::Blob(blob(n)))], 40, 30);
         certification.estimated_cost_frost = 30;
         let mut tx = scene.store.write().await.unwrap();

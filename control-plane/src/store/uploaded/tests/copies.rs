@@ -17,13 +17,13 @@ async fn bytes_are_found_by_either_name_once_walrus_has_them_as_a_blob_of_their_
     scene.upload("a", 1, 0).await;
     scene.upload("b", 2, 0).await;
     assert_eq!(scene.version("a").await.cid, Some(cid(1)));
-    assert_eq!(store.copy_of_cid(&cid(1)).await.unwrap(), None, "Walrus does not have them yet");
+    assert_eq!(store.blob_for_cid(&cid(1)).await.unwrap(), None, "Walrus does not have them yet");
     let patch = QuiltPatchId::new(blob(9), 1, 2).unwrap();
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 0).await;
     scene.certify(9, &[(2, ContentId::Patch(patch))], 40, 0).await;
-    let found = store.copy_of_cid(&cid(1)).await.unwrap().unwrap();
+    let found = store.blob_for_cid(&cid(1)).await.unwrap().unwrap();
     assert_eq!((found.blob, found.cid.clone(), found.length), (blob(1), cid(1), 100));
-    assert_eq!(store.copy_of_blob(&blob(1)).await.unwrap(), Some(found));
-    assert_eq!(store.copy_of_blob(&blob(2)).await.unwrap(), None, "it is in a quilt");
-    assert_eq!(store.copy_of_cid(&cid(2)).await.unwrap(), None);
+    assert_eq!(store.cid_for_blob(&blob(1)).await.unwrap(), Some(found));
+    assert_eq!(store.cid_for_blob(&blob(2)).await.unwrap(), None, "it is in a quilt");
+    assert_eq!(store.blob_for_cid(&cid(2)).await.unwrap(), None);
 }

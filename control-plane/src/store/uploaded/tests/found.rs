@@ -10,7 +10,8 @@ on_both!(a_file_is_found_by_what_one_of_its_versions_is);
 
 async fn names(scene: &Scene, content: ContentId, reach: VaultScope) -> Vec<String> {
     let (vault, prefix, text, tag, trashed, ids) = Default::default();
-    let query = FileQuery { vault, reach, prefix, text, tag, content: Some(content), trashed, ids };
+    let query =
+        FileQuery { vault, scope: reach, prefix, text, tag, content: Some(content), trashed, ids };
     let files = scene.store.list_files(&query, &ListPosition::default(), 9).await.unwrap().files;
     files.iter().map(|file| file.name.as_str().to_owned()).collect()
 }

@@ -100,7 +100,7 @@ async fn renaming_in_a_loop_stops_at_the_limit(on: Backend) {
         )
         .await;
     rename(&store, &ann, &vault, "b").await.unwrap();
-    let full = VaultRefused::TooManyReserved { most: MAX_PER_OWNER };
+    let full = VaultRefused::TooManyReserved { limit: MAX_PER_OWNER };
     assert_eq!(rename(&store, &ann, &vault, "c").await, Err(full.clone()));
     assert_eq!(create(&store, &ann, ("c", "ann"), 0).await, Err(full));
     rename(&store, &ann, &vault, "old7").await.unwrap();
@@ -142,7 +142,7 @@ async fn the_audit_log_decides_who_set_a_limit_before_the_upgrade(on: Backend) {
 
     limit(&store, &ann, &own, 0).await.unwrap();
     for vault in [&lowered, &pruned] {
-        let refused = Err(VaultRefused::OperatorLimit { most: 100 });
+        let refused = Err(VaultRefused::OperatorLimit { limit: 100 });
         assert_eq!(limit(&store, &ann, vault, 101).await, refused);
         limit(&store, &ann, vault, 10).await.unwrap();
         limit(&store, &ann, vault, 100).await.unwrap();

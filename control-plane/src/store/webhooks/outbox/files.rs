@@ -74,11 +74,11 @@ impl VersionSnapshot {
     /// Reads those of these versions that still exist.
     pub(super) async fn of_versions(
         tx: &mut Tx,
-        involved: &[AffectedFile],
+        affected: &[AffectedFile],
     ) -> Result<Vec<Self>, StoreError> {
-        let versions = involved.iter().filter_map(|file| match file {
+        let versions = affected.iter().filter_map(|file| match file {
             AffectedFile::Version { id, number } => Some((id.clone(), *number)),
-            AffectedFile::Gone { .. } | AffectedFile::Of(_) => None,
+            AffectedFile::Deleted { .. } | AffectedFile::WithContent(_) => None,
         });
         let versions: BTreeSet<(String, i64)> = versions.collect();
         let (versions, mut files) = (Vec::from_iter(versions), Vec::new());
@@ -141,12 +141,12 @@ pub(super) async fn deletion_events(
     tx: &mut Tx,
     draft: &AuditDraft,
 ) -> Result<Vec<EventDraft>, StoreError> {
-    let gone = draft.files.iter().filter_map(|file| match file {
-        AffectedFile::Gone { id, vault, name } => Some((id, vault, name)),
-        AffectedFile::Of(_) | AffectedFile::Version { .. } => None,
+    let deleted = draft.files.iter().filter_map(|file| match file {
+        AffectedFile::Deleted { id, vault, name } => Some((id, vault, name)),
+        AffectedFile::WithContent(_) | AffectedFile::Version { .. } => None,
     });
-    let gone: Vec<_> = gone.collect();
-    let ids: BTreeSet<&String> = gone.iter().map(|(_, vault, _)| *vault).collect();
+    let deleted: Vec<_> = deleted.collect();
+    let ids: BTreeSet<&String> = deleted.iter().map(|(_, vault, _)| *vault).collect();
     let ids: Vec<String> = ids.into_iter().cloned().collect();
     let mut vaults = BTreeMap::new();
     for ids in ids.chunks(ROWS) {
@@ -155,17 +155,17 @@ pub(super) async fn deletion_events(
         let found: Vec<(String, String, String)> = select.build_as().fetch_all(&mut **tx).await?;
         vaults.extend(found.into_iter().map(|(id, name, owner)| (id, (name, owner))));
     }
-    let told = |(id, vault, name): (&String, &String, &String)| {
+    let to_event = |(id, vault, name): (&String, &String, &String)| {
         let (vault_name, owner) = vaults.get(vault).cloned().unwrap_or_default();
         let by = &draft.author.name;
         let data = json!({"id": id, "name": name, "vault": vault_name, "vaultId": vault, "by": by});
         file_event("file.deleted", id, vault, &owner, data)
     };
-    Ok(gone.into_iter().map(told).collect())
+    Ok(deleted.into_iter().map(to_event).collect())
 }
 
 fn file_event(kind: &str, id: &str, vault: &str, owner: &str, data: Value) -> EventDraft {
-    let mut told = EventDraft::new(kind, id, data);
-    (told.event.vault, told.event.owner) = (vault.to_owned(), owner.to_owned());
-    told
+    let mut draft = EventDraft::new(kind, id, data);
+    (draft.event.vault, draft.event.owner) = (vault.to_owned(), owner.to_owned());
+    draft
 }

@@ -87,17 +87,17 @@ impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
             return Part { across, roots: self.roots };
         }
         let across = (0..(CODE - self.from) / L::N).map(|at| {
-            let mut above: Option<Node<L>> = None;
+            let mut parent: Option<Node<L>> = None;
             for (level, nodes) in self.levels.iter().enumerate().take(top) {
-                let (is_there, up) = (self.count >> level & 1 == 1, Self::BASE + level);
-                above = match (is_there, above) {
-                    (true, Some(right)) => Some(self.trees.over(up, &nodes[at], &right)),
-                    (true, None) => Some(self.trees.over_one(up, &nodes[at])),
-                    (false, Some(alone)) => Some(self.trees.over_one(up, &alone)),
+                let (has_subtree, height) = (self.count >> level & 1 == 1, Self::BASE + level);
+                parent = match (has_subtree, parent) {
+                    (true, Some(right)) => Some(self.trees.over(height, &nodes[at], &right)),
+                    (true, None) => Some(self.trees.over_one(height, &nodes[at])),
+                    (false, Some(child)) => Some(self.trees.over_one(height, &child)),
                     (false, None) => None,
                 };
             }
-            above.expect("a part has rows or columns")
+            parent.expect("a part has rows or columns")
         });
         Part { across: across.collect(), roots: self.roots }
     }

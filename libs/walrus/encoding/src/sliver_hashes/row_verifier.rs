@@ -20,10 +20,10 @@ use super::{
 use crate::rope::Rope;
 
 /// Number of rows per step: as many as are extended at once when symbols are shortest.
-const STEP: u16 = 32;
+const ROWS_PER_STEP: u16 = 32;
 
 /// Sentinel for no row.
-const NONE: u16 = u16::MAX;
+const NO_ROW: u16 = u16::MAX;
 
 /// A verification in progress for all or part of a blob. With the sliver hashes known, it takes 2,000 hashes per row
 /// that holds data, instead of 4 million for the blob.
@@ -35,10 +35,10 @@ pub struct Proving {
     rows: Range<u16>,
     /// The bytes of those rows.
     rope: Rope,
-    taken: AtomicUsize,
-    done: AtomicUsize,
+    steps_claimed: AtomicUsize,
+    steps_done: AtomicUsize,
     /// The lowest mismatching row found so far.
-    wrong: AtomicU16,
+    first_mismatch: AtomicU16,
 }
 
 impl Proving {
@@ -67,33 +67,35 @@ impl Proving {
         if rope.length() != covered.end - covered.start {
             return Err(RowMismatch { row: rows.start });
         }
-        let (taken, done, wrong) = (AtomicUsize::new(0), AtomicUsize::new(0), AtomicU16::new(NONE));
-        Ok(Self { hashes, engine, rows, rope, taken, done, wrong })
+        let (steps_claimed, steps_done, first_mismatch) =
+            (AtomicUsize::new(0), AtomicUsize::new(0), AtomicU16::new(NO_ROW));
+        Ok(Self { hashes, engine, rows, rope, steps_claimed, steps_done, first_mismatch })
     }
 
     /// Runs the next step, if any, and calls `pause` between batches of rows. The caller that finishes the last step
     /// receives the result, with the first mismatching row.
     pub fn turn(&self, pause: &mut dyn FnMut()) -> Turn<Result<(), RowMismatch>> {
-        let steps = self.rows.len().div_ceil(STEP.into()).max(1);
-        let step = self.taken.fetch_add(1, AcqRel);
+        let steps = self.rows.len().div_ceil(ROWS_PER_STEP.into()).max(1);
+        let step = self.steps_claimed.fetch_add(1, AcqRel);
         if step >= steps {
             // Clamp the counter, so that repeated calls cannot overflow it.
-            self.taken.store(steps, Release);
+            self.steps_claimed.store(steps, Release);
             return Turn::Wait;
         }
-        let first = self.rows.start + u16::try_from(step).expect("there are few rows") * STEP;
-        let rows = first.min(self.rows.end)..first.saturating_add(STEP).min(self.rows.end);
+        let first =
+            self.rows.start + u16::try_from(step).expect("there are few rows") * ROWS_PER_STEP;
+        let rows = first.min(self.rows.end)..first.saturating_add(ROWS_PER_STEP).min(self.rows.end);
         let (begin, row_len) = (self.rows.start, self.hashes.row_len() as u64);
         let read = |row: u16, to: &mut [u8]| self.rope.read(u64::from(row - begin) * row_len, to);
-        let by = (self.engine, Side::Rows);
-        if let Err(Differs(row)) = check::lines(by, &self.hashes, rows, read, pause) {
-            self.wrong.fetch_min(row, AcqRel);
+        let method = (self.engine, Side::Rows);
+        if let Err(Differs(row)) = check::lines(method, &self.hashes, rows, read, pause) {
+            self.first_mismatch.fetch_min(row, AcqRel);
         }
-        if self.done.fetch_add(1, AcqRel) + 1 < steps {
+        if self.steps_done.fetch_add(1, AcqRel) + 1 < steps {
             return Turn::Took;
         }
-        Turn::Done(match self.wrong.load(Acquire) {
-            NONE => Ok(()),
+        Turn::Done(match self.first_mismatch.load(Acquire) {
+            NO_ROW => Ok(()),
             row => Err(RowMismatch { row }),
         })
     }
@@ -101,8 +103,8 @@ impl Proving {
     /// Runs all steps.
     pub(super) fn finish(&self) -> Result<(), RowMismatch> {
         loop {
-            if let Turn::Done(found) = self.turn(&mut || {}) {
-                return found;
+            if let Turn::Done(result) = self.turn(&mut || {}) {
+                return result;
             }
         }
     }

@@ -165,12 +165,14 @@ impl Server {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn redis_brings_nothing_back_that_was_purged_while_it_was_written() {
     let server = Server::start().await;
     sweep(Want::Whole, Some(&server.url), false).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn redis_keeps_what_was_fetched_after_the_purge_however_late_the_removal_comes() {
     let (server, tasks) = (Server::start().await, TaskTracker::new());
     let origin = Origin::start(&tasks).await;
@@ -195,6 +197,7 @@ async fn redis_keeps_what_was_fetched_after_the_purge_however_late_the_removal_c
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_purge_of_everything_tells_what_was_looked_for_and_claims_no_more() {
     use wcdn_proto::pb::edge::v1::{ReadBack, RedisOutcome};
     let server = Server::start().await;
