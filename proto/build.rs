@@ -1,11 +1,8 @@
-//! Makes Rust of the `.proto` files, without a `protoc`.
+//! Generates the `wcdn.admin.v1` code, and the descriptors of all packages.
 
-use std::{collections::BTreeSet, env, fs, path::PathBuf};
+mod codegen;
 
-use prost::Message as _;
-use protox::prost_reflect::{DescriptorPool, Kind, MessageDescriptor};
-
-const FILES: [&str; 16] = [
+const FILES: &[&str] = &[
     "wcdn/event/v1/event.proto",
     "wcdn/gossip/v1/gossip.proto",
     "wcdn/edge/v1/edge.proto",
@@ -25,49 +22,5 @@ const FILES: [&str; 16] = [
 ];
 
 fn main() {
-    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo gives a folder"));
-    println!("cargo:rerun-if-changed=proto");
-    let files = protox::compile(FILES, ["proto"]).unwrap_or_else(|error| panic!("{error:?}"));
-    fs::write(out.join("descriptors.bin"), files.encode_to_vec()).expect("the folder is writable");
-    let pool =
-        DescriptorPool::from_file_descriptor_set(files.clone()).expect("the files are valid");
-    fs::write(out.join("requests.rs"), requests(&pool)).expect("the folder is writable");
-    let mut config = tonic_prost_build::Config::new();
-    config.enable_type_names();
-    let builder =
-        tonic_prost_build::configure().bytes(".").codec_path("crate::codec::CountingCodec");
-    builder.compile_fds_with_config(files, config).expect("the files make sense");
-}
-
-/// Generates the table `REQUESTS` of `src/codec.rs`.
-fn requests(pool: &DescriptorPool) -> String {
-    let mut rows = BTreeSet::new();
-    for service in pool.services() {
-        for request in service.methods().map(|method| method.input()) {
-            let (package, name) = (request.package_name(), request.name());
-            rows.insert(format!("({package:?}, {name:?}, &[{}]),\n", counted_fields(&request)));
-        }
-    }
-    format!("&[\n{}]", rows.into_iter().collect::<String>())
-}
-
-/// Generates the fields of a message that are repeated or contain repeated fields. Packed numbers are omitted: they need no
-/// allocation of their own, and grow at most eightfold.
-fn counted_fields(message: &MessageDescriptor) -> String {
-    let mut fields = Vec::new();
-    for field in message.fields() {
-        let nested = match field.kind() {
-            Kind::Message(nested) => counted_fields(&nested),
-            Kind::String | Kind::Bytes => String::new(),
-            _ => continue,
-        };
-        let (number, name) = (field.number(), field.name());
-        let is_repeated = field.is_list() || field.is_map();
-        if is_repeated || !nested.is_empty() {
-            fields.push(format!(
-                "Field {{ number: {number}, name: {name:?}, is_repeated: {is_repeated}, nested: &[{nested}] }}"
-            ));
-        }
-    }
-    fields.join(", ")
+    codegen::generate("proto", FILES);
 }

@@ -5,16 +5,14 @@ use std::{net::IpAddr, sync::Arc};
 use http::HeaderMap;
 use serde_json::json;
 use sqlx::AssertSqlSafe;
+use wcdn_core::{analytics::ops, auth::Operation, services::Services};
 use wcdn_proto::{BlobId, KeyId, pb::edge::v1::ReportTrafficRequest};
-
-use crate::{
-    auth::Operation,
-    calls::analytics,
-    control_plane::ControlPlane,
-    model::{audit::AuditDraft, vault::VaultId},
-    services::Services,
-    store::{StoreError, now_ms, seed::SEEDED_END_EPOCH, uploaded::expiry::PAGE_ROWS},
+use wcdn_store::{
+    StoreError, audit::model::AuditDraft, db::seed::SEEDED_END_EPOCH, now_ms,
+    publishing::expiry::PAGE_ROWS, vaults::model::VaultId,
 };
+
+use crate::control_plane::ControlPlane;
 
 /// A control plane from within.
 #[derive(Debug, Clone)]
@@ -40,7 +38,7 @@ impl Internals {
 
     /// Takes in what a node tells of its viewers; the number of its last record that is in the store, unless it is refused.
     pub async fn take_traffic(&self, told: ReportTrafficRequest) -> Option<u64> {
-        let taken = analytics::ingest_report(&self.0.records, told).await;
+        let taken = ops::ingest_report(&self.0.records, told).await;
         taken.ok().map(|taken| taken.number)
     }
 

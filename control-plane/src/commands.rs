@@ -7,18 +7,19 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use wcdn_config as config;
+use wcdn_core::uploads::spool;
 use wcdn_proto::{Position, Scopes};
-
-pub use crate::store::transfer::{MigrationError, MigrationReport};
-use crate::{
-    config,
-    model::{
+pub use wcdn_store::db::to_postgres::{MigrationError, MigrationReport};
+use wcdn_store::{
+    Location, Store, StoreError,
+    audit::author::Author,
+    create_folder,
+    db::{backup, to_postgres},
+    keys::{
         api_key::ApiKey,
-        author::Author,
-        key::{is_legible, unfit_name},
+        model::{is_legible, unfit_name},
     },
-    spool,
-    store::{Location, Store, StoreError, backup as copies, create_folder, transfer},
 };
 
 /// Why a command failed.
@@ -110,7 +111,7 @@ pub fn keep_first_key(store: &config::Store, key: &ApiKey) -> std::io::Result<Pa
 /// # Errors
 /// [`CommandError`].
 pub async fn backup(store: &config::Store, to: &Path) -> Result<(), CommandError> {
-    Ok(copies::backup(Location::of(store)?.file()?, to).await?)
+    Ok(backup::backup(Location::of(store)?.file()?, to).await?)
 }
 
 /// Replaces a store that is a file and not in use by a copy, under a new epoch. Returns where the replaced one is.
@@ -118,7 +119,7 @@ pub async fn backup(store: &config::Store, to: &Path) -> Result<(), CommandError
 /// # Errors
 /// [`CommandError`].
 pub async fn restore(from: &Path, store: &config::Store) -> Result<Option<PathBuf>, CommandError> {
-    Ok(copies::restore(from, Location::of(store)?.file()?).await?)
+    Ok(backup::restore(from, Location::of(store)?.file()?).await?)
 }
 
 /// Writes a copy of an SQLite store, which may be in use, to a stream.
@@ -129,7 +130,7 @@ pub async fn backup_to(
     store: &config::Store,
     output: impl Write + Send + 'static,
 ) -> Result<(), CommandError> {
-    Ok(copies::backup_to(Location::of(store)?.file()?, output).await?)
+    Ok(backup::backup_to(Location::of(store)?.file()?, output).await?)
 }
 
 /// Restores like [`restore`], from a stream.
@@ -140,7 +141,7 @@ pub async fn restore_from(
     input: impl Read + Send + 'static,
     store: &config::Store,
 ) -> Result<Option<PathBuf>, CommandError> {
-    Ok(copies::restore_from(input, Location::of(store)?.file()?).await?)
+    Ok(backup::restore_from(input, Location::of(store)?.file()?).await?)
 }
 
 /// Copies the SQLite store at `store.path`, with its spool, to an empty PostgreSQL database. Safe to cancel and to repeat.
@@ -165,7 +166,8 @@ pub async fn migrate(
         password_file: password_file.or(store.password_file.as_deref()).map(Path::to_owned),
         ..store.clone()
     })?;
-    Box::pin(transfer::to_postgres(&store.path, &spool::directory_of(&store.path), &target)).await
+    Box::pin(to_postgres::to_postgres(&store.path, &spool::directory_of(&store.path), &target))
+        .await
 }
 
 /// Begins a new log in a store that is an older one, since it was copied back by other means than

@@ -2,17 +2,19 @@
 
 mod monitoring;
 mod open_store;
-mod start;
+pub(crate) mod start;
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use wcdn_config::Limits;
+use wcdn_core::services::Services;
 use wcdn_daemon::{drain, health::Health};
 use wcdn_gossip::frame::IssuerKey;
+use wcdn_store::{StoreLock, keys::api_key::ApiKey};
 
 pub use self::start::{StartError, start};
-use crate::{config::Limits, model::api_key::ApiKey, services::Services, store::StoreLock};
 
 /// A running control plane.
 #[derive(Debug)]

@@ -3,9 +3,8 @@
 use std::net::SocketAddr;
 
 use tokio::net::{TcpListener, UdpSocket};
+use wcdn_config::Listen;
 use wcdn_daemon::listen::{self, BindError};
-
-use crate::config::Listen;
 
 /// Bound sockets. The caller binds, so it knows every address before the control plane runs.
 #[derive(Debug)]

@@ -20,7 +20,7 @@ mod sendfile;
 
 use std::sync::Arc;
 
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 #[doc(hidden)]
 pub use self::old_names::*;
@@ -287,7 +287,7 @@ mod tests {
     use std::time::SystemTime;
 
     use bytes::Bytes;
-    use wcdn_proto::ByteSize;
+    use wcdn_types::ByteSize;
 
     use super::*;
     use crate::{

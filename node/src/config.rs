@@ -20,7 +20,7 @@ mod walrus;
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::{config::Problems, proxy::Proxy};
-use wcdn_proto::{ByteSize, Span};
+use wcdn_types::{ByteSize, Span};
 
 pub(crate) use self::tls::MAX_CERTIFICATE_NAMES;
 pub use self::{

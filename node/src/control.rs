@@ -33,7 +33,7 @@ pub mod sessions;
 pub(crate) mod traffic;
 
 use tonic::{service::interceptor::InterceptedService, transport::Channel};
-use wcdn_proto::pb::edge::v1::edge_service_client::EdgeServiceClient;
+use wcdn_types::pb::edge::v1::edge_service_client::EdgeServiceClient;
 
 use self::endpoint::Token;
 #[doc(hidden)]

@@ -13,7 +13,7 @@ use std::{
 
 use bytes::Bytes;
 use http::HeaderValue;
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use self::{
     budget::Reservation,

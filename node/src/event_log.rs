@@ -35,7 +35,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
-use wcdn_proto::{BlobId, ContentId, Position};
+use wcdn_types::{BlobId, ContentId, Position};
 
 use self::{
     blocked::Blocked,

@@ -13,7 +13,7 @@ use prometheus_client::{
     encoding::{EncodeMetric, MetricEncoder, NoLabelSet},
     metrics::{MetricType, TypedMetric},
 };
-use wcdn_proto::latency;
+use wcdn_types::latency;
 
 /// Durations counted in fixed buckets, from 25 µs to 30 s.
 ///

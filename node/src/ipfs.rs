@@ -33,8 +33,8 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node};
-pub(crate) use wcdn_proto::ipfs::{block_id, blocking_ids, id};
-use wcdn_proto::{OriginName, Position};
+pub(crate) use wcdn_types::ipfs::{block_id, blocking_ids, id};
+use wcdn_types::{OriginName, Position};
 use wcdn_walrus::HttpClient;
 
 pub(crate) use self::body::Body;
@@ -253,7 +253,7 @@ impl Ipfs {
             return Ok(bytes);
         }
         cid.verifiable().map_err(|cause| IpfsError::unreadable(cid, cause))?;
-        let Shared { pool, receive_budget: receive_budget, metrics, .. } = &*self.shared;
+        let Shared { pool, receive_budget, metrics, .. } = &*self.shared;
         let id = id(cid);
         let mut failover = GatewayFailover::new(id, pool.ranked(&id, None));
         let hedge_delay = pool
@@ -311,7 +311,7 @@ impl Ipfs {
         max_bytes: usize,
         bytes_received: &AtomicUsize,
     ) -> Result<Bytes, AttemptError> {
-        let Shared { http, pool, receive_budget: receive_budget, .. } = &*self.shared;
+        let Shared { http, pool, receive_budget, .. } = &*self.shared;
         let path = format!("/ipfs/{cid}?format=raw");
         let response =
             GatewayResponse::open(http, permit, &path, gateway::RAW, pool.fetch()).await?;

@@ -41,7 +41,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use wcdn_proto::{KeyId, LeadsTo, Name, NameKey, Position};
+use wcdn_types::{KeyId, LeadsTo, Name, NameKey, Position};
 
 use self::{
     clock::Clock, files::Files, lookups::PendingLookups, metrics::NameMetrics,
@@ -212,7 +212,7 @@ impl Names {
 
     /// Returns whether no known event supersedes a lookup result.
     fn is_response_current(&self, response: &LookupResponse) -> bool {
-        let LookupResponse { request: request, at, vault, .. } = response;
+        let LookupResponse { request, at, vault, .. } = response;
         let key = request.key_id.parse::<KeyId>().ok();
         let keys_of_vault = vault.iter().flat_map(|vault| vault_keys(&request.vault, vault));
         let mut keys = response.entries().map(|(key, _)| key).chain(keys_of_vault);
@@ -232,7 +232,7 @@ impl Names {
 
     /// Caches a lookup result, except where newer entries exist.
     fn cache_response(&self, response: &LookupResponse) {
-        let LookupResponse { request: request, at, vault, .. } = response;
+        let LookupResponse { request, at, vault, .. } = response;
         self.is_dirty.store(true, Relaxed);
         // No event announces that a version now exists, so missing versions are not cached.
         let version = NameKey::of_version(&request.file, request.version);

@@ -4,7 +4,7 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
-use wcdn_proto::{BlobId, ObjectId, Position};
+use wcdn_types::{BlobId, ObjectId, Position};
 use wcdn_walrus::{AggregatorError, InvalidAnswer, ResolvedObject};
 
 use crate::{

@@ -32,7 +32,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use wcdn_proto::{BlobId, OriginName};
+use wcdn_types::{BlobId, OriginName};
 use wcdn_walrus::{Aggregator, BaseUrl, HttpClient};
 
 #[doc(hidden)]

@@ -28,7 +28,7 @@ use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::time::Instant;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use wcdn_proto::{BlobId, NodeId};
+use wcdn_types::{BlobId, NodeId};
 
 use self::{
     attestation::Voucher,

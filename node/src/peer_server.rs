@@ -13,7 +13,7 @@ use std::{ops::Range, sync::Arc, time::Duration};
 use http::{HeaderValue, Request, Response, header};
 use hyper::body::Incoming;
 use rustls::ServerConfig;
-use wcdn_proto::{BlobId, ContentId, NodeId};
+use wcdn_types::{BlobId, ContentId, NodeId};
 
 pub(crate) use self::connection::serve;
 use self::{

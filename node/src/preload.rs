@@ -15,7 +15,7 @@ use prometheus_client::{
     registry::Registry,
 };
 use tokio::time::sleep;
-use wcdn_proto::{
+use wcdn_types::{
     BlobId, ByteSize,
     pb::edge::v1::{Preload, PreloadFailureReason as Reason, Preloaded},
 };

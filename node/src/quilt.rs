@@ -9,7 +9,7 @@ mod part_source;
 use std::{sync::Arc, time::Duration};
 
 use tokio::{sync::SemaphorePermit, time::timeout};
-use wcdn_proto::{BlobId, Position, QuiltPatchId};
+use wcdn_types::{BlobId, Position, QuiltPatchId};
 use wcdn_walrus::quilt::{self, QuiltError, QuiltIndex};
 
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! Rendezvous hashing: who comes first for a blob, agreed upon without a word.
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 /// How strongly a blob belongs to whoever bears this name; stable across nodes, versions and restarts.
 ///

@@ -16,7 +16,7 @@ use wcdn_daemon::{
     tls::{Certificates, Validity},
     with_causes,
 };
-use wcdn_proto::{
+use wcdn_types::{
     BlobId,
     pb::edge::v1::{CertificateExpiry, SelfTestRequest, SelfTestResult, StorageNodeProbe},
 };

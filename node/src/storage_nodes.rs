@@ -20,7 +20,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::{Encoding, SliverHashes, StorageNode, StorageNodeError};
 
 use self::hash_cache::HashCache;

@@ -23,7 +23,7 @@ mod viewers;
 use std::net::IpAddr;
 
 use http::{HeaderMap, HeaderName, StatusCode};
-use wcdn_proto::{
+use wcdn_types::{
     ContentId, KeyId,
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, Traffic},
 };
@@ -152,7 +152,7 @@ impl Counters {
 #[cfg(test)]
 mod tests {
     use http::header::REFERER;
-    use wcdn_proto::{BlobId, pb::edge::v1::Sampled};
+    use wcdn_types::{BlobId, pb::edge::v1::Sampled};
 
     use super::*;
 

@@ -12,7 +12,7 @@ use std::{ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use tokio::time::timeout;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::{Encoding, SliverHashes};
 
 pub use self::queue::Finding;

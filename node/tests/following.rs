@@ -39,7 +39,7 @@ use tokio::time::{Duration, Instant, sleep};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_gossip::seam::{Catchup as _, Sink as _};
 use wcdn_node::{Config, Listeners, Node, config::OriginSpec};
-use wcdn_proto::{BlobId, Change, ContentId, Events, Position, Purge, Span};
+use wcdn_types::{BlobId, Change, ContentId, Events, Position, Purge, Span};
 
 use self::{control_plane::ControlPlane, origin::Origin, viewer::DEADLINE};
 

@@ -1,34 +1,9 @@
-//! What the `.proto` files say, as Rust: messages, clients and servers.
+//! Messages, clients and servers that are generated from the `.proto` files.
 
 #![allow(missing_docs, unreachable_pub, clippy::all, clippy::pedantic, clippy::restriction)]
 
-/// Events and the frames they travel in.
-pub mod event {
-    /// The only version.
-    pub mod v1 {
-        tonic::include_proto!("wcdn.event.v1");
-    }
-}
-
-/// Messages of the event plane.
-pub mod gossip {
-    /// The only version.
-    pub mod v1 {
-        tonic::include_proto!("wcdn.gossip.v1");
-    }
-}
-
-/// The context under which the token that edges show follows from the cluster's key (BLAKE3,
-/// `derive_key`): whoever sees the one cannot tell the other.
-pub const EDGE_TOKEN_CONTEXT: &str = "wcdn 2026 edge session token";
-
-/// The edges' session with the control plane.
-pub mod edge {
-    /// The only version.
-    pub mod v1 {
-        tonic::include_proto!("wcdn.edge.v1");
-    }
-}
+use wcdn_types::codec::{CountingCodec, Field, RequestTable};
+pub use wcdn_types::pb::{EDGE_TOKEN_CONTEXT, edge, event, gossip};
 
 /// What operators can do.
 pub mod admin {
@@ -40,3 +15,13 @@ pub mod admin {
 
 /// Every `.proto` file, encoded as a `google.protobuf.FileDescriptorSet`, for reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+
+/// The requests of the packages in this crate.
+pub(crate) enum Requests {}
+
+impl RequestTable for Requests {
+    const REQUESTS: &[(&str, &str, &[Field])] = include!(concat!(env!("OUT_DIR"), "/requests.rs"));
+}
+
+/// The codec that the generated code uses.
+type Codec<T, U> = CountingCodec<Requests, T, U>;

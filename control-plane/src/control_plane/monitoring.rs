@@ -3,22 +3,20 @@
 use std::sync::Arc;
 
 use prometheus_client::registry::Registry;
-
-use crate::{
-    alerting::{self, Alerting, Sources},
+use wcdn_config::Config;
+use wcdn_core::{
+    alerts,
+    alerts::{Alerting, Sources},
     analytics::LiveTrafficStats,
-    config::Config,
-    healing::{self, Cordons},
-    health::Monitor,
+    fleet::{Nodes, healing, healing::Cordons},
     jobs::Jobs,
     metrics::Metrics,
-    model::sealing::Sealer,
-    nodes::Nodes,
+    origins::Monitor,
     records::Records,
     secrets::ServerTls,
-    sending::OutboundClient,
-    store::StoreError,
+    webhooks::OutboundClient,
 };
+use wcdn_store::{StoreError, sealing::Sealer};
 
 /// Dependencies of self-healing and alerting.
 #[derive(Debug)]
@@ -65,7 +63,6 @@ pub(super) async fn start(
     };
     let (records, sealer, outbound_client) =
         (records.clone(), deps.sealer, deps.outbound_client.clone());
-    let alerting_deps =
-        alerting::AlertingDeps { records, sources, sealer, client: outbound_client };
+    let alerting_deps = alerts::AlertingDeps { records, sources, sealer, client: outbound_client };
     Ok((cordons, Alerting::start(&config.alerts, alerting_deps, jobs)))
 }

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
-
-use crate::store::{Location, Store, StoreError};
+use wcdn_store::{Location, Store, StoreError};
 
 /// Opens the store. Retries while the database server is unreachable, as when all hosts boot after a power cut.
 /// Configuration errors are returned immediately.

@@ -10,48 +10,52 @@ use tokio::{
     time::Instant,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use wcdn_api::{grpc, rest, rest::Cors};
+use wcdn_config::{Config, Limits};
+use wcdn_core::{
+    analytics,
+    analytics::LiveTrafficStats,
+    audit::AuditLog,
+    auth::{Access, Keyring, MAX_KEYS},
+    background::Background,
+    committee::Committees,
+    doctor::Doctor,
+    files::ops::FileView,
+    fleet::{
+        Nodes, gossip,
+        gossip::Gossip,
+        tracker::{Tracker, Windows},
+    },
+    imports,
+    imports::Importer,
+    jobs::Jobs,
+    keys::bootstrap,
+    lifecycle::Lifecycle,
+    limits::{Limiter, connections::ConnectionLimits},
+    log::{Log, LogLimits, OnCommit},
+    metrics::Metrics,
+    ops::streams::Streams,
+    origins::Monitor,
+    publishing,
+    publishing::{Storing, TuskyEndpoints},
+    records::Records,
+    secrets::{Secrets, ServerTls},
+    services::Services,
+    uploads,
+    uploads::{ContentHasher, Intake, spool::Spool},
+    webhooks::WebhookSender,
+};
 use wcdn_daemon::{
     admin,
     config::Problems,
     health::Health,
     proxy::{Proxies, Proxy},
 };
+use wcdn_store::{Location, Store, StoreError, audit::model::AuditDraft, log::Most};
+use wcdn_ui::guides::GUIDES;
 
 use super::{Addresses, ControlPlane, monitoring, open_store::open_with_retry};
-use crate::{
-    analytics::{self, LiveTrafficStats},
-    audit::AuditLog,
-    auth::{Access, Keyring, MAX_KEYS},
-    background::Background,
-    calls::{files::FileView, streams::Streams},
-    committee::Committees,
-    config::{Config, Limits},
-    doctor::Doctor,
-    first_key, grpc,
-    health::Monitor,
-    importing::{self, Importer},
-    intake::{self, ContentHasher, Intake},
-    jobs::Jobs,
-    lifecycle::Lifecycle,
-    limits::{Limiter, connections::ConnectionLimits},
-    listeners::Listeners,
-    log::{Log, LogLimits, OnCommit},
-    metrics::Metrics,
-    model::audit::AuditDraft,
-    nodes::{
-        Nodes,
-        gossip::{self, Gossip},
-        tracker::{Tracker, Windows},
-    },
-    records::Records,
-    rest::{self, Cors},
-    secrets::{Secrets, ServerTls},
-    sending::WebhookSender,
-    services::Services,
-    spool::Spool,
-    store::{Location, Store, StoreError, log::Most},
-    storing::{self, Storing, TuskyEndpoints},
-};
+use crate::listeners::Listeners;
 
 /// Failure to start a control plane.
 #[derive(Debug, thiserror::Error)]
@@ -104,7 +108,7 @@ pub async fn start(
     let store = open_with_retry(&location, &shutdown).await?;
     let open_spool = Box::pin(Spool::open(&config.uploads, &location, &store));
     let spool = open_spool.await.map_err(system_error("the spool"))?;
-    let first_key = first_key::ensure_exists(&store, &secrets).await?;
+    let first_key = bootstrap::ensure_exists(&store, &secrets).await?;
     let (metrics, mut registry) = Metrics::new();
     let (background, writer_tasks) = (TaskTracker::new(), TaskTracker::new());
     let close = CancellationToken::new();
@@ -135,7 +139,7 @@ pub async fn start(
         &writer_tasks,
     )
     .await?;
-    first_key::revoke_removed(&store, &log, secrets.fixed_keys.as_deref()).await?;
+    bootstrap::revoke_removed(&store, &log, secrets.fixed_keys.as_deref()).await?;
 
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
     let jobs =
@@ -176,7 +180,7 @@ pub async fn start(
     let live = LiveTrafficStats::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
     let hasher = ContentHasher::new(config.walrus.encoding(), &config.uploads);
-    let deps = storing::StoringDeps {
+    let deps = publishing::StoringDeps {
         records: records.clone(),
         spool: spool.clone(),
         hasher: hasher.clone(),
@@ -188,7 +192,7 @@ pub async fn start(
     };
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
     let storing = Storing::start(&config, deps, sub_registry, &jobs);
-    let deps = intake::IntakeDeps {
+    let deps = uploads::IntakeDeps {
         store: records.store.clone(),
         spool,
         lifecycle: lifecycle.clone(),
@@ -197,7 +201,7 @@ pub async fn start(
         on_ingested: Box::new(move || storing.wake()),
     };
     let intake = Intake::start(&config.uploads, deps, &jobs);
-    let deps = importing::ImporterDeps {
+    let deps = imports::ImporterDeps {
         accounts: tusky.clone(),
         store: records.store.clone(),
         intake: intake.clone(),
@@ -345,8 +349,11 @@ impl ControlPlane {
         }
         let (services, stop_accepting) = (Arc::clone(&self.services), self.refuse.clone());
         let cors = Cors::new(&config.cors);
+        let guides = GUIDES.iter().map(|guide| (guide.name, guide.page().into())).collect();
+        let assets = rest::Assets { dashboard: wcdn_ui::DASHBOARD, guides };
         let tasks = self.serving.clone();
-        let server = rest::serve(services, sockets.http, tls.clone(), cors, stop_accepting, tasks);
+        let server =
+            rest::serve(services, sockets.http, tls.clone(), cors, assets, stop_accepting, tasks);
         self.serving.spawn(health.needs("the REST port", server));
         let protocol = config.listen.grpc_proxy_protocol;
         let proxies = Proxies::new(&Proxy { protocol, ..config.proxy.clone() });

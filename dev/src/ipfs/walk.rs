@@ -138,7 +138,7 @@ impl Walk {
     }
 
     /// Marks a block as sent. Returns whether it had been sent before, and whether its descendants had.
-    fn mark_sent(&mut self, Step { cid, descendants: descendants }: &Step) -> (bool, bool) {
+    fn mark_sent(&mut self, Step { cid, descendants }: &Step) -> (bool, bool) {
         let Some(sent) = &mut self.sent else { return (false, false) };
         let is_all = matches!(descendants, Descendants::Entity | Descendants::All);
         let before = sent.get(cid).copied();
@@ -162,7 +162,7 @@ impl Iterator for Walk {
                 self.stack.clear();
                 return None;
             };
-            let Step { cid, descendants: descendants } = step;
+            let Step { cid, descendants } = step;
             let steps = steps(Node::read(&cid, &block), &descendants);
             self.stack.extend(steps.into_iter().rev());
             // Blocks inlined in their CID are omitted from archives.

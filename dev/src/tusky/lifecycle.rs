@@ -38,7 +38,7 @@ impl Account {
         id: &str,
         upload: PendingUpload,
     ) -> Result<(), ApiError> {
-        let PendingUpload { metadata: mut metadata, bytes, .. } = upload;
+        let PendingUpload { mut metadata, bytes, .. } = upload;
         let bytes = Bytes::from(bytes);
         metadata.insert("uploadId".to_owned(), id.to_owned());
         let files: Vec<_> = if metadata.get("uncompress").is_some_and(|it| it == "true") {

@@ -10,7 +10,7 @@ use std::{
 
 use serde::de::DeserializeOwned;
 use toml::{Table, Value};
-use wcdn_proto::written;
+use wcdn_types::written;
 
 pub use problems::Problems;
 

@@ -14,7 +14,7 @@ use base64::{
     engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig},
 };
 use data_encoding::HEXLOWER_PERMISSIVE;
-use wcdn_proto::written;
+use wcdn_types::written;
 
 /// 256 bits that nobody else knows.
 ///

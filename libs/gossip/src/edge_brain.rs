@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 use rand::{RngExt as _, rngs::StdRng};
-use wcdn_proto::{Change, Position};
+use wcdn_types::{Change, Position};
 
 use crate::{
     bucket::Bucket,

@@ -10,7 +10,7 @@ use std::{fmt, str::FromStr};
 use aws_lc_rs::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
 use bytes::Bytes;
 use prost::Message as _;
-use wcdn_proto::{Change, Events, InvalidEvents, Position, Purge, pb::event::v1 as event};
+use wcdn_types::{Change, Events, InvalidEvents, Position, Purge, pb::event::v1 as event};
 
 /// The most bytes of a frame: with the seal and its envelope it fits a datagram of 1,200.
 pub const MAX_FRAME: usize = 1_100;

@@ -10,7 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use wcdn_proto::{NodeId, Position};
+use wcdn_types::{NodeId, Position};
 
 use crate::{
     frame::Frame,

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use wcdn_proto::{NodeId, Region};
+use wcdn_types::{NodeId, Region};
 
 /// A node or a control plane that membership knows.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -36,7 +36,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
-use wcdn_proto::{NodeId, Position, Region};
+use wcdn_types::{NodeId, Position, Region};
 
 use crate::{
     member::{Member, Role},

@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use prost::Message as _;
-use wcdn_proto::{
+use wcdn_types::{
     InvalidName, NodeId, Position, Region,
     pb::{
         event::v1 as event,

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use parking_lot::RwLock;
 use tokio::sync::watch;
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use crate::time::Time;
 

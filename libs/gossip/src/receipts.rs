@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use wcdn_proto::{NodeId, Position, Region};
+use wcdn_types::{NodeId, Position, Region};
 
 use crate::time::Time;
 

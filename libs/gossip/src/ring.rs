@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use crate::{
     frame::Frame,
@@ -128,7 +128,7 @@ impl Ring {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::Change;
+    use wcdn_types::Change;
 
     use super::*;
     use crate::frame::SigningKey;

@@ -3,7 +3,7 @@
 use std::{error::Error, fmt, future::Future};
 
 use bytes::Bytes;
-use wcdn_proto::{Events, Position};
+use wcdn_types::{Events, Position};
 
 /// Where events become true: the edge.
 pub trait Sink: Send + Sync + 'static {

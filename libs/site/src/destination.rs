@@ -3,7 +3,7 @@
 use percent_encoding::{
     AsciiSet, CONTROLS, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode,
 };
-use wcdn_proto::normalize_nfc;
+use wcdn_types::normalize_nfc;
 
 use super::pattern::is_placeholder_char;
 

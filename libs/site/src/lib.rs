@@ -19,7 +19,7 @@ mod tests;
 use std::borrow::Cow;
 
 use http::HeaderMap;
-use wcdn_proto::written;
+use wcdn_types::written;
 
 use self::{headers::Headers, media_type::MediaType, redirects::Redirects};
 pub use self::{

@@ -3,7 +3,7 @@
 use std::mem;
 
 use percent_encoding::percent_decode_str;
-use wcdn_proto::normalize_nfc;
+use wcdn_types::normalize_nfc;
 
 /// A path pattern. A trailing slash on the path does not affect matching.
 ///

@@ -73,7 +73,7 @@ enum Stage {
 const MAX_FOLDERS: usize = 8;
 
 impl<'r> Search<'r> {
-    /// Starts a search. `path` must be decoded and [composed](wcdn_proto::composed), without a leading slash. `query`
+    /// Starts a search. `path` must be decoded and [composed](wcdn_types::composed), without a leading slash. `query`
     /// is the raw query string.
     pub fn new(rules: &'r Rules, path: &str, query: Option<&str>) -> Self {
         Self {

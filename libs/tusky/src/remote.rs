@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
+use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 /// A Tusky resource ID, unrelated to content. Safe to use in a URL path without encoding.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -4,7 +4,7 @@
 //! `nextCursor`, `vaultId` and `volumeId`.
 
 use serde::{Deserialize, Deserializer, de::DeserializeOwned};
-use wcdn_proto::parse_time_ms;
+use wcdn_types::parse_time_ms;
 
 use crate::{
     Dialect, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault, Sealing, Status, TuskyError,

@@ -9,7 +9,7 @@ use std::{ops::RangeInclusive, sync::Arc};
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
-use wcdn_proto::{BlobId, ObjectId, QuiltPatchId};
+use wcdn_types::{BlobId, ObjectId, QuiltPatchId};
 
 use self::parts::RangeSupport;
 pub use self::{

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use http::uri::PathAndQuery;
 use tonic::{Code, Request, Status, client::Grpc, transport::Channel};
 use tonic_prost::ProstCodec;
-use wcdn_proto::ObjectId;
+use wcdn_types::ObjectId;
 
 pub use self::headers::{Headers, InvalidHeaders};
 use self::{

@@ -51,4 +51,4 @@ pub use wcdn_encoding::{
     BlobTooLarge, ColumnMismatch, Encoding, Engine, Hashing, InvalidMetadata, InvalidShards, Place,
     Proving, Rope, RowMismatch, SliverHashes, Turn, blob_id, recovery, symbols,
 };
-pub use wcdn_proto::{BlobId, ObjectId, QuiltPatchId};
+pub use wcdn_types::{BlobId, ObjectId, QuiltPatchId};

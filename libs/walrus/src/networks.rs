@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use wcdn_proto::{ObjectId, OriginName};
+use wcdn_types::{ObjectId, OriginName};
 
 use crate::BaseUrl;
 
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn the_known_blob_has_a_valid_id() {
-        assert!(KNOWN_LIVE_BLOB.parse::<wcdn_proto::BlobId>().is_ok());
+        assert!(KNOWN_LIVE_BLOB.parse::<wcdn_types::BlobId>().is_ok());
     }
 
     #[test]

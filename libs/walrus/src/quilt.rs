@@ -16,7 +16,7 @@ mod list;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use wcdn_proto::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, QuiltPatchId};
 
 use self::columns::Columns;
 pub use self::{

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http::{Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use wcdn_encoding::{Encoding, InvalidMetadata, SliverHashes};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::{
     BaseUrl, HttpClient, Member, NetworkKey,

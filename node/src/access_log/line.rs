@@ -4,7 +4,7 @@ use std::{borrow::Cow, fmt::Write as _, time::SystemTime};
 
 use jiff::Timestamp;
 use serde::Deserialize;
-use wcdn_proto::written::visible_json;
+use wcdn_types::written::visible_json;
 
 use super::Record;
 use crate::config::LogFormat;

@@ -46,7 +46,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::Instrument as _;
-use wcdn_proto::{BlobId, CertifiedBlob, Position};
+use wcdn_types::{BlobId, CertifiedBlob, Position};
 use wcdn_walrus::Encoding;
 
 #[doc(hidden)]

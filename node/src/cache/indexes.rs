@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::s3fifo::S3Fifo;
 use crate::entry::quilt_index::Indexed;

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration, time::SystemTime};
 
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use super::{
     Cache, Lookup,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{parts::Parts, s3fifo::S3Fifo};
 use crate::entry::{Entry, Key};

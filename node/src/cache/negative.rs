@@ -6,7 +6,7 @@ use std::{collections::HashMap, time::Duration};
 pub use crate::content::Absence;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use super::Cache;
 

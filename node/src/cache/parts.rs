@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::entry::{Key, Part};
 

@@ -13,7 +13,7 @@ use std::{
 };
 
 use parking_lot::RwLock;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::entry::{Entry, Key, Part, budget::Budget, cost};
 
@@ -169,7 +169,7 @@ mod tests {
 
     use bytes::Bytes;
     use proptest::prelude::*;
-    use wcdn_proto::Position;
+    use wcdn_types::Position;
 
     use super::*;
     use crate::{

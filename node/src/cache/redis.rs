@@ -29,7 +29,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 #[doc(hidden)]
 pub use self::old_names::*;

@@ -76,7 +76,7 @@ mod tests {
     use std::time::SystemTime;
 
     use bytes::Bytes;
-    use wcdn_proto::{BlobId, Position};
+    use wcdn_types::{BlobId, Position};
 
     use super::*;
     use crate::{

@@ -18,7 +18,7 @@ use wcdn_daemon::{
     gcra::{Rate, Spent},
     proxy::Customer,
 };
-use wcdn_proto::KeyId;
+use wcdn_types::KeyId;
 
 use super::{Account, Client};
 use crate::{config::Limits, event_log::keys::KnownKey};

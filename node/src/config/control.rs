@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, net::SocketAddr, path::PathBuf};
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
 use wcdn_gossip::frame::{IssuerKey, IssuerKeys};
-use wcdn_proto::Span;
+use wcdn_types::Span;
 
 use super::{Cluster, takes_time};
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::{ByteSize, OriginName, Span};
+use wcdn_types::{ByteSize, OriginName, Span};
 use wcdn_walrus::BaseUrl;
 
 use super::{Config, Fetch, OriginSpec, at_least, not_zero, takes_time};

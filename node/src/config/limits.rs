@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::{ByteSize, Span};
+use wcdn_types::{ByteSize, Span};
 
 use super::{Fetch, at_least, not_zero, takes_time};
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::ByteSize;
+use wcdn_types::ByteSize;
 
 use super::at_least;
 

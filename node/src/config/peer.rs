@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::Span;
+use wcdn_types::Span;
 
 use super::{Gossip, Listen, not_zero, takes_time};
 

@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::{NodeId, Region};
+use wcdn_types::{NodeId, Region};
 use wcdn_walrus::BaseUrl;
 
 /// Who this node is.

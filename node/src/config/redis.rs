@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use ::redis::IntoConnectionInfo;
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::{ByteSize, Span};
+use wcdn_types::{ByteSize, Span};
 
 use super::{not_zero, takes_time};
 

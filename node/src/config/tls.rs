@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::Span;
+use wcdn_types::Span;
 
 pub use self::acme::Acme;
 pub(crate) use self::acme::MAX_CERTIFICATE_NAMES;

@@ -4,7 +4,7 @@ use std::{error::Error as _, fs, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 use wcdn_daemon::config::Problems;
-use wcdn_proto::{OriginName, pb::edge::v1 as edge};
+use wcdn_types::{OriginName, pb::edge::v1 as edge};
 use wcdn_walrus::{BaseUrl, Committee, Encoding, Network};
 
 /// The Walrus network.

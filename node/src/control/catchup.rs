@@ -6,7 +6,7 @@ use bytes::Bytes;
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Status, Streaming};
 use wcdn_gossip::seam::{Catchup, CatchupError, CaughtUp};
-use wcdn_proto::{
+use wcdn_types::{
     BlobId, ContentId, MAX_BLOCKS, MAX_PINS, Position, REMOVAL_SLOTS,
     pb::edge::v1::{
         GetSnapshotRequest, GetSnapshotResponse, ReplayRequest, SnapshotHead,

@@ -11,7 +11,7 @@ use std::{
 
 use parking_lot::Mutex;
 use prost::Message as _;
-use wcdn_proto::pb::edge::v1::{Committee, StorageNode};
+use wcdn_types::pb::edge::v1::{Committee, StorageNode};
 use wcdn_walrus::Member;
 
 use crate::{event_log::disk::Disk, storage_nodes::Membership};
@@ -101,7 +101,7 @@ mod tests {
 
     use tokio::net::TcpListener;
     use tokio_util::{sync::CancellationToken, task::TaskTracker};
-    use wcdn_proto::BlobId;
+    use wcdn_types::BlobId;
     use wcdn_walrus::{Encoding, HttpClient, HttpOptions};
 
     use super::*;

@@ -15,7 +15,7 @@ use tonic::{
 };
 use wcdn_walrus::{Resolver, Unresolved};
 
-use wcdn_proto::pb::EDGE_TOKEN_CONTEXT;
+use wcdn_types::pb::EDGE_TOKEN_CONTEXT;
 
 use super::Client;
 use crate::{config, secrets::Secrets};

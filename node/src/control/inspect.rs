@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::UNIX_EPOCH};
 
-use wcdn_proto::{
+use wcdn_types::{
     ContentId,
     pb::edge::v1::{Answer, Ask, Holding},
 };

@@ -1,6 +1,6 @@
 //! What a session tells of API keys, in parts.
 
-use wcdn_proto::{KeyState, Position, pb::edge::v1 as edge};
+use wcdn_types::{KeyState, Position, pb::edge::v1 as edge};
 
 use crate::event_log::keys::ApiKeys;
 
@@ -33,7 +33,7 @@ impl ToldKeys {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::pb::event::v1::{self as event, Key};
+    use wcdn_types::pb::event::v1::{self as event, Key};
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use std::{collections::HashMap, time::Duration};
 
 use tokio::time::Instant;
-use wcdn_proto::pb::edge::v1::{OriginTraffic, Report};
+use wcdn_types::pb::edge::v1::{OriginTraffic, Report};
 
 use crate::origin::Pool;
 
@@ -55,7 +55,7 @@ fn failures(traffic: &OriginTraffic) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::BlobId;
+    use wcdn_types::BlobId;
 
     use super::*;
     use crate::origin::{Origin, attempt::AttemptError, pool::tests::pool};

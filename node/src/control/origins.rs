@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use wcdn_proto::pb::edge::v1::OriginPool;
+use wcdn_types::pb::edge::v1::OriginPool;
 
 #[doc(hidden)]
 pub use self::PoolSelection as Choice;
@@ -67,7 +67,7 @@ impl PoolSelection {
     }
 }
 
-fn spec(origin: &wcdn_proto::pb::edge::v1::Origin) -> Option<OriginSpec> {
+fn spec(origin: &wcdn_types::pb::edge::v1::Origin) -> Option<OriginSpec> {
     let spec = OriginSpec::read(origin);
     if spec.is_none() {
         tracing::warn!(
@@ -81,7 +81,7 @@ fn spec(origin: &wcdn_proto::pb::edge::v1::Origin) -> Option<OriginSpec> {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::pb::edge::v1::Origin;
+    use wcdn_types::pb::edge::v1::Origin;
     use wcdn_walrus::{HttpClient, HttpOptions};
 
     use super::*;

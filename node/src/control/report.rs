@@ -13,7 +13,7 @@ use tokio::{
     sync::watch,
     time::{Instant, sleep_until},
 };
-use wcdn_proto::{
+use wcdn_types::{
     Position,
     pb::edge::v1::{Checks, Live, Report, Welcome},
 };
@@ -203,7 +203,7 @@ impl Reporter {
 mod tests {
     use http::StatusCode;
     use prometheus_client::registry::Registry;
-    use wcdn_proto::{BlobId, pb::edge::v1::Keeping};
+    use wcdn_types::{BlobId, pb::edge::v1::Keeping};
 
     use super::*;
     use crate::{config, edge::metrics::EdgeMetrics, events::outcome::Dropped, overload::Overload};

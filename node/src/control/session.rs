@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 use wcdn_daemon::with_causes;
 use wcdn_gossip::driver::EdgePlane;
-use wcdn_proto::{
+use wcdn_types::{
     Position,
     pb::edge::v1::{
         Register, Report, SessionRequest, SessionResponse, Welcome, session_request::Kind as Up,

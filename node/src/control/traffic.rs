@@ -20,7 +20,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
-use wcdn_proto::pb::edge::v1::{ReportTrafficRequest, Traffic};
+use wcdn_types::pb::edge::v1::{ReportTrafficRequest, Traffic};
 
 use super::{Client, OpenSessions};
 use crate::{

@@ -6,7 +6,7 @@
 
 use http::{HeaderMap, header::AUTHORIZATION};
 use wcdn_daemon::api_key::{HEADER, shown};
-use wcdn_proto::KeyId;
+use wcdn_types::KeyId;
 
 use super::Edge;
 use crate::{clients::Account, event_log::keys::KnownKey};

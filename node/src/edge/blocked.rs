@@ -1,6 +1,6 @@
 //! Whether anything may be served: the log is confirmed, and the id is not withheld.
 
-use wcdn_proto::ContentId;
+use wcdn_types::ContentId;
 
 use super::error::ServeError;
 use crate::event_log::{Confirmation, Log, guard};

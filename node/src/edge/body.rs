@@ -9,7 +9,7 @@ use std::{
 
 use bytes::{Buf, Bytes};
 use http_body::{Frame, SizeHint};
-use wcdn_proto::KeyId;
+use wcdn_types::KeyId;
 
 use super::{connection::Connection, http2::streams, timeouts::Phase};
 use crate::{

@@ -10,7 +10,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use wcdn_proto::pb::edge::v1 as wire;
+use wcdn_types::pb::edge::v1 as wire;
 
 /// Cordon state, shared between clones. A cordoned node serves its connected viewers, asks them to reconnect elsewhere,
 /// and reports not ready. The cordon outlasts sessions. It ends when a control plane lifts it, when it expires, or when

@@ -18,7 +18,7 @@ use http::{
 };
 use tokio::time::timeout;
 use wcdn_ipfs::{Cid, Node};
-use wcdn_proto::ContentId;
+use wcdn_types::ContentId;
 
 use self::{
     request::{Format, IpfsRequest, RAW_BLOCK},
@@ -96,7 +96,7 @@ pub(super) async fn handle(edge: &Edge, request: &Asked) -> Result<Reply, ServeE
 
 impl IpfsHandler<'_> {
     async fn reply(&self) -> Result<Reply, ServeError> {
-        let Self { ipfs_request: ipfs_request, resolver: resolver, .. } = self;
+        let Self { ipfs_request, resolver, .. } = self;
         let cids = resolver.resolve_path(&ipfs_request.root, &ipfs_request.names).await?;
         let cid = cids.last().unwrap_or(&ipfs_request.root);
         let mut reply = match self.find(cid, cid).await? {
@@ -212,7 +212,7 @@ impl IpfsHandler<'_> {
 
     /// Fetches a file or raw block through the cache.
     async fn fetch(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
-        let Self { edge, request: request, .. } = self;
+        let Self { edge, request, .. } = self;
         let body = match self.is_block() {
             true => edge.ipfs.single_block(cid),
             false => edge.ipfs.file(cid),

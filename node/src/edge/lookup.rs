@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::{HeaderValue, Response, StatusCode, header};
-use wcdn_proto::{BlobId, ContentId, QuiltPatchId};
+use wcdn_types::{BlobId, ContentId, QuiltPatchId};
 
 use super::{
     Edge,

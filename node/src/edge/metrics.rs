@@ -8,7 +8,7 @@ use prometheus_client::{
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::Registry,
 };
-use wcdn_proto::{ContentId, KeyId, latency};
+use wcdn_types::{ContentId, KeyId, latency};
 
 use crate::{
     content::Source,

@@ -23,7 +23,7 @@ use http::{
     header::{CACHE_CONTROL, LOCATION},
     uri::PathAndQuery,
 };
-use wcdn_proto::pb::edge::v1::FindNamesRequest;
+use wcdn_types::pb::edge::v1::FindNamesRequest;
 
 pub(crate) use self::site::{SiteRulesCache, rule_file};
 pub(super) use self::{
@@ -245,7 +245,7 @@ impl AuthorizedRequest<'_> {
         status: StatusCode,
         overrides: Option<Box<HeaderOverrides>>,
     ) -> Result<Decision, ServeError> {
-        let Self { named_request: named_request, vault, audience: audience } = self;
+        let Self { named_request, vault, audience } = self;
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
         let version =
             path::version(named_request.query()).filter(|_| named_request.path.link.is_none());

@@ -4,7 +4,7 @@
 //! URL alone; for an object or a name, once it is known which blob that leads to. Viewers alone are asked: what peers read
 //! here is their viewers' matter, and what is preloaded is fetched before it is pinned.
 
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use super::{error::ServeError, path::Target};
 use crate::{
@@ -106,7 +106,7 @@ mod tests {
     use std::{sync::Arc, time::Duration};
 
     use http::StatusCode;
-    use wcdn_proto::QuiltPatchId;
+    use wcdn_types::QuiltPatchId;
 
     use super::*;
     use crate::event_log::{Follows, Lease, disk::Kept, words::Word};

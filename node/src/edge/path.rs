@@ -4,7 +4,7 @@ use std::{borrow::Cow, ops::Range};
 
 use percent_encoding::percent_decode_str;
 use wcdn_ipfs::Cid;
-use wcdn_proto::{BlobId, InvalidBlobId, InvalidObjectId, InvalidPatchId, ObjectId, QuiltPatchId};
+use wcdn_types::{BlobId, InvalidBlobId, InvalidObjectId, InvalidPatchId, ObjectId, QuiltPatchId};
 
 /// Whose clients use a path, which decides the shape of errors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

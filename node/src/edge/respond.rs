@@ -7,7 +7,7 @@ use http::{
     header::{ACCEPT_RANGES, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE},
 };
 use parking_lot::Mutex;
-use wcdn_proto::{BlobId, ContentId};
+use wcdn_types::{BlobId, ContentId};
 
 use super::{
     Edge,

@@ -199,7 +199,7 @@ mod tests {
     use std::time::{Duration, SystemTime};
 
     use tokio::time::{Instant, advance};
-    use wcdn_proto::{BlobId, Position};
+    use wcdn_types::{BlobId, Position};
 
     use super::*;
     use crate::{

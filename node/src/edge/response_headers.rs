@@ -10,7 +10,7 @@ use http::{
         REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
     },
 };
-use wcdn_proto::NodeId;
+use wcdn_types::NodeId;
 
 use super::{
     cors::Cors,
@@ -240,7 +240,7 @@ fn is_told(name: &HeaderName, terms: Option<&NamedHeaders>) -> bool {
 mod tests {
     use std::time::Duration;
 
-    use wcdn_proto::Position;
+    use wcdn_types::Position;
 
     use super::*;
     use crate::{

@@ -11,7 +11,7 @@ use http::{
 };
 use tokio::time::Instant;
 use tracing::Instrument as _;
-use wcdn_proto::{ContentId, KeyId};
+use wcdn_types::{ContentId, KeyId};
 
 use super::{
     Edge, acme_challenge, admission, api_key,

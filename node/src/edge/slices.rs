@@ -5,7 +5,7 @@ use std::{ops::Range, sync::Arc, time::Duration};
 use futures_util::stream;
 use rand::RngExt as _;
 use tokio::time::{Instant, sleep};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::{
     cache::{

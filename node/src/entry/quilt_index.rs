@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use tokio::time::Instant;
-use wcdn_proto::{BlobId, Position, QuiltPatchId};
+use wcdn_types::{BlobId, Position, QuiltPatchId};
 use wcdn_walrus::{
     SliverHashes,
     quilt::{QuiltIndex, Shape},

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
 use parking_lot::RwLock;
-use wcdn_proto::{BlobId, ContentId, Position, QuiltPatchId};
+use wcdn_types::{BlobId, ContentId, Position, QuiltPatchId};
 
 use super::words::{Word, Words};
 

@@ -43,7 +43,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
-use wcdn_proto::{BlobId, ContentId, NodeId, Position};
+use wcdn_types::{BlobId, ContentId, NodeId, Position};
 
 pub(crate) use self::owner::by_clock;
 use super::{Log, removed::Removals, words::Word};

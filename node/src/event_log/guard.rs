@@ -6,7 +6,7 @@
 //! blocked bytes queued: a viewer could otherwise withhold flow-control credit and read them later, and the HTTP/2
 //! library cannot retract queued data.
 
-use wcdn_proto::{BlobId, ContentId};
+use wcdn_types::{BlobId, ContentId};
 
 use super::Log;
 
@@ -105,7 +105,7 @@ pub(crate) fn check_not_blocked(log: &Log, content: &ContentId) -> Result<(), Co
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::Position;
+    use wcdn_types::Position;
 
     use super::*;
     use crate::event_log::words::Word;

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use parking_lot::RwLock;
-use wcdn_proto::{KeyId, KeyState, Position};
+use wcdn_types::{KeyId, KeyState, Position};
 
 /// What is known of API keys.
 #[derive(Debug, Default)]
@@ -117,7 +117,7 @@ impl Known {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wcdn_proto::KeySecret;
+    use wcdn_types::KeySecret;
 
     use super::*;
 

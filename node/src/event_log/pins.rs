@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use super::words::{Word, Words};
 

@@ -10,7 +10,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 /// Places in the log, and how long ago it was made sure that there is none beyond.
 #[derive(Debug)]

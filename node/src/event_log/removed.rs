@@ -34,7 +34,7 @@ use std::{
 };
 
 use parking_lot::RwLock;
-use wcdn_proto::{BlobId, Position, REMOVAL_SLOTS, removal_slot};
+use wcdn_types::{BlobId, Position, REMOVAL_SLOTS, removal_slot};
 
 /// What was removed, by id.
 #[derive(Debug, Default)]

@@ -4,7 +4,7 @@
 
 use std::{collections::HashMap, hash::Hash};
 
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 /// What was said of ids, the latest of each.
 #[derive(Debug)]

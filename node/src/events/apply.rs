@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use wcdn_gossip::seam::Sink;
-use wcdn_proto::{BlobId, Change, ContentId, Events, Position, Purge};
+use wcdn_types::{BlobId, Change, ContentId, Events, Position, Purge};
 
 use super::{
     outcome::{Dropped, Outcomes, Removal},

@@ -7,7 +7,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{sync::watch, time::Instant};
-use wcdn_proto::{
+use wcdn_types::{
     Position,
     pb::edge::v1::{Outcome, ReadBack, RedisOutcome},
 };

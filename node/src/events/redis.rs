@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures_util::{StreamExt as _, stream};
 use tokio::sync::mpsc;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use super::outcome::{Dropped, Outcomes, Removal};
 use crate::cache::{Cache, redis::Redis};

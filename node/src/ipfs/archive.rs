@@ -8,7 +8,7 @@ use wcdn_ipfs::{
     Cid,
     car::{InvalidCar, Reader},
 };
-use wcdn_proto::{BlobId, OriginName};
+use wcdn_types::{BlobId, OriginName};
 use wcdn_walrus::{AggregatorError, InvalidAnswer};
 
 use super::{

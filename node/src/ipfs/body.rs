@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node, Piece};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{Ipfs, block_id, error::IpfsError, file_reader::FileReader, id};
 

@@ -12,7 +12,7 @@ use tokio::{
     time::timeout,
 };
 use wcdn_ipfs::Cid;
-use wcdn_proto::{
+use wcdn_types::{
     BlobId,
     pb::edge::v1::{FindCopyRequest, FindCopyResponse, find_copy_request::Content},
 };
@@ -120,7 +120,7 @@ impl Copies {
         let mut in_flight = FuturesUnordered::new();
         loop {
             tokio::select! {
-                Some(CopyLookup { request: request, reply: reply }) = lookups.recv(), if in_flight.len() < MAX_IN_FLIGHT => {
+                Some(CopyLookup { request, reply }) = lookups.recv(), if in_flight.len() < MAX_IN_FLIGHT => {
                     let lookup = timeout(LOOKUP_TIMEOUT, find(request));
                     in_flight.push(async move {
                         let found = lookup.await.ok().flatten().and_then(CopyMapping::from_response);

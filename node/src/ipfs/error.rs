@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use wcdn_ipfs::Cid;
-use wcdn_proto::OriginName;
+use wcdn_types::OriginName;
 
 use crate::origin::{Origin, Unready, attempt::AttemptError};
 

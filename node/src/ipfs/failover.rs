@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{
     error::{GatewayFailures, IpfsError},

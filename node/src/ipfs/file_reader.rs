@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use tokio::sync::OwnedSemaphorePermit;
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node, Piece};
-use wcdn_proto::OriginName;
+use wcdn_types::OriginName;
 
 use super::{Ipfs, archive::Archive, error::IpfsError, kib};
 

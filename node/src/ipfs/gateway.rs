@@ -12,7 +12,7 @@ use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
 use tokio::time::{Instant, timeout};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::{AggregatorError, Body, BodyError, HttpClient, InvalidAnswer};
 
 use crate::{

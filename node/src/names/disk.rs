@@ -32,7 +32,7 @@ use std::{
 use prost::Message as _;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-use wcdn_proto::{
+use wcdn_types::{
     LeadsTo, Name, Position,
     pb::{edge::v1::NamedVault, event::v1 as event},
 };
@@ -146,7 +146,7 @@ impl Names {
         for (key, at, file) in self.files.all() {
             writer.record(up_to(at), "", &file.to_wire(key).encode_to_vec())?;
         }
-        let ChecksumWriter { mut file, hasher: hasher, length } = writer;
+        let ChecksumWriter { mut file, hasher, length } = writer;
         file.write_all(hasher.finalize().as_bytes())?;
         file.into_inner()?.sync_all()?;
         fs::rename(temp_path, dir.join(FILE))?;

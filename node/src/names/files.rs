@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use moka::sync::Cache;
 use parking_lot::Mutex;
-use wcdn_proto::{ContentId, LeadsTo, Name, NameKey, NamedFile, Position};
+use wcdn_types::{ContentId, LeadsTo, Name, NameKey, NamedFile, Position};
 
 use crate::{
     content::media_type::MediaType,
@@ -67,7 +67,7 @@ const TALLY_BYTES: usize = 176;
 
 impl File {
     /// Converts the file to its protobuf form.
-    pub(super) fn to_wire(&self, key: NameKey) -> wcdn_proto::pb::event::v1::Name {
+    pub(super) fn to_wire(&self, key: NameKey) -> wcdn_types::pb::event::v1::Name {
         let file = NamedFile {
             content: self.content,
             file: self.id.clone(),

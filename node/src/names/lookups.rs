@@ -8,7 +8,7 @@ use tokio::{
     sync::{mpsc, watch},
     time::{Instant, sleep, timeout},
 };
-use wcdn_proto::pb::edge::v1::{FindNamesRequest, FindNamesResponse};
+use wcdn_types::pb::edge::v1::{FindNamesRequest, FindNamesResponse};
 
 use super::{Names, metrics::LookupOutcome, response::LookupResponse};
 use crate::clients::Charge;
@@ -115,7 +115,7 @@ impl Names {
     where
         F: Future<Output = Option<FindNamesResponse>>,
     {
-        let PendingLookup { request: request, answer: reply, charge } = lookup;
+        let PendingLookup { request, answer: reply, charge } = lookup;
         let started_at = Instant::now();
         let found = timeout(LOOKUP_TIMEOUT, self.fetch_current(&request, find))
             .await

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wcdn_proto::{
+use wcdn_types::{
     LeadsTo, Name, NameKey, Position,
     pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads},
 };

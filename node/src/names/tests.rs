@@ -6,7 +6,7 @@ use std::{
 
 use proptest::prelude::*;
 use tokio::time::{Instant, advance};
-use wcdn_proto::{
+use wcdn_types::{
     BlobId, ContentId, KeyState, NamedFile,
     pb::{
         edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads, LinkKey, NamedVault},
@@ -39,7 +39,7 @@ fn started(position: Position) -> Arc<Names> {
     let lease = Lease { window: Duration::from_secs(5), is_strict: false };
     let kept = Kept { position, ..Kept::default() };
     let log = Log::new(Follows::Log(lease), Some(&kept), Arc::default());
-    let config = config::Names { memory: wcdn_proto::ByteSize::mib(4) };
+    let config = config::Names { memory: wcdn_types::ByteSize::mib(4) };
     Arc::new(Names::new(&config, true, Arc::new(log), Arc::default()))
 }
 

@@ -1,7 +1,7 @@
 //! Settings shared by all names in a vault: access mode and cache lifetime.
 
 use http::HeaderValue;
-use wcdn_proto::{
+use wcdn_types::{
     link::LinkSecret,
     pb::edge::v1::{Access, NamedVault},
 };
@@ -86,7 +86,7 @@ fn cache_control(visibility: &str, max_age_s: u64) -> HeaderValue {
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::pb::edge::v1::LinkKey;
+    use wcdn_types::pb::edge::v1::LinkKey;
 
     use super::*;
 

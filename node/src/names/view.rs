@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wcdn_proto::{KeyId, NameKey, Position};
+use wcdn_types::{KeyId, NameKey, Position};
 
 use super::{File, LookupResponse, NameEntry, Names, Vault, reader_key};
 

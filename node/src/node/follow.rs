@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::Code;
 use wcdn_gossip::driver::EdgePlane;
-use wcdn_proto::pb::edge::v1::{
+use wcdn_types::pb::edge::v1::{
     FindCopyRequest, FindCopyResponse, FindNamesRequest, FindNamesResponse, Register,
 };
 use wcdn_walrus::Resolver;

@@ -77,7 +77,7 @@ mod tests {
     fn keys_that_need_a_restart_are_named_and_limits_and_origins_are_not_among_them() {
         let mut config = Config::default();
         let before = table(&config);
-        config.cache.memory = wcdn_proto::ByteSize::mib(77);
+        config.cache.memory = wcdn_types::ByteSize::mib(77);
         config.listen.tls = Some(([127, 0, 0, 1], 443).into());
         config.limits.max_streams = 3;
         config.walrus.network = wcdn_walrus::Network::Testnet;

@@ -36,7 +36,7 @@ pub(super) async fn wait_for_log(log: Arc<Log>, grace: Duration) {
 #[cfg(test)]
 mod tests {
     use tokio::time::Instant;
-    use wcdn_proto::Position;
+    use wcdn_types::Position;
 
     use super::*;
     use crate::event_log::{Follows, Lease, disk::Kept};

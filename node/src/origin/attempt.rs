@@ -9,7 +9,7 @@ use std::{
 
 use bytes::Bytes;
 use tokio::time::{Instant, timeout};
-use wcdn_proto::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::{AggregatorError, BlobResponse, BodyError, InvalidAnswer};
 
 use super::{

@@ -6,7 +6,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use wcdn_proto::{BlobId, OriginName, pb::edge::v1::Lie};
+use wcdn_types::{BlobId, OriginName, pb::edge::v1::Lie};
 
 /// Lies that are remembered; a liar is left alone for a minute, so there are few.
 const REMEMBERED: usize = 64;

@@ -13,7 +13,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::Instant;
-use wcdn_proto::{BlobId, OriginName, pb::edge::v1::OriginTraffic};
+use wcdn_types::{BlobId, OriginName, pb::edge::v1::OriginTraffic};
 use wcdn_walrus::{BaseUrl, HttpClient};
 
 use super::{

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use wcdn_proto::{HEAD_CLASSES, head_class, pb::edge::v1::OriginTraffic};
+use wcdn_types::{HEAD_CLASSES, head_class, pb::edge::v1::OriginTraffic};
 
 use super::{attempt::AttemptError, outlier_detection::Verdict};
 

@@ -8,7 +8,7 @@
 //! Integers are little-endian, digest and tag 32 bytes. It says nothing of how it came here, so it may
 //! be repeated at will: it stays as true as it was. What it no longer holds for is told by its token.
 
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use crate::entry::{Level, Record};
 

@@ -17,7 +17,7 @@ use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
-use wcdn_proto::{BlobId, NodeId};
+use wcdn_types::{BlobId, NodeId};
 
 use super::{
     attestation::LENGTH,

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 use wcdn_gossip::driver::EdgePlane;
-use wcdn_proto::{BlobId, CertifiedBlob, Position};
+use wcdn_types::{BlobId, CertifiedBlob, Position};
 
 use self::latest::Latest;
 use super::{

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, net::SocketAddr};
 
 use wcdn_gossip::member::Member;
-use wcdn_proto::{BlobId, NodeId, Region};
+use wcdn_types::{BlobId, NodeId, Region};
 
 use crate::rendezvous;
 

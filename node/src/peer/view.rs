@@ -6,7 +6,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use wcdn_gossip::member::{Member, Role};
-use wcdn_proto::{BlobId, NodeId, Region};
+use wcdn_types::{BlobId, NodeId, Region};
 
 use super::ring::{Ring, RingNode, Rings};
 

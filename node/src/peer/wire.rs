@@ -22,7 +22,7 @@ use std::{fmt::Display, str::FromStr, time::Duration};
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, header, request};
 use http_body_util::Empty;
-use wcdn_proto::{BlobId, NodeId, Position};
+use wcdn_types::{BlobId, NodeId, Position};
 
 #[doc(hidden)]
 pub use self::InvalidField as Odd;

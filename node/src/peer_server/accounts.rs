@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use parking_lot::Mutex;
 use prometheus_client::metrics::gauge::Gauge;
-use wcdn_proto::NodeId;
+use wcdn_types::NodeId;
 
 use crate::{
     clients::{Account, Clients, InFlight},

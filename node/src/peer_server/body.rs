@@ -10,7 +10,7 @@ use std::{
 use bytes::{Buf as _, Bytes};
 use futures_util::stream;
 use http_body::{Frame, SizeHint};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{Answer, Held, accounts::Place};
 use crate::{

@@ -19,7 +19,7 @@ use tokio::{
     task::yield_now,
     time::{Instant, sleep, sleep_until},
 };
-use wcdn_proto::{BlobId, ByteSize, pb::edge::v1::Keeping};
+use wcdn_types::{BlobId, ByteSize, pb::edge::v1::Keeping};
 
 use super::{
     reports::Reports,

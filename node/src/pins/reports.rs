@@ -10,7 +10,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use wcdn_proto::{
+use wcdn_types::{
     BlobId,
     pb::edge::v1::{Keeping, PinState, Pins},
 };

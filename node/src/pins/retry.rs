@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use rand::RngExt as _;
-use wcdn_proto::{ByteSize, pb::edge::v1::Keeping};
+use wcdn_types::{ByteSize, pb::edge::v1::Keeping};
 
 use crate::cache::{
     Pinning,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use tokio::time::Instant;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 /// Every pin that is kept.
 #[derive(Default)]

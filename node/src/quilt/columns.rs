@@ -9,7 +9,7 @@ use std::{sync::Arc, time::Duration, time::SystemTime};
 
 use bytes::{Bytes, BytesMut};
 use tokio::time::Instant;
-use wcdn_proto::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::quilt::{Patch, QuiltError, QuiltIndex, QuiltPatch, Shape};
 
 use super::{File, LargeFile, QuiltServeError, Quilts, file_entry, key, part_source::PartSource};

@@ -1,7 +1,7 @@
 //! Builds cache entries for quilt files, regardless of their source.
 
 use http::HeaderValue;
-use wcdn_proto::{Position, QuiltPatchId};
+use wcdn_types::{Position, QuiltPatchId};
 use wcdn_walrus::quilt::{Patch, QuiltPatch, Tags};
 
 use std::time::SystemTime;

@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc, time::Duration};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::stream;
-use wcdn_proto::Position;
+use wcdn_types::Position;
 use wcdn_walrus::{
     BodyError,
     quilt::{self, QuiltPatch},
@@ -137,8 +137,7 @@ impl LargeFile {
                 if range.is_empty() {
                     return Ok(None);
                 }
-                let Column { span, bytes, reservation: reservation } =
-                    reader.column(range.start).await?;
+                let Column { span, bytes, reservation } = reader.column(range.start).await?;
                 let within = range.start - span.start..range.end.min(span.end) - span.start;
                 range.start = span.start + within.end;
                 let at = |at| usize::try_from(at).expect("a column is in memory");

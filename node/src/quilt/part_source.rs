@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use tokio::time::{Instant, sleep};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::{
     cache::{

@@ -8,7 +8,7 @@ use tokio::{
     task::spawn_blocking,
     time::{Instant, timeout, timeout_at},
 };
-use wcdn_proto::{
+use wcdn_types::{
     BlobId,
     pb::edge::v1::{AggregatorProbe, ReadResult},
 };

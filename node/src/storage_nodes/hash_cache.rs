@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use parking_lot::Mutex;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::SliverHashes;
 
 /// An LRU cache of sliver hashes.

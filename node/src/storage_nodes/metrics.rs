@@ -5,7 +5,7 @@ use prometheus_client::{
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::Registry,
 };
-use wcdn_proto::pb::edge::v1::Checks;
+use wcdn_types::pb::edge::v1::Checks;
 
 /// Counters of hash requests, verifications and storage node failures.
 #[derive(Debug, Default)]

@@ -19,7 +19,7 @@ use tokio::{
     task::spawn_blocking,
     time::{sleep, timeout},
 };
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::{
     SliverHashes, StorageNodeError, shard_of,
     symbols::{self, Symbol},

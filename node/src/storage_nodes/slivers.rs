@@ -1,7 +1,7 @@
 //! Fetches single rows and columns of a blob from the storage nodes that hold them.
 
 use bytes::Bytes;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::{SliverHashes, shard_of};
 
 use super::{MAX_NODES_PER_BLOB, StorageNodes};

@@ -16,7 +16,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use wcdn_proto::ContentId;
+use wcdn_types::ContentId;
 
 use super::counts::{Count, Counts, SHARDS};
 
@@ -129,7 +129,7 @@ mod tests {
         thread::{self, yield_now},
     };
 
-    use wcdn_proto::BlobId;
+    use wcdn_types::BlobId;
 
     use super::*;
 

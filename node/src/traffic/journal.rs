@@ -13,7 +13,7 @@
 
 use bytes::Bytes;
 use prost::Message as _;
-use wcdn_proto::pb::edge::v1::Traffic;
+use wcdn_types::pb::edge::v1::Traffic;
 
 use super::records::{Numbering, Record, Records};
 
@@ -35,10 +35,7 @@ pub(super) fn encode_all(records: &Records) -> Vec<u8> {
 }
 
 /// Encodes an entry that sets the numbering and removes the first `removed` records.
-pub(super) fn numbers_entry(
-    Numbering { series, first, sent: sent }: Numbering,
-    gone: usize,
-) -> Vec<u8> {
+pub(super) fn numbers_entry(Numbering { series, first, sent }: Numbering, gone: usize) -> Vec<u8> {
     let numbers = [series, first, sent as u64, gone as u64].map(u64::to_le_bytes);
     entry(NUMBERS, numbers.as_flattened())
 }

@@ -7,7 +7,7 @@ use std::{collections::VecDeque, ops::Range};
 
 use bytes::Bytes;
 use prost::Message as _;
-use wcdn_proto::pb::edge::v1::Traffic;
+use wcdn_types::pb::edge::v1::Traffic;
 
 use super::sum::TrafficSum;
 use crate::event_log::disk::by_clock;
@@ -155,7 +155,7 @@ impl Records {
     /// high. In both cases the pending records start a new series, because their old numbers would be mistaken for
     /// other records.
     pub(super) fn acknowledge(&mut self, number: u64) -> usize {
-        let Numbering { series, first, sent: sent } = self.numbers;
+        let Numbering { series, first, sent } = self.numbers;
         let stored = number.saturating_add(1).checked_sub(first);
         let stored = stored.map(|stored| usize::try_from(stored).unwrap_or(usize::MAX));
         let removed = stored.unwrap_or_default().min(sent);

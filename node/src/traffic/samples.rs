@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use http::{HeaderMap, HeaderName, StatusCode, header::REFERER};
 use parking_lot::Mutex;
-use wcdn_proto::pb::edge::v1::{Sampled, Traffic};
+use wcdn_types::pb::edge::v1::{Sampled, Traffic};
 
 use super::ViewerInfo;
 

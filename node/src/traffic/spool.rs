@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use prometheus_client::metrics::gauge::Gauge;
 use prost::Message as _;
 use tokio::{sync::Notify, task::spawn_blocking};
-use wcdn_proto::pb::edge::v1::Traffic;
+use wcdn_types::pb::edge::v1::Traffic;
 
 use super::{
     journal,

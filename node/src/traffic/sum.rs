@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
-use wcdn_proto::{
+use wcdn_types::{
     ContentId,
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, SourceTraffic, Traffic},
 };
@@ -150,7 +150,7 @@ fn add(sum: &mut u64, other: u64) {
 #[cfg(test)]
 mod tests {
     use prost::Message as _;
-    use wcdn_proto::pb::edge::v1::Sampled;
+    use wcdn_types::pb::edge::v1::Sampled;
 
     use super::*;
 

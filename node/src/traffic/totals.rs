@@ -2,7 +2,7 @@
 
 use std::iter::repeat;
 
-use wcdn_proto::pb::edge::v1::{SourceTraffic, Traffic};
+use wcdn_types::pb::edge::v1::{SourceTraffic, Traffic};
 
 use crate::content::Source;
 

@@ -13,7 +13,7 @@ use tokio::{
     sync::oneshot::{self, error::RecvError},
     time::Instant,
 };
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::{Encoding, Hashing, Proving, SliverHashes, Turn};
 
 use super::{

@@ -1,7 +1,7 @@
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use wcdn_proto::Position;
+use wcdn_types::Position;
 use wcdn_walrus::blob_id;
 
 use super::*;

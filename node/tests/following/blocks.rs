@@ -6,7 +6,7 @@ use tokio::{
     net::TcpStream,
     time::timeout,
 };
-use wcdn_proto::{Change, ContentId};
+use wcdn_types::{Change, ContentId};
 use wcdn_walrus::quilt::{NewPatch, build};
 
 use super::{
@@ -31,7 +31,7 @@ async fn a_blocked_blob_is_451_by_every_path_and_method_until_it_is_unblocked() 
     let id = scene.origin.store(Bytes::from(vec![7; 10_000]));
     scene.origin.hold("0x2a".parse().unwrap(), id);
     let object =
-        format!("/v1/blobs/by-object-id/{}", "0x2a".parse::<wcdn_proto::ObjectId>().unwrap());
+        format!("/v1/blobs/by-object-id/{}", "0x2a".parse::<wcdn_types::ObjectId>().unwrap());
     let node = scene.ready().await;
     let paths = [
         (format!("/cdn/{id}"), 200),

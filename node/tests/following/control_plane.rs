@@ -16,7 +16,7 @@ use tonic::{
     Request, Response, Status, Streaming,
     transport::{Certificate, Identity, Server, ServerTlsConfig},
 };
-use wcdn_proto::{
+use wcdn_types::{
     Name, NameKey, REMOVAL_SLOTS,
     pb::{
         edge::v1::{

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use wcdn_gossip::seam::{Catchup as _, CaughtUp};
-use wcdn_proto::{
+use wcdn_types::{
     BlobId, Position,
     pb::edge::v1::{Origin, OriginPool, session_response::Kind},
 };
@@ -149,7 +149,7 @@ async fn of_the_pools_of_several_control_planes_that_of_the_newest_log_is_in_for
     let answers = || scene.control_plane.said(|said| said.answers.len());
     eventually("it was read", async || answers() == 1).await;
     assert_eq!(status().await, 502, "an older pool changes nothing");
-    let restored = wcdn_proto::pb::event::v1::Position { epoch: 2, seq: 0 };
+    let restored = wcdn_types::pb::event::v1::Position { epoch: 2, seq: 0 };
     scene.control_plane.send(Kind::Head(restored)).await;
     scene.control_plane.send(pool(3, &scene.origin.url)).await;
     eventually("that of the restored log is", async || status().await == 200).await;

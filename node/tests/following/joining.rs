@@ -9,7 +9,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tonic::transport::{Certificate, Identity};
 use wcdn_node::{Config, Listeners};
-use wcdn_proto::Span;
+use wcdn_types::Span;
 
 use super::{CLUSTER_KEY, Running, Scene, any, control_plane::ControlPlane, viewer};
 

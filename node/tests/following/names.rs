@@ -1,7 +1,7 @@
 //! Files by their names in vaults, as viewers get them from a node that is told where names lead.
 
 use bytes::Bytes;
-use wcdn_proto::{
+use wcdn_types::{
     BlobId, Change, ContentId, LeadsTo, Name, NameKey, NamedFile,
     link::{Covers, Link, LinkSecret},
     pb::edge::v1::{Access, ApiKeys, LinkKey, NamedVault, session_response::Kind as Down},

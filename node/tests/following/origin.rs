@@ -9,7 +9,7 @@ use tokio::{
     net::{TcpListener, TcpStream},
 };
 use tokio_util::task::TaskTracker;
-use wcdn_proto::{BlobId, ObjectId};
+use wcdn_types::{BlobId, ObjectId};
 use wcdn_walrus::{Encoding, blob_id};
 
 /// What it has, and how often it was asked for it.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use wcdn_node::config::Only;
-use wcdn_proto::{Change, ObjectId, Span};
+use wcdn_types::{Change, ObjectId, Span};
 use wcdn_walrus::quilt::{NewPatch, build};
 
 use super::{
@@ -117,7 +117,7 @@ async fn files_of_a_pinned_quilt_are_served_and_what_is_blocked_stays_withheld()
     assert_eq!(statuses().await, [403; 5]);
     node.apply(11, Change::Pin(vec![id])).await;
     assert_eq!(statuses().await, [200; 5]);
-    node.block(12, wcdn_proto::ContentId::Blob(id)).await;
+    node.block(12, wcdn_types::ContentId::Blob(id)).await;
     assert_eq!(statuses().await, [451; 5]);
 }
 

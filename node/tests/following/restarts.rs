@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use wcdn_node::events::positions::since_boot;
-use wcdn_proto::{
+use wcdn_types::{
     ContentId, Span,
     pb::edge::v1::{Origin, OriginPool},
 };
@@ -37,7 +37,7 @@ async fn blocks_removals_and_origins_outlast_a_restart_without_any_control_plane
     assert!(kept(&node).await);
     let log = &node.node.following().unwrap().log;
     assert_eq!(log.positions.applied().seq, 12);
-    assert!(log.removed.covers(&other, wcdn_proto::Position { epoch: 1, seq: 11 }));
+    assert!(log.removed.covers(&other, wcdn_types::Position { epoch: 1, seq: 11 }));
     assert!(!log.positions.has_caught_up(), "until then Redis is left alone");
 }
 

@@ -5,7 +5,7 @@ use std::{fs, os::unix::fs::PermissionsExt as _};
 use bytes::Bytes;
 use tonic::transport::{Certificate, Identity};
 use wcdn_gossip::seam::{Catchup as _, CaughtUp};
-use wcdn_proto::{
+use wcdn_types::{
     BlobId, ContentId, Position, Purge, Span,
     pb::edge::v1::{Origin, OriginPool, ReadBack, RedisOutcome, session_response::Kind},
 };
@@ -25,7 +25,7 @@ async fn a_node_registers_takes_the_first_snapshot_and_reports_its_position() {
     assert!(register.incarnation > 0 && !register.strict);
     eventually("the position is reported", async || {
         scene.control_plane.said(|said| {
-            let applied = |report: &wcdn_proto::pb::edge::v1::Report| report.applied;
+            let applied = |report: &wcdn_types::pb::edge::v1::Report| report.applied;
             said.reports.iter().filter_map(applied).any(|at| (at.epoch, at.seq) == (1, 10))
         })
     })
@@ -168,7 +168,7 @@ async fn what_was_missed_comes_as_frames_or_as_a_snapshot_of_no_older_log() {
     let id = BlobId::from_bytes([4; 32]);
     scene.control_plane.said(|said| {
         said.head = (2, 3);
-        said.removed = vec![(wcdn_proto::removal_slot(&id), 2)];
+        said.removed = vec![(wcdn_types::removal_slot(&id), 2)];
     });
     let caught_up = following.catchup.catch_up(Position { epoch: 1, seq: 10 }).await.unwrap();
     assert!(matches!(caught_up, CaughtUp::Snapshot(Position { epoch: 2, seq: 3 })));
@@ -177,7 +177,7 @@ async fn what_was_missed_comes_as_frames_or_as_a_snapshot_of_no_older_log() {
     let older = following.catchup.catch_up(Position { epoch: 2, seq: 3 }).await;
     assert!(older.is_err(), "an older log is not followed");
     // What still comes of it changes nothing.
-    node.apply(100, wcdn_proto::Change::Purge(Purge::All)).await;
+    node.apply(100, wcdn_types::Change::Purge(Purge::All)).await;
     assert_eq!(following.log.removed.floor(), 0);
 }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
-use wcdn_proto::pb::edge::v1::{Cordon, Traffic, session_response::Kind};
+use wcdn_types::pb::edge::v1::{Cordon, Traffic, session_response::Kind};
 
 use super::{Scene, eventually, viewer};
 

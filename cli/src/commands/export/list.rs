@@ -96,7 +96,7 @@ impl ManifestWriter {
         };
         match &mut self.format {
             FormatWriter::Csv(table) => table.serialize(row).map_err(io::Error::from),
-            FormatWriter::Json { writer: writer, is_empty } => {
+            FormatWriter::Json { writer, is_empty } => {
                 let separator = if std::mem::take(is_empty) { "\n" } else { ",\n" };
                 write!(writer, "{separator}{}", visible_json(serde_json::to_string(&row)?))
             }
@@ -107,7 +107,7 @@ impl ManifestWriter {
     pub(super) fn finish(self) -> io::Result<()> {
         match self.format {
             FormatWriter::Csv(mut table) => table.flush()?,
-            FormatWriter::Json { writer: mut writer, .. } => {
+            FormatWriter::Json { mut writer, .. } => {
                 writer.write_all(b"\n]}\n")?;
                 writer.flush()?;
             }

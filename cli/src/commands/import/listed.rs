@@ -73,7 +73,7 @@ impl ListImport {
         if text.len() as u64 > MAX_LIST_BYTES {
             return Err(unreadable(io::ErrorKind::FileTooLarge.into()));
         }
-        let table::List { rows, invalid_rows: invalid_rows, warnings } = table::read(&text);
+        let table::List { rows, invalid_rows, warnings } = table::read(&text);
         for warning in warnings.iter().take(MAX_REPORTED_LINES) {
             complain(warning);
         }

@@ -275,7 +275,7 @@ impl LocalFile {
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         let path = path.as_os_str().as_bytes();
         match self.stamp {
-            Some(FileStamp { size, timestamps: timestamps }) => {
+            Some(FileStamp { size, timestamps }) => {
                 let timestamps = timestamps.map(i64::to_le_bytes);
                 self.token_for_content(
                     args,

@@ -112,14 +112,13 @@ impl<'a> Source<'a> {
         local_file: &'a LocalFile,
         pool: &Pool<'_>,
     ) -> Result<Self, Failure> {
-        let Pool { keys: keys, args, needs_tokens, .. } = *pool;
+        let Pool { keys, args, needs_tokens, .. } = *pool;
         let is_small = local_file.is_small() && (!needs_tokens || local_file.stamp.is_none());
         let Some(keys) = keys else {
             let token = if is_small { String::new() } else { local_file.token(args) };
             return Ok(Self { local_file, token, encryption: None });
         };
-        let EncryptionKeys { recipients: recipients, seed_root: seed_root } =
-            keys.refresh(client, &args.vault).await?;
+        let EncryptionKeys { recipients, seed_root } = keys.refresh(client, &args.vault).await?;
         let content_hash = match local_file.stamp {
             Some(_) => Some(local_file.hash().await?),
             None => None,
@@ -153,9 +152,7 @@ impl<'a> Source<'a> {
 
     /// Opens the bytes to upload at `offset`. For an encrypted file, the preceding plaintext is read again.
     pub(super) async fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
-        let Some(FileEncryption { encryptor: encryptor, content_hash: content_hash }) =
-            &self.encryption
-        else {
+        let Some(FileEncryption { encryptor, content_hash }) = &self.encryption else {
             return self.local_file.open(offset);
         };
         let (local_file, encryptor, content_hash) =

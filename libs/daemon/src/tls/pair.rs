@@ -14,7 +14,7 @@ use rustls::{
     sign::{CertifiedKey, SigningKey},
 };
 
-use wcdn_proto::written;
+use wcdn_types::written;
 
 use super::{
     TlsError,

@@ -12,7 +12,7 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{error, warn};
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use super::{
     PlaneSettings, clock,

@@ -9,7 +9,7 @@ use tokio::{
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::{debug, error};
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use super::{
     PlaneSettings, clock,

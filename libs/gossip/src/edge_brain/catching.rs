@@ -1,7 +1,7 @@
 //! When the log is read again.
 
 use rand::{Rng, RngExt as _};
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use super::{EdgeTiming, progress::Progress};
 use crate::time::Time;

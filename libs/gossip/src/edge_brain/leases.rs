@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use crate::time::Time;
 

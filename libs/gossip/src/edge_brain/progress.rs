@@ -1,6 +1,6 @@
 //! How far an edge is.
 
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use super::keeping::Keeping;
 use crate::{

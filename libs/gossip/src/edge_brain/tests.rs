@@ -1,5 +1,5 @@
 use rand::SeedableRng as _;
-use wcdn_proto::{Change, NodeId};
+use wcdn_types::{Change, NodeId};
 
 use super::*;
 use crate::{frame::SigningKey, ring::RingSize, seam::CaughtUp};

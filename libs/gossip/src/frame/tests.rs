@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use wcdn_proto::{
+use wcdn_types::{
     BlobId, CertifiedBlob, ContentId, LeadsTo, Name, NameKey, NamedFile, QuiltPatchId,
 };
 

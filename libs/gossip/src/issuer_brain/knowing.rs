@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, net::SocketAddr};
 
-use wcdn_proto::{NodeId, Region};
+use wcdn_types::{NodeId, Region};
 
 use super::{FORGET_AFTER, Heard, IssuerBrain, MAX_NODES, node::Node, sending::LOOK_INTERVAL};
 use crate::{

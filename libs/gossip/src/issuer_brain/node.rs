@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use bytes::Bytes;
-use wcdn_proto::{Position, Region};
+use wcdn_types::{Position, Region};
 
 use super::{IssuerTiming, outbox::Outbox, trip::Trip};
 use crate::{

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use crate::{
     message::{Message, pushes},

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use wcdn_proto::NodeId;
+use wcdn_types::NodeId;
 
 use super::{Action, FOLLOW, IssuerBrain, node::Node};
 use crate::{bucket::Bucket, frame::Frame, message::Message, ranges::SeqRange, time::Time};

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use wcdn_proto::{BlobId, Change, Purge, Region};
+use wcdn_types::{BlobId, Change, Purge, Region};
 
 use super::*;
 use crate::{

@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
-use wcdn_proto::{NodeId, Position, Region};
+use wcdn_types::{NodeId, Position, Region};
 
 use crate::{
     frame::{Frame, IssuerKeys, SigningKey},

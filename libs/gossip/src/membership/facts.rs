@@ -4,7 +4,7 @@
 //! all that come after it. Names are at most 63 bytes, positions 41.
 
 use chitchat::{ChitchatId, NodeState};
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use crate::{
     member::{Member, Role},

@@ -26,7 +26,7 @@ use wcdn_gossip::{
     seal::{ClusterKey, ClusterKeys},
     seam::{Catchup, CatchupError, CaughtUp, Head, HeadError, Sink},
 };
-use wcdn_proto::{BlobId, Change, ContentId, Events, Position};
+use wcdn_types::{BlobId, Change, ContentId, Events, Position};
 
 use crate::relay::Relay;
 

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use tokio::{net::UdpSocket, time::sleep};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_gossip::{issuer_brain::Heard, message::MAX_NOTE, receipts::Confirmation};
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use self::{
     cluster::{Edge, Issuer, Log, NOTES, eventually, keys},

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use wcdn_gossip::receipts::Confirmation;
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use crate::{
     cluster::name,

@@ -10,7 +10,7 @@ use wcdn_gossip::{
     ring::RingSize,
     seam::CaughtUp,
 };
-use wcdn_proto::{NodeId, Position, Region};
+use wcdn_types::{NodeId, Position, Region};
 
 use crate::{
     sink::Sink,

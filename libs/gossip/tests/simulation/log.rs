@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use wcdn_gossip::frame::{Frame, IssuerKeys, SigningKey};
-use wcdn_proto::{BlobId, Change, Position, Purge};
+use wcdn_types::{BlobId, Change, Position, Purge};
 
 use crate::{checks::ids, sink::Sink};
 

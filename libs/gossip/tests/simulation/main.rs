@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use wcdn_gossip::edge_brain::EdgeBrain;
-use wcdn_proto::{Change, ContentId};
+use wcdn_types::{Change, ContentId};
 
 mod checks;
 mod cluster;

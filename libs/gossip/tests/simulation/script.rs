@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use wcdn_gossip::{edge_brain, issuer_brain};
-use wcdn_proto::{BlobId, Change, ContentId, Position, Purge};
+use wcdn_types::{BlobId, Change, ContentId, Position, Purge};
 
 use crate::{
     checks::IDS,

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use wcdn_proto::{BlobId, Change, Events, Position, Purge};
+use wcdn_types::{BlobId, Change, Events, Position, Purge};
 
 /// Bytes of a blob.
 #[derive(Debug, Clone, Copy)]

@@ -9,7 +9,7 @@ use wcdn_gossip::{
     issuer_brain::{self, IssuerBrain},
     message::Message,
 };
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use crate::{
     log::Log,

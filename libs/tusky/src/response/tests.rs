@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use wcdn_proto::ContentId;
+use wcdn_types::ContentId;
 
 use super::*;
 

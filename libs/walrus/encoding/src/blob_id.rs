@@ -1,7 +1,7 @@
 //! The id of a blob, computed from its bytes.
 
 use bytes::Bytes;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::{BlobTooLarge, Encoding, SliverHashes};
 

@@ -20,7 +20,7 @@ mod wide;
 use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 pub use self::{
     bcs::InvalidMetadata,

@@ -10,7 +10,7 @@ mod symbols;
 use bytes::Bytes;
 use proptest::prelude::*;
 use wcdn_encoding::{Encoding, Engine, Hashing, InvalidMetadata, RowMismatch, SliverHashes, Turn};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 fn blob(length: usize) -> Vec<Bytes> {
     let bytes: Vec<u8> = (0..=250).cycle().take(length).collect();

@@ -15,7 +15,7 @@ use std::{
 
 use http::{HeaderMap, Response, StatusCode, header};
 use tokio::time::{Instant, sleep};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{
     Aggregator, AggregatorError, BlobResponse, InvalidAnswer, error::reason, etag,

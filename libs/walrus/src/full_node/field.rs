@@ -1,7 +1,7 @@
 //! Derives the object ID of a Sui dynamic field.
 
 use blake2b_simd::Params;
-use wcdn_proto::ObjectId;
+use wcdn_types::ObjectId;
 
 /// Domain separator for dynamic field IDs.
 const CHILD: u8 = 0xf0;

@@ -13,7 +13,7 @@
 //!            | [next BLS key u8]? | [network key u8] | …
 //! ```
 
-use wcdn_proto::ObjectId;
+use wcdn_types::ObjectId;
 
 use crate::bcs::Reader;
 

@@ -1,7 +1,7 @@
 //! What a publisher says once it has stored something.
 
 use serde::Deserialize;
-use wcdn_proto::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, QuiltPatchId};
 
 use super::PublisherError;
 

@@ -2,7 +2,7 @@
 
 use http::StatusCode;
 use serde::Deserialize;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::http::outage::{Outage, Unanswered};
 

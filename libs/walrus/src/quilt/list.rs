@@ -5,7 +5,7 @@
 //! ```
 
 use serde::Deserialize;
-use wcdn_proto::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, QuiltPatchId};
 
 use super::{QuiltError, QuiltIndex, QuiltPatch, Tags, build};
 use crate::Encoding;

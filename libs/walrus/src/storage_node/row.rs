@@ -7,7 +7,7 @@
 use bytes::{Buf as _, Bytes};
 use tokio::task::spawn_blocking;
 use wcdn_encoding::SliverHashes;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{StorageNode, StorageNodeError, read_exact_body};
 use crate::bcs::put_length;

@@ -18,7 +18,7 @@ use std::fmt::Write as _;
 
 use bytes::Bytes;
 use wcdn_encoding::{SliverHashes, symbols::Symbol};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{StorageNode, StorageNodeError, read_limited_body};
 use crate::bcs::Reader;

@@ -1,6 +1,6 @@
 //! Whose fault it is that a body was not the blob.
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{assemble::Source, failover::Failover, task::Task};
 use crate::entry::Entry;

@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use wcdn_proto::OriginName;
+use wcdn_types::OriginName;
 
 use crate::{ipfs::error::IpfsError, overload::ShedReason};
 

@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::error::{Exhaustion, FillError, Tried};
 use crate::{

@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use tokio::time::timeout;
-use wcdn_proto::{ContentId, Position};
+use wcdn_types::{ContentId, Position};
 
 use super::{
     assemble::Stop,

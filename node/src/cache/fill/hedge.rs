@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tokio::time::{Instant, timeout};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{failover::Failover, task::Task};
 use crate::{

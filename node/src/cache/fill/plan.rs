@@ -9,7 +9,7 @@ use std::{
 
 use bytes::Bytes;
 use tokio::time::Instant;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 use wcdn_walrus::SliverHashes;
 
 use super::ranges::{PieceFailure, PieceResult};

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use tokio::{sync::Semaphore, time::sleep};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{Fills, Obtained, Ready, Want, error::FillError};
 use crate::{

@@ -12,7 +12,7 @@ use std::{
 use bytes::Bytes;
 use futures_util::{Stream, stream};
 use tokio::{sync::watch, time::timeout};
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use super::{
     Fill,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use crate::{entry::Key, ipfs};
 

@@ -84,7 +84,7 @@ impl Task {
         bytes: &[u8],
     ) -> Result<(), Trouble> {
         let (received, length) = (partial.got, partial.length);
-        let Some(RowVerifier { hashes, unverified: unverified }) = &mut partial.rows else {
+        let Some(RowVerifier { hashes, unverified }) = &mut partial.rows else {
             return Ok(());
         };
         unverified.extend_from_slice(bytes);

@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
 use http::HeaderValue;
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use super::error::{FillError, Tried};
 use crate::{

@@ -10,7 +10,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
-use wcdn_proto::Position;
+use wcdn_types::Position;
 
 use super::{
     Fill, Shared,

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::{
     content::Source,

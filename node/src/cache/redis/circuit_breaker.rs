@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::record::Place;
 

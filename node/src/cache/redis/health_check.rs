@@ -10,7 +10,7 @@ use tokio::{
     sync::Notify,
     time::{Instant, sleep, sleep_until, timeout},
 };
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{Shared, circuit_breaker::CircuitBreaker, connection::Connection, reading};
 use crate::cache::redis::metrics::{Operation, Result as Counted};

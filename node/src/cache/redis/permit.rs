@@ -7,7 +7,7 @@ use tokio::{
     sync::SemaphorePermit,
     time::{Instant, timeout},
 };
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{
     Redis, Shared,

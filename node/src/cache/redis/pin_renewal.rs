@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use redis::{Cmd, Pipeline};
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{Redis, Shared};
 use crate::{

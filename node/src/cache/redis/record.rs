@@ -16,7 +16,7 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use crate::{
     content::media_type,

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use redis::Cmd;
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{Place, Redis, read, record::MAX_RECORD};
 use crate::cache::redis::metrics::Operation;

@@ -1,4 +1,4 @@
-use wcdn_proto::link::LinkRefused;
+use wcdn_types::link::LinkRefused;
 
 use super::*;
 

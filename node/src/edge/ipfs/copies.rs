@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::time::timeout;
 use wcdn_ipfs::Cid;
-use wcdn_proto::{BlobId, ContentId};
+use wcdn_types::{BlobId, ContentId};
 
 use crate::{
     cache::fill::FillSource,

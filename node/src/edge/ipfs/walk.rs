@@ -141,7 +141,7 @@ impl<'a> PathResolver<'a> {
 
     /// Returns a node from the cache, or fetches it and charges the client.
     async fn node(&self, cid: &Cid) -> Result<Arc<Node>, ServeError> {
-        let Self { edge, account, deadline: deadline, .. } = self;
+        let Self { edge, account, deadline, .. } = self;
         verifiable(cid)?;
         super::check_not_blocked(&edge.log, cid)?;
         if let Some(node) = edge.ipfs.cached_node(cid) {

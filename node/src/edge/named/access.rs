@@ -6,7 +6,7 @@ use std::{borrow::Cow, ops::ControlFlow};
 
 use http::HeaderValue;
 use jiff::Timestamp;
-use wcdn_proto::{
+use wcdn_types::{
     KeyId,
     link::{Link, LinkRefused, LinkSecret, LinkUse, SignedLink},
     pb::edge::v1::Access,
@@ -108,7 +108,7 @@ pub(super) fn authorize(
     named_request: &NamedRequest<'_>,
     vault: &Vault,
 ) -> Result<ControlFlow<KeyId, Audience>, ServeError> {
-    let NamedRequest { edge, request: request, path, view, .. } = named_request;
+    let NamedRequest { edge, request, path, view, .. } = named_request;
     // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
     if matches!(vault.access(), Access::Public | Access::Key)
         && let Err(denial) = check_issuer(named_request, vault, path)?
@@ -189,7 +189,7 @@ fn verify_signed_url(
     vault: &Vault,
     link: &str,
 ) -> Result<Result<Link, LinkRefused>, ServeError> {
-    let NamedRequest { edge, request: request, path, .. } = named_request;
+    let NamedRequest { edge, request, path, .. } = named_request;
     let pepper = edge.names.pepper().ok_or_else(ServeError::unresolved)?;
     let now_ms = edge.names.clock().now_ms();
     let usage = LinkUse { now_s: now_ms / 1_000, client: request.client, is_head: request.is_head };
@@ -227,7 +227,7 @@ fn decide(
 
 #[cfg(test)]
 mod tests {
-    use wcdn_proto::link::Covers;
+    use wcdn_types::link::Covers;
 
     use super::*;
 

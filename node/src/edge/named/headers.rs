@@ -96,14 +96,7 @@ impl ResolvedFile {
         let cache_control = self.cache_control(names, is_verified);
         let is_private = self.audience != Audience::Public;
         let opaque_etag = is_private.then(|| Box::new(self.validator(names, content_etag)));
-        let Self {
-            vault,
-            file,
-            status,
-            audience: _,
-            is_signed_url: is_signed_url,
-            overrides: overrides,
-        } = self;
+        let Self { vault, file, status, audience: _, is_signed_url, overrides } = self;
         let sandbox = if vault.is_site() { SITE_SANDBOX } else { SANDBOX };
         NamedHeaders { file, status, cache_control, opaque_etag, sandbox, is_signed_url, overrides }
     }
@@ -215,7 +208,7 @@ mod tests {
     use std::time::SystemTime;
 
     use http::header::{AGE, CONTENT_TYPE, ETAG};
-    use wcdn_proto::{
+    use wcdn_types::{
         BlobId, ContentId, Position,
         pb::edge::v1::{Access, NamedVault},
     };

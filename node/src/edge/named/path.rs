@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
-use wcdn_proto::{
+use wcdn_types::{
     link::{Covers, Link},
     normalize_nfc,
 };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::StatusCode;
 use moka::sync::Cache;
-use wcdn_proto::ContentId;
+use wcdn_types::ContentId;
 
 use super::{
     AuthorizedRequest, Decision, headers::HeaderOverrides, overrides::with_encoding,

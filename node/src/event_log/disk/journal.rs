@@ -1,6 +1,6 @@
 //! The records of what is withheld.
 
-use wcdn_proto::{ContentId, Position, QuiltPatchId};
+use wcdn_types::{ContentId, Position, QuiltPatchId};
 
 use crate::event_log::words::Word;
 

@@ -7,7 +7,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use wcdn_proto::NodeId;
+use wcdn_types::NodeId;
 
 use super::{read, replace};
 

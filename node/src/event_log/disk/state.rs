@@ -1,6 +1,6 @@
 //! The state as bytes.
 
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 
 use super::{Kept, journal};
 use crate::event_log::{removed::Removals, words::Word};

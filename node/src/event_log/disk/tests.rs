@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use wcdn_proto::{BlobId, QuiltPatchId};
+use wcdn_types::{BlobId, QuiltPatchId};
 
 use super::*;
 use crate::event_log::{Follows, Lease};

@@ -3,7 +3,7 @@ mod scene;
 
 use std::time::Duration;
 
-use wcdn_proto::{CertifiedBlob, QuiltPatchId};
+use wcdn_types::{CertifiedBlob, QuiltPatchId};
 
 use self::scene::{LEASE, Scene, at, events, id};
 use super::*;
@@ -30,7 +30,7 @@ async fn a_purge_takes_every_part_of_a_blob_and_nothing_of_others() {
     assert!(matches!(scene.lookup(id(2), Part::Whole), Lookup::Hit(_)));
     let told = scene.outcomes.after(0, 10).outcomes;
     assert_eq!((told.len(), told[0].memory_removed), (1, 3));
-    assert_eq!(told[0].read_back(), wcdn_proto::pb::edge::v1::ReadBack::Clean);
+    assert_eq!(told[0].read_back(), wcdn_types::pb::edge::v1::ReadBack::Clean);
     scene.admit(id(1), Part::Whole, at(1, 5));
     assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Miss), "it came too late");
     scene.admit(id(1), Part::Whole, at(1, 6));
@@ -115,7 +115,7 @@ async fn a_snapshot_says_what_is_removed_and_withheld_and_lets_a_node_begin() {
     let scene = Scene::following(Follows::Log(LEASE)).await;
     assert!(!scene.log.has_begun());
     let file = QuiltPatchId::new(id(4), 1, 2).unwrap();
-    let slot = wcdn_proto::removal_slot(&id(1));
+    let slot = wcdn_types::removal_slot(&id(1));
     let snapshot = Snapshot {
         position: Some(at(3, 40)),
         removals: Some(Removals { epoch: 3, floor: 10, slots: vec![(slot, 30)] }),

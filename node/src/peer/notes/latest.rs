@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use crate::peer::attestation::Attestation;
 
@@ -58,7 +58,7 @@ impl Latest {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wcdn_proto::Position;
+    use wcdn_types::Position;
 
     use super::*;
     use crate::entry::Level;

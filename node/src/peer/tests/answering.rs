@@ -11,7 +11,7 @@ use tokio_util::{
     sync::{CancellationToken, DropGuard},
     task::TaskTracker,
 };
-use wcdn_proto::{BlobId, ContentId};
+use wcdn_types::{BlobId, ContentId};
 
 use super::{
     origin::Origin,

@@ -6,7 +6,7 @@ use std::{
 };
 
 use tokio_util::task::TaskTracker;
-use wcdn_proto::ContentId;
+use wcdn_types::ContentId;
 
 use super::{
     origin::Asks,
@@ -108,7 +108,7 @@ async fn an_owner_whose_body_stands_still_is_left_at_the_byte_reached() {
     };
     let peer = FakePeer::start(&TaskTracker::new(), answer).await;
     let (scene, origin) = Scene::with(&id, body.clone(), peer.address, |config| {
-        config.fetch.idle_timeout = wcdn_proto::Span::millis(200);
+        config.fetch.idle_timeout = wcdn_types::Span::millis(200);
     })
     .await;
     let got = scene.get(id).await.unwrap();
@@ -210,7 +210,7 @@ async fn a_length_that_an_owner_has_by_hearsay_is_not_believed() {
         let answer = move |_: &_| Reply::Found(said, rest(&bytes, 0), None);
         let peer = FakePeer::start(&TaskTracker::new(), answer).await;
         let (scene, origin) = Scene::with(&id, body.clone(), peer.address, |config| {
-            config.cache.memory = wcdn_proto::ByteSize::mib(4);
+            config.cache.memory = wcdn_types::ByteSize::mib(4);
         })
         .await;
         let (key, account) = (Key { id, part: Part::Whole }, scene.account());

@@ -126,7 +126,7 @@ async fn a_part_that_was_wrong_is_traced_to_the_peer_that_gave_it() {
     };
     let peer = FakePeer::start(&TaskTracker::new(), answer).await;
     let (scene, origin) = Scene::with(&id, body.clone(), peer.address, |config| {
-        config.fetch.idle_timeout = wcdn_proto::Span::millis(100);
+        config.fetch.idle_timeout = wcdn_types::Span::millis(100);
     })
     .await;
     let got = scene.get(id).await.unwrap();

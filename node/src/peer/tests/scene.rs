@@ -26,7 +26,7 @@ use tokio_util::{
     task::TaskTracker,
 };
 use wcdn_gossip::member::{Member, Role};
-use wcdn_proto::{BlobId, Position};
+use wcdn_types::{BlobId, Position};
 use wcdn_walrus::{Encoding, HttpClient, HttpOptions, blob_id};
 
 use super::origin::Origin;
@@ -270,7 +270,7 @@ impl Scene {
         let mut config = Config::default();
         config.node.region = "here".parse().unwrap();
         config.verify.recheck = 0.0;
-        config.peer.connect_timeout = wcdn_proto::Span::secs(5);
+        config.peer.connect_timeout = wcdn_types::Span::secs(5);
         change(&mut config);
         let scene = Self::of(config, id, peer, &origin, tasks);
         (scene, origin)

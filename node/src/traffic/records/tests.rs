@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use wcdn_proto::pb::edge::v1::ContentTraffic;
+use wcdn_types::pb::edge::v1::ContentTraffic;
 
 use super::*;
 

@@ -5,7 +5,7 @@
 //! each hash: 0x01 ‖ 32 bytes
 //! ```
 
-use wcdn_proto::BlobId;
+use wcdn_types::BlobId;
 
 use super::{RS2, SliverHashes};
 use crate::Encoding;

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use wcdn_proto::{BlobId, ByteSize, ContentId, Position, Span};
+use wcdn_types::{BlobId, ByteSize, ContentId, Position, Span};
 
 use super::*;
 use crate::event_log::words::Word;

@@ -199,7 +199,7 @@ async fn redis_keeps_what_was_fetched_after_the_purge_however_late_the_removal_c
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn a_purge_of_everything_tells_what_was_looked_for_and_claims_no_more() {
-    use wcdn_proto::pb::edge::v1::{ReadBack, RedisOutcome};
+    use wcdn_types::pb::edge::v1::{ReadBack, RedisOutcome};
     let server = Server::start().await;
     let url = server.url.clone();
     let told = async |scene: &Scene, seq| {

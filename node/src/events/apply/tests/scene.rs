@@ -166,7 +166,7 @@ impl Scene {
         }
         config.verify.workers = 1;
         config.limits.misses_per_client = 0;
-        config.redis.timeout = wcdn_proto::Span::secs(5);
+        config.redis.timeout = wcdn_types::Span::secs(5);
         config.redis.urls.extend(parts.redis.map(str::to_owned));
         let encoding = encoding();
         let (metrics, _) = Metrics::new("test", "test");

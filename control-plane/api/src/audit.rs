@@ -1,0 +1,4 @@
+//! API handlers for the audit log.
+
+pub(crate) mod grpc;
+pub(crate) mod rest;

@@ -1,0 +1,4 @@
+//! API handlers for `wcdn doctor`.
+
+pub(crate) mod grpc;
+pub(crate) mod rest;

@@ -1,0 +1,4 @@
+//! API handlers for imports.
+
+pub(crate) mod grpc;
+pub(crate) mod rest;

@@ -1,0 +1,4 @@
+//! API handlers for vault members and invitations.
+
+pub(crate) mod grpc;
+pub(crate) mod rest;

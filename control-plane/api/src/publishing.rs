@@ -1,0 +1,3 @@
+//! API handlers for retrying uploads that could not be stored on Walrus.
+
+pub(crate) mod rest;

@@ -1,0 +1,37 @@
+//! The hook service of `wcdn.admin.v1`: each call, and where it is done.
+
+use std::sync::Arc;
+
+use tonic::Request;
+use wcdn_core::{purge::ops::hooks, services::Services};
+use wcdn_proto::pb::admin::v1::{self as admin, hook_service_server::HookService};
+
+use crate::grpc::response::{GrpcResult, answer};
+
+/// The service.
+#[derive(Debug)]
+pub(crate) struct Hooks(pub(crate) Arc<Services>);
+
+#[tonic::async_trait]
+impl HookService for Hooks {
+    async fn create_hook(
+        &self,
+        request: Request<admin::CreateHookRequest>,
+    ) -> GrpcResult<admin::CreateHookResponse> {
+        answer!(self, request, hooks::create, records, access)
+    }
+
+    async fn list_hooks(
+        &self,
+        request: Request<admin::ListHooksRequest>,
+    ) -> GrpcResult<admin::ListHooksResponse> {
+        answer!(self, request, hooks::list, records)
+    }
+
+    async fn delete_hook(
+        &self,
+        request: Request<admin::DeleteHookRequest>,
+    ) -> GrpcResult<admin::DeleteHookResponse> {
+        answer!(self, request, hooks::delete, records)
+    }
+}

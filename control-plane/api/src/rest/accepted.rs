@@ -1,0 +1,19 @@
+//! The 202 response of requests that append a change to the event log.
+
+use axum::{
+    Json,
+    response::{IntoResponse, Response},
+};
+use http::{StatusCode, header::LOCATION};
+use wcdn_json::purge::Changed;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use super::paths::HOME;
+
+/// A change that was made, and where its receipt is.
+pub(crate) fn changed(change: Option<admin::Change>) -> Response {
+    let change = change.unwrap_or_default();
+    let location = format!("{HOME}/changes/{}", change.id);
+    let response = Changed { change: change.into() };
+    (StatusCode::ACCEPTED, [(LOCATION, location)], Json(response)).into_response()
+}

@@ -1,0 +1,25 @@
+//! Path prefixes, and the requests that get special handling because of their path.
+
+use axum::body::{Body, HttpBody as _};
+use http::{Method, request::Parts};
+
+/// Path prefix of the REST API.
+pub(crate) const HOME: &str = "/api/v1";
+
+/// Path prefix of the Tusky proxy.
+pub(crate) const TUSKY_PREFIX: &str = "/tusky/";
+
+/// Whether a request uploads files. Such requests are streamed and have no overall timeout.
+pub(crate) fn is_upload_request(head: &Parts) -> bool {
+    let path = head.uri.path();
+    let api_path = path.strip_prefix(HOME).unwrap_or_default();
+    let is_tus = api_path == "/uploads" || api_path.starts_with("/uploads/");
+    is_tus
+        || path.starts_with(TUSKY_PREFIX)
+        || head.method == Method::POST && (api_path == "/files" || path == "/upload/file")
+}
+
+/// Whether the body must be buffered before forwarding, because Tusky requires a length and the client sent none.
+pub(crate) fn needs_buffering(head: &Parts, body: &Body) -> bool {
+    head.uri.path().starts_with(TUSKY_PREFIX) && body.size_hint().exact().is_none()
+}

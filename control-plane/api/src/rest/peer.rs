@@ -1,0 +1,7 @@
+//! The client address of a connection.
+
+use std::net::IpAddr;
+
+/// From where a connection comes, by the word of a PROXY header if it must bring one.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Peer(pub(crate) IpAddr);

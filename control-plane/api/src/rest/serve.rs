@@ -1,0 +1,206 @@
+//! The port of the REST API: who is let in, and for how long.
+
+use std::{net::IpAddr, pin::pin, sync::Arc, time::Duration};
+
+use axum::{Router, response::Response};
+use http::Uri;
+use hyper_util::{
+    rt::{TokioExecutor, TokioIo, TokioTimer},
+    server::conn::auto,
+    service::TowerToHyperService,
+};
+use tokio::{
+    io::{AsyncRead, AsyncWrite},
+    net::{TcpListener, TcpStream},
+    sync::Semaphore,
+    time::{sleep, timeout},
+};
+use tokio_rustls::TlsAcceptor;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tower::{
+    ServiceBuilder,
+    util::{MapRequestLayer, MapResponseLayer},
+};
+use wcdn_core::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
+use wcdn_daemon::{line_ends::LineEnds, listen};
+
+use super::{
+    Assets, Cors, grpc_calls,
+    paths::HOME,
+    peer::Peer,
+    router,
+    stalls::StallTimer,
+    timeouts::{TimedStream, UnderWay},
+};
+
+/// `/api/v1/nodes/` is `/api/v1/nodes`, as people type it.
+fn leave_out_last_slash(uri: &mut Uri) {
+    let path = uri.path();
+    let Some(path) =
+        path.strip_suffix('/').filter(|path| path.starts_with(HOME) && !path.ends_with('/'))
+    else {
+        return;
+    };
+    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    let mut parts = uri.clone().into_parts();
+    parts.path_and_query = format!("{path}{query}").parse().ok();
+    if let Ok(without) = Uri::from_parts(parts) {
+        *uri = without;
+    }
+}
+
+/// Until the end of a PROXY header, and from then on to that of the TLS handshake.
+const BEGIN: Duration = Duration::from_secs(10);
+
+/// How long a head may take.
+const HEAD: Duration = Duration::from_secs(10);
+
+/// How long whoever has just connected may take to ask for something when the control plane stops.
+const FIRST_REQUEST: Duration = Duration::from_secs(1);
+
+/// Bytes and fields of a head.
+const MAX_HEAD: usize = 32 << 10;
+const MAX_HEAD_H2: u32 = 32 << 10;
+const MAX_FIELDS: usize = 100;
+
+/// Why a connection ends that holds what it does not take.
+const STALLED: &str = "the client stopped reading the response (limits.stall_timeout)";
+
+/// What may be spoken over TLS.
+const ALPN: [&[u8]; 2] = [b"h2", b"http/1.1"];
+
+/// Pause after a failed accept: most likely there are no file descriptors left.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+/// Serves until `refuse`, then finishes what runs, unless its connection is cut before.
+pub async fn serve(
+    services: Arc<Services>,
+    listener: TcpListener,
+    tls: Option<ServerTls>,
+    cors: Cors,
+    assets: Assets,
+    refuse: CancellationToken,
+    tasks: TaskTracker,
+) {
+    let acceptor = tls.map(|tls| TlsAcceptor::from(tls.certificates.server_config(&ALPN, None)));
+    let room = Arc::new(Semaphore::new(services.limits.max_connections));
+    let most = services.limits.max_connections_per_client;
+    let clients = Arc::new(ConnectionLimits::new(services.access.proxies.clone(), most));
+    let app = grpc_calls::add_to(router(&services, cors, assets), &services);
+    let admit = |stream, permit| {
+        let connection = Connection {
+            services: Arc::clone(&services),
+            clients: Arc::clone(&clients),
+            app: app.clone(),
+            acceptor: acceptor.clone(),
+            refuse: refuse.clone(),
+        };
+        let cut = services.lifecycle.close_connections.clone();
+        tasks.spawn(async move {
+            let served = cut.run_until_cancelled(connection.run(stream)).await;
+            if let Some(Err(error)) = served {
+                tracing::debug!(%error, "connection on the REST port closed with an error");
+            }
+            drop(permit);
+        });
+    };
+    while let Some(Ok(permit)) = refuse.run_until_cancelled(Arc::clone(&room).acquire_owned()).await
+    {
+        match refuse.run_until_cancelled(listener.accept()).await {
+            None => break,
+            Some(Ok((stream, _))) => admit(stream, permit),
+            Some(Err(error)) => {
+                tracing::warn!(%error, "cannot accept a connection on the REST port");
+                sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+    listen::close(listener, |stream, _| {
+        if let Ok(permit) = Arc::clone(&room).try_acquire_owned() {
+            admit(stream, permit);
+        }
+    });
+}
+
+/// One connection.
+struct Connection {
+    services: Arc<Services>,
+    clients: Arc<ConnectionLimits>,
+    app: Router,
+    acceptor: Option<TlsAcceptor>,
+    refuse: CancellationToken,
+}
+
+type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+impl Connection {
+    async fn run(self, mut stream: TcpStream) -> Result<(), Failure> {
+        stream.set_nodelay(true)?;
+        let (peer, _permit) = self.clients.admit(&mut stream).await?;
+        match self.acceptor.clone() {
+            Some(acceptor) => {
+                let stream = timeout(BEGIN, acceptor.accept(stream)).await??;
+                self.speak(stream, peer).await
+            }
+            None => self.speak(stream, peer).await,
+        }
+    }
+
+    async fn speak<S>(self, stream: S, peer: IpAddr) -> Result<(), Failure>
+    where
+        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    {
+        let (streams, stall) =
+            (self.services.limits.max_streams, self.services.limits.stall_timeout);
+        let timer = StallTimer::new(stall.duration());
+        let mut builder = auto::Builder::new(TokioExecutor::new());
+        builder
+            .http1()
+            .timer(TokioTimer::new())
+            .header_read_timeout(None)
+            .max_buf_size(MAX_HEAD)
+            .max_headers(MAX_FIELDS);
+        builder
+            .http2()
+            .timer(TokioTimer::new())
+            .max_header_list_size(MAX_HEAD_H2)
+            .max_concurrent_streams(streams)
+            .keep_alive_interval(Some(Duration::from_secs(20)))
+            .keep_alive_timeout(Duration::from_secs(20));
+        let asked = CancellationToken::new();
+        let has_asked = asked.clone();
+        let under_way = UnderWay::default();
+        let timed = TimedStream::new(stream, stall.duration(), under_way.clone());
+        let noted = MapRequestLayer::new(move |mut request: http::Request<_>| {
+            has_asked.cancel();
+            request.extensions_mut().insert(Peer(peer));
+            request.extensions_mut().insert(under_way.clone());
+            leave_out_last_slash(request.uri_mut());
+            request
+        });
+        let bodies = timer.clone();
+        let paced = MapResponseLayer::new(move |response: Response| {
+            response.map(|body| bodies.watch(body))
+        });
+        let service = ServiceBuilder::new().layer(noted).layer(paced).service(self.app);
+        let service = TowerToHyperService::new(service);
+        let io = TokioIo::new(LineEnds::new(timed).in_time(HEAD));
+        let mut served = pin!(builder.serve_connection_with_upgrades(io, service));
+        let mut stalled = pin!(timer.stalled());
+        // The library closes a connection of which it has read nothing when it is told to end it, though a
+        // request may be under way.
+        let refused = async {
+            self.refuse.cancelled().await;
+            drop(timeout(FIRST_REQUEST, asked.cancelled()).await);
+        };
+        tokio::select! {
+            done = served.as_mut() => return done,
+            () = stalled.as_mut() => return Err(STALLED.into()),
+            () = refused => served.as_mut().graceful_shutdown(),
+        }
+        tokio::select! {
+            done = served => done,
+            () = stalled => Err(STALLED.into()),
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Parser for the tus `Upload-Metadata` header: comma-separated pairs of a name and a base64 value.
+
+use std::collections::BTreeMap;
+
+use base64::{
+    Engine as _, alphabet,
+    engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig},
+};
+use wcdn_core::refusal::Refusal;
+use wcdn_proto::pb::admin::v1 as admin;
+
+const HEADER: &str = "Upload-Metadata";
+
+/// Some clients omit the padding.
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &alphabet::STANDARD,
+    GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
+);
+
+/// Aliases that clients use for each field. The first non-empty one wins, except that all tags are merged. Other names
+/// become file metadata.
+const VAULT: [&str; 2] = ["vault", "vaultId"];
+const NAME: [&str; 2] = ["filename", "name"];
+const FOLDER: [&str; 1] = ["relativePath"];
+const MEDIA: [&str; 3] = ["filetype", "contentType", "type"];
+const TAGS: [&str; 2] = ["tags", "tag"];
+const EPOCHS: [&str; 1] = ["epochs"];
+
+/// Parses the header.
+///
+/// # Errors
+/// If the header is malformed.
+pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
+    let mut fields = pairs(header)?;
+    // Uppy sends "null" for missing values.
+    let is_present = |value: &String| !["", "null", "undefined"].contains(&value.as_str());
+    let tags = TAGS.iter().filter_map(|name| fields.remove(*name)).filter(is_present);
+    let tags = tags.collect::<Vec<_>>().join(",");
+    let mut first = |names: &[&str]| {
+        let found = names.iter().filter_map(|name| fields.remove(*name)).collect::<Vec<_>>();
+        found.into_iter().find(is_present)
+    };
+    let (name, folder) = (first(&NAME).unwrap_or_default(), first(&FOLDER));
+    let epochs = match first(&EPOCHS) {
+        None => 0,
+        Some(text) => {
+            let invalid =
+                || Refusal::invalid("epochs", format!("is {text:?}; expected a whole number"));
+            text.trim().parse().map_err(|_| invalid())?
+        }
+    };
+    Ok(admin::UploadHead {
+        vault: first(&VAULT).unwrap_or_default(),
+        name: prepend_folders(folder.as_deref(), name),
+        media_type: first(&MEDIA).unwrap_or_default(),
+        tags: tags
+            .split(',')
+            .map(str::trim)
+            .filter(|it| !it.is_empty())
+            .map(str::to_owned)
+            .collect(),
+        epochs,
+        metadata: fields.into_iter().collect(),
+        ..admin::UploadHead::default()
+    })
+}
+
+/// Prefixes `name` with the folders of `path`. The last segment of `path` is the file's name, which may be outdated.
+fn prepend_folders(path: Option<&str>, name: String) -> String {
+    let Some(path) = path.map(|path| path.trim_start_matches('/')) else { return name };
+    match path.rsplit_once('/') {
+        _ if name.is_empty() => path.to_owned(),
+        Some((folder, _)) => format!("{folder}/{name}"),
+        None => name,
+    }
+}
+
+fn pairs(header: &str) -> Result<BTreeMap<String, String>, Refusal> {
+    let mut pairs = BTreeMap::new();
+    for pair in header.split(',').map(str::trim).filter(|pair| !pair.is_empty()) {
+        let (name, value) = pair.split_once(' ').unwrap_or((pair, ""));
+        let truncated: String = name.chars().take(80).collect();
+        let invalid =
+            |problem: &str| Refusal::invalid(HEADER, format!("has {truncated:?}, {problem}"));
+        let bytes =
+            BASE64.decode(value.trim()).map_err(|_| invalid("whose value is not valid base64"))?;
+        let value =
+            String::from_utf8(bytes).map_err(|_| invalid("whose value is not valid UTF-8"))?;
+        if pairs.insert(name.to_owned(), value).is_some() {
+            return Err(invalid("which appears twice"));
+        }
+    }
+    Ok(pairs)
+}
+
+#[cfg(test)]
+mod tests {
+    use base64::engine::general_purpose::STANDARD;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn written(pairs: &[(&str, &str)]) -> String {
+        let pair = |(name, value): &(&str, &str)| format!("{name} {}", STANDARD.encode(value));
+        pairs.iter().map(pair).collect::<Vec<_>>().join(",")
+    }
+
+    #[test]
+    fn what_clients_call_differently_is_the_same() {
+        let head = |pairs: &[(&str, &str)]| read(&written(pairs)).unwrap();
+        let of_tusky =
+            head(&[("vaultId", "photos"), ("filename", "a.png"), ("filetype", "image/png")]);
+        assert_eq!((of_tusky.vault.as_str(), of_tusky.name.as_str()), ("photos", "a.png"));
+        assert_eq!(of_tusky.media_type, "image/png");
+        let of_uppy = head(&[
+            ("name", "a.png"),
+            ("type", "image/png"),
+            ("relativePath", "null"),
+            ("by", "Ann"),
+        ]);
+        assert_eq!((of_uppy.name.as_str(), of_uppy.metadata.len()), ("a.png", 1));
+        let ours = head(&[("tags", "summer, 2026"), ("tag", "new"), ("epochs", "5")]);
+        assert_eq!(ours.tags, ["summer", "2026", "new"]);
+        assert_eq!(ours.epochs, 5);
+        assert!(read(&written(&[("epochs", "many")])).is_err());
+    }
+
+    #[test]
+    fn folders_come_from_the_path_and_the_name_from_the_name() {
+        for (path, name, expected) in [
+            ("/summer/a.png", "a.png", "summer/a.png"),
+            ("summer/day/a.png", "renamed.png", "summer/day/renamed.png"),
+            ("a.png", "b.png", "b.png"),
+            ("summer/a.png", "", "summer/a.png"),
+        ] {
+            let head = read(&written(&[("relativePath", path), ("name", name)])).unwrap();
+            assert_eq!(head.name, expected);
+        }
+    }
+
+    #[test]
+    fn what_is_no_metadata_is_refused() {
+        for wrong in ["name !", "name YQ==,name YQ==", "name /w=="] {
+            assert!(read(wrong).is_err(), "{wrong}");
+        }
+        assert_eq!(read("").unwrap(), admin::UploadHead::default());
+        assert_eq!(read("name YQ, is_private").unwrap().name, "a");
+    }
+
+    proptest! {
+        #[test]
+        fn values_come_out_as_they_were_put_in(
+            pairs in prop::collection::btree_map("x-[a-z]{1,9}", "\\PC{0,40}", 0..6),
+        ) {
+            let listed: Vec<_> = pairs.iter().map(|(a, b)| (a.as_str(), b.as_str())).collect();
+            let read: BTreeMap<_, _> = read(&written(&listed)).unwrap().metadata.into_iter().collect();
+            prop_assert_eq!(read, pairs);
+        }
+
+        #[test]
+        fn any_text_is_read_or_refused(text in "[ -~]{0,80}", pair in "([a-z]{1,8} [A-Za-z0-9+/=]{0,9},?)*") {
+            let _read_or_refused = (read(&text).is_ok(), read(&pair).is_ok());
+        }
+    }
+}

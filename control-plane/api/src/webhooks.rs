@@ -1,0 +1,4 @@
+//! API handlers for outbound webhooks.
+
+pub(crate) mod grpc;
+pub(crate) mod rest;

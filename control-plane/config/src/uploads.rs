@@ -1,0 +1,228 @@
+//! The `[uploads]` configuration section.
+
+use std::{fmt, path::PathBuf, str::FromStr};
+
+use serde::{Deserialize, Serialize};
+use wcdn_daemon::config::Problems;
+use wcdn_proto::{ByteSize, Span};
+
+use crate::{not_zero, takes_time};
+
+/// Limits and content filters for uploads.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Uploads {
+    /// Maximum file size.
+    pub max_file: ByteSize,
+    /// Maximum total size of the uploads that are not on Walrus yet.
+    pub max_spool: ByteSize,
+    /// Maximum concurrent uploads. Further ones are rejected.
+    pub max_at_once: usize,
+    /// How long an interrupted upload can be resumed.
+    pub expire_after: Span,
+    /// Allowed media types, detected from the content: `image/png`, `image/*`. An empty list allows all.
+    pub allow: Vec<MediaRange>,
+    /// Denied media types, matched against the content and the file name. Takes precedence over `allow`.
+    pub deny: Vec<MediaRange>,
+    /// Virus scanner for all uploads. If set, a file is accepted only after the scanner passes it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scanner: Option<Scanner>,
+    /// Timeout for scanning one file.
+    pub scanner_timeout: Span,
+}
+
+/// A media type, or a wildcard such as `image/*`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct MediaRange {
+    /// Top-level type, such as `image`.
+    kind: String,
+    /// Subtype; `None` matches any.
+    subtype: Option<String>,
+}
+
+/// Error for a string that is not a media range.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "invalid media type {text:?}; use a type such as \"image/png\" or a wildcard such as \"image/*\""
+)]
+pub struct InvalidMediaRange {
+    text: String,
+}
+
+/// Address of a virus scanner that speaks the `clamd` protocol.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub enum Scanner {
+    /// A TCP address, as `host:port`.
+    Tcp(String),
+    /// Path of a Unix socket.
+    Unix(PathBuf),
+}
+
+/// Error for a string that is not a scanner address.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("invalid virus scanner address {text:?}; use tcp://host:port or unix:/path")]
+pub struct InvalidScanner {
+    text: String,
+}
+
+impl Default for Uploads {
+    fn default() -> Self {
+        Self {
+            max_file: ByteSize::mib(100),
+            max_spool: ByteSize::mib(10 << 10),
+            max_at_once: 512,
+            expire_after: Span::secs(86_400),
+            allow: Vec::new(),
+            deny: Vec::new(),
+            scanner: None,
+            scanner_timeout: Span::secs(60),
+        }
+    }
+}
+
+impl Uploads {
+    pub(crate) fn check(&self, problems: &mut Problems) {
+        if self.max_spool < self.max_file {
+            let (spool, file) = (self.max_spool, self.max_file);
+            let problem = format!("is {spool}; it must be at least uploads.max_file ({file})");
+            problems.push("uploads.max_spool", problem);
+        }
+        not_zero(problems, [("uploads.max_at_once", self.max_at_once)]);
+        takes_time(
+            problems,
+            [
+                ("uploads.expire_after", self.expire_after),
+                ("uploads.scanner_timeout", self.scanner_timeout),
+            ],
+        );
+    }
+}
+
+impl MediaRange {
+    /// Returns whether `media_type` is in this range, ignoring its parameters.
+    pub fn matches(&self, media_type: &str) -> bool {
+        let essence = media_type.split(';').next().unwrap_or_default().trim();
+        essence.split_once('/').is_some_and(|(kind, subtype)| {
+            kind.eq_ignore_ascii_case(&self.kind)
+                && self.subtype.as_ref().is_none_or(|it| it.eq_ignore_ascii_case(subtype))
+        })
+    }
+}
+
+impl FromStr for MediaRange {
+    type Err = InvalidMediaRange;
+
+    fn from_str(text: &str) -> Result<Self, InvalidMediaRange> {
+        let is_token = |text: &str| {
+            let is_token_char =
+                |byte: u8| byte.is_ascii_alphanumeric() || b"!#$&-^_.+".contains(&byte);
+            !text.is_empty() && text.bytes().all(is_token_char)
+        };
+        let invalid = || InvalidMediaRange { text: text.chars().take(80).collect() };
+        let (kind, subtype) = text.split_once('/').ok_or_else(invalid)?;
+        let subtype = Some(subtype.to_ascii_lowercase()).filter(|subtype| subtype != "*");
+        if !is_token(kind) || !subtype.as_deref().is_none_or(is_token) {
+            return Err(invalid());
+        }
+        Ok(Self { kind: kind.to_ascii_lowercase(), subtype })
+    }
+}
+
+impl fmt::Display for MediaRange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.kind, self.subtype.as_deref().unwrap_or("*"))
+    }
+}
+
+impl FromStr for Scanner {
+    type Err = InvalidScanner;
+
+    fn from_str(text: &str) -> Result<Self, InvalidScanner> {
+        let invalid = || InvalidScanner { text: text.chars().take(200).collect() };
+        if let Some(path) = text.strip_prefix("unix:") {
+            let path = PathBuf::from(path);
+            return if path.is_absolute() { Ok(Self::Unix(path)) } else { Err(invalid()) };
+        }
+        let address = text.strip_prefix("tcp://").ok_or_else(invalid)?;
+        let (host, port) = address.rsplit_once(':').ok_or_else(invalid)?;
+        let is_valid = !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
+        if is_valid { Ok(Self::Tcp(address.to_owned())) } else { Err(invalid()) }
+    }
+}
+
+impl fmt::Display for Scanner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tcp(address) => write!(f, "tcp://{address}"),
+            Self::Unix(path) => write!(f, "unix:{}", path.display()),
+        }
+    }
+}
+
+/// Implements the `String` conversions through which serde reads and writes a type.
+macro_rules! as_text {
+    ($Type:ident, $Error:ident) => {
+        impl TryFrom<String> for $Type {
+            type Error = $Error;
+
+            fn try_from(text: String) -> Result<Self, $Error> {
+                text.parse()
+            }
+        }
+
+        impl From<$Type> for String {
+            fn from(value: $Type) -> Self {
+                value.to_string()
+            }
+        }
+    };
+}
+
+as_text!(MediaRange, InvalidMediaRange);
+as_text!(Scanner, InvalidScanner);
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn a_kind_has_all_of_its_types_and_a_type_has_itself() {
+        let has = |range: &str, media: &str| range.parse::<MediaRange>().unwrap().matches(media);
+        assert!(has("image/*", "image/png") && has("Image/PNG", "image/png"));
+        assert!(has("text/html", "text/html; charset=utf-8"));
+        assert!(!has("image/*", "text/html") && !has("image/png", "image/svg+xml"));
+        for wrong in ["", "image", "image/", "/png", "*/*", "image/p ng", "image/png;a=b"] {
+            assert!(wrong.parse::<MediaRange>().is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_scanner_has_a_place() {
+        let place = |text: &str| text.parse::<Scanner>();
+        assert_eq!(place("tcp://clamd:3310"), Ok(Scanner::Tcp("clamd:3310".into())));
+        assert_eq!(place("tcp://[::1]:3310"), Ok(Scanner::Tcp("[::1]:3310".into())));
+        assert_eq!(place("unix:/run/clamd.ctl"), Ok(Scanner::Unix("/run/clamd.ctl".into())));
+        for wrong in ["", "clamd:3310", "tcp://clamd", "tcp://:3310", "tcp://a:0", "unix:clamd.ctl"]
+        {
+            assert!(place(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn whatever_is_read_is_printed_as_it_was_read(
+            text in "(tcp://|unix:/)?[a-z:/.*0-9]{0,20}",
+        ) {
+            if let Ok(scanner) = text.parse::<Scanner>() {
+                prop_assert_eq!(scanner.to_string().parse::<Scanner>(), Ok(scanner));
+            }
+            if let Ok(range) = text.parse::<MediaRange>() {
+                prop_assert_eq!(range.to_string().parse::<MediaRange>(), Ok(range));
+            }
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! Generic webhook notifications, sent as plain JSON.
+
+use http::{HeaderValue, header::AUTHORIZATION};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+use wcdn_store::webhooks::model::Url;
+
+use super::{Message, ProviderRequest, settings::SettingsReader};
+use crate::alerts::message::Item;
+
+/// The endpoint that receives the notifications.
+pub(crate) struct Receiver {
+    url: Url,
+    /// Value of the `Authorization` header.
+    authorization: Option<HeaderValue>,
+}
+
+impl Receiver {
+    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+        let url = reader.url("url")?;
+        let authorization = match reader.optional("authorization").map(HeaderValue::from_str) {
+            None => None,
+            Some(Ok(mut value)) => {
+                value.set_sensitive(true);
+                Some(value)
+            }
+            Some(Err(_)) => {
+                reader
+                    .reject("authorization", "must be a valid header value, such as \"Bearer …\"");
+                None
+            }
+        };
+        Some(Self { url, authorization })
+    }
+
+    pub(super) fn build_request(&self, message: &Message) -> ProviderRequest {
+        let alerts: Vec<Value> = message.items.iter().map(alert_json).collect();
+        let body = json!({"title": message.title(), "alerts": alerts});
+        let mut request = ProviderRequest::json(&self.url, &body);
+        if let Some(authorization) = &self.authorization {
+            request.headers.insert(AUTHORIZATION, authorization.clone());
+        }
+        request
+    }
+}
+
+fn alert_json(item: &Item) -> Value {
+    let time = |unix_ms: u64| {
+        let time = Timestamp::from_millisecond(i64::try_from(unix_ms).ok()?).ok()?;
+        (unix_ms > 0).then(|| format!("{time:.3}"))
+    };
+    let alert = &item.alert;
+    json!({
+        "id": alert.id,
+        "rule": alert.rule,
+        "subject": alert.subject,
+        "severity": item.severity(),
+        "summary": alert.summary,
+        "note": item.note,
+        "value": alert.value,
+        "beganAt": time(alert.began_at_ms),
+        "endedAt": time(alert.ended_at_ms),
+    })
+}
+
+impl std::fmt::Debug for Receiver {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Receiver({:?})", self.url)
+    }
+}

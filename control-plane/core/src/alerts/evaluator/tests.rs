@@ -1,0 +1,245 @@
+//! What follows from one look after another.
+
+use proptest::prelude::*;
+
+use super::*;
+
+/// Between two looks.
+const PAUSE_MS: u64 = 30_000;
+
+/// What stays from look to look.
+struct Scene {
+    rules: Vec<Rule>,
+    silences: Vec<admin::Silence>,
+    book: AlertEvaluator,
+    /// What is written down.
+    stored: BTreeMap<RuleSubject, String>,
+    now_ms: u64,
+}
+
+/// What a look changed, without ids.
+#[derive(Debug, Default, PartialEq)]
+struct Changed {
+    begun: Vec<String>,
+    ended: Vec<String>,
+    /// Who hears that something began.
+    told: Vec<Vec<String>>,
+}
+
+impl Scene {
+    fn new(rules: Vec<Rule>) -> Self {
+        let (book, stored) = (AlertEvaluator::default(), BTreeMap::new());
+        Self { rules, silences: Vec::new(), book, stored, now_ms: 1_000_000 }
+    }
+
+    /// Looks at what a figure is of each.
+    fn look(&mut self, figure: AlertMetric, by: GroupBy, values: &[(&str, f64)]) -> Changed {
+        let mut readings = Readings::default();
+        values.iter().for_each(|(subject, value)| readings.put(figure, by, subject, *value));
+        self.look_at(&readings, &HashMap::new(), &HashMap::new())
+    }
+
+    /// Looks at error rates of regions.
+    fn errors(&mut self, values: &[(&str, f64)]) -> Changed {
+        self.look(AlertMetric::ErrorRate, GroupBy::Region, values)
+    }
+
+    fn look_at(
+        &mut self,
+        readings: &Readings,
+        usual: &HashMap<(AlertMetric, String), Baseline>,
+        entries: &HashMap<String, AuditMatches>,
+    ) -> Changed {
+        self.now_ms += PAUSE_MS;
+        let listener = |(name, least): (&str, admin::Severity)| ChannelFilter {
+            name: name.to_owned(),
+            min_severity: least,
+            enabled: name != "off",
+        };
+        let channels = [
+            ("mail", admin::Severity::Notice),
+            ("off", admin::Severity::Notice),
+            ("pager", admin::Severity::Critical),
+        ];
+        let mut look = self.book.evaluate(&EvaluationInput {
+            rules: &self.rules,
+            channels: &channels.map(listener),
+            silences: &self.silences,
+            readings,
+            trends: &HashMap::new(),
+            baselines: usual,
+            audit_matches: entries,
+            now_ms: self.now_ms,
+        });
+        let changes = std::mem::take(&mut look.changes);
+        self.book.commit(look);
+        for (watched, standing) in changes.states {
+            match standing {
+                Some(standing) => drop(self.stored.insert(watched, standing)),
+                None => drop(self.stored.remove(&watched)),
+            }
+        }
+        Changed {
+            begun: changes.fired.into_iter().map(|alert| alert.subject).collect(),
+            ended: changes.resolved.into_iter().map(|ended| ended.rule_subject.subject).collect(),
+            told: changes.channels.into_iter().map(|(_, channels)| channels).collect(),
+        }
+    }
+
+    /// Another control plane goes on from what is written down.
+    fn take_over(&mut self) {
+        self.book = AlertEvaluator::from_stored(self.stored.clone().into_iter().collect());
+    }
+}
+
+fn rule(how: DetectionMethod, figure: AlertMetric, by: GroupBy, bound: f64) -> Rule {
+    let time = Duration::from_secs(60);
+    Rule {
+        name: "rule".to_owned(),
+        condition: RuleCondition::Metric(MetricCondition {
+            method: how,
+            metric: figure,
+            group_by: by,
+            below: false,
+            threshold: bound,
+            duration: time,
+        }),
+        severity: admin::Severity::Warning,
+        channels: Vec::new(),
+        enabled: true,
+        note: String::new(),
+    }
+}
+
+fn errors() -> Rule {
+    rule(DetectionMethod::Threshold, AlertMetric::ErrorRate, GroupBy::Region, 5.0)
+}
+
+fn texts(texts: &[&str]) -> Vec<String> {
+    texts.iter().map(|text| (*text).to_owned()).collect()
+}
+
+#[test]
+fn each_region_has_its_own_alert_that_is_told_to_whoever_listens() {
+    let mut scene = Scene::new(vec![errors()]);
+    let bad = [("eu", 50.0), ("us", 0.1)];
+    assert_eq!([scene.errors(&bad), scene.errors(&bad)], [Changed::default(), Changed::default()]);
+    let begun = Changed { begun: texts(&["eu"]), told: vec![texts(&["mail"])], ended: vec![] };
+    assert_eq!(scene.errors(&bad), begun);
+    for value in [0.0, 0.0, 4.9, 0.0, 0.0] {
+        assert_eq!(scene.errors(&[("eu", value)]), Changed::default(), "{value}");
+    }
+    assert_eq!(scene.errors(&[("eu", 0.0)]).ended, ["eu"]);
+    assert!(scene.book.states.keys().all(|watched| watched.subject == "eu"));
+}
+
+#[test]
+fn what_was_silenced_is_told_once_the_silence_ends_if_it_goes_on() {
+    let mut scene = Scene::new(vec![errors()]);
+    let until_ms = scene.now_ms + 5 * PAUSE_MS;
+    let silence = |subject: &str| {
+        let (rule, subject) = ("rule".to_owned(), subject.to_owned());
+        admin::Silence { rule, subject, until_ms, ..admin::Silence::default() }
+    };
+    scene.silences = vec![silence("eu"), silence("asia")];
+    let told = (0..6).map(|_| scene.errors(&[("eu", 50.0), ("us", 50.0)]).told.len());
+    assert_eq!(told.collect::<Vec<_>>(), [0, 0, 1, 0, 1, 0]);
+}
+
+#[test]
+fn a_channel_that_fails_is_told_by_the_others() {
+    let on = rule(DetectionMethod::Threshold, AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0);
+    let rules = vec![Rule { severity: admin::Severity::Critical, ..on }];
+    let mut scene = Scene::new(rules);
+    let failing = [("mail", 1.0), ("pager", 0.0)];
+    let look = |_| scene.look(AlertMetric::ChannelsFailing, GroupBy::Channel, &failing).told;
+    let told: Vec<Vec<String>> = (0..3).flat_map(look).collect();
+    assert_eq!(told, [["pager"]]);
+}
+
+#[test]
+fn an_alert_ends_with_its_rule() {
+    let mut scene = Scene::new(vec![errors()]);
+    let begun: Vec<String> = (0..3).flat_map(|_| scene.errors(&[("eu", 50.0)]).begun).collect();
+    assert_eq!(begun, ["eu"]);
+    scene.rules[0].enabled = false;
+    assert_eq!(scene.errors(&[("eu", 50.0)]).ended, ["eu"]);
+    assert!(scene.stored.is_empty());
+}
+
+#[test]
+fn what_is_far_from_usual_is_wrong_and_nothing_is_while_that_is_not_known() {
+    let mut scene = Scene::new(vec![rule(
+        DetectionMethod::Anomaly,
+        AlertMetric::Requests,
+        GroupBy::Ungrouped,
+        4.0,
+    )]);
+    let mut look = |value: f64, usual: Option<Baseline>| {
+        let mut readings = Readings::default();
+        readings.put_total(AlertMetric::Requests, value);
+        let usual = usual.map(|usual| ((AlertMetric::Requests, String::new()), usual));
+        scene.look_at(&readings, &usual.into_iter().collect(), &HashMap::new()).begun.len()
+    };
+    let usual = Some(Baseline { median: 100.0, spread: 10.0 });
+    let mut begun = |value, usual| (0..4).map(|_| look(value, usual)).sum::<usize>();
+    assert_eq!([begun(900.0, None), begun(139.0, usual), begun(141.0, usual)], [0, 0, 1]);
+}
+
+#[test]
+fn entries_of_the_audit_log_are_wrong_at_once() {
+    let (action, within) = ("key.refused".to_owned(), Duration::from_secs(600));
+    let on = RuleCondition::AuditEntries { action, count: 3.0, window: within };
+    let mut scene = Scene::new(vec![Rule { condition: on, ..errors() }]);
+    let mut look = |count| {
+        let entries = AuditMatches { count, latest: "k".to_owned() };
+        let entries = HashMap::from([("rule".to_owned(), entries)]);
+        let changed = scene.look_at(&Readings::default(), &HashMap::new(), &entries);
+        (changed.begun.len(), changed.ended.len())
+    };
+    let counts = [2.0, 3.0, 9.0, 2.0, 2.0, 2.0];
+    assert_eq!(counts.map(&mut look), [(0, 0), (1, 0), (0, 0), (0, 0), (0, 0), (0, 1)]);
+}
+
+#[test]
+fn one_rule_has_no_more_than_a_hundred_alerts() {
+    let mut scene = Scene::new(vec![errors()]);
+    let regions: Vec<String> = (0..150).map(|n| format!("r{n}")).collect();
+    let values: Vec<(&str, f64)> = regions.iter().map(|region| (region.as_str(), 50.0)).collect();
+    let begun: usize = (0..9).map(|_| scene.errors(&values).begun.len()).sum();
+    assert_eq!(begun, MAX_FIRING_PER_RULE);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn whoever_takes_over_tells_what_the_other_would_have_told(
+        values in prop::collection::vec((0.0_f64..12.0, 0.0_f64..12.0, any::<bool>()), 0..200),
+    ) {
+        let (mut one, mut many) = (Scene::new(vec![errors()]), Scene::new(vec![errors()]));
+        for (eu, us, takes_over) in values {
+            if takes_over {
+                many.take_over();
+            }
+            let values = [("eu", eu), ("us", us)];
+            prop_assert_eq!(one.errors(&values), many.errors(&values));
+        }
+    }
+}
+
+#[test]
+fn an_origin_that_comes_and_goes_is_told_three_times_in_an_hour_at_the_most() {
+    let rules = crate::alerts::defaults::rules();
+    let rule = rules.into_iter().find(|rule| rule.name == "origin-lost").unwrap();
+    for rhythm in 1..=20_u32 {
+        let mut scene = Scene::new(vec![rule.clone()]);
+        let begun = (0..120_u32).map(|look| {
+            let is_lost = (look / rhythm).is_multiple_of(2);
+            let values = [("a", f64::from(u8::from(is_lost)))];
+            scene.look(AlertMetric::OriginsLost, GroupBy::Origin, &values).begun.len()
+        });
+        let begun: usize = begun.sum();
+        assert!((1..=3).contains(&begun), "{begun} alerts, by turns of {rhythm} looks");
+    }
+}

@@ -1,0 +1,166 @@
+//! Sends queued alerts to their channels, records the result of each request, and reports channels that fail.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep};
+use wcdn_store::{
+    StoreError,
+    alerts::{
+        Channel,
+        model::{Notice, NoticeDisposition, Outcome},
+    },
+    jobs::Fence,
+    now_ms,
+};
+
+use super::{
+    Alerting,
+    channels::{Batch, Failure, Notifier, Retry, summarize},
+    outbox::Outbox,
+};
+
+/// Time after which a channel starts no more requests in one round, so that it cannot hold up the other channels. The next round
+/// sends the rest.
+const ROUND_BUDGET: Duration = Duration::from_secs(2);
+
+/// Descriptions of the failures in one round.
+#[derive(Debug, Default)]
+struct Problems {
+    permanent: Vec<String>,
+    /// Time of the first permanent failure.
+    failed_at_ms: Option<u64>,
+    transient: Vec<String>,
+}
+
+impl Alerting {
+    /// Sends the due notifications to every channel, with each rule's current note.
+    pub(super) async fn send_notifications(&self, fence: Fence) -> Result<(), StoreError> {
+        let store = &self.0.records.store;
+        let due = store.in_time(store.due_notices(now_ms())).await?;
+        if due.is_empty() {
+            return Ok(());
+        }
+        let channels = store.in_time(store.channels()).await?;
+        let rules = self.rules().await?;
+        let notes = rules.into_iter().map(|(name, (rule, _))| (name, rule.note));
+        let notes: BTreeMap<String, String> = notes.collect();
+        let sends = due.into_iter().map(|(name, notices)| {
+            let channel = channels.iter().find(|channel| channel.name == name && channel.enabled);
+            self.notify_channel(name, channel, notices, &notes, fence)
+        });
+        join_all(sends).await.into_iter().collect()
+    }
+
+    async fn notify_channel(
+        &self,
+        name: String,
+        channel: Option<&Channel>,
+        notices: Vec<Notice>,
+        notes: &BTreeMap<String, String>,
+        fence: Fence,
+    ) -> Result<(), StoreError> {
+        let store = &self.0.records.store;
+        let Some(channel) = channel else {
+            // The channel was deleted or disabled after the notifications were queued.
+            let dropped: Vec<_> =
+                notices.into_iter().map(|it| (it, NoticeDisposition::Done)).collect();
+            return store.in_time(store.settle_notices(&name, &dropped, fence)).await;
+        };
+        let notifier = self.notifier(channel);
+        let recipients =
+            notifier.as_ref().map_or_else(|_| vec![String::new()], Notifier::recipients);
+        let deliveries = store.in_time(store.alert_deliveries(&name)).await?;
+        let mut outbox = Outbox::new(notices, notes, recipients, deliveries);
+        let problems = self.send_due(&name, &notifier, &mut outbox, fence).await?;
+        self.update_status(channel, problems, &outbox).await?;
+        store.in_time(store.settle_notices(&name, &outbox.dispositions(now_ms()), fence)).await
+    }
+
+    /// Sends the requests that are due. Each result is stored before the next request starts.
+    async fn send_due(
+        &self,
+        name: &str,
+        notifier: &Result<Notifier, String>,
+        outbox: &mut Outbox,
+        fence: Fence,
+    ) -> Result<Problems, StoreError> {
+        let (store, started) = (&self.0.records.store, Instant::now());
+        let mut problems = Problems::default();
+        let messages = outbox.messages(now_ms());
+        let batches = match notifier {
+            Ok(notifier) => notifier.batches(messages),
+            Err(_) => {
+                let batch = |(to, message)| Batch { recipients: vec![to], message };
+                messages.into_iter().map(batch).collect()
+            }
+        };
+        for batch in batches {
+            if !outbox.is_due(&batch, now_ms()) {
+                continue;
+            }
+            let results = match notifier {
+                Ok(notifier) => notifier.send_batch(&batch, &self.0.client, &self.0.relay).await,
+                // During an upgrade or a key rotation, another control plane may be able to read the settings.
+                Err(problem) => {
+                    vec![Err(Failure { problem: problem.clone(), retry: Retry::Backoff })]
+                }
+            };
+            let (times, mut deliveries) = (self.timestamps(), Vec::new());
+            for (recipient, result) in batch.recipients.iter().zip(results) {
+                let retry = result.as_ref().err().map(|failure| failure.retry);
+                let recorded = outbox.record(recipient, &batch.message, retry, times.now_ms);
+                if let Err(failure) = result {
+                    let problem = failure.describe(recipient);
+                    let is_final = recorded.iter().any(|it| it.outcome == Outcome::Failed);
+                    tracing::warn!(channel = name, problem, is_final, "alert delivery failed");
+                    if is_final {
+                        problems.failed_at_ms.get_or_insert(times.now_ms);
+                        problems.permanent.push(problem);
+                    } else {
+                        problems.transient.push(problem);
+                    }
+                }
+                deliveries.extend(recorded);
+            }
+            store.in_time(store.record_alert_deliveries(name, &deliveries, times, fence)).await?;
+            if let Ok(notifier) = notifier {
+                sleep(notifier.request_interval()).await;
+            }
+            if started.elapsed() >= ROUND_BUDGET {
+                break;
+            }
+        }
+        Ok(problems)
+    }
+
+    /// Updates the state that operators see. A channel is failing from a permanent failure until a later alert reaches every
+    /// recipient.
+    async fn update_status(
+        &self,
+        channel: &Channel,
+        problems: Problems,
+        outbox: &Outbox,
+    ) -> Result<(), StoreError> {
+        let since_ms = channel.failing_since_ms;
+        let (since_ms, problem) =
+            match (summarize(problems.permanent), summarize(problems.transient)) {
+                (Some(problem), _) => {
+                    if since_ms == 0 || problem != channel.problem {
+                        self.audit_channel_failure(&channel.name, &problem);
+                    }
+                    (problems.failed_at_ms.filter(|_| since_ms == 0).unwrap_or(since_ms), problem)
+                }
+                (None, Some(problem)) if since_ms == 0 => (0, problem),
+                (None, None) if outbox.has_delivered_alert_queued_since(since_ms) => {
+                    (0, String::new())
+                }
+                (None, _) => return Ok(()),
+            };
+        if since_ms == channel.failing_since_ms && problem == channel.problem {
+            return Ok(());
+        }
+        let store = &self.0.records.store;
+        store.in_time(store.set_channel_health(&channel.name, since_ms, &problem)).await
+    }
+}

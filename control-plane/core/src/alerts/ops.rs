@@ -1,0 +1,170 @@
+//! Operations on alerts, alert rules and silences.
+
+mod channels;
+
+use std::time::Duration;
+
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::{
+    alerts::{
+        RowLimitReached,
+        model::{AlertId, RuleSubject, SilenceId},
+    },
+    now_ms,
+};
+
+pub use self::channels::{
+    delete as delete_channel, list as list_channels, set as set_channel, test as test_channel,
+};
+use super::{Alerting, evaluator::silence_applies, metrics::AlertMetric, rule::Rule};
+use crate::{
+    auth::Caller,
+    ops::{
+        page::{Page, invalid_token},
+        parse,
+    },
+    records::Records,
+    refusal::{Refusal, Violation},
+};
+
+/// Maximum duration of a silence.
+const MAX_SILENCE: Duration = Duration::from_secs(30 * 86_400);
+
+pub async fn list(
+    records: &Records,
+    _: &Caller,
+    request: admin::ListAlertsRequest,
+) -> Result<admin::ListAlertsResponse, Refusal> {
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    if !page.cursor().is_empty() && page.text_cursor()?.parse::<AlertId>().is_err() {
+        return Err(invalid_token());
+    }
+    let store = &records.store;
+    while let Some(rows) = page.next_batch() {
+        let alerts = store.in_time(store.alerts(request.ended, &page.text_cursor()?, rows)).await?;
+        page.extend(alerts.into_iter().map(|alert| (alert.id.clone().into_bytes(), alert)));
+    }
+    let (mut alerts, next_page_token) = page.finish();
+    let (silences, now) = (store.in_time(store.silences()).await?, now_ms());
+    for alert in alerts.iter_mut().filter(|alert| alert.ended_at_ms == 0) {
+        let key = RuleSubject { rule: alert.rule.clone(), subject: alert.subject.clone() };
+        alert.silenced = silences.iter().any(|silence| silence_applies(silence, &key, now));
+    }
+    Ok(admin::ListAlertsResponse { alerts, next_page_token })
+}
+
+pub async fn list_rules(
+    alerting: &Alerting,
+    _: &Caller,
+    _: admin::ListRulesRequest,
+) -> Result<admin::ListRulesResponse, Refusal> {
+    let rules = alerting.rules().await?;
+    Ok(admin::ListRulesResponse {
+        rules: rules.values().map(|(rule, built_in)| rule.to_wire(*built_in)).collect(),
+        figures: AlertMetric::ALL.iter().map(|metric| metric.to_wire()).collect(),
+    })
+}
+
+pub async fn set_rule(
+    records: &Records,
+    caller: &Caller,
+    request: admin::SetRuleRequest,
+) -> Result<admin::SetRuleResponse, Refusal> {
+    let rule = request.rule.ok_or_else(|| Refusal::invalid("rule", "is missing"))?;
+    let rule = Rule::parse(rule).map_err(|violations| Refusal::Invalid { violations })?;
+    let store = &records.store;
+    let channels = store.in_time(store.channels()).await?;
+    let is_unknown = |name: &String| channels.iter().all(|channel| channel.name != *name);
+    let unknown = rule.channels.iter().enumerate().filter(|(_, name)| is_unknown(name));
+    let violations: Vec<Violation> = unknown
+        .map(|(n, name)| Violation {
+            field: format!("rule.channels[{n}]"),
+            problem: format!("is {name:?}, which is not an alert channel; `wcdn alerts channels` lists the channels"),
+        })
+        .collect();
+    if !violations.is_empty() {
+        return Err(Refusal::Invalid { violations });
+    }
+    let (rule, author) = (rule.to_wire(false), caller.author());
+    let set = store.in_time(store.set_alert_rule(&rule, &author)).await?;
+    set.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
+        what: "alert rules",
+        most: limit,
+    })?;
+    Ok(admin::SetRuleResponse { rule: Some(rule) })
+}
+
+/// Deletes a rule. Deleting a customized built-in rule restores its defaults.
+pub async fn delete_rule(
+    records: &Records,
+    caller: &Caller,
+    request: admin::DeleteRuleRequest,
+) -> Result<admin::DeleteRuleResponse, Refusal> {
+    let (store, author) = (&records.store, caller.author());
+    if store.in_time(store.remove_alert_rule(&request.name, &author)).await? {
+        return Ok(admin::DeleteRuleResponse {});
+    }
+    if Alerting::is_built_in(&request.name) {
+        let problem = "is a built-in rule, which cannot be deleted; disable it instead";
+        return Err(Refusal::invalid("name", problem));
+    }
+    Err(Refusal::NoRule { rule: request.name })
+}
+
+pub async fn create_silence(
+    records: &Records,
+    alerting: &Alerting,
+    caller: &Caller,
+    request: admin::CreateSilenceRequest,
+) -> Result<admin::CreateSilenceResponse, Refusal> {
+    let admin::CreateSilenceRequest { rule, subject, until_ms, reason } = request;
+    let now = now_ms();
+    let max_ms = u64::try_from(MAX_SILENCE.as_millis()).unwrap_or(u64::MAX);
+    if until_ms <= now || until_ms - now > max_ms {
+        return Err(Refusal::invalid("until_ms", "must be within the next 30 days"));
+    }
+    if !rule.is_empty() && !alerting.rules().await?.contains_key(&rule) {
+        return Err(Refusal::NoRule { rule });
+    }
+    let reason = parse::text("reason", reason)?;
+    if reason.trim().is_empty() {
+        let problem = "is missing; explain why the alerts are silenced";
+        return Err(Refusal::invalid("reason", problem));
+    }
+    let silence = admin::Silence {
+        id: SilenceId::new(now).as_str().to_owned(),
+        rule,
+        subject: parse::text("subject", subject)?,
+        until_ms,
+        reason,
+        created_by: caller.key.name.clone(),
+    };
+    let (store, author) = (&records.store, caller.author());
+    let added = store.in_time(store.add_silence(&silence, &author)).await?;
+    added.map_err(|RowLimitReached(limit)| Refusal::LimitReached {
+        what: "silences",
+        most: limit,
+    })?;
+    Ok(admin::CreateSilenceResponse { silence: Some(silence) })
+}
+
+pub async fn list_silences(
+    records: &Records,
+    _: &Caller,
+    _: admin::ListSilencesRequest,
+) -> Result<admin::ListSilencesResponse, Refusal> {
+    let silences = records.store.in_time(records.store.silences()).await?;
+    Ok(admin::ListSilencesResponse { silences })
+}
+
+pub async fn delete_silence(
+    records: &Records,
+    caller: &Caller,
+    request: admin::DeleteSilenceRequest,
+) -> Result<admin::DeleteSilenceResponse, Refusal> {
+    let (store, author) = (&records.store, caller.author());
+    match store.in_time(store.remove_silence(&request.id, &author)).await? {
+        true => Ok(admin::DeleteSilenceResponse {}),
+        false => Err(Refusal::NoSilence),
+    }
+}

@@ -1,0 +1,206 @@
+//! Decides which recipient of a channel still needs which alert, and when to retry. It does no I/O.
+//!
+//! An alert is always sent in its current state, so a retried trigger can never follow its resolve.
+
+use std::collections::BTreeMap;
+
+use wcdn_store::alerts::model::{Delivery, Notice, NoticeDisposition, Outcome};
+
+use super::{
+    channels::{Batch, Retry},
+    message::{Item, Message},
+};
+
+/// Time after queuing at which a failure becomes permanent. It also caps `Retry-After`.
+const RETRY_WINDOW_MS: u64 = 3_600_000;
+
+/// First backoff. It doubles with each attempt, up to [`MAX_BACKOFF_MS`].
+const FIRST_BACKOFF_MS: u64 = 30_000;
+const MAX_BACKOFF_MS: u64 = 900_000;
+
+/// First backoff when the provider sent `Retry-After`. It keeps `Retry-After: 0` from causing a busy loop.
+const FIRST_THROTTLE_MS: u64 = 1_000;
+
+/// The alerts queued for one channel, and the delivery state of each recipient.
+#[derive(Debug)]
+pub(super) struct Outbox {
+    /// By alert id.
+    alerts: BTreeMap<String, Queued>,
+    recipients: Vec<String>,
+    /// End of the provider's throttling period, by recipient.
+    throttled_until_ms: BTreeMap<String, u64>,
+}
+
+#[derive(Debug)]
+struct Queued {
+    item: Item,
+    /// Two if the alert resolved before every recipient was notified that it fired.
+    notices: Vec<Notice>,
+    /// Attempts to deliver the alert's current state, by recipient.
+    deliveries: BTreeMap<String, Delivery>,
+}
+
+impl Outbox {
+    /// Combines the queue with the stored attempts. `notes` maps a rule's name to its note.
+    pub(super) fn new(
+        notices: Vec<Notice>,
+        notes: &BTreeMap<String, String>,
+        recipients: Vec<String>,
+        deliveries: Vec<Delivery>,
+    ) -> Self {
+        let mut alerts = BTreeMap::new();
+        for notice in notices {
+            let queued = alerts.entry(notice.alert.id.clone()).or_insert_with(|| {
+                let note = notes.get(&notice.alert.rule).cloned().unwrap_or_default();
+                let item = Item { alert: notice.alert.clone(), note };
+                Queued { item, notices: Vec::new(), deliveries: BTreeMap::new() }
+            });
+            queued.notices.push(notice);
+        }
+        let mut outbox = Self { alerts, recipients, throttled_until_ms: BTreeMap::new() };
+        for delivery in deliveries {
+            outbox.insert(delivery);
+        }
+        outbox
+    }
+
+    /// Returns the alerts that each recipient still needs. Throttled recipients are omitted.
+    pub(super) fn messages(&self, now_ms: u64) -> Vec<(String, Message)> {
+        let message = |recipient: &String| {
+            let pending =
+                self.alerts.values().filter(|queued| self.due_at(queued, recipient).is_some());
+            let items: Vec<Item> = pending.map(|queued| queued.item.clone()).collect();
+            (!items.is_empty()).then(|| (recipient.clone(), Message { items }.sorted()))
+        };
+        self.recipients
+            .iter()
+            .filter(|recipient| self.throttled_until(recipient) <= now_ms)
+            .filter_map(message)
+            .collect()
+    }
+
+    /// Checks whether any alert in a request is due for any of its recipients.
+    pub(super) fn is_due(&self, batch: &Batch, now_ms: u64) -> bool {
+        let mut alerts =
+            batch.message.items.iter().filter_map(|item| self.alerts.get(&item.alert.id));
+        alerts.any(|queued| {
+            batch
+                .recipients
+                .iter()
+                .any(|recipient| self.due_at(queued, recipient).is_some_and(|at| at <= now_ms))
+        })
+    }
+
+    /// Applies the result of sending a message to one recipient, and returns the state to store. `failure` is `None` on success.
+    pub(super) fn record(
+        &mut self,
+        recipient: &str,
+        message: &Message,
+        failure: Option<Retry>,
+        now_ms: u64,
+    ) -> Vec<Delivery> {
+        let attempt = |queued: &Queued| {
+            let earlier = queued.deliveries.get(recipient).map_or(0, |it| it.attempts);
+            let is_expired = now_ms.saturating_sub(queued.queued_at_ms()) >= RETRY_WINDOW_MS;
+            let outcome = match failure {
+                None => Outcome::Delivered,
+                Some(_) if is_expired => Outcome::Failed,
+                Some(retry) => after_failure(retry, earlier, now_ms),
+            };
+            Delivery {
+                alert: queued.item.alert.id.clone(),
+                recipient: recipient.to_owned(),
+                is_resolved: queued.item.is_resolved(),
+                attempts: earlier.saturating_add(1),
+                outcome,
+            }
+        };
+        let alerts = message.items.iter().filter_map(|item| self.alerts.get(&item.alert.id));
+        let deliveries: Vec<Delivery> = alerts.map(attempt).collect();
+        for delivery in &deliveries {
+            self.insert(delivery.clone());
+        }
+        deliveries
+    }
+
+    /// Returns the notices to remove or postpone. Notices that are still due are omitted.
+    pub(super) fn dispositions(&self, now_ms: u64) -> Vec<(Notice, NoticeDisposition)> {
+        let mut dispositions = Vec::new();
+        for queued in self.alerts.values() {
+            let disposition = match self
+                .recipients
+                .iter()
+                .filter_map(|recipient| self.due_at(queued, recipient))
+                .min()
+            {
+                None => NoticeDisposition::Done,
+                Some(at_ms) if at_ms > now_ms => NoticeDisposition::RetryAt(at_ms),
+                Some(_) => continue,
+            };
+            dispositions.extend(queued.notices.iter().map(|notice| (notice.clone(), disposition)));
+        }
+        dispositions
+    }
+
+    /// Checks whether an alert that was queued at or after this time has reached every recipient.
+    pub(super) fn has_delivered_alert_queued_since(&self, since_ms: u64) -> bool {
+        self.alerts.values().filter(|queued| queued.queued_at_ms() >= since_ms).any(|queued| {
+            self.recipients
+                .iter()
+                .all(|recipient| queued.outcome(recipient) == Some(Outcome::Delivered))
+        })
+    }
+
+    fn insert(&mut self, delivery: Delivery) {
+        let Some(queued) = self.alerts.get_mut(&delivery.alert) else { return };
+        if let Outcome::ThrottledUntil(at_ms) = delivery.outcome {
+            let until_ms = self.throttled_until_ms.entry(delivery.recipient.clone()).or_default();
+            *until_ms = at_ms.max(*until_ms);
+        }
+        if delivery.is_resolved == queued.item.is_resolved() {
+            queued.deliveries.insert(delivery.recipient.clone(), delivery);
+        }
+    }
+
+    /// Returns the time of the next attempt, or `None` if there will be none.
+    fn due_at(&self, queued: &Queued, recipient: &str) -> Option<u64> {
+        let at_ms = match queued.outcome(recipient) {
+            None => 0,
+            Some(Outcome::RetryAt(at_ms) | Outcome::ThrottledUntil(at_ms)) => at_ms,
+            Some(Outcome::Delivered | Outcome::Failed) => return None,
+        };
+        Some(at_ms.max(self.throttled_until(recipient)))
+    }
+
+    fn throttled_until(&self, recipient: &str) -> u64 {
+        self.throttled_until_ms.get(recipient).copied().unwrap_or(0)
+    }
+}
+
+impl Queued {
+    fn queued_at_ms(&self) -> u64 {
+        self.notices.iter().map(|notice| notice.queued_at_ms).max().unwrap_or(0)
+    }
+
+    fn outcome(&self, recipient: &str) -> Option<Outcome> {
+        self.deliveries.get(recipient).map(|delivery| delivery.outcome)
+    }
+}
+
+fn after_failure(retry: Retry, earlier_attempts: u32, now_ms: u64) -> Outcome {
+    let backoff = |first_ms: u64| (first_ms << earlier_attempts.min(10)).min(MAX_BACKOFF_MS);
+    match retry {
+        Retry::Never => Outcome::Failed,
+        Retry::Backoff => Outcome::RetryAt(now_ms + backoff(FIRST_BACKOFF_MS)),
+        Retry::Throttled(None) => Outcome::ThrottledUntil(now_ms + backoff(FIRST_BACKOFF_MS)),
+        Retry::Throttled(Some(delay)) => {
+            let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
+            Outcome::ThrottledUntil(
+                now_ms + delay_ms.clamp(backoff(FIRST_THROTTLE_MS), RETRY_WINDOW_MS),
+            )
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

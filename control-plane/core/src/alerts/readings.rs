@@ -1,0 +1,213 @@
+//! A snapshot of all metrics, in total and for each subject that they can be grouped by.
+
+use std::collections::{BTreeMap, HashMap};
+
+use wcdn_proto::pb::admin::v1::{Figures, LiveNode, NodeLoad};
+
+use super::metrics::{AlertMetric, GroupBy};
+
+/// Metric values by grouping and subject. A metric without data has no entry.
+#[derive(Debug, Default)]
+pub struct Readings(HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>>);
+
+/// Minimum number of requests for rates and latencies to be meaningful.
+const MIN_REQUESTS: u64 = 20;
+
+impl Readings {
+    pub fn put(&mut self, metric: AlertMetric, group_by: GroupBy, subject: &str, value: f64) {
+        if value.is_finite() {
+            self.0.entry((metric, group_by)).or_default().insert(subject.to_owned(), value);
+        }
+    }
+
+    /// Sets a metric's ungrouped value.
+    pub(crate) fn put_total(&mut self, metric: AlertMetric, value: f64) {
+        self.put(metric, GroupBy::Ungrouped, "", value);
+    }
+
+    /// Counts `(region, node, is_counted)` items in total, per region and per node.
+    pub fn count<'a>(
+        &mut self,
+        metric: AlertMetric,
+        items: impl IntoIterator<Item = (&'a str, &'a str, bool)>,
+    ) {
+        let mut add = |group_by, subject: &str, value: f64| {
+            let by_subject = self.0.entry((metric, group_by)).or_default();
+            *by_subject.entry(subject.to_owned()).or_default() += value;
+        };
+        add(GroupBy::Ungrouped, "", 0.0);
+        for (region, node, is_counted) in items {
+            let value = f64::from(u8::from(is_counted));
+            add(GroupBy::Ungrouped, "", value);
+            add(GroupBy::Region, region, value);
+            if metric.by().contains(&GroupBy::Node) {
+                add(GroupBy::Node, node, value);
+            }
+        }
+    }
+
+    /// Returns a metric's value for each subject of a grouping.
+    pub fn values(
+        &self,
+        metric: AlertMetric,
+        group_by: GroupBy,
+    ) -> impl Iterator<Item = (&str, f64)> {
+        let by_subject = self.0.get(&(metric, group_by)).into_iter().flatten();
+        by_subject.map(|(subject, value)| (subject.as_str(), *value))
+    }
+
+    /// Records the traffic and host load metrics for a window of `seconds`.
+    pub fn traffic(&mut self, nodes: &[LiveNode], seconds: f64) {
+        let mut sums: BTreeMap<(GroupBy, &str), (Figures, Vec<NodeLoad>)> = BTreeMap::new();
+        for node in nodes {
+            for key in [
+                (GroupBy::Ungrouped, ""),
+                (GroupBy::Region, &*node.region),
+                (GroupBy::Node, &*node.node),
+            ] {
+                let (counters, loads) = sums.entry(key).or_default();
+                add(counters, &node.figures.unwrap_or_default());
+                loads.extend(node.load);
+            }
+        }
+        for ((group_by, subject), (counters, loads)) in sums {
+            for metric in AlertMetric::ALL.iter().copied() {
+                let value =
+                    traffic_metric(metric, &counters, seconds).or(load_metric(metric, &loads));
+                value.into_iter().for_each(|value| self.put(metric, group_by, subject, value));
+            }
+        }
+    }
+}
+
+/// Computes a traffic metric from counters that cover `seconds`. Returns `None` for other metrics, or with too few
+/// requests.
+pub(crate) fn traffic_metric(metric: AlertMetric, counters: &Figures, seconds: f64) -> Option<f64> {
+    let hits = counters.memory_hits.saturating_add(counters.redis_hits);
+    let lookups = hits.saturating_add(counters.misses);
+    let has_enough_requests = counters.requests >= MIN_REQUESTS;
+    match metric {
+        AlertMetric::Requests => Some(counters.requests as f64 / seconds),
+        AlertMetric::Bytes => Some(counters.bytes as f64 / seconds),
+        AlertMetric::OriginBytes => Some(counters.origin_bytes as f64 / seconds),
+        AlertMetric::HitRate => percent(hits, lookups).filter(|_| lookups >= MIN_REQUESTS),
+        AlertMetric::ErrorRate => {
+            percent(counters.server_errors, counters.requests).filter(|_| has_enough_requests)
+        }
+        AlertMetric::P95 => has_enough_requests.then_some(counters.p95_us as f64 / 1e3),
+        AlertMetric::P99 => has_enough_requests.then_some(counters.p99_us as f64 / 1e3),
+        _ => None,
+    }
+}
+
+fn load_metric(metric: AlertMetric, loads: &[NodeLoad]) -> Option<f64> {
+    let max_percent = |usage: fn(&NodeLoad) -> (u64, u64)| {
+        let shares = loads.iter().filter_map(|load| percent(usage(load).0, usage(load).1));
+        shares.reduce(f64::max)
+    };
+    match metric {
+        AlertMetric::Connections if !loads.is_empty() => {
+            Some(loads.iter().map(|load| load.connections as f64).sum())
+        }
+        AlertMetric::Cpu if !loads.is_empty() => {
+            let sum: f64 = loads.iter().map(|load| f64::from(load.cpu) / 10.0).sum();
+            Some(sum / loads.len() as f64)
+        }
+        AlertMetric::Memory => max_percent(|load| (load.memory_bytes, load.memory_limit_bytes)),
+        AlertMetric::CacheFull => max_percent(|load| (load.cache_bytes, load.cache_limit_bytes)),
+        AlertMetric::Disk => max_percent(|load| {
+            (load.disk_bytes.saturating_sub(load.disk_free_bytes), load.disk_bytes)
+        }),
+        _ => None,
+    }
+}
+
+/// Returns `part` as a percentage of `whole`; `None` if `whole` is 0.
+pub(crate) fn percent(part: u64, whole: u64) -> Option<f64> {
+    (whole > 0).then(|| part.min(whole) as f64 / whole as f64 * 100.0)
+}
+
+/// Adds counters to a sum. Latencies are averaged, weighted by requests.
+fn add(sum: &mut Figures, more: &Figures) {
+    let requests = sum.requests.saturating_add(more.requests);
+    let mean = |a: u64, b: u64| {
+        let weighted_sum =
+            a.saturating_mul(sum.requests).saturating_add(b.saturating_mul(more.requests));
+        weighted_sum.checked_div(requests).unwrap_or(0)
+    };
+    *sum = Figures {
+        requests,
+        memory_hits: sum.memory_hits.saturating_add(more.memory_hits),
+        redis_hits: sum.redis_hits.saturating_add(more.redis_hits),
+        misses: sum.misses.saturating_add(more.misses),
+        server_errors: sum.server_errors.saturating_add(more.server_errors),
+        bytes: sum.bytes.saturating_add(more.bytes),
+        origin_bytes: sum.origin_bytes.saturating_add(more.origin_bytes),
+        p95_us: mean(sum.p95_us, more.p95_us),
+        p99_us: mean(sum.p99_us, more.p99_us),
+        // Rules do not use the other fields.
+        ..Figures::default()
+    };
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node(node: &str, region: &str, requests: u64, server_errors: u64) -> LiveNode {
+        let counted = Figures {
+            requests,
+            memory_hits: requests / 2,
+            misses: requests - requests / 2,
+            server_errors,
+            p95_us: requests * 100,
+            ..Figures::default()
+        };
+        let load = NodeLoad {
+            cpu: 500,
+            disk_bytes: 100,
+            disk_free_bytes: 100 - requests.min(90),
+            ..NodeLoad::default()
+        };
+        let (node, region) = (node.to_owned(), region.to_owned());
+        LiveNode { node, region, figures: Some(counted), load: Some(load) }
+    }
+
+    fn read(readings: &Readings, figure: AlertMetric, by: GroupBy) -> Vec<(&str, f64)> {
+        readings.values(figure, by).collect()
+    }
+
+    #[test]
+    fn figures_are_those_of_all_of_regions_and_of_nodes() {
+        let mut readings = Readings::default();
+        let nodes = [node("a-1", "a", 60, 0), node("a-2", "a", 20, 20), node("b-1", "b", 10, 10)];
+        readings.traffic(&nodes, 10.0);
+        assert_eq!(read(&readings, AlertMetric::Requests, GroupBy::Ungrouped), [("", 9.0)]);
+        assert_eq!(read(&readings, AlertMetric::ErrorRate, GroupBy::Region), [("a", 25.0)]);
+        assert_eq!(
+            read(&readings, AlertMetric::ErrorRate, GroupBy::Node),
+            [("a-1", 0.0), ("a-2", 100.0)]
+        );
+        assert_eq!(read(&readings, AlertMetric::P95, GroupBy::Region), [("a", 5.0)]);
+        assert_eq!(read(&readings, AlertMetric::Disk, GroupBy::Region), [("a", 60.0), ("b", 10.0)]);
+        assert_eq!(read(&readings, AlertMetric::Cpu, GroupBy::Ungrouped), [("", 50.0)]);
+        assert!(
+            read(&readings, AlertMetric::Memory, GroupBy::Node).is_empty(),
+            "nobody told of a limit"
+        );
+    }
+
+    #[test]
+    fn what_is_counted_is_zero_where_there_is_none() {
+        let mut readings = Readings::default();
+        let nodes = [("a", "a-1", true), ("a", "a-2", true), ("b", "b-1", false)];
+        readings.count(AlertMetric::NodesLost, nodes);
+        assert_eq!(read(&readings, AlertMetric::NodesLost, GroupBy::Ungrouped), [("", 2.0)]);
+        assert_eq!(
+            read(&readings, AlertMetric::NodesLost, GroupBy::Region),
+            [("a", 2.0), ("b", 0.0)]
+        );
+        readings.count(AlertMetric::NodesLive, []);
+        assert_eq!(read(&readings, AlertMetric::NodesLive, GroupBy::Ungrouped), [("", 0.0)]);
+    }
+}

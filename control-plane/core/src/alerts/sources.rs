@@ -1,0 +1,210 @@
+//! Collects metric values from this control plane's live state and from the store.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+
+use tokio::time::Instant;
+use wcdn_daemon::tls::Certificates;
+use wcdn_proto::NodeId;
+use wcdn_store::{
+    Store, StoreError,
+    fleet::model::PersistedNode,
+    origins::model::{
+        counts::Counts,
+        record,
+        standing::Level,
+        target::{Kind, Target},
+    },
+};
+
+use super::{
+    metrics::{AlertMetric, GroupBy},
+    readings::{Readings, percent},
+};
+use crate::{
+    analytics::LiveTrafficStats,
+    fleet::{
+        Nodes,
+        healing::Cordons,
+        tracker::{NodeStatus, State},
+    },
+    metrics::Metrics,
+    origins::Monitor,
+};
+
+/// The data sources of alert metrics.
+#[derive(Debug)]
+pub struct Sources {
+    pub store: Store,
+    pub nodes: Arc<Nodes>,
+    pub cordons: Cordons,
+    pub health: Monitor,
+    pub live: LiveTrafficStats,
+    pub metrics: Arc<Metrics>,
+    /// This control plane's TLS certificates; `None` without TLS.
+    pub certificates: Option<Certificates>,
+    /// Daily storage budget in FROST; 0 for no limit.
+    pub max_frost: u64,
+}
+
+/// Window of traffic metrics, in seconds. A shorter one is noisy, and a longer one reacts late.
+const TRAFFIC_WINDOW_SECS: u64 = 60;
+
+/// Time for which a node counts as lost. After that it counts as removed.
+const LOST_WINDOW: Duration = Duration::from_secs(3_600);
+
+/// Minimum number of requests for an origin's error rate to be meaningful.
+const MIN_ORIGIN_REQUESTS: u64 = 20;
+
+impl Sources {
+    /// Reads the current value of every metric.
+    pub async fn read(&self, now_ms: u64) -> Result<Readings, StoreError> {
+        let mut readings = Readings::default();
+        readings.traffic(&self.live.window(TRAFFIC_WINDOW_SECS), TRAFFIC_WINDOW_SECS as f64);
+        self.read_nodes(&mut readings).await?;
+        self.read_origins(&mut readings, now_ms).await?;
+        self.read_store(&mut readings, now_ms).await?;
+        let validity = self.certificates.as_ref().and_then(Certificates::validity);
+        if let Some(validity) = validity {
+            let days = validity.left(SystemTime::now()).as_secs_f64() / 86_400.0;
+            readings.put_total(AlertMetric::CertificateDays, days);
+        }
+        readings.put_total(AlertMetric::AuditRewritten, self.metrics.audit_rewritten.get() as f64);
+        Ok(readings)
+    }
+
+    async fn read_nodes(&self, readings: &mut Readings) -> Result<(), StoreError> {
+        let (nodes, receipts) = {
+            let (tracker, now) = (self.nodes.tracker.lock(), Instant::now());
+            // A region whose nodes all stopped cleanly still has a count of live nodes: zero.
+            let mut nodes = tracker.nodes(now);
+            nodes.extend(tracker.stopped_nodes(now));
+            (nodes, tracker.open_receipts())
+        };
+        let lost = self.lost(&nodes).await?;
+        // Skip lost nodes that the store no longer lists as lost.
+        let is_listed =
+            |node: &&NodeStatus| node.state != State::Lost || lost.contains_key(&node.who.node);
+        let nodes: Vec<&NodeStatus> = nodes.iter().filter(is_listed).collect();
+        let mut count = |metric, counts: &dyn Fn(&NodeStatus) -> bool| {
+            let items = nodes.iter().map(|node| {
+                let identity = &node.who;
+                (identity.region.as_str(), identity.node.as_str(), counts(node))
+            });
+            readings.count(metric, items);
+        };
+        count(AlertMetric::NodesLive, &|node| {
+            node.state == State::Live && !self.cordons.is_cordoned(&node.who.node)
+        });
+        count(AlertMetric::NodesLost, &|node| {
+            lost.get(&node.who.node).is_some_and(|it| {
+                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST_WINDOW)
+            })
+        });
+        count(AlertMetric::NodesUnconfirmed, &|node| {
+            matches!(node.state, State::Unconfirmed | State::Fenced)
+        });
+        readings.put_total(AlertMetric::ReceiptsOpen, receipts as f64);
+        let pins = self.nodes.pins.lock().counts().named();
+        let degraded = pins.iter().filter(|(state, _)| ["degraded", "over_budget"].contains(state));
+        readings
+            .put_total(AlertMetric::PinsDegraded, degraded.map(|(_, count)| *count as f64).sum());
+        Ok(())
+    }
+
+    /// Returns the lost or stopped nodes from the store, because this control plane may have started after they left.
+    async fn lost(
+        &self,
+        nodes: &[NodeStatus],
+    ) -> Result<HashMap<NodeId, PersistedNode>, StoreError> {
+        if nodes.iter().all(|node| node.state != State::Lost) {
+            return Ok(HashMap::new());
+        }
+        let stored = self.store.in_time(self.store.nodes()).await?;
+        let lost = stored.into_iter().filter(|stored| stored.lost_ago.is_some());
+        Ok(lost.map(|stored| (stored.registration.node.clone(), stored)).collect())
+    }
+
+    async fn read_origins(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {
+        let stored = self.store.in_time(self.store.origins()).await?;
+        let targets = Target::all(&self.health.pools.now());
+        let mut serving: BTreeMap<Kind, (u64, u64)> = BTreeMap::new();
+        for target in &targets {
+            let state = stored.get(&target.key).map(|origin| origin.state);
+            let is_unhealthy =
+                state == Some(record::State::At(Level::Unhealthy)) || target.origin.ejected;
+            let (healthy, total) = serving.entry(target.key.kind).or_default();
+            (*healthy, *total) = (*healthy + u64::from(!is_unhealthy), *total + 1);
+        }
+        for (kind, metric) in [
+            (Kind::Aggregator, AlertMetric::OriginsHealthy),
+            (Kind::Publisher, AlertMetric::PublishersHealthy),
+        ] {
+            let share = serving.get(&kind).and_then(|(healthy, total)| percent(*healthy, *total));
+            share.into_iter().for_each(|share| readings.put_total(metric, share));
+        }
+        let mut sums: BTreeMap<(GroupBy, String), Counts> = BTreeMap::new();
+        let (traffic, mut lost) = (self.health.traffic.lock(), 0.0);
+        for target in targets.iter().filter(|target| target.key.kind == Kind::Aggregator) {
+            let name = &target.key.name;
+            let probes = stored.get(&target.key).map_or(&[][..], |origin| &origin.probes[..]);
+            // The operator already knows about a manually ejected origin.
+            let is_manually_ejected = target.origin.ejected && !target.origin.automatic;
+            let is_lost = match is_manually_ejected {
+                true => Some(false),
+                false => traffic.words.is_unreachable(name, probes, Instant::now(), now_ms),
+            };
+            if let Some(is_lost) = is_lost {
+                let count = f64::from(u8::from(is_lost));
+                readings.put(AlertMetric::OriginsLost, GroupBy::Origin, name.as_str(), count);
+                lost += count;
+            }
+            for (region, observed) in traffic.of(name, Instant::now()) {
+                let keys = [
+                    (GroupBy::Ungrouped, String::new()),
+                    (GroupBy::Region, region.to_string()),
+                    (GroupBy::Origin, name.to_string()),
+                ];
+                for it in keys {
+                    let sum = sums.entry(it).or_default();
+                    *sum = sum.plus(&observed.counts);
+                }
+            }
+        }
+        drop(traffic);
+        readings.put_total(AlertMetric::OriginsLost, lost);
+        for ((group_by, subject), counts) in sums {
+            let share = percent(counts.failures(), counts.requests);
+            if let Some(share) = share.filter(|_| counts.requests >= MIN_ORIGIN_REQUESTS) {
+                readings.put(AlertMetric::OriginErrors, group_by, &subject, share);
+            }
+        }
+        Ok(())
+    }
+
+    async fn read_store(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {
+        let stored = self.store.in_time(self.store.alert_metrics(now_ms)).await?;
+        readings.put_total(AlertMetric::UploadsWaiting, stored.uploads_waiting as f64);
+        readings.put_total(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
+        readings.put_total(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
+        let expiry = self.store.in_time(self.store.expiry_counts()).await?;
+        readings.put_total(AlertMetric::FilesExpiring, expiry.files_expiring as f64);
+        readings.put_total(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
+        let spent = percent(stored.spent_frost, self.max_frost);
+        spent.into_iter().for_each(|spent| readings.put_total(AlertMetric::BudgetSpent, spent));
+        for (metric, group_by, statuses) in [
+            (AlertMetric::ChannelsFailing, GroupBy::Channel, &stored.channels),
+            (AlertMetric::WebhooksFailing, GroupBy::Webhook, &stored.webhooks),
+        ] {
+            let failing = statuses.iter().filter(|(_, is_failing)| *is_failing).count();
+            readings.put_total(metric, failing as f64);
+            for (name, is_failing) in statuses {
+                readings.put(metric, group_by, name, f64::from(u8::from(*is_failing)));
+            }
+        }
+        Ok(())
+    }
+}

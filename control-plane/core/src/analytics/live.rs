@@ -1,0 +1,252 @@
+//! Live traffic metrics of edges.
+//!
+//! Every second, each edge reports its cumulative counters to every control plane. The difference between two reports
+//! is one sample. The last five minutes of samples are kept, which takes about 100 kB for a busy node.
+
+use std::{
+    collections::{HashMap, VecDeque},
+    sync::Arc,
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use wcdn_proto::{
+    NodeId, Region,
+    latency::CLASSES,
+    pb::{
+        admin::v1::{LiveNode, NodeLoad, WatchTrafficResponse},
+        edge::v1 as edge,
+    },
+};
+use wcdn_store::{analytics::Tally, now_ms};
+
+/// Number of one-second samples kept per node.
+const MAX_SAMPLES: usize = 300;
+
+/// Time without a report after which a node's current traffic is unknown.
+const STALE_AFTER: Duration = Duration::from_secs(3);
+
+/// Recent per-second traffic of every node. Clones share the same state.
+#[derive(Debug, Clone, Default)]
+pub struct LiveTrafficStats(Arc<Mutex<HashMap<NodeId, Arc<Mutex<Node>>>>>);
+
+#[derive(Debug)]
+struct Node {
+    region: Region,
+    last_report: edge::Live,
+    last_report_at: Instant,
+    /// Samples, oldest first.
+    samples: VecDeque<(Instant, Tally)>,
+}
+
+impl LiveTrafficStats {
+    /// Records a node's report of its cumulative counters.
+    pub fn record_report(&self, node: &NodeId, region: &Region, live: &edge::Live, now: Instant) {
+        let entry = self.0.lock().get(node).cloned();
+        let Some(entry) = entry else {
+            let (region, last_report) = (region.clone(), live.clone());
+            let new = Node { region, last_report, last_report_at: now, samples: VecDeque::new() };
+            let mut nodes = self.0.lock();
+            // Evict nodes that have stopped reporting.
+            nodes.retain(|_, node| node.lock().reported_within(now, MAX_SAMPLES as u64));
+            nodes.insert(node.clone(), Arc::new(Mutex::new(new)));
+            return;
+        };
+        let mut entry = entry.lock();
+        let sample = delta(&entry.last_report, live).unwrap_or_default();
+        entry.samples.push_back((now, sample));
+        if entry.samples.len() > MAX_SAMPLES {
+            entry.samples.pop_front();
+        }
+        (entry.region, entry.last_report, entry.last_report_at) =
+            (region.clone(), live.clone(), now);
+    }
+
+    /// Returns each node's totals for the last `seconds` seconds, up to 300.
+    pub(crate) fn window(&self, seconds: u64) -> Vec<LiveNode> {
+        let now = Instant::now();
+        let sum = |id: &NodeId, node: &Node| {
+            let mut sum = Tally::default();
+            let recent =
+                node.samples.iter().rev().take_while(|(at, _)| is_within(*at, now, seconds));
+            recent.for_each(|(_, sample)| sum.add(sample));
+            node.reported_within(now, seconds).then(|| node.to_wire(id, &sum))
+        };
+        self.nodes().iter().filter_map(|(id, node)| sum(id, &node.lock())).collect()
+    }
+
+    /// Returns the latest sample of each node, and their total.
+    pub fn snapshot(&self) -> WatchTrafficResponse {
+        let (mut total, mut nodes) = (Tally::default(), Vec::new());
+        for (node, sample) in self.latest_samples() {
+            total.add(&sample);
+            nodes.push(node);
+        }
+        WatchTrafficResponse { at_ms: now_ms(), total: Some(total.to_metrics()), nodes }
+    }
+
+    fn latest_samples(&self) -> Vec<(LiveNode, Tally)> {
+        let now = Instant::now();
+        let sample = |(id, node): (NodeId, Arc<Mutex<Node>>)| {
+            let node = node.lock();
+            let (_, sample) = node.samples.back()?;
+            let is_live = node.reported_within(now, STALE_AFTER.as_secs());
+            is_live.then(|| (node.to_wire(&id, sample), sample.clone()))
+        };
+        self.nodes().into_iter().filter_map(sample).collect()
+    }
+
+    /// Returns the nodes sorted by name. Each has its own lock, so reading one does not block the others.
+    fn nodes(&self) -> Vec<(NodeId, Arc<Mutex<Node>>)> {
+        let all = self.0.lock();
+        let mut nodes: Vec<_> =
+            all.iter().map(|(id, node)| (id.clone(), Arc::clone(node))).collect();
+        drop(all);
+        nodes.sort_by(|(one, _), (other, _)| one.cmp(other));
+        nodes
+    }
+}
+
+impl Node {
+    /// Returns whether the node has reported in the last `seconds` seconds.
+    fn reported_within(&self, now: Instant, seconds: u64) -> bool {
+        is_within(self.last_report_at, now, seconds)
+    }
+
+    fn to_wire(&self, id: &NodeId, tally: &Tally) -> LiveNode {
+        let last_report = &self.last_report;
+        LiveNode {
+            node: id.to_string(),
+            region: self.region.to_string(),
+            figures: Some(tally.to_metrics()),
+            load: Some(NodeLoad {
+                cpu: last_report.cpu,
+                memory_bytes: last_report.memory_bytes,
+                memory_limit_bytes: last_report.memory_limit_bytes,
+                disk_bytes: last_report.disk_bytes,
+                disk_free_bytes: last_report.disk_free_bytes,
+                cache_bytes: last_report.cache_bytes,
+                cache_limit_bytes: last_report.cache_limit_bytes,
+                connections: last_report.connections,
+                uptime_s: last_report.uptime_s,
+            }),
+        }
+    }
+}
+
+fn is_within(at: Instant, now: Instant, seconds: u64) -> bool {
+    now.saturating_duration_since(at) < Duration::from_secs(seconds)
+}
+
+/// Returns the difference between two reports, or `None` if the node restarted or reports in between were missed.
+fn delta(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
+    let increase = |counter: fn(&edge::Live) -> u64| counter(live).checked_sub(counter(before));
+    if increase(|it| it.uptime_s)? > STALE_AFTER.as_secs() {
+        return None;
+    }
+    let class_counts = |live: &edge::Live| {
+        let mut counts = [0_u64; CLASSES];
+        for (class, count) in live.head_classes.iter().zip(&live.heads) {
+            if let Some(slot) = counts.get_mut(*class as usize) {
+                *slot = *count;
+            }
+        }
+        counts
+    };
+    let (mut head_classes, mut heads) = (Vec::new(), Vec::new());
+    for (class, (now, before)) in
+        (0..).zip(class_counts(live).into_iter().zip(class_counts(before)))
+    {
+        let count = now.checked_sub(before)?;
+        if count > 0 {
+            head_classes.push(class);
+            heads.push(count);
+        }
+    }
+    Some(Tally {
+        requests: increase(|it| it.requests)?,
+        memory_hits: increase(|it| it.memory_hits)?,
+        redis_hits: increase(|it| it.redis_hits)?,
+        misses: increase(|it| it.misses)?,
+        redirects: increase(|it| it.redirects)?,
+        client_errors: increase(|it| it.client_errors)?,
+        server_errors: increase(|it| it.server_errors)?,
+        bytes: increase(|it| it.bytes)?,
+        origin_bytes: increase(|it| it.origin_bytes)?,
+        latency_classes: head_classes,
+        latency_counts: heads,
+        ..Tally::default()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    fn told(requests: u64, uptime_s: u64) -> edge::Live {
+        let (head_classes, heads) = (vec![7], vec![requests]);
+        edge::Live {
+            requests,
+            bytes: 10 * requests,
+            uptime_s,
+            head_classes,
+            heads,
+            cpu: 5,
+            ..Default::default()
+        }
+    }
+
+    /// Reports a second apart; what the last second is known to have been after each.
+    async fn requests(live: &LiveTrafficStats, reports: &[(u64, u64)]) -> Vec<u64> {
+        let (node, region) = ("a".parse().unwrap(), "eu".parse().unwrap());
+        let mut seen = Vec::new();
+        for (requests, uptime_s) in reports {
+            advance(Duration::from_secs(1)).await;
+            live.record_report(&node, &region, &told(*requests, *uptime_s), Instant::now());
+            seen.push(live.snapshot().total.as_ref().unwrap().requests);
+        }
+        seen
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_second_is_what_came_to_it_and_never_more() {
+        let live = LiveTrafficStats::default();
+        let seen = requests(&live, &[(1_000, 50), (1_010, 51), (1_030, 52), (5, 1), (9, 2)]).await;
+        assert_eq!(seen, [0, 10, 20, 0, 4], "it started anew");
+        assert_eq!(requests(&live, &[(900, 60), (901, 61)]).await, [0, 1], "others were missed");
+        let (all, last) = (live.window(300), live.window(2));
+        let figures = all[0].figures.as_ref().unwrap();
+        assert_eq!((figures.requests, figures.bytes, figures.p50_us), (35, 350, 7));
+        assert_eq!(last[0].figures.as_ref().unwrap().requests, 1);
+        assert_eq!(live.snapshot().nodes[0].load.as_ref().unwrap().cpu, 5);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn whoever_is_silent_does_nothing_and_is_forgotten() {
+        let live = LiveTrafficStats::default();
+        requests(&live, &[(1, 1), (2, 2)]).await;
+        advance(STALE_AFTER).await;
+        assert!(live.snapshot().nodes.is_empty() && live.window(300).len() == 1);
+        advance(Duration::from_secs(300)).await;
+        assert!(live.window(300).is_empty());
+        live.record_report(
+            &"b".parse().unwrap(),
+            &"eu".parse().unwrap(),
+            &told(1, 1),
+            Instant::now(),
+        );
+        assert_eq!(live.0.lock().len(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn five_minutes_are_kept() {
+        let live = LiveTrafficStats::default();
+        let reports: Vec<(u64, u64)> = (0..400).map(|second| (second, second)).collect();
+        requests(&live, &reports).await;
+        assert_eq!(live.window(u64::MAX)[0].figures.as_ref().unwrap().requests, 300);
+        assert_eq!(live.window(60)[0].figures.as_ref().unwrap().requests, 60);
+    }
+}

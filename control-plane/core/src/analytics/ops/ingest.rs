@@ -1,0 +1,227 @@
+//! Validation and deduplicated ingestion of traffic reports from nodes.
+
+use wcdn_proto::{
+    ContentId, KeyId, NodeId, Region,
+    latency::CLASSES,
+    pb::{admin::v1::TopKind, edge::v1 as edge},
+};
+use wcdn_store::{
+    analytics::{ContentTraffic, NodeTrafficReport, Record, Sample, Tally, is_sketch},
+    files::model::FileId,
+    now_ms,
+    vaults::model::VaultId,
+};
+
+use crate::{records::Records, refusal::Refusal};
+
+/// Limits on records per message and on entries per record. They are several times what nodes send.
+const MAX_RECORDS: usize = 64;
+const MAX_SOURCES: usize = 100;
+const MAX_CONTENTS: usize = 32_768;
+const MAX_KEYS: usize = 16_384;
+const MAX_NAMES: usize = 4_096;
+
+/// Number of response status classes: 2xx, 3xx, 4xx and 5xx.
+const STATUS_CLASSES: usize = 4;
+
+/// Maximum length of a name in a sample, in characters.
+const MAX_NAME: usize = 253;
+
+/// Maximum request or byte count (a petabyte) in one record. No node reaches it, and it keeps sums from overflowing.
+const MAX_COUNT: u64 = 1 << 50;
+
+/// Limits on a record's timestamp: how far a node's clock may be ahead, and how long the node may have been offline.
+const MAX_CLOCK_AHEAD_MS: u64 = 60_000;
+const MAX_RECORD_AGE_MS: u64 = 31 * 86_400_000;
+
+/// Stores the records of a traffic report that were not received before.
+pub async fn ingest_report(
+    records: &Records,
+    request: edge::ReportTrafficRequest,
+) -> Result<edge::ReportTrafficResponse, Refusal> {
+    let now_ms = now_ms();
+    let report = parse_report(request, now_ms)?;
+    let node = report.node.clone();
+    let series = records.store.add_traffic(report, now_ms).await?;
+    if series.became_skewed {
+        tracing::warn!(%node, "node clock is skewed; recording its traffic at the current time");
+    }
+    Ok(edge::ReportTrafficResponse { number: series.number })
+}
+
+fn parse_report(
+    request: edge::ReportTrafficRequest,
+    now_ms: u64,
+) -> Result<NodeTrafficReport, Refusal> {
+    let node = request.node.parse::<NodeId>();
+    let node = node.map_err(|error| Refusal::invalid("node", format!("is invalid: {error}")))?;
+    let region = request.region.parse::<Region>();
+    let region =
+        region.map_err(|error| Refusal::invalid("region", format!("is invalid: {error}")))?;
+    check_count("records", request.records.len(), MAX_RECORDS)?;
+    let (mut records, mut last) = (Vec::with_capacity(request.records.len()), 0);
+    for (n, traffic) in request.records.into_iter().enumerate() {
+        let field = format!("records[{n}]");
+        if traffic.number <= last {
+            let problem = format!(
+                "is {}, after {last}; record numbers must start at 1 and increase",
+                traffic.number
+            );
+            return Err(Refusal::invalid(format!("{field}.number"), problem));
+        }
+        last = traffic.number;
+        records.push(parse_record(&field, traffic, now_ms)?);
+    }
+    Ok(NodeTrafficReport { node, region, series: request.series, records })
+}
+
+fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Refusal> {
+    for (name, count, max) in [
+        ("sources", traffic.sources.len(), MAX_SOURCES),
+        ("head_classes", traffic.head_classes.len(), CLASSES),
+        ("contents", traffic.contents.len(), MAX_CONTENTS),
+        ("names", traffic.names.len(), MAX_CONTENTS),
+        ("keys", traffic.keys.len(), MAX_KEYS),
+        ("referrers", traffic.referrers.len(), MAX_NAMES),
+        ("countries", traffic.countries.len(), MAX_NAMES),
+        ("statuses", traffic.statuses.len(), MAX_NAMES),
+    ] {
+        check_count(&format!("{field}.{name}"), count, max)?;
+    }
+    let check_counts = |name: &str, counts: &[u64]| match counts.iter().find(|it| **it > MAX_COUNT)
+    {
+        None => Ok(()),
+        Some(count) => {
+            let problem = format!("has a count of {count}; the maximum per record is {MAX_COUNT}");
+            Err(Refusal::invalid(format!("{field}.{name}"), problem))
+        }
+    };
+    let tally = parse_tally(&traffic, &check_counts)?;
+    let mut contents = Vec::with_capacity(traffic.contents.len());
+    for edge::ContentTraffic { content, requests, bytes, vault } in &traffic.contents {
+        check_counts("contents", &[*requests, *bytes])?;
+        if !vault.is_empty() && vault.parse::<VaultId>().is_err() {
+            let problem = "has a vault that is not a vault ID";
+            return Err(Refusal::invalid(format!("{field}.contents"), problem));
+        }
+        // An entry without an ID stands for many contents, and can only be billed by its vault.
+        if content.is_empty() && vault.is_empty() {
+            continue;
+        }
+        if !content.is_empty()
+            && let Err(error) = ContentId::try_from(&content[..])
+        {
+            return Err(Refusal::invalid(
+                format!("{field}.contents"),
+                format!("has an invalid ID: {error}"),
+            ));
+        }
+        contents.push(ContentTraffic {
+            content: content.to_vec(),
+            requests: *requests,
+            bytes: *bytes,
+            vault: vault.clone(),
+        });
+    }
+    let mut names = Vec::with_capacity(traffic.names.len());
+    for edge::NameTraffic { file, requests, bytes } in traffic.names {
+        check_counts("names", &[requests, bytes])?;
+        if file.parse::<FileId>().is_err() {
+            let problem = format!("has {file:?}, which is not a file ID");
+            return Err(Refusal::invalid(format!("{field}.names"), problem));
+        }
+        names.push(ContentTraffic {
+            content: file.into_bytes(),
+            requests,
+            bytes,
+            vault: String::new(),
+        });
+    }
+    let mut keys = Vec::with_capacity(traffic.keys.len());
+    for edge::KeyTraffic { id, requests, bytes } in traffic.keys {
+        check_counts("keys", &[requests, bytes])?;
+        let id = id.parse::<KeyId>().map_err(|error| {
+            Refusal::invalid(format!("{field}.keys"), format!("has {id:?}: {error}"))
+        })?;
+        keys.push((id, Tally { requests, bytes, ..Tally::default() }));
+    }
+    let is_clock_skewed = traffic.from_ms > now_ms.saturating_add(MAX_CLOCK_AHEAD_MS)
+        || traffic.from_ms < now_ms.saturating_sub(MAX_RECORD_AGE_MS);
+    let clamp_time = |at_ms: u64| if is_clock_skewed { now_ms } else { at_ms.min(now_ms) };
+    Ok(Record {
+        number: traffic.number,
+        at_ms: clamp_time(traffic.from_ms),
+        until_ms: clamp_time(traffic.until_ms),
+        is_clock_skewed,
+        tally,
+        contents,
+        has_vaults: traffic.has_vaults,
+        names,
+        keys,
+    })
+}
+
+fn parse_tally(
+    traffic: &edge::Traffic,
+    check_counts: &impl Fn(&str, &[u64]) -> Result<(), Refusal>,
+) -> Result<Tally, Refusal> {
+    let edge::Traffic { head_classes, heads, viewers, .. } = traffic;
+    check_counts("bytes", &[traffic.bytes, traffic.origin_bytes])?;
+    check_counts("heads", heads)?;
+    let mut tally = Tally {
+        bytes: traffic.bytes,
+        origin_bytes: traffic.origin_bytes,
+        viewers: if is_sketch(viewers) { viewers.to_vec() } else { Vec::new() },
+        samples: samples(traffic),
+        ..Tally::default()
+    };
+    for edge::SourceTraffic { source, responses } in &traffic.sources {
+        check_counts("sources", responses)?;
+        let total: u64 = responses.iter().take(STATUS_CLASSES).sum();
+        tally.requests += total;
+        match source.as_str() {
+            "memory" => tally.memory_hits += total,
+            "redis" => tally.redis_hits += total,
+            "peer" | "walrus" | "ipfs" => tally.misses += total,
+            // No lookup was needed, or the source was added in a later version.
+            _ => {}
+        }
+        let class_count = |class: usize| responses.get(class).copied().unwrap_or_default();
+        tally.redirects += class_count(1);
+        tally.client_errors += class_count(2);
+        tally.server_errors += class_count(3);
+    }
+    // Classes normally arrive sorted; `add` sorts them otherwise.
+    tally.add(&Tally {
+        latency_classes: head_classes.clone(),
+        latency_counts: heads.clone(),
+        ..Tally::default()
+    });
+    Ok(tally)
+}
+
+/// Scales sampled counts up to estimates for all requests.
+fn samples(traffic: &edge::Traffic) -> Vec<Sample> {
+    let sample_rate = u64::from(traffic.sampled.max(1));
+    let kinds = [
+        (TopKind::Referrer, &traffic.referrers),
+        (TopKind::Country, &traffic.countries),
+        (TopKind::Status, &traffic.statuses),
+    ];
+    let sampled =
+        kinds.into_iter().flat_map(|(kind, names)| names.iter().map(move |it| (kind, it)));
+    let named = sampled.filter(|(_, it)| !it.name.is_empty());
+    let sample = |(kind, it): (TopKind, &edge::Sampled)| Sample {
+        kind: kind.into(),
+        name: it.name.chars().take(MAX_NAME).collect(),
+        requests: it.requests.saturating_mul(sample_rate),
+    };
+    named.map(sample).collect()
+}
+
+fn check_count(field: &str, count: usize, max: usize) -> Result<(), Refusal> {
+    match count <= max {
+        true => Ok(()),
+        false => Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {max}"))),
+    }
+}

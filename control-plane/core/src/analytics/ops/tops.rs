@@ -1,0 +1,205 @@
+//! Top lists: the content, names, vaults and other subjects with the most traffic.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use wcdn_config as config;
+use wcdn_proto::{
+    ContentId,
+    pb::admin::v1::{self as admin, TopKind},
+};
+use wcdn_store::{
+    analytics::{Attribution, ContentTraffic, Step, Subject, Tally, TrafficFilter, TrafficRow},
+    now_ms,
+    vaults::model::VaultScope,
+};
+
+use super::query::{QueryFilter, Range, RetainedHistory};
+use crate::{auth::Caller, fleet::Nodes, records::Records, refusal::Refusal};
+
+/// Default and maximum number of entries.
+const DEFAULT_LIMIT: u32 = 20;
+const MAX_LIMIT: u32 = 1_000;
+
+/// Number of files whose names are looked up. It exceeds the limit because some may be deleted or share a name.
+const MAX_NAME_LOOKUPS: usize = 2 * MAX_LIMIT as usize;
+
+/// Longest range read from hourly data. Longer ones use daily data: hourly rows include names and sketches, and would
+/// total hundreds of megabytes.
+const MAX_HOURLY_RANGE_MS: u64 = 7 * 86_400_000;
+
+/// A name with its request and byte counts.
+type NamedTotals = (String, (u64, u64));
+
+pub async fn list(
+    records: &Records,
+    nodes: &Nodes,
+    retention: &config::Analytics,
+    caller: &Caller,
+    request: admin::ListTopRequest,
+) -> Result<admin::ListTopResponse, Refusal> {
+    let (kind, by_bytes) = (request.kind(), request.by_bytes);
+    let filter = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
+    let subject = subject(kind, &filter, caller)?;
+    let history = RetainedHistory { retention, now_ms: now_ms() };
+    let times = (request.from_ms, request.until_ms);
+    let hours = Range::parse(times, Step::Hour.millis(), subject, history)?;
+    let range = match hours.until_ms - hours.from_ms > MAX_HOURLY_RANGE_MS {
+        true => Range::parse(times, Step::Day.millis(), subject, history)?,
+        false => hours,
+    };
+    let query = TrafficFilter { subject, ..filter.to_query(range) };
+    let limit =
+        if request.limit == 0 { DEFAULT_LIMIT } else { request.limit.min(MAX_LIMIT) } as usize;
+    let store = &records.store;
+    let sums = if matches!(kind, TopKind::Content | TopKind::Name) {
+        let mut traffic = store.in_time(store.top_contents(&query, by_bytes)).await?;
+        traffic.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
+        if kind == TopKind::Content {
+            traffic.truncate(limit);
+            let top = with_files(records, traffic, &filter.scope).await?;
+            return Ok(admin::ListTopResponse { top });
+        }
+        traffic.truncate(MAX_NAME_LOOKUPS);
+        sum_by_file_name(records, traffic, &filter.scope).await?
+    } else {
+        // A node's rows have its region as their owner.
+        let query = match (kind, query.name) {
+            (TopKind::Node, region) => TrafficFilter { name: None, owner: region, ..query },
+            (_, name) => TrafficFilter { name, ..query },
+        };
+        let rows = store.in_time(store.traffic_rows(&query)).await?;
+        if is_sampled(kind) { sum_samples(rows, kind) } else { sum_by_label(rows) }
+    };
+    let top = |(name, (requests, bytes))| admin::Top { name, requests, bytes, file: String::new() };
+    let mut top: Vec<admin::Top> = sums.into_iter().map(top).collect();
+    top.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
+    top.truncate(limit);
+    Ok(admin::ListTopResponse { top })
+}
+
+/// Returns the subject whose metrics produce this kind of list, or an error if the filter does not apply to it.
+fn subject(kind: TopKind, filter: &QueryFilter, caller: &Caller) -> Result<Subject, Refusal> {
+    let subject = match (kind, filter.subject) {
+        (TopKind::Unspecified, _) => {
+            let problem = format!("is missing or unknown; use one of {}", kinds());
+            return Err(Refusal::invalid("kind", problem));
+        }
+        (TopKind::Content, Subject::Region) => Subject::RegionContents,
+        (TopKind::Content, Subject::Vault) => Subject::VaultContents,
+        (TopKind::Name, Subject::Region) => Subject::RegionNames,
+        (TopKind::Name, Subject::Vault) => Subject::VaultNames,
+        (TopKind::Vault, Subject::Vault) => Subject::Vault,
+        (TopKind::Vault, Subject::Region) if filter.name.is_none() => Subject::Vault,
+        _ if caller.key.settings.is_bound() => {
+            return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
+        }
+        (TopKind::Key, Subject::Region) if filter.name.is_none() => Subject::Key,
+        (TopKind::Node, Subject::Region) => Subject::Node,
+        (kind, Subject::Region) if is_sampled(kind) || kind == TopKind::Region => Subject::Region,
+        _ => {
+            let problem = "is not supported for this kind; content and name can be filtered by region or vault, and node \
+                and the sampled kinds by region";
+            return Err(Refusal::invalid("filter", problem));
+        }
+    };
+    Ok(subject)
+}
+
+/// Returns the API names of all list kinds, separated by commas.
+fn kinds() -> String {
+    let kinds = (1_i32..).map_while(|number| TopKind::try_from(number).ok());
+    let names = kinds.map(|kind| kind.as_str_name().replace("TOP_KIND_", "").to_ascii_lowercase());
+    names.collect::<Vec<_>>().join(", ")
+}
+
+fn is_sampled(kind: TopKind) -> bool {
+    matches!(kind, TopKind::Referrer | TopKind::Country | TopKind::Status)
+}
+
+/// Sums rows by name, showing the label where there is one. Skips control-plane activity, which has no name.
+fn sum_by_label(rows: Vec<TrafficRow<Tally>>) -> Vec<NamedTotals> {
+    let mut labels: BTreeMap<String, (String, u64, u64)> = BTreeMap::new();
+    for TrafficRow { name, counters: tally, .. } in
+        rows.into_iter().filter(|row| !row.name.is_empty())
+    {
+        let (label, requests, bytes) = labels.entry(name).or_default();
+        *requests = requests.saturating_add(tally.requests);
+        *bytes = bytes.saturating_add(tally.bytes);
+        if !tally.label.is_empty() {
+            *label = tally.label;
+        }
+    }
+    let named = |(name, (label, requests, bytes)): (String, (String, _, _))| {
+        (if label.is_empty() { name } else { label }, (requests, bytes))
+    };
+    labels.into_iter().map(named).filter(|(_, (requests, _))| *requests > 0).collect()
+}
+
+fn sum_samples(rows: Vec<TrafficRow<Tally>>, kind: TopKind) -> Vec<NamedTotals> {
+    let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
+    let samples = rows.into_iter().flat_map(|row| row.counters.samples);
+    for sample in samples.filter(|sample| sample.kind == i32::from(kind)) {
+        let (requests, _) = sums.entry(sample.name).or_default();
+        *requests = requests.saturating_add(sample.requests);
+    }
+    sums.into_iter().collect()
+}
+
+/// Adds to each content ID a file that has it, if the caller may see the file. The file is from the vault that served
+/// the content most.
+async fn with_files(
+    records: &Records,
+    traffic: Vec<ContentTraffic>,
+    scope: &VaultScope,
+) -> Result<Vec<admin::Top>, Refusal> {
+    let contents: Vec<Vec<u8>> = traffic.iter().map(|traffic| traffic.content.clone()).collect();
+    let owners = records.store.in_time(records.store.content_owners(&contents)).await?;
+    let mut top = Vec::with_capacity(traffic.len());
+    for ContentTraffic { content, requests, bytes, vault } in traffic {
+        let attribution = match owners.get(&content) {
+            Some(attribution) if !vault.is_empty() && attribution.vault != vault => {
+                records.store.in_time(records.store.file_with_content(&vault, &content)).await?
+            }
+            attribution => attribution.cloned(),
+        };
+        let file = attribution
+            .and_then(|attribution| visible_name(scope, &attribution))
+            .unwrap_or_default();
+        let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
+        top.push(admin::Top { name, requests, bytes, file });
+    }
+    Ok(top)
+}
+
+/// Sums traffic by current file name, for files that the caller may see. Deleted files have no name and are skipped.
+async fn sum_by_file_name(
+    records: &Records,
+    traffic: Vec<ContentTraffic>,
+    scope: &VaultScope,
+) -> Result<Vec<NamedTotals>, Refusal> {
+    let files: Vec<Vec<u8>> = traffic.iter().map(|traffic| traffic.content.clone()).collect();
+    let owners = records.store.in_time(records.store.file_owners(&files)).await?;
+    let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
+    for ContentTraffic { content, requests, bytes, .. } in traffic {
+        // The file may have moved to another tenant's vault.
+        if let Some(name) =
+            owners.get(&content).and_then(|attribution| visible_name(scope, attribution))
+        {
+            let sum = sums.entry(name).or_default();
+            *sum = (sum.0.saturating_add(requests), sum.1.saturating_add(bytes));
+        }
+    }
+    Ok(sums.into_iter().collect())
+}
+
+/// Returns "vault/path" if `scope` includes the vault.
+fn visible_name(scope: &VaultScope, attribution: &Attribution) -> Option<String> {
+    let is_in_scope = match scope {
+        VaultScope::All => true,
+        VaultScope::Only { owners, vaults } => {
+            owners.contains(&attribution.owner)
+                || vaults.iter().any(|vault| vault.as_str() == attribution.vault)
+        }
+    };
+    is_in_scope.then(|| format!("{}/{}", attribution.vault_name, attribution.file))
+}

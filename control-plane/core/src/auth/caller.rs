@@ -1,0 +1,63 @@
+//! Who calls.
+
+use std::{net::IpAddr, sync::Arc};
+
+use tokio::time::Instant;
+use wcdn_proto::Scope;
+use wcdn_store::{audit::author::Author, keys::model::Key};
+
+use super::{Grant, Operation};
+use crate::{limits::Decision, refusal::Refusal};
+
+/// An operator, or a program of one, whose key is good.
+#[derive(Debug, Clone)]
+pub struct Caller {
+    pub key: Arc<Key>,
+    /// From where, as far as trusted proxies tell.
+    pub address: Option<IpAddr>,
+    /// By which the call is found in logs.
+    pub request_id: String,
+    /// What is left of the minute's requests, if they are limited.
+    pub budget: Option<Decision>,
+    /// When it no longer waits.
+    pub deadline: Option<Instant>,
+    /// By what it was let in; none for a hook, which does one thing.
+    pub grant: Option<Grant>,
+}
+
+impl Caller {
+    /// Whether the caller may ask for this.
+    ///
+    /// # Errors
+    /// [`Refusal::ScopeMissing`], [`Refusal::VaultsOnly`].
+    pub(crate) fn may(&self, operation: Operation) -> Result<(), Refusal> {
+        let settings = &self.key.settings;
+        if !operation.admits(settings.scopes) {
+            return Err(self.lacks(operation.scopes()));
+        }
+        let is_within = !settings.is_bound() || operation.is_within_vaults();
+        if is_within { Ok(()) } else { Err(Refusal::VaultsOnly { key: self.key.name.clone() }) }
+    }
+
+    /// Whether the caller has this scope besides.
+    ///
+    /// # Errors
+    /// [`Refusal::ScopeMissing`].
+    pub fn needs(&self, scope: Scope) -> Result<(), Refusal> {
+        if self.key.settings.scopes.has(scope) { Ok(()) } else { Err(self.lacks(&[scope])) }
+    }
+
+    fn lacks(&self, any_of: &[Scope]) -> Refusal {
+        Refusal::ScopeMissing { key: self.key.name.clone(), any_of: any_of.to_vec() }
+    }
+
+    /// As it is remembered.
+    pub fn author(&self) -> Author {
+        Author {
+            key_id: self.key.id.to_string(),
+            name: self.key.name.clone(),
+            address: self.address.map(|address| address.to_string()).unwrap_or_default(),
+            request_id: self.request_id.clone(),
+        }
+    }
+}

@@ -1,0 +1,302 @@
+//! Background tasks: detecting unresponsive nodes, saving receipts and pruning old log frames.
+
+use std::{error::Error, sync::Arc, time::Duration};
+
+use serde_json::json;
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio_util::sync::CancellationToken;
+use wcdn_config as config;
+use wcdn_proto::{NodeId, Span, pb::admin::v1::Receipt};
+use wcdn_store::{Store, StoreError, audit::model::AuditDraft, jobs::Fence, log::prune::Retention};
+
+use crate::{
+    auth::Access,
+    fleet::{
+        Nodes,
+        tracker::{NodeStatus, State, Unsaved},
+    },
+    log::LogError,
+    metrics::Metrics,
+    records::Records,
+};
+
+/// Interval between sweeps of nodes and receipts. A receipt settles up to this long after a lease expires.
+const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Interval between pruning passes.
+const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
+
+const DAY_MS: u64 = 86_400_000;
+
+/// Maximum receipts per transaction. A batch blocks changes for a few milliseconds.
+const RECEIPT_BATCH: usize = 1_000;
+
+/// Interval between flushes of buffered audit entries.
+const AUDIT_FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Interval between writes of the keys' last-used times.
+const KEY_USAGE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Interval between reads of the nodes that registered with other control planes.
+const NODE_SYNC_INTERVAL: Duration = Duration::from_secs(5);
+
+/// State shared by the background tasks.
+#[derive(Debug, Clone)]
+pub struct Background {
+    pub records: Records,
+    pub access: Arc<Access>,
+    pub nodes: Arc<Nodes>,
+    pub metrics: Arc<Metrics>,
+}
+
+impl Background {
+    /// Detects unresponsive nodes until `shutdown`. Database writes run concurrently, so a stalled database does not
+    /// delay receipts.
+    pub async fn sweep(&self, shutdown: CancellationToken) {
+        tokio::join!(self.sweep_nodes(&shutdown), self.save_regularly(&shutdown));
+    }
+
+    async fn sweep_nodes(&self, shutdown: &CancellationToken) {
+        let (mut ticker, mut epoch) = (every(SWEEP_INTERVAL), self.records.log.head().epoch);
+        while shutdown.run_until_cancelled(ticker.tick()).await.is_some() {
+            if let Some(gossip) = &self.nodes.gossip {
+                gossip.confirm(&self.nodes.tracker);
+            }
+            let (lost, vacated, nodes) = {
+                let (mut tracker, now) = (self.nodes.tracker.lock(), Instant::now());
+                (tracker.sweep(now), tracker.take_vacated(), tracker.nodes(now))
+            };
+            self.update_pin_status(&[&lost[..], &vacated[..]].concat(), &nodes);
+            for (node, _) in &lost {
+                let draft = AuditDraft::system("node.lost", node.to_string(), json!({}));
+                self.records.audit.note_often(draft, Instant::now());
+            }
+            let head = self.records.log.head();
+            if head.epoch != epoch {
+                let detail = json!({"before": epoch, "after": head.epoch});
+                self.records.audit.note(AuditDraft::system("log.begun_anew", "", detail));
+                epoch = head.epoch;
+            }
+            self.nodes.preloads.lock().sweep(Instant::now());
+            self.update_metrics(&nodes);
+        }
+    }
+
+    async fn save_regularly(&self, shutdown: &CancellationToken) {
+        let (mut ticker, mut node_sync, mut key_usage) =
+            (every(SWEEP_INTERVAL), every(NODE_SYNC_INTERVAL), every(KEY_USAGE_INTERVAL));
+        let mut audit = every(AUDIT_FLUSH_INTERVAL);
+        loop {
+            tokio::select! {
+                _ = ticker.tick() => self.save_tracker().await,
+                _ = key_usage.tick() => self.save_key_usage().await,
+                _ = audit.tick() => {
+                    self.log_failure("audit", self.records.audit.write(false).await);
+                    // This call also reports anything unexpected that it finds in the audit log.
+                    self.log_failure("audit", self.records.audit.ends().await.map(drop));
+                }
+                _ = node_sync.tick(), if self.records.store.is_shared() => self.sync_nodes().await,
+                () = shutdown.cancelled() => break,
+            }
+        }
+        // Save once more, so that nodes that just registered are still awaited after a restart.
+        self.save_tracker().await;
+        self.save_key_usage().await;
+        self.records.audit.note(AuditDraft::system("control_plane.stop", "", json!({})));
+        self.log_failure("audit", self.records.audit.write(true).await);
+    }
+
+    async fn save_tracker(&self) {
+        let unsaved = self.nodes.tracker.lock().unsaved(Instant::now());
+        self.save_nodes(&unsaved).await;
+        self.find_lost_changes(&unsaved.doubtful).await;
+        for receipts in unsaved.done.chunks(RECEIPT_BATCH) {
+            self.save_receipts(receipts).await;
+        }
+    }
+
+    /// Saves when keys were last used. A failed write is not retried: the key's next use records it again.
+    async fn save_key_usage(&self) {
+        let key_usage = self.access.keyring.uses.take();
+        if !key_usage.is_empty() {
+            self.log_failure(
+                "uses",
+                self.records.store.in_time(self.records.store.note_uses(&key_usage)).await,
+            );
+        }
+    }
+
+    /// Loads the nodes that registered with other control planes.
+    async fn sync_nodes(&self) {
+        match self.records.store.in_time(self.records.store.nodes()).await {
+            Ok(nodes) => self.nodes.tracker.lock().learn(nodes, Instant::now()),
+            Err(error) => self.log_failure("nodes", Err(error)),
+        }
+    }
+
+    /// Determines which changes were lost when a new log epoch began.
+    async fn find_lost_changes(&self, uncertain_ids: &[String]) {
+        let epoch = self.nodes.tracker.lock().epoch();
+        for ids in uncertain_ids.chunks(RECEIPT_BATCH) {
+            match self.records.store.in_time(self.records.store.those_there(ids)).await {
+                Ok(existing) => {
+                    self.nodes.tracker.lock().found(ids, &existing, epoch, Instant::now())
+                }
+                Err(error) => return self.log_failure("receipts", Err(error)),
+            }
+        }
+    }
+
+    async fn save_nodes(&self, unsaved: &Unsaved) {
+        if unsaved.lost.is_empty() && unsaved.registered.is_empty() && unsaved.departed.is_empty() {
+            return;
+        }
+        let store = &self.records.store;
+        let result = store
+            .in_time(store.remember(&unsaved.registered, &unsaved.lost, &unsaved.departed))
+            .await;
+        if result.is_err() {
+            self.nodes.tracker.lock().put_back(unsaved);
+        }
+        self.log_failure("nodes", result);
+    }
+
+    async fn save_receipts(&self, receipts: &[Receipt]) {
+        let result = self.records.store.in_time(self.records.store.keep_receipts(receipts)).await;
+        // Receipts that were not saved stay in memory and are retried.
+        if result.is_ok() {
+            self.nodes.tracker.lock().kept(receipts);
+        }
+        self.log_failure("receipts", result);
+    }
+
+    fn log_failure<E: Error + 'static>(&self, chore: &'static str, result: Result<(), E>) {
+        if let Err(error) = result {
+            self.metrics.chore_failed(chore);
+            tracing::error!(
+                chore,
+                error = &error as &dyn Error,
+                "background database task failed; retrying"
+            );
+        }
+    }
+
+    /// Updates pin status: lost nodes no longer hold pins, and all other nodes are expected to.
+    fn update_pin_status(&self, lost: &[(NodeId, u64)], nodes: &[NodeStatus]) {
+        let present = nodes.iter().filter(|node| node.state != State::Lost);
+        let counts = {
+            let state = self.records.log.state().read();
+            let mut pins = self.nodes.pins.lock();
+            lost.iter().for_each(|(node, session)| pins.lost(node, *session));
+            pins.expect(present.map(|node| &node.who.region));
+            pins.settle(state.pins());
+            pins.counts()
+        };
+        counts.named().into_iter().for_each(|(state, count)| self.metrics.pins(state, count));
+    }
+
+    fn update_metrics(&self, nodes: &[NodeStatus]) {
+        let (open, forgotten) = {
+            let mut tracker = self.nodes.tracker.lock();
+            (tracker.open_receipts(), tracker.forgotten())
+        };
+        self.metrics.forgotten_receipts.inc_by(forgotten);
+        self.metrics.open_receipts.set(i64::try_from(open).unwrap_or(i64::MAX));
+        for state in [State::Live, State::Unconfirmed, State::Fenced, State::Lost] {
+            let count = nodes.iter().filter(|node| node.state == state).count();
+            self.metrics.nodes(state.as_str(), count);
+        }
+    }
+
+    /// Periodically deletes old log frames, changes and audit entries.
+    pub async fn prune(&self, log: config::Log, audit: config::Audit, fence: Fence) {
+        let mut ticker = every(PRUNE_INTERVAL);
+        loop {
+            ticker.tick().await;
+            let now_ms = match self.records.store.in_time(self.records.store.head_and_time()).await
+            {
+                Ok((_, now_ms)) => now_ms,
+                Err(error) => {
+                    self.log_failure("prune", Err(error));
+                    continue;
+                }
+            };
+            let cutoff = |age: Span| now_ms.saturating_sub(millis(age.duration()));
+            let before_ms = cutoff(log.retention);
+            match self.records.store.in_time(self.records.store.beyond(log.max_frames)).await {
+                Ok(up_to) => {
+                    let retention = Retention { before_ms, upto: up_to };
+                    self.log_failure("prune_log", self.prune_log(retention, fence).await);
+                }
+                Err(error) => self.log_failure("prune_log", Err(error)),
+            }
+            let changes = prune_old_changes(&self.records.store, before_ms, now_ms, fence).await;
+            self.log_failure("prune_changes", changes);
+            let entries = self.prune_audit_log(cutoff(audit.retention), fence).await;
+            self.log_failure("prune_audit", entries);
+            let notification = self.records.store.notify_expiring_keys(now_ms, fence);
+            self.log_failure("ends_of_keys", self.records.store.in_time(notification).await);
+        }
+    }
+
+    /// Prunes the log in small batches so that changes are not starved.
+    async fn prune_log(&self, retention: Retention, fence: Fence) -> Result<(), LogError> {
+        let log = &self.records.log;
+        loop {
+            match log.paced(log.prune(retention, fence)).await? {
+                0 => return Ok(()),
+                count => self.metrics.pruned_frames.inc_by(count),
+            };
+        }
+    }
+
+    /// Prunes the audit log in small batches, and by whole days, because each pruning adds an entry.
+    async fn prune_audit_log(&self, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
+        let Records { store, log, .. } = &self.records;
+        let before_ms = before_ms - before_ms % DAY_MS;
+        store.in_time(store.reserve_freed_names()).await?;
+        while log.paced(async { store.in_time(store.prune_audit(before_ms, fence)).await }).await? {
+        }
+        Ok(())
+    }
+}
+
+fn every(period: Duration) -> Interval {
+    let mut ticker = interval(period);
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticker
+}
+
+/// Prunes changes in small batches so that other writers are not starved.
+async fn prune_old_changes(
+    store: &Store,
+    before_ms: u64,
+    now_ms: u64,
+    fence: Fence,
+) -> Result<(), StoreError> {
+    while store.in_time(store.prune_changes(before_ms, now_ms, fence)).await? {}
+    Ok(())
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{Backend, on_both};
+
+    on_both!(whoever_has_lost_the_turn_forgets_nothing_and_says_so);
+
+    async fn whoever_has_lost_the_turn_forgets_nothing_and_says_so(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let take = async || store.take_job("prune", "test", Duration::ZERO).await.unwrap().unwrap();
+        let (lost, fence) = (take().await, take().await);
+        let superseded = |done| matches!(done, Err(StoreError::Superseded { job: "prune" }));
+        assert!(superseded(store.prune_audit(u64::MAX, lost).await.map(drop)));
+        assert!(superseded(prune_old_changes(&store, u64::MAX, u64::MAX, lost).await));
+        assert!(store.prune_audit(u64::MAX, fence).await.is_ok());
+        assert!(prune_old_changes(&store, u64::MAX, u64::MAX, fence).await.is_ok());
+    }
+}

@@ -1,0 +1,108 @@
+//! The checks behind `wcdn doctor`, which test a deployment against the services that it depends on.
+//!
+//! Edges run the Walrus probes themselves, because their network path and DNS differ from the control plane's.
+//! No check changes state or spends money, and none affects the health score of an origin.
+
+mod aggregators;
+mod certificates;
+mod check;
+mod fleet;
+pub mod ops;
+mod public_urls;
+mod publishers;
+mod quilts;
+mod self_tests;
+mod storage_nodes;
+
+use tokio::{sync::Semaphore, time::Instant};
+use wcdn_config::Config;
+use wcdn_daemon::tls::Certificates;
+use wcdn_proto::{BlobId, pb::admin::v1::Check};
+use wcdn_store::Store;
+use wcdn_walrus::{HttpClient, HttpOptions};
+
+use crate::{
+    committee::Committees, fleet::Nodes, origins::Monitor, refusal::Refusal, secrets::ServerTls,
+};
+
+/// Concurrent runs. Each one sends requests to every aggregator and storage node from every region.
+const MAX_RUNS: usize = 2;
+
+/// Settings and clients that only the checks need.
+#[derive(Debug)]
+pub struct Doctor {
+    runs: Semaphore,
+    /// Requests the edges' public URLs, which may be private addresses.
+    http: HttpClient,
+    certificates: Option<Certificates>,
+    is_public_network: bool,
+}
+
+/// The parts of the control plane that the checks inspect.
+#[derive(Debug, Clone, Copy)]
+pub struct Deployment<'a> {
+    pub store: &'a Store,
+    pub nodes: &'a Nodes,
+    pub health: &'a Monitor,
+    pub committees: &'a Committees,
+}
+
+impl Doctor {
+    pub fn new(config: &Config, tls: Option<&ServerTls>) -> Self {
+        let connect_timeout = public_urls::TIMEOUT;
+        Self {
+            runs: Semaphore::new(MAX_RUNS),
+            http: HttpClient::new(HttpOptions { connect_timeout, ..HttpOptions::default() }),
+            certificates: tls.map(|tls| tls.certificates.clone()),
+            is_public_network: config.walrus.network.public().is_some(),
+        }
+    }
+
+    /// Runs every check, reading `blob` or else the configured known blob.
+    ///
+    /// # Errors
+    /// [`Refusal::Full`] if too many runs are in progress. A failed check is a result, not an error.
+    pub async fn run(
+        &self,
+        deployment: Deployment<'_>,
+        blob: Option<BlobId>,
+    ) -> Result<Vec<Check>, Refusal> {
+        let Deployment { store, nodes, health, committees } = deployment;
+        let _permit = self.runs.try_acquire().map_err(|_| Refusal::Full { what: "doctor runs" })?;
+        let blob = blob.or(health.prober.known_blob());
+        let statuses = nodes.tracker.lock().nodes(Instant::now());
+        let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
+        let edges = self_tests::describe(nodes, &statuses).await;
+        let (regions, urls, publishers, database, committee, quilts) = tokio::join!(
+            self_tests::probe_regions(nodes, &edges.tested, blob),
+            public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
+            publishers::check(health, store),
+            fleet::database_clock(store),
+            storage_nodes::read_committee(committees),
+            Box::pin(quilts::check(store)),
+        );
+        let mut checks = fleet::nodes(&statuses, &stopped);
+        checks.extend(edges.skipped);
+        checks.extend(fleet::versions(&statuses));
+        checks.extend(regions.skipped);
+        checks.extend(regions.tested.iter().map(|edge| aggregators::read(edge, blob)));
+        checks.extend(aggregators::check_each(&regions.tested));
+        checks.push(storage_nodes::committee(committee));
+        checks.extend(regions.tested.iter().map(|edge| storage_nodes::metadata(edge, blob)));
+        checks.extend(publishers);
+        checks.extend(fleet::redis(&edges.tested));
+        checks.extend(urls.checks);
+        checks.extend(fleet::clocks(&edges.tested, database));
+        checks.extend(certificates::check(
+            self.certificates.as_ref(),
+            &edges.tested,
+            urls.expiries,
+        ));
+        checks.extend(fleet::exposure(&edges.tested));
+        checks.extend(quilts);
+        Ok(checks)
+    }
+}
+
+#[cfg(test)]
+mod tests;

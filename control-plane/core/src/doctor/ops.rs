@@ -1,0 +1,32 @@
+//! The `Diagnose` operation.
+
+use tokio::time::Instant;
+use wcdn_proto::{BlobId, pb::admin::v1 as admin};
+use wcdn_store::audit::model::{AuditDraft, Class};
+
+use crate::{
+    auth::Caller,
+    committee::Committees,
+    doctor::{Deployment, Doctor},
+    fleet::Nodes,
+    origins::Monitor,
+    records::Records,
+    refusal::Refusal,
+};
+
+pub async fn diagnose(
+    doctor: &Doctor,
+    records: &Records,
+    nodes: &Nodes,
+    health: &Monitor,
+    committees: &Committees,
+    caller: &Caller,
+    request: admin::DiagnoseRequest,
+) -> Result<admin::DiagnoseResponse, Refusal> {
+    let blob = Some(request.blob_id).filter(|id| !id.is_empty()).map(|id| id.parse::<BlobId>());
+    let blob = blob.transpose().map_err(|error| Refusal::invalid("blob_id", error.to_string()))?;
+    let draft = AuditDraft::done(Class::Operation, "doctor.run", caller.author());
+    records.audit.note_often(draft, Instant::now());
+    let deployment = Deployment { store: &records.store, nodes, health, committees };
+    Ok(admin::DiagnoseResponse { checks: Box::pin(doctor.run(deployment, blob)).await? })
+}

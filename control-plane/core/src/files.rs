@@ -1,0 +1,3 @@
+//! Files, their versions and their names.
+
+pub mod ops;

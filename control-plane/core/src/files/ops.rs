@@ -1,0 +1,345 @@
+//! File operations: get, update, trash, restore, delete and watch.
+
+pub mod ipfs_aliases;
+pub mod list;
+pub mod names;
+mod view;
+
+use std::sync::Arc;
+
+use tokio::time::{Instant, timeout};
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::{
+    StoreError,
+    files::{
+        FileChange, FileRefused,
+        log_change::Deletion,
+        model::{File, FileId, FileName},
+    },
+    members::model::Role,
+    vaults::model::VaultId,
+};
+
+pub use self::{
+    list::{list, list_level},
+    view::{FileView, encode_path},
+};
+use crate::{
+    auth::Caller,
+    ops::{
+        page::{Page, invalid_token},
+        parse,
+        streams::{Responses, Sender, Streams},
+    },
+    purge::ops::bulk,
+    records::Records,
+    refusal::Refusal,
+    uploads::Intake,
+    vaults::ops,
+};
+
+/// Maximum number of files in one call.
+const MAX_FILES: usize = 1_000;
+
+/// Polling interval for file state changes that do not appear in the event log.
+const WATCH_POLL_INTERVAL: std::time::Duration = std::time::Duration::from_secs(1);
+
+/// Finds a file that the caller can access, by ID or by `vault/name`. A trashed file is found only by ID.
+///
+/// # Errors
+/// [`Refusal::NoFile`], both for a missing file and for another tenant's.
+pub async fn find(records: &Records, caller: &Caller, id_or_path: &str) -> Result<File, Refusal> {
+    let not_found = || Refusal::NoFile { file: id_or_path.chars().take(200).collect() };
+    // Stored text never contains NUL.
+    if id_or_path.contains('\0') {
+        return Err(not_found());
+    }
+    let found = match (id_or_path.parse::<FileId>(), id_or_path.split_once('/')) {
+        (Ok(id), _) => records.store.in_time(records.store.file(&id)).await?,
+        (_, Some((vault, name))) => {
+            let name = FileName::parse(name).map_err(|_| not_found())?;
+            match records.store.in_time(records.store.vault(vault)).await? {
+                Some(vault) => {
+                    let lookup = records.store.file_named(vault.id.as_str(), &name);
+                    records.store.in_time(lookup).await?
+                }
+                None => None,
+            }
+        }
+        (Err(()), None) => None,
+    };
+    let Some(file) = found else { return Err(not_found()) };
+    // Do not reveal anything about the file's vault.
+    ops::find(records, caller, file.vault.as_str()).await.map_err(|refusal| match refusal {
+        Refusal::NoVault { .. } => not_found(),
+        other => other,
+    })?;
+    Ok(file)
+}
+
+pub async fn get(
+    records: &Records,
+    view: &FileView,
+    caller: &Caller,
+    request: admin::GetFileRequest,
+) -> Result<admin::GetFileResponse, Refusal> {
+    let file = find(records, caller, &request.file).await?;
+    Ok(admin::GetFileResponse { file: Some(view.file(&file)) })
+}
+
+pub async fn update(
+    records: &Records,
+    intake: &Intake,
+    view: &FileView,
+    caller: &Caller,
+    request: admin::UpdateFileRequest,
+) -> Result<admin::UpdateFileResponse, Refusal> {
+    let before = find(records, caller, &request.file).await?;
+    let name = request.name.as_deref().map(parse::file_name).transpose()?;
+    if let Some(name) = name.as_ref().filter(|name| **name != before.name) {
+        check_rename(records, intake, &before, name).await?;
+    }
+    let vault = match &request.vault {
+        Some(vault) => Some(destination(records, caller, &before, vault).await?),
+        None => None,
+    };
+    let tags = request.tags.map(|all| parse::replaced_tags(all.tags, before.tags.len()));
+    let fields = before.metadata.len();
+    let metadata = request.metadata.map(|all| parse::replaced_metadata(all.metadata, fields));
+    let change =
+        FileChange { name, vault, tags: tags.transpose()?, metadata: metadata.transpose()? };
+    let author = caller.author();
+    let update = records.store.update_file(&before.id, request.revision, change, &author);
+    let file = records.store.in_time(update).await??;
+    let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name);
+    let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
+    Ok(admin::UpdateFileResponse { file: Some(view.file(&file)), change })
+}
+
+/// Checks that the new name is allowed for the media type of every version, because all versions are served under it.
+async fn check_rename(
+    records: &Records,
+    intake: &Intake,
+    file: &File,
+    name: &FileName,
+) -> Result<(), Refusal> {
+    let store = &records.store;
+    let vault = store.in_time(store.vault(file.vault.as_str())).await?;
+    // The vault was deleted concurrently.
+    let vault = vault.ok_or_else(|| Refusal::NoFile { file: file.id.to_string() })?;
+    let media_types = store.in_time(store.media_types(&file.id)).await?;
+    media_types.iter().try_for_each(|media| intake.check_rename(&vault, media, &file.name, name))
+}
+
+/// Notifies edges if a name changed, and returns the change. Trashed files have no name that resolves.
+async fn notify_if_moved(
+    records: &Records,
+    caller: &Caller,
+    is_moved: bool,
+) -> Option<admin::Change> {
+    if is_moved { ops::try_notify_edges(records, caller).await } else { None }
+}
+
+/// Resolves and checks the destination of a move. Files cannot enter or leave an encrypted vault, because each has its
+/// own keys. Only an owner may move a file out, because the caller could delete it in the destination.
+async fn destination(
+    records: &Records,
+    caller: &Caller,
+    file: &File,
+    vault: &str,
+) -> Result<VaultId, Refusal> {
+    let to = ops::find(records, caller, vault).await?;
+    let from = ops::find(records, caller, file.vault.as_str()).await?;
+    if to.id == from.id {
+        return Ok(to.id);
+    }
+    if !caller.is_owner(&records.store, &from).await? {
+        let role = Role::Owner.as_str();
+        return Err(Refusal::RoleMissing { vault: from.name, role });
+    }
+    let is_encrypted = to.settings.is_encrypted || from.settings.is_encrypted;
+    if is_encrypted { Err(Refusal::VaultEncrypted) } else { Ok(to.id) }
+}
+
+pub async fn versions(
+    records: &Records,
+    view: &FileView,
+    caller: &Caller,
+    request: admin::ListVersionsRequest,
+) -> Result<admin::ListVersionsResponse, Refusal> {
+    let file = find(records, caller, &request.file).await?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch() {
+        let before = match page.cursor() {
+            [] => 0,
+            number => u32::from_be_bytes(number.try_into().map_err(|_| invalid_token())?),
+        };
+        let versions =
+            records.store.in_time(records.store.versions(&file.id, before, rows)).await?;
+        let keys = versions.iter().map(|version| version.number.to_be_bytes().to_vec());
+        page.extend(keys.zip(view.versions(&versions)));
+    }
+    let (versions, next_page_token) = page.finish();
+    Ok(admin::ListVersionsResponse { versions, next_page_token })
+}
+
+pub async fn use_version(
+    records: &Records,
+    view: &FileView,
+    caller: &Caller,
+    request: admin::UseVersionRequest,
+) -> Result<admin::UseVersionResponse, Refusal> {
+    let before = find(records, caller, &request.file).await?;
+    let author = caller.author();
+    let rollback = records.store.use_version(&before.id, request.number, &author);
+    let file = records.store.in_time(rollback).await??;
+    let is_moved = file.current.number != before.current.number;
+    let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
+    Ok(admin::UseVersionResponse { file: Some(view.file(&file)), change })
+}
+
+pub async fn trash(
+    records: &Records,
+    caller: &Caller,
+    request: admin::TrashFilesRequest,
+) -> Result<admin::TrashFilesResponse, Refusal> {
+    let (results, change) = set_trashed_all(records, caller, request.files, true).await?;
+    Ok(admin::TrashFilesResponse { results, change })
+}
+
+pub async fn restore(
+    records: &Records,
+    caller: &Caller,
+    request: admin::RestoreFilesRequest,
+) -> Result<admin::RestoreFilesResponse, Refusal> {
+    let (results, change) = set_trashed_all(records, caller, request.files, false).await?;
+    Ok(admin::RestoreFilesResponse { results, change })
+}
+
+pub async fn delete(
+    records: &Records,
+    caller: &Caller,
+    request: admin::DeleteFilesRequest,
+) -> Result<admin::DeleteFilesResponse, Refusal> {
+    check_file_count(&request.files)?;
+    let (mut results, mut ids) = (Vec::new(), Vec::new());
+    for id_or_path in request.files {
+        let found = find(records, caller, &id_or_path).await;
+        if let Ok(file) = &found
+            && !ids.contains(&file.id)
+        {
+            ids.push(file.id.clone());
+        }
+        results.push(file_result(id_or_path, found.map(|file| file.id))?);
+    }
+    let change = match ids.is_empty() {
+        true => None,
+        false => Some(bulk::delete_files(records, caller, Deletion::Files(ids), None).await?),
+    };
+    Ok(admin::DeleteFilesResponse { results, change })
+}
+
+pub async fn watch(
+    records: &Records,
+    view: &Arc<FileView>,
+    streams: &Streams,
+    caller: &Caller,
+    request: admin::WatchFileRequest,
+) -> Result<Responses<admin::WatchFileResponse>, Refusal> {
+    let permit = streams.permit(caller)?;
+    let file = find(records, caller, &request.file).await?;
+    let (records, view, watcher) = (records.clone(), Arc::clone(view), caller.clone());
+    Ok(streams.begin(permit, caller, |sender| async move {
+        stream_updates(&records, &view, &watcher, &sender, &file.id).await
+    }))
+}
+
+async fn stream_updates(
+    records: &Records,
+    view: &FileView,
+    caller: &Caller,
+    sender: &Sender<admin::WatchFileResponse>,
+    id: &FileId,
+) -> Result<(), Refusal> {
+    let (mut heads, mut sent) = (records.log.heads(), None);
+    loop {
+        heads.mark_unchanged();
+        let started = Instant::now();
+        let file = view.file(&find(records, caller, id.as_str()).await?);
+        let is_settled = view.is_settled(&file);
+        if sent.as_ref() != Some(&file) {
+            sender.send(admin::WatchFileResponse { file: Some(file.clone()) }).await?;
+            sent = Some(file);
+        }
+        if is_settled {
+            return Ok(());
+        }
+        // Certification appears in the log, but fetches by regions do not, so also poll.
+        drop(timeout(WATCH_POLL_INTERVAL.saturating_sub(started.elapsed()), heads.changed()).await);
+    }
+}
+
+/// Trashes or restores files. Returns the result for each, and the change that updates their names on edges.
+async fn set_trashed_all(
+    records: &Records,
+    caller: &Caller,
+    files: Vec<String>,
+    is_trashed: bool,
+) -> Result<(Vec<admin::FileResult>, Option<admin::Change>), Refusal> {
+    check_file_count(&files)?;
+    let (mut results, mut is_moved, author) = (Vec::new(), false, caller.author());
+    for id_or_path in files {
+        let outcome = match find(records, caller, &id_or_path).await {
+            Ok(file) => {
+                let update = records.store.set_trashed(&file.id, is_trashed, &author);
+                let set: Result<_, StoreError> = records.store.in_time(update).await;
+                let set = set?.map_err(|error: FileRefused| error.into());
+                is_moved |= set.is_ok() && (file.trashed_at_ms > 0) != is_trashed;
+                set.map(|()| file.id)
+            }
+            Err(refusal) => Err(refusal),
+        };
+        results.push(file_result(id_or_path, outcome)?);
+    }
+    let change = notify_if_moved(records, caller, is_moved).await;
+    Ok((results, change))
+}
+
+/// Parses the IDs that a list is limited to.
+fn parse_ids(ids: &[String]) -> Result<Vec<FileId>, Refusal> {
+    if ids.len() > MAX_FILES {
+        let problem = format!("has {} entries; the limit is {MAX_FILES}", ids.len());
+        return Err(Refusal::invalid("ids", problem));
+    }
+    let ids: Result<_, ()> = ids.iter().map(|id| id.parse()).collect();
+    ids.map_err(|()| Refusal::invalid("ids", "has an entry that is not a file ID (fil_…)"))
+}
+
+fn check_file_count(files: &[String]) -> Result<(), Refusal> {
+    match files.len() {
+        0 => Err(Refusal::invalid("files", "is empty; specify at least one file")),
+        1..=MAX_FILES => Ok(()),
+        count => Err(Refusal::invalid(
+            "files",
+            format!("has {count} entries; the maximum is {MAX_FILES}"),
+        )),
+    }
+}
+
+/// Builds the result for one file of a batch. A database failure fails the whole batch.
+fn file_result(
+    file: String,
+    outcome: Result<FileId, Refusal>,
+) -> Result<admin::FileResult, Refusal> {
+    let build_result = |id: String, reason: &str, message| admin::FileResult {
+        file,
+        id,
+        reason: reason.to_owned(),
+        message,
+    };
+    match outcome {
+        Ok(id) => Ok(build_result(id.to_string(), "", String::new())),
+        Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),
+        Err(refusal) => Ok(build_result(String::new(), refusal.reason(), refusal.message())),
+    }
+}

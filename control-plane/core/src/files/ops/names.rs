@@ -1,0 +1,252 @@
+//! Name resolution for edges, and notification of edges when names change.
+
+use wcdn_proto::{
+    KeyId, Name, NameKey,
+    pb::{admin::v1 as admin, edge::v1 as edge},
+};
+use wcdn_store::{
+    files::model::FileId,
+    keys::model::Key,
+    log::model::{Action, Request},
+    members::model::Membership,
+    now_ms,
+    signed_urls::model::LinkKey,
+    vaults::model::{Vault, VaultScope},
+};
+
+use crate::{
+    auth::{Caller, Operation},
+    records::Records,
+    refusal::Refusal,
+};
+
+/// Maximum number of paths in one lookup.
+const MAX_PATHS: usize = 16;
+
+/// Maximum size of a string in a lookup, in bytes. A valid name is shorter in any Unicode normalization form.
+const MAX_TEXT_BYTES: usize = 4_096;
+
+/// The operation whose permissions define read access to files.
+const READ_OPERATION: Operation = Operation::GetFile;
+
+/// Publishes pending name changes to edges. An edge that has applied the returned change resolves the new names.
+///
+/// # Errors
+/// Event log errors. Edges are still notified, slightly later.
+pub(crate) async fn notify_edges(
+    records: &Records,
+    caller: &Caller,
+) -> Result<admin::Change, Refusal> {
+    records.log.drain_names(&records.store).await?;
+    let request = Request { action: Action::MoveNames, by: caller.author(), token: None };
+    Ok(records.log.append(request).await?.to_wire())
+}
+
+/// Looks up a vault and names in it for an edge.
+///
+/// # Errors
+/// [`Refusal::Invalid`], and database errors. An unknown name is not an error; it resolves to nothing.
+pub async fn find(
+    records: &Records,
+    request: edge::FindNamesRequest,
+) -> Result<edge::FindNamesResponse, Refusal> {
+    let edge::FindNamesRequest { vault, paths, file, version, key_id } = request;
+    check_limits(&vault, &paths)?;
+    let key = match key_id.as_str() {
+        "" => None,
+        text => {
+            let invalid =
+                |_| Refusal::invalid("key_id", "is not an API key ID; expected ten characters");
+            Some(text.parse::<KeyId>().map_err(invalid)?)
+        }
+    };
+    let store = &records.store;
+    // Take the position before reading the database, so that no later event is older than the response.
+    let position = Some(records.log.state().read().position().into());
+    let found = match vault.contains('\0') {
+        // Stored text never contains NUL.
+        true => None,
+        false => store.in_time(store.vault(&vault)).await?,
+    };
+    let Some(vault) = found else {
+        return Ok(edge::FindNamesResponse { position, ..edge::FindNamesResponse::default() });
+    };
+    let mut names = store.in_time(store.named_files(&vault.id, &paths)).await?;
+    if !file.is_empty() {
+        names.push(match file.parse::<FileId>() {
+            Ok(file) => store.in_time(store.named_version(&vault.id, &file, version)).await?,
+            Err(()) => Name { key: NameKey::of_version(&file, version), leads_to: None },
+        });
+    }
+    let reads = match key {
+        Some(key) => Some(read_access(records, &key, &vault).await?),
+        None => None,
+    };
+    let link_keys = store.in_time(store.link_keys(&vault.id)).await?;
+    Ok(edge::FindNamesResponse {
+        position,
+        vault: Some(to_named_vault(&vault, &link_keys)),
+        names: names.iter().map(Name::to_wire).collect(),
+        reads,
+    })
+}
+
+fn check_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
+    if paths.len() > MAX_PATHS {
+        let problem = format!("has {} entries; the maximum is {MAX_PATHS}", paths.len());
+        return Err(Refusal::invalid("paths", problem));
+    }
+    let mut texts = paths.iter().map(String::as_str).chain([vault]);
+    match texts.find(|text| text.len() > MAX_TEXT_BYTES) {
+        Some(text) => {
+            let problem =
+                format!("has a value of {} bytes; the maximum is {MAX_TEXT_BYTES}", text.len());
+            Err(Refusal::invalid("paths", problem))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Converts a vault to the form that edges use.
+fn to_named_vault(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
+    let link_key = |key: &LinkKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
+    edge::NamedVault {
+        id: vault.id.to_string(),
+        access: edge::Access::from(vault.settings.access).into(),
+        max_age_s: vault.settings.max_age_s,
+        site: vault.settings.is_site,
+        link_keys: link_keys.iter().map(link_key).collect(),
+    }
+}
+
+/// Looks up whether an API key may read a vault.
+async fn read_access(
+    records: &Records,
+    key: &KeyId,
+    vault: &Vault,
+) -> Result<edge::KeyReads, Refusal> {
+    let store = &records.store;
+    let Some(key) = store.in_time(store.key(key.as_str())).await? else {
+        return Ok(edge::KeyReads::default());
+    };
+    let memberships = store.in_time(store.memberships(&key.id)).await?;
+    Ok(may_read(&key, vault, &memberships, now_ms()))
+}
+
+/// Decides whether a key may read a vault, from its settings and memberships.
+fn may_read(key: &Key, vault: &Vault, memberships: &[Membership], now_ms: u64) -> edge::KeyReads {
+    let settings = &key.settings;
+    let is_key_valid = key.revoked_at_ms == 0
+        && (settings.expires_at_ms == 0 || settings.expires_at_ms > now_ms)
+        && READ_OPERATION.admits(settings.scopes)
+        // The client address is unknown here.
+        && settings.admits(None);
+    let grants_read = |memberships: &&Membership| {
+        memberships.vault == vault.id && memberships.role >= READ_OPERATION.role()
+    };
+    let until_ms = match VaultScope::of(settings).includes(vault) {
+        true => Some(0),
+        false => memberships.iter().find(grants_read).map(|memberships| memberships.until_ms),
+    };
+    match until_ms.filter(|_| is_key_valid) {
+        None => edge::KeyReads::default(),
+        Some(until_ms) => {
+            let expiries =
+                [until_ms, settings.expires_at_ms].into_iter().filter(|expiry| *expiry > 0);
+            edge::KeyReads { reads: true, until_ms: expiries.min().unwrap_or(0) }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::{Scope, Scopes};
+    use wcdn_store::{
+        keys::model::Settings,
+        members::model::Role,
+        vaults::model::{VaultId, VaultSettings},
+    };
+
+    use super::*;
+
+    const NOW: u64 = 1_000;
+
+    fn vault() -> Vault {
+        Vault {
+            id: VaultId::new(1),
+            name: "photos".to_owned(),
+            settings: VaultSettings { owner: "ann".to_owned(), ..VaultSettings::default() },
+            created_at_ms: 1,
+            created_by: "ann".to_owned(),
+            revision: 1,
+            files: 0,
+            bytes: 0,
+        }
+    }
+
+    fn key(settings: Settings) -> Key {
+        Key {
+            id: "0123456789".parse().unwrap(),
+            name: "web".to_owned(),
+            settings,
+            created_at_ms: 1,
+            created_by: "ann".to_owned(),
+            rotated_at_ms: 0,
+            rotate_at_ms: 0,
+            previous_until_ms: 0,
+            revoked_at_ms: 0,
+            used_at_ms: 0,
+            used_from: String::new(),
+            uploaded_bytes: 0,
+            revision: 1,
+        }
+    }
+
+    #[test]
+    fn a_key_reads_what_its_scopes_and_vaults_admit_until_the_first_end() {
+        let vault = vault();
+        let all = Settings::unrestricted;
+        let read = |settings| {
+            let told = may_read(&key(settings), &vault, &[], NOW);
+            told.reads.then_some(told.until_ms)
+        };
+        assert_eq!(read(all()), Some(0));
+        assert_eq!(read(Settings { owners: vec!["ann".to_owned()], ..all() }), Some(0));
+        assert_eq!(read(Settings { owners: vec!["ben".to_owned()], ..all() }), None);
+        assert_eq!(read(Settings { vaults: vec![vault.id.to_string()], ..all() }), Some(0));
+        assert_eq!(read(Settings { member_only: true, ..all() }), None);
+        assert_eq!(read(Settings { expires_at_ms: NOW + 1, ..all() }), Some(NOW + 1));
+        assert_eq!(read(Settings { expires_at_ms: NOW, ..all() }), None);
+        let upload: Scopes = [Scope::FilesUpload].into_iter().collect();
+        assert_eq!(read(Settings { scopes: upload, ..all() }), None);
+        let networks = vec!["10.0.0.0/8".parse().unwrap()];
+        assert_eq!(read(Settings { networks, ..all() }), None, "who knows from where");
+        let revoked = Key { revoked_at_ms: 1, ..key(all()) };
+        assert!(!may_read(&revoked, &vault, &[], NOW).reads);
+    }
+
+    #[test]
+    fn a_member_reads_until_the_membership_ends_or_the_key() {
+        let (vault, other) = (vault(), VaultId::new(2));
+        let read = |of: &VaultId, until_ms, expires_at_ms| {
+            let (vault_id, recipient) = (of.clone(), String::new());
+            let shared = Membership { vault: vault_id, role: Role::Viewer, until_ms, recipient };
+            let bound = Settings { member_only: true, expires_at_ms, ..Settings::unrestricted() };
+            let told = may_read(&key(bound), &vault, &[shared], NOW);
+            told.reads.then_some(told.until_ms)
+        };
+        assert_eq!(read(&vault.id, 0, 0), Some(0));
+        assert_eq!(read(&vault.id, 5_000, 0), Some(5_000));
+        assert_eq!(read(&vault.id, 5_000, 2_000), Some(2_000));
+        assert_eq!(read(&other, 0, 0), None);
+    }
+
+    #[test]
+    fn a_question_has_few_paths_and_none_without_end() {
+        let paths = |count, length| vec!["x".repeat(length); count];
+        assert!(check_limits("photos", &paths(MAX_PATHS, MAX_TEXT_BYTES)).is_ok());
+        assert!(check_limits("photos", &paths(MAX_PATHS + 1, 1)).is_err());
+        assert!(check_limits("photos", &paths(1, MAX_TEXT_BYTES + 1)).is_err());
+        assert!(check_limits(&"x".repeat(MAX_TEXT_BYTES + 1), &[]).is_err());
+    }
+}

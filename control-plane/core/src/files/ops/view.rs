@@ -1,0 +1,279 @@
+//! Conversion of files to their API form, with URLs and expiry times.
+
+use std::{collections::BTreeMap, iter, sync::Arc};
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use tokio::time::Instant;
+use wcdn_config::Config;
+use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
+use wcdn_store::files::model::{File, Version};
+
+use crate::{
+    committee::Committees,
+    fleet::{Nodes, tracker::State},
+    publishing::Price,
+    uploads::UploadSpec,
+};
+
+/// Region and epoch information needed to present files in the API.
+#[derive(Debug)]
+pub struct FileView {
+    nodes: Arc<Nodes>,
+    committees: Committees,
+    n_shards: u16,
+    /// Storage term of an upload for which neither the uploader nor the vault sets one.
+    default_epochs: u32,
+    quilt_bytes: u64,
+}
+
+/// The URL of one live edge per region.
+type RegionUrls = BTreeMap<String, String>;
+
+/// Characters to percent-encode in a path segment: all except the unreserved ones.
+const PATH_SEGMENT_ENCODE_SET: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+impl FileView {
+    pub fn new(nodes: Arc<Nodes>, committees: Committees, config: &Config) -> Self {
+        Self {
+            nodes,
+            committees,
+            n_shards: config.walrus.n_shards,
+            default_epochs: config.storing.epochs,
+            quilt_bytes: config.storing.quilt_bytes.bytes(),
+        }
+    }
+
+    /// Returns the retention of an upload for which neither the uploader nor the vault sets one.
+    pub fn default_epochs(&self) -> u32 {
+        self.default_epochs
+    }
+
+    /// Returns the length of a Walrus epoch in seconds, if it is known.
+    pub fn epoch_seconds(&self) -> Option<u64> {
+        self.committees.epoch_seconds()
+    }
+
+    /// Returns the vault settings, list price and expiry that apply to an upload.
+    pub(crate) fn terms(&self, spec: &UploadSpec) -> admin::UploadTerms {
+        let vault = spec.vault.to_wire();
+        let epochs = [spec.epochs, vault.epochs].into_iter().find(|epochs| *epochs > 0);
+        let epochs = epochs.unwrap_or(self.default_epochs);
+        let end_epoch =
+            self.committees.epoch().map(|current_epoch| current_epoch.saturating_add(epochs));
+        let expires_at_ms = end_epoch.and_then(|epoch| self.committees.begins_at_ms(epoch));
+        // Tusky sets its own price and term.
+        let uses_walrus = vault.backend.is_empty();
+        admin::UploadTerms {
+            access: vault.access,
+            site: vault.site,
+            batch: vault.batch,
+            renew: vault.renew,
+            frost_per_mib: if uses_walrus { Price::default().estimate(1 << 20, epochs) } else { 0 },
+            ends_at_ms: expires_at_ms.filter(|_| uses_walrus).unwrap_or(0),
+            batch_bytes: self.quilt_bytes,
+        }
+    }
+
+    pub fn file(&self, file: &File) -> admin::File {
+        self.file_in(file, &self.regions())
+    }
+
+    pub fn files(&self, files: &[File]) -> Vec<admin::File> {
+        let regions = self.regions();
+        files.iter().map(|file| self.file_in(file, &regions)).collect()
+    }
+
+    pub fn versions(&self, versions: &[Version]) -> Vec<admin::Version> {
+        let regions = self.regions();
+        versions.iter().map(|version| self.version_in(version, &regions)).collect()
+    }
+
+    pub(super) fn file_in(&self, file: &File, regions: &RegionUrls) -> admin::File {
+        let path = named_url_path(file);
+        let url = |(region, base): (&String, &String)| (region.clone(), format!("{base}{path}"));
+        admin::File {
+            id: file.id.to_string(),
+            vault_id: file.vault.to_string(),
+            vault: file.vault_name.clone(),
+            name: file.name.to_string(),
+            tags: file.tags.clone(),
+            metadata: file.metadata.clone().into_iter().collect(),
+            current: Some(self.version_in(&file.current, regions)),
+            versions: file.versions,
+            created_at_ms: file.created_at_ms,
+            changed_at_ms: file.changed_at_ms,
+            trashed_at_ms: file.trashed_at_ms,
+            revision: file.revision,
+            // The name of a trashed file does not resolve.
+            urls: regions.iter().filter(|_| file.trashed_at_ms == 0).map(url).collect(),
+        }
+    }
+
+    fn version_in(&self, version: &Version, regions: &RegionUrls) -> admin::Version {
+        let stored = &version.stored;
+        let content_id = stored.content.map(|content| content.to_string()).unwrap_or_default();
+        let url = |(region, base): (&String, &String)| {
+            (region.clone(), format!("{base}/cdn/{content_id}"))
+        };
+        // There are no URLs until the content ID is known.
+        let urls = regions.iter().filter(|_| !content_id.is_empty()).map(url).collect();
+        admin::Version {
+            number: version.number,
+            size: version.size,
+            digest: version.digest.map(|digest| digest.to_vec().into()).unwrap_or_default(),
+            media_type: version.media_type.clone(),
+            state: stored.state.into(),
+            problem: stored.problem.clone(),
+            next_try_at_ms: stored.next_try_at_ms,
+            needs_operator: stored.needs_operator,
+            created_at_ms: version.created_at_ms,
+            created_by: version.created_by.clone(),
+            end_epoch: stored.end_epoch,
+            ends_at_ms: self.committees.begins_at_ms(stored.end_epoch).unwrap_or(0),
+            cost_frost: stored.cost_frost,
+            estimated_cost_frost: stored.estimated_cost_frost,
+            publisher: stored.publisher.clone(),
+            urls,
+            served: stored.served_regions.clone(),
+            cid: version.cid.as_ref().map(ToString::to_string).unwrap_or_default(),
+            content_id,
+            n_shards: self.n_shards.into(),
+        }
+    }
+
+    /// Returns whether the file's current version has reached a final state.
+    pub(crate) fn is_settled(&self, file: &admin::File) -> bool {
+        let Some(current) = &file.current else { return true };
+        match current.state() {
+            VersionState::Failed | VersionState::Expired => true,
+            VersionState::Certified => {
+                self.regions().keys().all(|region| current.served.contains(region))
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns one edge URL per region. This scans all nodes, so call it once per response.
+    pub fn regions(&self) -> RegionUrls {
+        let nodes = self.nodes.tracker.lock().nodes(Instant::now());
+        let is_live = |state: State| !matches!(state, State::Lost);
+        let live_nodes = nodes.into_iter().filter(|node| is_live(node.state));
+        let mut regions = BTreeMap::new();
+        for node in live_nodes.filter(|node| !node.who.edge_url.is_empty()) {
+            let url = node.who.edge_url.trim_end_matches('/').to_owned();
+            regions.entry(node.who.region.to_string()).or_insert(url);
+        }
+        regions
+    }
+}
+
+/// Builds the URL path for a name in a vault, percent-encoding each segment separately.
+pub fn encode_path(vault: &str, name: &str) -> String {
+    let mut path = String::new();
+    for part in iter::once(vault).chain(name.split('/').filter(|part| !part.is_empty())) {
+        path.push('/');
+        path.extend(utf8_percent_encode(part, PATH_SEGMENT_ENCODE_SET));
+    }
+    path
+}
+
+/// Returns the path of the file's named URL, which is the same on every edge.
+fn named_url_path(file: &File) -> String {
+    let vault = match file.vault_name.as_str() {
+        // URL normalization removes these segments, even when encoded.
+        "." | ".." => file.vault.as_str(),
+        name => name,
+    };
+    format!("/cdn/n{}", encode_path(vault, file.name.as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use http::Uri;
+    use percent_encoding::percent_decode_str;
+    use proptest::prelude::*;
+    use wcdn_proto::BlobId;
+    use wcdn_store::{
+        files::model::{FileId, FileName, StoredState},
+        vaults::model::VaultId,
+    };
+
+    use super::*;
+
+    fn file(vault: &str, name: &str) -> File {
+        let stored = StoredState {
+            state: VersionState::Received,
+            content: None,
+            problem: String::new(),
+            next_try_at_ms: 0,
+            needs_operator: false,
+            publisher: String::new(),
+            end_epoch: 0,
+            cost_frost: 0,
+            estimated_cost_frost: 0,
+            served_regions: Vec::new(),
+        };
+        let current = Version {
+            number: 1,
+            blob: BlobId::from_bytes([1; 32]),
+            size: 1,
+            digest: None,
+            cid: None,
+            media_type: String::new(),
+            created_at_ms: 1,
+            created_by: String::new(),
+            stored,
+        };
+        File {
+            id: FileId::new(1),
+            vault: VaultId::new(1),
+            vault_name: vault.to_owned(),
+            name: FileName::parse(name).unwrap(),
+            tags: Vec::new(),
+            metadata: BTreeMap::new(),
+            current,
+            versions: 1,
+            created_at_ms: 1,
+            changed_at_ms: 1,
+            trashed_at_ms: 0,
+            revision: 1,
+        }
+    }
+
+    #[test]
+    fn an_address_is_a_path_whatever_a_file_is_called() {
+        for (name, path) in [
+            ("2026/cat.jpg", "2026/cat.jpg"),
+            ("a b?.txt", "a%20b%3F.txt"),
+            ("#1 100%.svg", "%231%20100%25.svg"),
+            ("it's \"so\"", "it%27s%20%22so%22"),
+            ("Gro\u{308}\u{df}e", "Gr%C3%B6%C3%9Fe"),
+        ] {
+            assert_eq!(named_url_path(&file("my site", name)), format!("/cdn/n/my%20site/{path}"));
+        }
+    }
+
+    #[test]
+    fn a_vault_whose_name_urls_leave_out_has_its_id_there() {
+        let file = file("..", "a");
+        assert_eq!(named_url_path(&file), format!("/cdn/n/{}/a", file.vault));
+    }
+
+    proptest! {
+        #[test]
+        fn every_name_comes_back_as_it_was(
+            vault in "[^/\\pC]{3,20}",
+            name in "[^/\\pC]{3,20}(/[^/\\pC]{3,20}){0,3}",
+        ) {
+            let file = file(&vault, &name);
+            let path = named_url_path(&file);
+            let read: Uri = path.parse().unwrap();
+            prop_assert_eq!((read.path(), read.query()), (path.as_str(), None));
+            let parts = path.split('/').skip(3);
+            let decoded = parts.map(|it| percent_decode_str(it).decode_utf8().unwrap().into_owned());
+            let named = format!("{vault}/{}", file.name);
+            prop_assert_eq!(decoded.collect::<Vec<_>>().join("/"), named);
+        }
+    }
+}

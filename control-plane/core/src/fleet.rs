@@ -1,0 +1,75 @@
+//! The control plane's view of the edges, built from their reports.
+//!
+//! - `sessions`: open sessions, and requests sent over them
+//! - `gossip`: immediate delivery of frames, and their acknowledgements
+//! - `tracker`: the log position of each node, and receipts
+//! - `pins`: which nodes hold pinned content
+//! - `preloads`: assignment of preloads to nodes
+//! - `verification`: blob verification counters
+//! - `rollback`: detection of edges that are ahead of the log
+
+pub mod gossip;
+pub mod healing;
+pub mod ops;
+mod pins;
+mod preloads;
+mod rollback;
+pub mod sessions;
+pub mod tracker;
+mod verification;
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use wcdn_gossip::frame::IssuerKeys;
+use wcdn_proto::{MAX_PINS, Position};
+use wcdn_store::fleet::model::NodeRegistration;
+
+use self::{
+    gossip::Gossip, pins::Pins, preloads::Preloads, rollback::RollbackCheck, sessions::Sessions,
+    tracker::Tracker, verification::Verification,
+};
+
+/// State of all edges in the cluster.
+#[derive(Debug)]
+pub struct Nodes {
+    /// Locked briefly, and never across an await.
+    pub tracker: Arc<Mutex<Tracker>>,
+    /// The same locking rule applies to `pins` and `preloads`.
+    pub pins: Mutex<Pins>,
+    pub preloads: Mutex<Preloads>,
+    pub sessions: Sessions,
+    pub verification: Verification,
+    pub rollback: RollbackCheck,
+    /// `None` if there is no cluster key or no socket.
+    pub gossip: Option<Gossip>,
+}
+
+impl Nodes {
+    /// Creates the state for up to `max_sessions` concurrent sessions. `issuers` holds the keys of this cluster's
+    /// control planes.
+    pub fn new(
+        tracker: Arc<Mutex<Tracker>>,
+        gossip: Option<Gossip>,
+        issuers: IssuerKeys,
+        max_sessions: usize,
+    ) -> Self {
+        Self {
+            tracker,
+            // Nodes report all existing pins, even if the configured limit is now lower.
+            pins: Mutex::new(Pins::new(MAX_PINS)),
+            preloads: Mutex::default(),
+            sessions: Sessions::new(max_sessions),
+            verification: Verification::default(),
+            rollback: RollbackCheck::new(issuers),
+            gossip,
+        }
+    }
+
+    /// Passes a position reported over a session to gossip, so that those frames are not resent.
+    pub fn record_applied(&self, registration: &NodeRegistration, applied: Position) {
+        if let Some(gossip) = &self.gossip {
+            gossip.heard(registration, applied);
+        }
+    }
+}

@@ -1,0 +1,333 @@
+//! The self-healing controller, which runs on the control plane that holds the job.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    future::pending,
+    sync::Arc,
+    time::Duration,
+};
+
+use serde_json::{Value, json};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use wcdn_proto::{
+    BlobId, ContentId, NodeId, Region,
+    pb::admin::v1::{LiveNode, NodeLoad},
+};
+use wcdn_store::{
+    StoreError,
+    analytics::{Step, Subject, TrafficFilter},
+    audit::{author::Author, model::AuditDraft},
+    fleet::cordons::model::{Cause, Cordon},
+    jobs::Fence,
+    now_ms,
+};
+
+use super::{
+    Shared, is_managed,
+    outliers::{self, NodeObservation, Outliers},
+    scaling::Scaling,
+    warming::{self, Warming, WarmupObservation},
+};
+use crate::fleet::tracker::{NodeStatus, State};
+
+/// One run of the controller, for as long as this control plane holds the job.
+#[derive(Debug)]
+pub(super) struct HealingController {
+    shared: Arc<Shared>,
+    fence: Fence,
+}
+
+/// Intervals of the outlier, warm-up and scaling loops.
+const OUTLIER_INTERVAL: Duration = Duration::from_secs(5);
+const WARMUP_INTERVAL: Duration = Duration::from_secs(1);
+const SCALING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Window over which errors are counted, in seconds.
+const ERROR_WINDOW_S: u64 = 30;
+
+/// How long a lost node still counts toward its region's size.
+const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
+
+/// Age at which an automatic cordon is stale. None should last this long.
+const STALE_CORDON_MS: u64 = 2 * 3_600_000;
+
+/// Number of popular blobs preloaded on a new node, and the period over which popularity is measured.
+const WARMUP_BLOBS: usize = 300;
+const POPULARITY_WINDOW_MS: u64 = 24 * 3_600_000;
+
+impl HealingController {
+    pub(super) fn new(shared: Arc<Shared>, fence: Fence) -> Self {
+        Self { shared, fence }
+    }
+
+    pub(super) async fn run(self) {
+        tokio::join!(self.cordon_outliers(), self.warm(), self.scale());
+    }
+
+    /// Returns the cluster's nodes, except those lost long ago.
+    fn nodes(&self) -> Vec<NodeStatus> {
+        let mut nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
+        nodes.retain(|node| node.state != State::Lost || node.confirmed_ago < LOST_NODE_TTL);
+        nodes
+    }
+
+    async fn cordon_outliers(&self) {
+        let (mut ticks, mut outliers) = (ticker(OUTLIER_INTERVAL), Outliers::default());
+        loop {
+            ticks.tick().await;
+            self.lift_orphaned_cordons().await;
+            if !self.shared.config.cordon {
+                continue;
+            }
+            for action in outliers.evaluate(&self.observe_nodes(), now_ms()) {
+                let result = match &action {
+                    outliers::Action::Cordon { node, reason } => {
+                        self.cordon(node, Cause::Errors, reason).await
+                    }
+                    outliers::Action::Uncordon { node, reason } => {
+                        self.uncordon(node, reason).await
+                    }
+                };
+                log_failure("cordon", result);
+            }
+        }
+    }
+
+    /// Lifts orphaned cordons: the feature that set them was disabled, or the node is gone.
+    async fn lift_orphaned_cordons(&self) {
+        for cordon in self.shared.cordons.all() {
+            let is_stale = cordon.cause != Cause::Manual
+                && now_ms().saturating_sub(cordon.since_ms) >= STALE_CORDON_MS;
+            if is_stale || !is_managed(&self.shared.config, cordon.cause) {
+                log_failure(
+                    "cordon",
+                    self.uncordon(
+                        &cordon.node,
+                        "the automatic cordon expired, or its self-healing feature was disabled",
+                    )
+                    .await,
+                );
+            }
+        }
+    }
+
+    fn observe_nodes(&self) -> Vec<NodeObservation> {
+        let live = by_node(self.shared.live.window(ERROR_WINDOW_S));
+        let observe = |node: NodeStatus| {
+            let report = live.get(node.who.node.as_str());
+            let stats = report.and_then(|report| report.figures).unwrap_or_default();
+            let cordon = self.shared.cordons.get(&node.who.node);
+            let error_cordon = cordon.as_ref().filter(|cordon| cordon.cause == Cause::Errors);
+            NodeObservation {
+                is_up: node.state == State::Live && node.has_session,
+                is_cordoned: cordon.is_some(),
+                error_cordon_since_ms: error_cordon.map(|cordon| cordon.since_ms),
+                supports_cordon: self.shared.cordons.are_supported_by(&node.who.node),
+                requests: stats.requests,
+                errors: stats.server_errors,
+                cpu: report
+                    .and_then(|report| report.load)
+                    .map_or(0.0, |load| cpu_utilization(&load)),
+                node: node.who.node,
+                region: node.who.region,
+            }
+        };
+        self.nodes().into_iter().map(observe).collect()
+    }
+
+    async fn warm(&self) {
+        if !self.shared.config.warm {
+            return pending().await;
+        }
+        let (mut ticks, mut warming) = (ticker(WARMUP_INTERVAL), Warming::default());
+        // Name of each warming node's preload job.
+        let mut preload_jobs: HashMap<NodeId, String> = HashMap::new();
+        loop {
+            ticks.tick().await;
+            for action in warming.evaluate(&self.observe_warmup(&preload_jobs), now_ms()) {
+                match action {
+                    warming::Action::Warm { node, region, cordon } => {
+                        match self.start_preload(&node, &region).await {
+                            Ok(Some(job)) => {
+                                if cordon {
+                                    let reason =
+                                        "the edge just started and its cache is still empty";
+                                    log_failure(
+                                        "warm",
+                                        self.cordon(&node, Cause::ColdCache, reason).await,
+                                    );
+                                }
+                                // Cancel the unfinished preload from the node's previous start.
+                                if let Some(previous) = preload_jobs.insert(node, job) {
+                                    self.shared.nodes.preloads.lock().forget(&previous);
+                                }
+                            }
+                            // There is no traffic history yet, or too many preloads are running.
+                            Ok(None) => {}
+                            Err(error) => log_failure("warm", Err(error)),
+                        }
+                    }
+                    warming::Action::Uncordon(node) => {
+                        if let Some(job) = preload_jobs.remove(&node) {
+                            self.shared.nodes.preloads.lock().forget(&job);
+                        }
+                        log_failure("warm", self.uncordon(&node, "cache warm-up finished").await);
+                    }
+                }
+            }
+        }
+    }
+
+    fn observe_warmup(&self, preload_jobs: &HashMap<NodeId, String>) -> Vec<WarmupObservation> {
+        let (live, nodes) = (by_node(self.shared.live.snapshot().nodes), self.nodes());
+        let preloads = self.shared.nodes.preloads.lock();
+        let is_warm = |node: &NodeId| {
+            let job = preload_jobs.get(node).and_then(|job| preloads.standing(job));
+            job.is_none_or(|job| job.settled)
+        };
+        let observe = |node: NodeStatus| {
+            let load = live.get(node.who.node.as_str()).and_then(|report| report.load);
+            let cordon = self.shared.cordons.get(&node.who.node);
+            let cold_cordon = cordon.as_ref().filter(|cordon| cordon.cause == Cause::ColdCache);
+            WarmupObservation {
+                incarnation: node.who.incarnation,
+                uptime_s: load.map(|load| load.uptime_s),
+                is_serving: node.state == State::Live && node.has_session && cordon.is_none(),
+                supports_cordon: self.shared.cordons.are_supported_by(&node.who.node),
+                cold_since_ms: cold_cordon.map(|cordon| cordon.since_ms),
+                is_warm: is_warm(&node.who.node),
+                node: node.who.node,
+                region: node.who.region,
+            }
+        };
+        nodes.into_iter().map(observe).collect()
+    }
+
+    /// Makes a node preload its region's most requested blobs of the last day, or those of all regions if its own has
+    /// no history. Returns the name of the preload job, if one started.
+    async fn start_preload(
+        &self,
+        node: &NodeId,
+        region: &Region,
+    ) -> Result<Option<String>, StoreError> {
+        let mut ids = self.popular_blobs(Some(region)).await?;
+        if ids.is_empty() {
+            ids = self.popular_blobs(None).await?;
+        }
+        if ids.is_empty() {
+            return Ok(None);
+        }
+        let mut preloads = self.shared.nodes.preloads.lock();
+        let job = preloads.begin_at(&ids, node, Instant::now(), now_ms()).ok();
+        if job.is_some() {
+            let detail = json!({"region": region.to_string(), "blobs": ids.len()});
+            self.record_audit("node.warm", node.to_string(), detail);
+        }
+        Ok(job)
+    }
+
+    async fn popular_blobs(&self, region: Option<&Region>) -> Result<Vec<BlobId>, StoreError> {
+        let (store, now_ms) = (&self.shared.records.store, now_ms());
+        let from_ms = now_ms.saturating_sub(POPULARITY_WINDOW_MS);
+        let query = TrafficFilter {
+            name: region.map(ToString::to_string),
+            ..TrafficFilter::all(Subject::RegionContents, Step::Hour, from_ms, now_ms)
+        };
+        let mut traffic = store.in_time(store.top_contents(&query, false)).await?;
+        traffic.sort_by_key(|traffic| std::cmp::Reverse(traffic.requests));
+        let contents =
+            traffic.iter().filter_map(|traffic| ContentId::try_from(&traffic.content[..]).ok());
+        let (mut ids, log) = (Vec::<BlobId>::new(), self.shared.records.log.state().read());
+        for id in contents.map(|content| content.blob()) {
+            // Do not restore content that was removed from caches on purpose.
+            if ids.len() < WARMUP_BLOBS && !ids.contains(&id) && !log.was_removed(&id) {
+                ids.push(id);
+            }
+        }
+        Ok(ids)
+    }
+
+    async fn scale(&self) {
+        if !self.shared.config.scale {
+            return pending().await;
+        }
+        let (mut ticks, mut scaling) = (ticker(SCALING_INTERVAL), Scaling::default());
+        let _metrics_guard = self.shared.metrics.clear_on_drop();
+        let target = f64::from(self.shared.config.target_cpu) / 100.0;
+        loop {
+            ticks.tick().await;
+            let mut regions: BTreeMap<String, (u32, f64)> = BTreeMap::new();
+            for node in self.shared.live.snapshot().nodes {
+                let (nodes, sum) = regions.entry(node.region).or_default();
+                (*nodes, *sum) =
+                    (*nodes + 1, *sum + node.load.map_or(0.0, |load| cpu_utilization(&load)));
+            }
+            for (name, (nodes, sum)) in &regions {
+                let Ok(region) = name.parse::<Region>() else { continue };
+                let Some(wanted) = scaling.record_load(&region, *sum, target, now_ms()) else {
+                    continue;
+                };
+                tracing::info!(
+                    region = name,
+                    nodes,
+                    wanted,
+                    "recommended number of edges for the region changed"
+                );
+                let detail = json!({"nodes": nodes, "wanted": wanted});
+                self.record_audit("region.scale", name.clone(), detail);
+            }
+            let wanted = scaling.recommendations(|region| regions.contains_key(region.as_str()));
+            self.shared.metrics.set_desired_nodes(&wanted);
+        }
+    }
+
+    /// Records an action in the audit log.
+    fn record_audit(&self, action: &str, target: String, detail: Value) {
+        let result = AuditDraft::system(action, target, detail);
+        let author = Author::internal(super::AUDIT_AUTHOR);
+        self.shared.records.audit.note(AuditDraft { author, ..result });
+    }
+
+    async fn cordon(&self, node: &NodeId, cause: Cause, reason: &str) -> Result<(), StoreError> {
+        let cordon = Cordon {
+            node: node.clone(),
+            cause,
+            reason: reason.to_owned(),
+            created_by: super::AUDIT_AUTHOR.to_owned(),
+            since_ms: now_ms(),
+        };
+        tracing::warn!(%node, reason, "edge cordoned");
+        let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
+        store.in_time(store.cordon(&cordon, &author, Some(self.fence))).await?;
+        self.shared.cordons.refresh().await
+    }
+
+    async fn uncordon(&self, node: &NodeId, reason: &str) -> Result<(), StoreError> {
+        tracing::info!(%node, reason, "edge uncordoned");
+        let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
+        store.in_time(store.uncordon(node, reason, &author, Some(self.fence))).await?;
+        self.shared.cordons.refresh().await
+    }
+}
+
+fn by_node(live: Vec<LiveNode>) -> HashMap<String, LiveNode> {
+    live.into_iter().map(|node| (node.node.clone(), node)).collect()
+}
+
+/// Returns CPU utilization; 1 means all cores are busy.
+fn cpu_utilization(load: &NodeLoad) -> f64 {
+    f64::from(load.cpu.min(1_000)) / 1_000.0
+}
+
+fn ticker(period: Duration) -> Interval {
+    let mut ticks = interval(period);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
+}
+
+fn log_failure(what: &'static str, result: Result<(), StoreError>) {
+    if let Err(error) = result {
+        let error = &error as &dyn std::error::Error;
+        tracing::warn!(what, error, "database operation for self-healing failed; retrying");
+    }
+}

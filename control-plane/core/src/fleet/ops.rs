@@ -1,0 +1,184 @@
+//! Nodes, what they hold, and the control plane itself.
+
+pub mod pins;
+pub mod preloads;
+
+use std::{collections::HashMap, time::Duration};
+
+use futures_util::future::join_all;
+use tokio::time::Instant;
+use wcdn_proto::{NodeId, pb::admin::v1 as admin};
+use wcdn_store::{
+    fleet::cordons::model::{Cause, Cordon},
+    now_ms,
+};
+
+use super::{
+    Nodes,
+    healing::Cordons,
+    tracker::{NodeStatus, State},
+};
+use crate::{
+    analytics::LiveTrafficStats, auth::Caller, committee::Committees, ops::parse, records::Records,
+    refusal::Refusal,
+};
+
+/// How long a node may take to say what it holds.
+const ANSWER: Duration = Duration::from_secs(2);
+
+/// Seconds for which it is believed what a node told of its machine.
+const JUST_NOW: u64 = 3;
+
+pub fn list(
+    records: &Records,
+    nodes: &Nodes,
+    cordons: &Cordons,
+    live: &LiveTrafficStats,
+    _: &Caller,
+    _: admin::ListNodesRequest,
+) -> Result<admin::ListNodesResponse, Refusal> {
+    let nodes = nodes.tracker.lock().nodes(Instant::now());
+    let loads = loads(live);
+    Ok(admin::ListNodesResponse {
+        head: Some(records.log.head().into()),
+        nodes: nodes.into_iter().map(|node| to_wire(node, cordons, &loads)).collect(),
+    })
+}
+
+/// It is told to the node at once, or as soon as it is there.
+pub async fn cordon(
+    records: &Records,
+    nodes: &Nodes,
+    cordons: &Cordons,
+    live: &LiveTrafficStats,
+    caller: &Caller,
+    request: admin::CordonNodeRequest,
+) -> Result<admin::CordonNodeResponse, Refusal> {
+    let admin::CordonNodeRequest { node: name, cordoned, reason } = request;
+    let reason = parse::text("reason", reason)?;
+    let known = find(nodes, name)?;
+    let id = known.who.node.clone();
+    let (store, by) = (&records.store, caller.author());
+    if cordoned {
+        if known.has_session && !cordons.are_supported_by(&id) {
+            let version = &known.who.version;
+            let problem = format!(
+                "runs version {version}, which does not support cordoning; upgrade the node first"
+            );
+            return Err(Refusal::invalid("node", problem));
+        }
+        let (node, by_name) = (id.clone(), caller.key.name.clone());
+        let cause = Cause::Manual;
+        let cordon = Cordon { node, cause, reason, created_by: by_name, since_ms: now_ms() };
+        store.in_time(store.cordon(&cordon, &by, None)).await?;
+    } else {
+        store.in_time(store.uncordon(&id, &reason, &by, None)).await?;
+    }
+    cordons.refresh().await?;
+    Ok(admin::CordonNodeResponse { node: Some(to_wire(known, cordons, &loads(live))) })
+}
+
+/// Removes a lost or stopped node from the node list, receipts and alerts, until it connects again.
+pub async fn forget(
+    records: &Records,
+    nodes: &Nodes,
+    caller: &Caller,
+    request: admin::ForgetNodeRequest,
+) -> Result<admin::ForgetNodeResponse, Refusal> {
+    let NodeStatus { who, state, .. } = find(nodes, request.node)?;
+    if state != State::Lost {
+        return Err(Refusal::NodeNotLost { node: who.node.to_string(), state: state.as_str() });
+    }
+    let (store, by) = (&records.store, caller.author());
+    store.in_time(store.forget_node(&who, &by)).await?;
+    nodes.tracker.lock().forget(&who.node, Instant::now());
+    Ok(admin::ForgetNodeResponse {})
+}
+
+/// Finds a node by name, including one that stopped cleanly.
+fn find(nodes: &Nodes, name: String) -> Result<NodeStatus, Refusal> {
+    let id: Option<NodeId> = name.parse().ok();
+    let known = id.and_then(|id| nodes.tracker.lock().find(&id, Instant::now()));
+    known.ok_or(Refusal::NoNode { node: name })
+}
+
+/// How the machines of nodes are, by their names.
+fn loads(live: &LiveTrafficStats) -> HashMap<String, admin::NodeLoad> {
+    live.window(JUST_NOW).into_iter().filter_map(|node| Some((node.node, node.load?))).collect()
+}
+
+fn to_wire(
+    node: NodeStatus,
+    cordons: &Cordons,
+    loads: &HashMap<String, admin::NodeLoad>,
+) -> admin::Node {
+    let NodeStatus { who, applied, state, confirmed_ago, has_session } = node;
+    let cordon = cordons.get(&who.node);
+    admin::Node {
+        node: who.node.to_string(),
+        region: who.region.to_string(),
+        version: who.version,
+        edge_url: who.edge_url,
+        applied: Some(applied.into()),
+        state: state.as_str().to_owned(),
+        confirmed_ago_ms: u64::try_from(confirmed_ago.as_millis()).unwrap_or(u64::MAX),
+        has_session,
+        strict: who.strict,
+        cordoned: cordon.is_some(),
+        cordon_reason: cordon.map(|cordon| cordon.reason).unwrap_or_default(),
+        load: loads.get(who.node.as_str()).copied(),
+    }
+}
+
+pub async fn explain(
+    records: &Records,
+    nodes: &Nodes,
+    caller: &Caller,
+    request: admin::ExplainRequest,
+) -> Result<admin::ExplainResponse, Refusal> {
+    let id = crate::purge::ops::urls::resolve_one(records, nodes, caller, &request.id).await?;
+    let named = parse::content("id", &id)?;
+    let content = named.id();
+    let (blocked, pinned) = {
+        let state = records.log.state().read();
+        let blob = content.blob();
+        let is_blocked = |content| state.blocks().contains(content);
+        let blocked = is_blocked(&content) || is_blocked(&wcdn_proto::ContentId::Blob(blob));
+        (blocked, state.pins().contains(&blob))
+    };
+    let known = nodes.tracker.lock().nodes(Instant::now());
+    let asked = known.into_iter().filter(|node| node.state != State::Lost).map(|node| async move {
+        let answer = nodes.sessions.ask(&node.who.node, content, ANSWER).await;
+        let (holding, unanswered) = match answer {
+            Ok(holding) => (Some(holding), String::new()),
+            Err(why) => (None, why.to_string()),
+        };
+        let pin = nodes.pins.lock().state_at(&node.who.node, &content.blob());
+        let (name, region) = (node.who.node.to_string(), node.who.region.to_string());
+        admin::NodeHolding { node: name, region, holding, unanswered, pin }
+    });
+    let nodes = join_all(asked).await;
+    Ok(admin::ExplainResponse { id: named.to_string(), blocked, pinned, nodes })
+}
+
+pub async fn status(
+    records: &Records,
+    nodes: &Nodes,
+    committees: &Committees,
+    _: &Caller,
+    _: admin::GetStatusRequest,
+) -> Result<admin::GetStatusResponse, Refusal> {
+    let pruned = records.store.pruned().await?;
+    let known = nodes.tracker.lock().nodes(Instant::now());
+    let live = known.iter().filter(|node| node.state == State::Live).count();
+    let checks = nodes.verification.sum();
+    Ok(admin::GetStatusResponse {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        head: Some(records.log.head().into()),
+        floor_seq: pruned + 1,
+        nodes_live: live as u64,
+        committee: committees.status(),
+        checks_by_proof: checks.by_proof,
+        checks_by_id: checks.by_id,
+    })
+}

@@ -1,0 +1,94 @@
+//! Preloads: begun, and watched.
+
+use std::{sync::Arc, time::Duration};
+
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::{
+    audit::model::{AuditDraft, Class},
+    now_ms,
+};
+
+use crate::{
+    auth::Caller,
+    fleet::Nodes,
+    ops::{
+        parse,
+        streams::{Responses, Sender, Streams},
+    },
+    purge::ops::urls,
+    records::Records,
+    refusal::Refusal,
+};
+
+/// Between two messages.
+const BETWEEN: Duration = Duration::from_millis(200);
+
+pub async fn begin(
+    records: &Records,
+    nodes: &Nodes,
+    caller: &Caller,
+    mut request: admin::PreloadRequest,
+) -> Result<admin::PreloadResponse, Refusal> {
+    urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
+    let ids = parse::pinned(&request.ids)?;
+    let regions = parse::regions(&request.regions)?;
+    let mut preloads = nodes.preloads.lock();
+    let begun = preloads.begin(&ids, regions, Instant::now(), now_ms());
+    let id = begun.map_err(|refused| match Refusal::from(refused) {
+        Refusal::NoNodes { region, .. } => {
+            Refusal::NoNodes { region, known: preloads.known_regions() }
+        }
+        other => other,
+    })?;
+    let draft = AuditDraft::done(Class::Operation, "preload", caller.author());
+    let detail = json!({"ids": ids.len(), "regions": request.regions});
+    records.audit.note(AuditDraft { target: id.clone(), detail, ..draft });
+    tracing::info!(job = id, by = caller.key.name, blobs = ids.len(), "preload started");
+    Ok(admin::PreloadResponse { job: preloads.standing(&id) })
+}
+
+pub fn watch(
+    nodes: &Arc<Nodes>,
+    streams: &Streams,
+    caller: &Caller,
+    request: admin::WatchPreloadRequest,
+) -> Result<Responses<admin::WatchPreloadResponse>, Refusal> {
+    let room = streams.permit(caller)?;
+    let id = request.job_id;
+    // It is told at once if there is no such job.
+    standing(nodes, &id)?;
+    let nodes = Arc::clone(nodes);
+    Ok(streams.begin(room, caller, |sender| async move { follow(&nodes, &sender, &id).await }))
+}
+
+async fn follow(
+    nodes: &Nodes,
+    sender: &Sender<admin::WatchPreloadResponse>,
+    id: &str,
+) -> Result<(), Refusal> {
+    let mut updates = nodes.preloads.lock().updates();
+    let mut sent = None;
+    loop {
+        updates.mark_unchanged();
+        let job = standing(nodes, id)?;
+        let is_settled = job.settled;
+        if sent.as_ref() != Some(&job) {
+            sender.send(admin::WatchPreloadResponse { job: Some(job.clone()) }).await?;
+            sent = Some(job);
+        }
+        if is_settled {
+            return Ok(());
+        }
+        sleep(BETWEEN).await;
+        // `Nodes` has its other end.
+        drop(updates.changed().await);
+    }
+}
+
+/// How far a preload is.
+pub fn standing(nodes: &Nodes, id: &str) -> Result<admin::PreloadJob, Refusal> {
+    let unknown = || Refusal::NoPreload { id: id.chars().take(80).collect() };
+    nodes.preloads.lock().standing(id).ok_or_else(unknown)
+}

@@ -1,0 +1,272 @@
+//! Imports of files from a Tusky account, or from a list of content already on Walrus.
+//!
+//! ```text
+//! list the account ─► plan the import ─► transfer in batches ─┬─► linked: already on Walrus
+//!                                                             └─► copied: ingested as an upload
+//! ```
+//!
+//! - `reading`: listing the account
+//! - `names`: local names for its vaults and files
+//! - `moving`: transferring the files
+//! - `linking`: versions that refer to existing Walrus content
+//! - `presence`: checking that content is on Walrus
+//!
+//! One control plane at a time runs imports, one after another. Each imported file is recorded by its ID in the
+//! account, so resuming after a crash or importing the account again transfers nothing twice.
+
+mod linking;
+mod moving;
+mod names;
+pub mod ops;
+mod presence;
+mod reading;
+
+use std::{fmt, future::pending, sync::Arc, time::Duration};
+
+use tokio::{
+    sync::Notify,
+    time::{Instant, sleep, timeout},
+};
+use wcdn_config::Config;
+use wcdn_proto::pb::admin::v1::ImportState;
+use wcdn_store::{Store, StoreError, imports::model::Import, jobs::Fence};
+use wcdn_tusky::{Tusky, TuskyError, with_timeout};
+use wcdn_walrus::Encoding;
+
+pub(crate) use self::linking::Linkable;
+use self::presence::Sources;
+use crate::{
+    committee::Committees,
+    fleet::Nodes,
+    jobs::Jobs,
+    origins::Monitor,
+    publishing::{EndEpochResolver, TuskyAccount, TuskyEndpoints},
+    uploads::Intake,
+};
+
+/// Handle to the import service. Clones share the same state.
+#[derive(Debug, Clone)]
+pub struct Importer(Arc<Shared>);
+
+/// Dependencies of the import service.
+pub struct ImporterDeps {
+    pub accounts: TuskyEndpoints,
+    pub store: Store,
+    pub intake: Intake,
+    pub committees: Committees,
+    pub nodes: Arc<Nodes>,
+    pub health: Monitor,
+}
+
+struct Shared {
+    accounts: TuskyEndpoints,
+    store: Store,
+    intake: Intake,
+    end_epochs: EndEpochResolver,
+    committees: Committees,
+    encoding: Encoding,
+    /// The value of `storing.epochs`.
+    default_epochs: u32,
+    sources: Sources,
+    wake: Notify,
+}
+
+/// Worker that runs imports while this control plane holds the job.
+struct ImportWorker {
+    shared: Arc<Shared>,
+    fence: Fence,
+}
+
+/// Reason for ending an import early.
+#[derive(Debug)]
+enum Halt {
+    /// Tusky rejected the account, or has been unavailable for too long.
+    Account(TuskyError),
+    /// A user stopped the import.
+    Stopped,
+}
+
+/// Polling interval for new imports. One started through another control plane does not wake this one.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Delay between retries of a database operation.
+const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// Timeout for Tusky to start a response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Initial and maximum backoff after a transient error. The delay doubles each time.
+const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
+
+/// How long Tusky may keep failing before the import fails. A new import resumes where it stopped.
+const MAX_RETRY_TIME: Duration = Duration::from_secs(3_600);
+
+impl Importer {
+    /// Starts the import job. It runs here only while no other control plane runs it.
+    pub fn start(config: &Config, deps: ImporterDeps, jobs: &Jobs) -> Self {
+        let ImporterDeps { accounts, store, intake, committees, nodes, health } = deps;
+        let (end_epochs, sources) =
+            (EndEpochResolver::new(committees.clone()), Sources::new(nodes, health));
+        let wake = Notify::new();
+        let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
+        let shared = Arc::new(Shared {
+            accounts,
+            store,
+            intake,
+            end_epochs,
+            committees,
+            encoding,
+            default_epochs,
+            sources,
+            wake,
+        });
+        let importer = Self(Arc::clone(&shared));
+        jobs.run_as_singleton("importing", move |fence| {
+            let worker = ImportWorker { shared: Arc::clone(&shared), fence };
+            async move { worker.run().await }
+        });
+        importer
+    }
+
+    /// Returns the names of the accounts that can be imported.
+    pub fn accounts(&self) -> impl Iterator<Item = &str> {
+        self.0.accounts.names()
+    }
+
+    /// Wakes the worker because a new import is waiting.
+    pub fn wake(&self) {
+        self.0.wake.notify_one();
+    }
+}
+
+impl ImportWorker {
+    async fn run(self) {
+        loop {
+            match self.retry_forever(|| self.store().next_unfinished_import()).await {
+                Some(import) => Box::pin(self.import(&import)).await,
+                None => drop(timeout(POLL_INTERVAL, self.shared.wake.notified()).await),
+            }
+        }
+    }
+
+    /// Runs or resumes an import, and records its outcome.
+    async fn import(&self, import: &Import) {
+        while self.retry_forever(|| self.store().prune_old_imports(self.fence, import)).await {}
+        let (state, problem) = match self.shared.accounts.get(&import.publisher) {
+            None => (
+                ImportState::Failed,
+                "the Tusky account is no longer in the configuration".to_owned(),
+            ),
+            Some(TuskyAccount { tusky, .. }) => match self.run_phases(tusky, import).await {
+                Ok(()) => (ImportState::Done, String::new()),
+                Err(Halt::Stopped) => return,
+                Err(Halt::Account(error)) => (ImportState::Failed, error_chain(&error)),
+            },
+        };
+        tracing::info!(import = %import.id, publisher = import.publisher, problem, "import finished");
+        self.retry_forever(|| {
+            self.store().set_import_state(self.fence, &import.id, state, &problem)
+        })
+        .await;
+    }
+
+    async fn run_phases(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
+        if import.state == ImportState::Reading {
+            self.list_account(account, import).await?;
+        }
+        if import.is_dry_run {
+            return Ok(());
+        }
+        self.record_state(import, ImportState::Moving, "").await?;
+        self.transfer_all(account, import).await
+    }
+
+    fn store(&self) -> &Store {
+        &self.shared.store
+    }
+
+    /// Sends a request to Tusky, retrying transient errors with backoff. The import's status shows the error meanwhile.
+    async fn with_backoff<T, W>(
+        &self,
+        import: &Import,
+        state: ImportState,
+        send_request: impl Fn() -> W,
+    ) -> Result<Result<T, TuskyError>, Halt>
+    where
+        W: Future<Output = Result<T, TuskyError>>,
+    {
+        let (started, mut backoff) = (Instant::now(), INITIAL_BACKOFF);
+        loop {
+            let error = match with_timeout(RESPONSE_TIMEOUT, send_request()).await {
+                Err(error) if error.may_succeed_later() => error,
+                result => {
+                    if backoff > INITIAL_BACKOFF {
+                        self.record_state(import, state, "").await?;
+                    }
+                    return match result {
+                        Err(error @ (TuskyError::Key { .. } | TuskyError::Quota { .. })) => {
+                            Err(Halt::Account(error))
+                        }
+                        result => Ok(result),
+                    };
+                }
+            };
+            if started.elapsed() > MAX_RETRY_TIME {
+                return Err(Halt::Account(error));
+            }
+            self.record_state(import, state, &error_chain(&error)).await?;
+            sleep(error.retry_after().unwrap_or(backoff).min(MAX_BACKOFF)).await;
+            backoff = (backoff * 2).min(MAX_BACKOFF);
+        }
+    }
+
+    /// Records the import's state. Fails if the import was stopped.
+    async fn record_state(
+        &self,
+        import: &Import,
+        state: ImportState,
+        problem: &str,
+    ) -> Result<(), Halt> {
+        let update = || self.store().set_import_state(self.fence, &import.id, state, problem);
+        if self.retry_forever(update).await { Ok(()) } else { Err(Halt::Stopped) }
+    }
+
+    /// Retries a database operation until it succeeds. If another control plane has taken over the job, waits here to
+    /// be cancelled.
+    async fn retry_forever<T, W>(&self, work: impl Fn() -> W) -> T
+    where
+        W: Future<Output = Result<T, StoreError>> + Send,
+    {
+        loop {
+            match self.store().in_time(work()).await {
+                Ok(value) => return value,
+                Err(StoreError::Superseded { .. }) => pending().await,
+                Err(error) => {
+                    tracing::warn!(
+                        error = &error as &dyn std::error::Error,
+                        "database operation for an import failed; retrying"
+                    );
+                    sleep(STORE_RETRY_DELAY).await;
+                }
+            }
+        }
+    }
+}
+
+/// Formats an error with its chain of causes.
+fn error_chain(error: &TuskyError) -> String {
+    let mut text = error.to_string();
+    let mut cause = std::error::Error::source(error);
+    while let Some(error) = cause {
+        text = format!("{text}: {error}");
+        cause = error.source();
+    }
+    text
+}
+
+impl fmt::Debug for Shared {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Shared").field("accounts", &self.accounts).finish_non_exhaustive()
+    }
+}

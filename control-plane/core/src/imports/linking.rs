@@ -1,0 +1,171 @@
+//! File versions that refer to content already on Walrus. No bytes are transferred.
+
+use wcdn_proto::ContentId;
+use wcdn_site::media_type::MediaType;
+use wcdn_store::{
+    files::{
+        media_type,
+        model::{File, FileId, NewVersion, ReceivedBlob},
+    },
+    imports::model::LinkedContent,
+    vaults::model::Vault,
+};
+
+use super::{Importer, Shared, presence::Presence};
+use crate::{
+    publishing::{Price, renewal_epochs},
+    refusal::Refusal,
+    uploads::UploadSpec,
+};
+
+/// Content on Walrus that a vault can link to.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Linkable {
+    pub(crate) content: ContentId,
+    pub(crate) bytes: u64,
+    /// The epoch at whose start the content expires; 0 if that is unknown, or the vault does not renew.
+    pub(crate) end_epoch: u32,
+    /// Estimated cost of the purchase that follows the import, in FROST; 0 if none is due.
+    pub(crate) renewal_cost_frost: u64,
+}
+
+impl Importer {
+    /// Looks up content that a vault is to link to.
+    ///
+    /// # Errors
+    /// [`Refusal::NotEncrypted`]; [`Refusal::NoContent`]; [`Refusal::NoSource`] if no edge or aggregator responds.
+    pub(crate) async fn resolve_content(
+        &self,
+        vault: &Vault,
+        content: ContentId,
+    ) -> Result<Linkable, Refusal> {
+        check_not_encrypted(vault)?;
+        let (presence, (end_epoch, quilt_bytes)) =
+            tokio::join!(self.0.sources.probe(&content), self.0.renewal_info(vault, content));
+        let bytes = match presence {
+            Presence::Present { bytes } => bytes,
+            Presence::Absent => return Err(Refusal::NoContent { id: content }),
+            Presence::Unknown => return Err(Refusal::NoSource { id: content }),
+        };
+        let next_epoch = self.0.committees.epoch().map_or(0, |current| current.saturating_add(1));
+        let is_due = vault.settings.renews && end_epoch <= next_epoch;
+        let renewal_cost_frost =
+            if is_due { self.0.renewal_cost(vault, quilt_bytes.unwrap_or(bytes)) } else { 0 };
+        Ok(Linkable { content, bytes, end_epoch, renewal_cost_frost })
+    }
+
+    /// Adds a version that refers to content on Walrus, unless the file has or had that content. Sending the same list
+    /// again therefore changes nothing.
+    ///
+    /// # Errors
+    /// The same refusals as an upload.
+    pub(crate) async fn link(
+        &self,
+        spec: &UploadSpec,
+        Linkable { content, bytes, end_epoch, .. }: Linkable,
+    ) -> Result<FileId, Refusal> {
+        let known = self.0.store.file_with_version_of(&spec.vault.id, &spec.name, &content);
+        match self.0.store.in_time(known).await? {
+            Some(file) => Ok(file),
+            None => Ok(self.0.link(spec, LinkedContent { content, end_epoch }, bytes).await?.id),
+        }
+    }
+}
+
+impl Shared {
+    /// Returns the guaranteed end epoch of content, or 0, and the size of its quilt if it is in one.
+    ///
+    /// Only a vault that renews needs them. In another vault a recorded end would expire the file even if the blob's owner extends it.
+    async fn renewal_info(&self, vault: &Vault, content: ContentId) -> (u32, Option<u64>) {
+        if !vault.settings.renews {
+            return (0, None);
+        }
+        let (blob, is_quilt) = match content {
+            ContentId::Blob(blob) => (blob, false),
+            ContentId::Patch(patch) => (patch.quilt(), true),
+        };
+        let quilt_bytes = async {
+            if !is_quilt {
+                return None;
+            }
+            match self.sources.probe(&ContentId::Blob(blob)).await {
+                Presence::Present { bytes } => Some(bytes),
+                Presence::Absent | Presence::Unknown => None,
+            }
+        };
+        let (status, quilt_bytes) = tokio::join!(self.committees.blob_status(&blob), quilt_bytes);
+        let end_epoch = status.and_then(|status| self.committees.guaranteed_end_epoch(status));
+        (end_epoch.unwrap_or(0), quilt_bytes)
+    }
+
+    /// Estimates the cost of storing a blob for the vault's term at list prices, in FROST.
+    fn renewal_cost(&self, vault: &Vault, bytes: u64) -> u64 {
+        let epochs =
+            if vault.settings.epochs > 0 { vault.settings.epochs } else { self.default_epochs };
+        let encoded = self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
+        Price::default().estimate(encoded, renewal_epochs(epochs))
+    }
+
+    /// Adds a linked version of `bytes` bytes.
+    pub(super) async fn link(
+        &self,
+        spec: &UploadSpec,
+        link: LinkedContent,
+        bytes: u64,
+    ) -> Result<File, Refusal> {
+        check_not_encrypted(&spec.vault)?;
+        let version = NewVersion {
+            vault: spec.vault.id.clone(),
+            name: spec.name.clone(),
+            tags: spec.tags.clone(),
+            metadata: spec.metadata.clone(),
+            media_type: stored_type(&spec.media_type, spec.name.as_str()),
+            blob: ReceivedBlob {
+                id: link.id(),
+                length: bytes,
+                digest: [0; 32],
+                cid: None,
+                spool: String::new(),
+                epochs: spec.epochs,
+            },
+            author: spec.author.clone(),
+        };
+        let insert = self.store.add_link(&version, &link, spec.fence);
+        Ok(self.store.in_time(insert).await??.file)
+    }
+}
+
+/// Rejects encrypted vaults, which must not link to publicly readable content.
+fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
+    match vault.settings.is_encrypted {
+        true => Err(Refusal::NotEncrypted { vault: vault.name.clone() }),
+        false => Ok(()),
+    }
+}
+
+/// Returns the type to store for linked content, whose bytes were not seen: the declared one, unless it is generic.
+fn stored_type(declared: &str, name: &str) -> String {
+    match MediaType::declared(declared) {
+        Some(media) if media.is_generic() => MediaType::OCTET_STREAM.as_str().to_owned(),
+        Some(media) => media_type::exact(media.as_str(), name),
+        None => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_imported_file_has_only_the_charset_that_was_declared() {
+        for declared in ["text/plain", "text/plain; charset=iso-8859-1", "text/csv"] {
+            for name in ["a.txt", "a.csv", "a"] {
+                assert_eq!(
+                    media_type::for_name(&stored_type(declared, name), name),
+                    declared,
+                    "{name}"
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! Files that come over from elsewhere: accounts, and what a list names.
+
+use std::collections::BTreeMap;
+
+use futures_util::{StreamExt as _, stream};
+use wcdn_proto::{
+    ContentId,
+    pb::admin::v1::{self as admin, ImportOutcome, ImportState},
+};
+use wcdn_store::{
+    imports::model::{Counts, Import, ImportId},
+    keys::model::is_legible,
+    now_ms,
+    vaults::model::Vault,
+};
+
+use super::{Importer, Linkable};
+use crate::{
+    auth::Caller,
+    ops::{page::Page, parse},
+    purge::ops::note_refused,
+    records::Records,
+    refusal::Refusal,
+    uploads::UploadSpec,
+    vaults::ops,
+};
+
+/// Files that a list may name in one call, and how many of them are looked for at once: all together take less time than a
+/// call may.
+const MAX_LISTED: usize = 100;
+const AT_ONCE: usize = 50;
+
+/// Characters of what names of vaults begin with.
+const MAX_PREFIX: usize = 50;
+
+pub async fn begin(
+    records: &Records,
+    importing: &Importer,
+    caller: &Caller,
+    request: admin::BeginImportRequest,
+) -> Result<admin::BeginImportResponse, Refusal> {
+    let admin::BeginImportRequest { publisher, vault_prefix, dry_run } = request;
+    if !importing.accounts().any(|name| name == publisher) {
+        let known = importing.accounts().collect::<Vec<_>>().join(", ");
+        let known = if known.is_empty() { "none configured".to_owned() } else { known };
+        let asked: String = publisher.chars().take(100).collect();
+        let problem = format!("is {asked:?}; accounts that can be imported: {known}");
+        return Err(Refusal::invalid("publisher", problem));
+    }
+    let import = Import {
+        id: ImportId::new(now_ms()),
+        publisher,
+        prefix: prefix(vault_prefix)?,
+        is_dry_run: dry_run,
+        state: ImportState::Reading,
+        problem: String::new(),
+        started_at_ms: now_ms(),
+        ended_at_ms: 0,
+        author: caller.author(),
+        counts: Counts::default(),
+    };
+    let begun = records.store.in_time(records.store.begin_import(&import)).await?;
+    importing.wake();
+    Ok(admin::BeginImportResponse { import: Some(begun.to_wire()) })
+}
+
+pub async fn get(
+    records: &Records,
+    _caller: &Caller,
+    request: admin::GetImportRequest,
+) -> Result<admin::GetImportResponse, Refusal> {
+    let import = find(records, &request.id).await?;
+    Ok(admin::GetImportResponse { import: Some(import.to_wire()) })
+}
+
+pub async fn list(
+    records: &Records,
+    _caller: &Caller,
+    _request: admin::ListImportsRequest,
+) -> Result<admin::ListImportsResponse, Refusal> {
+    let imports = records.store.in_time(records.store.imports()).await?;
+    Ok(admin::ListImportsResponse { imports: imports.iter().map(Import::to_wire).collect() })
+}
+
+pub async fn files(
+    records: &Records,
+    _caller: &Caller,
+    request: admin::ListImportFilesRequest,
+) -> Result<admin::ListImportFilesResponse, Refusal> {
+    let import = find(records, &request.id).await?;
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let outcome = Some(request.outcome()).filter(|it| *it != ImportOutcome::Unspecified);
+    while let Some(rows) = page.next_batch() {
+        let after = page.text_cursor()?;
+        let listing = records.store.import_files(&import.id, outcome, &after, rows);
+        let files = records.store.in_time(listing).await?;
+        page.extend(files.iter().map(|file| (file.remote_id.as_bytes().to_vec(), file.to_wire())));
+    }
+    let (files, next_page_token) = page.finish();
+    Ok(admin::ListImportFilesResponse { files, next_page_token })
+}
+
+pub async fn stop(
+    records: &Records,
+    caller: &Caller,
+    request: admin::StopImportRequest,
+) -> Result<admin::StopImportResponse, Refusal> {
+    let id = find(records, &request.id).await?.id;
+    let by = caller.author();
+    let stopped = records.store.in_time(records.store.stop_import(&id, &by)).await?;
+    let import = stopped.ok_or_else(|| Refusal::NoImport { id: id.to_string() })?;
+    Ok(admin::StopImportResponse { import: Some(import.to_wire()) })
+}
+
+/// Adds what a list names, each by itself: what one lacks hinders no other.
+pub async fn add(
+    records: &Records,
+    importing: &Importer,
+    caller: &Caller,
+    request: admin::ImportFilesRequest,
+) -> Result<admin::ImportFilesResponse, Refusal> {
+    let admin::ImportFilesRequest { vault, files, dry_run } = request;
+    let vault = ops::find(records, caller, &vault).await?;
+    if files.is_empty() || files.len() > MAX_LISTED {
+        let problem = format!("has {} entries; expected 1 to {MAX_LISTED}", files.len());
+        return Err(Refusal::invalid("files", problem));
+    }
+    let looking = files.into_iter().map(|file| {
+        let vault = vault.clone();
+        async move {
+            let name = file.name.clone();
+            (name, Box::pin(found(importing, caller, vault, file)).await)
+        }
+    });
+    let looked: Vec<_> = stream::iter(looking).buffered(AT_ONCE).collect().await;
+    let mut results = Vec::with_capacity(looked.len());
+    // One after the other: those of one name are its versions in the order of the list.
+    for (name, found) in looked {
+        let added = match found {
+            Ok((_, linkable)) if dry_run => Ok((String::new(), linkable)),
+            Ok((head, linkable)) => {
+                let added = Box::pin(importing.link(&head, linkable)).await;
+                added.map(|file| (file.to_string(), linkable))
+            }
+            Err(refusal) => Err(refusal),
+        };
+        if let Err(refusal) = &added {
+            note_refused(records, "file.import", caller.author(), refusal);
+        }
+        results.push(result(name, added)?);
+    }
+    Ok(admin::ImportFilesResponse { results })
+}
+
+/// A file of a list, and how many bytes Walrus has of it.
+async fn found(
+    importing: &Importer,
+    caller: &Caller,
+    vault: Vault,
+    file: admin::ListedFile,
+) -> Result<(UploadSpec, Linkable), Refusal> {
+    let content = file.content_id.parse::<ContentId>();
+    let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
+    let head = UploadSpec {
+        vault,
+        name: parse::file_name(&file.name)?,
+        tags: parse::tags(file.tags)?,
+        metadata: BTreeMap::new(),
+        epochs: 0,
+        max_file: 0,
+        media_type: media_type(file.media_type)?,
+        size: None,
+        author: caller.author(),
+        fence: None,
+    };
+    let linkable = importing.resolve_content(&head.vault, content).await?;
+    // An imported file is stored again when its vault renews, so a tenant's file size limit applies.
+    let most = caller.key.settings.max_file;
+    if caller.key.settings.is_bound() && most > 0 && linkable.bytes > most {
+        return Err(Refusal::FileTooLarge { most });
+    }
+    Ok((head, linkable))
+}
+
+/// What became of one of many. A store that fails ends all of it.
+fn result(
+    name: String,
+    added: Result<(String, Linkable), Refusal>,
+) -> Result<admin::ListedResult, Refusal> {
+    let told = admin::ListedResult { name, ..admin::ListedResult::default() };
+    match added {
+        Ok((file, Linkable { bytes: size, renewal_cost_frost, .. })) => {
+            Ok(admin::ListedResult { file, size, renewal_cost_frost, ..told })
+        }
+        Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),
+        Err(refusal) => {
+            let (reason, message) = (refusal.reason().to_owned(), refusal.message());
+            Ok(admin::ListedResult { reason, message, ..told })
+        }
+    }
+}
+
+/// What somebody says that a file is: it is told to browsers as it stands.
+fn media_type(said: String) -> Result<String, Refusal> {
+    let is_short = said.len() <= 100 && said.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+    match is_short && (said.is_empty() || said.contains('/')) {
+        true => Ok(said),
+        false => {
+            Err(Refusal::invalid("media_type", "is not a valid media type, such as image/png"))
+        }
+    }
+}
+
+fn prefix(text: String) -> Result<String, Refusal> {
+    let is_short = text.chars().count() <= MAX_PREFIX && !text.contains('/');
+    // What follows it may begin with any letter, so it may end with a blank.
+    match text.is_empty() || (is_short && is_legible(&format!("{text}x"))) {
+        true => Ok(text),
+        false => {
+            let problem =
+                format!("must be at most {MAX_PREFIX} printable characters, without \"/\"");
+            Err(Refusal::invalid("vault_prefix", problem))
+        }
+    }
+}
+
+async fn find(records: &Records, id: &str) -> Result<Import, Refusal> {
+    let unknown = || Refusal::NoImport { id: id.chars().take(100).collect() };
+    let parsed = id.parse::<ImportId>().map_err(|()| unknown())?;
+    records.store.in_time(records.store.import(&parsed)).await?.ok_or_else(unknown)
+}

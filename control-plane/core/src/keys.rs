@@ -1,0 +1,4 @@
+//! API key management. Requests are authenticated in `auth`.
+
+pub mod bootstrap;
+pub mod ops;

@@ -1,0 +1,78 @@
+//! The control plane's operations and background jobs, independent of REST and gRPC.
+//!
+//! A feature's `ops` module implements its API operations. Each takes the caller and a `wcdn.admin.v1` request, and returns a response or a
+//! [`Refusal`](refusal::Refusal). Operations may use any component, but only `services` may use an operation. Otherwise, each module uses
+//! only those listed before it:
+//!
+//! - `lifecycle`: stages of graceful shutdown
+//! - `limits`: rate, concurrency and connection limits
+//! - `secrets`: keys and certificates in files
+//! - `metrics`: Prometheus metrics
+//! - `jobs`: leader election for singleton jobs
+//! - `analytics`: live traffic, and compaction of stored analytics
+//! - `webhooks`: webhook delivery and outbound HTTP
+//! - `log`: the event log's writer, and bulk jobs
+//! - `keys`: bootstrap API keys
+//! - `audit`: the audit log's writer
+//! - `records`: handles to the store and both logs
+//! - `refusal`: API errors
+//! - `uploads`: ingestion, hashing, scanning and the spool
+//! - `committee`: the Walrus committee and epoch
+//! - `origins`: probing and ejection of origins
+//! - `fleet`: edge sessions, receipts, pins, preloads and self-healing
+//! - `doctor`: the checks of `wcdn doctor`
+//! - `alerts`: rule evaluation and notification
+//! - `publishing`: storing uploads on Walrus, and renewing them
+//! - `tusky_proxy`: filtering of proxied Tusky requests
+//! - `imports`: imports from Tusky and from lists of IDs
+//! - `auth`: authentication, and the table of operations with their scopes
+//! - `background`: periodic cleanup
+//! - `files`, `members`, `purge`, `signed_urls`, `vaults`: features that consist of operations only
+//! - `ops`: helpers for operations
+//! - `services`: the state that handlers share
+
+#![allow(
+    missing_docs,
+    missing_debug_implementations,
+    reason = "`pub` here means visible within this workspace"
+)]
+
+pub mod alerts;
+pub mod analytics;
+pub mod audit;
+pub mod auth;
+pub mod background;
+pub mod committee;
+pub mod doctor;
+pub mod files;
+pub mod fleet;
+pub mod imports;
+pub mod jobs;
+pub mod keys;
+pub mod lifecycle;
+pub mod limits;
+pub mod log;
+pub mod members;
+pub mod metrics;
+pub mod ops;
+pub mod origins;
+pub mod publishing;
+pub mod purge;
+pub mod records;
+pub mod refusal;
+pub mod secrets;
+pub mod services;
+pub mod signed_urls;
+pub mod tusky_proxy;
+pub mod uploads;
+pub mod vaults;
+pub mod webhooks;
+
+#[cfg(test)]
+#[allow(dead_code, reason = "shared with the store crate")]
+#[path = "../../store/src/fixtures.rs"]
+mod fixtures;
+#[cfg(test)]
+#[allow(dead_code, reason = "shared with the store crate")]
+#[path = "../../store/src/testing.rs"]
+mod testing;

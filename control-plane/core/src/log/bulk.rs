@@ -1,0 +1,234 @@
+//! The worker that runs bulk jobs, one step for each API key in turn.
+//!
+//! A job runs on the control plane that accepted it. If that one stops, or a step fails, the lease expires and any control plane
+//! resumes the job from its saved progress.
+
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::{HashSet, VecDeque},
+    sync::Arc,
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use tokio::{
+    sync::{Notify, watch},
+    time::{Instant, timeout_at},
+};
+use wcdn_proto::BlobId;
+use wcdn_store::{
+    Store, StoreError,
+    files::log_change::Deletion,
+    log::{
+        Refused,
+        model::{Action, Request},
+    },
+    purge::bulk::{
+        Submitted,
+        model::{Batch, Cursor, Job, Task},
+    },
+    vaults::VaultRefused,
+};
+
+use super::{Log, LogError};
+
+/// Interval between renewals of all held leases, and between checks for jobs with an expired lease.
+const CLAIM_INTERVAL: Duration = Duration::from_secs(3);
+
+/// Interval between saves of a purge's progress. Each save renews the lease.
+const SAVE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Number of blob IDs that a purge remembers in order to skip repeats. Forgetting one only purges and counts it again.
+const MAX_SEEN: usize = 100_000;
+
+/// The jobs that this control plane runs.
+#[derive(Debug, Default)]
+pub(super) struct Queue {
+    runs: Mutex<VecDeque<Run>>,
+    wake: Notify,
+    finished: watch::Sender<()>,
+}
+
+/// A job, and the state of it that is not stored.
+#[derive(Debug)]
+struct Run {
+    job: Job,
+    seen: HashSet<BlobId>,
+    saved_at: Instant,
+    /// The number of files that the job had deleted at its last attempt to delete the vault.
+    deleted_before: Option<u64>,
+}
+
+impl Queue {
+    fn add(&self, job: Job) {
+        let mut runs = self.runs.lock();
+        runs.retain(|run| run.job.lease.job != job.lease.job);
+        runs.push_back(Run {
+            job,
+            seen: HashSet::new(),
+            saved_at: Instant::now(),
+            deleted_before: None,
+        });
+        self.wake.notify_one();
+    }
+
+    /// Takes the next job, and moves the other jobs of its API key behind those of all other keys.
+    fn next(&self) -> Option<Run> {
+        let mut runs = self.runs.lock();
+        let next = runs.pop_front()?;
+        runs.make_contiguous().sort_by_key(|run| run.job.by.name == next.job.by.name);
+        Some(next)
+    }
+}
+
+impl From<StoreError> for LogError {
+    fn from(error: StoreError) -> Self {
+        Self::Store(Arc::new(error))
+    }
+}
+
+impl Log {
+    /// Stores and starts a job. Returns the ID that its change will have.
+    pub(crate) async fn submit(&self, store: &Store, job: Job) -> Result<String, LogError> {
+        match store.in_time(store.submit_job(job)).await?.map_err(LogError::Refused)? {
+            Submitted::Running(id) => Ok(id),
+            Submitted::Leased(job) => {
+                let id = job.lease.job.clone();
+                self.queue.add(*job);
+                Ok(id)
+            }
+        }
+    }
+
+    /// Returns a receiver that is notified when this control plane finishes a job.
+    pub(crate) fn finished_jobs(&self) -> watch::Receiver<()> {
+        self.queue.finished.subscribe()
+    }
+
+    /// Runs jobs until the future is dropped.
+    pub(super) async fn run_jobs(&self, store: &Store) {
+        // No other process uses a SQLite file, so its leases are left over from before the restart.
+        let (mut claim_all, mut claim_at) = (!store.is_shared(), Instant::now());
+        loop {
+            if claim_at <= Instant::now() {
+                let leases =
+                    Vec::from_iter(self.queue.runs.lock().iter().map(|run| run.job.lease.clone()));
+                if let Err(error) = store.in_time(store.renew_leases(&leases)).await {
+                    tracing::debug!(%error, "cannot renew the leases of bulk jobs");
+                }
+                match store.in_time(store.claim_jobs(claim_all)).await {
+                    Ok(jobs) => jobs.into_iter().for_each(|job| self.queue.add(job)),
+                    Err(error) => tracing::debug!(%error, "cannot check for bulk jobs"),
+                }
+                (claim_all, claim_at) = (false, Instant::now() + CLAIM_INTERVAL);
+            }
+            let Some(mut run) = self.queue.next() else {
+                drop(timeout_at(claim_at, self.queue.wake.notified()).await);
+                continue;
+            };
+            match self.paced(self.step(store, &mut run)).await {
+                Ok(true) => self.queue.runs.lock().push_back(run),
+                Ok(false) | Err(LogError::Refused(Refused::Superseded)) => {}
+                Err(error) => tracing::warn!(
+                    job = run.job.lease.job,
+                    error = &error as &dyn std::error::Error,
+                    "bulk job failed; it resumes when its lease expires"
+                ),
+            }
+        }
+    }
+
+    /// Reads one page, deletes one batch or publishes one batch. Returns whether the job continues here.
+    async fn step(&self, store: &Store, run: &mut Run) -> Result<bool, LogError> {
+        if run.saved_at.elapsed() >= SAVE_INTERVAL {
+            if !store.in_time(store.save_job(&run.job)).await? {
+                return Ok(false);
+            }
+            run.saved_at = Instant::now();
+        }
+        let job = &mut run.job;
+        let has_events = !job.names.is_empty() || !job.blobs.is_empty();
+        if !job.fits_one_batch() || has_events && matches!(job.task, Task::Delete { .. }) {
+            let (action, by) = (Action::Batch(self.next_batch(job).into()), job.by.clone());
+            self.append(Request { action, by, token: None }).await?;
+            return Ok(true);
+        }
+        match &mut job.task {
+            Task::Purge { selector, cursor } => {
+                let mut claims = store.in_time(store.select_page(selector, cursor)).await?;
+                if run.seen.len() > MAX_SEEN {
+                    run.seen.clear();
+                }
+                claims.retain(|id, _| run.seen.insert(*id));
+                job.summary.ids += claims.len() as u64;
+                job.blobs.extend(store.evictable(&selector.reach, &claims).await?);
+                if *cursor == Cursor::End {
+                    job.task = Task::Flush;
+                }
+                Ok(true)
+            }
+            Task::Delete { .. } => {
+                run.saved_at = Instant::now();
+                Ok(store.in_time(store.delete_batch(job)).await?)
+            }
+            Task::Flush if job.removes.is_some() => self.remove_vault(store, run).await,
+            Task::Flush => self.finish(job).await,
+        }
+    }
+
+    /// Takes a job's next batch. A purge without `force` skips blobs that were pinned after it started.
+    fn next_batch(&self, job: &mut Job) -> Batch {
+        let mut batch = job.take_batch();
+        if !job.force {
+            let state = self.state.read();
+            batch.blobs.retain(|id| !state.pins().contains(id));
+        }
+        batch
+    }
+
+    /// Deletes the emptied vault, or scans it again if files were added meanwhile.
+    async fn remove_vault(&self, store: &Store, run: &mut Run) -> Result<bool, LogError> {
+        let job = &mut run.job;
+        let Some(vault) = job.removes.take() else { return Ok(true) };
+        match store.in_time(store.remove_vault(&vault, &job.by)).await? {
+            Err(VaultRefused::NotEmpty { files }) if run.deleted_before == Some(job.deleted) => {
+                tracing::error!(
+                    job = job.lease.job,
+                    %vault,
+                    files,
+                    "vault not deleted: it is not empty, but a full scan deleted no file; repeat the request"
+                );
+            }
+            Err(VaultRefused::NotEmpty { .. }) => {
+                run.deleted_before = Some(job.deleted);
+                let deletion = Deletion::OfVault(vault.clone());
+                job.task = Task::Delete { deletion, created_until_ms: None, from: Vec::new() };
+                job.removes = Some(vault);
+            }
+            _ => {
+                let by = job.by.clone();
+                self.append(Request { action: Action::MoveNames, by, token: None }).await?;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Commits the last batch under the job's ID.
+    async fn finish(&self, job: &mut Job) -> Result<bool, LogError> {
+        let (summary, completes) = (Some(job.summary.clone()), Some(job.lease.clone()));
+        let action = Action::Batch(Batch { summary, completes, ..self.next_batch(job) }.into());
+        let request = Request { action, by: job.by.clone(), token: job.token.clone() };
+        match self.append(request.clone()).await {
+            Ok(change) if change.id == job.lease.job => {}
+            // Another request has used the token since the job started.
+            Ok(_) | Err(LogError::Refused(Refused::TokenReused { .. })) => {
+                self.append(Request { token: None, ..request }).await?;
+            }
+            Err(error) => return Err(error),
+        }
+        self.queue.finished.send_replace(());
+        Ok(false)
+    }
+}

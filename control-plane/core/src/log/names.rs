@@ -1,0 +1,113 @@
+//! Background publishing of name changes that edges have not received yet.
+//!
+//! A caller that waits for a receipt publishes its name changes immediately. Other callers do not wait, or stop before
+//! they publish. The next control plane to poll publishes what they left.
+
+use std::time::Duration;
+
+use tokio::time::{MissedTickBehavior, interval};
+use wcdn_store::{
+    Store,
+    audit::author::Author,
+    files::names::NAME_BATCH_SIZE,
+    log::model::{Action, Request},
+};
+
+use super::{Log, LogError};
+
+/// Polling interval of each control plane. Changes within one interval are published together.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Maximum number of batches that one caller waits for, in case others move names faster than they are published.
+const MAX_DRAINED: usize = 40;
+
+impl Log {
+    /// Polls for pending name changes and publishes them, forever.
+    pub(crate) async fn run_name_publisher(self, store: Store) {
+        let (mut ticks, mut is_failing) = (interval(POLL_INTERVAL), false);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            let result = self.publish_pending_names(&store).await;
+            // Log only the first of consecutive failures.
+            if let Err(error) = &result
+                && !is_failing
+            {
+                let error = error as &dyn std::error::Error;
+                tracing::warn!(error, "cannot notify edges of changed file names; retrying");
+            }
+            is_failing = result.is_err();
+        }
+    }
+
+    /// Publishes a backlog of names that callers moved, in small batches, so that the change that a caller requests next is small.
+    pub(crate) async fn drain_names(&self, store: &Store) -> Result<(), LogError> {
+        for _ in 0..MAX_DRAINED {
+            if !store.in_time(store.has_name_backlog()).await? {
+                break;
+            }
+            self.publish_name_batch().await?;
+        }
+        Ok(())
+    }
+
+    async fn publish_name_batch(&self) -> Result<(), LogError> {
+        let by = Author::internal("control-plane");
+        let request = Request { action: Action::MoveNames, by, token: None };
+        self.paced(self.append(request)).await.map(drop)
+    }
+
+    async fn publish_pending_names(&self, store: &Store) -> Result<(), LogError> {
+        loop {
+            let pending = store.in_time(store.count_pending_names(NAME_BATCH_SIZE)).await?;
+            if pending > 0 {
+                self.publish_name_batch().await?;
+            }
+            // After a full batch, continue without waiting for the next poll.
+            if pending < u64::from(NAME_BATCH_SIZE) {
+                return Ok(());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use tokio_util::{sync::CancellationToken, task::TaskTracker};
+    use wcdn_gossip::frame::SigningKey;
+    use wcdn_store::log::Most;
+
+    use super::*;
+    use crate::{
+        log::{LogLimits, OnCommit},
+        metrics::Metrics,
+        testing::{Backend, StoreExt as _, on_both},
+    };
+
+    on_both!(what_nobody_told_of_is_told_without_a_change_that_is_kept);
+
+    const MOVED: &str =
+        "INSERT INTO moved_names (id, vault, name) VALUES ('1', 'photos', CAST('' AS BLOB))";
+
+    async fn what_nobody_told_of_is_told_without_a_change_that_is_kept(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let (metrics, _) = Metrics::new();
+        let (tasks, shutdown) = (TaskTracker::new(), CancellationToken::new());
+        let key = Arc::new(SigningKey::from_seed(&[7; 32]));
+        let limits = LogLimits { max_waiting: 9, most: Most { blocks: 1, pins: 1, keys: 1 } };
+        let on_commit: OnCommit = Box::new(|_| {});
+        let log = Log::start(store.clone(), key, limits, on_commit, metrics, shutdown, &tasks);
+        let log = log.await.unwrap();
+        // Whoever moved it has ended.
+        store.run(MOVED).await;
+        let mut heads = log.heads();
+        tokio::select! {
+            () = log.clone().run_name_publisher(store.clone()) => {}
+            told = heads.changed() => told.unwrap(),
+        }
+        assert_eq!((log.head().seq, store.count_pending_names(9).await.unwrap()), (1, 0));
+        assert!(store.unsettled(0, 9).await.unwrap().is_empty());
+    }
+}

@@ -1,0 +1,3 @@
+//! Vault members, invitations and the keys of encrypted vaults.
+
+pub mod ops;

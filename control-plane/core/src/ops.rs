@@ -1,0 +1,5 @@
+//! Helpers that the operations of all features share: validation, pagination and response streams.
+
+pub(crate) mod page;
+pub mod parse;
+pub mod streams;

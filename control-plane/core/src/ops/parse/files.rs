@@ -1,0 +1,195 @@
+//! Validation of request fields that describe files and vaults.
+
+use std::collections::BTreeMap;
+
+use wcdn_proto::{ContentId, pb::admin::v1 as admin};
+use wcdn_store::{
+    files::{
+        log_change::Selector,
+        model::{FileName, MAX_FIELDS, MAX_TAGS},
+    },
+    keys::model::is_legible,
+    vaults::{model::VaultScope, normalize_nfc},
+};
+
+use super::{MAX_NAME, unreadable};
+use crate::refusal::Refusal;
+
+/// Maximum length of a tag, in characters.
+const MAX_TAG_CHARS: usize = 100;
+
+/// Maximum lengths of a metadata field's name and value, in characters.
+const MAX_FIELD_NAME_CHARS: usize = 100;
+const MAX_FIELD_VALUE_CHARS: usize = 1_000;
+
+/// Maximum size of a search term in bytes, equal to the longest file name. A database rejects a much longer pattern,
+/// which also fails any writes batched with it.
+const MAX_SEARCH_BYTES: usize = 1_024;
+
+/// Maximum number of epochs for which Walrus stores a file.
+pub(crate) const MAX_EPOCHS: u32 = 53;
+
+/// Checks the number of tags. A file that already has more than the limit (`existing`) may keep that many.
+pub fn tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
+    if count > MAX_TAGS.max(existing) {
+        let problem = format!("has {count} entries; the maximum is {MAX_TAGS}");
+        return Err(Refusal::invalid("tags", problem));
+    }
+    Ok(())
+}
+
+/// Validates and deduplicates tags, keeping their order.
+pub fn tags(requested: Vec<String>) -> Result<Vec<String>, Refusal> {
+    replaced_tags(requested, 0)
+}
+
+/// Parses tags that replace `existing` ones.
+pub fn replaced_tags(requested: Vec<String>, existing: usize) -> Result<Vec<String>, Refusal> {
+    tag_count(requested.len(), existing)?;
+    let mut tags = Vec::new();
+    for (n, tag) in requested.into_iter().enumerate() {
+        let tag = tag.trim().to_owned();
+        let is_valid =
+            (1..=MAX_TAG_CHARS).contains(&tag.chars().count()) && !tag.contains(char::is_control);
+        if !is_valid {
+            let quoted: String = tag.chars().take(MAX_TAG_CHARS).collect();
+            let problem =
+                format!("is {quoted:?}; use 1 to {MAX_TAG_CHARS} characters on a single line");
+            return Err(Refusal::invalid(format!("tags[{n}]"), problem));
+        }
+        if !tags.contains(&tag) {
+            tags.push(tag);
+        }
+    }
+    Ok(tags)
+}
+
+/// Validates a file's user-defined metadata.
+pub fn metadata(
+    requested: impl IntoIterator<Item = (String, String)>,
+) -> Result<BTreeMap<String, String>, Refusal> {
+    replaced_metadata(requested, 0)
+}
+
+/// Parses metadata that replaces `existing` fields. A file that already has more than the limit may keep that many.
+pub fn replaced_metadata(
+    requested: impl IntoIterator<Item = (String, String)>,
+    existing: usize,
+) -> Result<BTreeMap<String, String>, Refusal> {
+    let metadata: BTreeMap<String, String> = requested.into_iter().collect();
+    if metadata.len() > MAX_FIELDS.max(existing) {
+        let problem = format!("has {} fields; the maximum is {MAX_FIELDS}", metadata.len());
+        return Err(Refusal::invalid("metadata", problem));
+    }
+    for (name, value) in &metadata {
+        let is_name_valid = (1..=MAX_FIELD_NAME_CHARS).contains(&name.chars().count());
+        let has_nul = name.contains('\0') || value.contains('\0');
+        if !is_name_valid || has_nul || value.chars().count() > MAX_FIELD_VALUE_CHARS {
+            let quoted: String = name.chars().take(MAX_FIELD_NAME_CHARS).collect();
+            let problem = format!(
+                "has an invalid field {quoted:?}; names must be 1 to {MAX_FIELD_NAME_CHARS} characters, and values at \
+                 most {MAX_FIELD_VALUE_CHARS}"
+            );
+            return Err(Refusal::invalid("metadata", problem));
+        }
+    }
+    Ok(metadata)
+}
+
+/// Validates a storage term in epochs; 0 selects the default.
+pub fn epochs(count: u32) -> Result<u32, Refusal> {
+    if count <= MAX_EPOCHS {
+        return Ok(count);
+    }
+    Err(Refusal::invalid(
+        "epochs",
+        format!("is {count}; Walrus stores files for at most {MAX_EPOCHS} epochs"),
+    ))
+}
+
+/// Parses a file name.
+pub fn file_name(text: &str) -> Result<FileName, Refusal> {
+    FileName::parse(text).map_err(|error| Refusal::invalid("name", format!("is invalid: {error}")))
+}
+
+/// Validates a display name, such as an owner's.
+pub fn display_name(field: &str, name: String) -> Result<String, Refusal> {
+    if is_legible(&name) {
+        return Ok(name);
+    }
+    let quoted: String = name.chars().take(MAX_NAME).collect();
+    Err(Refusal::invalid(field, format!("is {quoted:?}; use 1 to {MAX_NAME} printable characters")))
+}
+
+/// Validates search terms, given as pairs of field name and value.
+pub fn search_terms<'a>(
+    terms: impl IntoIterator<Item = (&'a str, &'a String)>,
+) -> Result<(), Refusal> {
+    for (field, text) in terms {
+        if text.contains('\0') {
+            return Err(Refusal::invalid(field, "contains a NUL character"));
+        }
+        if text.len() > MAX_SEARCH_BYTES {
+            let problem = format!("has {} bytes; the maximum is {MAX_SEARCH_BYTES}", text.len());
+            return Err(Refusal::invalid(field, problem));
+        }
+    }
+    Ok(())
+}
+
+/// Parses the content ID filter of a file list. An empty string means no filter.
+pub fn content_filter(text: &str) -> Result<Option<ContentId>, Refusal> {
+    if text.is_empty() {
+        return Ok(None);
+    }
+    ContentId::named(text)
+        .map(Some)
+        .map_err(|error| Refusal::invalid("content_id", unreadable(text, &error)))
+}
+
+/// Validates a file selector and limits it to `scope`.
+pub fn selector(requested: admin::FileSelector, scope: VaultScope) -> Result<Selector, Refusal> {
+    let admin::FileSelector { vault, owner, tag, prefix, pattern } = &requested;
+    let filters = [
+        ("vault", vault),
+        ("owner", owner),
+        ("tag", tag),
+        ("prefix", prefix),
+        ("pattern", pattern),
+    ];
+    if filters.iter().all(|(_, text)| text.is_empty()) {
+        let problem = "has no filter; specify a vault, owner, tag, prefix or pattern";
+        return Err(Refusal::invalid("files", problem));
+    }
+    search_terms(filters)?;
+    let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
+    Ok(Selector {
+        vault: non_empty(vault),
+        owner: non_empty(owner),
+        tag: non_empty(tag),
+        prefix: non_empty(&normalize_nfc(prefix)),
+        pattern: non_empty(&normalize_nfc(pattern)),
+        reach: scope,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pattern_is_as_long_as_a_name_at_most_and_written_as_names_are() {
+        let named = |pattern: String| {
+            let given = admin::FileSelector { pattern, ..admin::FileSelector::default() };
+            selector(given, VaultScope::All)
+        };
+        let longest = "*".repeat(MAX_SEARCH_BYTES);
+        assert_eq!(named(longest.clone()).unwrap().pattern, Some(longest.clone()));
+        for wrong in [longest + "*", "a\0".to_owned()] {
+            let Err(Refusal::Invalid { violations }) = named(wrong) else { panic!("accepted") };
+            assert_eq!(violations[0].field, "pattern");
+        }
+        assert_eq!(named("u\u{308}*".to_owned()).unwrap().pattern.as_deref(), Some("\u{fc}*"));
+        assert!(named(String::new()).is_err());
+    }
+}

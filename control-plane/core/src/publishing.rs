@@ -1,0 +1,268 @@
+//! Publishing uploads to Walrus, and renewing them for as long as they are needed.
+//!
+//! - `plan`: what to store next, and which small files share a quilt
+//! - `worker`: the workers, from reading the spool to notifying the edges
+//! - `quilts`: batching small files into one blob
+//! - `publish`: requests to publishers, with failover
+//! - `payments`: attempts that may have been paid, and where they are retried
+//! - `publishers`: ranking publishers
+//! - `endpoints`, `tusky`: Tusky accounts, and the files of vaults that are stored there
+//! - `end_epoch`: the end epoch of such files
+//! - `classify`, `price`: classifying failures, and estimating costs
+//! - `preload`: preloading certified blobs into the regions
+//! - `expiry`, `renewals`: expiry warnings and automatic renewal
+//! - `fetching`, `columns`: downloading a blob back into the spool, and reading a quilt there
+//! - `metrics`: Prometheus metrics
+//!
+//! One control plane at a time, the leader, does all of this. It records each step in the store before performing it,
+//! so that a successor can resume. Blobs are permanent, so a repeated request finds a blob that was already paid for.
+
+mod classify;
+mod columns;
+mod end_epoch;
+mod endpoints;
+mod expiry;
+mod fetching;
+mod metrics;
+pub mod ops;
+mod payments;
+mod plan;
+mod preload;
+mod price;
+mod publish;
+mod publishers;
+mod quilts;
+mod renewals;
+mod tusky;
+mod worker;
+
+use std::{collections::BTreeSet, future::pending, sync::Arc, time::Duration};
+
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use prometheus_client::registry::Registry;
+use tokio::{
+    sync::{Mutex as AsyncMutex, Notify},
+    time::sleep,
+};
+use wcdn_config as config;
+use wcdn_config::Config;
+use wcdn_store::{
+    Store, StoreError,
+    jobs::Fence,
+    publishing::{blob_key::BlobKey, expiry::ExpiryCounts, pending::BackendKind},
+};
+use wcdn_walrus::Encoding;
+
+pub use self::{
+    end_epoch::EndEpochResolver,
+    endpoints::{TuskyAccount, TuskyEndpoints},
+    price::Price,
+    publishers::PublisherSecrets,
+    renewals::renewal_epochs,
+};
+use self::{
+    metrics::StoringMetrics, plan::Batching, preload::PreloadQueues, publishers::Publishers,
+    tusky::TuskyState, worker::JobQueue,
+};
+use crate::{
+    committee::Committees,
+    fleet::Nodes,
+    jobs::Jobs,
+    origins::Monitor,
+    records::Records,
+    uploads::{ContentHasher, spool::Spool},
+};
+
+/// The author name that this job uses in changes and in the audit log.
+const AUTHOR: &str = "storing";
+
+/// Maximum number of files per quilt. The index has capacity for a few more.
+const MAX_QUILT_FILES: usize = 600;
+
+/// Maximum size in bytes of a symbol: one row of one quilt column.
+const MAX_SYMBOL: u64 = 65_534;
+
+/// Delay between retries of a database operation that must succeed.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// Interval between updates of the gauge of pending blobs.
+const METRICS_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A handle to the publishing job. Clones share the same state.
+#[derive(Debug, Clone)]
+pub struct Storing {
+    wake: Wake,
+}
+
+/// Wakes the idle workers, with one notifier per [`BackendKind`].
+type Wake = Arc<[Notify; 2]>;
+
+/// The dependencies of the publishing job.
+#[derive(Debug)]
+pub struct StoringDeps {
+    pub records: Records,
+    pub spool: Spool,
+    pub hasher: ContentHasher,
+    pub health: Monitor,
+    pub nodes: Arc<Nodes>,
+    pub committees: Committees,
+    pub secrets: PublisherSecrets,
+    pub tusky: TuskyEndpoints,
+}
+
+/// State that persists across leadership terms.
+#[derive(Debug)]
+struct Shared {
+    config: config::Storing,
+    encoding: Encoding,
+    batching: Batching,
+    records: Records,
+    spool: Spool,
+    hasher: ContentHasher,
+    nodes: Arc<Nodes>,
+    committees: Committees,
+    end_epochs: EndEpochResolver,
+    publishers: Publishers,
+    tusky: TuskyEndpoints,
+    price: Mutex<Price>,
+    metrics: StoringMetrics,
+    wake: Wake,
+}
+
+/// The state of the publishing job while this control plane is its leader.
+#[derive(Debug)]
+struct StoringLeader {
+    shared: Arc<Shared>,
+    fence: Fence,
+    /// One queue per [`BackendKind`], each with its own workers.
+    queues: [AsyncMutex<JobQueue>; 2],
+    /// The uploads and quilts that workers are processing.
+    in_flight: Mutex<BTreeSet<BlobKey>>,
+    /// Held while a quilt is unpacked, which needs several times its size in memory.
+    unpack_lock: AsyncMutex<()>,
+    preloads: PreloadQueues,
+    tusky_state: TuskyState,
+}
+
+impl Storing {
+    /// Starts the publishing job, which runs on one control plane at a time.
+    pub fn start(config: &Config, deps: StoringDeps, registry: &mut Registry, jobs: &Jobs) -> Self {
+        let StoringDeps { records, spool, hasher, health, nodes, committees, secrets, tusky } =
+            deps;
+        let (metrics, wake) = (StoringMetrics::default(), Wake::default());
+        metrics.register(registry);
+        let encoding = config.walrus.encoding();
+        let storing = config.storing.clone();
+        let batching = batching(&storing, encoding);
+        let shared = Arc::new(Shared {
+            config: storing,
+            encoding,
+            batching,
+            records,
+            spool,
+            hasher,
+            nodes,
+            end_epochs: EndEpochResolver::new(committees.clone()),
+            committees,
+            publishers: Publishers::new(config, health, secrets),
+            tusky,
+            price: Mutex::default(),
+            metrics,
+            wake: Arc::clone(&wake),
+        });
+        jobs.run_as_singleton("storing", move |fence| {
+            let leader = StoringLeader::new(Arc::clone(&shared), fence);
+            async move { leader.run().await }
+        });
+        Self { wake }
+    }
+
+    /// Notifies the workers that there may be something to store.
+    pub fn wake(&self) {
+        self.wake.iter().for_each(Notify::notify_one);
+    }
+}
+
+/// Returns limits under which files always fit into a quilt on this network. Each file takes whole columns, and so does
+/// the index.
+fn batching(config: &config::Storing, encoding: Encoding) -> Batching {
+    let column = u64::from(encoding.rows()) * MAX_SYMBOL;
+    let delay_ms = u64::try_from(config.quilt_delay.duration().as_millis());
+    Batching {
+        delay_ms: delay_ms.unwrap_or(u64::MAX),
+        max_bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
+        max_files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
+        default_epochs: config.epochs,
+        encoding,
+    }
+}
+
+impl StoringLeader {
+    fn new(shared: Arc<Shared>, fence: Fence) -> Self {
+        let (queues, in_flight, unpack_lock, preloads, tusky_state) = Default::default();
+        Self { shared, fence, queues, in_flight, unpack_lock, preloads, tusky_state }
+    }
+
+    async fn run(self) {
+        self.retry_forever("take over storing", || self.store().take_over_storing(self.fence))
+            .await;
+        let (leader, concurrency) = (&self, self.shared.config.at_once);
+        let workers = [BackendKind::Publishers, BackendKind::Tusky]
+            .into_iter()
+            .flat_map(move |kind| (0..concurrency).map(move |_| leader.run_worker(kind)));
+        tokio::join!(
+            join_all(workers),
+            self.run_preloads(),
+            self.run_expiry_loop(),
+            self.check_expiry(),
+            self.renew(),
+            self.update_pending_gauge(),
+        );
+    }
+
+    fn store(&self) -> &Store {
+        &self.shared.records.store
+    }
+
+    /// Runs a database operation, and retries until it succeeds. If leadership was lost, it never returns and waits to
+    /// be cancelled.
+    async fn retry_forever<T, W>(&self, operation: &'static str, work: impl Fn() -> W) -> T
+    where
+        W: Future<Output = Result<T, StoreError>> + Send,
+    {
+        loop {
+            match self.store().in_time(work()).await {
+                Ok(value) => return value,
+                Err(StoreError::Superseded { .. }) => pending().await,
+                Err(error) => {
+                    log_store_error(operation, &error);
+                    sleep(RETRY_DELAY).await;
+                }
+            }
+        }
+    }
+
+    async fn update_pending_gauge(&self) {
+        loop {
+            let count = self.retry_forever("count", || self.store().count_pending_blobs()).await;
+            self.shared.metrics.pending_blobs.set(i64::try_from(count).unwrap_or(i64::MAX));
+            sleep(METRICS_INTERVAL).await;
+        }
+    }
+}
+
+impl Drop for StoringLeader {
+    fn drop(&mut self) {
+        // The next leader reports these metrics, and will have newer information about the publishers.
+        self.shared.metrics.pending_blobs.set(0);
+        self.shared.metrics.set_expiry(ExpiryCounts::default());
+        self.shared.metrics.clear_failing();
+        self.shared.publishers.clear_history();
+    }
+}
+
+fn log_store_error(what: &'static str, error: &StoreError) {
+    let error = error as &dyn std::error::Error;
+    tracing::warn!(what, error, "database operation for storing uploads failed; retrying");
+}

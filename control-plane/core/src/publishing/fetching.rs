@@ -1,0 +1,195 @@
+//! Downloads blobs from edges or aggregators into the spool, using constant memory.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use bytes::{Bytes, BytesMut};
+use rand::seq::SliceRandom as _;
+use tokio::{
+    task::spawn_blocking,
+    time::{Instant, timeout},
+};
+use wcdn_proto::{BlobId, CertifiedBlob};
+use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, BlobResponse, BodyError, QuiltPart};
+
+use super::{StoringLeader, columns::SpooledQuilt, publish::Content};
+use crate::{
+    fleet::tracker::State,
+    refusal::Refusal,
+    uploads::spool::{Spool, SpoolError},
+};
+
+/// A downloaded blob. It stays in the spool until it is explicitly removed.
+#[derive(Debug)]
+pub(super) struct Fetched {
+    pub(super) spool_name: String,
+    pub(super) info: CertifiedBlob,
+}
+
+/// The reason why a download from one source failed.
+#[derive(Debug, thiserror::Error)]
+enum FetchError {
+    #[error("the origin did not return the blob")]
+    Request(#[from] AggregatorError),
+    #[error("the blob download was interrupted")]
+    Interrupted(#[from] BodyError),
+    #[error("the origin sent no data for {} s", IDLE_TIMEOUT.as_secs())]
+    Stalled,
+    #[error("the downloaded data does not match the blob ID")]
+    Mismatch,
+    #[error("the blob is too large to verify in memory ({length} bytes)")]
+    TooLarge { length: u64 },
+    #[error("cannot write the downloaded blob to the upload spool")]
+    Spool(#[from] SpoolError),
+    #[error("cannot verify the blob: {}", .0.message())]
+    Verification(Refusal),
+}
+
+/// Idle timeout for a source. Aggregators send nothing until they have the whole blob.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// Number of edges, each in a different region, that are tried before the aggregators.
+const MAX_EDGE_SOURCES: usize = 2;
+
+/// Number of bytes written to the spool at once.
+const CHUNK_SIZE: usize = 1 << 20;
+
+/// Maximum size of a blob that must be verified by its ID. Each thread that computes the ID needs a fifteenth of the
+/// size in memory.
+const MAX_BYTES_WITHOUT_DIGEST: u64 = 512 << 20;
+
+/// Maximum padding in a quilt that WCDN built. With more, it would cost more than two quilts.
+const MAX_QUILT_PADDING: u64 = 32 << 20;
+
+impl StoringLeader {
+    /// Downloads a blob so that a publisher can renew it.
+    ///
+    /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than
+    /// blobs. The exception is a quilt whose files would produce a different quilt, which would be paid for instead.
+    pub(super) async fn fetch_for_renewal(
+        &self,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Option<(CertifiedBlob, Content)> {
+        let Fetched { spool_name, info } = self.fetch_blob(blob, digest).await?;
+        let parts = match digest {
+            Some(_) => None,
+            None => self.unpack_quilt(&spool_name, info.length).await,
+        };
+        let Some(parts) = parts else { return Some((info, Content::Spooled(spool_name))) };
+        self.remove_from_spool(&spool_name).await;
+        Some((info, Content::Files(parts)))
+    }
+
+    async fn unpack_quilt(&self, spool_name: &str, length: u64) -> Option<Vec<QuiltPart>> {
+        let shared = &*self.shared;
+        if length > shared.batching.max_bytes.saturating_add(MAX_QUILT_PADDING) {
+            return None;
+        }
+        let file = shared.spool.file(spool_name).await.ok()?;
+        // Unpacking and checking a quilt needs several times its size in memory.
+        let _guard = self.unpack_lock.lock().await;
+        let encoding = shared.encoding;
+        let task = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
+            Some(mut quilt) => quilt.parts(),
+            None => Ok(None),
+        });
+        // After a read error here, sending the blob fails too, and reports the error.
+        task.await.ok()?.ok()?
+    }
+
+    /// Downloads a blob, and verifies it against its BLAKE3 digest if that is known, or else against its ID.
+    pub(super) async fn fetch_blob(
+        &self,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Option<Fetched> {
+        for source in self.sources() {
+            let spool_name = Spool::new_entry_name();
+            match self.fetch_into(&spool_name, &source, blob, digest).await {
+                Ok(info) => return Some(Fetched { spool_name, info }),
+                Err(error) => {
+                    tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
+                    self.remove_from_spool(&spool_name).await;
+                }
+            }
+        }
+        None
+    }
+
+    async fn fetch_into(
+        &self,
+        spool_name: &str,
+        source: &Aggregator,
+        blob: &BlobId,
+        digest: Option<[u8; 32]>,
+    ) -> Result<CertifiedBlob, FetchError> {
+        let (mut response, spool) = (request_blob(source, blob).await?, &self.shared.spool);
+        if digest.is_none() && response.total() > MAX_BYTES_WITHOUT_DIGEST {
+            return Err(FetchError::TooLarge { length: response.total() });
+        }
+        // An empty blob needs a spool entry too.
+        spool.append(spool_name, 0, Bytes::new()).await?;
+        let (mut hasher, mut buffer, mut offset) = (blake3::Hasher::new(), BytesMut::new(), 0);
+        loop {
+            let chunk = next_chunk(&mut response).await?;
+            let is_end = chunk.is_none();
+            buffer.extend_from_slice(&chunk.unwrap_or_default());
+            if buffer.len() >= CHUNK_SIZE || (is_end && !buffer.is_empty()) {
+                let piece = buffer.split().freeze();
+                hasher.update(&piece);
+                let length = piece.len() as u64;
+                spool.append(spool_name, offset, piece).await?;
+                offset += length;
+            }
+            if is_end {
+                break;
+            }
+        }
+        let actual = *hasher.finalize().as_bytes();
+        let is_valid = match digest {
+            Some(digest) => actual == digest,
+            None => {
+                let identifying = self.shared.hasher.identify(spool, spool_name, offset);
+                identifying.await.map_err(FetchError::Verification)?.id == *blob
+            }
+        };
+        let info = CertifiedBlob { id: *blob, length: offset, digest: actual };
+        if is_valid { Ok(info) } else { Err(FetchError::Mismatch) }
+    }
+
+    /// Picks a few edges, whose caches are free to read, and then a few aggregators. The choice is random in each
+    /// round, so that no download waits for every source.
+    fn sources(&self) -> Vec<Aggregator> {
+        let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
+        let mut edges = BTreeMap::new();
+        for node in nodes.iter().filter(|node| matches!(node.state, State::Live)) {
+            if let Ok(url) = node.who.edge_url.parse::<BaseUrl>() {
+                edges.entry(&node.who.region).or_insert(url);
+            }
+        }
+        let mut edges: Vec<BaseUrl> = edges.into_values().collect();
+        edges.shuffle(&mut rand::rng());
+        self.shared.publishers.sources(edges.into_iter().take(MAX_EDGE_SOURCES))
+    }
+
+    /// Deletes a downloaded blob from the spool.
+    pub(super) async fn remove_from_spool(&self, spool_name: &str) {
+        if let Err(error) = self.shared.spool.remove(spool_name).await {
+            // The sweep for orphaned spool entries will delete it.
+            tracing::warn!(
+                error = &error as &dyn std::error::Error,
+                "cannot delete a fetched blob from the spool"
+            );
+        }
+    }
+}
+
+async fn request_blob(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {
+    let response = timeout(IDLE_TIMEOUT, source.bypassing_cached_404().blob(blob)).await;
+    Ok(response.map_err(|_| FetchError::Stalled)??)
+}
+
+async fn next_chunk(response: &mut BlobResponse) -> Result<Option<Bytes>, FetchError> {
+    let chunk = timeout(IDLE_TIMEOUT, response.chunk()).await;
+    Ok(chunk.map_err(|_| FetchError::Stalled)??)
+}

@@ -1,0 +1,286 @@
+//! Pure logic that decides what to store next, and which small files share a quilt.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wcdn_proto::BlobId;
+use wcdn_store::publishing::{blob_key::BlobKey, pending::PendingBlob};
+use wcdn_walrus::Encoding;
+
+/// A unit of work for a publishing worker.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Job {
+    /// Store one blob, or the quilt that already holds it on Walrus.
+    Single(PendingBlob),
+    /// Build a quilt from small files, and store it.
+    NewQuilt(Vec<PendingBlob>),
+    /// Store a quilt that was planned earlier.
+    PlannedQuilt(BlobId),
+    /// Send a blob to Tusky, or check whether Tusky has stored it.
+    Tusky(PendingBlob),
+}
+
+/// The limits for batching files into quilts.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Batching {
+    /// The time that a file waits for others to join it.
+    pub(super) delay_ms: u64,
+    /// Maximum total size of a quilt's files, and therefore also of a single one.
+    pub(super) max_bytes: u64,
+    pub(super) max_files: usize,
+    /// The default storage term, in epochs.
+    pub(super) default_epochs: u32,
+    /// The network's encoding, which determines the length of a quilt.
+    pub(super) encoding: Encoding,
+}
+
+/// Files being collected for one quilt.
+#[derive(Debug, Default)]
+struct Group {
+    files: Vec<PendingBlob>,
+    bytes: u64,
+    /// The size of the largest file.
+    max_file_size: u64,
+}
+
+impl Job {
+    /// Returns the keys that mark this job as in progress.
+    pub(super) fn lock_keys(&self) -> Vec<BlobKey> {
+        match self {
+            Self::Single(blob) | Self::Tusky(blob) => {
+                // With the blob itself, so that two vaults do not buy it at the same time.
+                let target = blob.quilt.unwrap_or(blob.id.blob()).into();
+                [blob.id].into_iter().chain(Some(target).filter(|it| *it != blob.id)).collect()
+            }
+            Self::NewQuilt(blobs) => blobs.iter().map(|blob| blob.id).collect(),
+            Self::PlannedQuilt(quilt) => vec![(*quilt).into()],
+        }
+    }
+}
+
+impl Batching {
+    /// Plans jobs for the due blobs, in their order, and skips those that are already in progress.
+    pub(super) fn plan(
+        &self,
+        due: Vec<PendingBlob>,
+        in_flight: &BTreeSet<BlobKey>,
+        now_ms: u64,
+    ) -> Vec<Job> {
+        let (mut jobs, mut quilts) = (Vec::new(), BTreeSet::new());
+        let mut groups: BTreeMap<(String, u32), Group> = BTreeMap::new();
+        for blob in due {
+            let is_quilted = blob.backend.is_empty() && self.is_small(&blob);
+            let target = blob.quilt.or((!is_quilted).then_some(blob.id.blob()));
+            let is_busy = |target: BlobId| in_flight.contains(&target.into());
+            if in_flight.contains(&blob.id) || target.is_some_and(is_busy) {
+                continue;
+            }
+            if !blob.backend.is_empty() {
+                jobs.push(Job::Tusky(blob));
+                continue;
+            }
+            if let Some(quilt) = blob.quilt {
+                if quilts.insert(quilt) {
+                    let is_certified = blob.end_epoch.is_some();
+                    jobs.push(if is_certified {
+                        Job::Single(blob)
+                    } else {
+                        Job::PlannedQuilt(quilt)
+                    });
+                }
+                continue;
+            }
+            if !is_quilted {
+                jobs.push(Job::Single(blob));
+                continue;
+            }
+            // A patch ID opens its whole quilt, so a quilt holds files of one vault only.
+            let key = (blob.vault.clone(), blob.epochs.or(self.default_epochs));
+            let group = groups.entry(key).or_default();
+            // A move can bring a second row of the same bytes into a vault. Identifiers in a quilt must differ.
+            if group.files.iter().any(|file| file.id.blob() == blob.id.blob()) {
+                continue;
+            }
+            if !self.fits(group, &blob) {
+                jobs.push(Job::NewQuilt(std::mem::take(group).files));
+            }
+            group.bytes += blob.length;
+            group.max_file_size = group.max_file_size.max(blob.length);
+            group.files.push(blob);
+        }
+        let has_waited = |blob: &PendingBlob| now_ms >= blob.received_at_ms + self.delay_ms;
+        let ready = groups.into_values().filter(|group| group.files.iter().any(has_waited));
+        jobs.extend(ready.map(|group| Job::NewQuilt(group.files)));
+        jobs
+    }
+
+    /// Returns whether one more file fits into the group.
+    fn fits(&self, group: &Group, blob: &PendingBlob) -> bool {
+        let (files, bytes) = (group.files.len() + 1, group.bytes + blob.length);
+        let is_small = bytes <= self.max_bytes && files <= self.max_files;
+        is_small && !self.is_wasteful(files as u64, bytes, group.max_file_size.max(blob.length))
+    }
+
+    /// Estimates whether one quilt of these files costs more than two would. All columns have the same length, and each
+    /// file takes whole columns. A large file among many small ones gets few columns, which makes all of them long and
+    /// mostly empty.
+    fn is_wasteful(&self, files: u64, bytes: u64, max_file_size: u64) -> bool {
+        let columns = u64::from(self.encoding.columns());
+        let column = bytes.div_ceil(columns.saturating_sub(files).max(1)).min(max_file_size);
+        let cost = |bytes| self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
+        files > 1 && cost(columns * column) > cost(bytes).saturating_add(cost(0))
+    }
+
+    /// Returns whether a blob may join a quilt. A blob that is already on Walrus stays as it is.
+    fn is_small(&self, blob: &PendingBlob) -> bool {
+        blob.is_batchable && blob.end_epoch.is_none() && blob.length <= self.max_bytes
+    }
+}
+
+/// Returns whether a stored blob's remaining term covers most of the requested one. It is then not bought again;
+/// otherwise a user who uploads the same bytes with every build would pay in every epoch.
+pub(super) fn covers_term(end_epoch: u32, current_epoch: u32, requested_epochs: u32) -> bool {
+    let remaining = u64::from(end_epoch.saturating_sub(current_epoch));
+    remaining * 4 >= u64::from(requested_epochs) * 3
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use wcdn_store::publishing::Epochs;
+
+    use super::*;
+
+    const BATCHING: Batching = Batching {
+        delay_ms: 5_000,
+        max_bytes: 1_000,
+        max_files: 10,
+        default_epochs: 26,
+        encoding: Encoding::PUBLIC,
+    };
+
+    fn blob(n: u32, length: u64, batches: bool) -> PendingBlob {
+        let id = BlobId::from_bytes(*blake3::hash(&n.to_le_bytes()).as_bytes());
+        PendingBlob {
+            id: id.into(),
+            length,
+            digest: [0; 32],
+            vault: "public".to_owned(),
+            is_legacy: false,
+            media_type: String::new(),
+            spool: "place".to_owned(),
+            epochs: Epochs::exactly(5),
+            is_batchable: batches,
+            quilt: None,
+            end_epoch: None,
+            received_at_ms: 0,
+            attempts: 0,
+            last_publisher: String::new(),
+            backend: String::new(),
+            remote: String::new(),
+        }
+    }
+
+    fn plan(due: Vec<PendingBlob>, now_ms: u64) -> Vec<Job> {
+        BATCHING.plan(due, &BTreeSet::new(), now_ms)
+    }
+
+    #[test]
+    fn small_files_wait_for_others_and_then_go_together() {
+        let small = |count: u32| (0..count).map(|n| blob(n, 50, true)).collect::<Vec<_>>();
+        assert!(plan(small(3), 4_999).is_empty());
+        assert_eq!(plan(small(3), 5_000), [Job::NewQuilt(small(3))]);
+        assert_eq!(plan(small(1), 5_000), [Job::NewQuilt(small(1))], "one alone, too");
+        assert_eq!(plan(small(12), 1), [Job::NewQuilt(small(10))], "ten need not wait");
+        let long = PendingBlob { epochs: Epochs::exactly(6), ..blob(9, 50, true) };
+        assert_eq!(plan([small(2), vec![long]].concat(), 5_000).len(), 2);
+        let of_another = PendingBlob { vault: "private".to_owned(), ..blob(9, 50, true) };
+        assert_eq!(plan([small(2), vec![of_another]].concat(), 5_000).len(), 2);
+    }
+
+    #[test]
+    fn a_long_file_is_not_among_so_many_short_ones_that_two_quilts_cost_less() {
+        let batching = Batching { max_bytes: 16 << 20, max_files: 600, ..BATCHING };
+        let quilts = |short: u32, long: u64| {
+            let short = (1..=short).map(|n| blob(n, 1_000, true));
+            let files: Vec<_> = short.chain([blob(0, long, true)]).collect();
+            batching.plan(files, &BTreeSet::new(), 5_000).len()
+        };
+        // One would have some 160 MB, of which 16 are files.
+        assert_eq!(quilts(599, 15 << 20), 2);
+        assert_eq!((quilts(50, 15 << 20), quilts(599, 1 << 19)), (1, 1));
+    }
+
+    #[test]
+    fn what_is_large_or_wants_to_be_alone_goes_alone_at_once() {
+        let due = vec![blob(1, 1_001, true), blob(2, 50, false)];
+        assert_eq!(plan(due.clone(), 0), due.into_iter().map(Job::Single).collect::<Vec<_>>());
+        let there = PendingBlob { end_epoch: Some(7), ..blob(3, 50, true) };
+        assert_eq!(plan(vec![there.clone()], 0), [Job::Single(there)]);
+    }
+
+    #[test]
+    fn two_vaults_buy_the_same_blob_in_turn_but_fill_their_quilts_independently() {
+        let under_way = BTreeSet::from([blob(1, 50, false).id]);
+        let second = |batches| {
+            let first = blob(1, 50, batches);
+            PendingBlob { id: BlobKey::random(first.id.blob()), ..first }
+        };
+        assert!(BATCHING.plan(vec![second(false)], &under_way, 5_000).is_empty());
+        assert_eq!(BATCHING.plan(vec![second(true)], &under_way, 5_000).len(), 1);
+        let duplicates = vec![blob(1, 50, true), second(true)];
+        assert_eq!(plan(duplicates, 5_000), [Job::NewQuilt(vec![blob(1, 50, true)])]);
+    }
+
+    #[test]
+    fn what_tusky_is_to_store_is_in_no_quilt_of_ours() {
+        let theirs = |n| PendingBlob { backend: "tusky".to_owned(), ..blob(n, 50, true) };
+        let jobs = plan(vec![theirs(1), theirs(2)], 0);
+        assert_eq!(jobs, [theirs(1), theirs(2)].map(Job::Tusky));
+    }
+
+    #[test]
+    fn a_quilt_that_was_made_is_stored_as_it_is_unless_somebody_is_at_it() {
+        let quilt = BlobId::from_bytes([7; 32]);
+        let of = |n| PendingBlob { quilt: Some(quilt), ..blob(n, 50, true) };
+        assert_eq!(plan(vec![of(1), of(2)], 0), [Job::PlannedQuilt(quilt)]);
+        let under_way = BTreeSet::from([quilt.into(), blob(3, 0, false).id]);
+        assert!(BATCHING.plan(vec![of(1), blob(3, 50, false)], &under_way, 0).is_empty());
+    }
+
+    #[test]
+    fn what_is_in_a_quilt_on_walrus_is_stored_again_with_it_and_once() {
+        let quilt = BlobId::from_bytes([7; 32]);
+        let of = |n| PendingBlob { quilt: Some(quilt), end_epoch: Some(35), ..blob(n, 50, true) };
+        let jobs = plan(vec![of(1), of(2)], 0);
+        assert_eq!(jobs, [Job::Single(of(1))]);
+        assert_eq!(jobs[0].lock_keys(), [of(1).id, quilt.into()]);
+    }
+
+    #[test]
+    fn bytes_are_paid_for_again_once_a_quarter_of_their_time_is_over() {
+        assert!(covers_term(60, 34, 26) && covers_term(54, 34, 26) && !covers_term(53, 34, 26));
+        assert!(covers_term(35, 34, 1) && !covers_term(35, 34, 2) && !covers_term(30, 34, 1));
+    }
+
+    proptest! {
+        #[test]
+        fn every_file_is_in_one_job_and_none_has_more_than_it_may(
+            files in prop::collection::vec((0_u64..1_200, any::<bool>()), 0..60),
+        ) {
+            let files = (0..).zip(files).map(|(n, (length, batches))| blob(n, length, batches));
+            let files: Vec<_> = files.collect();
+            let jobs = plan(files.clone(), 5_000);
+            let mut named: Vec<BlobKey> = jobs.iter().flat_map(Job::lock_keys).collect();
+            let mut all: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
+            named.sort_unstable();
+            all.sort_unstable();
+            prop_assert_eq!(named, all);
+            for job in jobs {
+                if let Job::NewQuilt(files) = job {
+                    let bytes = files.iter().map(|file| file.length).sum::<u64>();
+                    prop_assert!(bytes <= BATCHING.max_bytes && files.len() <= BATCHING.max_files);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,320 @@
+//! Preloads uploads into the regions before viewers request them, and records which regions have them.
+
+mod budget;
+mod queue;
+mod stall;
+
+use std::{collections::BTreeSet, time::Duration};
+
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep, timeout};
+use wcdn_proto::{
+    BlobId, Position, Region,
+    pb::admin::v1::{PreloadJob, PreloadedRegion},
+};
+use wcdn_store::now_ms;
+
+pub(super) use self::queue::PreloadQueues;
+use self::{
+    budget::Budget,
+    queue::{MissingBlobs, Queue},
+    stall::StallDetector,
+};
+use super::StoringLeader;
+use crate::fleet::tracker::State;
+
+/// Number of blobs per preload. A preload can list the failures of this many blobs in five regions.
+const PRELOAD_BATCH_SIZE: usize = 20;
+
+/// Number of concurrent preloads of new uploads.
+const CONCURRENT_PRELOADS: usize = 8;
+
+/// Total number of blobs retried at once. A node fetches four concurrently (`fetch.max_background`), and some slots
+/// must stay free for new uploads.
+const RETRY_BATCH_SIZE: usize = 2;
+
+/// Maximum age and number of the certified blobs that the previous leader may not have preloaded.
+const RECENT_WINDOW_MS: u64 = 3_600_000;
+const MAX_RECENT_BLOBS: u32 = 1_000;
+
+/// Maximum wait for a region before other blobs are started.
+const PRELOAD_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Polling interval in case no update arrives.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Timeout and polling interval when waiting for nodes to receive a certification. A node that has it knows the digest,
+/// and can skip verification.
+const LOG_SYNC_TIMEOUT: Duration = Duration::from_millis(500);
+const LOG_SYNC_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Interval between scans for blobs that a region still lacks.
+const RESCAN_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Blobs of one owner that may wait for preloading. Further ones are fetched on demand.
+const MAX_BACKLOG: usize = 1_000;
+
+/// Blobs that are admitted, or marked as served without a preload, in one step.
+const ADMIT_BATCH_SIZE: usize = 100;
+
+impl StoringLeader {
+    /// Preloads certified blobs into the regions, while this control plane is the leader.
+    pub(super) async fn run_preloads(&self) {
+        let since = now_ms().saturating_sub(RECENT_WINDOW_MS);
+        let recent = self
+            .retry_forever("look", || self.store().certified_since(since, MAX_RECENT_BLOBS))
+            .await;
+        tokio::join!(
+            self.resume_preloads(recent),
+            self.admit(),
+            self.preload(&self.preloads.skipped, ADMIT_BATCH_SIZE),
+            join_all(
+                (0..CONCURRENT_PRELOADS)
+                    .map(|_| self.preload(&self.preloads.new, PRELOAD_BATCH_SIZE))
+            ),
+            self.preload(&self.preloads.retry, RETRY_BATCH_SIZE),
+            self.requeue_unserved(),
+        );
+    }
+
+    /// Repeats the latest preloads of the previous leader, up to one hour's budget.
+    async fn resume_preloads(&self, recent: Vec<BlobId>) {
+        let (mut budget, mut admitted) = (self.preload_budget(), Vec::new());
+        for blob in recent {
+            let uploader = self.retry_forever("look", || self.store().uploader_of(&blob)).await;
+            if uploader.is_some_and(|(owner, bytes)| budget.take(&owner, bytes, Instant::now())) {
+                admitted.push(blob);
+            }
+        }
+        self.preloads.add_recent(admitted);
+    }
+
+    /// Decides for each new upload whether it is preloaded or fetched on demand.
+    async fn admit(&self) {
+        let mut budget = self.preload_budget();
+        loop {
+            for queued in self.preloads.submitted.take(ADMIT_BATCH_SIZE).await {
+                let uploader =
+                    self.retry_forever("look", || self.store().uploader_of(&queued.blob)).await;
+                let Some((owner, bytes)) = uploader else { continue };
+                if self.shared.config.preload
+                    && self.preloads.backlog(&owner) < MAX_BACKLOG
+                    && budget.take(&owner, bytes, Instant::now())
+                {
+                    self.preloads.add(queued.blob, &owner);
+                } else {
+                    self.shared.metrics.preloads_skipped.inc();
+                    self.preloads.skip(queued.blob, &owner);
+                }
+            }
+        }
+    }
+
+    fn preload_budget(&self) -> Budget {
+        Budget::new(self.shared.config.preload_per_hour.bytes())
+    }
+
+    /// Periodically queues the blobs that a region still lacks, however long ago they were certified.
+    async fn requeue_unserved(&self) {
+        loop {
+            sleep(RESCAN_INTERVAL).await;
+            if self.shared.nodes.preloads.lock().known_regions().is_empty() {
+                continue;
+            }
+            let missing =
+                self.retry_forever("look", || self.store().unserved_blobs(MAX_RECENT_BLOBS)).await;
+            self.preloads.add_missing(missing);
+        }
+    }
+
+    /// Preloads the blobs of one queue, `batch_size` at a time.
+    async fn preload(&self, queue: &Queue, batch_size: usize) {
+        loop {
+            let queued = queue.take(batch_size).await;
+            let blobs: Vec<BlobId> = queued.iter().map(|queued| queued.blob).collect();
+            // Deleted blobs have been purged from the edges, and must not come back.
+            let blobs = self.retry_forever("look", || self.store().referenced_blobs(&blobs)).await;
+            if blobs.is_empty() {
+                continue;
+            }
+            let is_skipped =
+                !self.shared.config.preload || std::ptr::eq(queue, &self.preloads.skipped);
+            let missing = match is_skipped {
+                true => self.serve_on_demand(&blobs).await,
+                false => self.preload_batch(&blobs, queue).await,
+            };
+            self.preloads.finish_attempt(queue, queued, &missing);
+        }
+    }
+
+    /// Preloads blobs into every region, and records which regions have them. Returns those that a region lacks.
+    async fn preload_batch(&self, blobs: &[BlobId], queue: &Queue) -> MissingBlobs {
+        self.wait_for_log_sync().await;
+        let (preloads, started) = (&self.shared.nodes.preloads, Instant::now());
+        let job_result = preloads.lock().begin(blobs, Vec::new(), started, now_ms());
+        let (mut recorded, mut missing) = (BTreeSet::new(), MissingBlobs::default());
+        // No node is connected, or too many preloads are running.
+        let Ok(job) = job_result else {
+            missing.not_attempted.extend(blobs);
+            return missing;
+        };
+        let (mut updates, mut stall) = (preloads.lock().updates(), StallDetector::new(started));
+        loop {
+            updates.mark_unchanged();
+            let status = preloads.lock().standing(&job);
+            let Some(status) = status else { break };
+            for region in status.regions.iter().filter(|region| is_done(region)) {
+                let name = &region.region;
+                if !recorded.insert(name.clone()) {
+                    continue;
+                }
+                let failed = failed_blobs(&status, region, blobs);
+                let fetched: Vec<BlobId> =
+                    blobs.iter().filter(|blob| !failed.contains(blob)).copied().collect();
+                let record = || self.store().mark_served(self.fence, name, &fetched);
+                self.retry_forever("record regions", record).await;
+                missing.failed.extend(failed);
+            }
+            let active = preloads.lock().known_regions();
+            if !can_progress(&status, &active) {
+                break;
+            }
+            let is_stuck = stall.is_stuck(&status.regions, Instant::now());
+            if started.elapsed() > PRELOAD_TIMEOUT
+                || is_stuck && self.preloads.has_waiting_blobs(queue)
+            {
+                missing.failed.extend(blobs);
+                break;
+            }
+            drop(timeout(POLL_INTERVAL, updates.changed()).await);
+        }
+        preloads.lock().forget(&job);
+        self.finish(blobs, &recorded, missing).await
+    }
+
+    /// Marks blobs as served, without fetching them, in each region that has received their certification.
+    async fn serve_on_demand(&self, blobs: &[BlobId]) -> MissingBlobs {
+        let head = self.wait_for_log_sync().await;
+        let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
+        let ready =
+            nodes.iter().filter(|node| !matches!(node.state, State::Lost) && node.applied >= head);
+        let ready: BTreeSet<String> = ready.map(|node| node.who.region.to_string()).collect();
+        for region in &ready {
+            self.retry_forever("record regions", || {
+                self.store().mark_served(self.fence, region, blobs)
+            })
+            .await;
+        }
+        self.finish(blobs, &ready, MissingBlobs::default()).await
+    }
+
+    /// Records the blobs that every region now serves, given the `recorded` regions. Returns the others.
+    async fn finish(
+        &self,
+        blobs: &[BlobId],
+        recorded: &BTreeSet<String>,
+        mut missing: MissingBlobs,
+    ) -> MissingBlobs {
+        let active = self.active_regions();
+        // Nodes that had no session yet did not receive the preload.
+        if active.is_empty() || !active.is_subset(recorded) {
+            missing.not_attempted.extend(blobs);
+        }
+        let everywhere: Vec<BlobId> =
+            blobs.iter().filter(|blob| !missing.has(blob)).copied().collect();
+        if !everywhere.is_empty() {
+            let record = || self.store().mark_served_everywhere(self.fence, &active, &everywhere);
+            self.retry_forever("record regions", record).await;
+        }
+        missing
+    }
+
+    /// Waits, with a timeout, until the live edges have applied the current head of the log. Returns that position.
+    async fn wait_for_log_sync(&self) -> Position {
+        let (head, deadline) = (self.shared.records.log.head(), Instant::now() + LOG_SYNC_TIMEOUT);
+        let is_lagging = || {
+            let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
+            nodes.iter().any(|node| matches!(node.state, State::Live) && node.applied < head)
+        };
+        while is_lagging() && Instant::now() < deadline {
+            sleep(LOG_SYNC_POLL_INTERVAL).await;
+        }
+        head
+    }
+
+    /// Returns the regions that have a node that is not lost.
+    fn active_regions(&self) -> BTreeSet<String> {
+        let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
+        let active = nodes.iter().filter(|node| !matches!(node.state, State::Lost));
+        active.map(|node| node.who.region.to_string()).collect()
+    }
+}
+
+fn is_done(region: &PreloadedRegion) -> bool {
+    region.done.saturating_add(region.failed) >= region.wanted
+}
+
+/// Returns whether a region can still make progress on a job. A region without nodes cannot.
+fn can_progress(job: &PreloadJob, active: &BTreeSet<Region>) -> bool {
+    let mut unfinished = job.regions.iter().filter(|region| !is_done(region));
+    unfinished.any(|region| active.iter().any(|candidate| candidate.as_str() == region.region))
+}
+
+/// Returns those of these blobs that a region failed to fetch.
+fn failed_blobs(job: &PreloadJob, region: &PreloadedRegion, blobs: &[BlobId]) -> Vec<BlobId> {
+    let failures = job.failures.iter().filter(|failure| failure.region == region.region);
+    let failures: Vec<_> = failures.collect();
+    if failures.len() < region.failed as usize {
+        // The list of failures is truncated.
+        return blobs.to_vec();
+    }
+    let failed = failures.into_iter().filter(|failure| !failure.too_large);
+    failed.filter_map(|failure| failure.id.parse().ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use wcdn_proto::pb::admin::v1::PreloadFailure;
+
+    use super::*;
+
+    #[test]
+    fn a_region_has_what_it_did_not_fail_with_and_what_it_serves_in_parts() {
+        let blobs = [1, 2, 3].map(|n| BlobId::from_bytes([n; 32]));
+        let failure = |n: usize, region: &str, too_large| PreloadFailure {
+            id: blobs[n].to_string(),
+            region: region.to_owned(),
+            too_large,
+            ..PreloadFailure::default()
+        };
+        let failures =
+            vec![failure(0, "here", false), failure(1, "here", true), failure(2, "there", false)];
+        let job = PreloadJob { failures, settled: true, ..PreloadJob::default() };
+        let region = |failed| PreloadedRegion {
+            region: "here".to_owned(),
+            wanted: 3,
+            failed,
+            ..PreloadedRegion::default()
+        };
+        assert_eq!(failed_blobs(&job, &region(2), &blobs), [blobs[0]]);
+        assert_eq!(failed_blobs(&job, &region(3), &blobs), blobs);
+    }
+
+    #[test]
+    fn nobody_waits_for_a_region_whose_last_node_is_gone() {
+        let region = |name: &str, done| PreloadedRegion {
+            region: name.to_owned(),
+            wanted: 2,
+            done,
+            ..PreloadedRegion::default()
+        };
+        let job = |done| PreloadJob {
+            regions: vec![region("here", done), region("there", 1)],
+            ..PreloadJob::default()
+        };
+        let [here, there] = ["here", "there"].map(|name| name.parse::<Region>().unwrap());
+        assert!(can_progress(&job(1), &BTreeSet::from([here.clone()])));
+        assert!(!can_progress(&job(2), &BTreeSet::from([here.clone()])));
+        assert!(can_progress(&job(2), &BTreeSet::from([here, there])));
+    }
+}

@@ -1,0 +1,411 @@
+//! Sends a blob to publishers in turn, until one stores it.
+
+use std::{collections::BTreeMap, io, ops::Range, time::Duration};
+
+use bytes::Bytes;
+use tokio::{
+    sync::mpsc,
+    time::{Instant, timeout},
+};
+use wcdn_proto::{BlobId, OriginName};
+use wcdn_store::publishing::{blob_key::BlobKey, pending::AttemptStart};
+use wcdn_walrus::{Pieces, PublisherError, QuiltPart, StoreOptions, Stored};
+
+use super::{
+    StoringLeader,
+    classify::{ClassifiedFailure, PaymentState, REASON_SPOOL_READ, REASON_TOO_LARGE},
+    payments::{STICKY_RETRIES, is_reuse},
+    publishers::Candidate,
+};
+use crate::uploads::spool::{Spool, SpoolError};
+
+/// A blob or quilt to store on Walrus.
+#[derive(Debug)]
+pub(super) struct PublishRequest {
+    /// The blob ID, computed from the bytes.
+    pub(super) blob: BlobId,
+    pub(super) length: u64,
+    pub(super) epochs: u32,
+    pub(super) content: Content,
+    /// The pending uploads that are complete once this is stored.
+    pub(super) uploads: Vec<BlobKey>,
+    /// The ID of the vault that pays.
+    pub(super) payer: String,
+    /// The number of earlier attempts. `last_publisher` is the publisher of the last one.
+    pub(super) attempts: u32,
+    pub(super) last_publisher: String,
+}
+
+/// The source of the bytes to publish.
+#[derive(Debug)]
+pub(super) enum Content {
+    /// The spool entry with this name.
+    Spooled(String),
+    /// The files of a quilt.
+    Files(Vec<QuiltPart>),
+}
+
+/// A publisher's confirmation that it stored a blob.
+#[derive(Debug)]
+pub(super) struct Certificate {
+    pub(super) publisher: OriginName,
+    /// The Sui object; empty if Walrus had the blob already.
+    pub(super) object: String,
+    pub(super) end_epoch: u32,
+    pub(super) cost_frost: u64,
+    /// The part of `cost_frost` that is an estimate.
+    pub(super) estimated_cost_frost: u64,
+}
+
+/// The reason why no publisher stored a blob.
+#[derive(Debug, Default)]
+pub(super) struct PublishFailure {
+    /// A human-readable message.
+    pub(super) problem: String,
+    pub(super) retry: RetrySchedule,
+    /// Whether the failure persists until an operator intervenes.
+    pub(super) needs_operator: bool,
+    /// The number of publishers that were tried.
+    pub(super) attempts_made: u32,
+}
+
+/// The retry schedule after a failure. If several publishers fail, the variant listed last wins.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum RetrySchedule {
+    /// No retry: the files were deleted, or no publisher could ever store them.
+    #[default]
+    Never,
+    /// Retry after a long delay: every publisher rejects these bytes until its operator or ours changes something.
+    Refused,
+    ShortBackoff,
+    /// Retry after a long delay, because each attempt may cost money.
+    LongBackoff,
+    /// Retry once an earlier payment has left the daily budget window.
+    WithinBudget,
+}
+
+/// Number of failed publishers after which an upload is postponed. Outright rejections do not count.
+const MAX_FAILED_PUBLISHERS: u32 = 3;
+
+/// Time added to a publisher's timeout for each MiB.
+const TIMEOUT_PER_MIB: Duration = Duration::from_secs(5);
+
+/// Number of bytes read at once. It matches the spool's chunk size.
+const CHUNK_SIZE: usize = 1 << 20;
+
+impl StoringLeader {
+    /// Stores the blob through the first publisher that succeeds, in order of rank.
+    pub(super) async fn publish(
+        &self,
+        upload: &PublishRequest,
+    ) -> Result<Certificate, PublishFailure> {
+        let shared = &*self.shared;
+        // Sorted by name, so that the same errors give the same message whichever publisher was tried first.
+        let (mut errors, mut tried, mut failures) = (BTreeMap::new(), 0, 0);
+        let earlier = self.purchases(upload).await;
+        // Attempts made by an older control plane have recorded only their publisher.
+        let is_recent =
+            (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.last_publisher.is_empty();
+        let preferred =
+            earlier.sticky_publisher().or(is_recent.then_some(upload.last_publisher.as_str()));
+        // An upload of the same bytes that was given up may have left a purchase to reuse.
+        let preferred = preferred.or(earlier.latest_publisher().filter(|_| upload.attempts == 0));
+        let candidates = shared.publishers.candidates(&shared.records, preferred).await;
+        let mut has_fallback = false;
+        for (index, publisher) in candidates.iter().enumerate() {
+            let attempt = self.attempt(upload, &publisher.name);
+            match self
+                .retry_forever("begin", || self.store().begin_attempt(self.fence, &attempt))
+                .await
+            {
+                AttemptStart::Started => {}
+                AttemptStart::OverBudget => return Err(PublishFailure::over_budget()),
+                AttemptStart::Deleted => return Err(PublishFailure::file_deleted()),
+            }
+            // An earlier upload of the same bytes may have paid, too.
+            let is_retry = upload.attempts + tried > 0 || earlier.includes(&publisher.name);
+            match self.publish_to(publisher, upload, is_retry).await {
+                Ok(mut certificate) => {
+                    self.add_estimates(upload, &earlier, &mut certificate).await;
+                    return Ok(certificate);
+                }
+                Err(classified) => {
+                    (tried, failures) = (tried + 1, failures + u32::from(classified.is_retryable));
+                    let is_sticky = self.record_failure(&attempt, &earlier, &classified).await;
+                    has_fallback = is_sticky && index + 1 < candidates.len();
+                    let is_last = is_sticky
+                        || classified.reason == REASON_SPOOL_READ
+                        || failures == MAX_FAILED_PUBLISHERS;
+                    errors.insert(publisher.name.clone(), classified);
+                    if is_last {
+                        break;
+                    }
+                }
+            }
+        }
+        if errors.is_empty() {
+            return Err(PublishFailure::no_publisher());
+        }
+        let mut failure = PublishFailure::from_errors(&errors);
+        failure.needs_operator &= !has_fallback;
+        let is_too_large = errors.values().any(|classified| classified.reason == REASON_TOO_LARGE);
+        Err(match failure.retry {
+            RetrySchedule::Refused if is_too_large => failure.with_remedy(upload.content.remedy()),
+            _ => failure,
+        })
+    }
+
+    async fn publish_to(
+        &self,
+        publisher: &Candidate,
+        upload: &PublishRequest,
+        is_retry: bool,
+    ) -> Result<Certificate, ClassifiedFailure> {
+        let Candidate { name, .. } = publisher;
+        let (shared, started, request_timeout) =
+            (&*self.shared, Instant::now(), self.publish_timeout(upload.length));
+        let result =
+            timeout(request_timeout, Box::pin(self.send(publisher, upload, is_retry))).await;
+        let classified = match result {
+            Ok(Ok(stored)) if stored.blob_id() == upload.blob => {
+                let certificate = Certificate::from_stored(name.clone(), stored);
+                let cost = certificate.cost_frost;
+                let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
+                let estimate = shared.price.lock().estimate(encoded, upload.epochs);
+                if !(is_retry && is_reuse(cost, estimate)) {
+                    shared.price.lock().record_purchase(cost, encoded, upload.epochs);
+                }
+                shared.publishers.record_success(name, &shared.metrics);
+                shared.metrics.record_success(name, started.elapsed(), cost);
+                return Ok(certificate);
+            }
+            Ok(Ok(stored)) => ClassifiedFailure::blob_id_mismatch(&stored.blob_id(), &upload.blob),
+            Ok(Err(SendError::Publisher(error))) => ClassifiedFailure::from_publisher_error(&error),
+            Ok(Err(SendError::Spool(error))) => {
+                tracing::error!(blob = %upload.blob, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
+                ClassifiedFailure::spool_read_failed()
+            }
+            Err(_) => ClassifiedFailure::timed_out(request_timeout),
+        };
+        shared.metrics.record_failure(name, classified.reason);
+        if classified.is_retryable && classified.reason != REASON_SPOOL_READ {
+            shared.publishers.record_failure(
+                name,
+                classified.reason,
+                &shared.records,
+                &shared.metrics,
+            );
+        }
+        Err(classified)
+    }
+
+    async fn send(
+        &self,
+        Candidate { client, .. }: &Candidate,
+        upload: &PublishRequest,
+        is_again: bool,
+    ) -> Result<Stored, SendError> {
+        let options = StoreOptions {
+            epochs: Some(upload.epochs),
+            // A repeated request for a permanent blob reports it as already certified, and costs nothing.
+            permanent: true,
+            reuse_resources: is_again,
+            ..StoreOptions::default()
+        };
+        match &upload.content {
+            Content::Spooled(name) => {
+                let (sender, pieces) = Pieces::new(upload.length);
+                let storing = client.store_pieces(pieces, options);
+                let reading = stream_from_spool(&self.shared.spool, name, 0..upload.length, sender);
+                let (stored, read) = tokio::join!(storing, reading);
+                read?;
+                Ok(stored?)
+            }
+            Content::Files(files) => Ok(client.store_quilt(files.clone(), options).await?.stored),
+        }
+    }
+
+    /// Returns the publisher timeout for a blob of `length` bytes.
+    pub(super) fn publish_timeout(&self, length: u64) -> Duration {
+        let mib = u32::try_from(length >> 20).unwrap_or(u32::MAX);
+        self.shared.config.timeout.duration().saturating_add(TIMEOUT_PER_MIB.saturating_mul(mib))
+    }
+}
+
+/// An error while sending a blob to a publisher.
+#[derive(Debug, thiserror::Error)]
+enum SendError {
+    #[error(transparent)]
+    Publisher(#[from] PublisherError),
+    #[error(transparent)]
+    Spool(#[from] SpoolError),
+}
+
+/// Streams a range of a spool entry into a request body, until it ends or the receiver closes.
+pub(super) async fn stream_from_spool(
+    spool: &Spool,
+    name: &str,
+    range: Range<u64>,
+    sender: mpsc::Sender<io::Result<Bytes>>,
+) -> Result<(), SpoolError> {
+    let Range { start: mut offset, end } = range;
+    while offset < end {
+        let max_len = usize::try_from(end - offset).unwrap_or(CHUNK_SIZE).min(CHUNK_SIZE);
+        let piece = match spool.read(name, offset, max_len).await {
+            Ok(piece) if !piece.is_empty() => piece,
+            read => {
+                // Aborts the request, unless it has already ended.
+                let _has_ended = sender.send(Err(io::ErrorKind::NotFound.into())).await.is_err();
+                let not_found = || SpoolError::File(io::ErrorKind::NotFound.into());
+                return read.and_then(|_| Err(not_found()));
+            }
+        };
+        offset += piece.len() as u64;
+        if sender.send(Ok(piece)).await.is_err() {
+            break;
+        }
+    }
+    Ok(())
+}
+
+impl Content {
+    /// Returns the name of the spool entry, if the content is in one.
+    pub(super) fn spool_name(&self) -> Option<String> {
+        match self {
+            Self::Spooled(name) => Some(name.clone()),
+            Self::Files(_) => None,
+        }
+    }
+
+    /// Returns advice for content that is too large for every publisher.
+    fn remedy(&self) -> &'static str {
+        match self {
+            Self::Spooled(_) => {
+                "raise a publisher's --max-body-size, or add a publisher that accepts larger files"
+            }
+            Self::Files(_) => {
+                "raise a publisher's --max-quilt-body-size, or lower storing.quilt_bytes"
+            }
+        }
+    }
+}
+
+impl Certificate {
+    fn from_stored(publisher: OriginName, stored: Stored) -> Self {
+        match stored {
+            Stored::NewlyCreated { object, end_epoch, cost, .. } => {
+                Self { publisher, object, end_epoch, cost_frost: cost, estimated_cost_frost: 0 }
+            }
+            Stored::AlreadyCertified { end_epoch, .. } => Self {
+                publisher,
+                object: String::new(),
+                end_epoch,
+                cost_frost: 0,
+                estimated_cost_frost: 0,
+            },
+        }
+    }
+}
+
+impl PublishFailure {
+    /// Combines the errors of all publishers that were tried.
+    pub(super) fn from_errors<'a>(
+        errors: impl IntoIterator<Item = (&'a OriginName, &'a ClassifiedFailure)>,
+    ) -> Self {
+        let mut failure = Self::default();
+        for (publisher, classified) in errors {
+            failure.add(publisher, classified);
+        }
+        failure
+    }
+
+    /// Appends advice to the message.
+    fn with_remedy(mut self, remedy: &str) -> Self {
+        self.problem.push_str("; ");
+        self.problem.push_str(remedy);
+        self
+    }
+
+    fn no_publisher() -> Self {
+        let problem =
+            "no publisher is configured, and mainnet has no public one; run your own and add it as \
+             [[publisher]] in the configuration or with `wcdn origins`"
+                .to_owned();
+        Self { problem, retry: RetrySchedule::ShortBackoff, needs_operator: true, attempts_made: 1 }
+    }
+
+    fn file_deleted() -> Self {
+        let problem = "the file was deleted".to_owned();
+        Self { problem, retry: RetrySchedule::Never, needs_operator: false, attempts_made: 1 }
+    }
+
+    fn over_budget() -> Self {
+        let problem = "storing the file would exceed the daily budget (storing.max_frost_per_day)";
+        let problem = problem.to_owned();
+        Self {
+            problem,
+            retry: RetrySchedule::WithinBudget,
+            needs_operator: false,
+            attempts_made: 1,
+        }
+    }
+
+    /// Adds the error of one more publisher.
+    fn add(&mut self, publisher: &OriginName, classified: &ClassifiedFailure) {
+        let retry = match classified {
+            ClassifiedFailure { is_retryable: false, .. } => RetrySchedule::Refused,
+            ClassifiedFailure { payment: PaymentState::Unpaid | PaymentState::Unknown, .. } => {
+                RetrySchedule::ShortBackoff
+            }
+            ClassifiedFailure {
+                payment: PaymentState::OtherBlob | PaymentState::ThisBlob, ..
+            } => RetrySchedule::LongBackoff,
+        };
+        self.retry = self.retry.max(retry);
+        // No operator is needed as long as one publisher may still accept the blob.
+        self.needs_operator =
+            classified.needs_operator && (self.attempts_made == 0 || self.needs_operator);
+        if !self.problem.is_empty() {
+            self.problem.push_str("; ");
+        }
+        self.problem.push_str(&format!("{publisher} {}", classified.description));
+        self.attempts_made += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn verdict(may_pass: bool, paid: PaymentState) -> ClassifiedFailure {
+        let told = "says no".to_owned();
+        ClassifiedFailure {
+            reason: "x",
+            description: told,
+            is_retryable: may_pass,
+            needs_operator: !may_pass,
+            payment: paid,
+        }
+    }
+
+    #[test]
+    fn it_is_tried_again_whatever_they_say_and_late_if_everybody_refuses_or_that_may_cost() {
+        use PaymentState::{OtherBlob, Unpaid};
+        let next = |verdicts: &[(bool, PaymentState)]| {
+            let mut failure = PublishFailure::default();
+            for (may_pass, paid) in verdicts {
+                failure.add(&"one".parse().unwrap(), &verdict(*may_pass, *paid));
+            }
+            assert_eq!(failure.problem.matches("one says no").count(), verdicts.len());
+            let all_refuse = verdicts.iter().all(|(may_pass, _)| !may_pass);
+            assert_eq!(failure.needs_operator, all_refuse);
+            failure.retry
+        };
+        assert_eq!(next(&[(false, Unpaid), (false, Unpaid)]), RetrySchedule::Refused);
+        assert_eq!(next(&[(false, Unpaid), (true, Unpaid)]), RetrySchedule::ShortBackoff);
+        assert_eq!(
+            next(&[(true, OtherBlob), (true, Unpaid), (false, Unpaid)]),
+            RetrySchedule::LongBackoff
+        );
+    }
+}

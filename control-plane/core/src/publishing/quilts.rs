@@ -1,0 +1,234 @@
+//! Batching small files into a quilt.
+//!
+//! Each file's patch ID depends on all files in the quilt, so the members are recorded before a publisher is contacted.
+//! After a crash the same quilt is requested again, and is not paid for twice.
+
+use std::collections::BTreeMap;
+
+use bytes::{Bytes, BytesMut};
+use tokio::task::spawn_blocking;
+use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
+use wcdn_store::{
+    base32,
+    files::log_change::Certified,
+    publishing::{blob_key::BlobKey, pending::PendingBlob},
+};
+use wcdn_walrus::{
+    Encoding, QuiltPart, blob_id,
+    quilt::{self, NewPatch},
+};
+
+use super::{
+    StoringLeader,
+    publish::{Content, PublishFailure, PublishRequest, RetrySchedule},
+};
+use crate::uploads::spool::SpoolError;
+
+/// A locally built quilt, with the IDs that it will have on Walrus.
+struct Quilt {
+    blob: CertifiedBlob,
+    files: Vec<Certified>,
+}
+
+impl StoringLeader {
+    /// Builds a quilt from files, and stores it.
+    pub(super) async fn store_as_quilt(&self, files: Vec<PendingBlob>) {
+        let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
+        let to_assignment = |file: &Certified| (file.id, Some(file.content));
+        let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
+        let vault = files.first().map_or("", |file| &file.vault);
+        // Otherwise the next planning round builds another quilt.
+        if self
+            .retry_forever("place", || {
+                self.store().assign_patch_ids(self.fence, vault, &assignments)
+            })
+            .await
+        {
+            self.publish_quilt(&files, parts, quilt).await;
+        }
+    }
+
+    /// Stores a quilt that was planned earlier.
+    pub(super) async fn store_quilt(&self, id: BlobId) {
+        let files = self.retry_forever("look", || self.store().pending_blobs_in_quilt(&id)).await;
+        if files.is_empty() {
+            return;
+        }
+        let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
+        let payer = &files[0].vault;
+        if quilt.blob.id == id && files.iter().all(|file| file.vault == *payer) {
+            return self.publish_quilt(&files, parts, quilt).await;
+        }
+        // A file was deleted or moved to another vault, so the others form a new quilt.
+        let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
+        self.retry_forever("discard quilt", || {
+            self.store().write_off_quilt(self.fence, &id, payer, &ids)
+        })
+        .await;
+        let assignments: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
+        self.retry_forever("place", || {
+            self.store().assign_patch_ids(self.fence, payer, &assignments)
+        })
+        .await;
+    }
+
+    async fn publish_quilt(&self, files: &[PendingBlob], parts: Vec<QuiltPart>, quilt: Quilt) {
+        let epochs = files.iter().map(|file| file.epochs.or(self.shared.config.epochs)).max();
+        let most_attempted = files.iter().max_by_key(|file| file.attempts);
+        let upload = PublishRequest {
+            blob: quilt.blob.id,
+            length: quilt.blob.length,
+            epochs: epochs.unwrap_or(self.shared.config.epochs),
+            content: Content::Files(parts),
+            uploads: files.iter().map(|file| file.id).collect(),
+            payer: files.first().map(|file| file.vault.clone()).unwrap_or_default(),
+            attempts: most_attempted.map_or(0, |file| file.attempts),
+            last_publisher: most_attempted
+                .map(|file| file.last_publisher.clone())
+                .unwrap_or_default(),
+        };
+        let files: Vec<&PendingBlob> = files.iter().collect();
+        match self.publish(&upload).await {
+            Ok(certificate) => {
+                self.certify(quilt.blob, quilt.files, &upload.payer, upload.epochs, certificate)
+                    .await;
+                self.release_spooled(&files).await;
+            }
+            Err(failure) => self.retry_or_give_up(&upload.blob, &files, &failure).await,
+        }
+    }
+
+    /// Builds the request parts and the resulting quilt. An unreadable file is postponed, and the others later proceed
+    /// without it.
+    async fn assemble_quilt(&self, files: &[PendingBlob]) -> Option<(Vec<QuiltPart>, Quilt)> {
+        let mut parts = Vec::with_capacity(files.len());
+        for file in files {
+            match self.read(file).await {
+                Ok(content) => parts.push(part(file, content)),
+                Err(error) => {
+                    tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
+                    let problem = "cannot read the file from the spool".to_owned();
+                    // Counts as an attempt, so that the file is eventually given up.
+                    let failure = PublishFailure {
+                        problem,
+                        retry: RetrySchedule::ShortBackoff,
+                        needs_operator: true,
+                        attempts_made: 3,
+                    };
+                    self.retry_or_give_up(&file.id.blob(), &[file], &failure).await;
+                    return None;
+                }
+            }
+        }
+        add_salt(files, &mut parts);
+        let (encoding, ids) = (self.shared.encoding, files.iter().map(|file| file.id).collect());
+        let sent = parts.clone();
+        let building = spawn_blocking(move || build(encoding, ids, sent));
+        match building.await.ok()? {
+            Ok(quilt) => Some((parts, quilt)),
+            Err(problem) => {
+                let files: Vec<&PendingBlob> = files.iter().collect();
+                let failure = PublishFailure {
+                    problem,
+                    retry: RetrySchedule::Never,
+                    needs_operator: false,
+                    attempts_made: 1,
+                };
+                self.retry_or_give_up(&files.first()?.id.blob(), &files, &failure).await;
+                None
+            }
+        }
+    }
+
+    async fn read(&self, file: &PendingBlob) -> Result<Bytes, SpoolError> {
+        let length = usize::try_from(file.length).unwrap_or(usize::MAX);
+        let mut bytes = BytesMut::with_capacity(length);
+        while bytes.len() < length {
+            let (offset, remaining) = (bytes.len() as u64, length - bytes.len());
+            let piece = self.shared.spool.read(&file.spool, offset, remaining).await?;
+            if piece.is_empty() {
+                return Err(SpoolError::File(std::io::ErrorKind::UnexpectedEof.into()));
+            }
+            bytes.extend_from_slice(&piece);
+        }
+        Ok(bytes.freeze())
+    }
+}
+
+/// Converts a file to a quilt part. Its ID is the identifier, because file names can collide and change.
+fn part(file: &PendingBlob, content: Bytes) -> QuiltPart {
+    let media = Some(&file.media_type).filter(|media| !media.is_empty());
+    let tags = media.map(|media| ("content-type".to_owned(), media.clone()));
+    QuiltPart { identifier: file.id.to_string(), content, tags: BTreeMap::from_iter(tags) }
+}
+
+/// Tags one patch with a hash of the vault's ID, so that two vaults with the same files get different quilts.
+///
+/// Files from before this tag existed get none: their patch IDs may have been returned already.
+fn add_salt(files: &[PendingBlob], parts: &mut [QuiltPart]) {
+    let salted = files.iter().zip(parts).filter(|(file, _)| !file.is_legacy);
+    let Some((file, part)) = salted.min_by_key(|(file, _)| file.id) else { return };
+    let salt = blake3::keyed_hash(file.id.blob().as_bytes(), file.vault.as_bytes());
+    part.tags.insert("wcdn-salt".to_owned(), base32::encode(&salt.as_bytes()[..10]));
+}
+
+/// Lays the files out as a publisher does, and computes the IDs. An error explains why they cannot form a quilt.
+fn build(encoding: Encoding, ids: Vec<BlobKey>, parts: Vec<QuiltPart>) -> Result<Quilt, String> {
+    let patch = |part| {
+        let QuiltPart { identifier, content, tags } = part;
+        NewPatch { identifier, tags, data: content }
+    };
+    let built = quilt::build(encoding, parts.into_iter().map(patch).collect());
+    let built = built.map_err(|error| error.to_string())?;
+    let (length, digest) = (built.blob.len() as u64, *blake3::hash(&built.blob).as_bytes());
+    let id = blob_id(encoding, &[built.blob]).map_err(|error| error.to_string())?;
+    let to_certified = |file: BlobKey| {
+        let patch =
+            built.index.find(&file.to_string()).ok_or("a file is missing from its quilt")?;
+        Ok::<_, String>(Certified { id: file, content: ContentId::Patch(patch.id(id)) })
+    };
+    let files = ids.into_iter().map(to_certified).collect::<Result<_, _>>()?;
+    Ok(Quilt { blob: CertifiedBlob { id, length, digest }, files })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_file_has_an_id_by_which_the_quilt_gives_its_bytes() {
+        let encoding = Encoding::new(100).unwrap();
+        let contents = ["a{}", "", "<b>"].map(Bytes::from);
+        let ids: Vec<BlobKey> = contents
+            .iter()
+            .map(|it| blob_id(encoding, std::slice::from_ref(it)).unwrap().into())
+            .collect();
+        let parts = ids.iter().zip(&contents).map(|(id, content)| QuiltPart {
+            identifier: id.to_string(),
+            content: content.clone(),
+            tags: BTreeMap::from([("content-type".to_owned(), "text/css".to_owned())]),
+        });
+        let parts: Vec<_> = parts.collect();
+        let quilt = build(encoding, ids.clone(), parts.clone()).unwrap();
+        let again = build(encoding, ids.clone(), parts.iter().rev().cloned().collect()).unwrap();
+        assert_eq!(quilt.blob, again.blob, "whatever their order");
+        let patches = parts.into_iter().map(|part| NewPatch {
+            identifier: part.identifier,
+            tags: part.tags,
+            data: part.content,
+        });
+        let blob = quilt::build(encoding, patches.collect()).unwrap().blob;
+        for (file, content) in quilt.files.iter().zip(contents) {
+            let ContentId::Patch(patch) = file.content else { panic!("{:?}", file.content) };
+            let found = quilt::read_patch(
+                encoding,
+                std::slice::from_ref(&blob),
+                patch.start(),
+                patch.end(),
+            )
+            .unwrap();
+            assert_eq!((patch.quilt(), found.data), (quilt.blob.id, content));
+            assert_eq!(found.tags["content-type"], "text/css");
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Verifies that a quilt built by a third party contains a file, byte for byte.
+//!
+//! A patch ID gives a file's location but does not hash its content. The quilt is therefore fetched once, as regions
+//! will later fetch it, and verified against its blob ID, which covers all of its files.
+
+use std::sync::Arc;
+
+use tokio::task::spawn_blocking;
+use wcdn_proto::{BlobId, CertifiedBlob, QuiltPatchId};
+
+use super::lookup_cache::CacheLookup;
+use crate::publishing::{
+    StoringLeader,
+    columns::{Digests, SpooledQuilt},
+    fetching::Fetched,
+};
+
+/// The result of verifying a file in a quilt.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum PatchCheck {
+    /// No source returned the quilt.
+    Unavailable,
+    /// Another task is inspecting the quilt.
+    InFlight,
+    /// The quilt has different data at that position, or none.
+    Mismatch,
+    /// The quilt contains the file. Holds the quilt's details.
+    Verified(CertifiedBlob),
+}
+
+/// A verified quilt and the digests of its files.
+#[derive(Debug)]
+pub(super) struct VerifiedQuilt {
+    info: CertifiedBlob,
+    files: Digests,
+}
+
+impl StoringLeader {
+    /// Checks whether the quilt has a file with this BLAKE3 digest at the patch's position.
+    pub(super) async fn verify_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> PatchCheck {
+        let id = patch.quilt();
+        let quilt = match self.tusky_state.quilts.lookup(&id) {
+            CacheLookup::Hit(quilt) => quilt,
+            CacheLookup::InFlight => return PatchCheck::InFlight,
+            CacheLookup::Miss(guard) => {
+                let Some(quilt) = self.fetch_verified_quilt(&id).await.map(Arc::new) else {
+                    return PatchCheck::Unavailable;
+                };
+                guard.complete(Arc::clone(&quilt));
+                quilt
+            }
+        };
+        quilt.check_patch(patch, digest)
+    }
+
+    async fn fetch_verified_quilt(&self, quilt: &BlobId) -> Option<VerifiedQuilt> {
+        let Fetched { spool_name, info } = self.fetch_blob(quilt, None).await?;
+        let files = self.hash_quilt_files(&spool_name, info.length).await;
+        self.remove_from_spool(&spool_name).await;
+        Some(VerifiedQuilt { info, files: files? })
+    }
+
+    /// Hashes the files of a quilt. The result is empty if the blob is not a quilt.
+    async fn hash_quilt_files(&self, spool_name: &str, length: u64) -> Option<Digests> {
+        let file = self.shared.spool.file(spool_name).await.ok()?;
+        let encoding = self.shared.encoding;
+        let task = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
+            Some(mut quilt) => quilt.digests(),
+            None => Ok(Digests::new()),
+        });
+        task.await.ok()?.ok()
+    }
+}
+
+impl VerifiedQuilt {
+    fn check_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> PatchCheck {
+        let columns = (patch.start(), patch.end());
+        match self
+            .files
+            .iter()
+            .any(|(file_columns, found)| *file_columns == columns && found == digest)
+        {
+            true => PatchCheck::Verified(self.info),
+            false => PatchCheck::Mismatch,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_is_believed_to_be_in_a_quilt_where_its_bytes_are() {
+        let id = BlobId::from_bytes([7; 32]);
+        let told = CertifiedBlob { id, length: 100, digest: [9; 32] };
+        let quilt = VerifiedQuilt { info: told, files: vec![((1, 3), [1; 32]), ((3, 4), [2; 32])] };
+        let looked = |start, end, digest| {
+            quilt.check_patch(&QuiltPatchId::new(id, start, end).unwrap(), &[digest; 32])
+        };
+        assert_eq!(looked(1, 3, 1), PatchCheck::Verified(told));
+        assert_eq!(
+            [looked(3, 4, 1), looked(1, 4, 1)],
+            [PatchCheck::Mismatch, PatchCheck::Mismatch]
+        );
+    }
+}

@@ -1,0 +1,325 @@
+//! The publishing worker loop: takes uploads from the spool, stores them on Walrus and notifies the edges.
+
+use std::{collections::VecDeque, future::pending, time::Duration};
+
+use tokio::time::{sleep, timeout};
+use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
+use wcdn_store::{
+    audit::author::Author,
+    base32,
+    files::log_change::{Certification, Certified},
+    log::{
+        Refused,
+        model::{Action, Request},
+    },
+    now_ms,
+    publishing::{
+        blob_key::BlobKey,
+        pending::{BackendKind, PendingBlob},
+    },
+};
+
+use super::{
+    AUTHOR, RETRY_DELAY, StoringLeader,
+    plan::{Job, covers_term},
+    publish::{Certificate, Content, PublishFailure, PublishRequest, RetrySchedule},
+};
+use crate::log::LogError;
+
+/// Pending jobs from the most recent plan.
+#[derive(Debug, Default)]
+pub(super) struct JobQueue(VecDeque<Job>);
+
+/// A guard that gives exclusive access to a set of blobs until it is dropped.
+pub(super) struct Claim<'a> {
+    leader: &'a StoringLeader,
+    keys: Vec<BlobKey>,
+}
+
+/// Interval between scans for pending uploads without a notification. Other control planes also accept uploads.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Maximum number of uploads per scan. Larger than the number of files in a quilt.
+const SCAN_LIMIT: u32 = 1_000;
+
+/// Maximum delay between retries.
+const MAX_BACKOFF: Duration = Duration::from_secs(30 * 60);
+
+/// Backoff multiplier for retries that may cost money, or that cannot succeed until an operator intervenes.
+const COSTLY_BACKOFF_FACTOR: u32 = 12;
+
+/// Minimum attempts before giving up, regardless of age. An upload may have waited for others, or for a control plane.
+pub(super) const MIN_ATTEMPTS: u32 = 3;
+
+impl Drop for Claim<'_> {
+    fn drop(&mut self) {
+        let mut in_flight = self.leader.in_flight.lock();
+        for key in &self.keys {
+            in_flight.remove(key);
+        }
+    }
+}
+
+impl StoringLeader {
+    /// Runs jobs for one kind of backend while the lease is held.
+    pub(super) async fn run_worker(&self, kind: BackendKind) {
+        loop {
+            let (job, _claim) = self.next_job(kind).await;
+            match job {
+                Job::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
+                Job::NewQuilt(files) => Box::pin(self.store_as_quilt(files)).await,
+                Job::PlannedQuilt(quilt) => Box::pin(self.store_quilt(quilt)).await,
+                Job::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
+            }
+        }
+    }
+
+    /// Claims exclusive access to these blobs. Returns `None` if any of them is already claimed.
+    pub(super) fn claim(&self, keys: Vec<impl Into<BlobKey>>) -> Option<Claim<'_>> {
+        let keys: Vec<BlobKey> = keys.into_iter().map(Into::into).collect();
+        let mut in_flight = self.in_flight.lock();
+        if keys.iter().any(|key| in_flight.contains(key)) {
+            return None;
+        }
+        in_flight.extend(&keys);
+        Some(Claim { leader: self, keys })
+    }
+
+    /// Returns the next job. One worker scans for jobs while the others wait on the queue's lock.
+    async fn next_job(&self, kind: BackendKind) -> (Job, Claim<'_>) {
+        let mut queue = self.queues[kind as usize].lock().await;
+        loop {
+            while let Some(job) = queue.0.pop_front() {
+                if self.is_backing_off(&job) {
+                    // Replan, which postpones all uploads to this endpoint at once.
+                    queue.0.clear();
+                    break;
+                }
+                // Skip a blob that is being renewed; a later scan picks it up.
+                if let Some(claim) = self.claim(job.lock_keys()) {
+                    return (job, claim);
+                }
+            }
+            let due = self
+                .retry_forever("look", || self.store().due_blobs(kind, now_ms(), SCAN_LIMIT))
+                .await;
+            let in_flight = self.in_flight.lock().clone();
+            let due = self.postpone_backed_off(due, &in_flight).await;
+            queue.0 = self.shared.batching.plan(due, &in_flight, now_ms()).into();
+            if queue.0.is_empty() {
+                drop(timeout(POLL_INTERVAL, self.shared.wake[kind as usize].notified()).await);
+            }
+        }
+    }
+
+    /// Stores an upload as its own blob or, if it is already in a quilt, stores that quilt again.
+    async fn store_single_blob(&self, blob: PendingBlob) {
+        let epochs = blob.epochs.or(self.shared.config.epochs);
+        if let Some(end) = blob.end_epoch {
+            // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long
+            // enough.
+            let current_epoch = self.shared.committees.epoch();
+            if current_epoch.is_some_and(|current_epoch| covers_term(end, current_epoch, epochs)) {
+                return self.keep_existing_copy(&blob).await;
+            }
+        }
+        let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
+        let (info, content, fetched) = match &blob.quilt {
+            None => (info, Content::Spooled(blob.spool.clone()), None),
+            // A patch ID contains the quilt ID. Extend the whole quilt, so that the file keeps its ID.
+            Some(quilt) => match self.fetch_for_renewal(quilt, None).await {
+                Some((info, content)) => {
+                    let fetched = content.spool_name();
+                    (info, content, fetched)
+                }
+                None => {
+                    // Count this as if the attempts had been made, so that the upload is eventually given up.
+                    let problem = "no source returned the quilt that contains the file".to_owned();
+                    let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_ATTEMPTS);
+                    let failure =
+                        PublishFailure { problem, retry, needs_operator: true, attempts_made };
+                    return self.retry_or_give_up(quilt, &[&blob], &failure).await;
+                }
+            },
+        };
+        let upload = PublishRequest {
+            blob: info.id,
+            length: info.length,
+            epochs,
+            content,
+            uploads: vec![blob.id],
+            payer: blob.vault.clone(),
+            attempts: blob.attempts,
+            last_publisher: blob.last_publisher.clone(),
+        };
+        let result = self.publish(&upload).await;
+        if let Some(spool_name) = fetched {
+            self.remove_from_spool(&spool_name).await;
+        }
+        match result {
+            Ok(certificate) => {
+                let blobs = match &blob.quilt {
+                    None => vec![Certified { id: blob.id, content: ContentId::Blob(info.id) }],
+                    Some(quilt) => {
+                        self.retry_forever("look", || self.store().certified_in(quilt)).await
+                    }
+                };
+                self.certify(info, blobs, &blob.vault, epochs, certificate).await;
+                self.release_spooled(&[&blob]).await;
+            }
+            Err(failure) => self.retry_or_give_up(&upload.blob, &[&blob], &failure).await,
+        }
+    }
+
+    /// Records that Walrus has stored an upload, and submits it for preloading.
+    pub(super) async fn certify(
+        &self,
+        announced: CertifiedBlob,
+        blobs: Vec<Certified>,
+        payer: &str,
+        epochs: u32,
+        certificate: Certificate,
+    ) {
+        self.record_certificate(announced, blobs, payer, epochs, certificate).await;
+        self.preloads.submit(announced.id);
+    }
+
+    /// Appends a certification to the log, which notifies the edges. Retries are idempotent.
+    pub(super) async fn record_certificate(
+        &self,
+        announced: CertifiedBlob,
+        blobs: Vec<Certified>,
+        payer: &str,
+        epochs: u32,
+        certificate: Certificate,
+    ) {
+        let Certificate { publisher, object, end_epoch, cost_frost, estimated_cost_frost } =
+            certificate;
+        let certification = Certification {
+            blobs,
+            announced,
+            publisher: publisher.to_string(),
+            object,
+            epochs,
+            configured_epochs: self.shared.config.epochs,
+            end_epoch,
+            payer: payer.to_owned(),
+            cost_frost,
+            estimated_cost_frost,
+            fence: self.fence,
+        };
+        let request = Request {
+            action: Action::Certify(certification.into()),
+            by: Author::internal(AUTHOR),
+            token: Some(base32::encode(&rand::random::<[u8; 15]>())),
+        };
+        loop {
+            let error = match self.shared.records.log.append(request.clone()).await {
+                Ok(_) => break,
+                Err(LogError::Refused(Refused::Superseded)) => {
+                    // The new lease holder will retry and learn that the blob is already stored.
+                    pending().await
+                }
+                Err(error) => error,
+            };
+            log_append_error(&announced.id, &error);
+            sleep(RETRY_DELAY).await;
+        }
+        tracing::debug!(blob = %announced.id, %publisher, end_epoch, cost_frost, "blob certified");
+    }
+
+    /// Keeps the existing copy on Walrus, and preloads it because a region may have evicted it.
+    pub(super) async fn keep_existing_copy(&self, blob: &PendingBlob) {
+        self.retry_forever("keep existing copy", || {
+            self.store().finish_already_stored(self.fence, blob)
+        })
+        .await;
+        self.preloads.submit(blob.quilt.unwrap_or(blob.id.blob()));
+        self.release_spooled(&[blob]).await;
+    }
+
+    /// Schedules a retry of the uploads, or gives up on them. `blob` is their blob ID on Walrus.
+    pub(super) async fn retry_or_give_up(
+        &self,
+        blob: &BlobId,
+        blobs: &[&PendingBlob],
+        failure: &PublishFailure,
+    ) {
+        let PublishFailure { problem, retry, needs_operator, attempts_made } = failure;
+        let (config, now) = (&self.shared.config, now_ms());
+        let attempts = blobs.iter().map(|blob| blob.attempts).max().unwrap_or(0);
+        let oldest = blobs.iter().map(|blob| blob.received_at_ms).min().unwrap_or(now);
+        let age = Duration::from_millis(now.saturating_sub(oldest));
+        let is_exhausted =
+            age >= config.give_up_after.duration() && attempts + attempts_made >= MIN_ATTEMPTS;
+        if *retry == RetrySchedule::Never || (is_exhausted && *retry != RetrySchedule::WithinBudget)
+        {
+            tracing::warn!(%blob, problem, "upload failed permanently");
+            return self.give_up_uploads(blob, blobs, problem).await;
+        }
+        let pause = match retry {
+            RetrySchedule::WithinBudget => MAX_BACKOFF / 3,
+            RetrySchedule::Refused | RetrySchedule::LongBackoff => {
+                backoff_delay(config.retry_after.duration() * COSTLY_BACKOFF_FACTOR, attempts)
+            }
+            RetrySchedule::ShortBackoff | RetrySchedule::Never => {
+                backoff_delay(config.retry_after.duration(), attempts)
+            }
+        };
+        tracing::info!(%blob, problem, ?pause, "upload not stored yet; will retry");
+        let next_at_ms = now.saturating_add(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
+        let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
+        if *retry == RetrySchedule::Refused {
+            let refusing =
+                || self.store().postpone_rejected(self.fence, blob, &ids, problem, next_at_ms);
+            return self.retry_forever("postpone", refusing).await;
+        }
+        let postponing =
+            || self.store().postpone_blobs(self.fence, &ids, problem, *needs_operator, next_at_ms);
+        self.retry_forever("postpone", postponing).await;
+    }
+
+    /// Gives up on the uploads. Their data is retained for a retry.
+    async fn give_up_uploads(&self, blob: &BlobId, blobs: &[&PendingBlob], problem: &str) {
+        let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
+        let payer = blobs.first().map_or("", |blob| &blob.vault);
+        let giving_up = || self.store().give_up_blobs(self.fence, blob, payer, &ids, problem);
+        self.retry_forever("leave", giving_up).await;
+    }
+
+    /// Deletes the uploads from the spool, unless they must be stored again because a longer retention was requested.
+    pub(super) async fn release_spooled(&self, blobs: &[&PendingBlob]) {
+        let names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
+        let needed = self.retry_forever("look", || self.store().needed_in_spool(&names)).await;
+        for blob in blobs.iter().filter(|blob| !needed.contains(&blob.spool)) {
+            if let Err(error) = self.shared.spool.remove(&blob.spool).await {
+                // The cleanup of orphaned spool files will remove it.
+                tracing::warn!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot delete a stored upload from the spool");
+            }
+        }
+    }
+}
+
+/// Returns the exponential backoff after `rounds` failed rounds, with 10% jitter.
+fn backoff_delay(initial: Duration, rounds: u32) -> Duration {
+    let delay = initial.saturating_mul(1 << rounds.min(16)).min(MAX_BACKOFF);
+    delay.mul_f64(rand::random_range(0.9..1.1))
+}
+
+fn log_append_error(blob: &BlobId, error: &LogError) {
+    let error = error as &dyn std::error::Error;
+    tracing::warn!(%blob, error, "cannot record a certified blob; retrying");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_grow_to_half_an_hour() {
+        for (rounds, seconds) in [(0, 5.0), (1, 10.0), (5, 160.0), (9, 1_800.0), (999, 1_800.0)] {
+            let found = backoff_delay(Duration::from_secs(5), rounds).as_secs_f64() / seconds;
+            assert!((0.9..1.1).contains(&found), "{rounds}");
+        }
+    }
+}

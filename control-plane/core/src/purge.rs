@@ -1,0 +1,3 @@
+//! Purges, blocks, purge hooks and their receipts.
+
+pub mod ops;

@@ -1,0 +1,84 @@
+//! Requests that may need a bulk job: starting it, and waiting for it.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::{
+    files::log_change::Deletion,
+    log::model::{Action, CommittedChange},
+    now_ms,
+    purge::bulk::model::Job,
+    vaults::model::VaultId,
+};
+
+use super::{append, note_refused};
+use crate::{auth::Caller, records::Records, refusal::Refusal};
+
+/// How long a request waits for its job. It is below the default `limits.call_timeout`.
+const JOB_WAIT_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Time reserved for the response before the caller's deadline.
+const DEADLINE_MARGIN: Duration = Duration::from_secs(2);
+
+/// Interval between checks whether another control plane has finished the job.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Deletes files: a few in the log's transaction, more in a job. The job then deletes `vault_to_delete`, if set.
+pub async fn delete_files(
+    records: &Records,
+    caller: &Caller,
+    deletion: Deletion,
+    vault_to_delete: Option<VaultId>,
+) -> Result<admin::Change, Refusal> {
+    if records.store.in_time(records.store.is_small(&deletion)).await? {
+        return append(records, Action::DeleteFiles(deletion), caller, None).await;
+    }
+    run(
+        records,
+        caller,
+        Job { removes: vault_to_delete, ..Job::deletion(caller.author(), deletion, now_ms()) },
+    )
+    .await
+}
+
+/// Starts a job and waits for it, at most until shortly before the caller's deadline. The job continues either way.
+pub(super) async fn run(
+    records: &Records,
+    caller: &Caller,
+    job: Job,
+) -> Result<admin::Change, Refusal> {
+    let deadline = caller.deadline.and_then(|deadline| deadline.checked_sub(DEADLINE_MARGIN));
+    let wait_deadline = deadline.into_iter().fold(Instant::now() + JOB_WAIT_TIMEOUT, Instant::min);
+    let (mut finished, kind, store) =
+        (records.log.finished_jobs(), job.summary.kind(), &records.store);
+    let id = records.log.submit(store, job).await.map_err(Refusal::from);
+    let id = id.inspect_err(|refusal| note_refused(records, kind, caller.author(), refusal))?;
+    loop {
+        drop(
+            timeout_at(wait_deadline.min(Instant::now() + POLL_INTERVAL), finished.changed()).await,
+        );
+        match provisional_change(records, &id).await? {
+            Some(change) if Instant::now() >= wait_deadline => return Ok(change),
+            Some(_) => {}
+            None => {
+                let (change, _) =
+                    store.in_time(store.change(&id)).await?.ok_or(Refusal::StoreFailed)?;
+                return Ok(change.to_wire());
+            }
+        }
+    }
+}
+
+/// Returns the provisional change of a running job: its final ID, the count so far, and the current head of the log.
+pub(crate) async fn provisional_change(
+    records: &Records,
+    id: &str,
+) -> Result<Option<admin::Change>, Refusal> {
+    let job = records.store.in_time(records.store.running_job(id)).await?;
+    Ok(job.map(|job| {
+        let (head, kind) = (records.log.head(), job.summary.kind().to_owned());
+        let (id, ids, by) = (job.lease.job, job.summary.ids, job.by.name);
+        CommittedChange { id, kind, first: head, last: head, committed_at_ms: 0, ids, by }.to_wire()
+    }))
+}

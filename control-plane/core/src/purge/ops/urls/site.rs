@@ -1,0 +1,102 @@
+//! The file that a website serves at a path, found with the same rules that edges apply.
+
+use std::time::Duration;
+
+use http::StatusCode;
+use tokio::time::Instant;
+use wcdn_proto::{ContentId, link::Covers, pb::edge::v1::Ask};
+use wcdn_site::{HEADERS, REDIRECTS, Rules, Search, Step};
+use wcdn_store::vaults::model::VaultId;
+
+use super::{ResolveError, Resolver, UrlParts, decode, split_query};
+use crate::{fleet::tracker::State, refusal::Refusal};
+
+/// Maximum number of redirects within the site that are followed.
+const MAX_REDIRECTS: usize = 5;
+
+/// Number of edges that are queried for a rule file, one after the other.
+const MAX_EDGE_ATTEMPTS: usize = 3;
+
+/// Timeout for reading a rule file from one edge.
+const READ_TIMEOUT: Duration = Duration::from_secs(3);
+
+impl Resolver<'_> {
+    /// Returns the content that a viewer gets, after rewrites and redirects. An error page does not count: a takedown of a missing
+    /// page must not block the site's `404.html`.
+    pub(super) async fn site_content(
+        &mut self,
+        vault: &VaultId,
+        url: &UrlParts,
+        covers: Option<Covers>,
+    ) -> Result<Option<ContentId>, ResolveError> {
+        let rules = match self.rules.take() {
+            Some((cached_vault, rules)) if cached_vault == *vault => rules,
+            _ => self.read_rules(vault).await?,
+        };
+        let found = self.follow(vault, &rules, url, covers).await;
+        self.rules = Some((vault.clone(), rules));
+        found
+    }
+
+    async fn follow(
+        &self,
+        vault: &VaultId,
+        rules: &Rules,
+        url: &UrlParts,
+        covers: Option<Covers>,
+    ) -> Result<Option<ContentId>, ResolveError> {
+        let (mut path, mut query) = (url.name.clone(), url.query.clone());
+        // A signed folder URL serves nothing outside its folder.
+        let depth = if let Some(Covers::Folder(depth)) = covers { depth } else { 0 };
+        let folder: String =
+            url.name.split('/').take(depth.into()).flat_map(|part| [part, "/"]).collect();
+        for _ in 0..=MAX_REDIRECTS {
+            let (mut search, mut found) = (Search::new(rules, &path, query.as_deref()), None);
+            let to = loop {
+                match search.next(found.is_some()) {
+                    Step::Look(name) => {
+                        let is_served =
+                            name.starts_with(&folder) && ![REDIRECTS, HEADERS].contains(&&*name);
+                        let exists = is_served && self.content(vault, &name, None).await?.is_some();
+                        found = exists.then_some(name);
+                    }
+                    Step::Serve(StatusCode::OK) => {
+                        let name = found.unwrap_or_default();
+                        return Ok(self.content(vault, &name, url.version()).await?);
+                    }
+                    Step::Serve(_) | Step::Nothing => return Ok(None),
+                    Step::Redirect { to, .. } => break to,
+                }
+            };
+            let to = to.split('#').next().and_then(|to| to.strip_prefix('/'));
+            let (next, next_query) =
+                split_query(to.ok_or("redirects to another site; use the URL of the content")?);
+            (path, query) = (decode(next).ok_or("redirects to an invalid path")?, next_query);
+        }
+        Err("redirects too many times; use the URL of the file".into())
+    }
+
+    /// Reads the site's `_redirects` file through an edge, which has verified its bytes.
+    async fn read_rules(&self, vault: &VaultId) -> Result<Rules, ResolveError> {
+        let store = &self.records.store;
+        let file = store.in_time(store.content_at(vault, REDIRECTS, None)).await;
+        let Some((content, true)) = file.map_err(Refusal::from)? else {
+            return Ok(Rules::default());
+        };
+        let mut nodes = self.nodes.tracker.lock().nodes(Instant::now());
+        nodes.retain(|node| node.has_session && node.state != State::Lost);
+        // A retry then reaches other edges, in case these are too old to respond.
+        rand::seq::SliceRandom::shuffle(&mut nodes[..], &mut rand::rng());
+        for node in nodes.iter().take(MAX_EDGE_ATTEMPTS) {
+            let request =
+                Ask { content: content.to_vec().into(), read_rules: true, ..Ask::default() };
+            let response = self.nodes.sessions.request(&node.who.node, request, READ_TIMEOUT).await;
+            if let Some(redirects) = response.ok().and_then(|response| response.rules) {
+                return Ok(Rules::parse(&redirects, b""));
+            }
+        }
+        Err("depends on the site's _redirects file, and no edge returned that file; \
+             retry, or use the blob ID that `wcdn files show VAULT/NAME` prints"
+            .into())
+    }
+}

@@ -1,0 +1,15 @@
+//! The control plane's persistent state: the database, the event log and the audit log.
+
+use std::sync::Arc;
+
+use wcdn_store::Store;
+
+use crate::{audit::AuditLog, log::Log};
+
+/// Handles to the database, the event log and the audit log. Clones share them.
+#[derive(Debug, Clone)]
+pub struct Records {
+    pub store: Store,
+    pub log: Log,
+    pub audit: Arc<AuditLog>,
+}

@@ -1,0 +1,360 @@
+//! User-facing error messages.
+
+use wcdn_proto::{ByteSize, Region};
+use wcdn_store::fleet::pins::Spared;
+
+use super::{Refusal, Violation};
+use crate::limits::whole_seconds;
+
+impl Refusal {
+    /// Returns a human-readable message with the cause and the remedy.
+    pub fn message(&self) -> String {
+        match self {
+            Self::NoCall { name } => format!("unknown method {name:?}"),
+            Self::KeyMissing => "an API key is required: send it in \"x-api-key\" or as \"authorization: Bearer …\"; create a key \
+                with `wcdn keys create` or ask the operator for one; to create the first key, run \
+                `wcdn-control-plane create-key NAME` with this control plane's configuration file"
+                .into(),
+            Self::KeyDamaged => "the API key is malformed: characters are missing or changed; copy it again"
+                .into(),
+            Self::KeyUnknown => "the API key is unknown to this control plane; create a key with `wcdn keys create` or ask the \
+                operator for one; to create the first key, run `wcdn-control-plane create-key NAME` with this \
+                control plane's configuration file"
+                .into(),
+            Self::KeyRevoked { key } => format!("the API key {key:?} was revoked; use another key"),
+            Self::KeyExpired { key } => format!("the API key {key:?} has expired; use another key"),
+            Self::KeyRotated { key } => {
+                format!("the API key {key:?} was rotated and this secret is no longer valid; use the new secret")
+            }
+            Self::TooManyFailures { wait } => format!(
+                "too many invalid API keys were sent from this IP address; try again in {} s",
+                wait.as_secs().max(1)
+            ),
+            Self::RateLimited { budget } => format!(
+                "rate limit of {} requests per minute exceeded; try again in {} s",
+                budget.quota,
+                whole_seconds(budget.wait.unwrap_or_default()).max(1)
+            ),
+            Self::AddressRefused { key, address } => {
+                let address = address.map_or("an unknown address".to_owned(), |it| it.to_string());
+                format!("the API key {key:?} is not allowed from {address}; check the key's allowed networks")
+            }
+            Self::ScopeMissing { key, any_of } => {
+                let names: Vec<&str> = any_of.iter().map(|scope| scope.as_str()).collect();
+                let names = names.join(" or ");
+                format!(
+                    "the API key {key:?} lacks the scope {names}; ask an administrator whose key has the \
+                     keys:admin scope to grant the missing scope"
+                )
+            }
+            Self::VaultsOnly { key } => {
+                format!(
+                    "the API key {key:?} is restricted to specific vaults, but this request needs wider \
+                     access; use an unrestricted key"
+                )
+            }
+            Self::BeyondCaller { what } => {
+                format!(
+                    "the request exceeds your API key's own permissions: {what}"
+                )
+            }
+            Self::NoHook => "purge hook not found; `wcdn hooks` lists the hooks".into(),
+            Self::HookNameTaken { name } => {
+                format!("a purge hook named {name:?} already exists; choose another name")
+            }
+            Self::HookNotSigned { problem } => format!("signature verification failed: {problem}"),
+            Self::HookExpired { hook } => {
+                format!("the purge hook {hook:?} is no longer valid because the API key that created it expired or \
+                    was revoked; create a new hook")
+            }
+            Self::HookMayNotForce { hook } => format!(
+                "the purge hook {hook:?} is not allowed to purge pinned content; omit \"force\" from the \
+                 request, or create a hook that is allowed to force purges"
+            ),
+            Self::NoWebhook { webhook } => {
+                format!("webhook {webhook:?} not found for this API key; `wcdn webhooks` lists your webhooks")
+            }
+            Self::WebhookNameTaken { name } => {
+                format!("a webhook named {name:?} already exists, possibly for another API key; choose another name")
+            }
+            Self::NoDelivery => {
+                "delivery not found, or older than 30 days; `wcdn webhooks deliveries` lists the deliveries"
+                    .into()
+            }
+            Self::NoKey { key } => format!("API key {key:?} not found; specify the key's ID or name"),
+            Self::KeyNameTaken { name } => format!(
+                "the API key name {name:?} is taken by an active or revoked key; choose another name"
+            ),
+            Self::KeyEnded { key } => format!("the API key {key:?} was revoked; create a new key"),
+            Self::KeyChanged { revision } => {
+                format!("the API key was modified and is now at revision {revision}; fetch it again and retry")
+            }
+            Self::KeyTexts { key } => format!(
+                "the API key {key:?} already has the maximum number of valid secrets; wait for an old secret \
+                 to expire, or rotate the key without a grace period"
+            ),
+            Self::EdgeUnknown => {
+                "edge authentication failed: no valid bearer token or client certificate was sent; check that \
+                 cluster.key_file holds the same key on the edge and the control plane"
+                    .into()
+            }
+            Self::Invalid { violations } => summary(violations),
+            Self::TokenReused { change } => format!(
+                "the idempotency token was already used for a different request, which created the change \
+                 {change}; use a new token"
+            ),
+            Self::PoolChanged { revision } => {
+                format!("the origin pool was modified and is now at revision {revision}; fetch it again and retry")
+            }
+            Self::List { problem } => format!("the origin pool was not updated: {problem}"),
+            Self::NoChange { id } => {
+                format!(
+                    "change {id:?} not found; the change may have expired from the event log, or been lost in \
+                     a database failover or restore; submit a lost change again"
+                )
+            }
+            Self::LogTruncated { after, oldest } => format!(
+                "cannot resume the event log from position {}:{}, which is outside the retained history; \
+                 resume from the oldest retained position, {}:{}",
+                after.epoch, after.seq, oldest.epoch, oldest.seq
+            ),
+            Self::Full { what } => format!("too many {what}; try again later"),
+            Self::LimitReached { what, most } => {
+                format!("the limit of {most} {what} has been reached; delete one first")
+            }
+            Self::BlocksFull { most } => {
+                format!("the request would exceed the limit of {most} blocked IDs; unblock some, or raise \
+                    limits.max_blocks")
+            }
+            Self::PinsFull { most } => {
+                format!("the request would exceed the limit of {most} pinned blobs; unpin some, or raise limits.max_pins")
+            }
+            Self::KeysFull { most } => format!(
+                "the request would exceed the limit of {most} active API keys; revoke some, or raise \
+                 limits.max_keys"
+            ),
+            Self::Pinned { spared } => pinned(spared),
+            Self::NotPinned { id } => format!("{id} is not pinned"),
+            Self::NoPreload { id } => format!(
+                "preload {id:?} not found; only the control plane that started a preload keeps its status, \
+                 and the status is lost after an hour or a restart"
+            ),
+            Self::NoNodes { region: Some(region), known } => {
+                let known: Vec<&str> = known.iter().map(Region::as_str).collect();
+                let known = known.join(", ");
+                format!(
+                    "no node in region {region} is connected to this control plane; connected regions: {known}"
+                )
+            }
+            Self::NoNodes { region: None, .. } => {
+                "no node is connected to this control plane".into()
+            }
+            Self::NoVault { vault } => {
+                format!(
+                    "vault {vault:?} does not exist, or this API key cannot access it; `wcdn vaults` lists \
+                     your vaults"
+                )
+            }
+            Self::VaultNameReserved { name } => format!(
+                "the vault name {name:?} is reserved for the tenant that last used it; choose another name, \
+                 or have an operator run `wcdn vaults release`"
+            ),
+            Self::NameNotReserved { name } => {
+                format!("the vault name {name:?} is not reserved; `wcdn vaults reserved` lists the reserved names")
+            }
+            Self::TooManyReserved { most } => format!(
+                "this tenant has reached the limit of {most} reserved vault names; reuse one of the tenant's \
+                 former vault names, or have an operator run `wcdn vaults release`"
+            ),
+            Self::OperatorLimit { most } => format!(
+                "an operator limited this vault to {most} bytes; set a quota from 1 to {most} bytes, or ask \
+                 the operator to raise the limit"
+            ),
+            Self::VaultNameTaken { name } => {
+                format!(
+                    "a vault named {name:?} already exists, possibly for another tenant; choose another name"
+                )
+            }
+            Self::VaultNotEmpty { files } => format!(
+                "the vault is not empty (files: {files}); delete the files first, or delete the vault \
+                 together with its files"
+            ),
+            Self::VaultChanged { revision } => {
+                format!("the vault was modified and is now at revision {revision}; fetch it again and retry")
+            }
+            Self::VaultFull { most } => format!(
+                "the vault would exceed its storage quota of {}, which counts all file versions; delete \
+                 files, or raise the quota",
+                ByteSize::new(*most)
+            ),
+            Self::RoleMissing { vault, role } => format!(
+                "this action requires the role {role} in vault {vault:?}; ask an owner of the vault to grant it"
+            ),
+            Self::NoMember { key } => format!("the API key {key:?} is not a member of the vault"),
+            Self::MembersFull { what, most } => {
+                format!("the vault would exceed the limit of {most} {what}; remove some first")
+            }
+            Self::NoInvitation => {
+                "the invitation does not exist, has expired or has no uses left; ask for a new invitation"
+                    .into()
+            }
+            Self::SecretChanged { latest } => format!(
+                "the vault's encryption keys have changed (the latest key version is {latest}); fetch the \
+                 keys again and retry"
+            ),
+            Self::NotEncrypted { vault } => format!(
+                "vault {vault:?} only accepts encrypted files; upload with `wcdn upload`, or encrypt the file \
+                 with the age tool and the vault's public key"
+            ),
+            Self::VaultEncrypted => "files cannot be moved into or out of an encrypted vault, because each vault has its own keys; \
+                download the file and upload it to the destination"
+                .into(),
+            Self::QuiltShared => "moving this file would expose other private files that are stored in the same Walrus blob (a \
+                quilt); download the file and upload it to the destination instead"
+                .into(),
+            Self::NotRetained { name } => {
+                format!("the control plane no longer has the uploaded data of {name:?}; upload the file again")
+            }
+            Self::KeyFull { most } => format!(
+                "the API key would exceed its upload quota of {}, which counts all file versions; delete \
+                 files, or raise the quota",
+                ByteSize::new(*most)
+            ),
+            Self::NoFile { file } => format!(
+                "file {file:?} does not exist, or this API key cannot access it; specify a file ID or \
+                 \"vault/name\""
+            ),
+            Self::FileNameTaken { name } => {
+                format!("a file named {name:?} already exists in the vault; choose another name")
+            }
+            Self::FileChanged { revision } => {
+                format!("the file was modified and is now at revision {revision}; fetch it again and retry")
+            }
+            Self::NoRule { rule } => {
+                format!("alert rule {rule:?} not found; `wcdn alerts rules` lists the rules")
+            }
+            Self::NoChannel { channel } => {
+                format!("alert channel {channel:?} not found; `wcdn alerts channels` lists the channels")
+            }
+            Self::NoSilence => "the alert silence does not exist, or has expired".into(),
+            Self::NoNode { node } => format!("node {node:?} not found; `wcdn nodes` lists the nodes"),
+            Self::NodeNotLost { node, state } => format!(
+                "node {node:?} is {state} and may still be serving traffic; stop the node, or wait until \
+                 `wcdn nodes` shows it as lost"
+            ),
+            Self::NoVersion { number } => format!("the file has no version {number}"),
+            Self::NoFiles => "no stored file matches the filter; nothing was purged".into(),
+            Self::NoImport { id } => {
+                format!(
+                    "import {id:?} does not exist, or was replaced by a later import of the same account"
+                )
+            }
+            Self::NoContent { id } => format!("{id} was not found on Walrus"),
+            Self::NoSource { id } => {
+                format!("cannot check whether {id} exists on Walrus, because no edge or aggregator responded; try again")
+            }
+            Self::NoCopy => {
+                "cannot convert between this content's IPFS CID and Walrus blob ID; conversion works only for \
+                 files that were uploaded through this CDN and not bundled with other files"
+                    .into()
+            }
+            Self::FileTooLarge { most } => {
+                format!("the file is too large; the maximum is {}", ByteSize::new(*most))
+            }
+            Self::MediaRefused { media } => {
+                format!("the file type {media}, detected from the file's content or name, is not allowed")
+            }
+            Self::Infected { found } => format!("the virus scanner found {found:?} in the file"),
+            Self::Unscannable { finding } => format!(
+                "the file cannot be scanned for viruses because it exceeds a scanner limit ({finding}); \
+                if it is an archive, upload its contents separately"
+            ),
+            Self::TooLargeToScan { most } => {
+                format!("the file is too large for the virus scanner; the maximum is {}", ByteSize::new(*most))
+            }
+            Self::ScannerFailed => {
+                "the virus scanner is not responding, and uploads must be scanned; try again"
+                    .into()
+            }
+            Self::TuskyFailed => {
+                "the Tusky storage service is unreachable or dropped the connection; check its health with `wcdn \
+                 origins`"
+                    .into()
+            }
+            Self::SpoolFull => {
+                "the queue of pending uploads (the spool) is full, or your share of it is used up; wait for \
+                 pending uploads to finish, or clear failed uploads by deleting them or running `wcdn files \
+                 retry`; an operator can also raise uploads.max_spool"
+                    .into()
+            }
+            Self::NoUpload => "upload not found; start a new upload".into(),
+            Self::UploadExpired => "the upload expired after being idle for too long; start a new upload".into(),
+            Self::UploadOffset { offset } => format!("the upload offset does not match the number of bytes received; resume the upload at byte {offset}"),
+            Self::UploadBusy => "another request is writing to this upload; try again".into(),
+            Self::ChecksumDiffers => {
+                "the received data does not match the checksum; send it again".into()
+            }
+            Self::UploadJoined => "this upload cannot accept more data, because it was created by joining partial uploads".into(),
+            Self::UploadBroken => "the upload was interrupted or incomplete; send the file again, or resume the upload if it is \
+                resumable"
+                .into(),
+            Self::Unproven { applied, head } => format!(
+                "the node claims to be at event log position {}:{}, but the control plane's log ends at \
+                 {}:{}; check that the node uses the right control plane and that the database has not lost \
+                 data",
+                applied.epoch, applied.seq, head.epoch, head.seq
+            ),
+            Self::NameTaken { node } => {
+                format!("a newer instance of node {node:?} is already connected; check that no two nodes have the \
+                    same name")
+            }
+            Self::Superseded => "this session was closed because the node opened a newer session".into(),
+            Self::EpochRaised => "the control plane started a new event log; reconnect".into(),
+            Self::AuditRewritten { seq } => format!(
+                "cannot sign the audit log, because entry {seq} is missing or has changed (the log was \
+                 rewritten, or restored from an incomplete backup); export the log unsigned (filtered or as \
+                 CSV) and compare it with your earlier exports; to accept the current log, restart the \
+                 control plane"
+            ),
+            Self::AuditBroken { broken } => format!(
+                "cannot sign the audit log: {broken}; compare the log with your earlier exports"
+            ),
+            Self::AuditForgotten => {
+                "old audit log entries expired during the export; run the export again".into()
+            }
+            Self::Deadline => "the request deadline was exceeded".into(),
+            Self::Stalled => "the stream was closed because the client stopped reading".into(),
+            Self::Draining => "the control plane is shutting down; retry, or use another replica".into(),
+            Self::StoreFailed => "the database request failed, and the change may or may not have been saved; it is safe to retry \
+                with the same idempotency token"
+                .into(),
+        }
+    }
+}
+
+fn pinned(Spared { some, count }: &Spared) -> String {
+    let mut named: Vec<String> = some.iter().map(ToString::to_string).collect();
+    let others = count.saturating_sub(named.len() as u64);
+    if others > 0 && !some.is_empty() {
+        named.push(format!("and {others} more"));
+    }
+    let colon = if some.is_empty() { "" } else { ": " };
+    format!(
+        "nothing was purged, because {count} of the blobs are pinned{colon}{}; unpin them, or purge with the \
+         force option (the blobs stay pinned, and the edges fetch them again)",
+        named.join(", ")
+    )
+}
+
+/// Summarizes the first few violations. The error details list all of them.
+fn summary(violations: &[Violation]) -> String {
+    let mut messages: Vec<String> = violations
+        .iter()
+        .take(3)
+        .map(|Violation { field, problem }| format!("{field} {problem}"))
+        .collect();
+    if violations.len() > 3 {
+        messages.push(format!("and {} more", violations.len() - 3));
+    }
+    messages.join("; ")
+}

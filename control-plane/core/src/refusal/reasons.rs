@@ -1,0 +1,117 @@
+//! What a part of the control plane says no by, as a refusal.
+
+use wcdn_proto::audit::BrokenChain;
+use wcdn_store::{
+    StoreError,
+    audit::Forgotten,
+    files::FileRefused,
+    keys::KeyRefused,
+    log::Refused,
+    vaults::{VaultRefused, model::TUSKY_SETTINGS_CONFLICT},
+};
+
+use super::Refusal;
+use crate::{audit::Rewritten, log::LogError};
+
+impl From<LogError> for Refusal {
+    fn from(error: LogError) -> Self {
+        match error {
+            LogError::Full => Self::Full { what: "changes waiting to be written" },
+            LogError::Closed => Self::Draining,
+            // The log has told of it.
+            LogError::Store(_) => Self::StoreFailed,
+            LogError::Refused(Refused::BlocksFull { most }) => Self::BlocksFull { most },
+            LogError::Refused(Refused::PinsFull { most }) => Self::PinsFull { most },
+            LogError::Refused(Refused::Pinned(spared)) => Self::Pinned { spared },
+            LogError::Refused(Refused::TokenReused { change }) => Self::TokenReused { change },
+            LogError::Refused(Refused::PoolChanged { revision }) => Self::PoolChanged { revision },
+            LogError::Refused(Refused::Key(refused)) => refused.into(),
+            LogError::Refused(Refused::TooManyJobs) => {
+                Self::Full { what: "purges and deletions running for this API key" }
+            }
+            // No call asks for what only one does.
+            LogError::Refused(Refused::Superseded) => Self::StoreFailed,
+        }
+    }
+}
+
+impl From<KeyRefused> for Refusal {
+    fn from(refused: KeyRefused) -> Self {
+        match refused {
+            KeyRefused::NameTaken(name) => Self::KeyNameTaken { name },
+            KeyRefused::Unknown(key) => Self::NoKey { key },
+            KeyRefused::Revoked(key) => Self::KeyEnded { key },
+            KeyRefused::Changed { revision } => Self::KeyChanged { revision },
+            KeyRefused::Texts(key) => Self::KeyTexts { key },
+            KeyRefused::Full { most } => Self::KeysFull { most },
+        }
+    }
+}
+
+impl From<VaultRefused> for Refusal {
+    fn from(refused: VaultRefused) -> Self {
+        match refused {
+            VaultRefused::NameTaken(name) => Self::VaultNameTaken { name },
+            VaultRefused::NameReserved(name) => Self::VaultNameReserved { name },
+            VaultRefused::TooManyReserved { limit: most } => Self::TooManyReserved { most },
+            VaultRefused::OperatorLimit { limit: most } => Self::OperatorLimit { most },
+            // It was there a moment ago.
+            VaultRefused::NotFound => Self::NoVault { vault: String::new() },
+            VaultRefused::RevisionMismatch { revision } => Self::VaultChanged { revision },
+            VaultRefused::NotEmpty { files } => Self::VaultNotEmpty { files },
+            VaultRefused::UnsupportedByBackend => Self::invalid("backend", TUSKY_SETTINGS_CONFLICT),
+        }
+    }
+}
+
+impl From<FileRefused> for Refusal {
+    fn from(refused: FileRefused) -> Self {
+        match refused {
+            FileRefused::NoVault => Self::NoVault { vault: String::new() },
+            FileRefused::NotFound => Self::NoFile { file: String::new() },
+            FileRefused::NameTaken(name) => Self::FileNameTaken { name },
+            FileRefused::RevisionMismatch { revision } => Self::FileChanged { revision },
+            FileRefused::NoVersion { number } => Self::NoVersion { number },
+            FileRefused::VaultQuotaExceeded { max_bytes: most } => Self::VaultFull { most },
+            FileRefused::KeyQuotaExceeded { max_bytes: most } => Self::KeyFull { most },
+            FileRefused::QuiltShared => Self::QuiltShared,
+            FileRefused::TooMany { field, limit: most } => {
+                let problem = format!(
+                    "would have more than {most} entries, including the file's existing ones; upload without \
+                     new entries, or remove some from the file first"
+                );
+                Self::invalid(field, problem)
+            }
+            FileRefused::Superseded => Self::UploadBusy,
+        }
+    }
+}
+
+impl From<Rewritten> for Refusal {
+    fn from(Rewritten { seq }: Rewritten) -> Self {
+        Self::AuditRewritten { seq }
+    }
+}
+
+impl From<Forgotten> for Refusal {
+    fn from(_: Forgotten) -> Self {
+        Self::AuditForgotten
+    }
+}
+
+impl From<BrokenChain> for Refusal {
+    fn from(broken: BrokenChain) -> Self {
+        tracing::error!(
+            error = &broken as &dyn std::error::Error,
+            "audit log hash chain is broken"
+        );
+        Self::AuditBroken { broken }
+    }
+}
+
+impl From<StoreError> for Refusal {
+    fn from(error: StoreError) -> Self {
+        tracing::error!(error = &error as &dyn std::error::Error, "cannot read from the database");
+        Self::StoreFailed
+    }
+}

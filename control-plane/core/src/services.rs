@@ -1,0 +1,62 @@
+//! Shared state for request handlers. Start-up builds it, and the API layers pass each call the parts that it needs.
+
+use std::sync::Arc;
+
+use wcdn_config::{Analytics, Limits};
+use wcdn_gossip::frame::IssuerKey;
+
+use crate::{
+    alerts::Alerting,
+    analytics::LiveTrafficStats,
+    auth::Access,
+    committee::Committees,
+    doctor::Doctor,
+    files::ops::FileView,
+    fleet::{Nodes, healing::Cordons},
+    imports::Importer,
+    lifecycle::Lifecycle,
+    metrics::Metrics,
+    ops::streams::Streams,
+    origins::Monitor,
+    publishing::TuskyEndpoints,
+    records::Records,
+    uploads::Intake,
+    webhooks::WebhookSender,
+};
+
+/// All components that request handlers use.
+#[derive(Debug)]
+pub struct Services {
+    /// Random ID of this control plane process.
+    pub instance: u64,
+    /// The public key that verifies its events.
+    pub issuer: IssuerKey,
+    pub limits: Limits,
+    pub metrics: Arc<Metrics>,
+    pub lifecycle: Lifecycle,
+    pub records: Records,
+    pub access: Arc<Access>,
+    pub nodes: Arc<Nodes>,
+    /// Origin health monitor.
+    pub health: Monitor,
+    /// Nodes that are taken out of traffic.
+    pub cordons: Cordons,
+    /// Alert evaluation and notification.
+    pub alerting: Alerting,
+    /// Committees of Walrus storage nodes.
+    pub committees: Committees,
+    pub doctor: Doctor,
+    pub streams: Streams,
+    /// Renders files for API responses.
+    pub file_view: Arc<FileView>,
+    pub intake: Intake,
+    pub importer: Importer,
+    /// Webhook delivery and outbound HTTP.
+    pub webhook_sender: WebhookSender,
+    /// Tusky endpoints that vaults can use instead of Walrus publishers.
+    pub tusky: TuskyEndpoints,
+    /// Live traffic metrics from the edges.
+    pub live_traffic: LiveTrafficStats,
+    /// Retention settings for analytics.
+    pub retention: Analytics,
+}

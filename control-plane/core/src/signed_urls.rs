@@ -1,0 +1,3 @@
+//! Signed URLs.
+
+pub mod ops;

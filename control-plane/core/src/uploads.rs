@@ -1,0 +1,327 @@
+//! Ingestion of uploaded files, shared by all upload protocols.
+//!
+//! ```text
+//! forms, gRPC ────────► single request ───┐
+//! tus, gRPC + token ──► resumable, parts ─┴─► admission: media type, virus scan, IDs ─► new file version
+//! ```
+//!
+//! Bytes are written to the [`Spool`] in chunks as they arrive, so memory use does not grow with the file. Data is
+//! durable before it is acknowledged. Each upload runs in its own task, so its data is recorded or removed even if the
+//! client disconnects.
+
+mod admission;
+mod checksum;
+mod early_hashing;
+mod identity;
+mod media;
+pub mod ops;
+mod resumable;
+mod scanner;
+mod share;
+pub mod spool;
+mod spool_writer;
+mod sweep;
+mod writers;
+
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
+
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use wcdn_config::Uploads;
+use wcdn_store::{
+    Store,
+    audit::author::Author,
+    files::model::{File, FileName},
+    jobs::fence::Fence,
+    members::model::is_sealed,
+    vaults::model::Vault,
+};
+
+pub use self::{
+    checksum::Checksum,
+    identity::ContentHasher,
+    resumable::{NewUpload, Part, UploadWriter},
+    spool_writer::UploadStream,
+};
+use self::{
+    early_hashing::{EarlyHashing, PausedHashers},
+    identity::UploadProgress,
+    media::{DetectedType, MediaRules},
+    scanner::{MAX_SCANNABLE, Scanner},
+    spool::{Spool, SpoolError},
+    spool_writer::{SpoolWriter, next_chunk},
+    writers::Writers,
+};
+use crate::{jobs::Jobs, lifecycle::Lifecycle, refusal::Refusal};
+
+/// Handle to the upload pipeline. Clones share the same state.
+#[derive(Debug, Clone)]
+pub struct Intake(Arc<Shared>);
+
+/// Callback invoked when new bytes are ready to be published.
+pub(crate) type OnIngested = Box<dyn Fn() + Send + Sync>;
+
+/// Dependencies of the upload pipeline.
+pub struct IntakeDeps {
+    pub store: Store,
+    pub spool: Spool,
+    pub lifecycle: Lifecycle,
+    pub hasher: ContentHasher,
+    /// How long a client may go without sending data.
+    pub stall_timeout: Duration,
+    pub on_ingested: OnIngested,
+}
+
+struct Shared {
+    store: Store,
+    spool: Spool,
+    lifecycle: Lifecycle,
+    stall_timeout: Duration,
+    on_ingested: OnIngested,
+    config: Uploads,
+    upload_slots: Arc<Semaphore>,
+    media: MediaRules,
+    scanner: Option<Scanner>,
+    hasher: ContentHasher,
+    paused_hashers: PausedHashers,
+    writers: Arc<Writers>,
+}
+
+/// The validated description of an upload, known before its bytes arrive.
+#[derive(Debug, Clone)]
+pub struct UploadSpec {
+    pub vault: Vault,
+    pub name: FileName,
+    pub tags: Vec<String>,
+    pub metadata: BTreeMap<String, String>,
+    /// Storage term in epochs; 0 for the vault's default.
+    pub epochs: u32,
+    /// The uploader's maximum file size in bytes; 0 for the configured default.
+    pub max_file: u64,
+    /// Media type declared by the uploader.
+    pub media_type: String,
+    /// Size in bytes, if known.
+    pub size: Option<u64>,
+    pub author: Author,
+    /// Fencing token, if the upload comes from a job that only one control plane may run.
+    pub fence: Option<Fence>,
+}
+
+impl From<SpoolError> for Refusal {
+    fn from(error: SpoolError) -> Self {
+        match error {
+            SpoolError::Full => Self::SpoolFull,
+            SpoolError::Superseded => Self::UploadBusy,
+            SpoolError::Store(error) => error.into(),
+            SpoolError::File(_) => {
+                tracing::error!(
+                    error = &error as &dyn std::error::Error,
+                    "cannot write uploads to the spool"
+                );
+                Self::StoreFailed
+            }
+        }
+    }
+}
+
+impl Intake {
+    /// Starts the pipeline, and the cleanup of abandoned uploads.
+    pub fn start(config: &Uploads, deps: IntakeDeps, jobs: &Jobs) -> Self {
+        let IntakeDeps { store, spool, lifecycle, hasher, stall_timeout, on_ingested } = deps;
+        let intake = Self(Arc::new(Shared {
+            store,
+            spool,
+            lifecycle,
+            stall_timeout,
+            on_ingested,
+            config: config.clone(),
+            upload_slots: Arc::new(Semaphore::new(config.max_at_once.min(Semaphore::MAX_PERMITS))),
+            media: MediaRules::new(config),
+            scanner: Scanner::new(config),
+            hasher,
+            paused_hashers: PausedHashers::default(),
+            writers: Arc::default(),
+        }));
+        jobs.spawn(intake.clone().sweep());
+        intake
+    }
+
+    /// Returns the default maximum file size in bytes.
+    pub fn max_file(&self) -> u64 {
+        self.size_limit(0)
+    }
+
+    /// Returns how long a client may go without sending data.
+    pub fn stall_timeout(&self) -> Duration {
+        self.0.stall_timeout
+    }
+
+    /// Runs `work` in its own task, so that it completes even if the client disconnects. Only process exit interrupts
+    /// it.
+    ///
+    /// # Errors
+    /// The error of `work`, or [`Refusal::Draining`].
+    pub async fn run_detached<T, E>(
+        &self,
+        work: impl Future<Output = Result<T, E>> + Send + 'static,
+    ) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<Refusal> + Send + 'static,
+    {
+        let joined = self.0.lifecycle.tasks.spawn(work).await;
+        joined.unwrap_or_else(|_| Err(Refusal::Draining.into()))
+    }
+
+    /// Receives a whole file and adds it to its vault. Nothing is kept of a rejected file.
+    ///
+    /// # Errors
+    /// The reason for the rejection.
+    pub async fn ingest(
+        &self,
+        spec: &UploadSpec,
+        mut bytes: UploadStream<'_>,
+    ) -> Result<File, Refusal> {
+        let _permit = self.acquire_slot()?;
+        let size = spec.size.unwrap_or(0);
+        self.check_size_limits(&spec.vault, spec.max_file, size)?;
+        self.check_share(&spec.vault, size).await?;
+        if self.0.spool.free_bytes().await? < size {
+            return Err(Refusal::SpoolFull);
+        }
+        let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashing::Possible);
+        let result = match self.receive(spec, &name, &mut bytes, &mut early_hashing).await {
+            Ok(length) => self.admit(spec, &name, length, early_hashing.take(), None).await,
+            Err(refusal) => Err(refusal),
+        };
+        match &result {
+            // After a database failure the version may still have been committed. Orphaned data is swept later.
+            Ok(_) | Err(Refusal::StoreFailed) => {}
+            Err(_) => self.remove(&name).await,
+        }
+        result
+    }
+
+    /// Writes the stream to the spool, and returns its length once it is durable.
+    async fn receive(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        bytes: &mut UploadStream<'_>,
+        early_hashing: &mut EarlyHashing,
+    ) -> Result<u64, Refusal> {
+        let max_length = self.size_limit(spec.max_file);
+        let mut writer = SpoolWriter::new(&self.0.spool, name, None, 0);
+        let mut type_checked = false;
+        while let Some(chunk) = next_chunk(bytes, self.0.stall_timeout).await? {
+            self.check_size_limits(
+                &spec.vault,
+                spec.max_file,
+                writer.length() + chunk.len() as u64,
+            )?;
+            writer.buffer(&chunk);
+            // Check the media type early, so that a rejected file need not be sent in full.
+            if !type_checked
+                && let Some(prefix) = writer.prefix()
+                && prefix.len() >= media::SNIFF_LEN
+            {
+                self.check_media_type(spec, prefix)?;
+                type_checked = true;
+            }
+            writer.write().await?;
+            early_hashing.on_progress(
+                self,
+                name,
+                UploadProgress { written: writer.written(), length: spec.size, max_length },
+            );
+        }
+        writer.flush().await?;
+        let length = writer.written();
+        if spec.size.is_some_and(|size| size != length) {
+            return Err(Refusal::UploadBroken);
+        }
+        self.0.spool.sync(name).await?;
+        Ok(length)
+    }
+
+    /// Acquires a permit for one more concurrent upload.
+    fn acquire_slot(&self) -> Result<OwnedSemaphorePermit, Refusal> {
+        let permit = Arc::clone(&self.0.upload_slots).try_acquire_owned();
+        permit.map_err(|_| Refusal::Full { what: "uploads" })
+    }
+
+    /// Checks `length` against the file size limit of an uploader whose own limit is `max_file`.
+    fn check_file_size(&self, max_file: u64, length: u64) -> Result<(), Refusal> {
+        let max_bytes = self.size_limit(max_file);
+        if length <= max_bytes {
+            Ok(())
+        } else if self.0.scanner.is_some() && max_bytes == MAX_SCANNABLE {
+            Err(Refusal::TooLargeToScan { most: max_bytes })
+        } else {
+            Err(Refusal::FileTooLarge { most: max_bytes })
+        }
+    }
+
+    /// Checks `length` against the file size limit and the vault's quota. Existing usage is checked when the version is
+    /// added, because duplicate content takes no space.
+    fn check_size_limits(&self, vault: &Vault, max_file: u64, length: u64) -> Result<(), Refusal> {
+        self.check_file_size(max_file, length)?;
+        let max_bytes = vault.settings.max_bytes;
+        match max_bytes > 0 && length > max_bytes {
+            true => Err(Refusal::VaultFull { most: max_bytes }),
+            false => Ok(()),
+        }
+    }
+
+    /// Detects the media type from the first bytes, and checks that it is allowed for this vault and name.
+    fn check_media_type(&self, spec: &UploadSpec, prefix: &[u8]) -> Result<DetectedType, Refusal> {
+        if spec.vault.settings.is_encrypted && !is_sealed(prefix) {
+            return Err(Refusal::NotEncrypted { vault: spec.vault.name.clone() });
+        }
+        match spec.vault.settings.is_encrypted {
+            // The name and the declared type describe the plaintext, not these bytes.
+            true => self.0.media.admit(prefix, "", ""),
+            false => self.0.media.admit(prefix, &spec.media_type, spec.name.as_str()),
+        }
+    }
+
+    /// Checks that a version with the stored type `media` may be renamed to `name`.
+    ///
+    /// # Errors
+    /// [`Refusal::MediaRefused`].
+    pub(crate) fn check_rename(
+        &self,
+        vault: &Vault,
+        media: &str,
+        old_name: &FileName,
+        name: &FileName,
+    ) -> Result<(), Refusal> {
+        match vault.settings.is_encrypted {
+            // Ciphertext is served as is, and its real type is unknown here.
+            true => Ok(()),
+            false => self.0.media.admit_rename(media, old_name.as_str(), name.as_str()),
+        }
+    }
+
+    /// Returns the effective size limit for an uploader whose own limit is `max_file`; 0 means it has none.
+    fn size_limit(&self, max_file: u64) -> u64 {
+        let configured = if max_file > 0 { max_file } else { self.0.config.max_file.bytes() };
+        if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE) } else { configured }
+    }
+
+    /// Deletes spooled data that is no longer needed. If that fails, the sweep deletes it later.
+    async fn remove(&self, name: &str) {
+        self.0.paused_hashers.forget(name);
+        if let Err(error) = self.0.spool.remove(name).await {
+            tracing::warn!(
+                error = &error as &dyn std::error::Error,
+                "cannot delete upload data from the spool; will retry"
+            );
+        }
+    }
+}
+
+impl fmt::Debug for Shared {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Shared").field("config", &self.config).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,135 @@
+//! Checks on a completely received file, and its addition to a vault.
+
+use bytes::BytesMut;
+use wcdn_site::media_type::{EncodingScan, TextEncoding};
+use wcdn_store::{
+    files::{
+        AddedVersion,
+        model::{File, NewVersion, ReceivedBlob},
+    },
+    uploads::UploadLease,
+};
+
+use super::{
+    Intake, UploadSpec,
+    identity::{HashTask, Identity},
+    media,
+};
+use crate::refusal::Refusal;
+
+/// Bytes read at once to check the encoding of a text file.
+const SCAN_CHUNK: usize = 1 << 20;
+
+impl Intake {
+    /// Checks the spooled file `name` and adds it to its vault. The spooled data is kept only if it is still needed. A
+    /// resumable upload is completed in the same step, or nothing is added.
+    ///
+    /// # Errors
+    /// The reason for the rejection. The caller must then remove the data, except after a database failure, when the
+    /// version may still have been added.
+    pub(super) async fn admit(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        length: u64,
+        hash_task: Option<HashTask>,
+        lease: Option<&UploadLease>,
+    ) -> Result<File, Refusal> {
+        self.check_size_limits(&spec.vault, spec.max_file, length)?;
+        self.check_share(&spec.vault, length).await?;
+        let media_type = Box::pin(self.media_type(spec, name, length)).await?;
+        let identity =
+            Box::pin(self.0.hasher.resume_identify(&self.0.spool, name, length, hash_task));
+        let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identity)?;
+        let version = NewVersion {
+            vault: spec.vault.id.clone(),
+            name: spec.name.clone(),
+            tags: spec.tags.clone(),
+            metadata: spec.metadata.clone(),
+            media_type,
+            blob: ReceivedBlob {
+                id,
+                length,
+                digest,
+                cid: Some(cid),
+                spool: name.to_owned(),
+                epochs: spec.epochs,
+            },
+            author: spec.author.clone(),
+        };
+        let store = &self.0.store;
+        let added = match (lease, spec.fence) {
+            (Some(lease), _) => {
+                store.in_time(store.add_version_from_upload(&version, lease)).await?
+            }
+            (None, Some(fence)) => store.in_time(store.add_version_fenced(&version, fence)).await?,
+            (None, None) => store.in_time(store.add_version(&version)).await?,
+        };
+        let AddedVersion { file, needs_spool: is_kept } = added?;
+        if is_kept {
+            (self.0.on_ingested)();
+        } else {
+            self.remove(name).await;
+        }
+        Ok(file)
+    }
+
+    async fn scan(&self, name: &str) -> Result<(), Refusal> {
+        match &self.0.scanner {
+            Some(scanner) => scanner.admit(&self.0.spool, name).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Checks the type of the spooled file, and returns the value to store.
+    async fn media_type(
+        &self,
+        spec: &UploadSpec,
+        name: &str,
+        length: u64,
+    ) -> Result<String, Refusal> {
+        let prefix = self.read_prefix(name).await?;
+        let detected = self.check_media_type(spec, &prefix)?;
+        let encoding = match detected.needs_encoding() {
+            true => self.text_encoding(name, &prefix, length).await?,
+            false => TextEncoding::Other,
+        };
+        let file_name = if spec.vault.settings.is_encrypted { "" } else { spec.name.as_str() };
+        Ok(detected.stored(&prefix, encoding, file_name))
+    }
+
+    /// Reads the spooled file after `prefix`, up to its first byte that is not UTF-8.
+    async fn text_encoding(
+        &self,
+        name: &str,
+        prefix: &[u8],
+        length: u64,
+    ) -> Result<TextEncoding, Refusal> {
+        let (mut scan, mut offset) = (EncodingScan::default(), prefix.len() as u64);
+        scan.update(prefix);
+        while offset < length && !scan.is_settled() {
+            let max_len = usize::try_from(length - offset).unwrap_or(usize::MAX).min(SCAN_CHUNK);
+            let chunk = self.0.spool.read(name, offset, max_len).await?;
+            if chunk.is_empty() {
+                break;
+            }
+            scan.update(&chunk);
+            offset += chunk.len() as u64;
+        }
+        Ok(scan.finish())
+    }
+
+    /// Reads enough of the spooled file to detect its media type.
+    async fn read_prefix(&self, name: &str) -> Result<BytesMut, Refusal> {
+        let mut prefix = BytesMut::new();
+        while prefix.len() < media::SNIFF_LEN {
+            let max_len = media::SNIFF_LEN - prefix.len();
+            let chunk = self.0.spool.read(name, prefix.len() as u64, max_len).await?;
+            if chunk.is_empty() {
+                break;
+            }
+            prefix.extend_from_slice(&chunk);
+        }
+        Ok(prefix)
+    }
+}

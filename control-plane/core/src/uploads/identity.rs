@@ -1,0 +1,182 @@
+//! Computation of a file's Walrus blob ID, IPFS CID and digest, in bounded memory.
+//!
+//! Small files are hashed in memory. For larger ones, rows and columns are read from the spool, and the erasure-coded
+//! rows, up to 1.5 times the file's size, go to a temporary file. The digest, the CID and, if the length was declared,
+//! the source rows are computed while the file arrives. The erasure-coded rows depend on every byte, so two thirds of
+//! the work on the blob ID is left for the end.
+
+mod disk;
+mod hash_task;
+mod progress;
+mod scratch;
+mod sequential;
+
+use std::{io, sync::Arc, thread::available_parallelism};
+
+use futures_util::future::try_join_all;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use wcdn_config::Uploads;
+use wcdn_ipfs::Cid;
+use wcdn_proto::BlobId;
+use wcdn_walrus::{BlobTooLarge, Encoding, Hashing, SliverHashes, Turn};
+
+pub(super) use self::hash_task::{HashTask, UploadProgress};
+use self::{disk::DiskBudget, progress::HashProgress, sequential::SequentialHasher};
+use super::spool::{Spool, SpoolError, blocking};
+use crate::refusal::Refusal;
+
+/// Computes content IDs on blocking threads, at most one per core. Clones share the limit.
+#[derive(Debug, Clone)]
+pub struct ContentHasher {
+    encoding: Encoding,
+    cores: u32,
+    threads: Arc<Semaphore>,
+    /// Separate disk budgets for complete files and for files still arriving, whose duration the client controls.
+    disk: DiskBudget,
+    early_disk: DiskBudget,
+}
+
+/// The hashes that identify a file's content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Identity {
+    pub(crate) id: BlobId,
+    /// BLAKE3 digest.
+    pub(crate) digest: [u8; 32],
+    /// The CID that `ipfs add --cid-version=1` would give.
+    pub(crate) cid: Cid,
+}
+
+/// Largest file that is hashed in memory.
+const MAX_IN_MEMORY: u64 = 8 << 20;
+
+/// Total memory budget of all threads. Each uses a fifteenth of its file's size.
+const MEMORY_BUDGET: u64 = 256 << 20;
+
+impl ContentHasher {
+    pub fn new(encoding: Encoding, config: &Uploads) -> Self {
+        let cores = available_parallelism().map_or(1, |cores| cores.get());
+        let cores = u32::try_from(cores).unwrap_or(u32::MAX);
+        let threads = Arc::new(Semaphore::new(usize::try_from(cores).unwrap_or(1)));
+        let [disk, early_disk] = [(); 2].map(|()| DiskBudget::new(config.max_file.bytes()));
+        Self { encoding, cores, threads, disk, early_disk }
+    }
+
+    /// Computes the identity of the spooled file `name`, which has `length` bytes.
+    ///
+    /// # Errors
+    /// The file is too large for Walrus, or cannot be read.
+    pub(crate) async fn identify(
+        &self,
+        spool: &Spool,
+        name: &str,
+        length: u64,
+    ) -> Result<Identity, Refusal> {
+        self.resume_identify(spool, name, length, None).await
+    }
+
+    /// Computes the identity of a spooled file, continuing from the progress of `hash_task` if given.
+    pub(super) async fn resume_identify(
+        &self,
+        spool: &Spool,
+        name: &str,
+        length: u64,
+        hash_task: Option<HashTask>,
+    ) -> Result<Identity, Refusal> {
+        if length <= MAX_IN_MEMORY {
+            return self.identify_in_memory(spool, name, length).await;
+        }
+        let progress = match hash_task {
+            Some(hash_task) => hash_task.end().await,
+            None => None,
+        };
+        let progress = match progress {
+            Some(progress) => progress,
+            None => {
+                let disk = self.disk.reserve(length).await;
+                HashProgress::begin(spool, name, self.encoding, disk).await?
+            }
+        };
+        progress.fill(length).await?;
+        let mut threads = vec![self.acquire_thread(length).await];
+        // Also use any idle cores.
+        threads.extend(std::iter::from_fn(|| self.try_acquire_thread(length)));
+        progress.finish(length, threads.len()).await
+    }
+
+    async fn identify_in_memory(
+        &self,
+        spool: &Spool,
+        name: &str,
+        length: u64,
+    ) -> Result<Identity, Refusal> {
+        let _thread = self.acquire_thread(length).await;
+        let (mut chunks, mut offset) = (Vec::new(), 0);
+        while offset < length {
+            let remaining = usize::try_from(length - offset).unwrap_or(usize::MAX);
+            let chunk = spool.read(name, offset, remaining).await?;
+            if chunk.is_empty() {
+                return Err(SpoolError::from(io::Error::from(io::ErrorKind::UnexpectedEof)).into());
+            }
+            offset += chunk.len() as u64;
+            chunks.push(chunk);
+        }
+        let encoding = self.encoding;
+        let task = blocking(move || {
+            let mut sequential = SequentialHasher::default();
+            chunks.iter().for_each(|chunk| sequential.update(chunk));
+            Ok(wcdn_walrus::blob_id(encoding, &chunks).map(|id| sequential.finish(id)))
+        });
+        task.await?.map_err(too_large)
+    }
+
+    /// Returns the number of permits per thread: more than one if it needs more than one core's share of memory.
+    fn permits(&self, length: u64) -> u32 {
+        let share = (MEMORY_BUDGET / u64::from(self.cores)).max(1);
+        let needed = u32::try_from((length / 15).div_ceil(share)).unwrap_or(u32::MAX);
+        needed.clamp(1, self.cores)
+    }
+
+    async fn acquire_thread(&self, length: u64) -> OwnedSemaphorePermit {
+        let acquire = Arc::clone(&self.threads).acquire_many_owned(self.permits(length));
+        acquire.await.expect("nobody closes it")
+    }
+
+    fn try_acquire_thread(&self, length: u64) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.threads).try_acquire_many_owned(self.permits(length)).ok()
+    }
+}
+
+fn too_large(error: BlobTooLarge) -> Refusal {
+    Refusal::FileTooLarge { most: error.most }
+}
+
+/// Runs the remaining hashing steps on `threads` threads.
+async fn compute_sliver_hashes(
+    hashing: Arc<Hashing>,
+    threads: usize,
+) -> Result<SliverHashes, SpoolError> {
+    loop {
+        let workers = (0..threads).map(|_| {
+            let hashing = Arc::clone(&hashing);
+            blocking(move || Ok(run_steps(&hashing)))
+        });
+        if let Some(hashes) = try_join_all(workers).await?.into_iter().flatten().next() {
+            return Ok(hashes);
+        }
+    }
+}
+
+/// Runs hashing steps until none is available. The thread that runs the last step gets the hashes.
+fn run_steps(hashing: &Hashing) -> Option<SliverHashes> {
+    loop {
+        match hashing.turn(&mut || {}) {
+            Turn::Took => {}
+            // Other threads have returned by the time the last rows are done, so all are restarted for the columns.
+            Turn::Wait | Turn::Opened => return None,
+            Turn::Done(hashes) => return Some(hashes),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,125 @@
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use wcdn_ipfs::import;
+
+use super::*;
+use crate::{
+    lifecycle::Lifecycle,
+    testing::{Backend, TestStore, on_both},
+};
+
+on_both!(an_id_is_the_same_wherever_the_bytes_are, an_id_is_the_same_however_much_was_seen_ahead);
+
+const LARGE: usize = (8 << 20) + 77_777;
+
+async fn spool(on: Backend) -> (TestStore, Spool) {
+    let (fresh, store) = on.store().await;
+    let spool = Spool::open(&Uploads::default(), &fresh.location, &store).await.unwrap();
+    (fresh, spool)
+}
+
+fn identifier(encoding: Encoding) -> ContentHasher {
+    ContentHasher::new(encoding, &Uploads::default())
+}
+
+fn bytes(length: usize) -> Bytes {
+    let cycle: Vec<u8> = (0..=250).collect();
+    Bytes::from(cycle.repeat(length / cycle.len() + 1)).slice(..length)
+}
+
+async fn append(spool: &Spool, name: &str, at: usize, bytes: &Bytes) {
+    spool.append(name, at as u64, Bytes::new()).await.unwrap();
+    for (n, piece) in bytes.chunks(1 << 20).enumerate() {
+        spool.append(name, (at + (n << 20)) as u64, bytes.slice_ref(piece)).await.unwrap();
+    }
+}
+
+fn expected(encoding: Encoding, bytes: &Bytes) -> Identity {
+    Identity {
+        id: wcdn_walrus::blob_id(encoding, std::slice::from_ref(bytes)).unwrap(),
+        digest: *blake3::hash(bytes).as_bytes(),
+        cid: import::file(bytes, &mut |_, _| {}),
+    }
+}
+
+async fn an_id_is_the_same_wherever_the_bytes_are(on: Backend) {
+    let (_fresh, spool) = spool(on).await;
+    for (length, encoding) in [
+        (0, Encoding::PUBLIC),
+        (100_000, Encoding::PUBLIC),
+        (LARGE, Encoding::PUBLIC),
+        (LARGE, Encoding::new(100).unwrap()),
+    ] {
+        let (name, bytes) = (Spool::new_entry_name(), bytes(length));
+        append(&spool, &name, 0, &bytes).await;
+        let found = identifier(encoding).identify(&spool, &name, length as u64).await.unwrap();
+        assert_eq!(found, expected(encoding, &bytes), "{length} bytes");
+    }
+}
+
+async fn an_id_is_the_same_however_much_was_seen_ahead(on: Backend) {
+    let ((_fresh, spool), bytes) = (spool(on).await, bytes(LARGE));
+    let (length, expected) = (LARGE as u64, expected(Encoding::PUBLIC, &bytes));
+    let identifier = identifier(Encoding::PUBLIC);
+    // Said, not said, and said wrongly.
+    for said in [Some(length), None, Some(2 * length)] {
+        let (name, first) = (Spool::new_entry_name(), 5_000_000);
+        append(&spool, &name, 0, &bytes.slice(..first)).await;
+        let disk = identifier.disk.reserve(length).await;
+        let mut progress =
+            HashProgress::begin(&spool, &name, Encoding::PUBLIC, disk).await.unwrap();
+        for at in [4 << 20, first as u64] {
+            progress = progress.advance(first as u64, said).await.unwrap();
+            assert_eq!(progress.offset(), at);
+        }
+        append(&spool, &name, first, &bytes.slice(first..)).await;
+        progress.fill(length).await.unwrap();
+        assert_eq!(progress.finish(length, 2).await.unwrap(), expected, "{said:?}");
+    }
+}
+
+#[tokio::test]
+async fn those_who_follow_have_room_of_their_own_and_give_it_back() {
+    let ((_fresh, spool), name) = (spool(Backend::Sqlite).await, Spool::new_entry_name());
+    let (identifier, bytes) = (identifier(Encoding::new(100).unwrap()), bytes(LARGE));
+    append(&spool, &name, 0, &bytes).await;
+    let (lifecycle, largest) = (Lifecycle::new(CancellationToken::new()), 100 << 20);
+    let follow = |there, length| {
+        identifier.spawn_hash_task(
+            &spool,
+            &name,
+            UploadProgress { written: there, length, max_length: largest },
+            &lifecycle,
+        )
+    };
+    assert!(
+        follow(MAX_IN_MEMORY, None).is_none() && follow(1, Some(MAX_IN_MEMORY)).is_none(),
+        "small ones"
+    );
+    let mut four: Vec<_> = (0..5).filter_map(|_| follow(MAX_IN_MEMORY + 1, None)).collect();
+    assert_eq!(four.len(), 4);
+    let expected = expected(identifier.encoding, &bytes);
+    for following in [None, four.pop()] {
+        let found =
+            identifier.resume_identify(&spool, &name, LARGE as u64, following).await.unwrap();
+        assert_eq!(found, expected);
+    }
+    four.push(follow(MAX_IN_MEMORY + 1, None).expect("one has ended"));
+    // A control plane that stops waits for none of them.
+    lifecycle.shutdown.cancel();
+    lifecycle.tasks.close();
+    timeout(Duration::from_secs(30), lifecycle.tasks.wait()).await.unwrap();
+    assert!(identifier.early_disk.try_reserve(4 * largest).is_some());
+    let found = identifier.resume_identify(&spool, &name, LARGE as u64, four.pop()).await.unwrap();
+    assert_eq!(found, expected);
+}
+
+#[test]
+fn large_files_are_hashed_by_fewer_threads() {
+    let identifier = ContentHasher { cores: 8, ..identifier(Encoding::PUBLIC) };
+    let permits = |mebibytes: u64| identifier.permits(mebibytes << 20);
+    assert_eq!([permits(0), permits(100), permits(2_048), permits(13_000)], [1, 1, 5, 8]);
+}

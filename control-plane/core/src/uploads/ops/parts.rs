@@ -1,0 +1,201 @@
+//! Resumable uploads, which span several requests.
+
+use std::pin::pin;
+
+use bytes::Bytes;
+use futures_util::stream;
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::{
+    files::model::File,
+    uploads::{Kind, Upload, UploadedVersion},
+};
+
+use super::{head, ingest, note_refused};
+use crate::{
+    auth::Caller,
+    records::Records,
+    refusal::Refusal,
+    uploads::{Intake, NewUpload, Part, UploadStream, UploadWriter, spool::Spool},
+};
+
+/// Parameters for creating a resumable upload.
+#[derive(Debug, Default)]
+pub struct UploadParams {
+    pub head: admin::UploadHead,
+    /// The metadata as it appeared in the request header.
+    pub metadata: String,
+    pub length: Option<u64>,
+    /// Whether this is a partial upload, to be concatenated with others.
+    pub is_part: bool,
+}
+
+/// Creates an upload with an unguessable ID.
+///
+/// # Errors
+/// The upload could never be accepted as a file.
+pub async fn begin(
+    records: &Records,
+    intake: &Intake,
+    caller: &Caller,
+    params: UploadParams,
+) -> Result<UploadWriter, Refusal> {
+    let UploadParams { head: description, metadata, length, is_part } = params;
+    if !is_part {
+        // Fail early, before the client sends any data.
+        let vault = head::read(records, caller, description.clone()).await?.vault;
+        head::check_fits_quota(&vault, length)?;
+        intake.check_share(&vault, length.unwrap_or(0)).await?;
+    }
+    let (id, key) = (Spool::new_entry_name(), caller.key.id.to_string());
+    let kind = if is_part { Kind::Part } else { Kind::Whole };
+    let max_file = caller.key.settings.max_file;
+    let new_upload = NewUpload { id, key, head: description, metadata, length, kind, max_file };
+    intake.begin(new_upload).await?.ok_or(Refusal::UploadBusy)
+}
+
+/// Appends a part, and creates the file if it was the last. Returns the upload's state and the new file.
+///
+/// # Errors
+/// The reason for the failure. Received bytes are kept unless the whole upload is rejected.
+pub async fn append_part(
+    records: &Records,
+    caller: &Caller,
+    mut writer: UploadWriter,
+    part: Part,
+    bytes: UploadStream<'_>,
+) -> Result<(Upload, Option<File>), Refusal> {
+    if writer.upload().version.is_some() {
+        return Ok((writer.release().await?, None));
+    }
+    if let Err(refusal) = writer.receive(part, bytes).await {
+        writer.release().await?;
+        return Err(refusal);
+    }
+    Box::pin(finish(records, caller, writer)).await
+}
+
+/// Returns the state of the caller's upload. A complete upload that has no file yet, because the control plane crashed
+/// or the scanner was down, is finished now.
+///
+/// # Errors
+/// [`Refusal::NoUpload`], both for a missing upload and for another key's.
+pub async fn find(
+    records: &Records,
+    intake: &Intake,
+    caller: &Caller,
+    id: &str,
+) -> Result<Upload, Refusal> {
+    let upload = intake.upload(id, caller.key.id.as_str()).await?;
+    let is_complete = upload.length == Some(upload.received);
+    if upload.version.is_some() || upload.kind != Kind::Whole || !is_complete {
+        return Ok(upload);
+    }
+    let (records, task_intake, caller) = (records.clone(), intake.clone(), caller.clone());
+    let work = async move {
+        let writer = task_intake.resume(&upload.id, caller.key.settings.max_file).await?;
+        Box::pin(finish(&records, &caller, writer)).await.map(|(upload, _file)| upload)
+    };
+    intake.run_detached(work).await
+}
+
+/// Concatenates partial uploads into a file, then deletes them.
+///
+/// # Errors
+/// A part is missing or incomplete, or the file is rejected.
+pub async fn concatenate(
+    records: &Records,
+    intake: &Intake,
+    caller: &Caller,
+    params: UploadParams,
+    ids: Vec<String>,
+) -> Result<Upload, Refusal> {
+    let (mut parts, mut length) = (Vec::new(), 0_u64);
+    for (n, id) in ids.iter().enumerate() {
+        let part = intake.upload(id, caller.key.id.as_str()).await?;
+        if part.kind != Kind::Part || part.length != Some(part.received) {
+            let problem = format!("refers to part {} of {}, which is incomplete", n + 1, ids.len());
+            return Err(Refusal::invalid("Upload-Concat", problem));
+        }
+        length = length.saturating_add(part.received);
+        // A request can name a thousand parts, each with 32 KiB of metadata that is not used.
+        parts.push(Upload { head: admin::UploadHead::default(), metadata: String::new(), ..part });
+    }
+    let description = admin::UploadHead { size: Some(length), ..params.head.clone() };
+    let spec = head::read(records, caller, description).await?;
+    let bytes = pin!(concat_stream(intake, &parts));
+    let file = ingest(records, intake, &spec, bytes).await?;
+    let joined = Upload {
+        id: Spool::new_entry_name(),
+        key: caller.key.id.to_string(),
+        head: params.head,
+        metadata: params.metadata,
+        length: Some(length),
+        received: length,
+        kind: Kind::Concatenated(ids),
+        spool: String::new(),
+        expires_at_ms: 0,
+        version: Some(UploadedVersion::of(&file)),
+    };
+    let joined = intake.record_concatenated(joined).await?;
+    for part in &parts {
+        // The file exists even if this fails, and leftover parts expire.
+        drop(intake.delete_upload(&part.id).await);
+    }
+    Ok(joined)
+}
+
+/// Deletes an upload. A file created from it is kept.
+///
+/// # Errors
+/// [`Refusal::NoUpload`].
+pub async fn remove(intake: &Intake, caller: &Caller, id: &str) -> Result<(), Refusal> {
+    match intake.upload(id, caller.key.id.as_str()).await {
+        Ok(upload) => intake.delete_upload(&upload.id).await,
+        Err(refusal) => Err(refusal),
+    }
+}
+
+async fn finish(
+    records: &Records,
+    caller: &Caller,
+    writer: UploadWriter,
+) -> Result<(Upload, Option<File>), Refusal> {
+    let upload = writer.upload();
+    if !writer.is_complete() || upload.kind != Kind::Whole || upload.version.is_some() {
+        return Ok((writer.release().await?, None));
+    }
+    let description = upload.head.clone();
+    // The vault may have changed owner or been deleted since the upload began.
+    match head::read(records, caller, description).await {
+        Ok(spec) => {
+            let finished = writer.finish(&spec).await.map(|(upload, file)| (upload, Some(file)));
+            finished.inspect_err(|refusal| {
+                note_refused(records, "file.upload", caller.author(), refusal);
+            })
+        }
+        Err(refusal) => {
+            writer.release().await?;
+            Err(refusal)
+        }
+    }
+}
+
+/// Streams the bytes of `parts` in order.
+fn concat_stream<'a>(
+    intake: &'a Intake,
+    parts: &'a [Upload],
+) -> impl futures_util::Stream<Item = Result<Bytes, Refusal>> + Send + 'a {
+    stream::unfold((parts, 0), move |(mut parts, mut offset)| async move {
+        loop {
+            let (part, rest) = parts.split_first()?;
+            match intake.read_chunk(part, offset).await {
+                Ok(bytes) if bytes.is_empty() => (parts, offset) = (rest, 0),
+                Ok(bytes) => {
+                    offset += bytes.len() as u64;
+                    return Some((Ok(bytes), (parts, offset)));
+                }
+                Err(refusal) => return Some((Err(refusal), (parts, offset))),
+            }
+        }
+    })
+}

@@ -1,0 +1,151 @@
+use futures_util::stream;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use wcdn_config::Uploads;
+use wcdn_store::Store;
+use wcdn_walrus::Encoding;
+
+use super::*;
+use crate::{
+    jobs::Jobs,
+    lifecycle::Lifecycle,
+    testing::{Backend, TestStore, on_both},
+    uploads::{ContentHasher, IntakeDeps},
+};
+
+on_both!(
+    an_upload_whose_bytes_are_gone_begins_anew,
+    nothing_is_known_ahead_of_bytes_that_were_replaced
+);
+
+async fn intake(on: Backend) -> (TestStore, Intake) {
+    let (fresh, store) = on.store().await;
+    let spool = Spool::open(&Uploads::default(), &fresh.location, &store).await.unwrap();
+    (fresh, intake_of(store, spool))
+}
+
+fn intake_of(store: Store, spool: Spool) -> Intake {
+    let config = Uploads::default();
+    let lifecycle = Lifecycle::new(CancellationToken::new());
+    let (node, tasks) = ("test".parse().unwrap(), lifecycle.tasks.clone());
+    let jobs = Jobs::new(store.clone(), &node, tasks, CancellationToken::new());
+    let parts = IntakeDeps {
+        store,
+        spool,
+        lifecycle,
+        hasher: ContentHasher::new(Encoding::PUBLIC, &config),
+        stall_timeout: Duration::from_secs(20),
+        on_ingested: Box::new(|| {}),
+    };
+    Intake::start(&config, parts, &jobs)
+}
+
+async fn begin(intake: &Intake, length: u64) -> UploadWriter {
+    let new = NewUpload {
+        id: "one".to_owned(),
+        key: "k1".to_owned(),
+        head: admin::UploadHead::default(),
+        metadata: String::new(),
+        length: Some(length),
+        kind: Kind::Whole,
+        max_file: 0,
+    };
+    intake.begin(new).await.unwrap().unwrap()
+}
+
+async fn send(writing: &mut UploadWriter, at: u64, text: &'static str) -> Result<(), Refusal> {
+    let bytes = pin!(stream::iter([Ok::<_, Refusal>(Bytes::from_static(text.as_bytes()))]));
+    writing.receive(Part { offset: at, ..Part::default() }, bytes).await
+}
+
+async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
+    let (_fresh, intake) = intake(on).await;
+    let mut writing = begin(&intake, 10).await;
+    send(&mut writing, 0, "some ").await.unwrap();
+    let upload = writing.release().await.unwrap();
+    let mut writing = intake.resume("one", 0).await.unwrap();
+    assert_eq!(writing.upload().received, 5);
+    writing.release().await.unwrap();
+    intake.remove(&upload.spool).await;
+    writing = intake.resume("one", 0).await.unwrap();
+    let refused = send(&mut writing, 5, "words").await;
+    assert!(matches!(refused, Err(Refusal::UploadOffset { offset: 0 })), "{refused:?}");
+    send(&mut writing, 0, "some words").await.unwrap();
+    assert!(writing.is_complete());
+    assert_eq!(intake.read_chunk(writing.upload(), 0).await.unwrap(), "some words");
+}
+
+/// What becomes of the second of three parts of an upload.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Second {
+    Taken,
+    /// Other bytes come first, with a checksum that is not theirs.
+    Refused,
+    /// Other bytes come first, whose request ends before they are noted.
+    Unnoted,
+    /// Another control plane takes it.
+    Elsewhere,
+}
+
+async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
+    const PART: u64 = 3 << 20;
+    let (_fresh, here) = intake(on).await;
+    let there = intake_of(here.0.store.clone(), here.0.spool.clone());
+    let part = |byte| Bytes::from(vec![byte; usize::try_from(PART).unwrap()]);
+    let bring = async |writing: &mut UploadWriter, byte, checksum| {
+        let (at, bytes) = (writing.upload.received, pin!(stream::iter([Ok(part(byte))])));
+        writing.receive(Part { offset: at, checksum, ..Part::default() }, bytes).await
+    };
+    let parts = [1, 2, 3].map(part);
+    let id = wcdn_walrus::blob_id(Encoding::PUBLIC, &parts).unwrap();
+    let digest = *blake3::hash(&parts.concat()).as_bytes();
+    for second in [Second::Taken, Second::Refused, Second::Unnoted, Second::Elsewhere] {
+        let mut writing = begin(&here, 3 * PART).await;
+        bring(&mut writing, 1, None).await.unwrap();
+        writing.release().await.unwrap();
+        writing = if second == Second::Elsewhere { &there } else { &here }
+            .resume("one", 0)
+            .await
+            .unwrap();
+        if second == Second::Refused {
+            let refused = bring(&mut writing, 9, Checksum::new("sha1", vec![0; 20])).await;
+            assert!(matches!(refused, Err(Refusal::ChecksumDiffers)), "{refused:?}");
+        }
+        if second == Second::Unnoted {
+            bring(&mut writing, 9, None).await.unwrap();
+            // As where the disk fails before they are synced.
+            writing.upload.received = PART;
+            writing.release().await.unwrap();
+            writing = here.resume("one", 0).await.unwrap();
+        }
+        bring(&mut writing, 2, None).await.unwrap();
+        writing.release().await.unwrap();
+        writing = here.resume("one", 0).await.unwrap();
+        bring(&mut writing, 3, None).await.unwrap();
+        let following = writing.early_hashing.take();
+        assert_eq!(following.is_some(), second == Second::Taken, "{second:?}");
+        let (identifier, spool) = (&here.0.hasher, &here.0.spool);
+        let found = identifier
+            .resume_identify(spool, &writing.upload.spool, 3 * PART, following)
+            .await
+            .unwrap();
+        assert_eq!((found.id, found.digest), (id, digest), "{second:?}");
+        writing.release().await.unwrap();
+        here.delete_upload("one").await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_turn_is_renewed_while_what_it_is_for_writes_to_the_store() {
+    let (_fresh, intake) = intake(Backend::Sqlite).await;
+    let writing = begin(&intake, 10).await;
+    let work = async {
+        // SQLite has one connection that writes.
+        let tx = intake.0.store.write().await.unwrap();
+        sleep(LEASE_RENEW_INTERVAL + LEASE_RENEW_INTERVAL / 4).await;
+        tx.commit().await.unwrap();
+    };
+    timeout(2 * LEASE_RENEW_INTERVAL, writing.with_lease(work))
+        .await
+        .expect("it does not wait for the turn");
+}

@@ -1,0 +1,3 @@
+//! Vaults and their reserved names.
+
+pub mod ops;

@@ -1,0 +1,302 @@
+//! Vault operations: create, get, list, update, empty and delete.
+
+pub mod reserved_names;
+
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::{
+    files::log_change::Deletion,
+    now_ms,
+    vaults::{
+        VaultChange, VaultQuery, folded,
+        model::{Access, TUSKY_SETTINGS_CONFLICT, Vault, VaultId, VaultSettings},
+        normalize_nfc,
+    },
+};
+
+use crate::{
+    auth::Caller,
+    files::ops::names,
+    ops::{page::Page, parse},
+    publishing::TuskyEndpoints,
+    purge::ops::bulk,
+    records::Records,
+    refusal::Refusal,
+};
+
+/// Largest storable quota. Higher values are clamped to it, which is effectively unlimited.
+const MAX_BYTES: u64 = i64::MAX as u64;
+
+/// Maximum `max-age`: one year, as for immutable content.
+const MAX_AGE_S: u32 = 365 * 86_400;
+
+/// Finds a vault that the caller can access, by ID or name.
+///
+/// # Errors
+/// [`Refusal::NoVault`], both for a missing vault and for another tenant's; [`Refusal::RoleMissing`] if the caller is a
+/// member whose role is too low.
+pub async fn find(records: &Records, caller: &Caller, id_or_name: &str) -> Result<Vault, Refusal> {
+    let not_found = || Refusal::NoVault { vault: id_or_name.chars().take(100).collect() };
+    // Stored text never contains NUL.
+    if id_or_name.contains('\0') {
+        return Err(not_found());
+    }
+    let found = records.store.in_time(records.store.vault(id_or_name)).await?;
+    let vault = found.ok_or_else(not_found)?;
+    if caller.can_access(&records.store, &vault).await? { Ok(vault) } else { Err(not_found()) }
+}
+
+/// Creates a vault after checking that its backend is configured.
+pub async fn create_with_backend(
+    records: &Records,
+    tusky: &TuskyEndpoints,
+    caller: &Caller,
+    request: admin::CreateVaultRequest,
+) -> Result<admin::CreateVaultResponse, Refusal> {
+    check_backend(tusky, &request.backend)?;
+    create(records, caller, request).await
+}
+
+pub async fn create(
+    records: &Records,
+    caller: &Caller,
+    request: admin::CreateVaultRequest,
+) -> Result<admin::CreateVaultResponse, Refusal> {
+    let name = parse_name(request.name)?;
+    let access = match request.access {
+        0 => Access::default(),
+        number => parse_access(number)?,
+    };
+    let now = now_ms();
+    let settings = VaultSettings {
+        owner: resolve_owner(caller, request.owner)?,
+        tags: parse::tags(request.tags)?,
+        epochs: parse::epochs(request.epochs)?,
+        renews: request.renew,
+        batches: request.batch,
+        max_bytes: request.max_bytes.min(MAX_BYTES),
+        backend: request.backend,
+        is_encrypted: request.encrypted,
+        access,
+        max_age_s: max_age(request.max_age_s)?,
+        is_site: request.site,
+    };
+    if settings.conflicts_with_tusky() {
+        return Err(Refusal::invalid("backend", TUSKY_SETTINGS_CONFLICT));
+    }
+    let vault = Vault {
+        id: VaultId::new(now),
+        name,
+        settings,
+        created_at_ms: now,
+        created_by: caller.key.name.clone(),
+        revision: 1,
+        files: 0,
+        bytes: 0,
+    };
+    let vault = records.store.in_time(records.store.add_vault(&vault, &caller.author())).await??;
+    // Edges may have cached that this name does not exist.
+    try_notify_edges(records, caller).await;
+    Ok(admin::CreateVaultResponse { vault: Some(vault.to_wire()) })
+}
+
+pub async fn get(
+    records: &Records,
+    caller: &Caller,
+    request: admin::GetVaultRequest,
+) -> Result<admin::GetVaultResponse, Refusal> {
+    let vault = find(records, caller, &request.vault).await?;
+    Ok(admin::GetVaultResponse { vault: Some(vault.to_wire()) })
+}
+
+pub async fn list(
+    records: &Records,
+    caller: &Caller,
+    request: admin::ListVaultsRequest,
+) -> Result<admin::ListVaultsResponse, Refusal> {
+    let mut page = Page::new(request.page_size, &request.page_token)?;
+    parse::search_terms([
+        ("query", &request.query),
+        ("owner", &request.owner),
+        ("tag", &request.tag),
+    ])?;
+    let query = VaultQuery {
+        scope: caller.accessible_vaults(&records.store).await?,
+        text: folded(&request.query),
+        owner: request.owner,
+        tag: request.tag,
+    };
+    while let Some(rows) = page.next_batch() {
+        let after = page.text_cursor()?;
+        let vaults = records.store.in_time(records.store.list_vaults(&query, &after, rows)).await?;
+        page.extend(vaults.iter().map(|vault| (vault.name.clone().into_bytes(), vault.to_wire())));
+    }
+    let (vaults, next_page_token) = page.finish();
+    Ok(admin::ListVaultsResponse { vaults, next_page_token })
+}
+
+/// Updates a vault after checking that any new backend is configured.
+pub async fn update_with_backend(
+    records: &Records,
+    tusky: &TuskyEndpoints,
+    caller: &Caller,
+    request: admin::UpdateVaultRequest,
+) -> Result<admin::UpdateVaultResponse, Refusal> {
+    check_backend(tusky, request.backend.as_deref().unwrap_or_default())?;
+    update(records, caller, request).await
+}
+
+pub async fn update(
+    records: &Records,
+    caller: &Caller,
+    request: admin::UpdateVaultRequest,
+) -> Result<admin::UpdateVaultResponse, Refusal> {
+    let before = find(records, caller, &request.vault).await?;
+    if request.owner.is_some() && caller.key.settings.is_bound() {
+        return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
+    }
+    let change = VaultChange {
+        name: request.name.map(parse_name).transpose()?,
+        owner: request.owner.map(|name| parse::display_name("owner", name)).transpose()?,
+        tags: request.tags.map(|tags| parse::tags(tags.tags)).transpose()?,
+        epochs: request.epochs.map(parse::epochs).transpose()?,
+        renews: request.renew,
+        batches: request.batch,
+        max_bytes: request.max_bytes.map(|bytes| bytes.min(MAX_BYTES)),
+        backend: request.backend,
+        access: request.access.map(parse_access).transpose()?,
+        max_age_s: request.max_age_s.map(max_age).transpose()?,
+        is_site: request.site,
+    };
+    let author = caller.author();
+    let update = records.store.update_vault(&before.id, request.revision, change, &author);
+    let vault = records.store.in_time(update).await??;
+    let change = match vault.needs_edge_update(&before) {
+        true => try_notify_edges(records, caller).await,
+        false => None,
+    };
+    Ok(admin::UpdateVaultResponse { vault: Some(vault.to_wire()), change })
+}
+
+/// Notifies edges of name changes that were just committed. A failure does not fail the request: edges are notified
+/// slightly later, and there is no receipt.
+pub(crate) async fn try_notify_edges(records: &Records, caller: &Caller) -> Option<admin::Change> {
+    match names::notify_edges(records, caller).await {
+        Ok(change) => Some(change),
+        Err(refusal) => {
+            tracing::warn!(
+                reason = refusal.reason(),
+                "cannot notify edges of changed file names now; they will be notified later"
+            );
+            None
+        }
+    }
+}
+
+pub async fn empty(
+    records: &Records,
+    caller: &Caller,
+    request: admin::EmptyVaultRequest,
+) -> Result<admin::EmptyVaultResponse, Refusal> {
+    let vault = find(records, caller, &request.vault).await?;
+    let changes = delete_all_files(records, caller, &vault, false).await?;
+    Ok(admin::EmptyVaultResponse { files: vault.files, changes })
+}
+
+pub async fn delete(
+    records: &Records,
+    caller: &Caller,
+    request: admin::DeleteVaultRequest,
+) -> Result<admin::DeleteVaultResponse, Refusal> {
+    let vault = find(records, caller, &request.vault).await?;
+    let changes = match request.files {
+        true => delete_all_files(records, caller, &vault, true).await?,
+        false => Vec::new(),
+    };
+    let (store, running) = (&records.store, changes.iter().any(admin::Change::is_running));
+    // A bulk job deletes the vault itself.
+    if running || request.files && store.in_time(store.vault(vault.id.as_str())).await?.is_none() {
+        return Ok(admin::DeleteVaultResponse { files: vault.files, changes });
+    }
+    let author = caller.author();
+    records.store.in_time(records.store.remove_vault(&vault.id, &author)).await??;
+    try_notify_edges(records, caller).await;
+    let files = if request.files { vault.files } else { 0 };
+    Ok(admin::DeleteVaultResponse { files, changes })
+}
+
+/// Deletes every file of a vault. Returns the change, if there were files.
+async fn delete_all_files(
+    records: &Records,
+    caller: &Caller,
+    vault: &Vault,
+    removes_vault: bool,
+) -> Result<Vec<admin::Change>, Refusal> {
+    if vault.files == 0 {
+        return Ok(Vec::new());
+    }
+    let (deletion, vault_to_delete) =
+        (Deletion::OfVault(vault.id.clone()), removes_vault.then(|| vault.id.clone()));
+    Ok(vec![bulk::delete_files(records, caller, deletion, vault_to_delete).await?])
+}
+
+/// Checks a backend name. An empty name selects Walrus publishers.
+///
+/// # Errors
+/// No Tusky endpoint has this name.
+fn check_backend(tusky: &TuskyEndpoints, backend: &str) -> Result<(), Refusal> {
+    if backend.is_empty() || tusky.get(backend).is_some() {
+        return Ok(());
+    }
+    let quoted: String = backend.chars().take(80).collect();
+    let names: Vec<&str> = tusky.names().collect();
+    let configured = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
+    let problem = format!(
+        "is {quoted:?}, which is not a configured Tusky endpoint; configured endpoints: {configured}"
+    );
+    Err(Refusal::invalid("backend", problem))
+}
+
+fn parse_name(text: String) -> Result<String, Refusal> {
+    let name = parse::name(normalize_nfc(&text))?;
+    // The vault name is a segment of paths and URLs, where "." and ".." are normalized away.
+    let is_dots = name == "." || name == "..";
+    if is_dots || name.contains('/') || name.parse::<VaultId>().is_ok() {
+        let problem = format!(
+            "is {name:?}; a vault name cannot contain \"/\", be \".\" or \"..\", or look like a vault ID"
+        );
+        return Err(Refusal::invalid("name", problem));
+    }
+    Ok(name)
+}
+
+fn parse_access(number: i32) -> Result<Access, Refusal> {
+    let problem = || format!("is {number}; use 1 (public), 2 (key) or 3 (private)");
+    Access::of(number.into()).ok_or_else(|| Refusal::invalid("access", problem()))
+}
+
+fn max_age(seconds: u32) -> Result<u32, Refusal> {
+    if seconds <= MAX_AGE_S {
+        return Ok(seconds);
+    }
+    let problem = format!("is {seconds} seconds; the maximum is {MAX_AGE_S} (one year)");
+    Err(Refusal::invalid("max_age_s", problem))
+}
+
+/// Determines the owner of a new vault.
+fn resolve_owner(caller: &Caller, requested: String) -> Result<String, Refusal> {
+    let settings = &caller.key.settings;
+    match (settings.is_bound(), requested.is_empty()) {
+        (false, true) => Ok(caller.key.name.clone()),
+        (false, false) => parse::display_name("owner", requested),
+        (true, true) if settings.owners.len() == 1 => Ok(settings.owners[0].clone()),
+        (true, _) if settings.owners.contains(&requested) => Ok(requested),
+        (true, true) if !settings.owners.is_empty() => {
+            let owners = settings.owners.join(", ");
+            Err(Refusal::invalid(
+                "owner",
+                format!("is missing; this API key can create vaults for these owners: {owners}"),
+            ))
+        }
+        (true, _) => Err(Refusal::VaultsOnly { key: caller.key.name.clone() }),
+    }
+}

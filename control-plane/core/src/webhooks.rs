@@ -1,0 +1,106 @@
+//! Outbound HTTP: webhook delivery, and other POST requests to third-party servers.
+//!
+//! Events are queued in the database. One control plane at a time fans them out to the subscribed webhooks and delivers
+//! them. If it dies before it records a result, the delivery is repeated with the same ID.
+//!
+//! - `client`: the HTTP client, which rejects private addresses
+//! - `custom`: batched writes of custom events
+//! - `signing`: request signatures
+//! - `retry`: response classification and the retry policy
+//! - `worker`: the delivery worker
+
+mod client;
+mod custom;
+pub mod ops;
+mod retry;
+mod signing;
+mod worker;
+
+use std::time::Duration;
+
+use prometheus_client::{
+    encoding::EncodeLabelSet,
+    metrics::{counter::Counter, family::Family},
+    registry::Registry,
+};
+use wcdn_config::Outgoing;
+use wcdn_store::{
+    Store, StoreError, now_ms,
+    purge::hooks::model::Root,
+    webhooks::model::{AttemptRecord, Delivery, Event, Webhook},
+};
+
+pub use self::client::{OutboundClient, OutboundResponse, SendError};
+use self::{custom::CustomEventQueue, worker::DeliveryWorker};
+use crate::jobs::Jobs;
+
+/// The webhook delivery service. Clones share its state.
+#[derive(Debug, Clone)]
+pub struct WebhookSender {
+    client: OutboundClient,
+    custom_events: CustomEventQueue,
+    /// The root key from which webhook secrets are derived.
+    root_key: Root,
+    attempts: Family<AttemptLabels, Counter>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct AttemptLabels {
+    result: &'static str,
+}
+
+impl WebhookSender {
+    /// Starts webhook delivery as a job that runs on one control plane at a time.
+    pub fn start(
+        config: &Outgoing,
+        store: Store,
+        root_key: Root,
+        registry: &mut Registry,
+        jobs: &Jobs,
+    ) -> Self {
+        let (custom_events, writer_task) = CustomEventQueue::new(store.clone());
+        jobs.spawn(writer_task);
+        let (client, attempts) = (OutboundClient::new(config), Family::default());
+        let sender = Self { client, custom_events, root_key, attempts };
+        let help = "Webhook delivery attempts, by result";
+        registry.register("webhook_tries", help, sender.attempts.clone());
+        let shared = sender.clone();
+        jobs.run_as_singleton("webhooks", move |fence| {
+            let worker = DeliveryWorker { sender: shared.clone(), store: store.clone(), fence };
+            async move { worker.run().await }
+        });
+        sender
+    }
+
+    /// Returns the outbound HTTP client, for other components to use.
+    pub fn outbound_client(&self) -> &OutboundClient {
+        &self.client
+    }
+
+    /// Queues a custom event. Returns the number of webhooks that will receive it.
+    pub(crate) async fn queue_custom_event(&self, event: Event) -> Result<u32, StoreError> {
+        self.custom_events.enqueue(event).await
+    }
+
+    /// Returns a webhook's signing secret, to show to its owner.
+    pub fn secret(&self, webhook: &Webhook) -> String {
+        signing::secret(&self.root_key, &webhook.id, webhook.secret_version).expose()
+    }
+
+    /// Makes one delivery attempt and returns its result.
+    pub async fn send(
+        &self,
+        webhook: &Webhook,
+        delivery: &Delivery,
+        timeout: Duration,
+    ) -> (AttemptRecord, Option<OutboundResponse>) {
+        let at_ms = now_ms();
+        let headers = signing::headers(&self.root_key, webhook, delivery, at_ms);
+        let body = delivery.body.clone().into();
+        let response = self.client.post(&webhook.url, headers, body, timeout).await;
+        let attempt = retry::attempt_record(at_ms, &response);
+        let result = if attempt.problem.is_empty() { "delivered" } else { "failed" };
+        self.attempts.get_or_create(&AttemptLabels { result }).inc();
+        (attempt, response.ok())
+    }
+}

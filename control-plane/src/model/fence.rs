@@ -1,8 +1,0 @@
-//! Fencing tokens for jobs that run on one control plane at a time.
-
-/// A fencing token. Its number is higher than that of every previous holder of the job.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Fence {
-    pub(crate) job: &'static str,
-    pub(crate) number: i64,
-}

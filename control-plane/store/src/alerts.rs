@@ -1,0 +1,218 @@
+//! Storage of alert rules, firing and resolved alerts, and silences.
+
+mod channels;
+mod deliveries;
+mod metrics;
+pub mod model;
+mod notices;
+
+use prost::Message as _;
+use serde_json::json;
+use wcdn_proto::pb::admin::v1 as admin;
+
+pub use self::channels::Channel;
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditDraft, Class},
+    },
+    db::row::from_row,
+    now_ms, number, sql,
+};
+
+/// Maximum numbers of rules and silences. All of them are loaded every few seconds.
+const MAX_RULES: i64 = 500;
+const MAX_SILENCES: i64 = 1_000;
+
+/// The error for exceeding a row limit. It contains the limit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RowLimitReached(pub i64);
+
+from_row! {
+    struct AlertRow {
+        alert: Vec<u8>,
+        ended_at_ms: i64,
+        told: String,
+    }
+}
+
+impl AlertRow {
+    fn alert(self) -> Result<admin::Alert, StoreError> {
+        let damaged = |_| StoreError::Damaged { what: "alert" };
+        Ok(admin::Alert {
+            ended_at_ms: number(self.ended_at_ms),
+            told: self.told.lines().map(str::to_owned).collect(),
+            ..admin::Alert::decode(&self.alert[..]).map_err(damaged)?
+        })
+    }
+}
+
+from_row! {
+    struct SilenceRow {
+        id: String,
+        rule: String,
+        subject: String,
+        until_ms: i64,
+        reason: String,
+        created_by: String,
+    }
+}
+
+impl From<SilenceRow> for admin::Silence {
+    fn from(row: SilenceRow) -> Self {
+        let SilenceRow { id, rule, subject, until_ms, reason, created_by } = row;
+        Self { id, rule, subject, until_ms: number(until_ms), reason, created_by }
+    }
+}
+
+impl Store {
+    /// Returns the user-defined rules and modified built-in rules.
+    pub async fn alert_rules(&self) -> Result<Vec<admin::AlertRule>, StoreError> {
+        let rules: Vec<Vec<u8>> = sqlx::query_scalar("SELECT rule FROM alert_rules ORDER BY name")
+            .fetch_all(&self.readers)
+            .await?;
+        let read = |rule: Vec<u8>| admin::AlertRule::decode(&rule[..]);
+        let rules: Result<_, _> = rules.into_iter().map(read).collect();
+        rules.map_err(|_| StoreError::Damaged { what: "alert rule" })
+    }
+
+    /// Creates a rule, or replaces the rule with the same name.
+    pub async fn set_alert_rule(
+        &self,
+        rule: &admin::AlertRule,
+        author: &Author,
+    ) -> Result<Result<(), RowLimitReached>, StoreError> {
+        let mut tx = self.write().await?;
+        sqlx::query(
+            "INSERT INTO alert_rules (name, rule) VALUES ($1, $2) \
+             ON CONFLICT (name) DO UPDATE SET rule = excluded.rule",
+        )
+        .bind(&rule.name)
+        .bind(rule.encode_to_vec())
+        .execute(&mut *tx)
+        .await?;
+        let count: i64 =
+            sqlx::query_scalar("SELECT COUNT(*) FROM alert_rules").fetch_one(&mut *tx).await?;
+        if count > MAX_RULES {
+            return Ok(Err(RowLimitReached(MAX_RULES)));
+        }
+        let detail = json!({
+            "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by, "below": rule.below,
+            "bound": rule.bound, "forMs": rule.for_ms, "enabled": rule.enabled,
+        });
+        append_audit(&mut tx, "alert_rule.set", &rule.name, detail, author).await?;
+        tx.commit().await?;
+        Ok(Ok(()))
+    }
+
+    /// Deletes a stored rule. Returns false if there is none.
+    pub async fn remove_alert_rule(&self, name: &str, author: &Author) -> Result<bool, StoreError> {
+        self.remove("DELETE FROM alert_rules WHERE name = $1", "alert_rule.delete", name, author)
+            .await
+    }
+
+    /// Lists alerts with IDs below `before`, newest first. Includes resolved alerts only if `include_resolved` is set.
+    pub async fn alerts(
+        &self,
+        include_resolved: bool,
+        before: &str,
+        limit: u32,
+    ) -> Result<Vec<admin::Alert>, StoreError> {
+        let rows: Vec<AlertRow> = sqlx::query_as(
+            "SELECT alert, ended_at_ms, told FROM alerts \
+             WHERE (id < $1 OR $1 = '') AND (ended_at_ms = 0 OR $2 = 1) ORDER BY id DESC LIMIT $3",
+        )
+        .bind(before)
+        .bind(i64::from(include_resolved))
+        .bind(i64::from(limit))
+        .fetch_all(&self.readers)
+        .await?;
+        rows.into_iter().map(AlertRow::alert).collect()
+    }
+
+    /// Lists active silences in order of expiry.
+    pub async fn silences(&self) -> Result<Vec<admin::Silence>, StoreError> {
+        let rows: Vec<SilenceRow> = sqlx::query_as(
+            "SELECT id, rule, subject, until_ms, reason, created_by FROM alert_silences \
+             WHERE until_ms > $1 ORDER BY until_ms, id",
+        )
+        .bind(sql(now_ms()))
+        .fetch_all(&self.readers)
+        .await?;
+        Ok(rows.into_iter().map(admin::Silence::from).collect())
+    }
+
+    /// Adds a silence, and deletes expired ones.
+    pub async fn add_silence(
+        &self,
+        silence: &admin::Silence,
+        author: &Author,
+    ) -> Result<Result<(), RowLimitReached>, StoreError> {
+        let mut tx = self.write().await?;
+        sqlx::query("DELETE FROM alert_silences WHERE until_ms <= $1")
+            .bind(sql(now_ms()))
+            .execute(&mut *tx)
+            .await?;
+        let count: i64 =
+            sqlx::query_scalar("SELECT COUNT(*) FROM alert_silences").fetch_one(&mut *tx).await?;
+        if count >= MAX_SILENCES {
+            return Ok(Err(RowLimitReached(MAX_SILENCES)));
+        }
+        sqlx::query(
+            "INSERT INTO alert_silences (id, rule, subject, until_ms, reason, created_by) \
+             VALUES ($1, $2, $3, $4, $5, $6)",
+        )
+        .bind(&silence.id)
+        .bind(&silence.rule)
+        .bind(&silence.subject)
+        .bind(sql(silence.until_ms))
+        .bind(&silence.reason)
+        .bind(&silence.created_by)
+        .execute(&mut *tx)
+        .await?;
+        let detail = json!({
+            "rule": silence.rule, "subject": silence.subject, "untilMs": silence.until_ms,
+            "reason": silence.reason,
+        });
+        append_audit(&mut tx, "silence.create", &silence.id, detail, author).await?;
+        tx.commit().await?;
+        Ok(Ok(()))
+    }
+
+    /// Deletes a silence. Returns false if the ID is unknown.
+    pub async fn remove_silence(&self, id: &str, author: &Author) -> Result<bool, StoreError> {
+        self.remove("DELETE FROM alert_silences WHERE id = $1", "silence.delete", id, author).await
+    }
+
+    async fn remove(
+        &self,
+        statement: &'static str,
+        action: &str,
+        name: &str,
+        author: &Author,
+    ) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        let removed = sqlx::query(statement).bind(name).execute(&mut *tx).await?;
+        if removed.rows_affected() == 0 {
+            return Ok(false);
+        }
+        append_audit(&mut tx, action, name, json!({}), author).await?;
+        tx.commit().await?;
+        Ok(true)
+    }
+}
+
+async fn append_audit(
+    tx: &mut Tx,
+    action: &str,
+    target: &str,
+    detail: serde_json::Value,
+    author: &Author,
+) -> Result<(), StoreError> {
+    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    audit::append(tx, &[AuditDraft { target: target.to_owned(), detail, ..draft }]).await
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,87 @@
+//! Alert metrics that are computed from the database.
+
+use std::time::Duration;
+
+use crate::{Store, StoreError, number, sql};
+
+/// A snapshot of the metrics computed from the database.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StoreMetrics {
+    /// Uploads that are not on Walrus yet.
+    pub uploads_waiting: u64,
+    /// Uploads from the last day that failed permanently.
+    pub uploads_failed: u64,
+    /// Failed uploads whose bytes wait in the spool.
+    pub uploads_retained: u64,
+    /// Storage cost in the last day, including estimates.
+    pub spent_frost: u64,
+    /// Names of channels and webhooks, each with whether it is failing.
+    pub channels: Vec<(String, bool)>,
+    pub webhooks: Vec<(String, bool)>,
+}
+
+const DAY_MS: u64 = 86_400_000;
+
+impl Store {
+    pub async fn alert_metrics(&self, now_ms: u64) -> Result<StoreMetrics, StoreError> {
+        let day_ago = sql(now_ms.saturating_sub(DAY_MS));
+        let (waiting, retained, failed, spent): (i64, i64, i64, i64) = sqlx::query_as(
+            "SELECT (SELECT COUNT(*) FROM blobs WHERE spool <> ''), \
+             (SELECT COUNT(*) FROM blobs WHERE retained <> ''), \
+             (SELECT COUNT(*) FROM blobs WHERE state = 4 AND received_at_ms > $1), \
+             (SELECT CAST(COALESCE(SUM(frost), 0) AS BIGINT) FROM spent WHERE at_ms > $1)",
+        )
+        .bind(day_ago)
+        .fetch_one(&self.readers)
+        .await?;
+        let channels: Vec<(String, i64)> = sqlx::query_as(
+            "SELECT name, failing_since_ms FROM alert_channels WHERE enabled = 1 ORDER BY name",
+        )
+        .fetch_all(&self.readers)
+        .await?;
+        let webhooks: Vec<(String, i64)> = sqlx::query_as(
+            "SELECT name, failing_since_ms FROM webhooks WHERE enabled = 1 ORDER BY name",
+        )
+        .fetch_all(&self.readers)
+        .await?;
+        let failure_status = |(name, since): (String, i64)| (name, since > 0);
+        Ok(StoreMetrics {
+            uploads_waiting: number(waiting),
+            uploads_failed: number(failed),
+            uploads_retained: number(retained),
+            spent_frost: number(spent),
+            channels: channels.into_iter().map(failure_status).collect(),
+            webhooks: webhooks.into_iter().map(failure_status).collect(),
+        })
+    }
+
+    /// Counts the audit entries of `action` within a time window, and returns the target of the latest.
+    pub async fn count_audit_entries(
+        &self,
+        action: &str,
+        window: Duration,
+        now_ms: u64,
+    ) -> Result<(u64, String), StoreError> {
+        let from_ms = now_ms.saturating_sub(u64::try_from(window.as_millis()).unwrap_or(u64::MAX));
+        // Times never decrease, so convert the start time to a sequence number, which the action index can search.
+        let first: Option<i64> =
+            sqlx::query_scalar("SELECT MIN(seq) FROM audit WHERE at_ms = (SELECT MIN(at_ms) FROM audit WHERE at_ms >= $1)")
+                .bind(sql(from_ms))
+                .fetch_one(&self.readers)
+                .await?;
+        let Some(first) = first else { return Ok(Default::default()) };
+        let (count, last): (i64, i64) = sqlx::query_as(
+            "SELECT CAST(COALESCE(SUM(count), 0) AS BIGINT), COALESCE(MAX(seq), 0) FROM audit \
+             WHERE action = $1 AND seq >= $2",
+        )
+        .bind(action)
+        .bind(first)
+        .fetch_one(&self.readers)
+        .await?;
+        let latest: Option<String> = sqlx::query_scalar("SELECT target FROM audit WHERE seq = $1")
+            .bind(last)
+            .fetch_optional(&self.readers)
+            .await?;
+        Ok((number(count), latest.unwrap_or_default()))
+    }
+}

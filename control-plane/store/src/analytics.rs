@@ -1,0 +1,99 @@
+//! Traffic analytics over time: reports from nodes, each counted once, and the activity of the control planes.
+//!
+//! One row holds the counters of one subject for one time bucket. New data is added to its minute, hour and day
+//! together, so there is no later rollup and late data lands in the right bucket. Rows are updated by
+//! read-modify-write, so every writer locks the `traffic_head` row first.
+//!
+//! Estimated size for 100 nodes in 10 regions, 1,000 vaults and 1,000,000 distinct contents a day, with default
+//! retention:
+//!
+//! | rows | count | kB each | total |
+//! |---|---|---|---|
+//! | minutes of regions and nodes, 2 days | 317,000 | 0.4 | 130 MB |
+//! | their hours, 90 days | 238,000 | 0.9 | 210 MB |
+//! | their days, 2 years | 80,000 | 1.1 | 90 MB |
+//! | days of vaults, 2 years | 730,000 | 0.15 | 110 MB |
+//! | top content of regions, by day for 2 years | 7,300 | 46 | 340 MB |
+//! | top content of vaults, by day for 90 days | 90,000 | up to 2 | 100 MB |
+//! | content of recent hours | at most 500,000 before compaction | 0.2 | 100 MB |
+//!
+//! That is about 1 GB, or 1.5 GB if all requests use named URLs, because names take as much space as contents. Each
+//! node reports every ten seconds. Up to 16 reports share one transaction: a few hundred counter rows, and at most
+//! 2,000 rows per region each for contents and names. Rows are written a thousand at a time: roughly 100,000 a second
+//! on SQLite, and 30,000 on PostgreSQL.
+//!
+//! - `buckets`: time buckets and subjects
+//! - `tally`, `viewers`, `top_lists`: the aggregated values
+//! - `rows`: writing and querying counters
+//! - `ingest`: ingesting node reports
+//! - `owners`: the vaults and files that content belongs to
+//! - `vaults`: the vault that a request by name is billed to
+//! - `contents`: the most requested contents and names
+//! - `activity`: control plane activity
+//! - `usage`: monthly usage of vaults
+//! - `days`: daily reports and retention
+
+mod activity;
+mod buckets;
+mod contents;
+mod days;
+mod ingest;
+mod owners;
+mod rows;
+mod tally;
+mod top_lists;
+mod usage;
+mod vaults;
+pub mod viewers;
+
+pub(crate) use self::activity::{record_api_calls, record_cost, record_purchase, record_upload};
+pub use self::{
+    buckets::{Step, Subject},
+    days::retention_ms,
+    ingest::{NodeTrafficReport, Record},
+    owners::Attribution,
+    rows::{TrafficFilter, TrafficRow, sum_by_time},
+    tally::{Sample, Tally},
+    top_lists::ContentTraffic,
+    viewers::is_sketch,
+};
+use crate::{Store, StoreError, Tx, number};
+
+/// The in-process lock for traffic writes, and the node reports queued behind it. Writers wait here instead of holding
+/// a connection.
+#[derive(Debug, Default)]
+pub(crate) struct TrafficWriteQueue {
+    write_lock: tokio::sync::Mutex<()>,
+    pending: parking_lot::Mutex<Vec<ingest::QueuedReport>>,
+}
+
+/// Progress of compaction and daily reporting.
+#[derive(Debug, Clone, Copy)]
+struct TrafficWatermarks {
+    /// Content batches before this time are closed to new data.
+    open_ms: u64,
+    /// Batches before this time are compacted.
+    compacted_ms: u64,
+    /// The last day that has a daily report.
+    day_ms: u64,
+}
+
+impl Store {
+    /// Begins a transaction that locks out the traffic writes of all other control planes. The caller must hold the
+    /// in-process lock.
+    async fn begin_traffic_write(&self) -> Result<(Tx, TrafficWatermarks), StoreError> {
+        let mut tx = self.write().await?;
+        let (open, compacted, day): (i64, i64, i64) = sqlx::query_as(
+            "INSERT INTO traffic_head (one, open_ms, packed_ms, day_ms) VALUES (1, 0, 0, 0) \
+             ON CONFLICT (one) DO UPDATE SET one = excluded.one \
+             RETURNING open_ms, packed_ms, day_ms",
+        )
+        .fetch_one(&mut *tx)
+        .await?;
+        let (open_ms, compacted_ms, day_ms) = (number(open), number(compacted), number(day));
+        Ok((tx, TrafficWatermarks { open_ms, compacted_ms, day_ms }))
+    }
+}
+
+#[cfg(test)]
+pub mod tests;

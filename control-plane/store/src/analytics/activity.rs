@@ -1,0 +1,155 @@
+//! Control plane activity: queued in the transaction that performs it, and added to the analytics shortly afterwards.
+//!
+//! Queueing only inserts a row, which never blocks. Otherwise uploads and the log writer would wait for the analytics
+//! lock, and for each other.
+
+use prost::Message as _;
+use wcdn_proto::KeyId;
+
+use super::{buckets::Subject, rows::Increments, tally::Tally};
+use crate::{
+    ROWS, Store, StoreError, Tx, base32,
+    db::{row::from_row, statement::Statement},
+    files::log_change::Certification,
+    jobs::Fence,
+    keys::model::Use,
+    now_ms, number, sql,
+    vaults::model::Vault,
+};
+
+/// Number of queued rows aggregated per transaction.
+const BATCH_SIZE: i64 = 1_000;
+
+const DAMAGED: StoreError = StoreError::Damaged { what: "analytics update" };
+
+/// Activity of one subject that is yet to be added to the analytics.
+struct Activity {
+    subject: Subject,
+    name: String,
+    owner: String,
+    tally: Tally,
+}
+
+from_row! {
+    struct Row {
+        at_ms: i64,
+        subject: i64,
+        name: String,
+        owner: String,
+        figures: Vec<u8>,
+    }
+}
+
+/// Records the upload of a file.
+pub(crate) async fn record_upload(
+    tx: &mut Tx,
+    vault: &Vault,
+    bytes: u64,
+) -> Result<(), StoreError> {
+    let label = vault.name.clone();
+    let tally = Tally { uploads: 1, upload_bytes: bytes, label, ..Tally::default() };
+    let (name, owner) = (vault.id.to_string(), vault.settings.owner.clone());
+    enqueue_activity(tx, vec![Activity { subject: Subject::Vault, name, owner, tally }]).await
+}
+
+/// Bills a purchase to the vault that ordered it.
+pub(crate) async fn record_purchase(
+    tx: &mut Tx,
+    certification: &Certification,
+) -> Result<(), StoreError> {
+    let Certification { payer, cost_frost, estimated_cost_frost, .. } = certification;
+    record_cost(tx, payer, *cost_frost, *estimated_cost_frost).await
+}
+
+/// Bills a cost in FROST, part of which may be an estimate, to a vault, even if it has deleted the files meanwhile.
+pub(crate) async fn record_cost(
+    tx: &mut Tx,
+    vault: &str,
+    cost_frost: u64,
+    estimated_cost_frost: u64,
+) -> Result<(), StoreError> {
+    if cost_frost == 0 {
+        return Ok(());
+    }
+    let found: Option<(String, String)> =
+        sqlx::query_as("SELECT name, owner FROM vaults WHERE id = $1")
+            .bind(vault)
+            .fetch_optional(&mut **tx)
+            .await?;
+    let Some((label, owner)) = found else { return Ok(()) };
+    let tally = Tally { cost_frost, estimated_cost_frost, label, ..Tally::default() };
+    enqueue_activity(
+        tx,
+        vec![Activity { subject: Subject::Vault, name: vault.to_owned(), owner, tally }],
+    )
+    .await
+}
+
+/// Records the API calls made with each key.
+pub(crate) async fn record_api_calls(
+    tx: &mut Tx,
+    uses: &[(&KeyId, &Use)],
+) -> Result<(), StoreError> {
+    let to_activity = |(key, used): &(&KeyId, &Use)| {
+        let tally = Tally { api_calls: used.count, label: used.name.clone(), ..Tally::default() };
+        Activity { subject: Subject::Key, name: key.to_string(), owner: String::new(), tally }
+    };
+    enqueue_activity(tx, uses.iter().map(to_activity).collect()).await
+}
+
+async fn enqueue_activity(tx: &mut Tx, activities: Vec<Activity>) -> Result<(), StoreError> {
+    let now = sql(now_ms());
+    for activities in activities.chunks(ROWS) {
+        let mut insert = Statement::new(
+            tx,
+            "INSERT INTO traffic_news (id, at_ms, subject, name, owner, figures) VALUES ",
+        );
+        insert.rows(activities, |row, Activity { subject, name, owner, tally }| {
+            row.bind(base32::encode(&rand::random::<[u8; 15]>()))
+                .bind(now)
+                .bind(subject.code())
+                .bind(name)
+                .bind(owner)
+                .bind(tally.encode_to_vec());
+        });
+        insert.build().execute(&mut **tx).await?;
+    }
+    Ok(())
+}
+
+impl Store {
+    /// Adds one batch of queued activity to the analytics. Returns whether more may remain.
+    pub async fn aggregate_activity(&self, fence: Fence) -> Result<bool, StoreError> {
+        let any: Option<String> = sqlx::query_scalar("SELECT id FROM traffic_news LIMIT 1")
+            .fetch_optional(&self.readers)
+            .await?;
+        if any.is_none() {
+            return Ok(false);
+        }
+        let _guard = self.traffic.write_lock.lock().await;
+        self.in_time(self.aggregate_activity_batch(fence)).await
+    }
+
+    async fn aggregate_activity_batch(&self, fence: Fence) -> Result<bool, StoreError> {
+        let (mut tx, _) = self.begin_traffic_write().await?;
+        fence.hold(&mut tx).await?;
+        let rows: Vec<Row> = sqlx::query_as(
+            "DELETE FROM traffic_news WHERE id IN (SELECT id FROM traffic_news LIMIT $1) \
+             RETURNING at_ms, subject, name, owner, figures",
+        )
+        .bind(BATCH_SIZE)
+        .fetch_all(&mut *tx)
+        .await?;
+        let mut increments = Increments::default();
+        for Row { at_ms, subject, name, owner, figures } in &rows {
+            let subject = Subject::from_code(*subject).ok_or(DAMAGED)?;
+            let tally = Tally::decode(&figures[..]).map_err(|_| DAMAGED)?;
+            increments.count(subject, (name, owner), number(*at_ms), &tally);
+            let all = Tally { label: String::new(), ..tally };
+            increments.count(Subject::Region, ("", ""), number(*at_ms), &all);
+        }
+        increments.add(&mut tx).await?;
+        tx.commit().await?;
+        Ok(number(BATCH_SIZE) == rows.len() as u64)
+    }
+}

@@ -1,0 +1,89 @@
+//! Lookups that attribute requests by name to the vault in the URL.
+
+use std::collections::HashMap;
+
+use super::owners::Attribution;
+use crate::{ROWS, Store, StoreError, db::statement::Statement};
+
+impl Store {
+    /// Returns the name and owner of each vault by its ID. A vault that was deleted after the request is found by its reserved name.
+    pub(super) async fn vault_owners(
+        &self,
+        vaults: &[Vec<u8>],
+    ) -> Result<HashMap<Vec<u8>, Attribution>, StoreError> {
+        let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
+        for (query, order) in [
+            ("SELECT id, name, owner FROM vaults WHERE id IN ", ""),
+            (
+                "SELECT vault, name, owner FROM reserved_names WHERE vault IN ",
+                " ORDER BY reserved_at_ms",
+            ),
+        ] {
+            let missing: Vec<_> = vaults.iter().filter(|id| !found.contains_key(*id)).collect();
+            for ids in missing.chunks(ROWS) {
+                let mut select = Statement::new(&connection, query);
+                select.list(ids.iter().map(|id| text(id))).push(order);
+                let rows: Vec<(String, String, String)> =
+                    select.build_as().fetch_all(&mut *connection).await?;
+                for (vault, vault_name, owner) in rows {
+                    let id = vault.clone().into_bytes();
+                    found.insert(id, Attribution { vault, vault_name, owner, file: String::new() });
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the current content and the vault ID of each file by its ID.
+    pub(super) async fn current_contents(
+        &self,
+        files: &[Vec<u8>],
+    ) -> Result<HashMap<Vec<u8>, (Vec<u8>, String)>, StoreError> {
+        let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
+        for ids in files.chunks(ROWS) {
+            let mut select = Statement::new(
+                &connection,
+                "SELECT f.id, b.content, f.vault FROM files f \
+                 JOIN versions r ON r.file = f.id AND r.number = f.current \
+                 JOIN blobs b ON b.id = r.blob WHERE f.id IN ",
+            );
+            select.list(ids.iter().map(|id| text(id)));
+            let rows: Vec<(String, Vec<u8>, String)> =
+                select.build_as().fetch_all(&mut *connection).await?;
+            found
+                .extend(rows.into_iter().map(|(id, content, vault)| (id.into(), (content, vault))));
+        }
+        Ok(found)
+    }
+
+    /// Returns a file in `vault` that has this content.
+    pub async fn file_with_content(
+        &self,
+        vault: &str,
+        content: &[u8],
+    ) -> Result<Option<Attribution>, StoreError> {
+        let row: Option<(Vec<u8>, String, String)> = sqlx::query_as(
+            "SELECT f.name, v.name AS vault_name, v.owner FROM blobs b CROSS JOIN versions r \
+             CROSS JOIN files f CROSS JOIN vaults v WHERE b.content = $1 AND r.blob = b.id \
+             AND f.id = r.file AND f.vault = $2 AND v.id = f.vault LIMIT 1",
+        )
+        .bind(content)
+        .bind(vault)
+        .fetch_optional(&self.readers)
+        .await?;
+        let vault = vault.to_owned();
+        Ok(row.map(|(name, vault_name, owner)| Attribution {
+            vault,
+            vault_name,
+            owner,
+            file: text(&name),
+        }))
+    }
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+#[cfg(test)]
+mod tests;

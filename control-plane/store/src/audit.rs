@@ -1,0 +1,231 @@
+//! The audit log: a chain that only grows at its end, and is forgotten from its beginning.
+
+pub mod author;
+pub(crate) mod change_entries;
+mod list;
+pub mod model;
+
+use serde_json::json;
+use wcdn_proto::audit::{AuditEntry, AuditHash, AuditLink};
+
+pub use self::list::{Filter, Forgotten, Order};
+use self::model::AuditDraft;
+use crate::{
+    ROWS, Store, StoreError, Tx, db::statement::Statement, jobs::Fence, number, sql,
+    webhooks::outbox,
+};
+
+/// Entries that are forgotten in one transaction.
+const FORGOTTEN: i64 = 1_000;
+
+/// A clock that is set back by more is told of: the seconds that others are off are nothing new.
+const CLOCK_STEP_MS: i64 = 60_000;
+
+/// Where the chain ends and begins, at one moment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Ends {
+    /// The last entry.
+    pub last: AuditLink,
+    /// The last one that was forgotten.
+    pub floor: AuditLink,
+    /// The hash of the entry that was asked about, if it is there.
+    pub known: Option<AuditHash>,
+}
+
+/// A new store gets the end of an empty chain.
+pub(crate) async fn begin(tx: &mut Tx) -> Result<(), StoreError> {
+    sqlx::query(
+        "INSERT INTO audit_head (one, seq, hash, floor_seq, floor_hash) VALUES (1, 0, $1, 0, $1) \
+         ON CONFLICT DO NOTHING",
+    )
+    .bind(&[0_u8; 32][..])
+    .execute(&mut **tx)
+    .await?;
+    Ok(())
+}
+
+/// Writes entries at the end, and what they are for webhooks. Whoever writes the log holds its lock already.
+pub(crate) async fn append(tx: &mut Tx, drafts: &[AuditDraft]) -> Result<(), StoreError> {
+    if drafts.is_empty() {
+        return Ok(());
+    }
+    let (seq, hash, at, clock, wanted): (i64, Vec<u8>, i64, i64, String) = sqlx::query_as(
+        "UPDATE audit_head SET seq = seq WHERE one = 1 \
+         RETURNING seq, hash, at_ms, CAST(unixepoch('subsec') * 1000 AS BIGINT), wanted",
+    )
+    .fetch_one(&mut **tx)
+    .await?;
+    if at - clock > CLOCK_STEP_MS {
+        tracing::warn!(
+            by_ms = at - clock,
+            "the database clock moved backwards; new audit entries use the latest entry's timestamp until it \
+             catches up"
+        );
+    }
+    let now = clock.max(at);
+    let mut last = link(seq, hash)?;
+    for drafts in drafts.chunks(ROWS) {
+        let mut entries = Vec::with_capacity(drafts.len());
+        for draft in drafts {
+            let entry = entry(draft, last, number(now))?;
+            last = AuditLink { seq: entry.seq, hash: entry.hash };
+            entries.push(entry);
+        }
+        insert(tx, &entries).await?;
+    }
+    sqlx::query("UPDATE audit_head SET seq = $1, hash = $2, at_ms = $3")
+        .bind(sql(last.seq))
+        .bind(&last.hash.0[..])
+        .bind(now)
+        .execute(&mut **tx)
+        .await?;
+    if wanted.is_empty() {
+        return Ok(());
+    }
+    // Apart, or whoever writes anything would have room for it.
+    Box::pin(outbox::enqueue_for_audit(tx, drafts, &wanted, now)).await
+}
+
+fn entry(draft: &AuditDraft, after: AuditLink, at_ms: u64) -> Result<AuditEntry, StoreError> {
+    let AuditDraft { class, action, outcome, author, target, count, detail, files: _ } = draft;
+    let detail = serde_json::value::to_raw_value(detail);
+    let mut entry = AuditEntry {
+        seq: after.seq + 1,
+        at_ms,
+        class: class.as_str().to_owned(),
+        action: action.clone(),
+        outcome: outcome.as_str().to_owned(),
+        key_id: author.key_id.clone(),
+        key_name: author.name.clone(),
+        address: author.address.clone(),
+        request_id: author.request_id.clone(),
+        target: target.clone(),
+        count: *count,
+        detail: detail.map_err(|_| StoreError::Damaged { what: "audit detail" })?,
+        previous: after.hash,
+        hash: AuditHash::default(),
+    };
+    entry.hash = entry.digest();
+    Ok(entry)
+}
+
+/// What stands before the dot of an action, by which those of one kind are found.
+fn topic(action: &str) -> &str {
+    action.split('.').next().unwrap_or_default()
+}
+
+async fn insert(tx: &mut Tx, entries: &[AuditEntry]) -> Result<(), StoreError> {
+    let mut insert = Statement::new(
+        tx,
+        "INSERT INTO audit (seq, at_ms, class, action, topic, outcome, key_id, key_name, address, request_id, \
+         target, count, detail, hash) VALUES ",
+    );
+    insert.rows(entries, |row, entry| {
+        row.bind(sql(entry.seq))
+            .bind(sql(entry.at_ms))
+            .bind(&entry.class)
+            .bind(&entry.action)
+            .bind(topic(&entry.action))
+            .bind(&entry.outcome)
+            .bind(&entry.key_id)
+            .bind(&entry.key_name)
+            .bind(&entry.address)
+            .bind(&entry.request_id)
+            .bind(&entry.target)
+            .bind(sql(entry.count))
+            .bind(entry.detail.get())
+            .bind(&entry.hash.0[..]);
+    });
+    insert.build().execute(&mut **tx).await?;
+    Ok(())
+}
+
+fn link(seq: i64, hash: Vec<u8>) -> Result<AuditLink, StoreError> {
+    let hash = hash.try_into().map_err(|_| StoreError::Damaged { what: "audit head" })?;
+    Ok(AuditLink { seq: number(seq), hash: AuditHash(hash) })
+}
+
+impl Store {
+    /// Writes entries at the end, unless this write of this writer is there. Writers count theirs.
+    pub async fn write_audit(
+        &self,
+        writer: &str,
+        number: u64,
+        drafts: &[AuditDraft],
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        // One that is still under way, though whoever began it gave up, is waited for here.
+        let is_new = sqlx::query(
+            "INSERT INTO audit_writers (writer, number, written_at_ms) \
+             VALUES ($1, $2, CAST(unixepoch('subsec') * 1000 AS BIGINT)) \
+             ON CONFLICT (writer) DO UPDATE SET number = excluded.number, \
+             written_at_ms = excluded.written_at_ms WHERE audit_writers.number < excluded.number",
+        )
+        .bind(writer)
+        .bind(sql(number))
+        .execute(&mut *tx)
+        .await?;
+        if is_new.rows_affected() == 0 {
+            return Ok(());
+        }
+        append(&mut tx, drafts).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Where the chain ends and begins, and what is there of an entry.
+    pub async fn audit_ends(&self, known: u64) -> Result<Ends, StoreError> {
+        type Row = (i64, Vec<u8>, i64, Vec<u8>, Option<Vec<u8>>);
+        let (seq, hash, floor_seq, floor_hash, known): Row = sqlx::query_as(
+            "SELECT seq, hash, floor_seq, floor_hash, CASE WHEN floor_seq = $1 THEN floor_hash \
+             ELSE (SELECT a.hash FROM audit a WHERE a.seq = $1) END FROM audit_head",
+        )
+        .bind(sql(known))
+        .fetch_one(&self.readers)
+        .await?;
+        let (last, floor) = (link(seq, hash)?, link(floor_seq, floor_hash)?);
+        let known = known.and_then(|hash| hash.try_into().ok()).map(AuditHash);
+        Ok(Ends { last, floor, known })
+    }
+
+    /// Forgets some entries from before this time, from the beginning on, and writes down that it did. Says
+    /// whether there may be more.
+    pub async fn prune_audit(&self, before_ms: u64, fence: Fence) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        let (floor, end): (i64, i64) = sqlx::query_as(
+            "UPDATE audit_head SET seq = seq WHERE one = 1 RETURNING floor_seq, seq",
+        )
+        .fetch_one(&mut *tx)
+        .await?;
+        // The first that stays; one at least, or the end of the chain would not be an entry.
+        let stays: Option<i64> = sqlx::query_scalar(
+            "SELECT MIN(seq) FROM audit WHERE seq > $1 AND seq <= $2 AND at_ms >= $3",
+        )
+        .bind(floor)
+        .bind(floor.saturating_add(FORGOTTEN))
+        .bind(sql(before_ms))
+        .fetch_one(&mut *tx)
+        .await?;
+        let upto = stays.map_or(floor + FORGOTTEN, |stays| stays - 1).min(end - 1);
+        if upto <= floor {
+            return Ok(false);
+        }
+        sqlx::query(
+            "UPDATE audit_head SET floor_seq = $1, \
+             floor_hash = (SELECT hash FROM audit WHERE audit.seq = $1)",
+        )
+        .bind(upto)
+        .execute(&mut *tx)
+        .await?;
+        sqlx::query("DELETE FROM audit WHERE seq <= $1").bind(upto).execute(&mut *tx).await?;
+        sqlx::query("DELETE FROM audit_writers WHERE written_at_ms < $1")
+            .bind(sql(before_ms))
+            .execute(&mut *tx)
+            .await?;
+        let detail = json!({"first": floor + 1, "last": upto, "beforeMs": before_ms});
+        let pruned = AuditDraft::system("audit.pruned", "", detail);
+        append(&mut tx, &[AuditDraft { count: number(upto - floor), ..pruned }]).await?;
+        tx.commit().await?;
+        Ok(upto == floor + FORGOTTEN)
+    }
+}

@@ -1,0 +1,17 @@
+//! Database infrastructure: connections, migrations, transactions, failover detection and backups.
+
+pub mod backup;
+pub(crate) mod id_limits;
+pub(crate) mod lineage;
+pub(crate) mod listen;
+pub(crate) mod location;
+pub(crate) mod lock;
+mod migrations;
+pub(crate) mod row;
+pub mod seed;
+pub(crate) mod statement;
+pub mod to_postgres;
+pub mod transaction;
+
+#[cfg(test)]
+pub(crate) mod query_plan;

@@ -1,0 +1,77 @@
+//! Stores in released formats open with their data.
+
+use sqlx::AssertSqlSafe;
+use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
+
+use super::*;
+use crate::{
+    files::model::FileName,
+    now_ms,
+    publishing::pending::BackendKind,
+    testing::{Backend, TestStore, on_both},
+};
+
+on_both!(the_format_of_d864193_opens, the_format_of_8926c1c_opens);
+
+/// Creates the schema as it was after the migration `version`, and runs statements whose `$1` is `blob`.
+async fn old_store(backend: Backend, version: i64, blob: BlobId, statements: &[&str]) -> TestStore {
+    sqlx::any::install_default_drivers();
+    let fresh = backend.fresh().await;
+    let mut connection = match &fresh.location {
+        Location::File(path) => {
+            AnyConnection::connect_with(&file_options(path, "rwc").unwrap()).await.unwrap()
+        }
+        Location::Server(server) => server.seek().await.unwrap(),
+    };
+    let old = fresh.location.migrations().into_iter().filter(|it| it.version <= version);
+    let migrator = Migrator::with_migrations(old.collect());
+    migrator.run_direct(None, &mut connection, false).await.unwrap();
+    for statement in statements {
+        let mut query = sqlx::query(AssertSqlSafe(statement.to_string()));
+        if statement.contains("$1") {
+            query = query.bind(blob.as_bytes().to_vec());
+        }
+        query.execute(&mut connection).await.unwrap();
+    }
+    connection.close().await.unwrap();
+    fresh
+}
+
+async fn the_format_of_d864193_opens(backend: Backend) {
+    let blob = BlobId::from_bytes([1; 32]);
+    let block = "INSERT INTO blocks VALUES ($1, 'law', 'ann', 1)";
+    let fresh = old_store(backend, 10, blob, &[block]).await;
+    let blocks = fresh.open().await.list_blocks(&[], 9).await.unwrap();
+    let blocks: Vec<_> = blocks.iter().map(|it| (it.content.id(), &*it.reason)).collect();
+    assert_eq!(blocks, [(ContentId::Blob(blob), "law")]);
+}
+
+/// That version kept one row for the same bytes in two vaults.
+async fn the_format_of_8926c1c_opens(backend: Backend) {
+    // These bytes are also the name of each file.
+    let blob = BlobId::from_bytes([b'a'; 32]);
+    let statements = [
+        "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
+         created_at_ms, created_by, revision, files, bytes) VALUES \
+         ('vlt_000000000000000000000001', 'ann', 'ann', 'ann', '', 0, 0, 1, 0, 1, 'test', 1, 1, 5), \
+         ('vlt_000000000000000000000002', 'bob', 'bob', 'bob', '', 0, 0, 1, 0, 2, 'test', 1, 1, 5)",
+        "INSERT INTO files SELECT REPLACE(id, 'vlt', 'fil'), id, $1, '', '', '{}', 1, 1, \
+         created_at_ms, created_at_ms, 0, 1 FROM vaults",
+        "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by) \
+         SELECT id, 1, $1, 'text/plain', created_at_ms, 'test' FROM files",
+        "INSERT INTO blobs (id, length, digest, owner, media_type, state, spool, epochs, batches, \
+         received_at_ms, next_at_ms, attempts, asked, problem, content, publisher, object, end_epoch, \
+         cost_frost, certified_at_ms, served) VALUES ($1, 5, $1, 'ann', 'text/plain', 1, 'place', 0, 1, \
+         1, 1, 0, '', '', SUBSTR($1, 1, 0), '', '', 0, 0, 0, '')",
+    ];
+    let fresh = old_store(backend, 24, blob, &statements).await;
+    let (store, name) = (fresh.open().await, FileName::parse(&"a".repeat(32)).unwrap());
+    for vault in ["ann", "bob"] {
+        let version = store.file_named(vault, &name).await.unwrap().unwrap().current;
+        assert_eq!((version.blob, version.stored.state), (blob, VersionState::Received));
+    }
+    let pending = store.due_blobs(BackendKind::Publishers, now_ms(), 9).await.unwrap();
+    let pending: Vec<_> =
+        pending.iter().map(|it| (&*it.spool, &*it.vault, it.is_batchable)).collect();
+    assert_eq!(pending, [("place", "vlt_000000000000000000000001", false)], "it joins no quilt");
+}

@@ -1,0 +1,261 @@
+//! Storage of files and their versions.
+//!
+//! - `add`: a new version, added in one transaction with its blob
+//! - `change`: rename, move, rollback, trash and restore
+//! - `list`: paginated lists
+//! - `delete`: deletion, in batches
+//! - `selected`: the content of the files that a purge selects
+
+mod add;
+mod change;
+pub(crate) mod delete;
+mod list;
+pub mod log_change;
+pub mod media_type;
+pub mod model;
+pub mod names;
+pub mod selected;
+pub(crate) mod tags;
+
+use std::collections::BTreeMap;
+
+use sqlx::AnyConnection;
+use wcdn_ipfs::Cid;
+use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
+
+use self::model::{File, FileId, FileName, StoredState, Version};
+pub use self::{
+    add::AddedVersion,
+    change::FileChange,
+    list::{Entry, FileQuery, ListPosition},
+};
+use crate::{Store, StoreError, Tx, db::row::from_row, number, publishing::blob_key::BlobKey, sql};
+
+/// The reason why a file operation was rejected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FileRefused {
+    /// The vault does not exist.
+    NoVault,
+    /// The file does not exist, or its trash state does not allow the operation.
+    NotFound,
+    /// Another file has this name.
+    NameTaken(String),
+    /// The file's revision is not the expected one.
+    RevisionMismatch { revision: u64 },
+    /// The file has no such version.
+    NoVersion { number: u32 },
+    /// The vault would exceed its quota.
+    VaultQuotaExceeded { max_bytes: u64 },
+    /// The API key would exceed its upload quota.
+    KeyQuotaExceeded { max_bytes: u64 },
+    /// The move would expose other private files.
+    QuiltShared,
+    /// The upload would add tags or metadata fields beyond the limit.
+    TooMany { field: &'static str, limit: usize },
+    /// Another writer has taken over the upload.
+    Superseded,
+}
+
+from_row! {
+    struct Row {
+        id: String,
+        vault: String,
+        vault_name: String,
+        name: Vec<u8>,
+        tags: String,
+        metadata: String,
+        latest: i64,
+        created_at_ms: i64,
+        changed_at_ms: i64,
+        trashed_at_ms: i64,
+        revision: i64,
+        number: i64,
+        blob: Vec<u8>,
+        length: i64,
+        digest: Vec<u8>,
+        cid: String,
+        media_type: String,
+        encrypted: i64,
+        version_at_ms: i64,
+        version_by: String,
+        state: i64,
+        content: Vec<u8>,
+        problem: String,
+        next_try_at_ms: i64,
+        needs_operator: i64,
+        publisher: String,
+        end_epoch: i64,
+        cost_frost: i64,
+        estimated_cost_frost: i64,
+        served: String,
+    }
+}
+
+/// Builds a query over files `f` and their versions `r`. The caller joins the blobs as `b`.
+macro_rules! select {
+    ($rest:literal) => {
+        select!("f.tags, f.metadata", $rest)
+    };
+    ($tags_and_metadata:literal, $rest:literal) => {
+        concat!(
+            "SELECT f.id, f.vault, v.name AS vault_name, v.encrypted, f.name, ",
+            $tags_and_metadata,
+            ", f.latest, \
+             f.created_at_ms, f.changed_at_ms, f.trashed_at_ms, f.revision, r.number, r.blob, \
+             b.length, r.media_type, r.created_at_ms AS version_at_ms, r.created_by AS version_by, \
+             b.state, b.digest, b.cid, b.content, b.problem, b.publisher, b.end_epoch, b.cost_frost, \
+             b.estimated_cost_frost, \
+             CASE WHEN b.state = 1 AND b.problem <> '' AND b.spool <> '' THEN b.next_at_ms ELSE 0 END \
+             AS next_try_at_ms, \
+             CASE WHEN b.state = 1 AND b.problem <> '' AND b.spool <> '' THEN b.needs_operator ELSE 0 \
+             END AS needs_operator, b.served FROM files f JOIN vaults v ON v.id = f.vault \
+             JOIN versions r ON r.file = f.id ",
+            $rest
+        )
+    };
+}
+use select;
+
+const DAMAGED: StoreError = StoreError::Damaged { what: "file" };
+
+impl Row {
+    fn version(&self) -> Result<Version, StoreError> {
+        let state = i32::try_from(self.state).ok().and_then(|it| VersionState::try_from(it).ok());
+        let content = match self.content.is_empty() {
+            true => None,
+            false => Some(ContentId::try_from(&self.content[..]).map_err(|_| DAMAGED)?),
+        };
+        Ok(Version {
+            number: u32::try_from(self.number).map_err(|_| DAMAGED)?,
+            blob: blob(&self.blob)?,
+            size: number(self.length),
+            digest: self.digest[..].try_into().ok(),
+            cid: cid(&self.cid)?,
+            media_type: media_type::served(&self.media_type, &self.name, self.encrypted != 0),
+            created_at_ms: number(self.version_at_ms),
+            created_by: self.version_by.clone(),
+            stored: StoredState {
+                state: state.ok_or(DAMAGED)?,
+                content,
+                problem: self.problem.clone(),
+                next_try_at_ms: number(self.next_try_at_ms),
+                needs_operator: self.needs_operator != 0,
+                publisher: self.publisher.clone(),
+                end_epoch: u32::try_from(self.end_epoch).unwrap_or(0),
+                cost_frost: number(self.cost_frost),
+                estimated_cost_frost: number(self.estimated_cost_frost),
+                served_regions: self.served.lines().map(str::to_owned).collect(),
+            },
+        })
+    }
+
+    fn file(self) -> Result<File, StoreError> {
+        let name = std::str::from_utf8(&self.name).ok().and_then(|it| FileName::parse(it).ok());
+        let metadata: BTreeMap<String, String> =
+            serde_json::from_str(&self.metadata).map_err(|_| DAMAGED)?;
+        let current = self.version()?;
+        Ok(File {
+            id: self.id.parse().map_err(|()| DAMAGED)?,
+            vault: self.vault.parse().map_err(|()| DAMAGED)?,
+            vault_name: self.vault_name,
+            name: name.ok_or(DAMAGED)?,
+            tags: tags::decode(&self.tags),
+            metadata,
+            current,
+            versions: u32::try_from(self.latest).map_err(|_| DAMAGED)?,
+            created_at_ms: number(self.created_at_ms),
+            changed_at_ms: number(self.changed_at_ms),
+            trashed_at_ms: number(self.trashed_at_ms),
+            revision: number(self.revision),
+        })
+    }
+}
+
+fn blob(bytes: &[u8]) -> Result<BlobId, StoreError> {
+    BlobKey::parse(bytes).map(BlobKey::blob).ok_or(DAMAGED)
+}
+
+/// Parses a stored IPFS CID, which is empty if unknown.
+fn cid(text: &str) -> Result<Option<Cid>, StoreError> {
+    let cid = (!text.is_empty()).then(|| text.parse::<Cid>());
+    cid.transpose().map_err(|_| DAMAGED)
+}
+
+async fn by_id(connection: &mut AnyConnection, id: &str) -> Result<Option<File>, StoreError> {
+    let row: Option<Row> = sqlx::query_as(select!(
+        "AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE f.id = $1"
+    ))
+    .bind(id)
+    .fetch_optional(connection)
+    .await?;
+    row.map(Row::file).transpose()
+}
+
+/// Loads a file that must exist, within a transaction.
+async fn load_existing(tx: &mut Tx, id: &FileId) -> Result<File, StoreError> {
+    by_id(&mut *tx, id.as_str()).await?.ok_or(DAMAGED)
+}
+
+impl Store {
+    /// Looks up a file by ID, including in the trash.
+    pub async fn file(&self, id: &FileId) -> Result<Option<File>, StoreError> {
+        by_id(&mut *self.readers.acquire().await?, id.as_str()).await
+    }
+
+    /// Looks up a file by name in the vault with this ID or name. Ignores the trash.
+    pub async fn file_named(
+        &self,
+        vault: &str,
+        name: &FileName,
+    ) -> Result<Option<File>, StoreError> {
+        let row: Option<Row> = sqlx::query_as(select!(
+            "AND r.number = f.current JOIN blobs b ON b.id = r.blob \
+             WHERE f.vault = (SELECT id FROM vaults WHERE id = $1 OR name = $1 \
+             ORDER BY CASE WHEN id = $1 THEN 0 ELSE 1 END LIMIT 1) \
+             AND f.name = $2 AND f.trashed_at_ms = 0"
+        ))
+        .bind(vault)
+        .bind(name.as_str().as_bytes())
+        .fetch_optional(&self.readers)
+        .await?;
+        row.map(Row::file).transpose()
+    }
+
+    /// Returns the distinct stored media types of a file's versions.
+    pub async fn media_types(&self, file: &FileId) -> Result<Vec<String>, StoreError> {
+        let query = sqlx::query_scalar("SELECT DISTINCT media_type FROM versions WHERE file = $1");
+        Ok(query.bind(file.as_str()).fetch_all(&self.readers).await?)
+    }
+
+    /// Lists a file's versions below the number `before`, newest first. 0 starts at the latest.
+    pub async fn versions(
+        &self,
+        file: &FileId,
+        before: u32,
+        limit: u32,
+    ) -> Result<Vec<Version>, StoreError> {
+        let before = if before == 0 { i64::MAX } else { i64::from(before) };
+        let rows: Vec<Row> = sqlx::query_as(select!(
+            // A version needs neither, and every row would repeat them.
+            "'' AS tags, '' AS metadata",
+            "JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND r.number < $2 \
+             ORDER BY r.number DESC LIMIT $3"
+        ))
+        .bind(file.as_str())
+        .bind(before)
+        .bind(i64::from(limit))
+        .fetch_all(&self.readers)
+        .await?;
+        rows.iter().map(Row::version).collect()
+    }
+}
+
+/// Increments a file's revision and updates its modification time.
+async fn touch(tx: &mut Tx, file: &FileId, now_ms: u64) -> Result<(), StoreError> {
+    sqlx::query("UPDATE files SET revision = revision + 1, changed_at_ms = $1 WHERE id = $2")
+        .bind(sql(now_ms))
+        .bind(file.as_str())
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}

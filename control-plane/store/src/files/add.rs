@@ -1,0 +1,372 @@
+//! Adding a version to a file.
+
+use std::collections::BTreeMap;
+
+use serde_json::json;
+use wcdn_proto::pb::admin::v1::VersionState;
+
+use super::{
+    FileRefused, load_existing, media_type,
+    model::{File, FileId, MAX_FIELDS, MAX_TAGS, NewVersion},
+    names, tags, touch,
+};
+use crate::{
+    Store, StoreError, Tx, analytics, audit,
+    audit::model::{AuditDraft, Class},
+    db::transaction::retry_deadlocks,
+    imports,
+    imports::model::LinkedContent,
+    jobs::fence::Fence,
+    keys, now_ms, publishing,
+    publishing::{blob_key::BlobKey, certify, scope},
+    purge::bulk,
+    sql,
+    uploads::UploadLease,
+    vaults,
+    vaults::model::Vault,
+};
+
+/// The result of adding a version.
+#[derive(Debug)]
+pub struct AddedVersion {
+    pub file: File,
+    /// Whether the spooled bytes are still needed. They are not if the same content was uploaded before.
+    pub needs_spool: bool,
+}
+
+/// The source of a version's bytes.
+#[derive(Clone, Copy)]
+enum VersionSource<'a> {
+    Direct,
+    /// A resumable upload, which is linked to the new version.
+    Resumable(&'a UploadLease),
+    /// Content that is already on Walrus.
+    Linked(&'a LinkedContent),
+}
+
+/// The existing file that a version is added to.
+struct ExistingFile {
+    id: FileId,
+    /// The blob of the current version.
+    blob: BlobKey,
+    latest: i64,
+    /// Whether the current version is the latest.
+    is_latest: bool,
+    tags: Vec<String>,
+    metadata: BTreeMap<String, String>,
+}
+
+impl ExistingFile {
+    /// Checks the limits on tags and metadata after a merge with those of `new`. A file that is already above a limit can be
+    /// uploaded again as long as nothing is added.
+    fn exceeded_by(&self, new: &NewVersion) -> Option<FileRefused> {
+        let tags = new.tags.iter().filter(|tag| !self.tags.contains(tag)).count();
+        let fields = new.metadata.keys().filter(|name| !self.metadata.contains_key(*name)).count();
+        [
+            ("tags", self.tags.len(), tags, MAX_TAGS),
+            ("metadata", self.metadata.len(), fields, MAX_FIELDS),
+        ]
+        .into_iter()
+        .find(|(_, existing, added, limit)| *added > 0 && existing + added > *limit)
+        .map(|(field, _, _, limit)| FileRefused::TooMany { field, limit })
+    }
+}
+
+impl Store {
+    /// Adds a version to the file with this name, creating the file if needed. Bytes identical to the current version
+    /// add no version.
+    pub async fn add_version(
+        &self,
+        new: &NewVersion,
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::Direct, None).await
+    }
+
+    /// Adds a version on behalf of a singleton job, checking its fence.
+    pub async fn add_version_fenced(
+        &self,
+        new: &NewVersion,
+        fence: Fence,
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::Direct, Some(fence)).await
+    }
+
+    /// Adds a version from a resumable upload, and marks the upload as complete in the same transaction.
+    pub async fn add_version_from_upload(
+        &self,
+        new: &NewVersion,
+        lease: &UploadLease,
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::Resumable(lease), None).await
+    }
+
+    /// Adds a version whose content is already on Walrus. A singleton job passes its fence.
+    pub async fn add_link(
+        &self,
+        new: &NewVersion,
+        link: &LinkedContent,
+        fence: Option<Fence>,
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        self.add(new, VersionSource::Linked(link), fence).await
+    }
+
+    async fn add(
+        &self,
+        new: &NewVersion,
+        source: VersionSource<'_>,
+        fence: Option<Fence>,
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_add(new, source, fence)).await
+    }
+
+    async fn try_add(
+        &self,
+        new: &NewVersion,
+        source: VersionSource<'_>,
+        fence: Option<Fence>,
+    ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
+        let mut tx = self.write().await?;
+        if let Some(fence) = fence {
+            fence.hold(&mut tx).await?;
+        }
+        let Some(vault) = vaults::locked(&mut tx, &new.vault).await? else {
+            return Ok(Err(FileRefused::NoVault));
+        };
+        let mut existing = find_existing(&mut tx, new).await?;
+        if let Some(file) = &existing
+            && bulk::is_being_deleted(&mut tx, &file.id).await?
+        {
+            release_name(&mut tx, &file.id, new).await?;
+            existing = None;
+        }
+        if let Some(refused) = existing.as_ref().and_then(|existing| existing.exceeded_by(new)) {
+            return Ok(Err(refused));
+        }
+        let is_same_content =
+            existing.as_ref().is_some_and(|existing| existing.blob.blob() == new.blob.id);
+        let added_bytes = if is_same_content { 0 } else { new.blob.length };
+        let max_bytes = vault.settings.max_bytes;
+        if max_bytes > 0 && added_bytes > 0 && vault.bytes.saturating_add(added_bytes) > max_bytes {
+            return Ok(Err(FileRefused::VaultQuotaExceeded { max_bytes }));
+        }
+        // A quilt or Tusky stores the type with the bytes, where no file name completes it.
+        let name = new.name.as_str().as_bytes();
+        let media_type = media_type::served(&new.media_type, name, vault.settings.is_encrypted);
+        let blob_version = &NewVersion { media_type, ..new.clone() };
+        let current = existing.as_ref().filter(|_| is_same_content).map(|existing| existing.blob);
+        let key = scope::row_for(&mut tx, &vault, blob_version, current).await?;
+        let needs_spool = match source {
+            VersionSource::Linked(link) => {
+                record_linked_blob(&mut tx, key, link).await.map(|()| false)?
+            }
+            VersionSource::Direct | VersionSource::Resumable(_) => {
+                publishing::receive(&mut tx, key, &vault, blob_version).await?
+            }
+        };
+        // Linked content is not preloaded, so nothing waits for it to be served.
+        let served_at_ms = if matches!(source, VersionSource::Linked(_)) { -1 } else { 0 };
+        let (is_new_file, was_latest) =
+            (existing.is_none(), existing.as_ref().is_none_or(|it| it.is_latest));
+        let id = match existing {
+            Some(existing) => {
+                add_to_existing(&mut tx, existing, key, new, is_same_content, served_at_ms).await?
+            }
+            None => create_file(&mut tx, key, new, served_at_ms).await?,
+        };
+        let is_retyped = is_same_content && retype(&mut tx, &id, &new.media_type).await?;
+        vaults::adjust_counters(
+            &mut tx,
+            vault.id.as_str(),
+            i64::from(is_new_file),
+            sql(added_bytes),
+        )
+        .await?;
+        let file = load_existing(&mut tx, &id).await?;
+        if let VersionSource::Resumable(lease) = source
+            && !lease.complete(&mut tx, &file).await?
+        {
+            return Ok(Err(FileRefused::Superseded));
+        }
+        if added_bytes > 0
+            && let Some(max_bytes) =
+                keys::usage::add(&mut tx, &new.author.name, added_bytes).await?
+        {
+            return Ok(Err(FileRefused::KeyQuotaExceeded { max_bytes }));
+        }
+        // Until this version is certified, the name resolves to the latest earlier one, which may have been rolled
+        // back.
+        let is_certified = file.current.stored.state == VersionState::Certified;
+        if is_retyped || !is_same_content && (is_certified || !was_latest) {
+            names::enqueue_file(&mut tx, vault.id.as_str(), file.name.as_str().as_bytes()).await?;
+        }
+        if !is_same_content && !matches!(source, VersionSource::Linked(_)) {
+            analytics::record_upload(&mut tx, &vault, new.blob.length).await?;
+        }
+        audit::append(&mut tx, &[audit_draft(&vault, &file, new, source)]).await?;
+        tx.commit().await?;
+        Ok(Ok(AddedVersion { file, needs_spool }))
+    }
+}
+
+/// Records content that is on Walrus. If it had been lost, republishes the names of other files with the same bytes.
+async fn record_linked_blob(
+    tx: &mut Tx,
+    key: BlobKey,
+    link: &LinkedContent,
+) -> Result<(), StoreError> {
+    let was_lost = certify::is_lost(tx, key).await?;
+    imports::link(tx, key, link).await?;
+    if was_lost {
+        names::enqueue_for_blobs(tx, &[key.to_vec()]).await?;
+    }
+    Ok(())
+}
+
+async fn find_existing(tx: &mut Tx, new: &NewVersion) -> Result<Option<ExistingFile>, StoreError> {
+    type Found = (String, Vec<u8>, i64, i64, String, String);
+    let found: Option<Found> = sqlx::query_as(
+        "SELECT f.id, r.blob, f.latest, f.current, f.tags, f.metadata FROM files f \
+         JOIN versions r ON r.file = f.id AND r.number = f.current \
+         WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0",
+    )
+    .bind(new.vault.as_str())
+    .bind(new.name.as_str().as_bytes())
+    .fetch_optional(&mut **tx)
+    .await?;
+    let existing = |(id, blob, latest, current, tags, metadata): Found| {
+        Ok(ExistingFile {
+            id: id.parse().map_err(|()| super::DAMAGED)?,
+            blob: BlobKey::parse(&blob).ok_or(super::DAMAGED)?,
+            latest,
+            is_latest: current == latest,
+            tags: tags::decode(&tags),
+            metadata: serde_json::from_str(&metadata).map_err(|_| super::DAMAGED)?,
+        })
+    };
+    found.map(existing).transpose()
+}
+
+/// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
+async fn release_name(tx: &mut Tx, file: &FileId, new: &NewVersion) -> Result<(), StoreError> {
+    let (now, trash) = (now_ms(), sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2"));
+    trash.bind(sql(now)).bind(file.as_str()).execute(&mut **tx).await?;
+    touch(tx, file, now).await?;
+    names::enqueue_file(tx, new.vault.as_str(), new.name.as_str().as_bytes()).await
+}
+
+async fn create_file(
+    tx: &mut Tx,
+    key: BlobKey,
+    new: &NewVersion,
+    served_at_ms: i64,
+) -> Result<FileId, StoreError> {
+    let now = now_ms();
+    let id = FileId::new(now);
+    sqlx::query(
+        "INSERT INTO files (id, vault, name, folded, tags, metadata, current, latest, created_at_ms, \
+         changed_at_ms, trashed_at_ms, revision) VALUES ($1, $2, $3, $4, $5, $6, 1, 1, $7, $7, 0, 1)",
+    )
+    .bind(id.as_str())
+    .bind(new.vault.as_str())
+    .bind(new.name.as_str().as_bytes())
+    .bind(new.name.folded())
+    .bind(tags::encode(&new.tags))
+    .bind(json!(new.metadata).to_string())
+    .bind(sql(now))
+    .execute(&mut **tx)
+    .await?;
+    tags::set(tx, id.as_str(), &new.tags).await?;
+    insert(tx, &id, 1, key, new, served_at_ms).await?;
+    Ok(id)
+}
+
+async fn add_to_existing(
+    tx: &mut Tx,
+    existing: ExistingFile,
+    key: BlobKey,
+    new: &NewVersion,
+    is_same_content: bool,
+    served_at_ms: i64,
+) -> Result<FileId, StoreError> {
+    let ExistingFile { id, latest, mut tags, mut metadata, .. } = existing;
+    for tag in &new.tags {
+        if !tags.contains(tag) {
+            tags.push(tag.clone());
+        }
+    }
+    metadata.extend(new.metadata.clone());
+    sqlx::query("UPDATE files SET tags = $1, metadata = $2 WHERE id = $3")
+        .bind(tags::encode(&tags))
+        .bind(json!(metadata).to_string())
+        .bind(id.as_str())
+        .execute(&mut **tx)
+        .await?;
+    tags::set(tx, id.as_str(), &tags).await?;
+    if !is_same_content {
+        insert(tx, &id, latest + 1, key, new, served_at_ms).await?;
+        sqlx::query("UPDATE files SET current = $1, latest = $1 WHERE id = $2")
+            .bind(latest + 1)
+            .bind(id.as_str())
+            .execute(&mut **tx)
+            .await?;
+    }
+    touch(tx, &id, now_ms()).await?;
+    Ok(id)
+}
+
+/// Gives the current version the type of a repeated upload, if that has one. Returns whether the type changed.
+async fn retype(tx: &mut Tx, file: &FileId, media_type: &str) -> Result<bool, StoreError> {
+    let update = sqlx::query(
+        "UPDATE versions SET media_type = $1 WHERE file = $2 AND media_type <> $1 AND $1 <> '' \
+         AND number = (SELECT f.current FROM files f WHERE f.id = $2)",
+    );
+    let updated = update.bind(media_type).bind(file.as_str()).execute(&mut **tx).await?;
+    Ok(updated.rows_affected() > 0)
+}
+
+async fn insert(
+    tx: &mut Tx,
+    file: &FileId,
+    number: i64,
+    key: BlobKey,
+    new: &NewVersion,
+    served_at_ms: i64,
+) -> Result<(), StoreError> {
+    sqlx::query(
+        "INSERT INTO versions (file, number, blob, media_type, created_at_ms, created_by, served_at_ms) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7)",
+    )
+    .bind(file.as_str())
+    .bind(number)
+    .bind(key.to_vec())
+    .bind(&new.media_type)
+    .bind(sql(now_ms()))
+    .bind(&new.author.name)
+    .bind(served_at_ms)
+    .execute(&mut **tx)
+    .await?;
+    Ok(())
+}
+
+fn audit_draft(
+    vault: &Vault,
+    file: &File,
+    new: &NewVersion,
+    source: VersionSource<'_>,
+) -> AuditDraft {
+    let (action, blob) = match source {
+        VersionSource::Linked(link) => ("file.import", link.content.to_string()),
+        VersionSource::Direct | VersionSource::Resumable(_) => {
+            ("file.upload", new.blob.id.to_string())
+        }
+    };
+    let draft = AuditDraft::done(Class::Operation, action, new.author.clone());
+    let detail = json!({
+        "vault": vault.name,
+        "name": file.name.as_str(),
+        "version": file.current.number,
+        "blob": blob,
+        "bytes": new.blob.length,
+    });
+    AuditDraft { target: file.id.to_string(), detail, ..draft }
+}

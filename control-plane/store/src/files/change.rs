@@ -1,0 +1,276 @@
+//! File updates that leave the content unchanged.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::{
+    FileRefused, load_existing,
+    model::{File, FileId, FileName},
+    names, tags, touch,
+};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditDraft, Class},
+    },
+    db::transaction::{lock_vaults_of, retry_deadlocks},
+    now_ms, number,
+    publishing::scope,
+    purge::bulk,
+    sql, vaults,
+    vaults::model::VaultId,
+};
+
+/// Fields to update on a file. `None` leaves a field unchanged.
+#[derive(Debug, Clone, Default)]
+pub struct FileChange {
+    pub name: Option<FileName>,
+    pub vault: Option<VaultId>,
+    pub tags: Option<Vec<String>>,
+    pub metadata: Option<BTreeMap<String, String>>,
+}
+
+impl Store {
+    /// Updates a file if its revision is `revision`; 0 matches any.
+    pub async fn update_file(
+        &self,
+        id: &FileId,
+        revision: u64,
+        change: FileChange,
+        author: &Author,
+    ) -> Result<Result<File, FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_update_file(id, revision, change.clone(), author)).await
+    }
+
+    async fn try_update_file(
+        &self,
+        id: &FileId,
+        revision: u64,
+        change: FileChange,
+        author: &Author,
+    ) -> Result<Result<File, FileRefused>, StoreError> {
+        let mut tx = self.write().await?;
+        let Some(before) = lock_and_load(&mut tx, id, change.vault.as_ref()).await? else {
+            return Ok(Err(FileRefused::NotFound));
+        };
+        if revision != 0 && revision != before.revision {
+            return Ok(Err(FileRefused::RevisionMismatch { revision: before.revision }));
+        }
+        let name = change.name.unwrap_or_else(|| before.name.clone());
+        let vault = change.vault.unwrap_or_else(|| before.vault.clone());
+        if vault != before.vault
+            && let Err(refused) = transfer_usage(&mut tx, id, &before.vault, &vault).await?
+        {
+            return Ok(Err(refused));
+        }
+        let tags = change.tags.unwrap_or_else(|| before.tags.clone());
+        let metadata = change.metadata.unwrap_or_else(|| before.metadata.clone());
+        if is_name_taken(&mut tx, id, &vault, &name).await? {
+            return Ok(Err(FileRefused::NameTaken(name.to_string())));
+        }
+        sqlx::query(
+            "UPDATE files SET vault = $1, name = $2, folded = $3, tags = $4, metadata = $5 WHERE id = $6",
+        )
+        .bind(vault.as_str())
+        .bind(name.as_str().as_bytes())
+        .bind(name.folded())
+        .bind(tags::encode(&tags))
+        .bind(json!(metadata).to_string())
+        .bind(id.as_str())
+        .execute(&mut *tx)
+        .await?;
+        if vault != before.vault && !scope::follow_move(&mut tx, id, &before.vault, &vault).await? {
+            return Ok(Err(FileRefused::QuiltShared));
+        }
+        // A job that is emptying the destination keeps only files that were created after its request.
+        if vault != before.vault && bulk::is_being_deleted(&mut tx, id).await? {
+            let renew = sqlx::query("UPDATE files SET created_at_ms = $1 WHERE id = $2");
+            renew.bind(sql(now_ms())).bind(id.as_str()).execute(&mut *tx).await?;
+        }
+        tags::set(&mut tx, id.as_str(), &tags).await?;
+        touch(&mut tx, id, now_ms()).await?;
+        let after = load_existing(&mut tx, id).await?;
+        if (&before.vault, &before.name) != (&after.vault, &after.name) {
+            queue_name_change(&mut tx, &before).await?;
+            queue_name_change(&mut tx, &after).await?;
+        }
+        let detail = json!({"before": audit_snapshot(&before), "after": audit_snapshot(&after)});
+        audit::append(&mut tx, &[audit_draft("file.update", id, detail, author)]).await?;
+        tx.commit().await?;
+        Ok(Ok(after))
+    }
+
+    /// Sets a file's current version.
+    pub async fn use_version(
+        &self,
+        id: &FileId,
+        number: u32,
+        author: &Author,
+    ) -> Result<Result<File, FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_use_version(id, number, author)).await
+    }
+
+    async fn try_use_version(
+        &self,
+        id: &FileId,
+        number: u32,
+        author: &Author,
+    ) -> Result<Result<File, FileRefused>, StoreError> {
+        let mut tx = self.write().await?;
+        let Some(before) = lock_and_load(&mut tx, id, None).await? else {
+            return Ok(Err(FileRefused::NotFound));
+        };
+        let existing: Option<i64> =
+            sqlx::query_scalar("SELECT number FROM versions WHERE file = $1 AND number = $2")
+                .bind(id.as_str())
+                .bind(i64::from(number))
+                .fetch_optional(&mut *tx)
+                .await?;
+        if existing.is_none() {
+            return Ok(Err(FileRefused::NoVersion { number }));
+        }
+        sqlx::query("UPDATE files SET current = $1 WHERE id = $2")
+            .bind(i64::from(number))
+            .bind(id.as_str())
+            .execute(&mut *tx)
+            .await?;
+        touch(&mut tx, id, now_ms()).await?;
+        let after = load_existing(&mut tx, id).await?;
+        if before.current.number != number {
+            queue_name_change(&mut tx, &after).await?;
+        }
+        let (name, before) = (after.name.as_str(), before.current.number);
+        let detail = json!({"name": name, "before": before, "after": number});
+        audit::append(&mut tx, &[audit_draft("file.use", id, detail, author)]).await?;
+        tx.commit().await?;
+        Ok(Ok(after))
+    }
+
+    /// Moves a file to the trash, or restores it.
+    pub async fn set_trashed(
+        &self,
+        id: &FileId,
+        is_trashed: bool,
+        author: &Author,
+    ) -> Result<Result<(), FileRefused>, StoreError> {
+        retry_deadlocks(|| self.try_set_trashed(id, is_trashed, author)).await
+    }
+
+    async fn try_set_trashed(
+        &self,
+        id: &FileId,
+        is_trashed: bool,
+        author: &Author,
+    ) -> Result<Result<(), FileRefused>, StoreError> {
+        let mut tx = self.write().await?;
+        let Some(file) = lock_and_load(&mut tx, id, None).await? else {
+            return Ok(Err(FileRefused::NotFound));
+        };
+        if is_trashed == (file.trashed_at_ms > 0) {
+            // Already in the requested state.
+            return Ok(Ok(()));
+        }
+        if !is_trashed && is_name_taken(&mut tx, id, &file.vault, &file.name).await? {
+            return Ok(Err(FileRefused::NameTaken(file.name.to_string())));
+        }
+        let now = now_ms();
+        sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2")
+            .bind(if is_trashed { sql(now) } else { 0 })
+            .bind(id.as_str())
+            .execute(&mut *tx)
+            .await?;
+        touch(&mut tx, id, now).await?;
+        names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
+        let action = if is_trashed { "file.trash" } else { "file.restore" };
+        let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
+        audit::append(&mut tx, &[audit_draft(action, id, detail, author)]).await?;
+        tx.commit().await?;
+        Ok(Ok(()))
+    }
+
+    /// Counts the files that were trashed before `before_ms`.
+    pub async fn count_trashed_before(&self, before_ms: u64) -> Result<u64, StoreError> {
+        let count: i64 = sqlx::query_scalar(
+            "SELECT COUNT(*) FROM files WHERE trashed_at_ms > 0 AND trashed_at_ms < $1",
+        )
+        .bind(sql(before_ms))
+        .fetch_one(&self.readers)
+        .await?;
+        Ok(number(count))
+    }
+}
+
+/// Reads a file after locking its vault, and the vault that it moves to. Every change of a file takes that lock first.
+async fn lock_and_load(
+    tx: &mut Tx,
+    id: &FileId,
+    destination: Option<&VaultId>,
+) -> Result<Option<File>, StoreError> {
+    lock_vaults_of(tx, &[id.to_string()], destination).await?;
+    super::by_id(&mut *tx, id.as_str()).await
+}
+
+/// Queues a name change for the edges, unless the file is in the trash, where its name does not resolve.
+async fn queue_name_change(tx: &mut Tx, file: &File) -> Result<(), StoreError> {
+    match file.trashed_at_ms {
+        0 => names::enqueue_file(tx, file.vault.as_str(), file.name.as_str().as_bytes()).await,
+        _ => Ok(()),
+    }
+}
+
+async fn is_name_taken(
+    tx: &mut Tx,
+    id: &FileId,
+    vault: &VaultId,
+    name: &FileName,
+) -> Result<bool, StoreError> {
+    let other: Option<String> = sqlx::query_scalar(
+        "SELECT id FROM files WHERE vault = $1 AND name = $2 AND trashed_at_ms = 0 AND id <> $3",
+    )
+    .bind(vault.as_str())
+    .bind(name.as_str().as_bytes())
+    .bind(id.as_str())
+    .fetch_optional(&mut **tx)
+    .await?;
+    Ok(other.is_some())
+}
+
+/// Transfers a file's usage to another vault, if that vault's quota allows it.
+async fn transfer_usage(
+    tx: &mut Tx,
+    id: &FileId,
+    from: &VaultId,
+    to: &VaultId,
+) -> Result<Result<(), FileRefused>, StoreError> {
+    let Some(vault) = vaults::locked(tx, to).await? else { return Ok(Err(FileRefused::NoVault)) };
+    let bytes: i64 = sqlx::query_scalar(
+        "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM versions r \
+         JOIN blobs b ON b.id = r.blob WHERE r.file = $1",
+    )
+    .bind(id.as_str())
+    .fetch_one(&mut **tx)
+    .await?;
+    let max_bytes = vault.settings.max_bytes;
+    if max_bytes > 0 && sql(vault.bytes).saturating_add(bytes) > sql(max_bytes) {
+        return Ok(Err(FileRefused::VaultQuotaExceeded { max_bytes }));
+    }
+    vaults::adjust_counters(tx, from.as_str(), -1, -bytes).await?;
+    vaults::adjust_counters(tx, to.as_str(), 1, bytes).await?;
+    Ok(Ok(()))
+}
+
+fn audit_snapshot(file: &File) -> Value {
+    json!({
+        "vault": file.vault_name,
+        "name": file.name.as_str(),
+        "tags": file.tags,
+        "metadata": file.metadata,
+    })
+}
+
+fn audit_draft(action: &str, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
+    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    AuditDraft { target: id.to_string(), detail, ..draft }
+}

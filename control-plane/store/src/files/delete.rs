@@ -1,0 +1,233 @@
+//! Deletion of files, and the decision which of their blobs leave the caches.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wcdn_proto::BlobId;
+
+use super::{
+    log_change::Deletion,
+    selected::sharing::{self, Released},
+};
+use crate::{
+    ROWS, Store, StoreError, Tx,
+    db::{statement::Statement, transaction::lock_vaults_of},
+    keys,
+    purge::bulk::model::{BATCH_FILES, FilePath, Task},
+    sql, vaults,
+    webhooks::model::AffectedFile,
+};
+
+/// The result of deleting a batch of files.
+#[derive(Debug, Default)]
+pub(crate) struct Deleted {
+    /// Blobs to purge.
+    pub(crate) blobs: Vec<BlobId>,
+    /// Number of blobs that the files released, including those that stay cached for other files.
+    pub(crate) released: usize,
+    /// Names that no longer resolve.
+    pub(crate) names: Vec<FilePath>,
+    /// Each of the files, for webhooks.
+    pub(crate) files: Vec<AffectedFile>,
+}
+
+impl Store {
+    /// Whether a deletion has few enough versions to run in the log's own transaction.
+    pub async fn is_small(&self, deletion: &Deletion) -> Result<bool, StoreError> {
+        let mut tx = self.read_at_once().await?;
+        let ids = page(&mut tx, deletion, None, &[], BATCH_FILES + 1).await?;
+        if ids.is_empty() || ids.len() > BATCH_FILES {
+            return Ok(ids.is_empty());
+        }
+        let mut overflow = Statement::new(&tx, "SELECT number FROM versions WHERE file IN ");
+        overflow.list(ids.into_iter().map(|(id, _)| id));
+        overflow.push(" ORDER BY file LIMIT 1 OFFSET ").bind(sql(BATCH_FILES as u64));
+        Ok(overflow.build_scalar::<i64>().fetch_optional(&mut *tx).await?.is_none())
+    }
+}
+
+/// Deletes the first batch of files, with all their versions.
+pub(crate) async fn files(tx: &mut Tx, deletion: &Deletion) -> Result<Deleted, StoreError> {
+    let (deletion, from) = (deletion.clone(), Vec::new());
+    next_batch(tx, &mut Task::Delete { deletion, created_until_ms: None, from }).await
+}
+
+/// Deletes the next batch of files and advances the task.
+pub(crate) async fn next_batch(tx: &mut Tx, task: &mut Task) -> Result<Deleted, StoreError> {
+    let Task::Delete { deletion, created_until_ms, from } = task else {
+        return Ok(Deleted::default());
+    };
+    let mut page = page(tx, deletion, *created_until_ms, from, BATCH_FILES).await?;
+    let ids: Vec<String> = page.iter().map(|(id, _)| id.clone()).collect();
+    let deleted = delete(tx, &ids, deletion, *created_until_ms).await?;
+    if let Deletion::Files(files) = deletion {
+        files.drain(..ids.len());
+    }
+    match page.pop().filter(|_| ids.len() == BATCH_FILES) {
+        Some((_, name)) => *from = name,
+        // A file may have been renamed to a name that the scan had passed.
+        None if !from.is_empty() => from.clear(),
+        None => *task = Task::Flush,
+    }
+    Ok(deleted)
+}
+
+/// Returns the IDs and names of the next files, in the order of an index.
+async fn page(
+    tx: &mut Tx,
+    deletion: &Deletion,
+    created_until_ms: Option<u64>,
+    from: &[u8],
+    limit: usize,
+) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
+    if let Deletion::Files(ids) = deletion {
+        return Ok(ids.iter().take(limit).map(|id| (id.to_string(), Vec::new())).collect());
+    }
+    let select = page_statement(tx, deletion, created_until_ms, from, limit);
+    Ok(select.build_as().fetch_all(&mut **tx).await?)
+}
+
+pub(super) fn page_statement(
+    tx: &Tx,
+    deletion: &Deletion,
+    created_until_ms: Option<u64>,
+    from: &[u8],
+    limit: usize,
+) -> Statement {
+    let mut select = Statement::new(tx, "SELECT f.id, f.name FROM files f WHERE ");
+    push_delete_condition(&mut select, deletion, created_until_ms);
+    match deletion {
+        Deletion::OfVault(_) => {
+            select.push(" AND f.name >= ").bind(from.to_vec()).push(" ORDER BY f.name")
+        }
+        _ => select.push(" ORDER BY f.trashed_at_ms"),
+    };
+    select.push(" LIMIT ").bind(sql(limit as u64));
+    select
+}
+
+/// Adds the condition that file `f` is still to be deleted.
+fn push_delete_condition(
+    select: &mut Statement,
+    deletion: &Deletion,
+    created_until_ms: Option<u64>,
+) {
+    match deletion {
+        Deletion::Files(_) => select.push("1 = 1"),
+        Deletion::OfVault(vault) => select.push("f.vault = ").bind(vault.to_string()),
+        Deletion::LongTrashed(before_ms) => {
+            select.push("f.trashed_at_ms > 0 AND f.trashed_at_ms < ").bind(sql(*before_ms))
+        }
+    };
+    if let Some(until_ms) = created_until_ms {
+        select.push(" AND f.created_at_ms <= ").bind(sql(until_ms));
+    }
+}
+
+/// Deletes those of these files that are still to be deleted.
+async fn delete(
+    tx: &mut Tx,
+    ids: &[String],
+    deletion: &Deletion,
+    created_until_ms: Option<u64>,
+) -> Result<Deleted, StoreError> {
+    if ids.is_empty() {
+        return Ok(Deleted::default());
+    }
+    lock_vaults_of(tx, ids, None).await?;
+    // A file may have been restored, moved or replaced before the lock. As a column, the condition cannot make the planner
+    // scan a vault.
+    let mut select = Statement::new(tx, "SELECT f.id, CAST(CASE WHEN ");
+    push_delete_condition(&mut select, deletion, created_until_ms);
+    select.push(" THEN 1 ELSE 0 END AS BIGINT) FROM files f WHERE f.id IN ");
+    select.list(ids.iter().cloned());
+    let ids: Vec<(String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
+    let ids: Vec<String> =
+        ids.into_iter().filter(|(_, matches)| *matches == 1).map(|(id, _)| id).collect();
+    if ids.is_empty() {
+        return Ok(Deleted::default());
+    }
+    let mut select = Statement::new(
+        tx,
+        "SELECT f.id, f.vault, r.blob, b.length, r.created_by, \
+         (SELECT v.owner FROM vaults v WHERE v.id = f.vault) \
+         FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob WHERE f.id IN ",
+    );
+    select.list(ids.iter().cloned());
+    let found: Vec<(String, String, Vec<u8>, i64, String, String)> =
+        select.build_as().fetch_all(&mut **tx).await?;
+    let mut counts: BTreeMap<&str, (BTreeSet<&str>, i64)> = BTreeMap::new();
+    let mut bytes_by_key: BTreeMap<&str, i64> = BTreeMap::new();
+    for (id, vault, _, length, key, _) in &found {
+        let (files, bytes) = counts.entry(vault).or_default();
+        files.insert(id);
+        *bytes += length;
+        *bytes_by_key.entry(key).or_default() += length;
+    }
+    for (vault, (files, bytes)) in counts {
+        let files = i64::try_from(files.len()).unwrap_or(i64::MAX);
+        vaults::adjust_counters(tx, vault, -files, -bytes).await?;
+    }
+    for (key, bytes) in bytes_by_key {
+        keys::usage::remove(tx, key, bytes).await?;
+    }
+    for text in ["DELETE FROM tagged WHERE subject IN ", "DELETE FROM versions WHERE file IN "] {
+        let mut delete = Statement::new(tx, text);
+        delete.list(ids.iter().map(ToString::to_string));
+        delete.build().execute(&mut **tx).await?;
+    }
+    let mut delete = Statement::new(tx, "DELETE FROM files WHERE id IN ");
+    delete.list(ids.iter().map(ToString::to_string));
+    delete.push(" RETURNING id, vault, name, trashed_at_ms");
+    let deleted_rows: Vec<(String, String, Vec<u8>, i64)> =
+        delete.build_as().fetch_all(&mut **tx).await?;
+    // Names of trashed files did not resolve, and may now belong to other files.
+    let active = deleted_rows.iter().filter(|(.., trashed_at_ms)| *trashed_at_ms == 0);
+    let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
+    let names = active.map(|(_, vault, name, _)| (vault.clone(), text(name))).collect();
+    let file = |(id, vault, name, _): (String, String, Vec<u8>, i64)| AffectedFile::Deleted {
+        id,
+        vault,
+        name: text(&name),
+    };
+    let files = deleted_rows.into_iter().map(file).collect();
+    let owners = found.into_iter().map(|(_, _, blob, .., owner)| (blob, owner)).collect();
+    let released = release(tx, &owners).await?;
+    let count = released.iter().map(|it| it.content.blob()).collect::<BTreeSet<_>>().len();
+    Ok(Deleted { blobs: sharing::unused(tx, &released).await?, released: count, names, files })
+}
+
+/// Deletes the rows of `blobs` that no version refers to any more, and returns those that edges may have cached.
+/// `owners` maps each row's key to the owner of the file that was deleted.
+async fn release(
+    tx: &mut Tx,
+    owners: &BTreeMap<Vec<u8>, String>,
+) -> Result<Vec<Released>, StoreError> {
+    let (keys, mut released) = (Vec::from_iter(owners.keys()), Vec::new());
+    for keys in keys.chunks(ROWS) {
+        let keys = || keys.iter().map(|key| (*key).clone());
+        // A concurrent upload of the same bytes waits for this lock, or, if it came first, is visible to the next
+        // statement.
+        if sharing::is_postgres(tx) {
+            let mut lock = Statement::new(tx, "SELECT 1 FROM blobs WHERE id IN ");
+            lock.list(keys()).push(" ORDER BY id FOR UPDATE");
+            lock.build().execute(&mut **tx).await?;
+        }
+        let mut delete = Statement::new(tx, "DELETE FROM blobs WHERE id IN ");
+        delete.list(keys()).push(
+            " AND NOT EXISTS (SELECT 1 FROM versions r WHERE r.blob = blobs.id) \
+             RETURNING id, content, LENGTH(digest), received_at_ms",
+        );
+        let deleted_rows: Vec<(Vec<u8>, Vec<u8>, i64, i64)> =
+            delete.build_as().fetch_all(&mut **tx).await?;
+        for (key, content, digest, received_at_ms) in deleted_rows {
+            if !content.is_empty() {
+                released.push(Released {
+                    content: content[..].try_into().map_err(|_| super::DAMAGED)?,
+                    owner: owners.get(&key).cloned().unwrap_or_default(),
+                    uploaded_at_ms: (digest > 0).then_some(received_at_ms),
+                });
+            }
+        }
+    }
+    Ok(released)
+}

@@ -1,0 +1,330 @@
+//! Finds the files of one page with a bounded amount of work.
+//!
+//! Vault, owner, prefix and trash select a range of an index that is already in list order. Name, tag and content do not. For
+//! those, a short scan of the range finds common matches, and the filter's own index finds rare ones. If neither completes the
+//! page, a longer scan ends with the position at which the next page resumes.
+
+use sqlx::{AnyConnection, Connection as _, Executor as _};
+use wcdn_proto::ContentId;
+
+use super::{FileQuery, ListPosition, order, prefix_upper_bound};
+use crate::{
+    StoreError, Tx,
+    db::statement::Statement,
+    publishing::content_upper_bound,
+    vaults::{contains_pattern, model::VaultScope, restrict_to_scope},
+};
+
+/// Numbers of rows that one call may read.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Budget {
+    pub(super) short_scan: u32,
+    pub(super) long_scan: u32,
+    /// Matches of a tag or a content ID that are fetched and sorted.
+    pub(super) lookup: u32,
+}
+
+pub(super) const BUDGET: Budget = Budget { short_scan: 2_000, long_scan: 100_000, lookup: 10_000 };
+
+/// The columns that filters and the sort order use.
+const COLUMNS: &str = "SELECT f.id, f.vault, f.name, f.folded, f.tags, f.trashed_at_ms FROM ";
+
+/// Settings for a search in the trigram index, which cannot be limited in rows.
+const TRIGRAM_SETTINGS: &str =
+    "SET LOCAL enable_bitmapscan = on; SET LOCAL statement_timeout = '300ms'";
+
+/// A query in progress.
+#[derive(Debug)]
+pub(super) struct Scan<'a> {
+    pub(super) query: &'a FileQuery,
+    pub(super) budget: Budget,
+    /// Files up to this one were already returned or rejected.
+    pub(super) after: ListPosition,
+    /// Number of files that are still wanted.
+    pub(super) remaining: u32,
+}
+
+/// Where candidate files come from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    /// This many of the next files in list order.
+    Range(u32),
+    Ids,
+    Content,
+    Tag,
+    Trigrams,
+}
+
+impl Scan<'_> {
+    /// Returns the IDs of the next files, and the last file that was read if the budget ended the scan.
+    pub(super) async fn run(
+        mut self,
+        tx: &mut Tx,
+    ) -> Result<(Vec<String>, Option<ListPosition>), StoreError> {
+        let (FileQuery { text, tag, content, ids, .. }, mut found) = (self.query, Vec::new());
+        let is_complete = if !ids.is_empty() {
+            self.take(tx, Source::Ids, &mut found).await?;
+            true
+        } else if text.is_empty() && tag.is_empty() && content.is_none() {
+            self.take(tx, Source::Range(self.remaining), &mut found).await?;
+            true
+        } else {
+            (content.is_some() && self.look_up(tx, Source::Content, &mut found).await?)
+                || self.scan(tx, self.budget.short_scan, &mut found).await?
+                || (!tag.is_empty() && self.look_up(tx, Source::Tag, &mut found).await?)
+                || self.search(tx, &mut found).await?
+                || self.scan(tx, self.budget.long_scan, &mut found).await?
+        };
+        Ok((found, (!is_complete).then_some(self.after)))
+    }
+
+    async fn take(
+        &mut self,
+        connection: &mut AnyConnection,
+        source: Source,
+        found: &mut Vec<String>,
+    ) -> Result<(), sqlx::Error> {
+        let ids: Vec<String> =
+            self.matches(connection, source).build_scalar().fetch_all(connection).await?;
+        self.remaining =
+            self.remaining.saturating_sub(u32::try_from(ids.len()).unwrap_or(u32::MAX));
+        found.extend(ids);
+        Ok(())
+    }
+
+    /// Reads the next `rows` files. Returns true if that fills the page or reaches the end of the list.
+    async fn scan(
+        &mut self,
+        tx: &mut Tx,
+        rows: u32,
+        found: &mut Vec<String>,
+    ) -> Result<bool, StoreError> {
+        self.take(tx, Source::Range(rows), found).await?;
+        if self.remaining == 0 {
+            return Ok(true);
+        }
+        // The position goes into a page token, so it must be a file that the caller may list.
+        let mut select = Statement::new(tx, "SELECT f.vault, f.name, f.id FROM (");
+        self.range(&mut select, tx, rows);
+        select.push(") f LIMIT 1 OFFSET ").bind(i64::from(rows) - 1);
+        let last = select.build_as().fetch_optional(&mut **tx).await?;
+        let Some((vault, name, id)) = last else { return Ok(true) };
+        self.after = ListPosition { vault, name, id };
+        Ok(false)
+    }
+
+    /// Completes the page from the index of tags or contents. Returns false if that index has too many matches.
+    async fn look_up(
+        &mut self,
+        tx: &mut Tx,
+        source: Source,
+        found: &mut Vec<String>,
+    ) -> Result<bool, StoreError> {
+        let mut count = Statement::new(tx, "SELECT COUNT(*) FROM (");
+        self.candidates(&mut count, source);
+        count.push(") c");
+        let count: i64 = count.build_scalar().fetch_one(&mut **tx).await?;
+        if count > i64::from(self.budget.lookup) {
+            return Ok(false);
+        }
+        self.take(tx, source, found).await?;
+        Ok(true)
+    }
+
+    /// Completes the page from the trigram index. Returns false if there is none, if it cannot narrow the search, or on a timeout.
+    async fn search(&mut self, tx: &mut Tx, found: &mut Vec<String>) -> Result<bool, StoreError> {
+        const QUERY_CANCELED: &str = "57014";
+        const INDEX: &str =
+            "SELECT 1 FROM pg_index WHERE indexrelid = to_regclass('files_search') AND indisvalid";
+        let mut words = self.query.text.split(|c: char| !c.is_alphanumeric());
+        if tx.backend_name() == "SQLite"
+            || !words.any(|word| word.chars().count() >= 3)
+            || tx.fetch_optional(INDEX).await?.is_none()
+        {
+            return Ok(false);
+        }
+        let mut savepoint = tx.begin().await?;
+        savepoint.execute(TRIGRAM_SETTINGS).await?;
+        let result = self.take(&mut savepoint, Source::Trigrams, found).await;
+        savepoint.rollback().await?;
+        match result {
+            Err(sqlx::Error::Database(error))
+                if error.code().as_deref() == Some(QUERY_CANCELED) =>
+            {
+                Ok(false)
+            }
+            result => Ok(result.map(|()| true)?),
+        }
+    }
+
+    /// Selects the IDs of the next files from `source` that pass every filter.
+    pub(super) fn matches(&self, connection: &AnyConnection, source: Source) -> Statement {
+        let FileQuery { text, tag, content, .. } = self.query;
+        let mut select = Statement::new(connection, "SELECT f.id FROM (");
+        if let Source::Range(rows) = source {
+            self.range(&mut select, connection, rows);
+            select.push(") f WHERE 1 = 1");
+        } else {
+            // The inner LIMIT or OFFSET keeps the planner from walking the files in list order instead.
+            if source == Source::Trigrams {
+                select
+                    .push(COLUMNS)
+                    .push("files f WHERE f.folded LIKE ")
+                    .bind(contains_pattern(text));
+                select.push(" OFFSET 0");
+            } else {
+                select.push(COLUMNS).push("(SELECT DISTINCT c.id FROM (");
+                self.candidates(&mut select, source);
+                select.push(") c) c CROSS JOIN files f WHERE f.id = c.id LIMIT ").bind(i64::MAX);
+            }
+            select.push(") f WHERE ");
+            self.bounds(&mut select);
+        }
+        if !text.is_empty() {
+            select.push(" AND f.folded LIKE ").bind(contains_pattern(text)).push(" ESCAPE '\\'");
+        }
+        if tag.contains('\n') {
+            select.push(" AND 1 = 0");
+        } else if !tag.is_empty() {
+            // A row has its tags one per line. SQLite's LIKE would ignore case.
+            select.push(" AND LENGTH(REPLACE('\n' || f.tags || '\n', ").bind(format!("\n{tag}\n"));
+            select.push(", '')) < LENGTH(f.tags) + 2");
+        }
+        if let Some(content) = content {
+            select.push(" AND (SELECT 1 FROM versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob");
+            has_content(&mut select, content);
+            select.push(" LIMIT 1) IS NOT NULL");
+        }
+        select.push(order(self.query)).push(" LIMIT ").bind(i64::from(self.remaining));
+        select
+    }
+
+    /// Selects the IDs that an index has for a filter, up to one more than the budget.
+    fn candidates(&self, select: &mut Statement, source: Source) {
+        let FileQuery { tag, content, ids, .. } = self.query;
+        match (source, content) {
+            (Source::Tag, _) => {
+                select.push("SELECT subject AS id FROM tagged WHERE tag = ").bind(tag.clone());
+            }
+            (Source::Content, Some(content)) => {
+                select.push(
+                    "SELECT r.file AS id FROM blobs b CROSS JOIN versions r WHERE r.blob = b.id",
+                );
+                has_content(select, content);
+            }
+            _ => {
+                select
+                    .push("SELECT id FROM files WHERE id IN ")
+                    .list(ids.iter().map(ToString::to_string));
+                return;
+            }
+        }
+        select.push(" LIMIT ").bind(i64::from(self.budget.lookup) + 1);
+    }
+
+    /// Selects the next `rows` files in list order, without reading any file that is outside the range.
+    pub(super) fn range(&self, select: &mut Statement, connection: &AnyConnection, rows: u32) {
+        let FileQuery { vault, scope, prefix, trashed, .. } = self.query;
+        let (first_vault, first_name) = self.start();
+        select.push(COLUMNS);
+        if vault.is_some() || (*scope == VaultScope::All && prefix.is_empty()) {
+            select.push("files f WHERE ");
+            self.bounds(select);
+            select.push(order(self.query)).push(" LIMIT ").bind(i64::from(rows));
+            return;
+        }
+        // The index is ordered by vault first, so each vault has a range of its own.
+        let is_sqlite = connection.backend_name() == "SQLite";
+        select.push(if is_sqlite { "vaults v CROSS JOIN files f WHERE v.id IN (" } else { "(" });
+        select.push("SELECT v.id FROM vaults v WHERE v.id >= ").bind(first_vault.clone());
+        restrict_to_scope(select, scope);
+        if is_sqlite {
+            select.push(") AND ");
+        } else {
+            select
+                .push(" ORDER BY v.id) v CROSS JOIN LATERAL (")
+                .push(COLUMNS)
+                .push("files f WHERE ");
+        }
+        self.push_common_bounds(select);
+        select.push(" AND f.vault = v.id AND f.name >= CASE WHEN v.id = ").bind(first_vault);
+        select.push(" THEN ").bind(first_name).push(" ELSE ").bind(prefix.as_bytes().to_vec());
+        select.push(if is_sqlite { " END ORDER BY v.id, f.name" } else { " END ORDER BY f.name" });
+        select.push(if *trashed { ", f.id LIMIT " } else { " LIMIT " }).bind(i64::from(rows));
+        if !is_sqlite {
+            // A lateral join is a nested loop, which keeps both orders. Another ORDER BY could make it read every vault first.
+            select.push(") f LIMIT ").bind(i64::from(rows));
+        }
+    }
+
+    /// Adds the conditions for vault, owner, prefix, trash and position.
+    fn bounds(&self, select: &mut Statement) {
+        let FileQuery { vault, scope, prefix, .. } = self.query;
+        let (first_vault, first_name) = self.start();
+        self.push_common_bounds(select);
+        if vault.is_some() {
+            select
+                .push(" AND f.vault = ")
+                .bind(first_vault)
+                .push(" AND f.name >= ")
+                .bind(first_name);
+        } else {
+            select
+                .push(" AND (f.vault, f.name) >= (")
+                .bind(first_vault)
+                .push(", ")
+                .bind(first_name);
+            select.push(")");
+            if !prefix.is_empty() {
+                select.push(" AND f.name >= ").bind(prefix.as_bytes().to_vec());
+            }
+        }
+        if *scope != VaultScope::All {
+            select.push(" AND (SELECT 1 FROM vaults v WHERE v.id = ");
+            match vault {
+                Some(vault) => select.bind(vault.to_string()),
+                None => select.push("f.vault"),
+            };
+            restrict_to_scope(select, scope);
+            select.push(") IS NOT NULL");
+        }
+    }
+
+    /// Adds the conditions that are the same in every vault.
+    fn push_common_bounds(&self, select: &mut Statement) {
+        let ListPosition { name, id, .. } = &self.after;
+        if self.query.trashed {
+            // Several files in the trash can have the same name.
+            select.push("f.trashed_at_ms > 0 AND NOT (f.vault = ").bind(self.start().0);
+            select.push(" AND f.name = ").bind(name.clone());
+            select.push(" AND f.id <= ").bind(id.clone()).push(")");
+        } else {
+            select.push("f.trashed_at_ms = 0");
+        }
+        if let Some(end) = prefix_upper_bound(self.query.prefix.as_bytes()) {
+            select.push(" AND f.name < ").bind(end);
+        }
+    }
+
+    /// Returns the first vault and name that can match. It is one bound, because SQLite seeks to only one of several.
+    fn start(&self) -> (String, Vec<u8>) {
+        let FileQuery { vault, prefix, trashed, .. } = self.query;
+        let mut name = self.after.name.clone();
+        if !trashed {
+            name.push(0);
+        }
+        let vault = vault.as_ref().map_or_else(|| self.after.vault.clone(), ToString::to_string);
+        (vault, name.max(prefix.as_bytes().to_vec()))
+    }
+}
+
+/// Adds the condition that the blob `b` is this content. The ID of a quilt matches all of its files.
+fn has_content(select: &mut Statement, content: &ContentId) {
+    match content {
+        ContentId::Patch(_) => select.push(" AND b.content = ").bind(content.to_vec()),
+        ContentId::Blob(blob) => {
+            select.push(" AND b.content >= ").bind(content.to_vec());
+            select.push(" AND b.content < ").bind(content_upper_bound(blob))
+        }
+    };
+}

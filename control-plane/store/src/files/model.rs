@@ -1,0 +1,112 @@
+//! Files and their versions.
+
+mod name;
+
+use std::collections::BTreeMap;
+
+use wcdn_ipfs::Cid;
+use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
+
+pub use self::name::FileName;
+use crate::{
+    audit::author::Author,
+    vaults::model::{VaultId, id},
+};
+
+/// Maximum number of tags of a file or a vault.
+pub const MAX_TAGS: usize = 50;
+
+/// Maximum number of metadata fields of a file.
+pub const MAX_FIELDS: usize = 50;
+
+id! {
+    /// The id of a file.
+    FileId, "fil"
+}
+
+/// A stored file record: a name in a vault, and its current version.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct File {
+    pub id: FileId,
+    pub vault: VaultId,
+    pub vault_name: String,
+    pub name: FileName,
+    pub tags: Vec<String>,
+    pub metadata: BTreeMap<String, String>,
+    pub current: Version,
+    pub versions: u32,
+    /// Unix time in milliseconds, like all times here; 0 means unset.
+    pub created_at_ms: u64,
+    pub changed_at_ms: u64,
+    pub trashed_at_ms: u64,
+    pub revision: u64,
+}
+
+/// One immutable version of a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Version {
+    /// Starts at 1.
+    pub number: u32,
+    /// Blob ID of the version's own bytes.
+    pub blob: BlobId,
+    pub size: u64,
+    /// BLAKE3 hash; `None` if the bytes never passed through WCDN.
+    pub digest: Option<[u8; 32]>,
+    /// IPFS CID; `None` if the bytes never passed through WCDN, or only before CIDs were recorded.
+    pub cid: Option<Cid>,
+    pub media_type: String,
+    pub created_at_ms: u64,
+    pub created_by: String,
+    pub stored: StoredState,
+}
+
+/// Storage status of uploaded bytes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredState {
+    pub state: VersionState,
+    /// The ID that edges serve the bytes under; `None` while a small file waits for its quilt.
+    pub content: Option<ContentId>,
+    /// Human-readable reason why the bytes are not stored.
+    pub problem: String,
+    /// Time of the next retry after a failure; 0 if none is scheduled.
+    pub next_try_at_ms: u64,
+    /// Whether retries will fail until an operator intervenes.
+    pub needs_operator: bool,
+    /// The current or most recent publisher.
+    pub publisher: String,
+    /// The epoch at whose start the storage expires; 0 if unknown.
+    pub end_epoch: u32,
+    /// In FROST.
+    pub cost_frost: u64,
+    /// The part of `cost_frost` that is an estimate.
+    pub estimated_cost_frost: u64,
+    /// Regions that have fetched the content.
+    pub served_regions: Vec<String>,
+}
+
+/// A complete, validated upload to add as a file's first or next version.
+#[derive(Debug, Clone)]
+pub struct NewVersion {
+    pub vault: VaultId,
+    pub name: FileName,
+    pub tags: Vec<String>,
+    pub metadata: BTreeMap<String, String>,
+    pub media_type: String,
+    pub blob: ReceivedBlob,
+    pub author: Author,
+}
+
+/// Fully received bytes, which stay in the spool until Walrus stores them.
+#[derive(Debug, Clone)]
+pub struct ReceivedBlob {
+    pub id: BlobId,
+    pub length: u64,
+    /// BLAKE3 hash.
+    pub digest: [u8; 32],
+    /// IPFS CID; `None` if the bytes never passed through WCDN.
+    pub cid: Option<Cid>,
+    /// Name of the spool entry.
+    pub spool: String,
+    /// Storage duration in epochs; 0 uses the vault's setting.
+    pub epochs: u32,
+}

@@ -1,0 +1,336 @@
+//! Pending name changes: recorded by the transaction that changes a name, and published to edges through the log.
+//!
+//! A row identifies the name but not its target, which is read at publication. Rows for the same name are therefore
+//! interchangeable, and the last event for a name is always current. Rows are inserted and deleted but never updated,
+//! so writers do not wait for each other. Only the holder of the log head deletes them.
+//!
+//! Names that a caller changed are queued separately from names that changed with their blob, for example when it
+//! expired. There can be very many of the latter, and a caller that wants a receipt must not wait for them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sqlx::AnyConnection;
+use wcdn_proto::{ContentId, LeadsTo, Name, NameKey, NamedFile, normalize_nfc};
+
+use super::{
+    media_type,
+    model::{FileId, FileName},
+};
+use crate::{
+    ROWS, Store, StoreError, Tx, base32,
+    db::{row::from_row, statement::Statement},
+    number,
+    vaults::model::VaultId,
+};
+
+/// The cause of a name change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NameChangeCause {
+    /// A caller changed the name in its own transaction, and may want a receipt.
+    Caller,
+    /// The state of the blob that the name points to changed.
+    BlobState,
+}
+
+/// Maximum number of names of each kind in one background batch.
+pub const NAME_BATCH_SIZE: u32 = 50;
+
+/// Maximum number of names in a change that a caller requested. All pending names must be published together, or the
+/// receipt would not cover the request. The queue is drained every second, and callers change fewer names in that time.
+const MAX_CALLER_NAMES: u32 = 20_000;
+
+/// A file's vault ID and name, as stored.
+type VaultAndName = (String, Vec<u8>);
+
+from_row! {
+    struct Row {
+        vault: String,
+        name: Vec<u8>,
+        file: String,
+        number: i64,
+        media_type: String,
+        content: Vec<u8>,
+        encrypted: i64,
+    }
+}
+
+/// Selects files `f` with a version `r` and its blob `b`.
+macro_rules! select {
+    ($with:literal, $from:literal) => {
+        concat!(
+            $with,
+            "SELECT f.vault, f.name, f.id AS file, r.number, r.media_type, b.content, v.encrypted FROM ",
+            $from
+        )
+    };
+}
+
+impl Row {
+    fn file(self) -> Option<NamedFile> {
+        let media_type = match self.encrypted {
+            0 => media_type::for_name(&self.media_type, &String::from_utf8_lossy(&self.name)),
+            // The control plane cannot know what an encrypted file contains.
+            _ => self.media_type,
+        };
+        Some(NamedFile {
+            content: ContentId::try_from(&self.content[..]).ok()?,
+            file: self.file.into(),
+            version: u32::try_from(self.number).ok()?,
+            media_type: media_type.into(),
+        })
+    }
+
+    /// Returns the name's target. A corrupt row has none, because an error would block log writes forever.
+    fn into_target(self) -> Option<LeadsTo> {
+        let file = self.file.clone();
+        let target = self.file().map(LeadsTo::File);
+        if target.is_none() {
+            tracing::error!(
+                file,
+                "a file version in the database is corrupt, so its named URL does not resolve"
+            );
+        }
+        target
+    }
+}
+
+/// The prefix of a row ID: the cause of the change, then the database's time, so that the newest rows of a kind are
+/// found first.
+macro_rules! now {
+    ($kind:literal) => {
+        concat!("'", $kind, "' || CAST(CAST(unixepoch('subsec') * 1000 AS BIGINT) AS TEXT) || ")
+    };
+}
+
+/// Deletes and returns rows of one kind, newest first. IDs of callers' changes sort at or above `1`, and the others
+/// below.
+macro_rules! take {
+    ($stands:literal) => {
+        concat!(
+            "DELETE FROM moved_names WHERE id IN (SELECT id FROM moved_names WHERE id ",
+            $stands,
+            " '1' ORDER BY id DESC LIMIT $1) RETURNING vault, name"
+        )
+    };
+}
+
+/// Returns a random suffix that makes a row ID unique.
+fn random_suffix() -> String {
+    base32::encode(&rand::random::<[u8; 15]>())
+}
+
+/// Queues a file name, so that the log publishes its target after this transaction commits.
+pub(crate) async fn enqueue_file(tx: &mut Tx, vault: &str, name: &[u8]) -> Result<(), StoreError> {
+    sqlx::query(concat!(
+        "INSERT INTO moved_names (id, vault, name) VALUES (",
+        now!("1"),
+        "$1, $2, $3)"
+    ))
+    .bind(random_suffix())
+    .bind(vault)
+    .bind(name)
+    .execute(&mut **tx)
+    .await?;
+    Ok(())
+}
+
+/// Queues a change to a vault under each of its current and former identifiers.
+pub(crate) async fn enqueue_vault(tx: &mut Tx, identifiers: &[&str]) -> Result<(), StoreError> {
+    for text in identifiers {
+        enqueue_file(tx, text, b"").await?;
+    }
+    Ok(())
+}
+
+/// Queues the names of all files that have a version with one of these blobs. Returns their number.
+pub(crate) async fn enqueue_for_blobs(tx: &mut Tx, blobs: &[Vec<u8>]) -> Result<u64, StoreError> {
+    let mut count = 0;
+    for blobs in blobs.chunks(ROWS) {
+        let insert = enqueue_for_blobs_statement(tx, blobs).build();
+        count += insert.execute(&mut **tx).await?.rows_affected();
+    }
+    Ok(count)
+}
+
+fn enqueue_for_blobs_statement(connection: &AnyConnection, blobs: &[Vec<u8>]) -> Statement {
+    let text = concat!("INSERT INTO moved_names (id, vault, name) SELECT ", now!("0"));
+    let mut insert = Statement::new(connection, text);
+    insert.bind(random_suffix()).push(
+        " || f.id, f.vault, f.name FROM files f WHERE f.trashed_at_ms = 0 \
+         AND f.id IN (SELECT r.file FROM versions r WHERE r.blob IN ",
+    );
+    insert.list(blobs.iter().cloned()).push(")");
+    insert
+}
+
+/// Returns the event for a file name without a target, for example because the file was deleted.
+pub(crate) fn without_target(vault: &str, name: &[u8]) -> Name {
+    Name { key: NameKey::of_file(vault, &String::from_utf8_lossy(name)), leads_to: None }
+}
+
+/// Dequeues pending names, newest first, and returns their current targets.
+pub(crate) async fn take(tx: &mut Tx, cause: NameChangeCause) -> Result<Vec<Name>, StoreError> {
+    take_at_most(tx, cause, MAX_CALLER_NAMES).await
+}
+
+/// Like [`take`], with a limit.
+pub(crate) async fn take_at_most(
+    tx: &mut Tx,
+    cause: NameChangeCause,
+    limit: u32,
+) -> Result<Vec<Name>, StoreError> {
+    let take = match cause {
+        NameChangeCause::Caller => take!(">="),
+        NameChangeCause::BlobState => take!("<"),
+    };
+    let dequeued: Vec<VaultAndName> =
+        sqlx::query_as(take).bind(i64::from(limit)).fetch_all(&mut **tx).await?;
+    let dequeued: BTreeSet<VaultAndName> = dequeued.into_iter().collect();
+    let (vaults, files): (Vec<VaultAndName>, Vec<VaultAndName>) =
+        dequeued.into_iter().partition(|(_, name)| name.is_empty());
+    // Edges may have looked the name up in either Unicode form.
+    let vault_names = vaults.iter().flat_map(|(text, _)| [normalize_nfc(text), text.into()]);
+    let keys: BTreeSet<NameKey> = vault_names.map(|text| NameKey::of_vault(&text)).collect();
+    let changed = |key| Name { key, leads_to: Some(LeadsTo::ChangedVault) };
+    let mut names: Vec<Name> = keys.into_iter().map(changed).collect();
+    // This statement runs after the dequeue, so it sees everything that was committed with those rows.
+    names.extend(resolve(tx, files).await?);
+    Ok(names)
+}
+
+/// Returns the current target of each file name.
+pub(crate) async fn resolve(
+    tx: &mut Tx,
+    files: Vec<VaultAndName>,
+) -> Result<Vec<Name>, StoreError> {
+    let files = Vec::from_iter(BTreeSet::from_iter(files));
+    let (mut found, mut names) = (find_targets(tx, &files).await?, Vec::new());
+    for key in files {
+        let target = found.remove(&key);
+        names.push(Name { leads_to: target, ..without_target(&key.0, &key.1) });
+    }
+    Ok(names)
+}
+
+/// Looks up the targets of file names. Names without a target are omitted.
+async fn find_targets(
+    connection: &mut AnyConnection,
+    keys: &[VaultAndName],
+) -> Result<BTreeMap<VaultAndName, LeadsTo>, StoreError> {
+    let mut found = BTreeMap::new();
+    for keys in keys.chunks(ROWS) {
+        let rows: Vec<Row> =
+            select_targets(connection, keys).build_as().fetch_all(&mut *connection).await?;
+        for row in rows {
+            let key = (row.vault.clone(), row.name.clone());
+            found.extend(row.into_target().map(|target| (key, target)));
+        }
+    }
+    Ok(found)
+}
+
+/// Selects each file's latest certified version, up to and including its current one.
+fn select_targets(connection: &AnyConnection, keys: &[VaultAndName]) -> Statement {
+    let mut select = Statement::new(connection, "WITH moved (vault, name) AS (VALUES ");
+    select.rows(keys, |row, (vault, name)| {
+        row.bind(vault.clone()).bind(name.clone());
+    });
+    select.push(select!(
+        ") ",
+        "moved m JOIN files f ON f.vault = m.vault AND f.name = m.name AND f.trashed_at_ms = 0 \
+         JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id AND r.number = \
+         (SELECT s.number FROM versions s JOIN blobs c ON c.id = s.blob WHERE s.file = f.id \
+         AND s.number <= f.current AND c.state = 3 ORDER BY s.number DESC LIMIT 1) \
+         JOIN blobs b ON b.id = r.blob"
+    ));
+    select
+}
+
+impl Store {
+    /// Counts the names that are waiting to be published, up to `limit`.
+    pub async fn count_pending_names(&self, limit: u32) -> Result<u64, StoreError> {
+        let count: i64 = sqlx::query_scalar(
+            "SELECT COUNT(*) FROM (SELECT id FROM moved_names LIMIT $1) waiting",
+        )
+        .bind(i64::from(limit))
+        .fetch_one(&self.readers)
+        .await?;
+        Ok(number(count))
+    }
+
+    /// Checks whether a change to this name, or to its vault, has yet to be written to the log.
+    pub async fn is_name_pending(
+        &self,
+        vault: &VaultId,
+        name: &FileName,
+    ) -> Result<bool, StoreError> {
+        let found: Option<String> = sqlx::query_scalar(
+            "SELECT id FROM moved_names WHERE vault = $1 AND (name = $2 OR LENGTH(name) = 0) LIMIT 1",
+        )
+        .bind(vault.as_str())
+        .bind(name.as_str().as_bytes())
+        .fetch_optional(&self.readers)
+        .await?;
+        Ok(found.is_some())
+    }
+
+    /// Whether callers have moved more names than one background batch publishes.
+    pub async fn has_name_backlog(&self) -> Result<bool, StoreError> {
+        let overflow: Option<String> = sqlx::query_scalar(
+            "SELECT id FROM moved_names WHERE id >= '1' ORDER BY id DESC LIMIT 1 OFFSET $1",
+        )
+        .bind(i64::from(NAME_BATCH_SIZE))
+        .fetch_optional(&self.readers)
+        .await?;
+        Ok(overflow.is_some())
+    }
+
+    /// Resolves paths in a vault, in the given order. A path that is not a valid file name has no target.
+    pub async fn named_files(
+        &self,
+        vault: &VaultId,
+        paths: &[String],
+    ) -> Result<Vec<Name>, StoreError> {
+        if paths.is_empty() {
+            return Ok(Vec::new());
+        }
+        let lookup_key = |path: &String| {
+            let name = FileName::parse(path).ok()?;
+            Some((vault.to_string(), name.as_str().as_bytes().to_vec()))
+        };
+        let keys: Vec<Option<VaultAndName>> = paths.iter().map(lookup_key).collect();
+        let unique: BTreeSet<VaultAndName> = keys.iter().flatten().cloned().collect();
+        let unique: Vec<VaultAndName> = unique.into_iter().collect();
+        let found = find_targets(&mut *self.readers.acquire().await?, &unique).await?;
+        let name = |(path, lookup_key): (&String, Option<VaultAndName>)| Name {
+            key: NameKey::of_file(vault.as_str(), &normalize_nfc(path)),
+            leads_to: lookup_key.and_then(|lookup_key| found.get(&lookup_key).cloned()),
+        };
+        Ok(paths.iter().zip(keys).map(name).collect())
+    }
+
+    /// Resolves one version of a file. It has a target only if the file is in this vault and the version is certified.
+    pub async fn named_version(
+        &self,
+        vault: &VaultId,
+        file: &FileId,
+        version: u32,
+    ) -> Result<Name, StoreError> {
+        let row: Option<Row> = sqlx::query_as(select!(
+            "",
+            "files f JOIN vaults v ON v.id = f.vault JOIN versions r ON r.file = f.id \
+             JOIN blobs b ON b.id = r.blob WHERE f.id = $1 AND f.vault = $2 AND f.trashed_at_ms = 0 \
+             AND r.number = $3 AND b.state = 3"
+        ))
+        .bind(file.as_str())
+        .bind(vault.as_str())
+        .bind(i64::from(version))
+        .fetch_optional(&self.readers)
+        .await?;
+        let key = NameKey::of_version(file.as_str(), version);
+        Ok(Name { key, leads_to: row.and_then(Row::into_target) })
+    }
+}
+
+#[cfg(test)]
+mod tests;

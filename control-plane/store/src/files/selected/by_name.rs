@@ -1,0 +1,55 @@
+//! The content behind a file name, for requests that identify content by URL.
+
+use wcdn_proto::ContentId;
+
+use crate::{
+    Store, StoreError,
+    db::statement::Statement,
+    files::{DAMAGED, list::prefix_upper_bound},
+    sql,
+    vaults::model::VaultId,
+};
+
+impl Store {
+    /// Returns the content that edges serve for a name or for one version of it, and true. If they serve none yet, returns the
+    /// content that they are about to serve, and false.
+    pub async fn content_at(
+        &self,
+        vault: &VaultId,
+        name: &str,
+        version: Option<u32>,
+    ) -> Result<Option<(ContentId, bool)>, StoreError> {
+        let row: Option<(Vec<u8>, i64)> = sqlx::query_as(
+            "SELECT b.content, b.state FROM files f JOIN versions r ON r.file = f.id \
+             JOIN blobs b ON b.id = r.blob WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 \
+             AND LENGTH(b.content) > 0 AND (r.number = $3 OR $3 < 0 AND r.number <= f.current) \
+             ORDER BY b.state = 3 DESC, r.number DESC LIMIT 1",
+        )
+        .bind(vault.as_str())
+        .bind(name.as_bytes())
+        .bind(version.map_or(-1, i64::from))
+        .fetch_optional(&self.readers)
+        .await?;
+        let Some((content, state)) = row else { return Ok(None) };
+        Ok(Some((content[..].try_into().map_err(|_| DAMAGED)?, state == 3)))
+    }
+
+    /// Returns up to `limit` file names that start with `prefix`, excluding the trash.
+    pub async fn names_under(
+        &self,
+        vault: &VaultId,
+        prefix: &str,
+        limit: usize,
+    ) -> Result<Vec<String>, StoreError> {
+        let mut readers = self.readers.acquire().await?;
+        let mut select =
+            Statement::new(&readers, "SELECT name FROM files WHERE trashed_at_ms = 0 AND vault = ");
+        select.bind(vault.to_string()).push(" AND name >= ").bind(prefix.as_bytes().to_vec());
+        if let Some(end) = prefix_upper_bound(prefix.as_bytes()) {
+            select.push(" AND name < ").bind(end);
+        }
+        select.push(" ORDER BY name LIMIT ").bind(sql(limit as u64));
+        let names: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *readers).await?;
+        names.into_iter().map(|name| String::from_utf8(name).map_err(|_| DAMAGED)).collect()
+    }
+}

@@ -1,0 +1,205 @@
+//! Nodes that have registered, so that a control plane that restarts waits for them in receipts.
+
+pub mod cordons;
+pub mod model;
+pub mod pins;
+
+use std::time::Duration;
+
+use serde_json::json;
+use wcdn_proto::{NodeId, Position};
+
+use self::model::{Departure, NodeRegistration, PersistedNode};
+use crate::{
+    ROWS, Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditDraft, Class},
+    },
+    db::{row::from_row, statement::Statement},
+    number, sql,
+};
+
+/// Nodes that are read when the control plane starts; more than a cluster may have.
+const MOST: i64 = 10_000;
+
+/// How long a lost node is remembered: a day.
+const REMEMBERED_MS: u64 = 24 * 60 * 60 * 1_000;
+
+from_row! {
+    struct Row {
+        node: String,
+        region: String,
+        incarnation: i64,
+        version: String,
+        edge_url: String,
+        strict: i64,
+        epoch: i64,
+        seq: i64,
+        /// By the database's clock.
+        lost_for_ms: Option<i64>,
+        lease_ms: i64,
+        /// None unless it left on purpose.
+        forgotten: Option<i64>,
+    }
+}
+
+impl Row {
+    fn known(self) -> Result<PersistedNode, StoreError> {
+        let damaged = |_| StoreError::Damaged { what: "node" };
+        Ok(PersistedNode {
+            registration: NodeRegistration {
+                node: self.node.parse().map_err(damaged)?,
+                region: self.region.parse().map_err(damaged)?,
+                incarnation: self.incarnation.cast_unsigned(),
+                version: self.version,
+                edge_url: self.edge_url,
+                strict: self.strict != 0,
+                lease: Duration::from_millis(number(self.lease_ms)),
+            },
+            applied: Position { epoch: number(self.epoch), seq: number(self.seq) },
+            lost_ago: self.lost_for_ms.map(|ms| Duration::from_millis(number(ms.max(0)))),
+            departure: self.forgotten.map(|forgotten| {
+                if forgotten == 0 { Departure::Stopped } else { Departure::Forgotten }
+            }),
+        })
+    }
+}
+
+impl Store {
+    /// Remembers nodes that registered, and those that are gone, in one transaction: a thousand that
+    /// come back at once must not hold up changes.
+    pub async fn remember(
+        &self,
+        registered: &[(NodeRegistration, Position)],
+        lost: &[NodeId],
+        departed: &[(NodeRegistration, Departure)],
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        for registered in registered.chunks(ROWS) {
+            let mut upsert = Statement::new(
+                &tx,
+                "INSERT INTO nodes (node, region, incarnation, version, edge_url, strict, epoch, \
+                 seq, lease_ms) VALUES ",
+            );
+            upsert.rows(registered, |row, (who, applied)| {
+                let lease_ms = u64::try_from(who.lease.as_millis()).unwrap_or(u64::MAX);
+                row.bind(who.node.as_str())
+                    .bind(who.region.as_str())
+                    .bind(who.incarnation.cast_signed())
+                    .bind(&who.version)
+                    .bind(&who.edge_url)
+                    .bind(i64::from(who.strict))
+                    .bind(sql(applied.epoch))
+                    .bind(sql(applied.seq))
+                    .bind(sql(lease_ms));
+            });
+            upsert.push(
+                " ON CONFLICT (node) DO UPDATE SET region = excluded.region, \
+                 incarnation = excluded.incarnation, version = excluded.version, \
+                 edge_url = excluded.edge_url, strict = excluded.strict, epoch = excluded.epoch, \
+                 seq = excluded.seq, lease_ms = excluded.lease_ms, lost_at_ms = NULL",
+            );
+            upsert.build().execute(&mut *tx).await?;
+        }
+        for lost in lost.chunks(ROWS) {
+            let mut update = Statement::new(
+                &tx,
+                "UPDATE nodes SET lost_at_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) \
+                 WHERE lost_at_ms IS NULL AND node IN ",
+            );
+            update.list(lost.iter().map(NodeId::as_str));
+            update.build().execute(&mut *tx).await?;
+        }
+        for (who, departure) in departed {
+            depart(&mut tx, who, *departure).await?;
+        }
+        sqlx::query(
+            "DELETE FROM nodes \
+             WHERE lost_at_ms < CAST(unixepoch('subsec') * 1000 AS BIGINT) - $1",
+        )
+        .bind(sql(REMEMBERED_MS))
+        .execute(&mut *tx)
+        .await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Marks a node as forgotten, and records that in the audit log.
+    pub async fn forget_node(&self, who: &NodeRegistration, by: &Author) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        depart(&mut tx, who, Departure::Forgotten).await?;
+        let done = AuditDraft::done(Class::Operation, "node.forget", by.clone());
+        let detail = json!({"region": who.region.as_str()});
+        audit::append(&mut tx, &[AuditDraft { target: who.node.to_string(), detail, ..done }])
+            .await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Nodes that are remembered.
+    pub async fn nodes(&self) -> Result<Vec<PersistedNode>, StoreError> {
+        let rows: Vec<Row> = sqlx::query_as(
+            "SELECT node, region, incarnation, version, edge_url, strict, epoch, seq, \
+             CAST(unixepoch('subsec') * 1000 AS BIGINT) - lost_at_ms AS lost_for_ms, \
+             lease_ms, CASE WHEN departed_at_ms = lost_at_ms THEN forgotten END AS forgotten \
+             FROM nodes ORDER BY lost_at_ms IS NOT NULL, node LIMIT $1",
+        )
+        .bind(MOST)
+        .fetch_all(&self.readers)
+        .await?;
+        rows.into_iter().map(Row::known).collect()
+    }
+}
+
+/// Marks a node as departed. A stop does not apply to a later process that has registered under the same name.
+async fn depart(
+    tx: &mut Tx,
+    who: &NodeRegistration,
+    departure: Departure,
+) -> Result<(), StoreError> {
+    sqlx::query(
+        "UPDATE nodes SET forgotten = $1, (lost_at_ms, departed_at_ms) = (SELECT now_ms, now_ms \
+         FROM (SELECT CAST(unixepoch('subsec') * 1000 AS BIGINT) AS now_ms) AS clock) \
+         WHERE node = $2 AND (incarnation <= $3 OR $1 = 1)",
+    )
+    .bind(i64::from(departure == Departure::Forgotten))
+    .bind(who.node.as_str())
+    .bind(who.incarnation.cast_signed())
+    .execute(&mut **tx)
+    .await?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{Backend, on_both};
+
+    on_both!(a_departure_lasts_until_the_node_registers_again);
+
+    async fn a_departure_lasts_until_the_node_registers_again(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let who = |incarnation| {
+            let (node, region) = ("a".parse().unwrap(), "r".parse().unwrap());
+            NodeRegistration {
+                incarnation,
+                ..NodeRegistration::unnamed(node, region, false, Duration::ZERO)
+            }
+        };
+        let state = async || {
+            let known = store.nodes().await.unwrap().remove(0);
+            (known.lost_ago.is_some(), known.departure)
+        };
+        let stop = [(who(1), Departure::Stopped)];
+        store.remember(&[(who(1), Position::ORIGIN)], &[], &stop).await.unwrap();
+        store.remember(&[], &[who(1).node], &[]).await.unwrap();
+        assert_eq!(state().await, (true, Some(Departure::Stopped)));
+        store.remember(&[(who(2), Position::ORIGIN)], &[], &stop).await.unwrap();
+        assert_eq!(state().await, (false, None), "the stop is of an earlier process");
+        store.forget_node(&who(0), &Author::internal("test")).await.unwrap();
+        assert_eq!(state().await, (true, Some(Departure::Forgotten)));
+        // An earlier version registers the node, and loses it later.
+        let lost_later = sqlx::query("UPDATE nodes SET lost_at_ms = lost_at_ms + 1");
+        lost_later.execute(&store.writer).await.unwrap();
+        assert_eq!(state().await, (true, None));
+    }
+}

@@ -1,0 +1,126 @@
+//! Storage of cordons, which take nodes out of traffic.
+
+pub mod model;
+
+use serde_json::json;
+use wcdn_proto::NodeId;
+
+use self::model::{Cause, Cordon};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditDraft, Class},
+    },
+    db::row::from_row,
+    jobs::Fence,
+    number, sql,
+};
+
+from_row! {
+    struct Row {
+        node: String,
+        cause: i64,
+        reason: String,
+        created_by: String,
+        created_at_ms: i64,
+    }
+}
+
+impl Row {
+    fn cordon(self) -> Result<Cordon, StoreError> {
+        let damaged = || StoreError::Damaged { what: "cordon" };
+        Ok(Cordon {
+            node: self.node.parse().map_err(|_| damaged())?,
+            cause: Cause::read(self.cause).ok_or_else(damaged)?,
+            reason: self.reason,
+            created_by: self.created_by,
+            since_ms: number(self.created_at_ms),
+        })
+    }
+}
+
+impl Store {
+    /// Lists all cordons.
+    pub async fn cordons(&self) -> Result<Vec<Cordon>, StoreError> {
+        let rows: Vec<Row> = sqlx::query_as(
+            "SELECT node, cause, reason, created_by, created_at_ms FROM cordons ORDER BY node",
+        )
+        .fetch_all(&self.readers)
+        .await?;
+        rows.into_iter().map(Row::cordon).collect()
+    }
+
+    /// Cordons a node. An existing manual cordon is replaced only by another manual cordon that gives a reason; an
+    /// automatic cordon is always replaced.
+    pub async fn cordon(
+        &self,
+        cordon: &Cordon,
+        author: &Author,
+        job_fence: Option<Fence>,
+    ) -> Result<(), StoreError> {
+        let mut tx = begin(self, job_fence).await?;
+        let has_reason = !cordon.reason.is_empty();
+        let reason = if has_reason { cordon.reason.as_str() } else { "manual" };
+        let result = sqlx::query(
+            "INSERT INTO cordons (node, cause, reason, created_by, created_at_ms) \
+             VALUES ($1, $2, $3, $4, $5) ON CONFLICT (node) DO UPDATE SET cause = excluded.cause, \
+             reason = excluded.reason, created_by = excluded.created_by, \
+             created_at_ms = excluded.created_at_ms \
+             WHERE cordons.cause <> 1 OR (excluded.cause = 1 AND $6 = 1)",
+        )
+        .bind(cordon.node.as_str())
+        .bind(cordon.cause.stored())
+        .bind(reason)
+        .bind(&cordon.created_by)
+        .bind(sql(cordon.since_ms))
+        .bind(i64::from(has_reason))
+        .execute(&mut *tx)
+        .await?;
+        if result.rows_affected() > 0 {
+            let detail = json!({"reason": reason});
+            append_audit(&mut tx, "node.cordon", &cordon.node, detail, author).await?;
+        }
+        Ok(tx.commit().await?)
+    }
+
+    /// Lifts a node's cordon. An automatic job, which passes a fence, cannot lift a manual cordon.
+    pub async fn uncordon(
+        &self,
+        node: &NodeId,
+        reason: &str,
+        author: &Author,
+        job_fence: Option<Fence>,
+    ) -> Result<(), StoreError> {
+        let mut tx = begin(self, job_fence).await?;
+        let result = sqlx::query("DELETE FROM cordons WHERE node = $1 AND (cause <> 1 OR $2 = 1)")
+            .bind(node.as_str())
+            .bind(i64::from(job_fence.is_none()))
+            .execute(&mut *tx)
+            .await?;
+        if result.rows_affected() > 0 {
+            append_audit(&mut tx, "node.uncordon", node, json!({"reason": reason}), author).await?;
+        }
+        Ok(tx.commit().await?)
+    }
+}
+
+async fn begin(store: &Store, job_fence: Option<Fence>) -> Result<Tx, StoreError> {
+    let mut tx = store.write().await?;
+    if let Some(fence) = job_fence {
+        fence.hold(&mut tx).await?;
+    }
+    Ok(tx)
+}
+
+async fn append_audit(
+    tx: &mut Tx,
+    action: &str,
+    node: &NodeId,
+    detail: serde_json::Value,
+    author: &Author,
+) -> Result<(), StoreError> {
+    let class = if author.key_id.is_empty() { Class::System } else { Class::Operation };
+    let draft = AuditDraft::done(class, action, author.clone());
+    audit::append(tx, &[AuditDraft { target: node.to_string(), detail, ..draft }]).await
+}

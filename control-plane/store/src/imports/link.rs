@@ -1,0 +1,56 @@
+//! Linking content that is already on Walrus, without copying its bytes.
+
+use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
+
+use super::{DAMAGED, model::LinkedContent};
+use crate::{
+    Store, StoreError, Tx,
+    files::model::{FileId, FileName},
+    now_ms,
+    publishing::blob_key::BlobKey,
+    sql,
+    vaults::model::VaultId,
+};
+
+/// Marks a blob as certified, in the transaction that adds the version. The digest stays unknown: code that needs it
+/// reads the bytes and verifies them against the ID. An existing row for the same bytes is kept, unless they were lost.
+pub(crate) async fn link(
+    tx: &mut Tx,
+    key: BlobKey,
+    link: &LinkedContent,
+) -> Result<(), StoreError> {
+    sqlx::query(
+        "UPDATE blobs SET state = $1, content = $2, end_epoch = $3, problem = '', \
+         certified_at_ms = $4 WHERE id = $5 AND state > $1",
+    )
+    // The states after this one are failed and expired.
+    .bind(i64::from(VersionState::Certified as i32))
+    .bind(link.content.to_vec())
+    .bind(i64::from(link.end_epoch))
+    .bind(sql(now_ms()))
+    .bind(key.to_vec())
+    .execute(&mut **tx)
+    .await?;
+    Ok(())
+}
+
+impl Store {
+    /// Returns the file with this name, if one of its versions has this content.
+    pub async fn file_with_version_of(
+        &self,
+        vault: &VaultId,
+        name: &FileName,
+        content: &ContentId,
+    ) -> Result<Option<FileId>, StoreError> {
+        let id: Option<String> = sqlx::query_scalar(
+            "SELECT f.id FROM files f JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
+             WHERE f.vault = $1 AND f.name = $2 AND f.trashed_at_ms = 0 AND b.content = $3 LIMIT 1",
+        )
+        .bind(vault.as_str())
+        .bind(name.as_str().as_bytes())
+        .bind(content.to_vec())
+        .fetch_optional(&self.readers)
+        .await?;
+        id.map(|id| id.parse().map_err(|()| DAMAGED)).transpose()
+    }
+}

@@ -1,0 +1,281 @@
+//! The effect of a change on the current state, applied in the transaction that appends it to the log.
+
+use std::{borrow::Cow, collections::BTreeSet};
+
+use wcdn_gossip::frame;
+use wcdn_proto::{
+    BlobId, Change, ContentId, KeyState, Name, Purge, Removable, pb::edge::v1::OriginPool,
+};
+
+use super::{
+    Batch, Refused,
+    model::{Action, Request},
+    read,
+};
+use crate::{
+    StoreError,
+    audit::model::detail::Before,
+    files::{
+        delete, names,
+        names::{NAME_BATCH_SIZE, NameChangeCause},
+    },
+    fleet::{pins, pins::Spared},
+    keys,
+    publishing::{aliases, certify},
+    purge::{blocks, bulk},
+    sql,
+    webhooks::model::AffectedFile,
+};
+
+/// Maximum number of names published with a certification. The rest follow in the background.
+const MAX_CERTIFIED_NAMES: u32 = 2_000;
+
+/// The consequences of a change, beyond what its request names.
+#[derive(Debug, Default)]
+pub(crate) struct Effect {
+    /// The key state to send to nodes.
+    pub(crate) key: Option<KeyState>,
+    /// Content that is blocked because the same bytes are blocked under another ID.
+    pub(crate) blocked: Vec<ContentId>,
+    /// Blobs that are no longer referenced.
+    pub(crate) removed: Vec<BlobId>,
+    /// Number of blobs of the deleted files, including those that stay cached for other files.
+    pub(crate) released: usize,
+    /// Names whose target has changed.
+    pub(crate) names: Vec<Name>,
+    /// Files that were deleted or certified.
+    pub(crate) files: Vec<AffectedFile>,
+}
+
+impl Effect {
+    /// Returns the number of IDs that the change covers.
+    pub(crate) fn ids(&self, action: &Action) -> usize {
+        match action {
+            Action::MoveNames => self.names.len(),
+            Action::Batch(batch) => {
+                let ids = batch.summary.as_ref().map_or(0, |summary| summary.ids);
+                usize::try_from(ids).unwrap_or(usize::MAX)
+            }
+            _ => action.ids().max(self.released),
+        }
+    }
+
+    /// Converts the effect to events. Edges receive a block before the blob's certification, the certification before a
+    /// name points to the blob, and a name's new target before its old blob is purged.
+    pub(crate) fn changes(self, action: &Action) -> Vec<Change> {
+        let Self { key, blocked, removed, names, .. } = self;
+        let mut changes = frame::split(Change::Block(blocked));
+        if !matches!(action, Action::DeleteFiles(_) | Action::Batch(_) | Action::MoveNames) {
+            changes.extend(action.changes(key));
+        }
+        changes.extend(frame::split(Change::Names(names)));
+        changes.extend(frame::split(Change::Purge(Purge::Ids(removed))));
+        if changes.is_empty() {
+            // The caller still gets a receipt.
+            changes.push(Change::Barrier);
+        }
+        changes
+    }
+}
+
+impl Batch {
+    /// Completes a request from the current state. A pool replacement gets the current revision, and a block or unblock
+    /// is extended to every known ID of the same bytes. Other requests are unchanged.
+    pub(crate) async fn resolve_request<'a>(
+        &mut self,
+        request: &'a Request,
+    ) -> Result<Cow<'a, Request>, StoreError> {
+        let action = match &request.action {
+            Action::Origins { pool, replaces } => {
+                let (revision, replaces) = (self.current_pool().await?.revision, replaces.clone());
+                let pool = OriginPool { revision, ..pool.clone() };
+                Action::Origins { pool, replaces }
+            }
+            Action::Block { ids, is_listed } => {
+                let names: Vec<&Removable> = ids.iter().map(|(id, _)| id).collect();
+                let alias_groups = aliases::all_ids_of(&mut self.tx, &names).await?;
+                if alias_groups.is_empty() {
+                    return Ok(Cow::Borrowed(request));
+                }
+                let ids = blocks::by_every_name(ids, &alias_groups);
+                Action::Block { ids, is_listed: *is_listed }
+            }
+            Action::Unblock(ids) => {
+                let names: Vec<&Removable> = ids.iter().collect();
+                let alias_groups = aliases::all_ids_of(&mut self.tx, &names).await?;
+                if alias_groups.is_empty() {
+                    return Ok(Cow::Borrowed(request));
+                }
+                let all: BTreeSet<Removable> =
+                    ids.iter().cloned().chain(alias_groups.into_iter().flatten()).collect();
+                Action::Unblock(all.into_iter().collect())
+            }
+            _ => return Ok(Cow::Borrowed(request)),
+        };
+        Ok(Cow::Owned(Request { action, ..request.clone() }))
+    }
+
+    /// Returns the reason to reject an action, if any. Otherwise reserves the capacity that it needs.
+    pub(crate) async fn check_admission(
+        &mut self,
+        action: &Action,
+    ) -> Result<Option<Refused>, StoreError> {
+        Ok(match action {
+            Action::Origins { pool: OriginPool { revision, .. }, replaces } => {
+                let revision = *revision;
+                (!replaces.admits(revision)).then_some(Refused::PoolChanged { revision })
+            }
+            Action::Block { ids, .. } => {
+                let ids = ids.iter().map(|(id, _)| id.id().to_vec());
+                let has_capacity = self.blocks.takes(&mut self.tx, ids).await?;
+                (!has_capacity).then_some(Refused::BlocksFull { most: self.blocks.most() })
+            }
+            Action::Pin { ids, .. } => {
+                let ids = ids.iter().map(|id| id.as_bytes().to_vec());
+                let has_capacity = self.pins.takes(&mut self.tx, ids).await?;
+                (!has_capacity).then_some(Refused::PinsFull { most: self.pins.most() })
+            }
+            Action::Purge(purge) => self.pinned_in_purge(purge).await?.map(Refused::Pinned),
+            Action::PurgeContent { content, force: false } => {
+                let purge = Purge::Ids(Removable::cache_ids(content));
+                self.pinned_in_purge(&purge).await?.map(Refused::Pinned)
+            }
+            Action::Batch(batch) if !batch.unless_pinned.is_empty() => self
+                .pinned_in_purge(&Purge::Ids(batch.unless_pinned.clone()))
+                .await?
+                .map(Refused::Pinned),
+            Action::ForcedPurge(_)
+            | Action::PurgeContent { .. }
+            | Action::Unblock(_)
+            | Action::Unpin(_)
+            | Action::Key(_)
+            | Action::Batch(_)
+            | Action::DeleteFiles(_)
+            | Action::Certify(_)
+            | Action::MoveNames
+            | Action::Barrier => None,
+        })
+    }
+
+    /// Returns the pinned blobs among those that a purge covers.
+    pub(crate) async fn pinned_in_purge(
+        &mut self,
+        purge: &Purge,
+    ) -> Result<Option<Spared>, StoreError> {
+        let spared = match (self.pins.present(&mut self.tx).await?, purge) {
+            (0, _) => return Ok(None),
+            (_, Purge::Ids(ids)) => pins::among(&mut self.tx, ids).await?,
+            (count, Purge::All) => pins::some(&mut self.tx, count).await?,
+        };
+        Ok(Some(spared).filter(|spared| spared.count > 0))
+    }
+
+    /// Applies a change to the tables that hold the current state, and returns its consequences.
+    pub(crate) async fn apply_effect(
+        &mut self,
+        request: &Request,
+    ) -> Result<Result<Effect, Refused>, StoreError> {
+        let mut effect = Effect::default();
+        let (tx, by, now) = (&mut self.tx, &request.by.name, sql(self.now_ms));
+        match &request.action {
+            Action::Block { ids, .. } => blocks::insert(tx, ids, by, now).await?,
+            Action::Unblock(ids) => self.blocks.gone(blocks::delete(tx, ids).await?),
+            Action::Pin { ids, note } => pins::insert(tx, ids, note, by, now).await?,
+            Action::Unpin(ids) => self.pins.gone(pins::delete(tx, ids).await?),
+            Action::Key(change) => {
+                let changed = keys::change(tx, change, &request.by, now, self.max_keys).await?;
+                match changed {
+                    Ok(key) => effect.key = Some(key),
+                    Err(refused) => return Ok(Err(Refused::Key(refused))),
+                }
+            }
+            Action::DeleteFiles(deletion) => {
+                let deleted = delete::files(tx, deletion).await?;
+                let unresolved = |(vault, name): &(String, String)| {
+                    names::without_target(vault, name.as_bytes())
+                };
+                effect.names = deleted.names.iter().map(unresolved).collect();
+                (effect.removed, effect.files) = (deleted.blobs, deleted.files);
+                effect.released = deleted.released;
+            }
+            Action::Batch(batch) => {
+                if let Some(lease) = &batch.completes
+                    && !bulk::complete(tx, lease).await?
+                {
+                    return Ok(Err(Refused::Superseded));
+                }
+                let paths = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
+                effect.names = names::resolve(tx, paths.collect()).await?;
+                effect.removed.clone_from(&batch.blobs);
+            }
+            Action::Certify(certified) => match certify::mark_certified(tx, certified, now).await {
+                // The other requests in this transaction need not fail.
+                Err(StoreError::Superseded { .. }) => return Ok(Err(Refused::Superseded)),
+                // The newest pending names of a kind are taken first, so these are included.
+                result => {
+                    let (moved, blobs) = result?;
+                    effect.files = blobs.into_iter().map(AffectedFile::WithContent).collect();
+                    let certified_ids = certified.blobs.iter();
+                    let certified_ids: Vec<_> = certified_ids
+                        .map(|blob| Removable::from(ContentId::Blob(blob.id.blob())))
+                        .collect();
+                    let alias_groups =
+                        aliases::all_ids_of(tx, &certified_ids.iter().collect::<Vec<_>>()).await?;
+                    effect.blocked = blocks::complete(tx, &alias_groups, now).await?;
+                    self.blocks.added(effect.blocked.len() as u64);
+                    if moved > 0 {
+                        let limit = u32::try_from(moved)
+                            .unwrap_or(u32::MAX)
+                            .saturating_add(NAME_BATCH_SIZE);
+                        let limit = limit.min(MAX_CERTIFIED_NAMES);
+                        effect.names =
+                            names::take_at_most(tx, NameChangeCause::BlobState, limit).await?;
+                    }
+                }
+            },
+            Action::MoveNames if !request.is_noted() => {
+                for moved in [NameChangeCause::Caller, NameChangeCause::BlobState] {
+                    effect.names.extend(names::take_at_most(tx, moved, NAME_BATCH_SIZE).await?);
+                }
+            }
+            Action::MoveNames => {
+                // Callers changed their names before this transaction, so publishing once covers them all.
+                if !std::mem::replace(&mut self.has_told_names, true) {
+                    effect.names = names::take(tx, NameChangeCause::Caller).await?;
+                }
+            }
+            Action::Purge(_)
+            | Action::ForcedPurge(_)
+            | Action::PurgeContent { .. }
+            | Action::Origins { .. }
+            | Action::Barrier => {}
+        }
+        if let Some(pool) = request.action.next_pool() {
+            self.pool = Some(pool);
+        }
+        Ok(Ok(effect))
+    }
+
+    /// Returns the state before a change, as far as the audit log records it.
+    pub(crate) async fn state_before(&mut self, action: &Action) -> Result<Before, StoreError> {
+        Ok(match action {
+            Action::Origins { .. } => {
+                let pool = self.current_pool().await?;
+                Before { pool: Some(pool).filter(|pool| pool.revision > 0), key: None }
+            }
+            Action::Key(change) => {
+                Before { key: keys::present(&mut self.tx, change.id()).await?, pool: None }
+            }
+            _ => Before::default(),
+        })
+    }
+
+    pub(crate) async fn current_pool(&mut self) -> Result<OriginPool, StoreError> {
+        if let Some(pool) = &self.pool {
+            return Ok(pool.clone());
+        }
+        let pool =
+            sqlx::query_scalar("SELECT bytes FROM pool").fetch_optional(&mut *self.tx).await?;
+        read::pool(pool)
+    }
+}

@@ -1,0 +1,222 @@
+use wcdn_proto::Scopes;
+
+use super::{
+    model::{Invitation, InvitationId, SealedCopy, VaultSecret},
+    *,
+};
+use crate::{
+    fixtures::upload,
+    keys,
+    keys::{api_key::ApiKey, model::KeyChange},
+    revision::Replaces,
+    testing::{Backend, on_both},
+    uploads::tests::whole,
+    vaults::model::Vault,
+};
+
+on_both!(
+    whoever_is_a_member_is_one_until_its_end_or_it_is_taken_away,
+    an_invitation_makes_as_many_members_as_it_may,
+    who_is_taken_away_comes_back_by_no_invitation,
+    an_invitation_gives_nobody_back_what_an_owner_took,
+    what_came_with_an_invitation_goes_with_it,
+    what_others_need_is_neither_replaced_nor_deleted_with_a_member,
+    a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it,
+);
+
+/// A vault, and a key of this name.
+async fn vault_and_key(store: &Store, name: &str) -> (VaultId, KeyId) {
+    let vault = whole(store, &upload("one")).await.vault;
+    (vault, key(store, name).await)
+}
+
+async fn key(store: &Store, name: &str) -> KeyId {
+    let (text, by) = (ApiKey::generate(), Author::internal("test"));
+    store.add_key(name, &text, Scopes::ALL, &by).await.unwrap();
+    text.id().parse().unwrap()
+}
+
+fn member(key: &KeyId, role: Role, until_ms: u64) -> Member {
+    let (key, name, recipient) = (key.clone(), String::new(), "age1a".to_owned());
+    Member { key, name, role, until_ms, recipient, created_at_ms: 1, created_by: "test".to_owned() }
+}
+
+async fn whoever_is_a_member_is_one_until_its_end_or_it_is_taken_away(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, ann) = vault_and_key(&store, "ann").await;
+    let by = Author::internal("test");
+    let set = async |of: &Member| store.set_member(&vault, of, &by).await.unwrap().unwrap();
+    let added = set(&member(&ann, Role::Viewer, 0)).await;
+    assert_eq!((added.name.as_str(), added.role), ("ann", Role::Viewer));
+    // The public key that is known stays.
+    let again = set(&Member { recipient: String::new(), ..member(&ann, Role::Owner, 0) }).await;
+    assert_eq!((again.recipient.as_str(), again.role), ("age1a", Role::Owner));
+    assert_eq!(store.memberships(&ann).await.unwrap()[0].vault, vault);
+    set(&member(&ann, Role::Owner, 1)).await;
+    assert!(store.memberships(&ann).await.unwrap().is_empty(), "it has ended");
+    assert!(store.members(&vault).await.unwrap().is_empty());
+    set(&member(&ann, Role::Viewer, 0)).await;
+    assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
+    assert!(store.memberships(&ann).await.unwrap().is_empty());
+    assert!(!store.remove_member(&vault, &ann, &by).await.unwrap());
+}
+
+/// One for two contributors, by the author that is to have made it.
+fn invitation(vault: &VaultId, number: u64, expires_at_ms: u64, by: &str) -> Invitation {
+    Invitation {
+        id: InvitationId::new(number),
+        vault: vault.clone(),
+        role: Role::Contributor,
+        until_ms: 0,
+        expires_at_ms,
+        uses: 2,
+        recipient: format!("age1guest{number}"),
+        created_at_ms: 1,
+        created_by: by.to_owned(),
+    }
+}
+
+async fn invite(store: &Store, hash: u8, new: &Invitation) {
+    store.add_invitation(new, &[hash; 32], &Author::internal("test")).await.unwrap().unwrap();
+}
+
+async fn accept(store: &Store, hash: u8, key: &KeyId) -> Result<(Vault, Member), MemberRefused> {
+    let by = Author::internal("test");
+    store.accept_invitation(&[hash; 32], (key, "age1b"), &by).await.unwrap()
+}
+
+/// A copy that says what it is of, and to whom.
+fn copy(number: u32, recipient: &str) -> SealedCopy {
+    let sealed = format!("{number} {recipient}").into_bytes();
+    SealedCopy { number, recipient: recipient.to_owned(), sealed }
+}
+
+/// The next secret of a vault, sealed to `age1a` and to the recovery code.
+async fn add_secret(store: &Store, vault: &VaultId, number: u32) -> Result<(), MemberRefused> {
+    let [recipient, recovery, created_by] = ["age1v", "age1r", "test"].map(str::to_owned);
+    let secret = VaultSecret { number, recipient, recovery, created_at_ms: 1, created_by };
+    let copies = [copy(number, "age1a"), copy(number, "age1r")];
+    store.add_secret(vault, &secret, &copies, &Author::internal("test")).await.unwrap()
+}
+
+async fn an_invitation_makes_as_many_members_as_it_may(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, ann) = vault_and_key(&store, "ann").await;
+    let (bob, cem) = (key(&store, "bob").await, key(&store, "cem").await);
+    invite(&store, 1, &invitation(&vault, 1, 1, "test")).await;
+    invite(&store, 2, &invitation(&vault, 2, u64::MAX, "test")).await;
+    assert_eq!(accept(&store, 1, &ann).await, Err(MemberRefused::NoInvitation), "it has ended");
+    // The last to accept it does so again: the first answer may have been lost.
+    for key in [&ann, &ann, &bob, &bob] {
+        let (joined, member) = accept(&store, 2, key).await.unwrap();
+        assert_eq!((&joined.id, &member.key, member.role), (&vault, key, Role::Contributor));
+    }
+    assert_eq!(accept(&store, 2, &cem).await, Err(MemberRefused::NoInvitation), "it is used up");
+    assert!(store.invitations(&vault).await.unwrap().is_empty());
+    assert_eq!(store.members(&vault).await.unwrap().len(), 2);
+}
+
+async fn who_is_taken_away_comes_back_by_no_invitation(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, ann) = vault_and_key(&store, "ann").await;
+    let (bob, by) = (key(&store, "bob").await, Author::internal("test"));
+    for (hash, made_by) in [(1, "test"), (2, "ann"), (3, "test"), (4, "bob"), (5, "test")] {
+        invite(&store, hash, &invitation(&vault, hash.into(), u64::MAX, made_by)).await;
+    }
+    // The third is accepted by one who is a member already, and knows its code all the same.
+    for hash in [1, 3] {
+        accept(&store, hash, &ann).await.unwrap();
+    }
+    assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
+    let left = store.invitations(&vault).await.unwrap();
+    assert_eq!(left.iter().map(|it| it.created_by.as_str()).collect::<Vec<_>>(), ["bob", "test"]);
+    for hash in [1, 2, 3] {
+        let other = accept(&store, hash, &bob).await;
+        assert_eq!(other, Err(MemberRefused::NoInvitation), "{hash}");
+    }
+    // A key that is revoked takes its invitations along.
+    let (replaces, reason) = (Replaces::Any, String::new());
+    let revoke = KeyChange::Revoke { id: bob, replaces, reason };
+    let mut tx = store.write().await.unwrap();
+    keys::change(&mut tx, &revoke, &by, 1, 9).await.unwrap().unwrap();
+    tx.commit().await.unwrap();
+    assert_eq!(store.invitations(&vault).await.unwrap().len(), 1);
+}
+
+async fn an_invitation_gives_nobody_back_what_an_owner_took(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, ann) = vault_and_key(&store, "ann").await;
+    let by = Author::internal("test");
+    invite(&store, 1, &invitation(&vault, 1, u64::MAX, "test")).await;
+    accept(&store, 1, &ann).await.unwrap();
+    store.set_member(&vault, &member(&ann, Role::Viewer, 0), &by).await.unwrap().unwrap();
+    assert_eq!(accept(&store, 1, &ann).await.unwrap().1.role, Role::Viewer);
+    store.set_member(&vault, &member(&ann, Role::Viewer, 1), &by).await.unwrap().unwrap();
+    assert_eq!(accept(&store, 1, &ann).await, Err(MemberRefused::NoInvitation), "it has ended");
+}
+
+async fn what_came_with_an_invitation_goes_with_it(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, _) = vault_and_key(&store, "ann").await;
+    let by = Author::internal("test");
+    add_secret(&store, &vault, 1).await.unwrap();
+    let (open, ended) = (invitation(&vault, 1, u64::MAX, "test"), invitation(&vault, 2, 1, "test"));
+    let opens = async |guest: &str| {
+        let secrets = store.secrets(&vault, guest).await.unwrap();
+        secrets.all.into_iter().any(|(_, sealed)| sealed.is_some())
+    };
+    for (hash, new) in [(1, &open), (2, &ended)] {
+        invite(&store, hash, new).await;
+        let copies = [copy(1, &new.recipient)];
+        store.seal_secrets(&vault, &copies, true, &by).await.unwrap().unwrap();
+    }
+    assert!(opens(&open.recipient).await && !opens(&ended.recipient).await);
+    assert!(store.remove_invitation(&vault, &open.id, &by).await.unwrap());
+    assert!(!opens(&open.recipient).await);
+    // The next one that is made takes away what has ended.
+    invite(&store, 3, &invitation(&vault, 3, u64::MAX, "test")).await;
+    assert_eq!(store.secrets(&vault, "").await.unwrap().sealed_to, ["age1a", "age1r"]);
+}
+
+async fn what_others_need_is_neither_replaced_nor_deleted_with_a_member(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, ann) = vault_and_key(&store, "ann").await;
+    let by = Author::internal("test");
+    add_secret(&store, &vault, 1).await.unwrap();
+    // Who says that the recovery key is theirs.
+    let recipient = "age1r".to_owned();
+    let claims = Member { recipient, ..member(&ann, Role::Viewer, 0) };
+    store.set_member(&vault, &claims, &by).await.unwrap().unwrap();
+    let junk = SealedCopy { sealed: b"junk".to_vec(), ..copy(1, "age1r") };
+    let sealed = async || {
+        let mut secrets = store.secrets(&vault, "age1r").await.unwrap();
+        secrets.all.remove(0).1
+    };
+    store.seal_secrets(&vault, std::slice::from_ref(&junk), false, &by).await.unwrap().unwrap();
+    assert_eq!(sealed().await, Some(copy(1, "age1r").sealed));
+    assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
+    assert_eq!(sealed().await, Some(copy(1, "age1r").sealed));
+    store.seal_secrets(&vault, &[junk], true, &by).await.unwrap().unwrap();
+    assert_eq!(sealed().await, Some(b"junk".to_vec()), "an owner may");
+}
+
+async fn a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (vault, ann) = vault_and_key(&store, "ann").await;
+    let by = Author::internal("test");
+    store.set_member(&vault, &member(&ann, Role::Viewer, 0), &by).await.unwrap().unwrap();
+    let add = async |number| add_secret(&store, &vault, number).await;
+    assert_eq!(add(2).await, Err(MemberRefused::SecretMismatch { latest: 0 }));
+    assert_eq!((add(1).await, add(2).await), (Ok(()), Ok(())));
+    assert_eq!(add(2).await, Err(MemberRefused::SecretMismatch { latest: 2 }));
+    let found = store.secrets(&vault, "age1a").await.unwrap();
+    let copies: Vec<_> =
+        found.all.into_iter().map(|(secret, copy)| (secret.number, copy)).collect();
+    assert_eq!(copies, [(2, Some(b"2 age1a".to_vec())), (1, Some(b"1 age1a".to_vec()))]);
+    assert_eq!(found.sealed_to, ["age1a", "age1r"]);
+    let wrong = store.seal_secrets(&vault, &[copy(3, "age1b")], true, &by).await.unwrap();
+    assert_eq!(wrong, Err(MemberRefused::SecretMismatch { latest: 2 }));
+    store.seal_secrets(&vault, &[copy(2, "age1b")], true, &by).await.unwrap().unwrap();
+    assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
+    assert_eq!(store.secrets(&vault, "").await.unwrap().sealed_to, ["age1b", "age1r"]);
+}

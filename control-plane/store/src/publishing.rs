@@ -1,0 +1,110 @@
+//! Uploaded bytes, recorded once for each vault, and their state on Walrus.
+//!
+//! A row is pending as long as it names a spool entry: `spool` is cleared once nothing remains to be done with the
+//! bytes.
+//!
+//! - `scope`: which vault a row belongs to
+//! - `pending`: pending blobs, which are yet to be stored
+//! - `attempts`: requests to publishers, and purchases that they did not report
+//! - `remote`: blobs that are held at a Tusky endpoint in the meantime
+//! - `retained`: blobs that could not be stored, and wait for a retry
+//! - `budget`: spending against the daily budget
+//! - `certify`: recording certification by Walrus
+//! - `aliases`: other IDs of the same bytes
+//! - `mixed`: quilts with files of several vaults
+//! - `served`: the regions that have fetched a blob
+//! - `expiry`: expiry and renewal
+
+pub mod aliases;
+pub mod attempts;
+pub mod blob_key;
+mod budget;
+pub(crate) mod certify;
+pub mod expiry;
+pub mod mixed;
+pub mod pending;
+mod remote;
+mod retained;
+pub(crate) mod scope;
+mod served;
+
+use wcdn_proto::pb::admin::v1::VersionState;
+
+use self::blob_key::BlobKey;
+pub(crate) use self::served::content_upper_bound;
+use crate::{StoreError, Tx, files::model::NewVersion, now_ms, sql, vaults::model::Vault};
+
+const DAMAGED: StoreError = StoreError::Damaged { what: "uploaded blob" };
+
+/// The storage term in epochs that all uploaders of a blob requested. A value below 1 means that one of them uses the
+/// configured default, and its magnitude is the minimum term.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Epochs(i64);
+
+impl Epochs {
+    /// Creates an explicitly requested term.
+    pub fn exactly(count: u32) -> Self {
+        Self(i64::from(count))
+    }
+
+    /// Returns the longest requested term, using `configured` for uploaders that did not specify one.
+    pub fn or(self, configured: u32) -> u32 {
+        let requested = u32::try_from(self.0.unsigned_abs()).unwrap_or(u32::MAX);
+        if self.0 > 0 { requested } else { requested.max(configured) }
+    }
+}
+
+/// Encodes a state for the `state` column.
+fn state_code(state: VersionState) -> i64 {
+    i64::from(state as i32)
+}
+
+/// Queues uploaded bytes for storage. Returns whether their spool entry is needed, which it is not if the same bytes
+/// are already pending. Bytes that are already on Walrus are queued too, because their term may be too short.
+pub(crate) async fn receive(
+    tx: &mut Tx,
+    key: BlobKey,
+    vault: &Vault,
+    new: &NewVersion,
+) -> Result<bool, StoreError> {
+    let blob = &new.blob;
+    let epochs = if blob.epochs == 0 { vault.settings.epochs } else { blob.epochs };
+    // The content ID is known now, unless the file may join a quilt. It is then set when the quilt is planned.
+    let has_content_id = !vault.settings.batches && vault.settings.backend.is_empty();
+    let now = sql(now_ms());
+    let spool: String = sqlx::query_scalar(
+        "UPDATE blobs SET length = $2, digest = $3, cid = $12, retained = '', \
+           epochs = CASE WHEN ABS(epochs) < $6 THEN $6 ELSE ABS(epochs) END \
+             * CASE WHEN epochs > 0 AND $6 > 0 THEN 1 ELSE -1 END, \
+           spool = CASE WHEN spool = '' THEN $5 ELSE spool END, \
+           received_at_ms = CASE WHEN spool = '' THEN $8 ELSE received_at_ms END, \
+           next_at_ms = CASE WHEN spool = '' THEN $8 ELSE next_at_ms END, \
+           attempts = CASE WHEN spool = '' THEN 0 ELSE attempts END, \
+           problem = CASE WHEN spool = '' THEN '' ELSE problem END, \
+           media_type = CASE WHEN state >= $10 THEN $11 ELSE media_type END, \
+           batches = CASE WHEN state >= $10 THEN $7 ELSE batches END, \
+           content = CASE WHEN state >= $10 THEN $9 ELSE content END, \
+           served = CASE WHEN state >= $10 THEN '' ELSE served END, \
+           state = CASE WHEN state >= $10 THEN $4 ELSE state END \
+         WHERE id = $1 RETURNING spool",
+    )
+    .bind(key.to_vec())
+    .bind(sql(blob.length))
+    .bind(&blob.digest[..])
+    .bind(state_code(VersionState::Received))
+    .bind(&blob.spool)
+    .bind(i64::from(epochs))
+    .bind(i64::from(vault.settings.batches))
+    .bind(now)
+    .bind(if has_content_id { blob.id.as_bytes().to_vec() } else { Vec::new() })
+    // A failed or expired blob is stored again.
+    .bind(state_code(VersionState::Failed))
+    .bind(&new.media_type)
+    .bind(blob.cid.as_ref().map(ToString::to_string).unwrap_or_default())
+    .fetch_one(&mut **tx)
+    .await?;
+    Ok(spool == blob.spool)
+}
+
+#[cfg(test)]
+mod tests;

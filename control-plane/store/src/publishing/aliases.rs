@@ -1,0 +1,109 @@
+//! Other IDs of the same bytes, on Walrus and on IPFS.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wcdn_ipfs::Cid;
+use wcdn_proto::{BlobId, ContentId, Removable};
+
+use super::{DAMAGED, blob_key::BlobKey};
+use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number};
+
+/// Bytes that are stored on Walrus as a standalone blob, with their IPFS CID.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BlobWithCid {
+    pub blob: BlobId,
+    pub cid: Cid,
+    pub length: u64,
+}
+
+/// Selects a standalone blob. The explicit `cid <> ''` is needed for the CID index to be used. Files in quilts have
+/// blob IDs too, but cannot be fetched by them.
+macro_rules! select {
+    ($which:literal) => {
+        concat!(
+            "SELECT content, cid, length FROM blobs WHERE ",
+            $which,
+            " = $1 AND cid <> '' AND state = 3 AND LENGTH(content) = 32 LIMIT 1"
+        )
+    };
+}
+
+type Row = (Vec<u8>, String, i64);
+
+/// Returns every ID of the uploaded bytes that have one of `names`: their blob ID, their CID, and their patch ID in each vault.
+pub(crate) async fn all_ids_of(
+    tx: &mut Tx,
+    names: &[&Removable],
+) -> Result<Vec<BTreeSet<Removable>>, StoreError> {
+    // All rows of the same bytes have the same CID.
+    let mut cids: BTreeSet<String> =
+        names.iter().filter_map(|name| name.cid()).map(ToString::to_string).collect();
+    let contents = names.iter().filter(|name| name.cid().is_none());
+    let contents: Vec<ContentId> = contents.map(|name| name.id()).collect();
+    for contents in contents.chunks(ROWS) {
+        cids.extend(cids_of(tx, contents).await?);
+    }
+    let mut found: BTreeMap<String, BTreeSet<Removable>> = BTreeMap::new();
+    for cids in Vec::from_iter(cids).chunks(ROWS) {
+        let mut select =
+            Statement::new(tx, "SELECT id, content, cid FROM blobs WHERE cid <> '' AND cid IN ");
+        select.list(cids.iter().cloned());
+        let rows: Vec<(Vec<u8>, Vec<u8>, String)> = select.build_as().fetch_all(&mut **tx).await?;
+        for (key, content, cid) in rows {
+            let blob = BlobKey::parse(&key).ok_or(DAMAGED)?.blob();
+            let ipfs = Removable::Ipfs(cid.parse().map_err(|_| DAMAGED)?);
+            let names = found.entry(cid).or_default();
+            names.extend([ipfs, ContentId::Blob(blob).into()]);
+            // A file that is waiting for a quilt has no content ID yet.
+            if !content.is_empty() {
+                names.insert(ContentId::try_from(&content[..]).map_err(|_| DAMAGED)?.into());
+            }
+        }
+    }
+    Ok(found.into_values().collect())
+}
+
+/// Returns the CIDs of the uploads that have one of these patch IDs or blob IDs.
+async fn cids_of(tx: &mut Tx, contents: &[ContentId]) -> Result<Vec<String>, StoreError> {
+    let mut select = Statement::new(tx, "WITH sought (id, upper_id) AS (VALUES ");
+    select.rows(contents, |row, content| {
+        row.bind(content.to_vec()).bind(BlobKey::range(&content.blob()).1);
+    });
+    select.push(
+        ") SELECT COALESCE( \
+           (SELECT b.cid FROM blobs b WHERE b.content = s.id AND LENGTH(b.cid) > 0 LIMIT 1), \
+           (SELECT b.cid FROM blobs b WHERE LENGTH(s.id) = 32 AND b.id >= s.id AND b.id < s.upper_id \
+            AND LENGTH(b.cid) > 0 ORDER BY b.id LIMIT 1), '') FROM sought s",
+    );
+    let mut cids: Vec<String> = select.build_scalar().fetch_all(&mut **tx).await?;
+    cids.retain(|cid| !cid.is_empty());
+    Ok(cids)
+}
+
+impl Store {
+    /// Looks up the CID of an uploaded blob.
+    pub async fn cid_for_blob(&self, id: &BlobId) -> Result<Option<BlobWithCid>, StoreError> {
+        let row: Option<Row> = sqlx::query_as(select!("content"))
+            .bind(&id.as_bytes()[..])
+            .fetch_optional(&self.readers)
+            .await?;
+        row.map(decode_row).transpose()
+    }
+
+    /// Looks up the uploaded blob that has this CID.
+    pub async fn blob_for_cid(&self, cid: &Cid) -> Result<Option<BlobWithCid>, StoreError> {
+        let row: Option<Row> = sqlx::query_as(select!("cid"))
+            .bind(cid.to_string())
+            .fetch_optional(&self.readers)
+            .await?;
+        row.map(decode_row).transpose()
+    }
+}
+
+fn decode_row((id, cid, length): Row) -> Result<BlobWithCid, StoreError> {
+    Ok(BlobWithCid {
+        blob: BlobId::try_from(&id[..]).map_err(|_| DAMAGED)?,
+        cid: cid.parse().map_err(|_| DAMAGED)?,
+        length: number(length),
+    })
+}

@@ -1,0 +1,212 @@
+//! Requests to publishers that may have been paid without a reported cost.
+
+use wcdn_proto::BlobId;
+
+use super::{
+    blob_key::BlobKey,
+    budget,
+    pending::{Attempt, ids},
+};
+use crate::{
+    Store, StoreError, Tx, analytics, db::statement::Statement, jobs::Fence, now_ms, number, sql,
+};
+
+/// Retention of rows whose blob is never stored, for example because its file was deleted.
+const RETENTION_MS: u64 = 30 * 86_400_000;
+
+/// A purchase of one blob that a publisher may have made.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnconfirmedPurchase {
+    pub publisher: String,
+    /// Requests to the publisher, starting with the first one that may have been paid.
+    pub attempts: u32,
+    /// The estimated cost; 0 after [`Outcome::NotRegistered`], and once it has been added to the cost of a file.
+    pub frost: u64,
+}
+
+/// What a failed attempt means for the daily budget.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outcome {
+    /// Neither this attempt nor an earlier one at this publisher was paid.
+    Unpaid,
+    /// This attempt was not paid, but an earlier one may have been.
+    RetryRejected,
+    /// The publisher returned 500. Counts once for each blob and publisher.
+    ServerError,
+    /// The publisher returned 500, and storage nodes report that nothing was bought.
+    NotRegistered,
+    /// The attempt may have been paid. Counts every time.
+    Unknown,
+}
+
+impl Store {
+    /// Lists the unconfirmed purchases of a blob that a vault ordered, the latest first.
+    pub async fn unconfirmed_purchases(
+        &self,
+        blob: &BlobId,
+        payer: &str,
+    ) -> Result<Vec<UnconfirmedPurchase>, StoreError> {
+        let rows: Vec<(String, i64, i64)> = sqlx::query_as(
+            "SELECT publisher, attempts, frost FROM unconfirmed_purchases WHERE blob IN ($1, $2) \
+             ORDER BY at_ms DESC",
+        )
+        .bind(ledger_key(blob, payer))
+        .bind(ledger_key(blob, ""))
+        .fetch_all(&self.readers)
+        .await?;
+        let purchase = |(publisher, attempts, frost)| UnconfirmedPurchase {
+            publisher,
+            attempts: u32::try_from(attempts).unwrap_or(u32::MAX),
+            frost: number(frost),
+        };
+        Ok(rows.into_iter().map(purchase).collect())
+    }
+
+    /// Replaces the budget reservation of a failed attempt with what it may have cost.
+    pub async fn fail_attempt(
+        &self,
+        fence: Fence,
+        attempt: &Attempt<'_>,
+        outcome: Outcome,
+    ) -> Result<(), StoreError> {
+        let Attempt { blob, payer, publisher, max_cost_frost: frost, .. } = attempt;
+        let (mut tx, now) = (self.write().await?, now_ms());
+        fence.hold(&mut tx).await?;
+        let counted = if outcome == Outcome::Unknown { *frost } else { 0 };
+        budget::settle(&mut tx, blob, counted, now).await?;
+        let statement = match outcome {
+            Outcome::RetryRejected | Outcome::Unknown => None,
+            Outcome::ServerError => {
+                budget::hold(&mut tx, blob, publisher, *frost, now).await?;
+                None
+            }
+            Outcome::Unpaid => {
+                Some("DELETE FROM unconfirmed_purchases WHERE blob = $1 AND publisher = $2")
+            }
+            Outcome::NotRegistered => {
+                budget::release(&mut tx, blob, publisher).await?;
+                Some(
+                    "UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1 AND publisher = $2",
+                )
+            }
+        };
+        if let Some(statement) = statement {
+            sqlx::query(statement)
+                .bind(ledger_key(blob, payer))
+                .bind(*publisher)
+                .execute(&mut *tx)
+                .await?;
+        }
+        Ok(tx.commit().await?)
+    }
+
+    /// Adds the unconfirmed purchases of a quilt that will not be stored to the cost of its remaining files.
+    pub async fn write_off_quilt(
+        &self,
+        fence: Fence,
+        quilt: &BlobId,
+        payer: &str,
+        files: &[BlobKey],
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        write_off(&mut tx, quilt, payer, files).await?;
+        Ok(tx.commit().await?)
+    }
+}
+
+/// Returns the value of the `blob` column. It includes the paying vault, so that one vault never inherits another's estimate.
+fn ledger_key(blob: &BlobId, payer: &str) -> Vec<u8> {
+    [&blob.as_bytes()[..], payer.as_bytes()].concat()
+}
+
+/// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
+pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, StoreError> {
+    let Attempt {
+        blob,
+        payer,
+        publisher,
+        max_cost_frost: frost,
+        max_frost_per_day,
+        estimated_cost_frost: estimate,
+        ..
+    } = attempt;
+    let now = now_ms();
+    let needed = frost.saturating_sub(budget::held(tx, blob, publisher, now).await?);
+    if !budget::reserve(tx, blob, needed, *max_frost_per_day, now).await? {
+        return Ok(false);
+    }
+    // Older control planes recorded purchases without their payer.
+    sqlx::query(
+        "UPDATE unconfirmed_purchases SET blob = $1 WHERE blob = $2 \
+         AND NOT EXISTS (SELECT 1 FROM unconfirmed_purchases WHERE blob = $1)",
+    )
+    .bind(ledger_key(blob, payer))
+    .bind(ledger_key(blob, ""))
+    .execute(&mut **tx)
+    .await?;
+    if *estimate > 0 {
+        sqlx::query(
+            "INSERT INTO unconfirmed_purchases (blob, publisher, attempts, frost, at_ms) \
+             VALUES ($1, $2, 1, $3, $4) ON CONFLICT (blob, publisher) DO UPDATE SET \
+             attempts = CASE WHEN unconfirmed_purchases.frost = 0 THEN 1 \
+             ELSE unconfirmed_purchases.attempts + 1 END, \
+             frost = excluded.frost, at_ms = excluded.at_ms",
+        )
+        .bind(ledger_key(blob, payer))
+        .bind(*publisher)
+        .bind(sql(*estimate))
+        .bind(sql(now))
+        .execute(&mut **tx)
+        .await?;
+    }
+    Ok(true)
+}
+
+/// Deletes the unconfirmed purchases of a blob.
+pub(super) async fn clear(tx: &mut Tx, blob: &BlobId, payer: &str) -> Result<(), StoreError> {
+    sqlx::query("DELETE FROM unconfirmed_purchases WHERE blob = $1")
+        .bind(ledger_key(blob, payer))
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}
+
+/// Adds the unconfirmed purchases of a blob that is given up to the cost of its files.
+///
+/// The rows stay, without a cost, so that another upload of the same bytes reuses the purchase.
+pub(super) async fn write_off(
+    tx: &mut Tx,
+    blob: &BlobId,
+    payer: &str,
+    files: &[BlobKey],
+) -> Result<(), StoreError> {
+    let costs: Vec<i64> =
+        sqlx::query_scalar("SELECT frost FROM unconfirmed_purchases WHERE blob = $1")
+            .bind(ledger_key(blob, payer))
+            .fetch_all(&mut **tx)
+            .await?;
+    sqlx::query("UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1")
+        .bind(ledger_key(blob, payer))
+        .execute(&mut **tx)
+        .await?;
+    let frost = costs.into_iter().map(number).fold(0, u64::saturating_add);
+    if frost == 0 || files.is_empty() {
+        return Ok(());
+    }
+    let share = sql(frost / files.len() as u64);
+    let mut update = Statement::new(tx, "UPDATE blobs SET cost_frost = cost_frost + ");
+    update.bind(share).push(", estimated_cost_frost = estimated_cost_frost + ").bind(share);
+    update.push(" WHERE id IN ").list(ids(files));
+    update.build().execute(&mut **tx).await?;
+    analytics::record_cost(tx, payer, frost, frost).await
+}
+
+/// Deletes the rows that have outlived [`RETENTION_MS`].
+pub(super) async fn prune(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
+    sqlx::query("DELETE FROM unconfirmed_purchases WHERE at_ms < $1")
+        .bind(sql(now_ms.saturating_sub(RETENTION_MS)))
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}

@@ -1,0 +1,122 @@
+//! Recording that Walrus has certified an upload, in the transaction that notifies the edges.
+
+use std::collections::BTreeSet;
+
+use wcdn_proto::pb::admin::v1::VersionState;
+
+use super::{attempts, blob_key::BlobKey, budget, state_code};
+use crate::{
+    ROWS, StoreError, Tx, analytics,
+    db::statement::Statement,
+    files::{
+        log_change::{Certification, Certified},
+        names,
+    },
+    number, sql,
+};
+
+/// Marks blobs as certified under their content IDs. A row that was deleted in the meantime is not recreated, and one
+/// whose requested term has grown stays pending. Returns the number of names whose target changes, and the keys of the
+/// newly certified rows.
+pub(crate) async fn mark_certified(
+    tx: &mut Tx,
+    certification: &Certification,
+    now: i64,
+) -> Result<(u64, Vec<Vec<u8>>), StoreError> {
+    certification.fence.hold(tx).await?;
+    let certified_before = already_certified(tx, &certification.blobs).await?;
+    // The budget has counted the estimated part already, when its attempts failed.
+    let reported = certification.cost_frost.saturating_sub(certification.estimated_cost_frost);
+    let id = &certification.announced.id;
+    budget::settle(tx, id, reported, number(now)).await?;
+    if reported > 0 && certification.estimated_cost_frost == 0 {
+        // The publisher had no earlier purchase to reuse.
+        budget::release(tx, id, &certification.publisher).await?;
+    }
+    attempts::clear(tx, id, &certification.payer).await?;
+    let billed = billed_rows(tx, certification).await?;
+    for blob in &certification.blobs {
+        let is_billed = billed.contains(&blob.id.to_vec());
+        let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
+        sqlx::query(
+            "UPDATE blobs SET state = $1, content = $2, publisher = $3, \
+             object = CASE WHEN $4 = '' THEN object ELSE $4 END, end_epoch = $5, \
+             cost_frost = cost_frost + $6, estimated_cost_frost = estimated_cost_frost + $11, \
+             problem = CASE WHEN retained <> '' AND (ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9)) \
+             THEN problem ELSE '' END, \
+             retained = CASE WHEN ABS(epochs) > $9 OR (epochs <= 0 AND $10 > $9) THEN retained \
+             ELSE '' END, certified_at_ms = $7, \
+             next_at_ms = $7, attempts = 0, remote = '', spool = CASE WHEN ABS(epochs) > $9 \
+             OR (epochs <= 0 AND $10 > $9) THEN spool ELSE '' END WHERE id = $8",
+        )
+        .bind(state_code(VersionState::Certified))
+        .bind(blob.content.to_vec())
+        .bind(&certification.publisher)
+        .bind(&certification.object)
+        .bind(i64::from(certification.end_epoch))
+        .bind(share(certification.cost_frost))
+        .bind(now)
+        .bind(blob.id.to_vec())
+        .bind(i64::from(certification.epochs))
+        .bind(i64::from(certification.configured_epochs))
+        .bind(share(certification.estimated_cost_frost))
+        .execute(&mut **tx)
+        .await?;
+    }
+    analytics::record_purchase(tx, certification).await?;
+    // A blob whose term was only extended keeps its content ID.
+    let id_and_content = |blob: &Certified| (blob.id.to_vec(), blob.content.to_vec());
+    let changed = certification
+        .blobs
+        .iter()
+        .map(id_and_content)
+        .filter(|id_and_content| !certified_before.contains(id_and_content));
+    let newly_certified: Vec<Vec<u8>> = changed.map(|(id, _)| id).collect();
+    Ok((names::enqueue_for_blobs(tx, &newly_certified).await?, newly_certified))
+}
+
+/// Returns the keys of the rows that the paying vault uses.
+async fn billed_rows(
+    tx: &mut Tx,
+    certification: &Certification,
+) -> Result<BTreeSet<Vec<u8>>, StoreError> {
+    let mut billed = BTreeSet::new();
+    for blobs in certification.blobs.chunks(ROWS) {
+        let mut select = Statement::new(tx, "SELECT b.id FROM blobs b WHERE b.id IN ");
+        select.list(blobs.iter().map(|blob| blob.id.to_vec()));
+        select.push(" AND (b.vault = ").bind(certification.payer.clone());
+        select.push(
+            " OR (b.vault = '' AND EXISTS (SELECT 1 FROM versions r JOIN files f ON f.id = r.file \
+             WHERE r.blob = b.id AND f.vault = ",
+        );
+        select.bind(certification.payer.clone()).push(")))");
+        billed.extend(select.build_scalar::<Vec<u8>>().fetch_all(&mut **tx).await?);
+    }
+    Ok(billed)
+}
+
+/// Returns the key and content ID of the rows that were already certified. Only the holder of the fence changes that.
+async fn already_certified(
+    tx: &mut Tx,
+    blobs: &[Certified],
+) -> Result<BTreeSet<(Vec<u8>, Vec<u8>)>, StoreError> {
+    let mut certified_before = BTreeSet::new();
+    for blobs in blobs.chunks(ROWS) {
+        let mut select =
+            Statement::new(tx, "SELECT id, content FROM blobs WHERE state = 3 AND id IN ");
+        select.list(blobs.iter().map(|blob| blob.id.to_vec()));
+        let found: Vec<(Vec<u8>, Vec<u8>)> = select.build_as().fetch_all(&mut **tx).await?;
+        certified_before.extend(found);
+    }
+    Ok(certified_before)
+}
+
+/// Returns whether a blob has failed or expired. Locks its row until the transaction ends.
+pub(crate) async fn is_lost(tx: &mut Tx, key: BlobKey) -> Result<bool, StoreError> {
+    let state: Option<i64> =
+        sqlx::query_scalar("UPDATE blobs SET state = state WHERE id = $1 RETURNING state")
+            .bind(key.to_vec())
+            .fetch_optional(&mut **tx)
+            .await?;
+    Ok(state.is_some_and(|state| state >= state_code(VersionState::Failed)))
+}

@@ -1,0 +1,191 @@
+//! Expiry of uploaded blobs on Walrus, and the warnings and renewals that precede it.
+
+mod page;
+
+use serde_json::json;
+use wcdn_proto::BlobId;
+
+pub use self::page::{ExpiryCounts, ExpiryTotals, PAGE_ROWS, Renewal};
+use super::DAMAGED;
+use crate::{
+    Store, StoreError, audit, audit::model::AuditDraft, files::names, jobs::Fence, number, sql,
+};
+
+/// An upcoming expiry, shared by all blobs with the same end epoch.
+#[derive(Debug, Clone, Copy)]
+pub struct UpcomingExpiry {
+    /// The epoch at whose start the blobs expire.
+    pub epoch: u32,
+    /// The estimated time of expiry, in Unix milliseconds.
+    pub at_ms: u64,
+    /// The warning threshold, in days before expiry.
+    pub days: u32,
+}
+
+/// The number of expiring files in one vault.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExpiringFiles {
+    pub vault: String,
+    pub files: u64,
+}
+
+const DAY_MS: u64 = 86_400_000;
+
+/// Number of rows expired per transaction. Other writers wait during it.
+const EXPIRE_BATCH_SIZE: i64 = 1_000;
+
+impl Store {
+    /// Returns the epochs after `after` in which blobs expire, in ascending order.
+    pub async fn end_epochs(&self, after: u32) -> Result<Vec<u32>, StoreError> {
+        // One index lookup for each epoch. DISTINCT would read every blob.
+        let mut epochs = Vec::new();
+        loop {
+            let next: Option<i64> = sqlx::query_scalar(
+                "SELECT end_epoch FROM blobs WHERE state = 3 AND end_epoch > $1 \
+                 ORDER BY end_epoch LIMIT 1",
+            )
+            .bind(i64::from(epochs.last().copied().unwrap_or(after)))
+            .fetch_optional(&self.readers)
+            .await?;
+            let Some(next) = next else { return Ok(epochs) };
+            epochs.push(u32::try_from(next).map_err(|_| DAMAGED)?);
+        }
+    }
+
+    /// Records an expiry warning for the next `limit` vaults in `totals`, and returns them; none once all have been warned.
+    pub async fn record_expiry_warnings(
+        &self,
+        fence: Fence,
+        totals: &ExpiryTotals,
+        limit: usize,
+    ) -> Result<Vec<ExpiringFiles>, StoreError> {
+        let UpcomingExpiry { epoch, at_ms, days } = totals.expiry;
+        let last: Option<String> =
+            sqlx::query_scalar("SELECT vault FROM told WHERE epoch = $1 AND days = $2")
+                .bind(i64::from(epoch))
+                .bind(i64::from(days))
+                .fetch_optional(&self.readers)
+                .await?;
+        if last.as_ref().is_some_and(String::is_empty) {
+            return Ok(Vec::new());
+        }
+        let last = last.unwrap_or_default();
+        let vaults: Vec<_> =
+            totals.vaults.iter().filter(|(id, _)| **id > last).take(limit).collect();
+        let draft = |(id, ExpiringFiles { vault, files }): &(&String, &ExpiringFiles)| {
+            let detail = json!({"name": vault, "files": files, "endsAtMs": at_ms, "days": days});
+            AuditDraft::system("vault.expiring", (*id).clone(), detail)
+        };
+        let drafts: Vec<AuditDraft> = vaults.iter().map(draft).collect();
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        sqlx::query(
+            "INSERT INTO told (epoch, days, vault) VALUES ($1, $2, $3) \
+             ON CONFLICT (epoch, days) DO UPDATE SET vault = excluded.vault",
+        )
+        .bind(i64::from(epoch))
+        .bind(i64::from(days))
+        .bind(vaults.last().map(|(id, _)| (*id).clone()).unwrap_or_default())
+        .execute(&mut *tx)
+        .await?;
+        audit::append(&mut tx, &drafts).await?;
+        tx.commit().await?;
+        Ok(vaults.into_iter().map(|(_, files)| files.clone()).collect())
+    }
+
+    /// Saves the result of an expiry check. Another control plane may evaluate the alerts.
+    pub async fn set_expiry_counts(
+        &self,
+        fence: Fence,
+        counts: ExpiryCounts,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        sqlx::query(
+            "INSERT INTO expiry_counts (one, files_expiring, renewals_overdue) VALUES (1, $1, $2) \
+             ON CONFLICT (one) DO UPDATE SET files_expiring = excluded.files_expiring, \
+             renewals_overdue = excluded.renewals_overdue",
+        )
+        .bind(sql(counts.files_expiring))
+        .bind(sql(counts.renewals_overdue))
+        .execute(&mut *tx)
+        .await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Returns the result of the latest expiry check.
+    pub async fn expiry_counts(&self) -> Result<ExpiryCounts, StoreError> {
+        let row: Option<(i64, i64)> =
+            sqlx::query_as("SELECT files_expiring, renewals_overdue FROM expiry_counts")
+                .fetch_optional(&self.readers)
+                .await?;
+        let (expiring, overdue) = row.unwrap_or_default();
+        Ok(ExpiryCounts { files_expiring: number(expiring), renewals_overdue: number(overdue) })
+    }
+
+    /// Marks the blobs whose end epoch is `epoch` or earlier as expired, and returns their number.
+    pub async fn expire_blobs(&self, fence: Fence, epoch: u32) -> Result<u64, StoreError> {
+        let mut count = 0;
+        loop {
+            let mut tx = self.write().await?;
+            fence.hold(&mut tx).await?;
+            sqlx::query("DELETE FROM told WHERE epoch <= $1")
+                .bind(i64::from(epoch))
+                .execute(&mut *tx)
+                .await?;
+            // A blob that is being stored again is checked after that succeeds or fails.
+            let expired: Vec<Vec<u8>> = sqlx::query_scalar(
+                "UPDATE blobs SET state = 5 WHERE id IN (SELECT id FROM blobs WHERE state = 3 \
+                 AND end_epoch > 0 AND end_epoch <= $1 AND spool = '' LIMIT $2) RETURNING id",
+            )
+            .bind(i64::from(epoch))
+            .bind(EXPIRE_BATCH_SIZE)
+            .fetch_all(&mut *tx)
+            .await?;
+            // Their names now resolve to a version that is still on Walrus, or to nothing.
+            names::enqueue_for_blobs(&mut tx, &expired).await?;
+            tx.commit().await?;
+            count += expired.len() as u64;
+            if expired.is_empty() {
+                return Ok(count);
+            }
+        }
+    }
+
+    /// Records the end epoch of a linked blob or quilt, for its files that have none.
+    pub async fn set_end_epoch(
+        &self,
+        fence: Fence,
+        blob: &BlobId,
+        end_epoch: u32,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        // A patch id is the id of its quilt followed by five bytes.
+        let last = [&blob.as_bytes()[..], &[u8::MAX; 5][..]].concat();
+        sqlx::query(
+            "UPDATE blobs SET end_epoch = $1 WHERE content >= $2 AND content <= $3 AND state = 3 \
+             AND end_epoch = 0",
+        )
+        .bind(i64::from(end_epoch))
+        .bind(&blob.as_bytes()[..])
+        .bind(last)
+        .execute(&mut *tx)
+        .await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Returns the BLAKE3 digest of an uploaded blob. Quilts have none, nor do blobs that were only linked.
+    pub async fn digest_of(&self, blob: &BlobId) -> Result<Option<[u8; 32]>, StoreError> {
+        let digest: Option<Vec<u8>> = sqlx::query_scalar(
+            "SELECT digest FROM blobs WHERE content = $1 AND LENGTH(digest) = 32 LIMIT 1",
+        )
+        .bind(&blob.as_bytes()[..])
+        .fetch_optional(&self.readers)
+        .await?;
+        digest.map(|digest| digest[..].try_into().map_err(|_| DAMAGED)).transpose()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,140 @@
+//! Renewal planning and expiry counts.
+
+use wcdn_proto::QuiltPatchId;
+
+use super::{
+    page::{contents, files},
+    *,
+};
+use crate::{
+    db::{query_plan, seed::SEEDED_END_EPOCH},
+    testing::{Backend, StoreExt as _, add_file, add_vault, on_both},
+};
+
+on_both!(
+    a_shared_blob_is_renewed_once_and_billed_to_a_vault_that_renews,
+    a_page_ends_after_a_whole_quilt_and_skips_no_blob,
+    the_census_separates_expiring_files_from_overdue_renewals,
+    a_page_reads_only_its_own_blobs,
+);
+
+const CERTIFY: &str = "UPDATE blobs SET state = 3, spool = '', end_epoch = 40, certified_at_ms = 5";
+
+fn blob(byte: u8) -> BlobId {
+    BlobId::from_bytes([byte; 32])
+}
+
+/// Returns the renewals of each page of epoch 40.
+async fn pages(store: &Store, rows: u32) -> Vec<Vec<Renewal>> {
+    let (mut pages, mut after) = (Vec::new(), None);
+    loop {
+        let page = store.expiry_page(40, after.as_ref(), rows).await.unwrap();
+        if page.last.is_none() {
+            return pages;
+        }
+        pages.push(page.renewals(26));
+        after = page.last;
+    }
+}
+
+async fn a_shared_blob_is_renewed_once_and_billed_to_a_vault_that_renews(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let mut vaults = Vec::new();
+    for name in ["off", "short", "long"] {
+        let vault = add_vault(&store, name).await;
+        add_file(&store, &vault, "a", 1).await;
+        vaults.push(vault.to_string());
+    }
+    store.run(CERTIFY).await;
+    store
+        .run(
+            "UPDATE blobs SET epochs = CASE owner WHEN 'off' THEN 50 WHEN 'long' THEN 9 ELSE 3 END",
+        )
+        .await;
+    assert_eq!(pages(&store, 1).await, [[]]);
+    let renewal =
+        |vault: usize, epochs| Renewal { blob: blob(1), epochs, payer: vaults[vault].clone() };
+    store.run("UPDATE vaults SET renews = 1 WHERE name = 'short'").await;
+    assert_eq!(pages(&store, 1).await, [[renewal(1, 3)]]);
+    store.run("UPDATE vaults SET renews = 1 WHERE name = 'long'").await;
+    assert_eq!(pages(&store, 1).await, [[renewal(2, 9)]]);
+    // The first row has the blob ID as its key. The digest is still found without it.
+    store.run("DELETE FROM blobs WHERE owner = 'off'").await;
+    assert_eq!(store.digest_of(&blob(1)).await.unwrap(), Some([1; 32]));
+}
+
+async fn a_page_ends_after_a_whole_quilt_and_skips_no_blob(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (renewing, off) = (add_vault(&store, "on").await, add_vault(&store, "off").await);
+    for byte in 1..=7 {
+        add_file(
+            &store,
+            if (4..=6).contains(&byte) { &off } else { &renewing },
+            &byte.to_string(),
+            byte,
+        )
+        .await;
+    }
+    for byte in 1..=3 {
+        let patch = QuiltPatchId::new(blob(0), byte.into(), 9).unwrap();
+        let update = sqlx::query("UPDATE blobs SET content = $1 WHERE content = $2");
+        let update = update.bind(wcdn_proto::ContentId::Patch(patch).to_vec()).bind(vec![byte; 32]);
+        update.execute(&store.writer).await.unwrap();
+    }
+    store.run(CERTIFY).await;
+    store.run("UPDATE vaults SET renews = 1 WHERE name = 'on'").await;
+    let blobs = |page: Vec<Renewal>| page.into_iter().map(|it| it.blob).collect::<Vec<_>>();
+    let found: Vec<_> = pages(&store, 2).await.into_iter().map(blobs).collect();
+    assert_eq!(found, [vec![blob(0)], vec![], vec![blob(7)]]);
+}
+
+async fn the_census_separates_expiring_files_from_overdue_renewals(on: Backend) {
+    let (_fresh, store) = on.store().await;
+    let (renewing, off) = (add_vault(&store, "on").await, add_vault(&store, "off").await);
+    for (vault, name, byte) in
+        [(&renewing, "a", 1), (&off, "a", 2), (&off, "b", 2), (&off, "trash", 3)]
+    {
+        add_file(&store, vault, name, byte).await;
+    }
+    store.run(CERTIFY).await;
+    store.run("UPDATE vaults SET renews = 1 WHERE name = 'on'").await;
+    store.run("UPDATE files SET trashed_at_ms = 1 WHERE folded = 'trash'").await;
+    let page = store.expiry_page(40, None, 10).await.unwrap();
+    let counts = |at_ms, overdue_before_ms| {
+        let mut census =
+            ExpiryTotals::new(UpcomingExpiry { epoch: 40, at_ms, days: 14 }, overdue_before_ms);
+        census.add(&page);
+        (census.counts.files_expiring, census.counts.renewals_overdue)
+    };
+    assert_eq!(counts(15 * DAY_MS, 0), (2, 0));
+    assert_eq!(counts(15 * DAY_MS, 6), (2, 1));
+    assert_eq!(counts(3 * DAY_MS, 5), (0, 0), "a short term, and a file that was just stored");
+
+    let fence =
+        store.take_job("storing", "test", std::time::Duration::ZERO).await.unwrap().unwrap();
+    assert_eq!(store.expiry_counts().await.unwrap(), ExpiryCounts::default());
+    for files_expiring in [2, 0] {
+        let counts = ExpiryCounts { files_expiring, renewals_overdue: 1 };
+        store.set_expiry_counts(fence, counts).await.unwrap();
+        assert_eq!(store.expiry_counts().await.unwrap(), counts);
+    }
+}
+
+async fn a_page_reads_only_its_own_blobs(on: Backend) {
+    let (_fresh, store) = query_plan::seeded(on).await;
+    let mut tx = store.read_by_index().await.unwrap();
+    // About 1 in 256 of the seeded blobs lies between these two.
+    let (start, last) = ([7; 32], blob(8));
+    for epoch in [0, SEEDED_END_EPOCH] {
+        let select = contents(&tx, epoch, &start, 100);
+        let plan = query_plan::explain(&mut tx, select).await;
+        plan.assert_reads_at_most(100, &epoch);
+        assert!(plan.steps.iter().any(|step| step.contains("blobs_expiry")), "{plan:#?}");
+        assert!(
+            !plan.steps.iter().any(|step| step.contains("Sort") || step.contains("TEMP")),
+            "{plan:#?}"
+        );
+        let select = files(&tx, epoch, &start, &last);
+        query_plan::explain(&mut tx, select).await.assert_reads_at_most(200, &epoch);
+    }
+}

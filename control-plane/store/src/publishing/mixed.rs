@@ -1,0 +1,88 @@
+//! Finds quilts that hold files of a non-public vault together with files of another vault.
+
+use wcdn_proto::BlobId;
+
+use super::{DAMAGED, content_upper_bound};
+use crate::{Store, StoreError, number};
+
+/// A quilt whose patch IDs open private files across vaults.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MixedQuilt {
+    pub id: BlobId,
+    /// Ordered by name.
+    pub vaults: Vec<VaultInQuilt>,
+}
+
+/// One vault's part of a quilt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VaultInQuilt {
+    pub name: String,
+    pub is_public: bool,
+    pub files: u64,
+}
+
+/// Joins the certified patches in a range of contents with their vaults.
+macro_rules! patches {
+    () => {
+        " FROM blobs b JOIN versions r ON r.blob = b.id JOIN files f ON f.id = r.file \
+         JOIN vaults v ON v.id = f.vault WHERE b.content > $1 AND b.content < $2 \
+         AND LENGTH(b.content) > 32 AND b.state = 3 "
+    };
+}
+
+impl Store {
+    /// Searches about `rows` contents after the cursor, which starts empty. Returns the findings and the next cursor, if any.
+    pub async fn mixed_quilts(
+        &self,
+        after: &[u8],
+        rows: u32,
+    ) -> Result<(Vec<MixedQuilt>, Option<Vec<u8>>), StoreError> {
+        let last: Option<Vec<u8>> = sqlx::query_scalar(
+            "SELECT SUBSTR(content, 1, 32) FROM blobs WHERE content > $1 ORDER BY content \
+             LIMIT 1 OFFSET $2",
+        )
+        .bind(after)
+        .bind(i64::from(rows))
+        .fetch_optional(&self.readers)
+        .await?;
+        // A page ends after a whole quilt.
+        let next = last.map(|id| parse(&id)).transpose()?.map(|id| content_upper_bound(&id));
+        let ids: Vec<Vec<u8>> = sqlx::query_scalar(concat!(
+            "SELECT SUBSTR(b.content, 1, 32)",
+            patches!(),
+            "GROUP BY 1 HAVING MIN(v.id) <> MAX(v.id) AND MAX(v.access) > 1 ORDER BY 1"
+        ))
+        .bind(after)
+        .bind(next.clone().unwrap_or_else(|| vec![u8::MAX; 38]))
+        .fetch_all(&self.readers)
+        .await?;
+        let mut found = Vec::new();
+        for id in ids {
+            let id = parse(&id)?;
+            found.push(MixedQuilt { id, vaults: self.vaults_in(&id).await? });
+        }
+        Ok((found, next))
+    }
+
+    async fn vaults_in(&self, quilt: &BlobId) -> Result<Vec<VaultInQuilt>, StoreError> {
+        let rows: Vec<(String, i64, i64)> = sqlx::query_as(concat!(
+            "SELECT v.name, v.access, COUNT(DISTINCT f.id)",
+            patches!(),
+            "GROUP BY v.name, v.access ORDER BY v.name"
+        ))
+        .bind(&quilt.as_bytes()[..])
+        .bind(content_upper_bound(quilt))
+        .fetch_all(&self.readers)
+        .await?;
+        let vault = |(name, access, files)| VaultInQuilt {
+            name,
+            is_public: access == 1,
+            files: number(files),
+        };
+        Ok(rows.into_iter().map(vault).collect())
+    }
+}
+
+fn parse(id: &[u8]) -> Result<BlobId, StoreError> {
+    BlobId::try_from(id).map_err(|_| DAMAGED)
+}

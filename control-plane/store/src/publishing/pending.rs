@@ -1,0 +1,398 @@
+//! Pending blobs: uploads that are not stored on Walrus yet, and their progress.
+
+use serde_json::{Value, json};
+use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
+
+use super::{DAMAGED, Epochs, attempts, blob_key::BlobKey, budget, state_code};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::model::AuditDraft,
+    db::{row::from_row, statement::Statement},
+    jobs::Fence,
+    now_ms, number, sql,
+    webhooks::model::AffectedFile,
+};
+
+/// An upload that is waiting to be stored on Walrus.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PendingBlob {
+    pub id: BlobKey,
+    pub length: u64,
+    /// The BLAKE3 digest.
+    pub digest: [u8; 32],
+    /// The ID of the vault that pays for storage.
+    pub vault: String,
+    /// Whether the upload was received before rows belonged to vaults.
+    pub is_legacy: bool,
+    /// The media type detected from the content.
+    pub media_type: String,
+    /// The name of the spool entry.
+    pub spool: String,
+    pub epochs: Epochs,
+    /// Whether the upload may join a quilt.
+    pub is_batchable: bool,
+    /// The quilt that holds or will hold the upload, if known.
+    pub quilt: Option<BlobId>,
+    /// The epoch at whose start the blob expires, if it is already on Walrus.
+    pub end_epoch: Option<u32>,
+    /// Unix time in milliseconds.
+    pub received_at_ms: u64,
+    pub attempts: u32,
+    /// The publisher of the last attempt; empty before the first.
+    pub last_publisher: String,
+    /// The Tusky endpoint that stores the upload. Empty for Walrus publishers, which are used if any vault with these
+    /// bytes wants them, or if a client has already been given the content ID.
+    pub backend: String,
+    /// The remote file, once sending has begun: the endpoint's name, a space, and the file ID.
+    pub remote: String,
+}
+
+/// The kind of backend that stores an upload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BackendKind {
+    /// Walrus publishers.
+    Publishers,
+    /// A Tusky endpoint.
+    Tusky,
+}
+
+/// An attempt to store a blob on Walrus.
+#[derive(Debug)]
+pub struct Attempt<'a> {
+    /// The resulting blob ID: that of the single upload in `uploads`, or of their quilt.
+    pub blob: BlobId,
+    /// The pending uploads in this attempt; empty if they are already stored.
+    pub uploads: &'a [BlobKey],
+    /// The ID of the vault that pays.
+    pub payer: &'a str,
+    /// The attempt number, starting at 1. One attempt may try several publishers.
+    pub attempt: u32,
+    pub publisher: &'a str,
+    /// The time before which no other attempt starts.
+    pub deadline_ms: u64,
+    /// The maximum cost in FROST. `max_frost_per_day` is the daily budget, where 0 means unlimited.
+    pub max_cost_frost: u64,
+    pub max_frost_per_day: u64,
+    /// The cost to record if the publisher pays without reporting it, in FROST; 0 if no wallet pays.
+    pub estimated_cost_frost: u64,
+}
+
+/// The result of trying to start an attempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AttemptStart {
+    Started,
+    /// The attempt could exceed the daily budget.
+    OverBudget,
+    /// The blob's files were deleted.
+    Deleted,
+}
+
+from_row! {
+    struct Row {
+        id: Vec<u8>,
+        length: i64,
+        digest: Vec<u8>,
+        vault: String,
+        legacy_vaults: i64,
+        media_type: String,
+        state: i64,
+        spool: String,
+        epochs: i64,
+        batches: i64,
+        received_at_ms: i64,
+        attempts: i64,
+        asked: String,
+        content: Vec<u8>,
+        end_epoch: i64,
+        backend: String,
+        remote: String,
+    }
+}
+
+/// SQL for the endpoint that stores a row. A certified row (state 3) also has a content ID, but may have expired since.
+macro_rules! backend {
+    () => {
+        "CASE WHEN LENGTH(b.content) > 0 AND b.state <> 3 THEN '' ELSE \
+         COALESCE((SELECT MIN(v.backend) FROM versions r JOIN files f ON f.id = r.file \
+         JOIN vaults v ON v.id = f.vault WHERE r.blob = b.id), '') END"
+    };
+}
+
+/// Selects pending rows.
+macro_rules! select {
+    ($($and:tt)*) => {
+        concat!(
+            "SELECT b.id, b.length, b.digest, b.media_type, b.state, b.spool, b.epochs, \
+             b.batches, b.received_at_ms, b.attempts, b.asked, b.content, b.end_epoch, b.remote, \
+             CASE WHEN b.vault <> '' THEN b.vault ELSE COALESCE((SELECT f.vault FROM versions r \
+             JOIN files f ON f.id = r.file WHERE r.blob = b.id \
+             ORDER BY r.created_at_ms LIMIT 1), '') END AS vault, \
+             CASE WHEN b.vault <> '' THEN 0 ELSE (SELECT COUNT(DISTINCT f.vault) FROM versions r \
+             JOIN files f ON f.id = r.file WHERE r.blob = b.id) END AS legacy_vaults, ",
+            backend!(),
+            " AS backend FROM blobs b WHERE b.spool <> '' AND ",
+            $($and)*
+        )
+    };
+}
+
+impl Row {
+    fn blob(self) -> Result<PendingBlob, StoreError> {
+        let content = match self.content.is_empty() {
+            true => None,
+            false => Some(ContentId::try_from(&self.content[..]).map_err(|_| DAMAGED)?),
+        };
+        let quilt = match content {
+            Some(ContentId::Patch(patch)) => Some(patch.quilt()),
+            Some(ContentId::Blob(_)) | None => None,
+        };
+        let is_certified = self.state == state_code(VersionState::Certified);
+        let end_epoch = u32::try_from(self.end_epoch).map_err(|_| DAMAGED)?;
+        Ok(PendingBlob {
+            id: BlobKey::parse(&self.id).ok_or(DAMAGED)?,
+            length: number(self.length),
+            digest: self.digest[..].try_into().map_err(|_| DAMAGED)?,
+            vault: self.vault,
+            is_legacy: self.legacy_vaults > 0,
+            media_type: self.media_type,
+            spool: self.spool,
+            epochs: Epochs(self.epochs),
+            // Bytes that several vaults share stay out of quilts.
+            is_batchable: self.batches != 0 && self.legacy_vaults <= 1,
+            quilt,
+            end_epoch: is_certified.then_some(end_epoch),
+            received_at_ms: number(self.received_at_ms),
+            attempts: u32::try_from(self.attempts).unwrap_or(u32::MAX),
+            last_publisher: self.asked,
+            backend: self.backend,
+            remote: self.remote,
+        })
+    }
+}
+
+impl Store {
+    /// Returns the pending blobs that are due for one kind of backend, longest overdue first.
+    pub async fn due_blobs(
+        &self,
+        kind: BackendKind,
+        now_ms: u64,
+        limit: u32,
+    ) -> Result<Vec<PendingBlob>, StoreError> {
+        let query = match kind {
+            BackendKind::Publishers => select!(
+                "b.next_at_ms <= $1 AND ",
+                backend!(),
+                " = '' ORDER BY b.next_at_ms, b.id LIMIT $2"
+            ),
+            BackendKind::Tusky => select!(
+                "b.next_at_ms <= $1 AND ",
+                backend!(),
+                " <> '' ORDER BY b.next_at_ms, b.id LIMIT $2"
+            ),
+        };
+        let rows: Vec<Row> = sqlx::query_as(query)
+            .bind(sql(now_ms))
+            .bind(i64::from(limit))
+            .fetch_all(&self.readers)
+            .await?;
+        rows.into_iter().map(Row::blob).collect()
+    }
+
+    /// Returns the pending members of a quilt that is not certified yet, whether due or not, unordered.
+    pub async fn pending_blobs_in_quilt(
+        &self,
+        quilt: &BlobId,
+    ) -> Result<Vec<PendingBlob>, StoreError> {
+        // The condition on `next_at_ms` makes SQLite scan only the pending rows.
+        let rows: Vec<Row> = sqlx::query_as(select!(
+            "b.next_at_ms >= 0 AND b.state <> 3 AND SUBSTR(b.content, 1, 32) = $1"
+        ))
+        .bind(&quilt.as_bytes()[..])
+        .fetch_all(&self.readers)
+        .await?;
+        rows.into_iter().map(Row::blob).collect()
+    }
+
+    /// Returns the number of pending blobs.
+    pub async fn count_pending_blobs(&self) -> Result<u64, StoreError> {
+        let count: i64 = sqlx::query_scalar("SELECT COUNT(*) FROM blobs WHERE spool <> ''")
+            .fetch_one(&self.readers)
+            .await?;
+        Ok(number(count))
+    }
+
+    /// Takes over from the previous leader. Its uploads become due, and its purchases in progress count as paid.
+    pub async fn take_over_storing(&self, fence: Fence) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        let now = now_ms();
+        budget::charge_all_reservations(&mut tx, now).await?;
+        attempts::prune(&mut tx, now).await?;
+        sqlx::query("UPDATE blobs SET next_at_ms = $1 WHERE spool <> '' AND next_at_ms > $1")
+            .bind(sql(now))
+            .execute(&mut *tx)
+            .await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Records an attempt before its request is sent to the publisher.
+    pub async fn begin_attempt(
+        &self,
+        fence: Fence,
+        attempt: &Attempt<'_>,
+    ) -> Result<AttemptStart, StoreError> {
+        let Attempt { blob, uploads, publisher, deadline_ms, .. } = attempt;
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        if !attempts::reserve(&mut tx, attempt).await? {
+            return Ok(AttemptStart::OverBudget);
+        }
+        if !uploads.is_empty() {
+            let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE attempts = 0 ");
+            select.push("AND state <> 3 AND spool <> '' AND id IN ").list(ids(uploads));
+            let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
+            let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
+            update
+                .bind(i64::from(attempt.attempt))
+                .push(", asked = ")
+                .bind((*publisher).to_owned());
+            update.push(", next_at_ms = ").bind(sql(*deadline_ms));
+            // A certified blob keeps its state.
+            update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
+            update
+                .bind(state_code(VersionState::Storing))
+                .push(" END WHERE spool <> '' AND id IN ");
+            update.list(ids(uploads));
+            if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
+                return Ok(AttemptStart::Deleted);
+            }
+            audit_blobs(&mut tx, "file.store", blob, to_audit, json!({"publisher": publisher}))
+                .await?;
+        }
+        tx.commit().await?;
+        Ok(AttemptStart::Started)
+    }
+
+    /// Schedules a retry, and records the reason and whether it needs action from an operator.
+    pub async fn postpone_blobs(
+        &self,
+        fence: Fence,
+        blobs: &[BlobKey],
+        problem: &str,
+        needs_operator: bool,
+        next_at_ms: u64,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        postpone(&mut tx, blobs, problem, needs_operator, next_at_ms).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Schedules a retry for blobs that every publisher rejects. That needs action from an operator, so an audit entry
+    /// is written, once per distinct error. `blob` is the ID that they would have on Walrus.
+    pub async fn postpone_rejected(
+        &self,
+        fence: Fence,
+        blob: &BlobId,
+        blobs: &[BlobKey],
+        problem: &str,
+        next_at_ms: u64,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE problem <> ");
+        select.bind(problem.to_owned()).push(" AND state <> 3 AND spool <> '' AND id IN ");
+        select.list(ids(blobs));
+        let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
+        postpone(&mut tx, blobs, problem, true, next_at_ms).await?;
+        let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
+        audit_blobs(&mut tx, "file.delay", blob, to_audit, detail).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Finishes an upload that is already on Walrus for long enough, unless a longer term was requested in the
+    /// meantime.
+    pub async fn finish_already_stored(
+        &self,
+        fence: Fence,
+        blob: &PendingBlob,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        budget::settle(&mut tx, &blob.quilt.unwrap_or(blob.id.blob()), 0, now_ms()).await?;
+        sqlx::query("UPDATE blobs SET spool = '' WHERE id = $1 AND spool = $2 AND epochs = $3")
+            .bind(blob.id.to_vec())
+            .bind(&blob.spool)
+            .bind(blob.epochs.0)
+            .execute(&mut *tx)
+            .await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Records the patch IDs of a planned quilt, or clears them if the quilt has changed.
+    ///
+    /// Returns false, and records nothing, if a row has been deleted or has left `vault` since the quilt was planned.
+    pub async fn assign_patch_ids(
+        &self,
+        fence: Fence,
+        vault: &str,
+        assignments: &[(BlobKey, Option<ContentId>)],
+    ) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        for (id, content) in assignments {
+            let row_vault: Option<String> = sqlx::query_scalar(
+                "UPDATE blobs SET content = $1 WHERE id = $2 AND spool <> '' RETURNING vault",
+            )
+            .bind(content.map(|content| content.to_vec()).unwrap_or_default())
+            .bind(id.to_vec())
+            .fetch_optional(&mut *tx)
+            .await?;
+            if content.is_some() && !row_vault.is_some_and(|it| it.is_empty() || it == vault) {
+                return Ok(false);
+            }
+        }
+        tx.commit().await?;
+        Ok(true)
+    }
+}
+
+/// Schedules a retry. A certified blob keeps its state.
+async fn postpone(
+    tx: &mut Tx,
+    blobs: &[BlobKey],
+    problem: &str,
+    needs_operator: bool,
+    next_at_ms: u64,
+) -> Result<(), StoreError> {
+    let mut update = Statement::new(tx, "UPDATE blobs SET next_at_ms = ");
+    update.bind(sql(next_at_ms)).push(", needs_operator = ").bind(i64::from(needs_operator));
+    update.push(", problem = CASE WHEN state = 3 THEN '' ELSE ");
+    update.bind(problem.to_owned()).push(" END, state = CASE WHEN state = 3 THEN 3 ELSE ");
+    update.bind(state_code(VersionState::Received)).push(" END WHERE spool <> '' AND id IN ");
+    update.list(ids(blobs));
+    update.build().execute(&mut **tx).await?;
+    Ok(())
+}
+
+/// Writes an audit entry about `blobs`, unless there are none. `blob` is their ID on Walrus.
+pub(super) async fn audit_blobs(
+    tx: &mut Tx,
+    action: &str,
+    blob: &BlobId,
+    blobs: Vec<Vec<u8>>,
+    mut detail: Value,
+) -> Result<(), StoreError> {
+    if blobs.is_empty() {
+        return Ok(());
+    }
+    detail["blobs"] = json!(blobs.len());
+    let files = blobs.into_iter().map(AffectedFile::WithContent).collect();
+    let draft = AuditDraft::system(action, blob.to_string(), detail);
+    audit::append(tx, &[AuditDraft { files, ..draft }]).await?;
+    Ok(())
+}
+
+pub(super) fn ids(blobs: &[BlobKey]) -> impl Iterator<Item = Vec<u8>> {
+    blobs.iter().map(|id| id.to_vec())
+}

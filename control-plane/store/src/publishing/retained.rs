@@ -1,0 +1,132 @@
+//! Uploads that could not be stored. Their bytes stay in the spool until their owner retries or deletes them.
+
+use serde_json::json;
+use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
+
+use super::{
+    attempts,
+    blob_key::BlobKey,
+    budget,
+    pending::{audit_blobs, ids},
+    state_code,
+};
+use crate::{
+    Store, StoreError, audit,
+    audit::{
+        author::Author,
+        model::{AuditDraft, Class},
+    },
+    db::statement::Statement,
+    files::model::FileId,
+    jobs::Fence,
+    now_ms, number, sql,
+    vaults::model::VaultId,
+};
+
+impl Store {
+    /// Stops storing uploads, and retains their bytes. `blob` is the blob or quilt that they would have been on Walrus.
+    ///
+    /// An upload that was to extend a certified blob stays certified until that expires.
+    pub async fn give_up_blobs(
+        &self,
+        fence: Fence,
+        blob: &BlobId,
+        payer: &str,
+        blobs: &[BlobKey],
+        problem: &str,
+    ) -> Result<(), StoreError> {
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        budget::settle(&mut tx, blob, 0, now_ms()).await?;
+        attempts::write_off(&mut tx, blob, payer, blobs).await?;
+        // The metric for recent failures counts by `received_at_ms`.
+        let mut update =
+            Statement::new(&tx, "UPDATE blobs SET retained = spool, spool = '', received_at_ms = ");
+        update.bind(sql(now_ms())).push(", problem = ").bind(problem.to_owned());
+        update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
+        update.bind(state_code(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
+        update.list(ids(blobs)).push(" RETURNING id, state");
+        let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut *tx).await?;
+        let mut insert = Statement::new(
+            &tx,
+            "INSERT INTO retained_spool (name) SELECT DISTINCT retained FROM blobs \
+             WHERE retained <> '' AND id IN ",
+        );
+        insert.list(ids(blobs)).push(" ON CONFLICT DO NOTHING");
+        insert.build().execute(&mut *tx).await?;
+        let failed =
+            rows.into_iter().filter(|(_, state)| *state == state_code(VersionState::Failed));
+        let failed = failed.map(|(id, _)| id).collect();
+        audit_blobs(&mut tx, "file.fail", blob, failed, json!({"problem": problem})).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Queues the retained uploads of a file again, or those of all files in a vault that are not trashed. Returns their number.
+    pub async fn retry_uploads(
+        &self,
+        vault: &VaultId,
+        file: Option<&FileId>,
+        author: &Author,
+    ) -> Result<u64, StoreError> {
+        let (mut tx, now) = (self.write().await?, sql(now_ms()));
+        let mut update = Statement::new(
+            &tx,
+            "UPDATE blobs SET spool = retained, retained = '', attempts = 0, problem = '', \
+             state = CASE WHEN state = 3 THEN 3 ELSE 1 END, received_at_ms = ",
+        );
+        update.bind(now).push(", next_at_ms = ").bind(now).push(
+            " WHERE retained <> '' AND EXISTS (SELECT 1 FROM versions r JOIN files f ON f.id = r.file \
+             WHERE r.blob = blobs.id AND f.vault = ",
+        );
+        update.bind(vault.to_string());
+        match file {
+            Some(file) => update.push(" AND f.id = ").bind(file.to_string()).push(")"),
+            None => update.push(" AND f.trashed_at_ms = 0)"),
+        };
+        let queued = update.build().execute(&mut *tx).await?.rows_affected();
+        if queued > 0 {
+            let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
+            let draft = AuditDraft::done(Class::Operation, "file.retry", author.clone());
+            let detail = json!({"uploads": queued});
+            audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
+        }
+        tx.commit().await?;
+        Ok(queued)
+    }
+
+    /// Returns the spool bytes of an owner's failed uploads, plus those of its pending ones if it has failed uploads.
+    ///
+    /// Where there are other owners, a delayed upload counts like a failed one: the spool must not fill with uploads that will
+    /// all be retained.
+    pub async fn stuck_bytes(&self, owner: &str) -> Result<u64, StoreError> {
+        let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) = sqlx::query_as(
+            "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), COUNT(NULLIF(b.retained, '')), \
+             COUNT(NULLIF(b.problem, '')), \
+             (SELECT COUNT(*) FROM (SELECT id FROM vaults WHERE owner <> $1 LIMIT 1) AS others) \
+             FROM (SELECT length, retained, problem, vault, owner FROM blobs WHERE retained <> '' \
+             UNION ALL SELECT length, '', CASE WHEN state = 1 THEN problem ELSE '' END, vault, owner \
+             FROM blobs WHERE spool <> '') AS b \
+             LEFT JOIN vaults v ON v.id = b.vault WHERE COALESCE(v.owner, b.owner) = $1",
+        )
+        .bind(owner)
+        .fetch_one(&self.readers)
+        .await?;
+        let is_stuck = failed > 0 || (delayed > 0 && other_owners > 0);
+        Ok(if is_stuck { number(bytes) } else { 0 })
+    }
+
+    /// Returns the spool names of retained uploads that have been deleted or replaced, each only once.
+    pub async fn release_retained(&self) -> Result<Vec<String>, StoreError> {
+        let mut tx = self.write().await?;
+        let names = sqlx::query_scalar(
+            "DELETE FROM retained_spool WHERE NOT EXISTS (SELECT 1 FROM blobs b \
+             WHERE b.retained <> '' AND b.retained = retained_spool.name) AND NOT EXISTS \
+             (SELECT 1 FROM blobs b WHERE b.spool <> '' AND b.spool = retained_spool.name) \
+             RETURNING name",
+        )
+        .fetch_all(&mut *tx)
+        .await?;
+        tx.commit().await?;
+        Ok(names)
+    }
+}

@@ -1,0 +1,60 @@
+//! Expiry warnings, renewals, and expiry itself.
+
+use super::*;
+use crate::publishing::expiry::{ExpiryTotals, UpcomingExpiry};
+
+on_both!(
+    an_end_is_told_once_and_renewals_are_those_that_are_wanted,
+    an_end_that_nobody_knows_is_a_matter_of_asking,
+);
+
+async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend) {
+    for renews in [false, true] {
+        let scene = scene(on, renews, false).await;
+        for n in 1..=2 {
+            scene.upload(&n.to_string(), n, 0).await;
+            scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 39 + u32::from(n), 0).await;
+        }
+        assert_eq!(scene.store.end_epochs(39).await.unwrap(), [40, 41]);
+        let told = async |days: u32| {
+            // As if it had been stored a day before that.
+            let at_ms = now_ms() + (u64::from(days) + 1) * DAY_MS;
+            let ending = UpcomingExpiry { epoch: 40, at_ms, days };
+            let mut census = ExpiryTotals::new(ending, 0);
+            census.add(&scene.store.expiry_page(40, None, 10).await.unwrap());
+            let told = scene.store.record_expiry_warnings(scene.fence, &census, 1).await.unwrap();
+            told.into_iter().map(|files| (files.vault, files.files)).collect::<Vec<_>>()
+        };
+        let one = vec![("photos".to_owned(), 1)];
+        assert_eq!(told(14).await, if renews { vec![] } else { one.clone() });
+        assert!(told(14).await.is_empty());
+        assert_eq!(told(1).await, one, "whoever is to be stored again should have been");
+        assert!(told(1).await.is_empty());
+
+        let renewals = scene.store.expiry_page(40, None, 10).await.unwrap().renewals(26);
+        assert_eq!(renewals.len(), usize::from(renews));
+        for renewal in renewals {
+            assert_eq!((renewal.blob, renewal.epochs), (blob(1), 5));
+            let rest = scene.store.expiry_page(40, Some(&renewal.blob), 10).await.unwrap();
+            assert_eq!(rest.last, None);
+        }
+        assert_eq!(scene.store.digest_of(&blob(1)).await.unwrap(), Some([1; 32]));
+
+        assert_eq!(scene.store.expire_blobs(scene.fence, 40).await.unwrap(), 1);
+        assert_eq!(scene.version("1").await.stored.state, VersionState::Expired);
+        assert_eq!(scene.version("2").await.stored.state, VersionState::Certified);
+    }
+}
+
+async fn an_end_that_nobody_knows_is_a_matter_of_asking(on: Backend) {
+    let scene = scene(on, true, false).await;
+    for (n, end_epoch) in [(1, 0), (2, 40), (3, 41)] {
+        scene.upload(&n.to_string(), n, 0).await;
+        scene.certify(n, &[(n, ContentId::Blob(blob(n)))], end_epoch, 0).await;
+    }
+    for (end_epoch, n) in [(0, 1), (40, 2)] {
+        let renewals = scene.store.expiry_page(end_epoch, None, 10).await.unwrap().renewals(26);
+        assert_eq!(renewals.iter().map(|it| it.blob).collect::<Vec<_>>(), [blob(n)]);
+    }
+    assert_eq!(scene.store.expire_blobs(scene.fence, 41).await.unwrap(), 2, "it may be there");
+}

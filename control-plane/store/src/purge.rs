@@ -1,0 +1,6 @@
+//! Storage of blocks, purge hooks, receipts and bulk jobs.
+
+pub(crate) mod blocks;
+pub mod bulk;
+pub mod hooks;
+pub(crate) mod receipts;

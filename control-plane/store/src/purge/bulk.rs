@@ -1,0 +1,259 @@
+//! Stored bulk jobs: their leases, their progress, and the transactions that delete their files.
+//!
+//! A deletion batch does not lock the log head. It saves the events that it owes the edges in the job's row, in the same
+//! transaction, and the log publishes them afterwards. After a crash they are published again, which is harmless.
+
+pub mod model;
+
+use serde_json::json;
+use sqlx::AnyConnection;
+use wcdn_proto::BlobId;
+
+use self::model::{Job, Lease};
+use super::receipts::Found;
+use crate::{
+    ROWS, Store, StoreError, Tx, audit,
+    audit::model::{AuditDraft, Class},
+    db::statement::Statement,
+    files::{delete, model::FileId},
+    log::{Refused, model::CommittedChange},
+    number,
+};
+
+/// Maximum number of running jobs of one API key.
+const MAX_JOBS: i64 = 32;
+
+const DAMAGED: StoreError = StoreError::Damaged { what: "bulk job" };
+
+/// The database's clock, in Unix milliseconds.
+macro_rules! now {
+    () => {
+        "CAST(unixepoch('subsec') * 1000 AS BIGINT)"
+    };
+}
+
+/// The end of a lease that starts now.
+macro_rules! lease_end {
+    () => {
+        concat!(now!(), " + 15000")
+    };
+}
+
+/// ID, holder, state and blobs.
+type Row = (String, String, String, Vec<u8>);
+
+/// The result of submitting a job.
+#[derive(Debug)]
+pub enum Submitted {
+    /// The caller holds the lease and must run the job.
+    Leased(Box<Job>),
+    /// The same request is already running under this ID.
+    Running(String),
+}
+
+impl Store {
+    /// Stores a job. A repeated purge joins the running job. A repeated deletion takes it over and restarts its scan, so that it
+    /// also covers files added in between.
+    pub async fn submit_job(&self, mut job: Job) -> Result<Result<Submitted, Refused>, StoreError> {
+        let (mut tx, subject) = (self.write().await?, job.subject());
+        let (state, blobs) = encode(&job);
+        // The no-op update locks and returns the row of a running job.
+        let row: Row = sqlx::query_as(concat!(
+            "INSERT INTO bulk_jobs (id, asked_by, subject, state, blobs, holder, until_ms) \
+             VALUES ($1, $2, $3, $4, $5, $6, ",
+            lease_end!(),
+            ") ON CONFLICT (asked_by, subject) DO UPDATE SET holder = bulk_jobs.holder \
+             RETURNING id, holder, state, blobs"
+        ))
+        .bind(&job.lease.job)
+        .bind(&job.by.name)
+        .bind(subject)
+        .bind(state)
+        .bind(blobs)
+        .bind(&job.lease.holder)
+        .fetch_one(&mut *tx)
+        .await?;
+        if row.0 == job.lease.job {
+            let count = sqlx::query_scalar("SELECT COUNT(*) FROM bulk_jobs WHERE asked_by = $1");
+            let count: i64 = count.bind(&job.by.name).fetch_one(&mut *tx).await?;
+            if count > MAX_JOBS {
+                return Ok(Err(Refused::TooManyJobs));
+            }
+        } else {
+            let running = decode(row)?;
+            if !job.summary.is_deletion {
+                return Ok(match running.summary.digest == job.summary.digest {
+                    true => Ok(Submitted::Running(running.lease.job)),
+                    false => Err(Refused::TokenReused { change: running.lease.job }),
+                });
+            }
+            (job.lease.job, job.summary.ids) = (running.lease.job, running.summary.ids);
+            (job.names, job.blobs) = (running.names, running.blobs);
+            job.removes = job.removes.or(running.removes);
+            let takeover = sqlx::query("UPDATE bulk_jobs SET holder = $1 WHERE id = $2");
+            takeover.bind(&job.lease.holder).bind(&job.lease.job).execute(&mut *tx).await?;
+            save(&mut tx, &job).await?;
+        }
+        tx.commit().await?;
+        Ok(Ok(Submitted::Leased(job.into())))
+    }
+
+    /// Takes over the jobs whose lease has expired, or all jobs if `all` is set.
+    pub async fn claim_jobs(&self, all: bool) -> Result<Vec<Job>, StoreError> {
+        let any = sqlx::query_scalar::<_, String>("SELECT id FROM bulk_jobs LIMIT 1");
+        if any.fetch_optional(&self.readers).await?.is_none() {
+            return Ok(Vec::new());
+        }
+        let mut tx = self.write().await?;
+        let rows: Vec<Row> = sqlx::query_as(concat!(
+            "UPDATE bulk_jobs SET holder = $1, until_ms = ",
+            lease_end!(),
+            " WHERE $2 = 1 OR until_ms < ",
+            now!(),
+            " RETURNING id, holder, state, blobs"
+        ))
+        .bind(Lease::new(String::new()).holder)
+        .bind(i64::from(all))
+        .fetch_all(&mut *tx)
+        .await?;
+        tx.commit().await?;
+        let readable = |row| {
+            decode(row).inspect_err(|_| tracing::error!("skipping an unreadable bulk job")).ok()
+        };
+        Ok(rows.into_iter().filter_map(readable).collect())
+    }
+
+    /// Saves a job's progress and renews its lease. Returns false if the job was taken over.
+    pub async fn save_job(&self, job: &Job) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        let is_held = save(&mut tx, job).await?;
+        tx.commit().await?;
+        Ok(is_held)
+    }
+
+    /// Renews those of these leases that were not taken over.
+    pub async fn renew_leases(&self, leases: &[Lease]) -> Result<(), StoreError> {
+        for leases in leases.chunks(ROWS) {
+            let mut tx = self.write().await?;
+            let mut renew = Statement::new(&tx, "UPDATE bulk_jobs SET until_ms = ");
+            renew.push(lease_end!()).push(" WHERE (id, holder) IN (VALUES ");
+            renew.rows(leases, |row, lease| {
+                row.bind(lease.job.clone()).bind(lease.holder.clone());
+            });
+            renew.push(")");
+            renew.build().execute(&mut *tx).await?;
+            tx.commit().await?;
+        }
+        Ok(())
+    }
+
+    /// Whether a running job is going to delete this file.
+    pub async fn is_being_deleted(&self, file: &FileId) -> Result<bool, StoreError> {
+        is_being_deleted(&mut *self.readers.acquire().await?, file).await
+    }
+
+    /// Returns a job that has not finished.
+    pub async fn running_job(&self, id: &str) -> Result<Option<Job>, StoreError> {
+        if id.contains('\0') {
+            return Ok(None);
+        }
+        let row: Option<(String, String)> =
+            sqlx::query_as("SELECT id, state FROM bulk_jobs WHERE id = $1")
+                .bind(id)
+                .fetch_optional(&self.readers)
+                .await?;
+        row.map(|(id, state)| decode((id, String::new(), state, Vec::new()))).transpose()
+    }
+
+    /// Returns the change that `by` committed under an idempotency token, and the digest of its request.
+    pub async fn change_by_token(
+        &self,
+        by: &str,
+        token: &str,
+    ) -> Result<Option<(CommittedChange, [u8; 32])>, StoreError> {
+        let found = Found::by_token(&mut self.read_at_once().await?, by, token).await?;
+        Ok(found.map(|found| (found.change, found.digest)))
+    }
+
+    /// Deletes a job's next batch of files and adds their events to the job. Returns false if the job was taken over.
+    ///
+    /// After false or an error, `job` may be ahead of the store and must be dropped.
+    pub async fn delete_batch(&self, job: &mut Job) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        let hold =
+            sqlx::query("UPDATE bulk_jobs SET holder = holder WHERE id = $1 AND holder = $2");
+        let held = hold.bind(&job.lease.job).bind(&job.lease.holder).execute(&mut *tx).await?;
+        if held.rows_affected() == 0 {
+            return Ok(false);
+        }
+        let deleted = delete::next_batch(&mut tx, &mut job.task).await?;
+        job.deleted += deleted.files.len() as u64;
+        job.names.extend(deleted.names);
+        job.blobs.extend(deleted.blobs);
+        job.summary.ids += deleted.released as u64;
+        save(&mut tx, job).await?;
+        if !deleted.files.is_empty() {
+            let mut detail = job.summary.detail.clone();
+            detail["change"] = json!(job.lease.job);
+            detail["deleted"] = json!(deleted.files.len());
+            let draft = AuditDraft::done(Class::Operation, job.summary.kind(), job.by.clone());
+            let draft =
+                AuditDraft { target: job.lease.job.clone(), detail, files: deleted.files, ..draft };
+            audit::append(&mut tx, &[draft]).await?;
+        }
+        tx.commit().await?;
+        Ok(true)
+    }
+}
+
+/// Whether a running job is going to delete this file.
+pub(crate) async fn is_being_deleted(
+    connection: &mut AnyConnection,
+    file: &FileId,
+) -> Result<bool, StoreError> {
+    // The text match only avoids fetching and parsing unrelated jobs.
+    let jobs: Vec<(String, String, i64)> = sqlx::query_as(
+        "SELECT j.state, f.vault, f.created_at_ms FROM files f CROSS JOIN bulk_jobs j WHERE f.id = $1 \
+         AND (j.state LIKE '%' || f.id || '%' OR j.state LIKE '%' || f.vault || '%')",
+    )
+    .bind(file.as_str())
+    .fetch_all(connection)
+    .await?;
+    Ok(jobs.iter().any(|(state, vault, created_at_ms)| {
+        serde_json::from_str::<Job>(state)
+            .is_ok_and(|job| job.task.deletes(file, vault, number(*created_at_ms)))
+    }))
+}
+
+/// Deletes a finished job. Returns false if it was taken over.
+pub(crate) async fn complete(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
+    let delete = sqlx::query("DELETE FROM bulk_jobs WHERE id = $1 AND holder = $2");
+    let deleted = delete.bind(&lease.job).bind(&lease.holder).execute(&mut **tx).await?;
+    Ok(deleted.rows_affected() == 1)
+}
+
+async fn save(tx: &mut Tx, job: &Job) -> Result<bool, StoreError> {
+    let (state, blobs) = encode(job);
+    let saved = sqlx::query(concat!(
+        "UPDATE bulk_jobs SET state = $1, blobs = $2, until_ms = ",
+        lease_end!(),
+        " WHERE id = $3 AND holder = $4"
+    ))
+    .bind(state)
+    .bind(blobs)
+    .bind(&job.lease.job)
+    .bind(&job.lease.holder)
+    .execute(&mut **tx)
+    .await?;
+    Ok(saved.rows_affected() == 1)
+}
+
+fn encode(job: &Job) -> (String, Vec<u8>) {
+    (json!(job).to_string(), job.blobs.iter().flat_map(|id| *id.as_bytes()).collect())
+}
+
+fn decode((id, holder, state, blobs): Row) -> Result<Job, StoreError> {
+    let job: Job = serde_json::from_str(&state).map_err(|_| DAMAGED)?;
+    let blobs = blobs.chunks(32).map(|id| BlobId::try_from(id).map_err(|_| DAMAGED));
+    Ok(Job { lease: Lease { job: id, holder }, blobs: blobs.collect::<Result<_, _>>()?, ..job })
+}

@@ -1,0 +1,229 @@
+//! Bulk jobs: purges and deletions that reach the log in small batches.
+//!
+//! Only the last batch is recorded as a change, under the job's ID. Edges apply the log without gaps, so its receipt covers every
+//! earlier batch.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use wcdn_proto::BlobId;
+
+use crate::{
+    audit::{
+        author::Author,
+        model::{detail, detail::Before},
+    },
+    files::{
+        log_change::{Deletion, Selector},
+        model::FileId,
+    },
+    log::model::{Action, new_id},
+    vaults::model::VaultId,
+};
+
+/// Maximum number of blob IDs in a batch: ten frames.
+pub const BATCH_BLOBS: usize = 240;
+
+/// Maximum number of files in a batch: ten frames of names and two of blob IDs.
+pub(crate) const BATCH_FILES: usize = 48;
+
+/// A file's vault ID and name.
+pub(crate) type FilePath = (String, String);
+
+/// One log request of a bulk operation.
+#[derive(Debug, Clone, Default)]
+pub struct Batch {
+    /// Names of deleted files. The log resolves them again, because a new upload may have taken a name.
+    pub names: Vec<FilePath>,
+    /// Blobs to purge.
+    pub blobs: Vec<BlobId>,
+    /// The batch is rejected if any of these blobs is pinned.
+    pub unless_pinned: Vec<BlobId>,
+    /// Present on the last batch.
+    pub summary: Option<Summary>,
+    /// The job that this batch completes.
+    pub completes: Option<Lease>,
+}
+
+/// A bulk operation as the change list and the audit log record it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Summary {
+    /// Whether it deletes files. Otherwise it is a purge.
+    pub is_deletion: bool,
+    /// The digest of the request, compared when an idempotency token is reused.
+    pub digest: [u8; 32],
+    /// The detail of the audit entry.
+    pub detail: Value,
+    /// Number of blobs so far. It includes those left in the cache for other tenants, so that it reveals nothing about them.
+    pub ids: u64,
+}
+
+/// The right to run a job.
+#[derive(Debug, Clone, Default)]
+pub struct Lease {
+    /// The job's ID.
+    pub job: String,
+    /// Random, and replaced at every takeover.
+    pub holder: String,
+}
+
+/// What a job still has to read or delete.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Task {
+    /// Purges the content of the files that match.
+    Purge { selector: Selector, cursor: Cursor },
+    /// Deletes files.
+    Delete {
+        deletion: Deletion,
+        /// Files created after this time are kept: they were uploaded after the request. Unix time in milliseconds.
+        #[serde(rename = "changed_until_ms")]
+        created_until_ms: Option<u64>,
+        /// The name at which the scan of a vault continues.
+        from: Vec<u8>,
+    },
+    /// Only pending events are left.
+    Flush,
+}
+
+/// A position in the scan of the files that a selector may match.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Cursor {
+    #[default]
+    Start,
+    /// In the tag index, after this subject.
+    Tagged {
+        after: String,
+    },
+    /// Between vaults. With `only_tagged`, vaults without the tag are skipped.
+    NextVault {
+        after: String,
+        only_tagged: bool,
+    },
+    /// In a vault, at this name.
+    InVault {
+        id: String,
+        from: Vec<u8>,
+        only_tagged: bool,
+    },
+    End,
+}
+
+/// A job and its progress. It is stored as JSON, so new fields need defaults.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Job {
+    #[serde(skip)]
+    pub lease: Lease,
+    #[serde(with = "StoredAuthor")]
+    pub by: Author,
+    pub token: Option<String>,
+    pub summary: Summary,
+    pub task: Task,
+    /// Whether pinned blobs are purged too.
+    pub force: bool,
+    /// The vault to delete after its files.
+    pub removes: Option<VaultId>,
+    /// Number of files deleted so far.
+    #[serde(default)]
+    pub deleted: u64,
+    /// Names that are not in the log yet.
+    pub names: Vec<FilePath>,
+    /// Blobs that are not in the log yet.
+    #[serde(skip)]
+    pub blobs: Vec<BlobId>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Author")]
+struct StoredAuthor {
+    key_id: String,
+    name: String,
+    address: String,
+    request_id: String,
+}
+
+impl Summary {
+    /// Describes an action that is carried out in batches.
+    pub fn of(action: &Action) -> Self {
+        let is_deletion = matches!(action, Action::DeleteFiles(_));
+        let detail = detail::of_action(action, &Before::default());
+        Self { is_deletion, digest: action.digest(), detail, ids: 0 }
+    }
+
+    /// Returns the kind of the change.
+    pub fn kind(&self) -> &'static str {
+        if self.is_deletion { "file.delete" } else { "purge" }
+    }
+}
+
+impl Task {
+    /// Whether the task is going to delete this file, which is not in the trash.
+    pub(crate) fn deletes(&self, file: &FileId, vault: &str, created_at_ms: u64) -> bool {
+        match self {
+            Self::Delete { deletion: Deletion::Files(ids), .. } => ids.contains(file),
+            Self::Delete { deletion: Deletion::OfVault(id), created_until_ms, .. } => {
+                id.as_str() == vault && created_until_ms.is_none_or(|until| created_at_ms <= until)
+            }
+            _ => false,
+        }
+    }
+}
+
+impl Lease {
+    /// Creates a lease on `job` with a new holder.
+    pub fn new(job: String) -> Self {
+        Self { job, holder: format!("{:032x}", rand::random::<u128>()) }
+    }
+}
+
+impl Job {
+    /// Creates a job that has no pending events.
+    pub fn new(by: Author, summary: Summary, task: Task, now_ms: u64) -> Self {
+        let (lease, names, blobs) = (Lease::new(new_id(now_ms)), Vec::new(), Vec::new());
+        Self {
+            lease,
+            by,
+            token: None,
+            summary,
+            task,
+            force: true,
+            removes: None,
+            deleted: 0,
+            names,
+            blobs,
+        }
+    }
+
+    /// Creates a job that deletes files.
+    pub fn deletion(by: Author, deletion: Deletion, now_ms: u64) -> Self {
+        let summary = Summary::of(&Action::DeleteFiles(deletion.clone()));
+        let created_until_ms = matches!(deletion, Deletion::OfVault(_)).then_some(now_ms);
+        Self::new(
+            by,
+            summary,
+            Task::Delete { deletion, created_until_ms, from: Vec::new() },
+            now_ms,
+        )
+    }
+
+    /// Returns the key under which a repeated request finds this job.
+    pub fn subject(&self) -> String {
+        match (&self.token, &self.task) {
+            (Some(token), _) => format!("token {token}"),
+            (_, Task::Delete { deletion: Deletion::OfVault(vault), .. }) => vault.to_string(),
+            (_, Task::Delete { deletion: Deletion::LongTrashed(_), .. }) => "trash".to_owned(),
+            _ => self.lease.job.clone(),
+        }
+    }
+
+    /// Whether all pending events fit in one batch.
+    pub fn fits_one_batch(&self) -> bool {
+        self.names.len() <= BATCH_FILES && self.blobs.len() <= BATCH_BLOBS
+    }
+
+    /// Removes one batch from the pending events. Names come first, so that no name points to a purged blob.
+    pub fn take_batch(&mut self) -> Batch {
+        let names = self.names.split_off(self.names.len().saturating_sub(BATCH_FILES));
+        let max_blobs = if self.names.is_empty() { BATCH_BLOBS } else { 0 };
+        let blobs = self.blobs.split_off(self.blobs.len().saturating_sub(max_blobs));
+        Batch { names, blobs, ..Batch::default() }
+    }
+}

@@ -1,0 +1,248 @@
+//! The spool table, which holds uploads in chunks when several control planes share a database. Any of them can resume
+//! an upload that another received. With SQLite, uploads are in a directory next to the database and this table is
+//! empty.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+
+use super::UploadLease;
+use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number, sql};
+
+/// Error message for a file whose data was lost before it reached Walrus.
+const DATA_LOST: &str = "the uploaded data was lost; upload the file again";
+
+impl Store {
+    /// Adds a chunk. Returns false, and adds nothing, if another writer has taken over the upload.
+    pub async fn add_spooled(
+        &self,
+        name: &str,
+        start: u64,
+        bytes: &[u8],
+        lease: Option<&UploadLease>,
+    ) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        if let Some(lease) = lease
+            && !lease.renew(&mut tx).await?
+        {
+            return Ok(false);
+        }
+        sqlx::query(
+            "INSERT INTO spool (name, start, bytes) VALUES ($1, $2, $3) \
+             ON CONFLICT (name, start) DO UPDATE SET bytes = excluded.bytes",
+        )
+        .bind(name)
+        .bind(sql(start))
+        .bind(bytes)
+        .execute(&mut *tx)
+        .await?;
+        tx.commit().await?;
+        Ok(true)
+    }
+
+    /// Reads from `offset` to the end of its chunk. The result is empty past the last chunk.
+    pub async fn read_spooled(&self, name: &str, offset: u64) -> Result<Bytes, StoreError> {
+        let chunk: Option<(i64, Vec<u8>)> = sqlx::query_as(
+            "SELECT start, bytes FROM spool WHERE name = $1 AND start <= $2 \
+             ORDER BY start DESC LIMIT 1",
+        )
+        .bind(name)
+        .bind(sql(offset))
+        .fetch_optional(&self.readers)
+        .await?;
+        let Some((start, bytes)) = chunk else { return Ok(Bytes::new()) };
+        let chunk_offset =
+            usize::try_from(offset - number(start)).unwrap_or(usize::MAX).min(bytes.len());
+        Ok(Bytes::from(bytes).slice(chunk_offset..))
+    }
+
+    /// Deletes the chunks that start at or after `offset`, and returns the remaining length. Returns `None`, and deletes
+    /// nothing, if another writer has taken over the upload.
+    pub async fn truncate_spooled(
+        &self,
+        name: &str,
+        offset: u64,
+        lease: Option<&UploadLease>,
+    ) -> Result<Option<u64>, StoreError> {
+        let mut tx = self.write().await?;
+        if let Some(lease) = lease
+            && !lease.renew(&mut tx).await?
+        {
+            return Ok(None);
+        }
+        sqlx::query("DELETE FROM spool WHERE name = $1 AND start >= $2")
+            .bind(name)
+            .bind(sql(offset))
+            .execute(&mut *tx)
+            .await?;
+        let end: Option<i64> = sqlx::query_scalar(
+            "SELECT start + LENGTH(bytes) FROM spool WHERE name = $1 ORDER BY start DESC LIMIT 1",
+        )
+        .bind(name)
+        .fetch_optional(&mut *tx)
+        .await?;
+        tx.commit().await?;
+        Ok(Some(end.map_or(0, number)))
+    }
+
+    /// Returns the total size of the spool in bytes.
+    pub async fn spool_size_bytes(&self) -> Result<u64, StoreError> {
+        let bytes: i64 =
+            sqlx::query_scalar("SELECT CAST(COALESCE(SUM(LENGTH(bytes)), 0) AS BIGINT) FROM spool")
+                .fetch_one(&self.readers)
+                .await?;
+        Ok(number(bytes))
+    }
+
+    /// Returns the spool names that sort before `before`.
+    pub async fn spooled_names(&self, before: &str) -> Result<Vec<String>, StoreError> {
+        let names = sqlx::query_scalar("SELECT DISTINCT name FROM spool WHERE name < $1")
+            .bind(before)
+            .fetch_all(&self.readers)
+            .await?;
+        Ok(names)
+    }
+
+    /// Returns those of these spool names whose data is still needed.
+    pub async fn needed_in_spool(&self, names: &[String]) -> Result<BTreeSet<String>, StoreError> {
+        let mut readers = self.readers.acquire().await?;
+        let mut needed = BTreeSet::new();
+        for names in names.chunks(ROWS) {
+            let mut select =
+                Statement::new(&readers, "SELECT spool FROM blobs WHERE spool <> '' AND spool IN ");
+            select.list(names.iter().cloned());
+            select.push(" UNION SELECT retained FROM blobs WHERE retained <> '' AND retained IN ");
+            select.list(names.iter().cloned());
+            select.push(" UNION SELECT spool FROM uploads WHERE spool <> '' AND spool IN ");
+            select.list(names.iter().cloned());
+            let found: Vec<String> = select.build_scalar().fetch_all(&mut *readers).await?;
+            needed.extend(found);
+        }
+        Ok(needed)
+    }
+
+    /// Compares the database with the names and lengths that the spool actually holds. A file whose data is missing is
+    /// marked as failed, and such an upload is deleted. Returns the number of affected files.
+    pub async fn reconcile_spool(
+        &self,
+        on_disk: &BTreeMap<String, u64>,
+    ) -> Result<usize, StoreError> {
+        let is_lost = |(name, length): &(String, i64)| {
+            on_disk.get(name).is_none_or(|actual_len| *actual_len < number(*length))
+        };
+        let mut tx = self.write().await?;
+        let files =
+            expected_lengths(&mut tx, "SELECT spool, length FROM blobs WHERE spool <> ''").await?;
+        let files: Vec<String> = files.into_iter().filter(is_lost).map(|(name, _)| name).collect();
+        for names in files.chunks(ROWS) {
+            // A certified blob stays certified until it expires.
+            let mut update = Statement::new(
+                &tx,
+                "UPDATE blobs SET spool = '', state = CASE WHEN state = 3 THEN 3 ELSE 4 END, \
+                 problem = CASE WHEN state = 3 THEN '' ELSE ",
+            );
+            update.bind(DATA_LOST.to_owned()).push(" END WHERE spool <> '' AND spool IN ");
+            update.list(names.iter().cloned());
+            update.build().execute(&mut *tx).await?;
+        }
+        let retained = "SELECT retained, length FROM blobs WHERE retained <> ''";
+        for (name, _) in expected_lengths(&mut tx, retained).await?.into_iter().filter(is_lost) {
+            sqlx::query(
+                "UPDATE blobs SET retained = '', problem = CASE WHEN state = 3 THEN '' ELSE $1 END \
+                 WHERE retained <> '' AND retained = $2",
+            )
+            .bind(DATA_LOST)
+            .bind(name)
+            .execute(&mut *tx)
+            .await?;
+        }
+        let uploads = "SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0";
+        let uploads = expected_lengths(&mut tx, uploads).await?.into_iter().filter(is_lost);
+        let uploads: Vec<String> = uploads.map(|(name, _)| name).collect();
+        for names in uploads.chunks(ROWS) {
+            let mut delete =
+                Statement::new(&tx, "DELETE FROM uploads WHERE spool <> '' AND spool IN ");
+            delete.list(names.iter().cloned());
+            delete.build().execute(&mut *tx).await?;
+        }
+        tx.commit().await?;
+        Ok(files.len())
+    }
+
+    /// Returns the size of the write connection pool.
+    pub fn writer_pool_size(&self) -> u32 {
+        self.writer.options().get_max_connections()
+    }
+}
+
+/// Runs a query for spool names and their expected lengths.
+async fn expected_lengths(
+    tx: &mut Tx,
+    select: &'static str,
+) -> Result<Vec<(String, i64)>, StoreError> {
+    Ok(sqlx::query_as(select).fetch_all(&mut **tx).await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use wcdn_proto::pb::admin::v1::VersionState;
+
+    use crate::{
+        fixtures::{begin, upload},
+        testing::{Backend, on_both},
+        uploads::{Upload, tests::whole},
+    };
+
+    on_both!(
+        pieces_are_read_from_any_byte_on_and_cut_where_they_begin,
+        what_is_gone_has_failed_and_the_same_is_kept_when_it_comes_again,
+    );
+
+    async fn pieces_are_read_from_any_byte_on_and_cut_where_they_begin(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        for (start, bytes) in [(0, "one"), (3, "two"), (6, "three")] {
+            assert!(store.add_spooled("a", start, bytes.as_bytes(), None).await.unwrap());
+        }
+        assert!(store.add_spooled("b", 0, b"other", None).await.unwrap());
+        assert_eq!(store.read_spooled("a", 0).await.unwrap(), "one");
+        assert_eq!(store.read_spooled("a", 4).await.unwrap(), "wo");
+        assert_eq!(store.read_spooled("a", 11).await.unwrap(), "");
+        assert_eq!(store.read_spooled("none", 0).await.unwrap(), "");
+        assert_eq!(store.spool_size_bytes().await.unwrap(), 16);
+        assert_eq!(store.truncate_spooled("a", 11, None).await.unwrap(), Some(11));
+        assert_eq!(store.truncate_spooled("a", 3, None).await.unwrap(), Some(3));
+        assert_eq!(
+            store.truncate_spooled("a", 6, None).await.unwrap(),
+            Some(3),
+            "the rest is gone"
+        );
+        assert_eq!(store.read_spooled("a", 3).await.unwrap(), "");
+        let names = store.spooled_names("b").await.unwrap();
+        assert_eq!(names, ["a"]);
+        assert!(store.needed_in_spool(&names).await.unwrap().is_empty());
+    }
+
+    async fn what_is_gone_has_failed_and_the_same_is_kept_when_it_comes_again(on: Backend) {
+        let (_fresh, store) = on.store().await;
+        let (whole_one, part) = (upload("one"), Upload { received: 5, ..upload("two") });
+        let new = whole(&store, &whole_one).await;
+        let file = store.add_version(&new).await.unwrap().unwrap().file;
+        begin(&store, &part).await;
+        begin(&store, &upload("three")).await;
+        let there = [("place-one", 10), ("place-two", 5)].map(|(name, n)| (name.to_owned(), n));
+        assert_eq!(store.reconcile_spool(&BTreeMap::from(there)).await.unwrap(), 0);
+        assert!(store.upload("two", "k1").await.unwrap().is_some());
+        let short = BTreeMap::from([("place-one".to_owned(), 9)]);
+        assert_eq!(store.reconcile_spool(&short).await.unwrap(), 1);
+        let stored = store.file(&file.id).await.unwrap().unwrap().current.stored;
+        assert_eq!(stored.state, VersionState::Failed);
+        assert_eq!(stored.problem, "the uploaded data was lost; upload the file again");
+        assert!(store.upload("two", "k1").await.unwrap().is_none());
+        assert!(store.upload("three", "k1").await.unwrap().is_some(), "none of it had come");
+        let again = store.add_version(&new).await.unwrap().unwrap();
+        assert!(again.needs_spool);
+        assert_eq!(again.file.current.stored.state, VersionState::Received);
+    }
+}

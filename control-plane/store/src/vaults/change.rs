@@ -1,0 +1,191 @@
+//! Updating and deleting vaults.
+
+use serde_json::json;
+
+use super::{
+    VaultRefused, audit_detail, audit_entry, find_by_normalized_name, folded, locked,
+    model::{Access, Vault, VaultId, VaultScope, VaultSettings},
+    normalize_nfc, reserved, size_limit,
+};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::author::Author,
+    files::{names, tags},
+    members, sql,
+};
+
+/// A partial update of a vault. Fields that are `None` stay unchanged.
+#[derive(Debug, Clone, Default)]
+pub struct VaultChange {
+    pub name: Option<String>,
+    pub owner: Option<String>,
+    pub tags: Option<Vec<String>>,
+    pub epochs: Option<u32>,
+    pub renews: Option<bool>,
+    pub batches: Option<bool>,
+    pub max_bytes: Option<u64>,
+    pub backend: Option<String>,
+    pub access: Option<Access>,
+    pub max_age_s: Option<u32>,
+    pub is_site: Option<bool>,
+}
+
+impl VaultChange {
+    /// Returns the settings that result from applying this update.
+    fn applied_to(self, old: VaultSettings) -> VaultSettings {
+        VaultSettings {
+            owner: self.owner.unwrap_or(old.owner),
+            tags: self.tags.unwrap_or(old.tags),
+            epochs: self.epochs.unwrap_or(old.epochs),
+            renews: self.renews.unwrap_or(old.renews),
+            batches: self.batches.unwrap_or(old.batches),
+            max_bytes: self.max_bytes.unwrap_or(old.max_bytes),
+            backend: self.backend.unwrap_or(old.backend),
+            is_encrypted: old.is_encrypted,
+            access: self.access.unwrap_or(old.access),
+            max_age_s: self.max_age_s.unwrap_or(old.max_age_s),
+            is_site: self.is_site.unwrap_or(old.is_site),
+        }
+    }
+}
+
+impl Store {
+    /// Updates a vault if it is at `revision`. A revision of 0 matches any.
+    pub async fn update_vault(
+        &self,
+        id: &VaultId,
+        revision: u64,
+        mut change: VaultChange,
+        author: &Author,
+    ) -> Result<Result<Vault, VaultRefused>, StoreError> {
+        if change.name.is_some() {
+            self.reserve_freed_names().await?;
+        }
+        let mut tx = self.write().await?;
+        let Some(before) = locked(&mut tx, id).await? else {
+            return Ok(Err(VaultRefused::NotFound));
+        };
+        if revision != 0 && revision != before.revision {
+            return Ok(Err(VaultRefused::RevisionMismatch { revision: before.revision }));
+        }
+        let name = change.name.take().unwrap_or_else(|| before.name.clone());
+        if name != before.name
+            && find_by_normalized_name(&mut tx, &name, id.as_str()).await?.is_some()
+        {
+            return Ok(Err(VaultRefused::NameTaken(name)));
+        }
+        let caller = size_limit::scope_of_key(&mut tx, &author.key_id).await?;
+        let former_limit = size_limit::operator_limit(&mut tx, &before).await?;
+        let mut operator_limit = former_limit;
+        if let Some(requested) = change.max_bytes {
+            let current = before.settings.max_bytes;
+            if caller == VaultScope::All {
+                operator_limit = requested;
+            } else if let Err(refused) = size_limit::check(former_limit, current, requested) {
+                return Ok(Err(refused));
+            }
+        }
+        let settings = change.applied_to(before.settings.clone());
+        if settings.conflicts_with_tusky() {
+            return Ok(Err(VaultRefused::UnsupportedByBackend));
+        }
+        let mut after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
+        if let Err(error) = write(&mut tx, &after).await {
+            // Another vault may have taken the name concurrently.
+            let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
+            let refused = || Ok(Err(VaultRefused::NameTaken(after.name.clone())));
+            return if is_taken { refused() } else { Err(error.into()) };
+        }
+        let is_renamed = normalize_nfc(&after.name) != normalize_nfc(&before.name);
+        if is_renamed {
+            let inherited = match reserved::claim(&mut tx, &after, &caller).await? {
+                Ok(limit) => limit,
+                Err(refused) => return Ok(Err(refused)),
+            };
+            operator_limit = size_limit::stricter(operator_limit, inherited);
+            after.settings.max_bytes = size_limit::stricter(after.settings.max_bytes, inherited);
+            reserved::reserve(&mut tx, &before, former_limit).await?;
+        }
+        size_limit::save(&mut tx, &after, operator_limit).await?;
+        tags::set(&mut tx, id.as_str(), &after.settings.tags).await?;
+        if after.needs_edge_update(&before) {
+            let aliases = [id.as_str(), &before.name, &after.name];
+            names::enqueue_vault(&mut tx, &aliases).await?;
+        }
+        let mut detail = json!({
+            "name": after.name,
+            "before": audit_detail(&before.settings),
+            "after": audit_detail(&after.settings),
+        });
+        if is_renamed {
+            detail[reserved::AUDIT_FIELD] = json!(before.name);
+        }
+        audit::append(&mut tx, &[audit_entry("vault.update", id, detail, author)]).await?;
+        tx.commit().await?;
+        Ok(Ok(after))
+    }
+
+    /// Deletes a vault, which must be empty.
+    pub async fn remove_vault(
+        &self,
+        id: &VaultId,
+        author: &Author,
+    ) -> Result<Result<(), VaultRefused>, StoreError> {
+        self.reserve_freed_names().await?;
+        let mut tx = self.write().await?;
+        let Some(vault) = locked(&mut tx, id).await? else {
+            return Ok(Err(VaultRefused::NotFound));
+        };
+        if vault.files > 0 {
+            return Ok(Err(VaultRefused::NotEmpty { files: vault.files }));
+        }
+        let operator_limit = size_limit::operator_limit(&mut tx, &vault).await?;
+        reserved::reserve(&mut tx, &vault, operator_limit).await?;
+        tags::set(&mut tx, id.as_str(), &[]).await?;
+        members::delete_for_vault(&mut tx, id).await?;
+        sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
+        names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
+        let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
+        detail[reserved::AUDIT_FIELD] = json!(vault.name);
+        audit::append(&mut tx, &[audit_entry("vault.delete", id, detail, author)]).await?;
+        tx.commit().await?;
+        Ok(Ok(()))
+    }
+}
+
+async fn write(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
+    let VaultSettings {
+        owner,
+        tags,
+        epochs,
+        renews,
+        batches,
+        max_bytes,
+        backend,
+        is_encrypted: _,
+        access,
+        max_age_s,
+        is_site,
+    } = &vault.settings;
+    sqlx::query(
+        "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, renews = $6, \
+         batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, site = $12, \
+         revision = revision + 1 WHERE id = $13",
+    )
+    .bind(&vault.name)
+    .bind(folded(&vault.name))
+    .bind(owner)
+    .bind(tags::encode(tags))
+    .bind(i64::from(*epochs))
+    .bind(i64::from(*renews))
+    .bind(i64::from(*batches))
+    .bind(sql(*max_bytes))
+    .bind(backend)
+    .bind(access.number())
+    .bind(i64::from(*max_age_s))
+    .bind(i64::from(*is_site))
+    .bind(vault.id.as_str())
+    .execute(&mut **tx)
+    .await
+    .map(drop)
+}

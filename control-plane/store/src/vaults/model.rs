@@ -1,0 +1,270 @@
+//! Vaults, their settings and their access rules.
+
+use wcdn_proto::pb::{
+    admin::v1::{self as admin, VaultAccess},
+    edge::v1 as edge,
+};
+
+use crate::keys::model::Settings;
+
+/// Defines an ID type: a prefix for the kind of record, followed by unguessable digits.
+macro_rules! id {
+    ($(#[$doc:meta])* $Name:ident, $prefix:literal) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+        pub struct $Name(String);
+
+        impl $Name {
+            /// Generates an ID. IDs sort by creation time.
+            pub fn new(now_ms: u64) -> Self {
+                let mut bytes = rand::random::<[u8; 15]>();
+                bytes[..6].copy_from_slice(&now_ms.to_be_bytes()[2..]);
+                Self(format!(concat!($prefix, "_{}"), $crate::base32::encode(&bytes)))
+            }
+
+            pub fn as_str(&self) -> &str {
+                &self.0
+            }
+        }
+
+        impl std::str::FromStr for $Name {
+            type Err = ();
+
+            fn from_str(text: &str) -> Result<Self, ()> {
+                let digits = text.strip_prefix(concat!($prefix, "_")).ok_or(())?;
+                let is_digit = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+                let is_id = digits.len() == 24 && digits.bytes().all(is_digit);
+                if is_id { Ok(Self(text.to_owned())) } else { Err(()) }
+            }
+        }
+
+        impl std::fmt::Display for $Name {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str(&self.0)
+            }
+        }
+    };
+}
+
+pub(crate) use id;
+
+id! {
+    /// The id of a vault.
+    VaultId, "vlt"
+}
+
+/// A stored vault record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Vault {
+    pub id: VaultId,
+    /// Unique.
+    pub name: String,
+    pub settings: VaultSettings,
+    /// Unix time in milliseconds.
+    pub created_at_ms: u64,
+    pub created_by: String,
+    pub revision: u64,
+    /// Number of files, including those in the trash.
+    pub files: u64,
+    /// Total size of all versions.
+    pub bytes: u64,
+}
+
+/// Settings that a caller with write access to the vault can change.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct VaultSettings {
+    /// The tenant that owns the vault.
+    pub owner: String,
+    pub tags: Vec<String>,
+    /// Storage duration in epochs; 0 uses the control plane's default.
+    pub epochs: u32,
+    /// Whether current versions are renewed before they expire.
+    pub renews: bool,
+    /// Whether small files are batched into quilts.
+    pub batches: bool,
+    /// Quota for all versions together; 0 for no limit.
+    pub max_bytes: u64,
+    /// The Tusky endpoint that stores the files; empty to use Walrus publishers.
+    pub backend: String,
+    /// Whether clients encrypt files before upload. Fixed at creation.
+    pub is_encrypted: bool,
+    /// Access policy for named URLs.
+    pub access: Access,
+    /// Browser cache TTL of named URLs in seconds; 0 to revalidate every time.
+    pub max_age_s: u32,
+    /// Whether the vault is served as a website, with index pages and site rules.
+    pub is_site: bool,
+}
+
+/// Access policy for named URLs. Blob URLs are always public, because Walrus is public.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Access {
+    /// No credentials are required.
+    #[default]
+    Public,
+    /// Requires an API key with read access to the vault, or a signed URL.
+    Key,
+    /// Requires a signed URL.
+    Private,
+}
+
+/// Error text for storage settings on a vault that Tusky stores.
+pub const TUSKY_SETTINGS_CONFLICT: &str = "is a Tusky endpoint, which controls retention and batching itself; omit epochs, renew and batch";
+
+impl VaultSettings {
+    /// Whether the vault uses Tusky but sets options that Tusky controls.
+    pub fn conflicts_with_tusky(&self) -> bool {
+        !self.backend.is_empty() && (self.epochs > 0 || self.renews || self.batches)
+    }
+}
+
+impl Access {
+    /// Parses the number used in messages and in the database.
+    pub fn of(number: i64) -> Option<Self> {
+        match VaultAccess::try_from(i32::try_from(number).ok()?).ok()? {
+            VaultAccess::Unspecified => None,
+            VaultAccess::Public => Some(Self::Public),
+            VaultAccess::Key => Some(Self::Key),
+            VaultAccess::Private => Some(Self::Private),
+        }
+    }
+
+    /// Returns the number used in messages and in the database.
+    pub fn number(self) -> i64 {
+        i64::from(i32::from(VaultAccess::from(self)))
+    }
+
+    /// Returns the lowercase name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Public => "public",
+            Self::Key => "key",
+            Self::Private => "private",
+        }
+    }
+}
+
+impl From<Access> for VaultAccess {
+    fn from(access: Access) -> Self {
+        match access {
+            Access::Public => Self::Public,
+            Access::Key => Self::Key,
+            Access::Private => Self::Private,
+        }
+    }
+}
+
+impl From<Access> for edge::Access {
+    fn from(access: Access) -> Self {
+        match access {
+            Access::Public => Self::Public,
+            Access::Key => Self::Key,
+            Access::Private => Self::Private,
+        }
+    }
+}
+
+/// The vaults that a caller can access: all of them, or those selected by owner or ID.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum VaultScope {
+    All,
+    Only { owners: Vec<String>, vaults: Vec<VaultId> },
+}
+
+impl VaultScope {
+    /// Returns the scope of an API key with these settings.
+    pub fn of(settings: &Settings) -> Self {
+        if !settings.is_bound() {
+            return Self::All;
+        }
+        // Entries that are not IDs predate vaults. A vault with such a name today belongs to someone else.
+        let vaults = settings.vaults.iter().filter_map(|text| text.parse().ok()).collect();
+        Self::Only { owners: settings.owners.clone(), vaults }
+    }
+
+    /// Whether the scope includes `vault`.
+    pub fn includes(&self, vault: &Vault) -> bool {
+        match self {
+            Self::All => true,
+            Self::Only { owners, vaults } => {
+                owners.contains(&vault.settings.owner) || vaults.contains(&vault.id)
+            }
+        }
+    }
+}
+
+impl Vault {
+    pub fn to_wire(&self) -> admin::Vault {
+        let VaultSettings {
+            owner,
+            tags,
+            epochs,
+            renews,
+            batches,
+            max_bytes,
+            backend,
+            is_encrypted,
+            access,
+            max_age_s,
+            is_site,
+        } = self.settings.clone();
+        admin::Vault {
+            id: self.id.to_string(),
+            name: self.name.clone(),
+            owner,
+            tags,
+            epochs,
+            renew: renews,
+            max_bytes,
+            batch: batches,
+            created_at_ms: self.created_at_ms,
+            created_by: self.created_by.clone(),
+            revision: self.revision,
+            files: self.files,
+            bytes: self.bytes,
+            backend,
+            encrypted: is_encrypted,
+            access: VaultAccess::from(access).into(),
+            max_age_s,
+            site: is_site,
+        }
+    }
+
+    /// Whether a field that edges use differs from `before`: the name, owner, access policy or serving options.
+    pub fn needs_edge_update(&self, before: &Self) -> bool {
+        let serving_options = |vault: &Self| {
+            let VaultSettings { access, max_age_s, is_site, .. } = vault.settings;
+            (access, max_age_s, is_site)
+        };
+        serving_options(self) != serving_options(before)
+            || self.name != before.name
+            || self.settings.owner != before.settings.owner
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_reaches_vaults_by_their_ids_and_none_by_a_name() {
+        let id = VaultId::new(1);
+        let bound = |text: &str| {
+            VaultScope::of(&Settings { vaults: vec![text.to_owned()], ..Settings::unrestricted() })
+        };
+        let only = |vaults| VaultScope::Only { owners: Vec::new(), vaults };
+        assert_eq!(bound(id.as_str()), only(vec![id]));
+        assert_eq!(bound("photos"), only(Vec::new()));
+        assert_eq!(VaultScope::of(&Settings::unrestricted()), VaultScope::All);
+    }
+
+    #[test]
+    fn who_gets_files_by_name_is_stored_as_it_travels_to_both_sides() {
+        for access in [Access::Public, Access::Key, Access::Private] {
+            assert_eq!(Access::of(access.number()), Some(access));
+            assert_eq!(i64::from(i32::from(edge::Access::from(access))), access.number());
+        }
+        assert_eq!((Access::of(0), Access::of(4), Access::of(i64::MAX)), (None, None, None));
+        assert_eq!(VaultSettings::default().access, Access::Public);
+    }
+}

@@ -1,0 +1,190 @@
+//! Updating, disabling and deleting webhooks.
+
+use serde_json::json;
+
+use super::{
+    DAMAGED, WebhookRefused, audit_detail, audit_entry, find, lines,
+    model::{Url, Webhook, WebhookId, events::Pattern},
+    update_subscriptions,
+};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::{author::Author, model::AuditDraft},
+    now_ms, sql,
+    vaults::model::VaultId,
+};
+
+/// A partial update of a webhook. Fields that are `None` stay unchanged.
+#[derive(Debug, Clone, Default)]
+pub struct WebhookChange {
+    pub name: Option<String>,
+    pub url: Option<Url>,
+    pub events: Option<Vec<Pattern>>,
+    pub vaults: Option<Vec<VaultId>>,
+    pub enabled: Option<bool>,
+}
+
+/// The reason shown for a webhook that was disabled because its API key is no longer valid.
+const KEY_INVALID_REASON: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
+
+/// Disables a webhook that cannot continue, and emits an event about it.
+pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result<(), StoreError> {
+    let found: Option<(String, String)> = sqlx::query_as(
+        "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE id = $2 AND enabled = 1 \
+         RETURNING name, created_by",
+    )
+    .bind(reason)
+    .bind(id.as_str())
+    .fetch_optional(&mut **tx)
+    .await?;
+    let Some((name, creator)) = found else { return Ok(()) };
+    audit::append(tx, &[disable_audit_entry(id.as_str(), &name, &creator, reason)]).await?;
+    update_subscriptions(tx).await
+}
+
+/// Disables the webhooks that a key created. Otherwise its former holder would keep receiving events.
+pub(crate) async fn disable_for_key(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
+    let disabled: Vec<(String, String)> = sqlx::query_as(
+        "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE created_by = $2 AND enabled = 1 \
+         RETURNING id, name",
+    )
+    .bind(KEY_INVALID_REASON)
+    .bind(key)
+    .fetch_all(&mut **tx)
+    .await?;
+    if disabled.is_empty() {
+        return Ok(());
+    }
+    let draft =
+        |(id, name): &(String, String)| disable_audit_entry(id, name, key, KEY_INVALID_REASON);
+    audit::append(tx, &disabled.iter().map(draft).collect::<Vec<_>>()).await?;
+    update_subscriptions(tx).await
+}
+
+fn disable_audit_entry(id: &str, name: &str, creator: &str, reason: &str) -> AuditDraft {
+    let detail = json!({"name": name, "reason": reason, "madeBy": creator});
+    AuditDraft::system("webhook.disable", id, detail)
+}
+
+impl Store {
+    /// Updates a webhook.
+    pub async fn update_webhook(
+        &self,
+        id: &WebhookId,
+        change: WebhookChange,
+        author: &Author,
+    ) -> Result<Result<Webhook, WebhookRefused>, StoreError> {
+        let mut tx = self.write().await?;
+        sqlx::query("UPDATE webhooks SET name = name WHERE id = $1")
+            .bind(id.as_str())
+            .execute(&mut *tx)
+            .await?;
+        let Some(before) = find(&mut tx, id.as_str()).await? else {
+            return Ok(Err(WebhookRefused::NotFound));
+        };
+        let is_reenabled = change.enabled == Some(true) && !before.enabled;
+        if is_reenabled && !is_key_valid(&mut tx, &before.created_by).await? {
+            return Ok(Err(WebhookRefused::CreatorKeyInvalid));
+        }
+        let after = Webhook {
+            name: change.name.unwrap_or_else(|| before.name.clone()),
+            url: change.url.unwrap_or_else(|| before.url.clone()),
+            events: change.events.unwrap_or_else(|| before.events.clone()),
+            vaults: change.vaults.unwrap_or_else(|| before.vaults.clone()),
+            enabled: change.enabled.unwrap_or(before.enabled),
+            ..before.clone()
+        };
+        if let Err(error) = write(&mut tx, &after).await {
+            let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
+            return if is_taken { Ok(Err(WebhookRefused::NameTaken)) } else { Err(error.into()) };
+        }
+        if is_reenabled {
+            // A re-enabled webhook starts with no failure history.
+            sqlx::query(
+                "UPDATE webhooks SET enabled_at_ms = $1, disabled_reason = '', failures = 0, \
+                 failing_since_ms = 0, rests_until_ms = 0 WHERE id = $2",
+            )
+            .bind(sql(now_ms()))
+            .bind(id.as_str())
+            .execute(&mut *tx)
+            .await?;
+        }
+        let detail = json!({"before": audit_detail(&before), "after": audit_detail(&after)});
+        audit::append(&mut tx, &[audit_entry("webhook.update", id, detail, author)]).await?;
+        update_subscriptions(&mut tx).await?;
+        let after = find(&mut tx, id.as_str()).await?.ok_or(DAMAGED)?;
+        tx.commit().await?;
+        Ok(Ok(after))
+    }
+
+    /// Rotates a webhook's secret. The previous secret also signs until `former_until_ms`. Returns `None` if the
+    /// webhook does not exist.
+    pub async fn rotate_webhook(
+        &self,
+        id: &WebhookId,
+        former_until_ms: u64,
+        author: &Author,
+    ) -> Result<Option<Webhook>, StoreError> {
+        let mut tx = self.write().await?;
+        sqlx::query("UPDATE webhooks SET secret = secret + 1, former_until_ms = $1 WHERE id = $2")
+            .bind(sql(former_until_ms))
+            .bind(id.as_str())
+            .execute(&mut *tx)
+            .await?;
+        let Some(webhook) = find(&mut tx, id.as_str()).await? else { return Ok(None) };
+        let detail = json!({"name": webhook.name, "formerUntilMs": former_until_ms});
+        audit::append(&mut tx, &[audit_entry("webhook.rotate", id, detail, author)]).await?;
+        tx.commit().await?;
+        Ok(Some(webhook))
+    }
+
+    /// Deletes a webhook. Its deliveries are pruned later, on the normal schedule. Returns false if it does not exist.
+    pub async fn remove_webhook(
+        &self,
+        id: &WebhookId,
+        author: &Author,
+    ) -> Result<bool, StoreError> {
+        let mut tx = self.write().await?;
+        let name: Option<String> =
+            sqlx::query_scalar("DELETE FROM webhooks WHERE id = $1 RETURNING name")
+                .bind(id.as_str())
+                .fetch_optional(&mut *tx)
+                .await?;
+        let Some(name) = name else { return Ok(false) };
+        audit::append(&mut tx, &[audit_entry("webhook.delete", id, json!({"name": name}), author)])
+            .await?;
+        update_subscriptions(&mut tx).await?;
+        tx.commit().await?;
+        Ok(true)
+    }
+}
+
+/// Returns whether the key with this name is neither revoked nor expired.
+async fn is_key_valid(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
+    let found: Option<String> = sqlx::query_scalar(
+        "SELECT id FROM api_keys WHERE name = $1 AND revoked_at_ms = 0 \
+         AND (expires_at_ms = 0 OR expires_at_ms > $2)",
+    )
+    .bind(key)
+    .bind(sql(now_ms()))
+    .fetch_optional(&mut **tx)
+    .await?;
+    Ok(found.is_some())
+}
+
+async fn write(tx: &mut Tx, webhook: &Webhook) -> Result<(), sqlx::Error> {
+    // Disabling a webhook manually records no reason.
+    sqlx::query(
+        "UPDATE webhooks SET name = $1, url = $2, events = $3, vaults = $4, enabled = $5, \
+         disabled_reason = CASE WHEN $5 = enabled THEN disabled_reason ELSE '' END WHERE id = $6",
+    )
+    .bind(&webhook.name)
+    .bind(webhook.url.to_string())
+    .bind(lines(&webhook.events))
+    .bind(lines(&webhook.vaults))
+    .bind(i64::from(webhook.enabled))
+    .bind(webhook.id.as_str())
+    .execute(&mut **tx)
+    .await
+    .map(drop)
+}

@@ -1,0 +1,145 @@
+//! Fan-out of events into deliveries, one for each webhook that subscribes to the event and may receive it.
+//!
+//! Only the holder of the job fans out events and records delivery results. Both hold its fence, so neither sees the
+//! other half done. That keeps the events about one subject in order: a later one is not due while an earlier one is
+//! pending.
+
+use std::collections::BTreeSet;
+
+use super::{
+    listeners::{self, Listener},
+    model::{DeliveryId, DeliveryState, Event},
+    outbox,
+};
+use crate::{
+    ROWS, Store, StoreError, Tx,
+    db::{row::from_row, statement::Statement},
+    jobs::Fence,
+    now_ms, sql,
+};
+
+from_row! {
+    struct Row {
+        number: i64,
+        kind: String,
+        subject: String,
+        vault: String,
+        owner: String,
+        key: String,
+        body: String,
+    }
+}
+
+/// A delivery to insert.
+struct NewDelivery<'a> {
+    webhook: &'a str,
+    number: i64,
+    event: &'a Event,
+    /// Whether an earlier delivery about the same subject is still pending.
+    is_blocked: bool,
+}
+
+/// Approximate maximum number of deliveries created per transaction. Other changes wait during it.
+const MAX_DELIVERIES_PER_TX: usize = 5_000;
+
+impl Row {
+    fn event(self) -> (i64, Event) {
+        let Self { number, kind, subject, vault, owner, key, body } = self;
+        (number, Event { kind, subject, vault, owner, key, body })
+    }
+}
+
+impl Store {
+    /// Creates deliveries for the oldest events in the outbox. Returns false if it was empty.
+    pub async fn fan_out_events(&self, fence: Fence) -> Result<bool, StoreError> {
+        // The outbox is usually empty, and checking on a reader blocks no writer.
+        let rows: Vec<Row> = sqlx::query_as(
+            "SELECT number, kind, subject, vault, owner, key, body FROM outbox ORDER BY number LIMIT $1",
+        )
+        .bind(i64::try_from(ROWS).unwrap_or(i64::MAX))
+        .fetch_all(&self.readers)
+        .await?;
+        let mut events: Vec<(i64, Event)> = rows.into_iter().map(Row::event).collect();
+        if events.is_empty() {
+            return Ok(false);
+        }
+        let mut tx = self.write().await?;
+        fence.hold(&mut tx).await?;
+        let listeners = listeners::all(&mut tx).await?;
+        events.truncate((MAX_DELIVERIES_PER_TX / listeners.len().max(1)).max(1));
+        let mut pending = pending_subjects(&mut tx, &events, &listeners).await?;
+        let mut new = Vec::new();
+        for (number, event) in &events {
+            for listener in listeners.iter().filter(|listener| listener.accepts(event)) {
+                let (webhook, subject) = (listener.id().as_str(), &event.subject);
+                let is_blocked =
+                    !subject.is_empty() && !pending.insert((webhook.to_owned(), subject.clone()));
+                new.push(NewDelivery { webhook, number: *number, event, is_blocked });
+            }
+        }
+        insert(&mut tx, &new).await?;
+        let last = events.last().map_or(0, |(number, _)| *number);
+        sqlx::query("DELETE FROM outbox WHERE number <= $1").bind(last).execute(&mut *tx).await?;
+        tx.commit().await?;
+        Ok(true)
+    }
+
+    /// Queues events that have no audit entry. Returns the number of webhooks that will receive each.
+    pub async fn send_events(&self, events: Vec<Event>) -> Result<Vec<u32>, StoreError> {
+        let mut tx = self.write().await?;
+        let listeners = listeners::all(&mut tx).await?;
+        let count_listeners =
+            |event: &Event| listeners.iter().filter(|listener| listener.accepts(event)).count();
+        let counts: Vec<usize> = events.iter().map(count_listeners).collect();
+        let subscribed = events.into_iter().zip(&counts).filter(|(_, count)| **count > 0);
+        outbox::append_events(&mut tx, &subscribed.map(|(event, _)| event).collect::<Vec<_>>())
+            .await?;
+        tx.commit().await?;
+        Ok(counts.into_iter().map(|count| u32::try_from(count).unwrap_or(u32::MAX)).collect())
+    }
+}
+
+/// Returns the webhook and subject of the pending deliveries that share a subject with these events.
+async fn pending_subjects(
+    tx: &mut Tx,
+    events: &[(i64, Event)],
+    listeners: &[Listener],
+) -> Result<BTreeSet<(String, String)>, StoreError> {
+    let subjects: BTreeSet<&String> = events.iter().map(|(_, event)| &event.subject).collect();
+    let subjects: Vec<String> = subjects.into_iter().filter(|it| !it.is_empty()).cloned().collect();
+    if subjects.is_empty() || listeners.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let mut select = Statement::new(
+        tx,
+        "SELECT DISTINCT webhook, subject FROM deliveries WHERE state = 1 AND webhook IN ",
+    );
+    select.list(listeners.iter().map(|listener| listener.id().to_string()));
+    select.push(" AND subject IN ").list(subjects);
+    let pending: Vec<(String, String)> = select.build_as().fetch_all(&mut **tx).await?;
+    Ok(pending.into_iter().collect())
+}
+
+async fn insert(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<(), StoreError> {
+    let now = now_ms();
+    for new in new.chunks(ROWS) {
+        let mut insert = Statement::new(
+            tx,
+            "INSERT INTO deliveries (id, webhook, number, kind, subject, body, state, created_at_ms, \
+             next_at_ms) VALUES ",
+        );
+        insert.rows(new, |row, NewDelivery { webhook, number, event, is_blocked }| {
+            row.bind(DeliveryId::new(now).to_string())
+                .bind((*webhook).to_owned())
+                .bind(*number)
+                .bind(&event.kind)
+                .bind(&event.subject)
+                .bind(&event.body)
+                .bind(DeliveryState::Waiting.number())
+                .bind(sql(now))
+                .bind(if *is_blocked { 0 } else { sql(now) });
+        });
+        insert.build().execute(&mut **tx).await?;
+    }
+    Ok(())
+}

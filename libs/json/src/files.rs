@@ -1,0 +1,372 @@
+//! JSON types for files and their versions.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::{keys::given, purge::Change, some, time, word};
+
+/// A file and its current version.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct File {
+    #[schema(example = "fil_01jd8m5x2q9v7k3w4r6t8y0z")]
+    id: String,
+    vault_id: String,
+    /// Name of the vault that contains the file.
+    #[schema(example = "photos")]
+    vault: String,
+    /// File name, unique within the vault. "/" separates folders.
+    #[schema(example = "2026/cat.jpg")]
+    name: String,
+    tags: Vec<String>,
+    metadata: BTreeMap<String, String>,
+    #[serde(flatten)]
+    current: Version,
+    /// Number of versions of the file.
+    versions: u32,
+    /// URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
+    /// Each URL serves the file's current version. While a newly uploaded version is being written to Walrus, the
+    /// file's URLs continue to serve the last stored version. Empty for a file in the trash.
+    urls_by_name: BTreeMap<String, String>,
+    #[schema(format = DateTime)]
+    created_at: Option<String>,
+    #[schema(format = DateTime)]
+    changed_at: Option<String>,
+    /// Time when the file was moved to the trash.
+    #[schema(format = DateTime)]
+    trashed_at: Option<String>,
+    /// Incremented on every update, and used as the ETag.
+    #[serde(skip)]
+    pub revision: u64,
+}
+
+/// A version of a file. The content of a version never changes.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Version {
+    /// Version number, starting at 1.
+    version: u32,
+    /// ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
+    /// patch ID). Null while a small file waits to be stored together with other files.
+    #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
+    blob_id: Option<String>,
+    /// Storage status of the version:
+    ///
+    /// - `received`: the control plane has saved the upload to disk.
+    /// - `storing`: the content is being written to Walrus.
+    /// - `certified`: the content is stored on Walrus, and edges can serve it.
+    /// - `failed`: the content could not be stored on Walrus.
+    /// - `expired`: the paid storage period has ended.
+    #[schema(example = "certified")]
+    status: String,
+    /// Reason why storing the version on Walrus is delayed or has failed.
+    problem: Option<String>,
+    /// Time of the next attempt to store the version. Null if no retry is scheduled.
+    #[schema(format = DateTime)]
+    next_try_at: Option<String>,
+    /// True if the upload cannot succeed until an operator fixes the error described in `problem`. `needsOperator` is
+    /// omitted for temporary upload errors, such as a busy, slow or unreachable upload server (Walrus publisher).
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    needs_operator: bool,
+    size: u64,
+    /// Media type declared at upload. If the upload declared no media type, WCDN detects one from the file extension,
+    /// or failing that from the content.
+    #[schema(example = "image/jpeg")]
+    content_type: String,
+    /// IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
+    /// before WCDN recorded CIDs.
+    #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
+    cid: Option<String>,
+    /// URL that serves this exact version by its blob ID, for each region.
+    urls: BTreeMap<String, String>,
+    /// Regions that have fetched this version.
+    served: Vec<String>,
+    /// Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends at the
+    /// start of epoch `endEpoch`, not at the end.
+    end_epoch: Option<u32>,
+    /// Approximate time when the storage expires.
+    #[schema(format = DateTime)]
+    ends_at: Option<String>,
+    /// Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST). The cost is 0 if the content
+    /// was already on Walrus.
+    cost_frost: u64,
+    /// Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN uses an estimate when the
+    /// upload server (a Walrus publisher) may have paid for storage but did not report the price. Omitted if 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    estimated_cost_frost: Option<u64>,
+    /// Name of the publisher (upload server) that wrote the version to Walrus.
+    publisher: Option<String>,
+    #[schema(format = DateTime)]
+    uploaded_at: Option<String>,
+    uploaded_by: String,
+}
+
+/// One page of a file list.
+// The client generators recognize a paginated list by the `Page_` prefix.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Page_File)]
+pub struct FilePage {
+    items: Vec<File>,
+    /// Full paths of the subfolders on this page, each ending in "/", sorted by name. Omitted unless `delimiter` is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, example = json!(["2026/"]))]
+    folders: Option<Vec<String>>,
+    /// Value to send as `cursor` to get the next page. Null on the last page.
+    next: Option<String>,
+}
+
+impl FilePage {
+    pub fn new(list: admin::ListFilesResponse, folders: Option<Vec<String>>) -> Self {
+        let items = list.files.into_iter().map(File::from).collect();
+        Self { items, folders, next: some(list.next_page_token) }
+    }
+}
+
+/// An updated file.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChangedFile {
+    #[serde(flatten)]
+    pub file: File,
+    /// The notification sent to the edges about the file update. Null if the update does not affect the file's URL, or
+    /// if the edges could not be notified yet (WCDN retries automatically).
+    change: Option<Change>,
+}
+
+/// Updates to a file. Omitted fields are unchanged, and null clears a field.
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct FilePatch {
+    #[serde(default)]
+    name: Option<String>,
+    /// ID or name of the vault to move the file to.
+    #[serde(default)]
+    vault: Option<String>,
+    #[serde(default, with = "given")]
+    #[schema(example = json!(["summer"]))]
+    tags: Option<Option<Vec<String>>>,
+    /// Metadata entries to set. Metadata keys that you omit stay unchanged, and a key set to null is removed.
+    #[serde(default, with = "given")]
+    metadata: Option<Option<BTreeMap<String, Option<String>>>>,
+}
+
+/// The version to set as a file's current version.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct VersionChoice {
+    #[schema(example = 1)]
+    pub version: u32,
+}
+
+/// The files for a bulk operation.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FileList {
+    /// Up to 1,000 files, each as a file ID or "vault/name". Files in the trash must be specified by ID.
+    #[schema(example = json!(["fil_01jd8m5x2q9v7k3w4r6t8y0z"]))]
+    pub files: Vec<String>,
+}
+
+/// The result of a bulk operation for each file.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct FileResults {
+    results: Vec<FileResult>,
+    /// The notification sent to the edges about the updated files. Null if no file's URL is affected, or if the edges
+    /// could not be notified yet (WCDN retries automatically).
+    change: Option<Change>,
+}
+
+/// The result of deleting multiple files.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DeletedFiles {
+    results: Vec<FileResult>,
+    /// The purge that removes the files from the edges. Null if no file was deleted.
+    purge: Option<Change>,
+    /// True if the deletion continues in the background. While `running` is true, the purge's status report (its
+    /// receipt) shows "pending".
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    running: bool,
+}
+
+/// The result of a bulk operation for one file.
+#[derive(Debug, Serialize, ToSchema)]
+struct FileResult {
+    /// The file ID or "vault/name" that the request used for this file.
+    file: String,
+    id: Option<String>,
+    /// The error for this file. Null on success.
+    error: Option<FileError>,
+}
+
+/// The reason why an operation failed for one file.
+#[derive(Debug, Serialize, ToSchema)]
+struct FileError {
+    /// Stable, machine-readable error code.
+    #[schema(example = "FILE_UNKNOWN")]
+    code: String,
+    /// Human-readable error message.
+    message: String,
+}
+
+impl From<admin::File> for File {
+    fn from(file: admin::File) -> Self {
+        Self {
+            id: file.id,
+            vault_id: file.vault_id,
+            vault: file.vault,
+            name: file.name,
+            tags: file.tags,
+            metadata: file.metadata.into_iter().collect(),
+            current: file.current.unwrap_or_default().into(),
+            versions: file.versions,
+            urls_by_name: file.urls.into_iter().collect(),
+            created_at: time(file.created_at_ms),
+            changed_at: time(file.changed_at_ms),
+            trashed_at: time(file.trashed_at_ms),
+            revision: file.revision,
+        }
+    }
+}
+
+impl From<admin::Version> for Version {
+    fn from(version: admin::Version) -> Self {
+        Self {
+            version: version.number,
+            status: word(version.state().as_str_name(), "VERSION_STATE_"),
+            blob_id: some(version.content_id),
+            problem: some(version.problem),
+            next_try_at: time(version.next_try_at_ms),
+            needs_operator: version.needs_operator,
+            size: version.size,
+            content_type: version.media_type,
+            cid: some(version.cid),
+            urls: version.urls.into_iter().collect(),
+            served: version.served,
+            end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
+            ends_at: time(version.ends_at_ms),
+            cost_frost: version.cost_frost,
+            estimated_cost_frost: Some(version.estimated_cost_frost).filter(|frost| *frost > 0),
+            publisher: some(version.publisher),
+            uploaded_at: time(version.created_at_ms),
+            uploaded_by: version.created_by,
+        }
+    }
+}
+
+impl From<admin::FileResult> for FileResult {
+    fn from(result: admin::FileResult) -> Self {
+        let admin::FileResult { file, id, reason, message } = result;
+        let error = some(reason).map(|code| FileError { code, message });
+        Self { file, id: some(id), error }
+    }
+}
+
+impl ChangedFile {
+    /// Combines the updated file with the change sent to edges.
+    pub fn new(file: admin::File, change: Option<admin::Change>) -> Self {
+        Self { file: file.into(), change: change.map(Change::from) }
+    }
+}
+
+impl From<admin::TrashFilesResponse> for FileResults {
+    fn from(response: admin::TrashFilesResponse) -> Self {
+        Self { results: results(response.results), change: response.change.map(Change::from) }
+    }
+}
+
+impl From<admin::RestoreFilesResponse> for FileResults {
+    fn from(response: admin::RestoreFilesResponse) -> Self {
+        Self { results: results(response.results), change: response.change.map(Change::from) }
+    }
+}
+
+impl From<admin::DeleteFilesResponse> for DeletedFiles {
+    fn from(response: admin::DeleteFilesResponse) -> Self {
+        let running = response.change.as_ref().is_some_and(admin::Change::is_running);
+        Self {
+            results: results(response.results),
+            purge: response.change.map(Change::from),
+            running,
+        }
+    }
+}
+
+fn results(items: Vec<admin::FileResult>) -> Vec<FileResult> {
+    items.into_iter().map(FileResult::from).collect()
+}
+
+impl FilePatch {
+    /// Builds the update request by applying the patch to `before`.
+    pub fn request(self, before: &admin::File) -> admin::UpdateFileRequest {
+        let tags = |tags: Option<Vec<String>>| admin::Tags { tags: tags.unwrap_or_default() };
+        let merged = |fields: Option<BTreeMap<String, Option<String>>>| {
+            let Some(fields) = fields else { return admin::Metadata::default() };
+            let mut metadata = before.metadata.clone();
+            for (name, value) in fields {
+                match value {
+                    Some(value) => drop(metadata.insert(name, value)),
+                    None => drop(metadata.remove(&name)),
+                }
+            }
+            admin::Metadata { metadata }
+        };
+        admin::UpdateFileRequest {
+            file: before.id.clone(),
+            revision: before.revision,
+            name: self.name,
+            vault: self.vault,
+            tags: self.tags.map(tags),
+            metadata: self.metadata.map(merged),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn patched(patch: &str) -> admin::UpdateFileRequest {
+        let metadata = [("by", "Ann"), ("place", "Rome")];
+        let metadata = metadata.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let before = admin::File { revision: 3, metadata, ..admin::File::default() };
+        serde_json::from_str::<FilePatch>(patch).unwrap().request(&before)
+    }
+
+    #[test]
+    fn a_version_that_needs_nobody_does_not_mention_it() {
+        let told = |needs_operator| {
+            let version = admin::Version { needs_operator, ..admin::Version::default() };
+            serde_json::to_value(Version::from(version)).unwrap().get("needsOperator").cloned()
+        };
+        assert_eq!((told(true), told(false)), (Some(serde_json::Value::Bool(true)), None));
+    }
+
+    #[test]
+    fn what_is_left_out_stays_and_null_means_none() {
+        let nothing = patched("{}");
+        assert_eq!((nothing.tags, nothing.metadata, nothing.revision), (None, None, 3));
+        assert_eq!(patched("{\"tags\":null}").tags, Some(admin::Tags::default()));
+        assert_eq!(patched("{\"metadata\":null}").metadata, Some(admin::Metadata::default()));
+        let some = patched("{\"metadata\":{\"place\":null,\"year\":\"2026\"}}").metadata.unwrap();
+        let mut some: Vec<_> = some.metadata.into_iter().collect();
+        some.sort();
+        assert_eq!(some, [("by".into(), "Ann".into()), ("year".into(), "2026".into())]);
+    }
+
+    #[test]
+    fn a_deletion_is_running_until_its_change_is_committed() {
+        for (committed_at_ms, running) in [(0, Some(true)), (1, None)] {
+            let change = Some(admin::Change { committed_at_ms, ..admin::Change::default() });
+            let response = admin::DeleteFilesResponse { results: Vec::new(), change };
+            assert_eq!(
+                serde_json::json!(DeletedFiles::from(response))["running"].as_bool(),
+                running
+            );
+        }
+    }
+}

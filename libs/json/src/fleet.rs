@@ -1,0 +1,143 @@
+//! Nodes, and the control plane itself.
+
+use serde::Serialize;
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::{analytics::NodeLoad, position, some};
+
+/// All known nodes.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Nodes {
+    /// Latest position in the event log.
+    head: Option<String>,
+    items: Vec<Node>,
+}
+
+/// An edge node.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Node {
+    node: String,
+    region: String,
+    version: String,
+    /// Public URL at which viewers reach the node.
+    edge_url: String,
+    /// Log position of the latest change, such as a purge, that the node has applied.
+    applied: Option<String>,
+    /// State of the node:
+    ///
+    /// - `live`: the node has recently confirmed that it has all changes, such as purges.
+    /// - `unconfirmed`: the node may have missed changes, but continues to serve content.
+    /// - `fenced`: the node may have missed changes, and has stopped serving content.
+    /// - `lost`: the node is down or unreachable.
+    #[schema(example = "live")]
+    state: String,
+    /// Milliseconds since the node last confirmed that it had received all changes, such as purges.
+    confirmed_ago_ms: u64,
+    /// Whether the node is connected to this control plane.
+    has_session: bool,
+    /// Whether the node stops serving content when it may have missed a change, such as a purge.
+    strict: bool,
+    /// Whether the node is cordoned: taken out of service so that it receives no new traffic.
+    cordoned: bool,
+    /// Reason why the node was taken out of service (cordoned). Null if the node is not cordoned.
+    cordon_reason: Option<String>,
+    /// Resource usage of the node. Null if the node has not reported its resource usage in the last three seconds.
+    load: Option<NodeLoad>,
+}
+
+/// The status of the control plane.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Status {
+    version: String,
+    /// Latest position in the event log.
+    head: Option<String>,
+    /// Sequence number of the oldest event that can still be read from the event log.
+    floor_seq: u64,
+    nodes_live: u64,
+    /// Status of the list of Walrus storage nodes that edges use to verify blobs. Omitted if the control plane does not
+    /// send a storage node list to edges.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    committee: Option<Committee>,
+    /// Number of blobs that edges verified by comparing the content with hashes supplied by Walrus storage nodes. The
+    /// count covers all connected edges since each edge started.
+    checks_by_proof: u64,
+    /// Number of blobs verified by recomputing the blob ID from the content, summed over all connected edges. Verifying
+    /// a small blob by recomputing its ID is about 100 times slower than checking the blob against hashes from Walrus
+    /// storage nodes.
+    checks_by_id: u64,
+}
+
+/// Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct Committee {
+    /// Number of the current Walrus epoch (storage period), or 0 if unknown.
+    epoch: u32,
+    /// Number of Walrus storage nodes that edges can query, or 0 if the storage node list has never been loaded.
+    nodes: u64,
+    /// Number of Walrus storage nodes left out of the list because their entries are invalid.
+    left_out: u64,
+    /// Age of the list of Walrus storage nodes, in milliseconds. For a list loaded from a file, the age counts from
+    /// when the file was written.
+    age_ms: u64,
+    /// Reason why the last attempt to load the storage node list failed. Empty if the last attempt succeeded.
+    problem: String,
+}
+
+/// The health of the control plane.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Health {
+    /// Health status: "serving", or "draining" during shutdown.
+    #[schema(example = "serving")]
+    pub status: &'static str,
+    pub version: &'static str,
+}
+
+impl From<admin::Node> for Node {
+    fn from(node: admin::Node) -> Self {
+        Self {
+            node: node.node,
+            region: node.region,
+            version: node.version,
+            edge_url: node.edge_url,
+            applied: position(node.applied),
+            state: node.state,
+            confirmed_ago_ms: node.confirmed_ago_ms,
+            has_session: node.has_session,
+            strict: node.strict,
+            cordoned: node.cordoned,
+            cordon_reason: some(node.cordon_reason),
+            load: node.load.map(NodeLoad::from),
+        }
+    }
+}
+
+impl From<admin::ListNodesResponse> for Nodes {
+    fn from(list: admin::ListNodesResponse) -> Self {
+        Self { head: position(list.head), items: list.nodes.into_iter().map(Node::from).collect() }
+    }
+}
+
+impl From<admin::GetStatusResponse> for Status {
+    fn from(status: admin::GetStatusResponse) -> Self {
+        Self {
+            version: status.version,
+            head: position(status.head),
+            floor_seq: status.floor_seq,
+            nodes_live: status.nodes_live,
+            committee: status.committee.map(|it| Committee {
+                epoch: it.epoch,
+                nodes: it.nodes,
+                left_out: it.left_out,
+                age_ms: it.age_ms,
+                problem: it.problem,
+            }),
+            checks_by_proof: status.checks_by_proof,
+            checks_by_id: status.checks_by_id,
+        }
+    }
+}

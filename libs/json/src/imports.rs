@@ -1,0 +1,222 @@
+//! JSON types for importing accounts and lists of Walrus IDs.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::{some, time, word};
+
+/// A job that imports the vaults and files of an account at Tusky, a third-party storage service.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Import {
+    #[schema(example = "imp_01jd8m5x2q9v7k3w4r6t8y0z")]
+    pub id: String,
+    /// Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+    /// holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
+    publisher: String,
+    /// Prefix added to the names of the imported vaults.
+    vault_prefix: String,
+    /// Whether the import is a dry run, which only counts the files that a real import would add.
+    dry_run: bool,
+    /// State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
+    /// or `stopped`.
+    state: String,
+    /// Reason why the import failed or is waiting.
+    problem: Option<String>,
+    /// Count and total size of the files that were imported without copying, because they were already on Walrus.
+    linked: ImportCount,
+    /// Count and total size of the files that the import had to copy, because they were not on Walrus yet.
+    copied: ImportCount,
+    /// Count and total size of the files that an earlier import already added.
+    known: ImportCount,
+    /// Count and total size of the files that could not be imported.
+    failed: ImportCount,
+    /// Count and total size of the files that are waiting to be imported.
+    left: ImportCount,
+    #[schema(format = DateTime)]
+    begun_at: Option<String>,
+    #[schema(format = DateTime)]
+    ended_at: Option<String>,
+    begun_by: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct ImportCount {
+    files: u64,
+    bytes: u64,
+}
+
+/// Settings for a new account import.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct NewImport {
+    /// Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
+    /// holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
+    #[schema(example = "tusky")]
+    publisher: String,
+    /// Prefix to add to the names of the imported vaults.
+    #[serde(default)]
+    vault_prefix: String,
+    /// Preview the import without adding any vaults or files.
+    #[serde(default)]
+    #[schema(example = true)]
+    dry_run: bool,
+}
+
+/// The result of importing one file from the Tusky storage service.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ImportFile {
+    /// ID of the file in the account that it is imported from.
+    remote_id: String,
+    vault: String,
+    name: String,
+    size: u64,
+    /// Walrus ID of the content. Null if the source account does not store the file on Walrus.
+    blob_id: Option<String>,
+    /// Result of importing the file:
+    ///
+    /// - `left`: the file is waiting to be imported.
+    /// - `linked`: the file was already on Walrus, and was added without copying.
+    /// - `copied`: the file was copied from the source account.
+    /// - `known`: an earlier import already added the file.
+    /// - `failed`: the file could not be imported.
+    result: String,
+    /// Reason why the file could not be imported.
+    problem: Option<String>,
+}
+
+/// A request to add files to a vault when their content is already stored on Walrus.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[schema(as = LinkList)]
+pub struct ImportFilesRequest {
+    /// ID or name of the destination vault.
+    #[schema(example = "example")]
+    vault: String,
+    /// Up to 100 files to add.
+    files: Vec<FileToImport>,
+    /// Preview the import without adding any files.
+    #[serde(default)]
+    #[schema(example = true)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+struct FileToImport {
+    #[schema(example = "2026/cat.jpg")]
+    name: String,
+    /// ID of the content on Walrus. For a file that was batched with others, use the file's own ID (its quilt patch
+    /// ID).
+    #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
+    blob_id: String,
+    #[serde(default)]
+    content_type: Option<String>,
+    #[serde(default)]
+    tags: Vec<String>,
+}
+
+/// The result of importing each file in the request.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ListedResults)]
+pub struct ImportFilesResults {
+    results: Vec<ImportedFileResult>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct ImportedFileResult {
+    name: String,
+    /// ID of the added file. Null in a dry run, or if the file was not added.
+    id: Option<String>,
+    /// Size in bytes, as reported by Walrus. Null if the file was not added.
+    size: Option<u64>,
+    /// Estimated cost of renewing the imported file's storage on Walrus. The cost applies if the storage is about to
+    /// expire and the vault has automatic renewal. The cost is in FROST, the smallest unit of the Walrus token (1 WAL
+    /// is 10⁹ FROST). If several files are stored in one blob, each file shows the renewal cost of the whole blob, but
+    /// that cost is paid only once. Omitted if the import does not require buying storage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    renewal_cost_frost: Option<u64>,
+    /// Error code, if the file was not added.
+    code: Option<String>,
+    problem: Option<String>,
+}
+
+impl From<Option<admin::ImportCount>> for ImportCount {
+    fn from(count: Option<admin::ImportCount>) -> Self {
+        let admin::ImportCount { files, bytes } = count.unwrap_or_default();
+        Self { files, bytes }
+    }
+}
+
+impl From<admin::Import> for Import {
+    fn from(import: admin::Import) -> Self {
+        Self {
+            state: word(import.state().as_str_name(), "IMPORT_STATE_"),
+            id: import.id,
+            publisher: import.publisher,
+            vault_prefix: import.vault_prefix,
+            dry_run: import.dry_run,
+            problem: some(import.problem),
+            linked: import.linked.into(),
+            copied: import.copied.into(),
+            known: import.known.into(),
+            failed: import.failed.into(),
+            left: import.left.into(),
+            begun_at: time(import.begun_at_ms),
+            ended_at: time(import.ended_at_ms),
+            begun_by: import.begun_by,
+        }
+    }
+}
+
+impl From<NewImport> for admin::BeginImportRequest {
+    fn from(import: NewImport) -> Self {
+        let NewImport { publisher, vault_prefix, dry_run } = import;
+        Self { publisher, vault_prefix, dry_run }
+    }
+}
+
+impl From<admin::ImportFile> for ImportFile {
+    fn from(file: admin::ImportFile) -> Self {
+        Self {
+            result: word(file.outcome().as_str_name(), "IMPORT_OUTCOME_"),
+            remote_id: file.remote_id,
+            vault: file.vault,
+            name: file.name,
+            size: file.size,
+            blob_id: some(file.content_id),
+            problem: some(file.problem),
+        }
+    }
+}
+
+impl From<ImportFilesRequest> for admin::ImportFilesRequest {
+    fn from(list: ImportFilesRequest) -> Self {
+        let ImportFilesRequest { vault, files, dry_run } = list;
+        let file = |file: FileToImport| admin::ListedFile {
+            name: file.name,
+            content_id: file.blob_id,
+            media_type: file.content_type.unwrap_or_default(),
+            tags: file.tags,
+        };
+        Self { vault, files: files.into_iter().map(file).collect(), dry_run }
+    }
+}
+
+impl From<admin::ImportFilesResponse> for ImportFilesResults {
+    fn from(response: admin::ImportFilesResponse) -> Self {
+        let result = |result: admin::ListedResult| ImportedFileResult {
+            name: result.name,
+            id: some(result.file),
+            size: Some(result.size).filter(|_| result.reason.is_empty()),
+            renewal_cost_frost: Some(result.renewal_cost_frost).filter(|frost| *frost > 0),
+            code: some(result.reason),
+            problem: some(result.message),
+        };
+        Self { results: response.results.into_iter().map(result).collect() }
+    }
+}

@@ -1,0 +1,175 @@
+//! Changes, and who has applied them.
+
+pub mod denylist;
+pub mod explain;
+pub mod lists;
+
+use serde::Serialize;
+use utoipa::ToSchema;
+use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
+
+use crate::{position, time, word};
+
+/// A change: an operation that is sent to every edge, such as a purge, block or pin.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Change {
+    /// Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change.
+    #[schema(example = "chg_01jd8m5x2q9v7k3w4r6t8y0z1a")]
+    id: String,
+    /// Type of the change, such as "purge".
+    #[schema(example = "purge")]
+    kind: String,
+    /// Position in the event log where the record of this change begins.
+    #[schema(example = "1764000000000:41")]
+    first: Option<String>,
+    /// Position in the event log where the record of this change ends.
+    #[schema(example = "1764000000000:42")]
+    last: Option<String>,
+    #[schema(format = DateTime)]
+    committed_at: Option<String>,
+    /// Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content.
+    ids: u64,
+    /// Name of the API key that requested the change.
+    by: String,
+}
+
+/// The response to a request that sends a change, such as a block or a pin, to every edge.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Changed {
+    pub change: Change,
+}
+
+/// The result of revoking an API key.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Revoked {
+    pub change: Change,
+    /// Names of the API keys that the revoked key created, directly or indirectly. The listed keys are not revoked
+    /// automatically.
+    pub made: Vec<String>,
+    /// Names of the alert channels whose destination was set by the revoked API key, or by a key that it created. The
+    /// listed channels continue to receive alerts. Omitted if empty.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub channels: Vec<String>,
+}
+
+/// The result of a purge.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Purged {
+    pub purge: Change,
+    /// Number of blobs purged. `matched` is only present if the purge request used a file filter, such as `vault` or
+    /// `prefix`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(required = false)]
+    pub matched: Option<u64>,
+    /// True if the operation continues in the background. While `running` is true, the purge's status report (its
+    /// receipt) shows "pending".
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub running: bool,
+}
+
+/// A receipt, which shows which nodes have applied a change.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Receipt {
+    change: Option<Change>,
+    nodes: Vec<NodeReceipt>,
+    /// Whether every node has either applied the change or stopped responding.
+    settled: bool,
+    /// Whether every node has applied the change.
+    complete: bool,
+}
+
+/// The status of a change on one node.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct NodeReceipt {
+    node: String,
+    region: String,
+    /// State of the change on the node:
+    ///
+    /// - `pending`: the node has not acknowledged the change yet.
+    /// - `applied`: the node has applied the change.
+    /// - `unconfirmed`: the node did not respond in time, and may still serve old content.
+    /// - `fenced`: the node did not respond in time, and has stopped serving content.
+    /// - `lost`: the node is down or unreachable.
+    #[schema(example = "applied")]
+    state: String,
+    /// Time from recording the change to receiving the node's acknowledgement, in microseconds. The change took at most
+    /// this long to reach the node. Null if unknown.
+    applied_after_us: Option<u64>,
+    /// Effect of the change on the node's caches. Null until the node reports the result of the change.
+    outcome: Option<Outcome>,
+}
+
+/// The effect of a change on one node.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct Outcome {
+    /// Number of entries removed from the memory cache.
+    memory_removed: u64,
+    /// Number of fetches that were in progress when the node applied the change, and whose content will therefore not
+    /// be cached.
+    fills_marked: u64,
+    /// Result of purging the region's Redis cache: "removed", "unreachable" or "none" (the node does not use Redis).
+    redis: String,
+    /// Number of blobs that this node removed from the region's Redis cache.
+    redis_removed: u64,
+    /// Result of checking the caches again after the purge:
+    ///
+    /// - `clean`: the purged content is gone from memory and Redis.
+    /// - `stale`: a cached copy remained, but the node does not serve it.
+    /// - `unknown`: the node could not read its caches.
+    read_back: String,
+}
+
+impl From<admin::Change> for Change {
+    fn from(change: admin::Change) -> Self {
+        Self {
+            id: change.id,
+            kind: change.kind,
+            first: position(change.first),
+            last: position(change.last),
+            committed_at: time(change.committed_at_ms),
+            ids: change.ids,
+            by: change.by,
+        }
+    }
+}
+
+impl From<admin::Receipt> for Receipt {
+    fn from(receipt: admin::Receipt) -> Self {
+        Self {
+            change: receipt.change.map(Change::from),
+            nodes: receipt.nodes.into_iter().map(NodeReceipt::from).collect(),
+            settled: receipt.settled,
+            complete: receipt.complete,
+        }
+    }
+}
+
+impl From<admin::NodeReceipt> for NodeReceipt {
+    fn from(line: admin::NodeReceipt) -> Self {
+        Self {
+            state: word(line.state().as_str_name(), "NODE_STATE_"),
+            node: line.node,
+            region: line.region,
+            applied_after_us: Some(line.applied_after_us).filter(|us| *us > 0),
+            outcome: line.outcome.map(Outcome::from),
+        }
+    }
+}
+
+impl From<edge::Outcome> for Outcome {
+    fn from(outcome: edge::Outcome) -> Self {
+        Self {
+            memory_removed: outcome.memory_removed,
+            fills_marked: outcome.fills_marked,
+            redis: word(outcome.redis().as_str_name(), "REDIS_OUTCOME_"),
+            redis_removed: outcome.redis_removed,
+            read_back: word(outcome.read_back().as_str_name(), "READ_BACK_"),
+        }
+    }
+}

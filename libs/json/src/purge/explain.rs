@@ -1,0 +1,155 @@
+//! What nodes hold of an id.
+
+use serde::Serialize;
+use utoipa::ToSchema;
+use wcdn_proto::pb::{admin::v1 as admin, edge::v1 as edge};
+
+use crate::{position, some, time, word};
+
+/// The cache status of a blob.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Blob {
+    id: String,
+    blocked: bool,
+    pinned: bool,
+    /// Size of the blob in bytes, or null if no node has reported a size.
+    length: Option<u64>,
+    content_type: Option<String>,
+    /// The strongest integrity check that any node reports for the blob:
+    ///
+    /// - `full`: the node itself verified the content against the blob ID.
+    /// - `attested`: the node relies on another edge that verified the content.
+    /// - `origin`: the content came from an origin and was not verified.
+    verified: Option<String>,
+    /// Regions where the blob is cached in memory or in Redis.
+    regions: Vec<String>,
+}
+
+/// The cache status of a blob on every live node.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Explanation {
+    id: String,
+    blocked: bool,
+    pinned: bool,
+    nodes: Vec<NodeHolding>,
+}
+
+/// The cache and pin status of a blob, as reported by one node.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct NodeHolding {
+    node: String,
+    region: String,
+    holding: Option<Holding>,
+    /// Reason why the node returned no cache status.
+    unanswered: Option<String>,
+    /// Progress of this node in caching the blob, if the blob is pinned.
+    pin: Option<PinState>,
+}
+
+/// The cache status of a blob on one node.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+struct Holding {
+    blocked: bool,
+    pinned: bool,
+    /// Cache tier that has the blob: "memory", "redis" or "filling" (being fetched). Null if the blob is not cached.
+    tier: Option<String>,
+    length: u64,
+    /// How the node checked the integrity of its cached copy:
+    ///
+    /// - `full`: the node itself verified the content against the blob ID.
+    /// - `attested`: the node relies on another edge that verified the content.
+    /// - `origin`: the content came from an origin and was not verified.
+    verified: Option<String>,
+    content_type: Option<String>,
+    /// The node's position in the event log (the ordered record of purges and other changes) when it fetched the blob.
+    token: Option<String>,
+    /// Position in the event log of the most recent purge that applies to this blob.
+    removed: Option<String>,
+    /// Time when the content was fetched from its origin.
+    #[schema(format = DateTime)]
+    inserted_at: Option<String>,
+    /// Log position of the latest change, such as a purge, that the node has applied.
+    applied: Option<String>,
+}
+
+/// The status of a pin on one node.
+#[derive(Debug, Serialize, ToSchema)]
+struct PinState {
+    /// State of the pinned blob on this node:
+    ///
+    /// - `filling`: the node is fetching the blob.
+    /// - `held`: the node has the blob in memory.
+    /// - `over_budget`: the blob does not fit in the memory reserved for pins.
+    /// - `failed`: the node could not fetch the blob.
+    keeping: String,
+    reason: Option<String>,
+}
+
+impl From<admin::ExplainResponse> for Explanation {
+    fn from(response: admin::ExplainResponse) -> Self {
+        let nodes = response.nodes.into_iter().map(NodeHolding::from).collect();
+        Self { id: response.id, blocked: response.blocked, pinned: response.pinned, nodes }
+    }
+}
+
+impl From<admin::NodeHolding> for NodeHolding {
+    fn from(node: admin::NodeHolding) -> Self {
+        let pin = |pin: edge::PinState| PinState {
+            keeping: word(pin.keeping().as_str_name(), "KEEPING_"),
+            reason: some(pin.reason),
+        };
+        Self {
+            node: node.node,
+            region: node.region,
+            holding: node.holding.map(Holding::from),
+            unanswered: some(node.unanswered),
+            pin: node.pin.map(pin),
+        }
+    }
+}
+
+impl From<edge::Holding> for Holding {
+    fn from(holding: edge::Holding) -> Self {
+        Self {
+            blocked: holding.blocked,
+            pinned: holding.pinned,
+            tier: some(holding.tier),
+            length: holding.length,
+            verified: some(holding.verified),
+            content_type: some(holding.content_type),
+            token: position(holding.token),
+            removed: position(holding.removed),
+            inserted_at: time(holding.inserted_at_ms),
+            applied: position(holding.applied),
+        }
+    }
+}
+
+impl From<admin::ExplainResponse> for Blob {
+    fn from(response: admin::ExplainResponse) -> Self {
+        /// The better comes first.
+        const LEVELS: [&str; 3] = ["full", "attested", "origin"];
+        let admin::ExplainResponse { id, blocked, pinned, nodes } = response;
+        let held = |tier: &str| matches!(tier, "memory" | "redis");
+        let holdings =
+            || nodes.iter().filter_map(|node| node.holding.as_ref().map(|it| (node, it)));
+        let there = || holdings().filter(|(_, holding)| held(&holding.tier));
+        let mut regions: Vec<String> = there().map(|(node, _)| node.region.clone()).collect();
+        regions.sort();
+        regions.dedup();
+        let has = |level: &&str| there().any(|(_, holding)| holding.verified == **level);
+        Self {
+            length: there().map(|(_, holding)| holding.length).find(|length| *length > 0),
+            content_type: there().find_map(|(_, holding)| some(holding.content_type.clone())),
+            verified: LEVELS.iter().find(|level| has(level)).map(|level| (*level).to_owned()),
+            id,
+            blocked,
+            pinned,
+            regions,
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! JSON types for signed URLs.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::{
+    InvalidField, hex,
+    keys::{moment, span},
+    now_ms,
+    purge::Change,
+    time,
+};
+
+/// Settings for a new signed URL: the files that it gives access to, and when it expires.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct NewLink {
+    /// Vault ID or name. Use the vault ID if the signed URL must keep working after the vault is renamed.
+    #[schema(example = "example")]
+    vault: String,
+    /// File name, or a folder name with a trailing "/" to allow all files in that folder. Default: the whole vault.
+    #[serde(default)]
+    #[schema(example = "2026/cat.jpg")]
+    path: String,
+    /// Lifetime of the signed URL, such as "30m". If neither `expiresIn` nor `until` is set, the URL expires after one
+    /// hour.
+    #[serde(default)]
+    #[schema(example = "1h")]
+    expires_in: Option<String>,
+    /// Time when the URL expires. Cannot be combined with `expiresIn`.
+    #[serde(default)]
+    #[schema(format = DateTime)]
+    until: Option<String>,
+    /// IP range that the URL can be used from, such as "203.0.113.0/24". Null for any address.
+    #[serde(default)]
+    network: Option<String>,
+    /// Whether the URL only allows HEAD requests, which return the file's headers without its content.
+    #[serde(default)]
+    head_only: bool,
+}
+
+/// A signed URL. The server does not store signed URLs, so save the URL from this response.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Link {
+    /// Path of the signed URL, valid on any edge.
+    #[schema(example = "/cdn/l/1798761600~1~f~2C5…/example/2026/cat.jpg")]
+    path: String,
+    /// Full signed URL for an edge in each available region.
+    urls: BTreeMap<String, String>,
+    /// Time when the URL expires.
+    #[schema(format = DateTime)]
+    until: Option<String>,
+}
+
+/// The secret for creating signed URLs in your own code.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct LinkSecret {
+    /// The 32-byte signing secret, in hexadecimal.
+    secret: String,
+    /// Version number of the signing secret. Every signed URL includes the version number of the secret that signed it.
+    number: u32,
+}
+
+/// Options for revoking a vault's signed URLs.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct LinkRotation {
+    /// How long existing signed URLs stay valid, such as "1h". By default, existing signed URLs stop working
+    /// immediately.
+    #[schema(example = "1h")]
+    grace: Option<String>,
+}
+
+/// The result of rotating a vault's URL signing secret.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct RotatedLinks {
+    /// Version number of the new signing secret.
+    number: u32,
+    /// The notification sent to the edges about the new signing secret. Null if the edges could not be notified yet
+    /// (WCDN retries automatically). When `change` is null, you cannot check which edges have the new secret.
+    change: Option<Change>,
+}
+
+impl NewLink {
+    /// Converts to the gRPC request.
+    ///
+    /// # Errors
+    /// If a time or duration is invalid, or both `expiresIn` and `until` are set.
+    pub fn request(self) -> Result<admin::CreateLinkRequest, InvalidField> {
+        let until_ms = match (self.expires_in, self.until) {
+            (None, until) => moment("until", until)?,
+            (Some(text), None) => now_ms().saturating_add(span("expiresIn", &text)?),
+            (Some(_), Some(_)) => {
+                let problem = "cannot be combined with expiresIn";
+                return Err(InvalidField::new("until", problem));
+            }
+        };
+        Ok(admin::CreateLinkRequest {
+            vault: self.vault,
+            path: self.path,
+            until_ms,
+            network: self.network.unwrap_or_default(),
+            head_only: self.head_only,
+        })
+    }
+}
+
+impl LinkRotation {
+    /// Converts to the gRPC request for `vault`.
+    ///
+    /// # Errors
+    /// If `grace` is not a valid duration.
+    pub fn request(self, vault: String) -> Result<admin::RotateLinkKeyRequest, InvalidField> {
+        let grace_ms = self.grace.map_or(Ok(0), |text| span("grace", &text))?;
+        Ok(admin::RotateLinkKeyRequest { vault, grace_s: grace_ms.div_ceil(1_000) })
+    }
+}
+
+impl From<admin::CreateLinkResponse> for Link {
+    fn from(link: admin::CreateLinkResponse) -> Self {
+        let urls = link.urls.into_iter().collect();
+        Self { path: link.path, urls, until: time(link.until_ms) }
+    }
+}
+
+impl From<admin::GetLinkSecretResponse> for LinkSecret {
+    fn from(key: admin::GetLinkSecretResponse) -> Self {
+        Self { secret: hex(&key.secret), number: key.number }
+    }
+}
+
+impl From<admin::RotateLinkKeyResponse> for RotatedLinks {
+    fn from(rotated: admin::RotateLinkKeyResponse) -> Self {
+        Self { number: rotated.number, change: rotated.change.map(Change::from) }
+    }
+}

@@ -1,0 +1,277 @@
+//! JSON types for vaults.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use wcdn_proto::pb::admin::v1::{self as admin, VaultAccess};
+
+use crate::{keys::given, purge::Change, some, time, word};
+
+/// Access policy for named URLs.
+#[derive(Debug, Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Access {
+    Public,
+    Key,
+    Private,
+}
+
+/// A vault: a container for files, like a bucket, with an owner and shared settings.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Vault {
+    #[schema(example = "vlt_01jd8m5x2q9v7k3w4r6t8y0z")]
+    id: String,
+    /// Unique name of the vault.
+    #[schema(example = "photos")]
+    name: String,
+    /// Owner (tenant) of the vault. To limit an API key to one owner's vaults, add that owner to the key's `owners`
+    /// field.
+    owner: String,
+    tags: Vec<String>,
+    /// Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+    /// plane's default storage duration.
+    epochs: Option<u32>,
+    /// Whether WCDN automatically renews the Walrus storage for each file's current version before it expires.
+    renew: bool,
+    /// Quota for the total size of all file versions, in bytes. Null for no limit.
+    max_bytes: Option<u64>,
+    /// Whether small files are stored together in one Walrus blob, which costs less.
+    batch: bool,
+    /// Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
+    /// stores its files directly on Walrus.
+    backend: Option<String>,
+    /// Whether clients must encrypt files before uploading them.
+    encrypted: bool,
+    /// Who can download the vault's files by name (`/cdn/n/`):
+    ///
+    /// - `public`: anyone can download the files.
+    /// - `key`: downloads require an API key with read access, or a signed URL.
+    /// - `private`: downloads require a signed URL.
+    #[schema(example = "public")]
+    access: String,
+    /// How long browsers can cache a file requested by name before revalidating it, in seconds.
+    max_age: u32,
+    /// Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
+    /// apply the rules in the `_redirects` and `_headers` files.
+    site: bool,
+    /// Number of files, including those in the trash.
+    files: u64,
+    /// Total size of all file versions, in bytes.
+    bytes: u64,
+    #[schema(format = DateTime)]
+    created_at: Option<String>,
+    created_by: String,
+    /// Incremented on every update, and used as the ETag.
+    #[serde(skip)]
+    pub revision: u64,
+}
+
+/// Settings for a new vault.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct NewVault {
+    /// Vault name: 1 to 100 printable characters, without "/".
+    #[schema(example = "photos")]
+    name: String,
+    /// Owner (tenant) of the vault. The owner defaults to the name of the API key that creates the vault. An API key
+    /// that is restricted to specific owners can only create vaults for those owners.
+    #[serde(default)]
+    owner: Option<String>,
+    #[serde(default)]
+    tags: Vec<String>,
+    /// Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
+    /// plane's default storage duration.
+    #[serde(default)]
+    epochs: Option<u32>,
+    /// Whether to automatically renew the Walrus storage for each file's current version before it expires.
+    #[serde(default)]
+    renew: bool,
+    /// Quota for the total size of all file versions, in bytes. Null for no limit.
+    #[serde(default)]
+    max_bytes: Option<u64>,
+    /// Whether to store small files together in one Walrus blob. Batched files cost much less to store, but receive
+    /// their Walrus IDs slightly later than other files.
+    #[serde(default)]
+    batch: bool,
+    /// To store the vault's files at Tusky, a third-party storage service, set `backend` to the name of a configured
+    /// account. `backend` cannot be combined with `epochs`, `renew` or `batch`, because the external service manages
+    /// storage itself.
+    #[serde(default)]
+    backend: Option<String>,
+    /// Whether the vault only accepts encrypted files. Encryption cannot be turned on or off after the vault is
+    /// created. Add encryption keys with `POST /vaults/{id}/secrets`.
+    #[serde(default)]
+    encrypted: bool,
+    /// Who can download the vault's files by name:
+    ///
+    /// - `public` (default): anyone can download the files.
+    /// - `key`: downloads require an API key with read access, or a signed URL.
+    /// - `private`: downloads require a signed URL.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, example = "public")]
+    access: Option<Access>,
+    /// How long browsers can cache a file requested by name, in seconds (up to one year). If `maxAge` is null, browsers
+    /// revalidate the file on every request.
+    #[serde(default)]
+    max_age: Option<u32>,
+    /// Whether to serve the vault as a website.
+    #[serde(default)]
+    site: bool,
+}
+
+/// Updates to a vault. Omitted fields are unchanged, and null clears a field.
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct VaultPatch {
+    #[serde(default)]
+    name: Option<String>,
+    /// New owner (tenant) of the vault. Requires an API key that is not restricted to specific vaults or owners.
+    #[serde(default)]
+    owner: Option<String>,
+    #[serde(default, with = "given")]
+    #[schema(example = json!(["summer"]))]
+    tags: Option<Option<Vec<String>>>,
+    #[serde(default, with = "given")]
+    epochs: Option<Option<u32>>,
+    #[serde(default)]
+    renew: Option<bool>,
+    #[serde(default, with = "given")]
+    max_bytes: Option<Option<u64>>,
+    #[serde(default)]
+    batch: Option<bool>,
+    /// To store files at Tusky, a third-party storage service, set `backend` to the name of a configured account. Set
+    /// `backend` to null to store files directly on Walrus. Changing `backend` also changes where the vault's pending
+    /// uploads will be stored.
+    #[serde(default, with = "given")]
+    backend: Option<Option<String>>,
+    /// Who can download the vault's files by name:
+    ///
+    /// - `public`: anyone can download the files.
+    /// - `key`: downloads require an API key with read access, or a signed URL.
+    /// - `private`: downloads require a signed URL.
+    #[serde(default)]
+    #[schema(value_type = Option<String>)]
+    access: Option<Access>,
+    /// How long browsers can cache a file requested by name, in seconds (up to one year).
+    #[serde(default, with = "given")]
+    max_age: Option<Option<u32>>,
+    #[serde(default)]
+    site: Option<bool>,
+}
+
+/// An updated vault.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ChangedVault {
+    #[serde(flatten)]
+    pub vault: Vault,
+    /// The notification sent to the edges about the vault update. Null if the update does not affect edges, or if the
+    /// edges could not be notified yet (WCDN retries automatically).
+    change: Option<Change>,
+}
+
+/// The result of deleting all files in a vault.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Emptied)]
+pub struct EmptyVaultResult {
+    files: u64,
+    /// The purges that remove the deleted files from the edges. To confirm that edges have removed all the files, pass
+    /// the last purge's ID to `GET /purges/{id}`.
+    changes: Vec<Change>,
+    /// True if the deletion continues in the background. While `running` is true, the purge's status report (its
+    /// receipt) shows "pending".
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    running: bool,
+}
+
+impl From<Access> for VaultAccess {
+    fn from(access: Access) -> Self {
+        match access {
+            Access::Public => Self::Public,
+            Access::Key => Self::Key,
+            Access::Private => Self::Private,
+        }
+    }
+}
+
+impl From<admin::Vault> for Vault {
+    fn from(vault: admin::Vault) -> Self {
+        Self {
+            access: word(vault.access().as_str_name(), "VAULT_ACCESS_"),
+            max_age: vault.max_age_s,
+            site: vault.site,
+            id: vault.id,
+            name: vault.name,
+            owner: vault.owner,
+            tags: vault.tags,
+            epochs: Some(vault.epochs).filter(|count| *count > 0),
+            renew: vault.renew,
+            max_bytes: Some(vault.max_bytes).filter(|count| *count > 0),
+            batch: vault.batch,
+            backend: some(vault.backend),
+            encrypted: vault.encrypted,
+            files: vault.files,
+            bytes: vault.bytes,
+            created_at: time(vault.created_at_ms),
+            created_by: vault.created_by,
+            revision: vault.revision,
+        }
+    }
+}
+
+impl From<admin::UpdateVaultResponse> for ChangedVault {
+    fn from(response: admin::UpdateVaultResponse) -> Self {
+        let vault = response.vault.unwrap_or_default().into();
+        Self { vault, change: response.change.map(Change::from) }
+    }
+}
+
+impl From<NewVault> for admin::CreateVaultRequest {
+    fn from(vault: NewVault) -> Self {
+        let access = vault.access.map_or(VaultAccess::Unspecified, VaultAccess::from);
+        Self {
+            name: vault.name,
+            owner: vault.owner.unwrap_or_default(),
+            tags: vault.tags,
+            epochs: vault.epochs.unwrap_or(0),
+            renew: vault.renew,
+            max_bytes: vault.max_bytes.unwrap_or(0),
+            batch: vault.batch,
+            backend: vault.backend.unwrap_or_default(),
+            encrypted: vault.encrypted,
+            access: access.into(),
+            max_age_s: vault.max_age.unwrap_or(0),
+            site: vault.site,
+        }
+    }
+}
+
+impl VaultPatch {
+    /// Converts to the gRPC request, conditional on `revision`.
+    pub fn request(self, vault: String, revision: u64) -> admin::UpdateVaultRequest {
+        let tags = |tags: Option<Vec<String>>| admin::Tags { tags: tags.unwrap_or_default() };
+        admin::UpdateVaultRequest {
+            vault,
+            revision,
+            name: self.name,
+            tags: self.tags.map(tags),
+            epochs: self.epochs.map(Option::unwrap_or_default),
+            renew: self.renew,
+            max_bytes: self.max_bytes.map(Option::unwrap_or_default),
+            batch: self.batch,
+            owner: self.owner,
+            backend: self.backend.map(Option::unwrap_or_default),
+            access: self.access.map(|access| VaultAccess::from(access).into()),
+            max_age_s: self.max_age.map(Option::unwrap_or_default),
+            site: self.site,
+        }
+    }
+}
+
+impl EmptyVaultResult {
+    /// Builds the result from the number of deleted files and their purges.
+    pub fn new(files: u64, changes: Vec<admin::Change>) -> Self {
+        let running = changes.iter().any(admin::Change::is_running);
+        Self { files, running, changes: changes.into_iter().map(Change::from).collect() }
+    }
+}

@@ -1,0 +1,15 @@
+//! Generates the code for the packages that edges use.
+
+#[path = "../codegen.rs"]
+mod codegen;
+
+const FILES: &[&str] = &[
+    "wcdn/event/v1/event.proto",
+    "wcdn/gossip/v1/gossip.proto",
+    "wcdn/edge/v1/edge.proto",
+    "wcdn/edge/v1/self_test.proto",
+];
+
+fn main() {
+    codegen::generate("../proto", FILES);
+}

@@ -1,0 +1,73 @@
+//! The domain types every WCDN program shares: parsed once at the boundary, then never a string again.
+//!
+//! - [`BlobId`], [`QuiltPatchId`], [`ObjectId`]: what Walrus calls things
+//! - [`Region`], [`NodeId`], [`OriginName`]: where things are
+//! - [`Position`]: how far in the event log a node has applied
+//! - [`ContentId`], [`Change`], [`Event`]: what becomes true everywhere
+//! - [`Removable`]: content as people name it, of Walrus or of IPFS; [`ipfs`]: the ids that the latter is kept under
+//! - [`Scope`], [`KeyState`]: what API keys may do, and what nodes know of them
+//! - [`audit`]: who did what, as a chain
+//! - [`Name`], [`link`]: what names in vaults lead to, and who may follow them
+//! - [`VaultUrl`]: a named or signed URL, before a control plane resolves it
+//! - [`Denylist`]: lists of what is not to be served
+//! - [`removal_slot`]: where an id stands in the table of removals
+//! - [`latency`]: how long viewers wait, so that it can be added up
+//! - [`head_class`]: how long origins let nodes wait, so that it can be added up
+//! - [`ByteSize`], [`Span`]: sizes and durations as people write them (`"2 GiB"`, `"30s"`)
+//! - [`written`], [`parse_time_ms`]: texts and times as people leave them
+//! - [`pb`]: the gRPC services, and what travels
+//! - [`codec`]: the limit on list entries in a request
+
+mod amount;
+pub mod audit;
+mod blob;
+mod certified;
+pub mod codec;
+mod content;
+mod content_ref;
+mod denylist;
+mod event;
+mod heads;
+pub mod ipfs;
+mod key;
+pub mod latency;
+pub mod link;
+mod moment;
+mod name;
+mod named;
+mod object;
+mod patch;
+pub mod pb;
+mod position;
+mod removable;
+mod scope;
+mod size;
+mod slot;
+mod span;
+mod text;
+mod vault_url;
+pub mod written;
+
+pub use blob::{BlobId, InvalidBlobId};
+pub use certified::CertifiedBlob;
+pub use content::{ContentId, InvalidContentId, MAX_BLOCKS, MAX_PINS};
+pub use denylist::{
+    DamagedLine, Denylist, DenylistReader, DenylistTooLarge, InvalidLine, ListedUrl, NotServed,
+};
+pub use event::{Change, Event, Events, InvalidEvents, Purge};
+pub use heads::{HEAD_BOUNDS_MS, HEAD_CLASSES, head_class, head_quantile_ms};
+pub use key::{InvalidKey, InvalidKeyId, KeyId, KeySecret, KeyState};
+pub use moment::{InvalidMoment, parse_time_ms};
+pub use name::{InvalidName, NodeId, OriginName, Region};
+pub use named::{LeadsTo, Name, NameKey, NamedFile, normalize_nfc};
+pub use object::{InvalidObjectId, ObjectId};
+pub use patch::{InvalidPatchId, QuiltPatchId};
+pub use position::Position;
+pub use removable::Removable;
+pub use scope::{InvalidScope, Scope, Scopes};
+pub use size::{ByteSize, InvalidByteSize};
+pub use slot::{REMOVAL_SLOTS, removal_slot};
+pub use span::{InvalidSpan, Span};
+pub use vault_url::VaultUrl;
+#[allow(deprecated)]
+pub use {moment::moment_ms, named::composed};
