@@ -1,8 +1,7 @@
-//! Calls by REST: `/api/v1`, and what a browser needs to look at it.
+//! The REST server: routes under `/api/v1`, middleware, the API documentation and the dashboard.
 //!
-//! A handler finds out who calls and whether they may, before a body is read ([`request::ApiCall`]); reads the
-//! body ([`read`]); asks [`calls`](wcdn_core::DROP), as gRPC does; and says it in JSON ([`model`]). What it
-//! refuses is made into a problem by [`request`], which every response passes.
+//! Handlers are in the feature modules. Each authorizes the caller before it reads the body (`request::ApiCall`), calls the same
+//! operation as gRPC does, and responds with a type from `wcdn_json`. `request` turns errors into problem documents.
 
 pub(crate) mod accepted;
 mod assets;

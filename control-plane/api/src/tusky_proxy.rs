@@ -1,4 +1,4 @@
-//! A reverse proxy for existing clients of Tusky's API. [`tusky_proxy`] decides what is forwarded.
+//! A reverse proxy for existing clients of Tusky's API. `wcdn_core::tusky_proxy` decides what is forwarded.
 
 use std::{io, time::Duration};
 

@@ -1,16 +1,7 @@
-//! Evaluates alert rules and sends notifications.
+//! Alert rules, silences and channels: their API operations, rule evaluation and notifications.
 //!
 //! One control plane at a time evaluates all rules every few seconds. It stores the results before it notifies any
 //! channel, so that another control plane can take over.
-//!
-//! - `metrics`, `readings`, `sources`: the available metrics, their current values, and their data sources
-//! - `rule`, `defaults`: rule definitions, and the built-in rules
-//! - `state`, `trend`, `baseline`, `history`: the firing state machine, trend forecasts, and anomaly baselines
-//! - `evaluator`, `summary`: evaluation of all rules, and alert summaries
-//! - `message`, `channels`: notifications, and their format for each channel
-//! - `outbox`: which recipient still needs which alert, and when to retry
-//! - `notify`: notification delivery and failure handling
-//! - `job`: the singleton job that runs all of this
 
 mod baseline;
 mod channels;

@@ -1,8 +1,4 @@
-//! Live traffic metrics, and background maintenance of stored analytics.
-//!
-//! - `live`: per-second metrics for the last few minutes, in memory
-//! - `work`: the maintenance job, which runs on one control plane
-//! - `daily`: the daily traffic summary in the audit log
+//! Traffic analytics: queries, ingestion of reports from edges, live metrics and background maintenance.
 
 mod daily;
 mod live;

@@ -1,4 +1,4 @@
-//! The audit log, as one control plane writes and checks it: who did what, from where, and what came of it.
+//! The audit log: recording entries, detecting tampering, and the operations that list and export it.
 //!
 //! A change is written down in the transaction that makes it. Everything else waits for some moments in the
 //! [`Recorder`], and the [`Writer`] writes it.

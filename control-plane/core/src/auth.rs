@@ -2,7 +2,7 @@
 //!
 //! A call is named by its [`Operation`], which says what scopes admit to it. [`Access`] looks up whoever shows a
 //! key in the [`Keyring`], and gives a [`Caller`]. What cannot be told from the head of a call, such as that a
-//! purge is of everything, is asked of the caller where it is known; so is which vaults it touches ([`Caller::reach`]).
+//! purge is of everything, is asked of the caller where it is known; so is which vaults it touches (`reach`).
 
 mod access;
 mod caller;

@@ -1,9 +1,5 @@
 //! Periodic refresh of the Walrus storage node committee and the current epoch. The committee is sent to edges.
 //!
-//! - `source`: the chain or file that it is read from
-//! - `schedule`: when to refresh
-//! - `blob_status`: queries to its storage nodes
-//!
 //! Public full nodes would not serve every edge, so each control plane reads the committee and sends it over edge
 //! sessions. It is not verified: a dishonest full node or a tampered file sends edges to the wrong nodes, which costs
 //! time. Hashes are verified against the blob ID, so wrong bytes are never served.

@@ -1,12 +1,4 @@
-//! The control plane's view of the edges, built from their reports.
-//!
-//! - `sessions`: open sessions, and requests sent over them
-//! - `gossip`: immediate delivery of frames, and their acknowledgements
-//! - `tracker`: the log position of each node, and receipts
-//! - `pins`: which nodes hold pinned content
-//! - `preloads`: assignment of preloads to nodes
-//! - `verification`: blob verification counters
-//! - `rollback`: detection of edges that are ahead of the log
+//! The control plane's view of the edges: sessions, gossip, receipts, pins, preloads and self-healing.
 
 pub mod gossip;
 pub mod healing;

@@ -5,12 +5,6 @@
 //!                                                             └─► copied: ingested as an upload
 //! ```
 //!
-//! - `reading`: listing the account
-//! - `names`: local names for its vaults and files
-//! - `moving`: transferring the files
-//! - `linking`: versions that refer to existing Walrus content
-//! - `presence`: checking that content is on Walrus
-//!
 //! One control plane at a time runs imports, one after another. Each imported file is recorded by its ID in the
 //! account, so resuming after a crash or importing the account again transfers nothing twice.
 

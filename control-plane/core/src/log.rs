@@ -1,7 +1,7 @@
-//! The log at work: one task owns it, and commits what many ask for in one transaction.
+//! The event log. One task owns it, and commits concurrent changes in one transaction.
 //!
 //! While a transaction is being written, requests gather; the next one takes all of them, up to
-//! [`MAX_EVENTS`]. So a lone request waits for nobody, and under load a hundred share one write to the
+//! `MAX_EVENTS`. So a lone request waits for nobody, and under load a hundred share one write to the
 //! disk. What was committed is true in memory, and told to everybody, before anybody gets an answer.
 //!
 //! Other control planes may write to the same store. What they committed is read as it is heard of, and

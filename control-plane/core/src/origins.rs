@@ -1,11 +1,5 @@
-//! The health of origins: asked from time to time, remembered, and told. What follows from answers is in
-//! [`origin`](wcdn_store::origins::model).
-//!
-//! - `rounds`, `prober`: when who is asked, and how
-//! - `recorder`: the task that takes answers in; the store is what is known
-//! - `verify`, `evidence`, `inspector`: what edges say about lies, and whether it is true
-//! - `pools`: the pool that all of it is about
-//! - `operators`, `refresh`: the public list that the pool may follow
+//! The origin pool, and the tasks that probe its origins and check reports of corruption. Scoring and ejection rules are in
+//! `wcdn_store::origins::model`.
 //!
 //! Rounds are made, and claims looked at, by one control plane of a cluster; whatever an operator asks for is
 //! asked by the one that is called. All of them hear what edges report.

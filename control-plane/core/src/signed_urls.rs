@@ -1,3 +1,3 @@
-//! Signed URLs.
+//! Creation of signed URLs, and rotation of their signing keys.
 
 pub mod ops;

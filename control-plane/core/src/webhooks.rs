@@ -2,12 +2,6 @@
 //!
 //! Events are queued in the database. One control plane at a time fans them out to the subscribed webhooks and delivers
 //! them. If it dies before it records a result, the delivery is repeated with the same ID.
-//!
-//! - `client`: the HTTP client, which rejects private addresses
-//! - `custom`: batched writes of custom events
-//! - `signing`: request signatures
-//! - `retry`: response classification and the retry policy
-//! - `worker`: the delivery worker
 
 mod client;
 mod custom;

@@ -21,17 +21,6 @@
 //! node reports every ten seconds. Up to 16 reports share one transaction: a few hundred counter rows, and at most
 //! 2,000 rows per region each for contents and names. Rows are written a thousand at a time: roughly 100,000 a second
 //! on SQLite, and 30,000 on PostgreSQL.
-//!
-//! - `buckets`: time buckets and subjects
-//! - `tally`, `viewers`, `top_lists`: the aggregated values
-//! - `rows`: writing and querying counters
-//! - `ingest`: ingesting node reports
-//! - `owners`: the vaults and files that content belongs to
-//! - `vaults`: the vault that a request by name is billed to
-//! - `contents`: the most requested contents and names
-//! - `activity`: control plane activity
-//! - `usage`: monthly usage of vaults
-//! - `days`: daily reports and retention
 
 mod activity;
 mod buckets;

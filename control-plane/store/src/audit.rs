@@ -1,4 +1,4 @@
-//! The audit log: a chain that only grows at its end, and is forgotten from its beginning.
+//! Storage of the audit log: an append-only hash chain, pruned from its oldest entry.
 
 pub mod author;
 pub(crate) mod change_entries;

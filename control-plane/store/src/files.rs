@@ -1,10 +1,4 @@
 //! Storage of files and their versions.
-//!
-//! - `add`: a new version, added in one transaction with its blob
-//! - `change`: rename, move, rollback, trash and restore
-//! - `list`: paginated lists
-//! - `delete`: deletion, in batches
-//! - `selected`: the content of the files that a purge selects
 
 mod add;
 mod change;

@@ -1,4 +1,4 @@
-//! Nodes that have registered, so that a control plane that restarts waits for them in receipts.
+//! Storage of registered nodes, cordons and pins. Nodes are stored so that receipts still wait for them after a restart.
 
 pub mod cordons;
 pub mod model;

@@ -1,8 +1,4 @@
 //! Imports from external accounts: starting them, tracking progress and ending them.
-//!
-//! - `vaults`: destination vaults
-//! - `plan`: the account's files, and the outcome for each
-//! - `link`: content that is already on Walrus and is linked without being copied
 
 pub(crate) mod link;
 pub mod model;

@@ -1,4 +1,4 @@
-//! Who does what only one control plane may do.
+//! Leases and fencing tokens for jobs that run on one control plane at a time.
 
 pub mod fence;
 

@@ -1,7 +1,7 @@
-//! What the control plane never forgets: a SQLite file, or a PostgreSQL database that several control
-//! planes share.
+//! The control plane's data model and SQL, with one module per feature. The database is a SQLite file, or a PostgreSQL database that
+//! several control planes share.
 //!
-//! One set of statements serves both, and so do the tests: `$1` placeholders (`statement` writes bare ones
+//! One set of statements serves both, and so do the tests: `$1` placeholders (`db::statement` writes bare ones
 //! for SQLite); BIGINT, TEXT and BLOB (a name for `bytea` that is given on PostgreSQL before the
 //! migrations run) and no other types; upserts by `ON CONFLICT`; columns by name and never `*`, which a
 //! later version may widen. Of SQLite one connection writes, in transactions that begin as writers (a

@@ -1,8 +1,4 @@
 //! Vault members: the API keys that a vault is shared with.
-//!
-//! - `consent`: whether a member agreed to its membership
-//! - `invitations`: codes that let a key join a vault
-//! - `secrets`: keys of encrypted vaults, sealed to each recipient
 
 pub(crate) mod consent;
 mod invitations;

@@ -1,4 +1,4 @@
-//! How origins are doing: what is known of each, its last probes, its last day, and changes of state.
+//! Origin health: the scoring and ejection rules (`model`), and storage of each origin's state, probes and history.
 
 pub mod model;
 

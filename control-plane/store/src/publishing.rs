@@ -2,18 +2,6 @@
 //!
 //! A row is pending as long as it names a spool entry: `spool` is cleared once nothing remains to be done with the
 //! bytes.
-//!
-//! - `scope`: which vault a row belongs to
-//! - `pending`: pending blobs, which are yet to be stored
-//! - `attempts`: requests to publishers, and purchases that they did not report
-//! - `remote`: blobs that are held at a Tusky endpoint in the meantime
-//! - `retained`: blobs that could not be stored, and wait for a retry
-//! - `budget`: spending against the daily budget
-//! - `certify`: recording certification by Walrus
-//! - `aliases`: other IDs of the same bytes
-//! - `mixed`: quilts with files of several vaults
-//! - `served`: the regions that have fetched a blob
-//! - `expiry`: expiry and renewal
 
 pub mod aliases;
 pub mod attempts;

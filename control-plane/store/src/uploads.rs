@@ -68,7 +68,7 @@ pub enum CreateUploadOutcome {
     NoSpace,
 }
 
-/// The exclusive right to write to an upload. It lasts until the writer releases it, or is idle for [`LEASE_MS`].
+/// The exclusive right to write to an upload. It lasts until the writer releases it, or is idle for `LEASE_MS`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UploadLease {
     upload: String,

@@ -1,10 +1,4 @@
-//! Creating, finding, updating and deleting webhooks.
-//!
-//! - `outbox`: recording events
-//! - `listeners`: which webhooks may receive an event
-//! - `fan_out`: fan-out of events into deliveries
-//! - `deliveries`: the delivery queue and its results
-//! - `change`: updates and deletion
+//! Storage of outbound webhooks, their event outbox and their deliveries.
 
 mod change;
 pub mod deliveries;

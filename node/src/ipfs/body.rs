@@ -86,7 +86,7 @@ impl OpenedBody {
     /// Starts reading a byte range.
     ///
     /// # Errors
-    /// [`IpfsError::Scattered`].
+    /// [`IpfsError::TooManyBlocks`].
     pub(crate) fn read(self, range: Range<u64>) -> Result<FileReader, IpfsError> {
         let pieces = match &self.first {
             FirstBlock::Whole(block) => {

@@ -15,7 +15,7 @@
 //! - [`head_class`]: how long origins let nodes wait, so that it can be added up
 //! - [`ByteSize`], [`Span`]: sizes and durations as people write them (`"2 GiB"`, `"30s"`)
 //! - [`written`], [`parse_time_ms`]: texts and times as people leave them
-//! - [`pb`]: the gRPC services, and what travels
+//! - [`pb`]: the edge, event and gossip protocols
 //! - [`codec`]: the limit on list entries in a request
 
 mod amount;

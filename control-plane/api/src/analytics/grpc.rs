@@ -1,4 +1,4 @@
-//! The gRPC analytics service of `wcdn.admin.v1`, which delegates to `calls`.
+//! The gRPC analytics service of `wcdn.admin.v1`.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The gRPC file service of `wcdn.admin.v1`, which delegates to `calls`.
+//! The gRPC file service of `wcdn.admin.v1`.
 
 use std::sync::Arc;
 

@@ -26,7 +26,7 @@ pub(crate) fn to_stream<T>(responses: Responses<T>) -> ResponseStream<T> {
     responses.map(|message| message.map_err(Status::from))
 }
 
-/// Implements an operator call with a function from `calls`, passing it the named fields of the services. `now` marks a
+/// Implements an operator call with a function from an `ops` module, passing it the named fields of the services. `now` marks a
 /// synchronous function, and `stream` one that returns a stream.
 macro_rules! answer {
     ($self:ident, $request:ident, stream now $call:path, $($part:ident),+) => {{

@@ -292,7 +292,7 @@ impl From<Refusal> for Problem {
     }
 }
 
-/// [`request`](super::request) makes the body, which tells the request's name.
+/// `request` makes the body, which tells the request's name.
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let (_, status) = self.code();

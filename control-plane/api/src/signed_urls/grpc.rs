@@ -1,4 +1,4 @@
-//! The gRPC service for signed URLs in `wcdn.admin.v1`, which delegates to `calls`.
+//! The gRPC service for signed URLs in `wcdn.admin.v1`.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! REST handlers for uploads: multipart forms, and resumable uploads with [`tus`].
+//! REST handlers for uploads: multipart forms, and resumable uploads with `tus`.
 
 use std::{pin::pin, sync::Arc};
 

@@ -1,4 +1,4 @@
-//! The gRPC webhook service of `wcdn.admin.v1`, which delegates to `calls`.
+//! The gRPC webhook service of `wcdn.admin.v1`.
 
 use std::sync::Arc;
 

@@ -1,7 +1,4 @@
 //! Notification channels: the settings of each kind, and message delivery.
-//!
-//! - `settings`: channel settings, whose secrets are never shown again
-//! - `slack`, `discord`, `email`, `sms`, `pagerduty`, `webhook`: the request format of each provider
 
 mod discord;
 mod email;

@@ -1,8 +1,5 @@
 //! Self-healing: cordons failing nodes for a while, warms new nodes before they receive traffic, and recommends a node
-//! count per region. Origins are ejected and restored by [`health`](crate::origins).
-//!
-//! - `cordons`: the set of cordoned nodes, and its delivery to them
-//! - `outliers`, `warming`, `scaling`: pure decision logic
+//! count per region. Origins are ejected and restored by [`origins`](crate::origins).
 //!
 //! One control plane at a time runs the controller, which records each action in the audit log.
 

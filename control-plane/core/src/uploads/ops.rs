@@ -1,9 +1,4 @@
 //! Upload operations, both single-request and resumable.
-//!
-//! - `accepted`: the files of one request, until its response is sent
-//! - `head`: validation of the upload's description
-//! - `parts`: resumable uploads
-//! - `wait`: waiting until the files' URLs work
 
 mod accepted;
 mod head;

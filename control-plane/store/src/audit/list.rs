@@ -1,7 +1,7 @@
 //! Reading the audit log by whatever is known of its entries.
 //!
 //! Each list is read along one index in which its entries stand in order, so that a page of a long log costs
-//! what one of a short log does: by the first thing asked for of [`By`], which finds few, while of the others
+//! what one of a short log does: by the first thing asked for of `By`, which finds few, while of the others
 //! each entry is asked. Times are turned into numbers of entries first, since both only grow. What each entry
 //! follows is looked up for the page alone.
 

@@ -1,6 +1,4 @@
 //! Outbound webhooks, their events and their deliveries.
-//!
-//! - `events`: event types, and how audit entries map to them
 
 pub mod events;
 

@@ -111,7 +111,7 @@ function rawDetail(text: string): string {
 
 const CONTEXT = "wcdn audit 1\n";
 
-/** Computes an entry's expected hash. The layout is defined in `proto/src/audit.rs`. */
+/** Computes an entry's expected hash. The layout is defined in `proto/types/src/audit.rs`. */
 export function digest(line: Omit<ExportedEntry, "hash">, detail: string): string {
   const encoder = new TextEncoder();
   const number = (value: number) => {

@@ -29,7 +29,7 @@ pub struct Origin {
     /// Why; empty if all is well.
     pub reason: String,
     pub score: u8,
-    /// The latest first; at most [`LAST`].
+    /// The latest first; at most `LAST`.
     pub probes: Vec<Probe>,
     /// How many there were in all.
     pub probed: u64,
