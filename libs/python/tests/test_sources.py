@@ -22,4 +22,4 @@ class Sources(TestCase):
         with patch.object(client, "upload_files", return_value={"files": [{}]}) as post:
             for source in (bytearray(b"abc"), memoryview(b"abc")):
                 client.upload("v", cast(bytes, source), "n")
-                self.assertIn(b"\r\n\r\nabc\r\n", post.call_args.args[0].written())
+                self.assertIn(b"\r\n\r\nabc\r\n", post.call_args.args[0].encode())

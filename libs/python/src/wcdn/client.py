@@ -12,16 +12,16 @@ from .errors import ApiError, Unreachable, UploadFailed, WaitTimeout
 from .forms import Form, FormFile
 from .generated.operations import Operations
 from .generated.schemas import File
-from .uploads import Listener, Progress, Upload, is_passing
+from .uploads import Progress, ProgressCallback, Upload, is_transient
 
-FORM_BYTES = 1 << 20
+MAX_FORM_BYTES = 1 << 20
 """Files up to this size are sent in one request, because resending is cheaper than resuming."""
 
 MAX_WAIT_S = 25.0
-"""The longest that the control plane holds one request."""
+"""Maximum time that the control plane keeps a long-polling request open."""
 
-PAUSE_S = 0.5
-"""Pause between requests, in case the control plane responds early."""
+POLL_INTERVAL_S = 0.5
+"""Delay between requests, in case the control plane responds early."""
 
 
 class Client(Operations):
@@ -36,7 +36,7 @@ class Client(Operations):
         tags: Iterable[str] = (),
         epochs: int | None = None,
         content_type: str | None = None,
-        progress: Listener | None = None,
+        progress: ProgressCallback | None = None,
         resume: str | None = None,
         wait: float | None = None,
     ) -> File:
@@ -56,14 +56,14 @@ class Client(Operations):
         if not name:
             raise ValueError("name is required unless source is a path")
         tags = [tags] if isinstance(tags, str) else list(tags)
-        with opened(source) as stream:
-            length = length_of(stream)
-            if length is not None and length <= FORM_BYTES and resume is None:
+        with open_source(source) as stream:
+            length = remaining_bytes(stream)
+            if length is not None and length <= MAX_FORM_BYTES and resume is None:
                 file = FormFile(name, stream.read(), content_type)
                 form = Form(vault=vault, tag=tags, epochs=epochs or (), file=file)
                 start = time.monotonic()
-                held = None if wait is None else duration(min(wait, MAX_WAIT_S))
-                (stored,) = self.upload_files(form, wait=held)["files"]
+                server_wait = None if wait is None else format_duration(min(wait, MAX_WAIT_S))
+                (stored,) = self.upload_files(form, wait=server_wait)["files"]
                 if progress:
                     progress(Progress(length, length, None))
                 if wait is None or is_served(stored):
@@ -73,9 +73,9 @@ class Client(Operations):
             if resume:
                 upload.resume(resume)
             else:
-                said = {"vault": vault, "filename": name, "tags": ",".join(tags)}
-                said |= {"epochs": str(epochs or ""), "filetype": content_type or ""}
-                upload.begin({name: it for name, it in said.items() if it})
+                metadata = {"vault": vault, "filename": name, "tags": ",".join(tags)}
+                metadata |= {"epochs": str(epochs or ""), "filetype": content_type or ""}
+                upload.begin({name: value for name, value in metadata.items() if value})
             stored = upload.finish()
         return stored if wait is None else self.wait_for_file(stored, wait)
 
@@ -88,20 +88,20 @@ class Client(Operations):
         check_seconds(timeout)
         deadline = time.monotonic() + timeout
         while True:
-            pause, cause = PAUSE_S, None
-            held = min(deadline - time.monotonic(), MAX_WAIT_S, self._timeout / 2)
+            delay, cause = POLL_INTERVAL_S, None
+            server_wait = min(deadline - time.monotonic(), MAX_WAIT_S, self._timeout / 2)
             try:
-                file = self.get_file(file["id"], wait=duration(held))
+                file = self.get_file(file["id"], wait=format_duration(server_wait))
                 if is_served(file):
                     return file
             except (ApiError, Unreachable) as error:
-                if not is_passing(error):
+                if not is_transient(error):
                     raise
-                pause, cause = max(pause, getattr(error, "retry_after", None) or 0), error
-            left = deadline - time.monotonic()
-            if left <= 0:
+                delay, cause = max(delay, getattr(error, "retry_after", None) or 0), error
+            remaining = deadline - time.monotonic()
+            if remaining <= 0:
                 raise WaitTimeout(file) from cause
-            time.sleep(min(pause, left))
+            time.sleep(min(delay, remaining))
 
 
 def is_served(file: File) -> bool:
@@ -112,17 +112,19 @@ def is_served(file: File) -> bool:
 
 
 def check_seconds(seconds: float) -> None:
-    """Rejects `wait=True` too, which would mean one second."""
+    """Validates a wait time. It rejects `True`, which would otherwise mean one second."""
     if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not seconds >= 0:
         raise ValueError(f"the time to wait is {seconds!r}; use a number of seconds")
 
 
-def duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Formats seconds for the `wait` parameter."""
     return f"{max(1, math.ceil(seconds * 1000))}ms"
 
 
-def opened(source: str | os.PathLike[str] | bytes | BinaryIO) -> nullcontext[BinaryIO] | BinaryIO:
+def open_source(
+    source: str | os.PathLike[str] | bytes | BinaryIO,
+) -> nullcontext[BinaryIO] | BinaryIO:
     """Opens the source as a stream. A stream that the caller passed in is left open."""
     if isinstance(source, str | os.PathLike):
         return open(source, "rb")
@@ -134,11 +136,11 @@ def opened(source: str | os.PathLike[str] | bytes | BinaryIO) -> nullcontext[Bin
     return nullcontext(source)
 
 
-def length_of(stream: BinaryIO) -> int | None:
+def remaining_bytes(stream: BinaryIO) -> int | None:
     """Returns the number of bytes remaining, or None if the stream is not seekable."""
     if not stream.seekable():
         return None
-    here = stream.tell()
+    position = stream.tell()
     end = stream.seek(0, SEEK_END)
-    stream.seek(here)
-    return end - here
+    stream.seek(position)
+    return end - position

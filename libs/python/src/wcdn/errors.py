@@ -32,29 +32,32 @@ class ApiError(Exception):
         """Seconds to wait before retrying, from the Retry-After header."""
 
     def __str__(self) -> str:
-        of = f" (request {self.request_id})" if self.request_id else ""
-        return f"{self.code}: {self.message}{of}"
+        suffix = f" (request {self.request_id})" if self.request_id else ""
+        return f"{self.code}: {self.message}{suffix}"
 
     @classmethod
-    def of(cls, response: HTTPResponse) -> "ApiError":
+    def from_response(cls, response: HTTPResponse) -> "ApiError":
         """Creates the exception from an error response."""
         try:
             problem = json.loads(response.read())
         except ValueError:
             problem = None
         problem = problem if isinstance(problem, dict) else {}
-        # A proxy in between has words of its own.
+        # An error response from a proxy may have a different format.
         error = problem.get("error")
         error = error if isinstance(error, dict) else {}
-        seconds = response.headers.get("retry-after", "")
+        retry_after = response.headers.get("retry-after", "")
         return cls(
             response.status,
             error.get("code") or f"HTTP_{response.status}",
             problem.get("detail") or f"{response.status} {response.reason}".strip(),
             error.get("requestId") or response.headers.get("x-request-id", ""),
             tuple(error.get("fields") or ()),
-            int(seconds) if seconds.isdecimal() else None,
+            int(retry_after) if retry_after.isdecimal() else None,
         )
+
+    of = from_response
+    """Deprecated alias of `from_response`."""
 
 
 class Unreachable(ConnectionError):
@@ -75,7 +78,7 @@ class UploadFailed(Exception):
         self.file = file
 
     def __str__(self) -> str:
-        return f"{self.file['vault']}/{self.file['name']} has {state_of(self.file)}"
+        return f"{self.file['vault']}/{self.file['name']} has {describe_status(self.file)}"
 
 
 class WaitTimeout(TimeoutError):
@@ -86,11 +89,11 @@ class WaitTimeout(TimeoutError):
         self.file = file
 
     def __str__(self) -> str:
-        name, state = f"{self.file['vault']}/{self.file['name']}", state_of(self.file)
+        name, state = f"{self.file['vault']}/{self.file['name']}", describe_status(self.file)
         return f"{name} is not served yet ({state}); call wait_for_file to wait longer"
 
 
-def state_of(file: File) -> str:
+def describe_status(file: File) -> str:
     """Returns a file's status, with the reason if there is one."""
     problem = file.get("problem")
     return f"{file['status']}: {problem}" if problem else file["status"]

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-# A "\r" at the end may be half of a line's end.
+# A trailing "\r" is not matched, because the next chunk may start with "\n".
 LINE_END = re.compile(r"\r\n|\n|\r(?!\Z)")
 
 
@@ -28,9 +28,9 @@ class Message:
 def messages(body: Iterable[bytes]) -> Iterator[Message]:
     """Yields the events in a stream until it ends."""
     decoder = codecs.getincrementaldecoder("utf-8-sig")("replace")
-    id, event, data, rest = "", "", list[str](), ""
-    for part in body:
-        *lines, rest = LINE_END.split(rest + decoder.decode(part))
+    id, event, data, buffer = "", "", list[str](), ""
+    for chunk in body:
+        *lines, buffer = LINE_END.split(buffer + decoder.decode(chunk))
         for line in lines:
             field, _, value = line.partition(":")
             value = value.removeprefix(" ")

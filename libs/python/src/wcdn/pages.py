@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator
 from typing import Generic, TypeVar
 
+from ._compat import deprecated_keyword
 from .generated.schemas import Page
 
 Item = TypeVar("Item")
@@ -11,25 +12,26 @@ Item = TypeVar("Item")
 class Pages(Iterator[Item], Generic[Item]):
     """Iterator over all items of a list. It fetches each page on demand."""
 
-    def __init__(self, ask: Callable[[str | None], Page[Item]]) -> None:
-        self._ask = ask
+    @deprecated_keyword("ask", use="fetch_page")
+    def __init__(self, fetch_page: Callable[[str | None], Page[Item]]) -> None:
+        self._fetch_page = fetch_page
         self._cursor: str | None = None
-        self._is_last = False
-        self._rest: Iterator[Item] = iter(())
+        self._exhausted = False
+        self._buffered: Iterator[Item] = iter(())
 
     def __next__(self) -> Item:
         while True:
-            for item in self._rest:
+            for item in self._buffered:
                 return item
-            if self._is_last:
+            if self._exhausted:
                 raise StopIteration
-            self._rest = iter(self.page()["items"])
+            self._buffered = iter(self.page()["items"])
 
     def page(self) -> Page[Item]:
         """Fetches the next page. To continue in a later call, pass its `next` as `cursor`."""
-        if self._is_last:
+        if self._exhausted:
             return {"items": [], "next": None}
-        page = self._ask(self._cursor)
+        page = self._fetch_page(self._cursor)
         self._cursor = page.get("next")
-        self._is_last = not self._cursor
+        self._exhausted = not self._cursor
         return page

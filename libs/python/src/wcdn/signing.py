@@ -41,24 +41,24 @@ def sign_url(
     if vault in ("", ".", ".."):
         raise ValueError(f"vault {vault!r} cannot be part of a URL; use the vault's ID")
     is_folder = path == "" or path.endswith("/")
-    signed = unicodedata.normalize("NFC", path.removesuffix("/"))
-    parts = signed.split("/") if signed else []
+    signed_path = unicodedata.normalize("NFC", path.removesuffix("/"))
+    parts = signed_path.split("/") if signed_path else []
     if any(part in ("", ".", "..") for part in parts):
         raise ValueError(f'path {path!r} has an empty, "." or ".." segment; omit any leading "/"')
     if is_folder and len(parts) > MAX_FOLDER_DEPTH:
         raise ValueError(f"path has {len(parts)} folders; the limit is {MAX_FOLDER_DEPTH}")
     now = time.time()
-    until = expires.timestamp() if isinstance(expires, datetime) else now + expires
-    if not now < until < now + 3653 * 86400:
+    expires_at = expires.timestamp() if isinstance(expires, datetime) else now + expires
+    if not now < expires_at < now + 3653 * 86400:
         raise ValueError(f"expires is {expires}; use seconds or a time within the next ten years")
 
-    fields = f"{int(until)}~{secret['number']}~{f'd{len(parts)}' if is_folder else 'f'}"
+    fields = f"{int(expires_at)}~{secret['number']}~{f'd{len(parts)}' if is_folder else 'f'}"
     if head_only:
         fields += "~h"
     if network is not None:
         fields += "~n" + str(ip_network(network, strict=False)).replace("/", "_")
-    text = f"wcdn link 1\n{fields}\n{signed}".encode()
-    digest = hmac.digest(bytes.fromhex(secret["secret"]), text, "sha256")
+    payload = f"wcdn link 1\n{fields}\n{signed_path}".encode()
+    digest = hmac.digest(bytes.fromhex(secret["secret"]), payload, "sha256")
     signature = urlsafe_b64encode(digest).decode().rstrip("=")
     location = "/".join(quote(part, safe="") for part in [vault, *parts])
     return f"{edge.rstrip('/')}/cdn/l/{fields}~{signature}/{location}{'/' if is_folder else ''}"

@@ -18,7 +18,7 @@ class Transport:
     def __init__(self) -> None:
         self._opener = OpenerDirector()
         self._opener.addheaders = [("User-Agent", "wcdn-python")]
-        for handler in (ProxyHandler(), _Http(), _Https()):
+        for handler in (ProxyHandler(), _HttpHandler(), _HttpsHandler()):
             self._opener.add_handler(handler)
 
     def send(
@@ -28,37 +28,37 @@ class Transport:
 
         Raises `ApiError` for an error response, and `Unreachable` if there is no response.
         """
-        made = body if body is None or isinstance(body, bytes) else _made(body)
-        request = Request(url, made, dict(headers), method=method)
+        data = body if body is None or isinstance(body, bytes) else _wrap_read_errors(body)
+        request = Request(url, data, dict(headers), method=method)
         try:
             response: HTTPResponse = self._opener.open(request, timeout=timeout)
             if 200 <= response.status < 300:
                 return response
             with response:
-                refused = ApiError.of(response)
-        except _NotMade as failed:
-            raise failed.why from None
+                api_error = ApiError.from_response(response)
+        except _BodyReadError as read_error:
+            raise read_error.cause from None
         except (OSError, HTTPException) as error:
             raise Unreachable(getattr(error, "reason", error)) from error
-        raise refused
+        raise api_error
 
 
-class _NotMade(Exception):
+class _BodyReadError(Exception):
     """Wraps an error from reading the request body, so it is not mistaken for a network error."""
 
-    def __init__(self, why: OSError) -> None:
-        super().__init__(why)
-        self.why = why
+    def __init__(self, cause: OSError) -> None:
+        super().__init__(cause)
+        self.cause = cause
 
 
-def _made(body: Iterable[bytes]) -> Iterator[bytes]:
+def _wrap_read_errors(body: Iterable[bytes]) -> Iterator[bytes]:
     try:
         yield from body
     except OSError as error:
-        raise _NotMade(error) from error
+        raise _BodyReadError(error) from error
 
 
-class _Hearing(HTTPConnection):
+class _EarlyResponseConnection(HTTPConnection):
     """Reads a response that arrives before the whole body is sent, such as a proxy's 413."""
 
     def endheaders(self, message_body: Any = None, *, encode_chunked: bool = False) -> None:
@@ -68,25 +68,25 @@ class _Hearing(HTTPConnection):
             if self.sock is None:
                 raise
         except BaseException:
-            # Whoever was told half of it would wait for the rest.
+            # Close the connection, or the server would wait for the rest of the body.
             self.close()
             raise
 
 
-class _HearingSecurely(_Hearing, HTTPSConnection):
+class _EarlyResponseHttpsConnection(_EarlyResponseConnection, HTTPSConnection):
     pass
 
 
-class _Http(HTTPHandler):
+class _HttpHandler(HTTPHandler):
     def http_open(self, req: Request) -> HTTPResponse:
-        return self.do_open(_Hearing, req)
+        return self.do_open(_EarlyResponseConnection, req)
 
 
-class _Https(HTTPSHandler):
+class _HttpsHandler(HTTPSHandler):
     @cached_property
-    def trust(self) -> ssl.SSLContext:
+    def ssl_context(self) -> ssl.SSLContext:
         """Cached, because loading the CA certificates takes longer than most requests."""
         return ssl.create_default_context()
 
     def https_open(self, req: Request) -> HTTPResponse:
-        return self.do_open(_HearingSecurely, req, context=self.trust)
+        return self.do_open(_EarlyResponseHttpsConnection, req, context=self.ssl_context)
