@@ -1,4 +1,4 @@
-"""What the programs are made of: crates, as cargo chooses them, and packages of the pages in the control plane."""
+"""Lists the Rust crates and dashboard packages that the release binaries contain."""
 
 import json
 import os
@@ -16,60 +16,66 @@ PROGRAMS = ["wcdn", "wcdn-node", "wcdn-control-plane", "wcdn-dev"]
 
 TARGETS = {"amd64": "x86_64-unknown-linux-gnu", "arm64": "aarch64-unknown-linux-gnu"}
 
-# Swagger UI lies in it as an archive, which a build takes into the control plane. No program links the crate.
-ARCHIVED = "utoipa-swagger-ui-vendored"
+# No binary links this crate, but the build embeds its Swagger UI archive in the control plane.
+SWAGGER_UI_CRATE = "utoipa-swagger-ui-vendored"
 
-# Where pages are, once they are built, and what is then said of the packages in them.
-PAGES = Path(__file__).resolve().parent.parent / "dashboard/dist"
-PAGES_TEXT = re.compile(r"^## (\S+) - (\S+) \((.+)\)$", re.MULTILINE)
-# Styles say it themselves, and no more: name, version, licence, address.
-STYLES_TEXT = re.compile(r"/\*! ((\S+) v(\S+) \| (.+?)(?: License)? \| .+?) \*/")
+# The built dashboard, and the heading of each package in its licenses.md.
+DASHBOARD_DIST = Path(__file__).resolve().parent.parent / "dashboard/dist"
+LICENCE_HEADING = re.compile(r"^## (\S+) - (\S+) \((.+)\)$", re.MULTILINE)
+# A CSS package has only a banner comment, with its name, version, licence and URL.
+CSS_BANNER = re.compile(r"/\*! ((\S+) v(\S+) \| (.+?)(?: License)? \| .+?) \*/")
 
 
-def crates(arch: str) -> dict[str, Json]:
-    """The packages that programs for this architecture are built of, by their ids, as `cargo metadata` describes them.
-    `needs` of each has the ids of those that it uses."""
+def resolve_crates(arch: str) -> dict[str, Json]:
+    """Returns the `cargo metadata` packages of the binaries for an architecture, by ID.
+
+    Each package gets a `dependency_ids` list with its direct dependencies.
+    """
     target = TARGETS[arch]
-    packages = [word for name in PROGRAMS for word in ("--package", name)]
-    shown = ["--edges", "normal", "--prefix", "none", "--format", "{p}"]
-    # Metadata alone would bring what only tests use.
-    lines = cargo("tree", *packages, *shown, "--target", target).splitlines()
+    package_options = [argument for name in PROGRAMS for argument in ("--package", name)]
+    tree_options = ["--edges", "normal", "--prefix", "none", "--format", "{p}"]
+    # `cargo metadata` alone would include test-only dependencies.
+    lines = cargo("tree", *package_options, *tree_options, "--target", target).splitlines()
     names = {tuple(line.split()[:2]) for line in lines if line}
-    told = json.loads(cargo("metadata", "--format-version", "1", "--filter-platform", target))
-    found = {
-        one["id"]: one
-        for one in told["packages"]
-        if (one["name"], "v" + one["version"]) in names or one["name"] == ARCHIVED
+    metadata = json.loads(cargo("metadata", "--format-version", "1", "--filter-platform", target))
+    by_id = {
+        package["id"]: package
+        for package in metadata["packages"]
+        if (package["name"], "v" + package["version"]) in names
+        or package["name"] == SWAGGER_UI_CRATE
     }
-    for node in told["resolve"]["nodes"]:
-        if node["id"] in found:
-            found[node["id"]]["needs"] = [
-                one["pkg"]
-                for one in node["deps"]
-                if one["pkg"] in found
+    for node in metadata["resolve"]["nodes"]:
+        if node["id"] in by_id:
+            by_id[node["id"]]["dependency_ids"] = [
+                dependency["pkg"]
+                for dependency in node["deps"]
+                if dependency["pkg"] in by_id
                 and (
-                    found[one["pkg"]]["name"] == ARCHIVED
-                    or any(kind["kind"] is None for kind in one["dep_kinds"])
+                    by_id[dependency["pkg"]]["name"] == SWAGGER_UI_CRATE
+                    or any(kind["kind"] is None for kind in dependency["dep_kinds"])
                 )
             ]
-    return found
+    return by_id
 
 
-def pages() -> Iterator[tuple[str, str, str, str]]:
-    """Name, version, licence and its text of each package in the pages; none before these are built."""
-    file = PAGES / "licenses.md"
+def dashboard_packages() -> Iterator[tuple[str, str, str, str]]:
+    """Yields each dashboard package's name, version, licence and licence text.
+
+    Yields nothing if the dashboard has not been built.
+    """
+    file = DASHBOARD_DIST / "licenses.md"
     if not file.exists():
         return
-    _, *parts = PAGES_TEXT.split(file.read_text("utf-8"))
+    _, *parts = LICENCE_HEADING.split(file.read_text("utf-8"))
     if not parts:
         sys.exit(f"{file} lists no packages; rebuild the dashboard")
     for name, version, licence, text in zip(*[iter(parts)] * 4, strict=True):
         yield name, version, licence, text.strip()
-    for style in sorted(PAGES.glob("assets/*.css")):
-        for text, name, version, licence in STYLES_TEXT.findall(style.read_text("utf-8")):
+    for stylesheet in sorted(DASHBOARD_DIST.glob("assets/*.css")):
+        for text, name, version, licence in CSS_BANNER.findall(stylesheet.read_text("utf-8")):
             yield name, version, licence, text
 
 
-def cargo(*words: str) -> str:
-    command = [os.environ.get("CARGO", "cargo"), *words, "--locked"]
+def cargo(*arguments: str) -> str:
+    command = [os.environ.get("CARGO", "cargo"), *arguments, "--locked"]
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout

@@ -11,12 +11,13 @@ umask 077
 home=$PUBLISHER_HOME network=$PUBLISHER_NETWORK
 wallet=$home/main/client.yaml
 node=${PUBLISHER_FULL_NODE:-https://fullnode.$network.sui.io:443}
-# It pays from so many wallets beside the main one, which fills each to so many WAL, and as many SUI: more than what is stored at
-# once costs. Several pay by turns, and a file that one has paid for in vain is paid for again by the next.
+# The publisher pays from `clients` sub-wallets. The main wallet refills each to `balance` WAL and as much SUI, which
+# must exceed the cost of concurrent uploads. Sub-wallets take turns, so with several, a failed upload is paid for again
+# by the next one.
 clients=${PUBLISHER_CLIENTS:-1} balance=${PUBLISHER_BALANCE:-6}
 walrus=/opt/walrus/bin/walrus
 
-# As the documentation of Walrus has them.
+# Object IDs and coin types from the Walrus documentation.
 case $network in
   mainnet)
     system=0x2134d52768ea07e8c43570ef975eb3e4c27a39fa6396bef985b5abc58d03ddd2
@@ -38,27 +39,27 @@ address() { sed -n 's/^active_address: *"*\(0x[0-9a-f]*\).*/\1/p' "$1"; }
 
 byte() { printf '\\%03o' "$1"; }
 
-# What an address has of a coin; "?" if the full node does not say. Money that came as an "address balance" does not count:
-# Walrus cannot spend it. This is gRPC-Web by hand, GetBalance of sui.rpc.v2.StateService: a frame is a byte, a length in
-# four and a message, whose fields are a tag with a length and text, or with a number.
-held() {
+# Prints an address's balance of a coin, or "?" if the full node does not return it. Excludes the "address balance",
+# which Walrus cannot spend. Calls sui.rpc.v2.StateService/GetBalance over gRPC-Web. A frame is a flag byte, a four-byte
+# length and a protobuf message. Each field is a tag followed by a varint, or by a length and bytes.
+coin_balance() {
   # shellcheck disable=SC2059 # `byte` prints escapes, which must be in the format.
   printf "\\000\\000\\000\\000$(byte $((4 + ${#1} + ${#2})))\\012$(byte ${#1})$1\\022$(byte ${#2})$2" |
     curl -fsS --max-time 10 --data-binary @- -H 'content-type: application/grpc-web+proto' -H 'x-grpc-web: 1' \
       "$node/sui.rpc.v2.StateService/GetBalance" 2>/dev/null |
     od -An -v -tu1 | awk '
       { for (i = 1; i <= NF; i++) bytes[n++] = $i }
-      function number(  value, scale) {
-        for (scale = 1; bytes[at] > 127; scale *= 128) value += (bytes[at++] - 128) * scale
-        return value + bytes[at++] * scale
+      function varint(  value, scale) {
+        for (scale = 1; bytes[pos] > 127; scale *= 128) value += (bytes[pos++] - 128) * scale
+        return value + bytes[pos++] * scale
       }
       END {
         end = 5 + bytes[3] * 256 + bytes[4]
         if (n < end || end == 5 || bytes[0] != 0) { print "?"; exit }
-        at = 5; number(); number()
-        while (at < end) {
-          tag = number(); value = number()
-          if (tag % 8 == 2) at += value
+        pos = 5; varint(); varint()
+        while (pos < end) {
+          tag = varint(); value = varint()
+          if (tag % 8 == 2) pos += value
           # Field 3 is the total and field 4 the address balance. Field 5, the coins, is omitted when it is zero.
           else if (tag == 24) coins += value
           else if (tag == 32) coins -= value
@@ -69,18 +70,18 @@ held() {
 
 wallets() {
   for file in "$wallet" "$home"/sub/sui_client_*.yaml; do
-    [ ! -e "$file" ] || echo "$(address "$file") WAL $(held "$(address "$file")" "$wal") SUI $(held "$(address "$file")" 0x2::sui::SUI)"
+    [ ! -e "$file" ] || echo "$(address "$file") WAL $(coin_balance "$(address "$file")" "$wal") SUI $(coin_balance "$(address "$file")" 0x2::sui::SUI)"
   done
 }
 
-# What the main wallet needs to fill the others once, and to pay for that.
-need=$((clients * balance + 1))
+# The balance that the main wallet needs to fill each sub-wallet once and pay for the gas.
+min_balance=$((clients * balance + 1))
 
-# Whether it has less, as far as that is known.
+# Succeeds if the main wallet has less than that. An unknown balance does not count as low.
 is_low() {
   for coin in "$wal" 0x2::sui::SUI; do
-    has=$(held "$(address "$wallet")" "$coin")
-    [ "$has" = "?" ] || [ "${has%.*}" -ge "$need" ] || return 0
+    available=$(coin_balance "$(address "$wallet")" "$coin")
+    [ "$available" = "?" ] || [ "${available%.*}" -ge "$min_balance" ] || return 0
   done
   return 1
 }
@@ -96,23 +97,23 @@ if [ -e "$home/main" ] && [ ! -e "$wallet" ]; then
 fi
 mkdir -p "$home/sub"
 if [ -n "${PUBLISHER_WALLET:-}" ]; then
-  given=$(address "$PUBLISHER_WALLET/client.yaml")
-  if [ -e "$wallet" ] && [ "$(address "$wallet")" != "$given" ]; then
-    echo "$home contains the wallet $(address "$wallet"), but the configured wallet is $given; move the existing wallet away first, or its funds would be lost" >&2
+  configured=$(address "$PUBLISHER_WALLET/client.yaml")
+  if [ -e "$wallet" ] && [ "$(address "$wallet")" != "$configured" ]; then
+    echo "$home contains the wallet $(address "$wallet"), but the configured wallet is $configured; move the existing wallet away first, or its funds would be lost" >&2
     exit 2
   fi
   mkdir -p "$home/main"
   cat "$PUBLISHER_WALLET/client.yaml" >"$wallet"
   cat "$PUBLISHER_WALLET/sui.keystore" >"$home/main/sui.keystore"
 elif [ ! -e "$wallet" ]; then
-  # Nobody is told of a wallet before it is in its place, so what a start left behind here has no money.
+  # A wallet's address is printed only after the move below, so a leftover wallet here has no funds.
   rm -rf "$home/new"
   mkdir "$home/new"
   "$walrus" --json generate-sui-wallet --path "$home/new/client.yaml" --sui-network "$network" >/dev/null
   mv "$home/new" "$home/main"
 fi
 
-# Wallets remember paths and the full node of the day they were made.
+# Update the keystore path and full node URL, which a wallet records when it is created.
 for file in "$wallet" "$home"/sub/sui_client_*.yaml; do
   [ -e "$file" ] || continue
   keys=$(echo "$file" | sed 's|/client\.yaml$|/sui.keystore|; s|client_\([0-9]*\)\.yaml$|\1.keystore|')
@@ -126,16 +127,16 @@ max_epochs_ahead: 53
 rpc_urls: ["$node"]
 END
 
-remedy="send at least $need WAL and $need SUI to $(address "$wallet")"
-# Without money it would end, again and again.
+funding_hint="send at least $min_balance WAL and $min_balance SUI to $(address "$wallet")"
+# Wait for funds, because the publisher would otherwise crash in a loop.
 if [ ! -e "$home/sub/sui_client_0.yaml" ] && is_low; then
-  echo "waiting for the wallet to be funded: $remedy"
+  echo "waiting for the wallet to be funded: $funding_hint"
   trap exit INT TERM
   while is_low; do sleep 10; done
 fi
-# The others go on for a while when the main one is empty: that is the time to send more.
+# Warn when the main wallet is low. The sub-wallets keep paying for a while, which leaves time to refill it.
 while sleep 3600; do
-  ! is_low || echo "the wallet is nearly empty: $remedy" >&2
+  ! is_low || echo "the wallet is nearly empty: $funding_hint" >&2
 done &
 
 exec "$walrus" --config "$home/walrus.yaml" --wallet "$wallet" publisher \

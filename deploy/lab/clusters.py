@@ -1,5 +1,6 @@
-"""Regions made of manifests, in the place of those of plan.py: a cluster for each, and what is between
-them, their viewers and Walrus.
+"""Simulated Kubernetes clusters, one per region, and the network that connects them.
+
+When the lab runs manifests, these replace the topology in plan.py.
 """
 
 import asyncio
@@ -10,57 +11,60 @@ from typing import Optional
 
 from kubelet import Kubelet
 from machine import Machine
-from manifests import taken
-from names import Names
+from manifests import load_manifests
+from nameserver import NameServer
 from plan import Options, Unusable, walrus
 from pod import Pod
-from policies import Peer, lets
+from policies import Peer, is_allowed
 from probe import Connect
 from region import Region
 from traffic import Endpoint, Routes, Traffic
 from wan import Wan
 
-# Everybody reaches everybody: the private networks of clusters, and what stands for public ones (RFC 5737).
+# A netmask wide enough for the clusters' private ranges and the simulated public ones (RFC 5737).
 NETMASK = "128.0.0.0"
 WALRUS = "198.51.100.5"
 
-# How long services lead where they did after a pod has changed: kube-proxy takes up changes once a second.
-LAG = 1.0
+# Seconds until Service endpoints reflect a pod change. kube-proxy syncs once a second.
+ENDPOINT_DELAY = 1.0
 
-# The first port of a region outside, as of plan.py; the next region has the ten that follow.
+# The first region's first forwarded port, as in plan.py. Each region has ten ports.
 FIRST_PORT = 4510
 
 
 class Viewers(Machine):
-    """Where somebody stands who comes from outside; what comes in by its doors goes on to a service."""
+    """A machine for external clients. Its forwarded ports connect to load balancers."""
 
     def target(self, door: tuple[str, int]) -> tuple[str, int]:
         return door
 
 
 class Clusters:
-    """`connect` opens a connection to a port of a machine, `log` tells where one has its log, and `wan` is
-    the network between all of them."""
+    """All simulated clusters.
+
+    `connect` opens a connection to a machine's port, `log` returns a machine's log file, and `wan`
+    is the network between all machines.
+    """
 
     def __init__(
         self, options: Options, connect: Connect, log: Callable[[Machine], Path], wan: Wan
     ):
-        hands = self._hire, self._dismiss, self._changed
+        callbacks = self._start_pod, self._release_pod, self._on_change
         self.regions = {
-            name: Region(name, number, options, manifests, *hands)
-            for number, (name, manifests) in enumerate(taken(options.home).items())
+            name: Region(name, number, options, manifests, *callbacks)
+            for number, (name, manifests) in enumerate(load_manifests(options.home).items())
         }
         self._connect = connect
         self._log = log
         self._wan = wan
         self._options = options
-        self._traffic = Traffic(self._lets)
-        self._names: dict[str, dict[str, list[str]]] = {}
+        self._traffic = Traffic(self._is_allowed)
+        self._dns_records: dict[str, dict[str, list[str]]] = {}
         self._pods: dict[bytes, Pod] = {}
         self._tasks: list[asyncio.Task[None]] = []
 
-    def ground(self) -> list[Machine]:
-        """What is there before pods are."""
+    def infrastructure(self) -> list[Machine]:
+        """Returns the machines that must exist before any pod starts."""
         machines = [walrus(self._options, WALRUS)]
         machines[0].netmask = NETMASK
         for number, region in enumerate(self.regions.values()):
@@ -75,29 +79,29 @@ class Clusters:
         return [pod for region in self.regions.values() for pod in region.pods()]
 
     async def start(self, machines: list[Machine]) -> None:
-        """Begins to keep pods, on the ground that is there now."""
+        """Starts each region's DNS server and controller. `machines` must already be running."""
         # `Wan` has no annotation for this attribute.
         self._wan.traffic = self._traffic  # type: ignore[assignment]
         for region in self.regions.values():
             server = next(machine for machine in machines if machine.address == region.name_server)
-            await self._answer_names(server, region)
-            self._tasks.append(asyncio.ensure_future(region.keep()))
-        self._publish()
+            await self._serve_dns(server, region)
+            self._tasks.append(asyncio.ensure_future(region.run()))
+        self._sync_endpoints()
 
     def update(self, programs: str, *names: str) -> None:
-        """Has these regions, or all, take manifests that have changed, and programs, if they are others."""
-        given = taken(self._options.home)
-        unknown = given.keys() - self.regions.keys()
+        """Applies changed manifests and binaries to the named regions, or to all if none is named."""
+        manifests = load_manifests(self._options.home)
+        unknown = manifests.keys() - self.regions.keys()
         if unknown:
             raise Unusable(f"unknown region {', '.join(unknown)}; pass all regions to up")
         for name in names or self.regions:
-            self.regions[name].update(given[name], programs)
+            self.regions[name].update(manifests[name], programs)
 
     def problem(self) -> str:
         return "; ".join(region.problem for region in self.regions.values() if region.problem)
 
-    def is_settled(self) -> bool:
-        return all(region.is_settled() for region in self.regions.values())
+    def is_rolled_out(self) -> bool:
+        return all(region.is_rolled_out() for region in self.regions.values())
 
     async def kill(self) -> None:
         for task in self._tasks:
@@ -105,16 +109,16 @@ class Clusters:
         await asyncio.gather(*(region.kill() for region in self.regions.values()))
 
     def _viewers(self, region: Region, number: int) -> Machine:
-        """With a door for each port of a balancer."""
+        """Creates a region's client machine, with a forwarded port for each load balancer port."""
         ports = [
             (
                 port["port"],
                 f"{service.manifest['metadata']['name']}:{port['name']}",
-                service.outside,
+                service.external_ip,
             )
             for service in region.services()
             for port in service.manifest["spec"]["ports"]
-            if service.outside and port.get("protocol", "TCP") == "TCP"
+            if service.external_ip and port.get("protocol", "TCP") == "TCP"
         ]
         doors = {
             name: ((address, port), FIRST_PORT + 10 * number + n)
@@ -125,26 +129,26 @@ class Clusters:
             f"{region.name}/viewers", region.name, address, [], doors=doors, netmask=NETMASK
         )
 
-    async def _answer_names(self, machine: Machine, region: Region) -> None:
-        def addresses(name: str) -> Optional[list[str]]:
-            return self._names[region.name].get(name)
+    async def _serve_dns(self, machine: Machine, region: Region) -> None:
+        def resolve(name: str) -> Optional[list[str]]:
+            return self._dns_records[region.name].get(name)
 
-        own = machine.socket(socket.SOCK_DGRAM)
-        own.bind((machine.address, 53))
+        listener = machine.socket(socket.SOCK_DGRAM)
+        listener.bind((machine.address, 53))
         await asyncio.get_running_loop().create_datagram_endpoint(
-            lambda: Names(addresses), sock=own
+            lambda: NameServer(resolve), sock=listener
         )
 
-    def _hire(self, pod: Pod) -> Kubelet:
+    def _start_pod(self, pod: Pod) -> Kubelet:
         pod.boot()
         address = socket.inet_aton(pod.address)
         self._pods[address] = pod
         self._wan.join(address, pod.place, pod.device)
-        return Kubelet(pod, self._log(pod), self._connect, self._changed)
+        return Kubelet(pod, self._log(pod), self._connect, self._on_change)
 
-    def _dismiss(self, pod: Pod) -> None:
-        # What its kernel still has to say to others must get out.
-        asyncio.get_running_loop().call_later(LAG, self._remove, pod)
+    def _release_pod(self, pod: Pod) -> None:
+        # Delay the removal, so that the pod's last packets are delivered.
+        asyncio.get_running_loop().call_later(ENDPOINT_DELAY, self._remove, pod)
 
     def _remove(self, pod: Pod) -> None:
         address = socket.inet_aton(pod.address)
@@ -153,44 +157,58 @@ class Clusters:
         self._wan.leave(address)
         pod.remove()
 
-    def _changed(self) -> None:
-        asyncio.get_running_loop().call_later(LAG, self._publish)
+    def _on_change(self) -> None:
+        asyncio.get_running_loop().call_later(ENDPOINT_DELAY, self._sync_endpoints)
 
-    def _publish(self) -> None:
-        """Has services lead to the pods that there are now."""
-        ways: Routes = {}
-        inside: dict[str, dict[str, list[str]]] = {}
-        outside: dict[str, list[str]] = {}
+    def _sync_endpoints(self) -> None:
+        """Updates Service routes and DNS records to match the current pods."""
+        routes: Routes = {}
+        internal: dict[str, dict[str, list[str]]] = {}
+        external: dict[str, list[str]] = {}
         for region in self.regions.values():
-            own = inside[region.name] = {}
+            records = internal[region.name] = {}
             for service in region.services():
-                ways.update(service.ways())
-                own.update(service.names())
-                for name, addresses in service.names_outside().items():
-                    outside.setdefault(name, []).extend(addresses)
-        self._traffic.ways = ways
-        self._names = {region: {**outside, **own} for region, own in inside.items()}
+                routes.update(service.routes())
+                records.update(service.dns_records())
+                for name, addresses in service.external_dns_records().items():
+                    external.setdefault(name, []).extend(addresses)
+        self._traffic.routes = routes
+        self._dns_records = {
+            region: {**external, **records} for region, records in internal.items()
+        }
 
-    def _lets(self, protocol: int, source: Endpoint, asked: Endpoint, target: Endpoint) -> bool:
-        here, there = self._pods.get(source[0]), self._pods.get(target[0])
-        is_near = here and there and here.place == there.place
-        if there and not is_near and asked == target:
-            return False  # addresses of pods lead nowhere outside of their cluster
-        # Who is in another cluster has no labels here, and is known by the address that was asked for.
-        seen = target if is_near else asked
-        ends = [
-            (here, "egress", Peer(there if is_near else None, seen[0]), seen[1]),
-            (there, "ingress", Peer(here if is_near else None, source[0]), target[1]),
+    def _is_allowed(
+        self, protocol: int, source: Endpoint, destination: Endpoint, target: Endpoint
+    ) -> bool:
+        source_pod, target_pod = self._pods.get(source[0]), self._pods.get(target[0])
+        same_cluster = source_pod and target_pod and source_pod.place == target_pod.place
+        if target_pod and not same_cluster and destination == target:
+            return False  # pod addresses are not routable outside their cluster
+        # A peer in another cluster has no labels here, so policies see the address before NAT.
+        visible_target = target if same_cluster else destination
+        checks = [
+            (
+                source_pod,
+                "egress",
+                Peer(target_pod if same_cluster else None, visible_target[0]),
+                visible_target[1],
+            ),
+            (
+                target_pod,
+                "ingress",
+                Peer(source_pod if same_cluster else None, source[0]),
+                target[1],
+            ),
         ]
         return all(
-            lets(
+            is_allowed(
                 self.regions[pod.place].policies(),
                 pod,
-                way,
+                direction,
                 peer,
                 protocol,
                 int.from_bytes(port, "big"),
             )
-            for pod, way, peer, port in ends
+            for pod, direction, peer, port in checks
             if pod
         )

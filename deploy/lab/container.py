@@ -1,7 +1,6 @@
-"""What a container has for itself, as a process sees it: a root with files where manifests put them, the
-number 1 among processes, a name, and a user without privileges.
+"""Container isolation: a root file system with volumes, a hostname and an unprivileged user.
 
-Under that root lie the libraries of this machine, in the place of an image's own.
+The host's libraries are mounted in place of an image's.
 """
 
 import os
@@ -17,17 +16,17 @@ MS_RDONLY, MS_REMOUNT, MS_BIND, MS_REC, MS_PRIVATE = 0x1, 0x20, 0x1000, 0x4000, 
 MNT_DETACH = 2
 PR_SET_NO_NEW_PRIVS = 38
 
-# What programs are linked to and look into, of this machine.
-LENT = ["usr", "bin", "sbin", "lib", "lib64", "proc", "dev"]
-LENT += ["etc/ld.so.cache", "etc/nsswitch.conf", "etc/passwd", "etc/group", "etc/ssl"]
+# Host paths that the binaries need at run time.
+HOST_PATHS = ["usr", "bin", "sbin", "lib", "lib64", "proc", "dev"]
+HOST_PATHS += ["etc/ld.so.cache", "etc/nsswitch.conf", "etc/passwd", "etc/group", "etc/ssl"]
 
-# Where images have their programs.
-PROGRAMS = "usr/local/bin"
+# The directory where images install their binaries.
+BIN_DIR = "usr/local/bin"
 
 
 @dataclass
 class Volume:
-    """What is mounted at a path: files with their texts, or a folder of this machine."""
+    """A volume mount: either files with their contents, or a host directory."""
 
     path: str
     files: dict[str, bytes] = field(default_factory=dict)
@@ -37,86 +36,88 @@ class Volume:
 
 @dataclass
 class Container:
-    """`programs` are files of this machine by the names that the image gives them."""
+    """A container's settings. `programs` maps binary names in the image to files on the host."""
 
     name: str
     programs: dict[str, Path]
     volumes: list[Volume]
-    resolver: str
+    resolv_conf: str
     user: int
     group: int
     is_read_only: bool
 
-    def enter(self, place: Path) -> None:
-        """Makes all of it around this process, which then becomes its program. `place` is any folder:
-        nobody else sees what is mounted there."""
+    def enter(self, root: Path) -> None:
+        """Moves this process into the container, before it executes the container's program.
+
+        `root` can be any directory, because the mounts are private to the new namespace.
+        """
         call("unshare", CLONE_NEWNS | CLONE_NEWUTS)
         call("sethostname", self.name.encode(), len(self.name))
         mount(None, Path("/"), MS_REC | MS_PRIVATE)
-        mount_memory(place)
-        self._lend(place)
+        mount_tmpfs(root)
+        self._mount_host_paths(root)
         for volume in self.volumes:
-            self._mount(place / volume.path.lstrip("/"), volume)
-        (place / "etc/resolv.conf").write_text(self.resolver)
-        (place / "etc/hosts").write_text("127.0.0.1 localhost\n")
-        (place / "tmp").mkdir(exist_ok=True)
+            self._mount(root / volume.path.lstrip("/"), volume)
+        (root / "etc/resolv.conf").write_text(self.resolv_conf)
+        (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
+        (root / "tmp").mkdir(exist_ok=True)
         if self.is_read_only:
-            mount(None, place, MS_REMOUNT | MS_BIND | MS_RDONLY)
-        # The old root comes to lie upon the new one, and is taken away there: pivot_root(2).
-        os.chdir(place)
+            mount(None, root, MS_REMOUNT | MS_BIND | MS_RDONLY)
+        # Stack the old root on the new one, then unmount it. See pivot_root(2).
+        os.chdir(root)
         call("pivot_root", b".", b".")
         call("umount2", b".", MNT_DETACH)
         os.chdir("/")
         drop_privileges(self.user, self.group)
 
-    def view(self, process: int) -> int:
-        """What a process of it has for itself, as a file for `join`."""
-        return os.pidfd_open(process)
+    def open_pidfd(self, pid: int) -> int:
+        """Returns a file descriptor for a container process, to pass to `join`."""
+        return os.pidfd_open(pid)
 
-    def _lend(self, place: Path) -> None:
-        for name in LENT:
-            ours, theirs = Path("/", name), place / name
-            theirs.parent.mkdir(exist_ok=True)
-            if ours.is_symlink() and not name.startswith("etc"):
-                theirs.symlink_to(os.readlink(ours))
-            elif ours.exists():
-                bind(ours, theirs)
-        # What this machine has there is none of the image's.
-        mount_memory(place / PROGRAMS)
+    def _mount_host_paths(self, root: Path) -> None:
+        for name in HOST_PATHS:
+            source, target = Path("/", name), root / name
+            target.parent.mkdir(exist_ok=True)
+            if source.is_symlink() and not name.startswith("etc"):
+                target.symlink_to(os.readlink(source))
+            elif source.exists():
+                bind(source, target)
+        # Hide the host's own binaries in this directory.
+        mount_tmpfs(root / BIN_DIR)
         for name, file in self.programs.items():
-            bind(file, place / PROGRAMS / name)
+            bind(file, root / BIN_DIR / name)
 
-    def _mount(self, there: Path, volume: Volume) -> None:
+    def _mount(self, target: Path, volume: Volume) -> None:
         if volume.folder:
-            self._own(volume.folder, 0o2770)
-            bind(volume.folder, there)
+            self._set_permissions(volume.folder, 0o2770)
+            bind(volume.folder, target)
             return
-        there.mkdir(parents=True, exist_ok=True)
-        for name, text in volume.files.items():
-            (there / name).write_bytes(text)
-            # As the kubelet does where there is an fsGroup.
-            self._own(there / name, volume.mode | 0o440)
+        target.mkdir(parents=True, exist_ok=True)
+        for name, content in volume.files.items():
+            (target / name).write_bytes(content)
+            # The kubelet adds these permissions when the pod has an fsGroup.
+            self._set_permissions(target / name, volume.mode | 0o440)
 
-    def _own(self, path: Path, mode: int) -> None:
+    def _set_permissions(self, path: Path, mode: int) -> None:
         if os.geteuid() == 0:
             shutil.chown(path, group=self.group)
         path.chmod(mode)
 
 
-def join(view: int, user: int, group: int) -> None:
-    """Sees from here on what a container sees, and may do what that may."""
-    call("setns", view, CLONE_NEWNS | CLONE_NEWUTS)
+def join(pidfd: int, user: int, group: int) -> None:
+    """Enters a running container's namespaces and switches to its user."""
+    call("setns", pidfd, CLONE_NEWNS | CLONE_NEWUTS)
     drop_privileges(user, group)
 
 
 def drop_privileges(user: int, group: int) -> None:
     call("prctl", PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
-    # Who was not root to begin with is the only user there is.
+    # In rootless mode, there is no other user to switch to.
     if os.geteuid() == 0:
         become(user, group, group)
 
 
-def mount_memory(target: Path) -> None:
+def mount_tmpfs(target: Path) -> None:
     call("mount", b"tmpfs", bytes(target), b"tmpfs", 0, b"mode=755")
 
 
@@ -125,7 +126,7 @@ def mount(source: Optional[Path], target: Path, flags: int) -> None:
 
 
 def bind(source: Path, target: Path) -> None:
-    """Has a file or a folder appear at another place as well."""
+    """Bind-mounts a file or a directory."""
     if source.is_dir():
         target.mkdir(parents=True, exist_ok=True)
     else:

@@ -1,4 +1,4 @@
-"""Manifests of Kubernetes: read from files, and found by what they are."""
+"""Loads Kubernetes manifests from files, and looks them up by kind and name."""
 
 import base64
 import json
@@ -10,13 +10,13 @@ from typing import Any
 
 from plan import DEPLOY, Unusable
 
-# What `make test-deploy` installs reads YAML, where this Python does not.
-READER = DEPLOY.parent / "target/tools/manifests/bin/python"
+# A Python with PyYAML, installed by `make test-deploy`. Used if this Python lacks PyYAML.
+YAML_PYTHON = DEPLOY.parent / "target/tools/manifests/bin/python"
 
-# In the home of a lab.
-FILE = "manifests.json"
+# Stores the applied manifests, in the lab's home directory.
+MANIFESTS_FILE = "manifests.json"
 
-# The only namespace there is, as docs/production/kubernetes.md has it.
+# The only supported namespace. It matches docs/production/kubernetes.md.
 NAMESPACE = "wcdn"
 
 # A manifest, or an object inside one.
@@ -24,104 +24,108 @@ Json = dict[str, Any]
 
 
 class Manifests:
-    """All that is in a cluster."""
+    """All manifests of one cluster."""
 
     def __init__(self, documents: list[Json]):
         self.documents = documents
 
     def all(self, kind: str) -> list[Json]:
-        return [one for one in self.documents if one["kind"] == kind]
+        return [document for document in self.documents if document["kind"] == kind]
 
     def find(self, kind: str, name: str) -> Json:
-        for one in self.all(kind):
-            if one["metadata"]["name"] == name:
-                return one
+        for document in self.all(kind):
+            if document["metadata"]["name"] == name:
+                return document
         raise Unusable(f"the manifests have no {kind} {name}")
 
-    def texts(self, kind: str, name: str) -> dict[str, bytes]:
-        """What a ConfigMap or a Secret has in it, as bytes."""
-        one = self.find(kind, name)
-        texts = {key: text.encode() for key, text in (one.get("stringData") or {}).items()}
-        for key, text in (one.get("data") or {}).items():
-            texts[key] = base64.b64decode(text) if kind == "Secret" else text.encode()
-        return texts
+    def data(self, kind: str, name: str) -> dict[str, bytes]:
+        """Returns the decoded data of a ConfigMap or a Secret."""
+        document = self.find(kind, name)
+        data = {key: text.encode() for key, text in (document.get("stringData") or {}).items()}
+        for key, text in (document.get("data") or {}).items():
+            data[key] = base64.b64decode(text) if kind == "Secret" else text.encode()
+        return data
 
 
-def take(home: Path, files: list[Path]) -> list[str]:
-    """Puts down what a lab is to run, and names the regions that these files are of: what precedes the
-    first dot of a name. A file takes the place of the one that had its name, as an upgraded release does.
+def save_manifests(home: Path, files: list[Path]) -> list[str]:
+    """Saves manifest files in the lab's home directory, and returns the affected regions.
+
+    A file's name up to the first dot is its region. A file replaces an earlier one with the same
+    name, like a Helm upgrade.
     """
-    regions, changed = _files(home), []
+    regions, changed = _load_files(home), []
     for file in files:
         if not file.exists():
             raise Unusable(
                 f"{file} does not exist; create it with helm template, see docs/production/kubernetes.md"
             )
-        found = documents(file)
+        parsed = read_documents(file)
         region = file.name.split(".")[0]
-        regions.setdefault(region, {})[file.name] = found + certificates(found)
+        regions.setdefault(region, {})[file.name] = parsed + certificate_secrets(parsed)
         changed.append(region)
-    there = home / FILE
-    there.touch(mode=0o600)
-    there.write_text(json.dumps(regions))
+    path = home / MANIFESTS_FILE
+    path.touch(mode=0o600)
+    path.write_text(json.dumps(regions))
     return sorted(set(changed))
 
 
-def taken(home: Path) -> dict[str, Manifests]:
-    """The manifests of each region, in the order in which regions came."""
+def load_manifests(home: Path) -> dict[str, Manifests]:
+    """Returns each region's manifests, in the order that the regions were added."""
     return {
-        region: Manifests([document for found in files.values() for document in found])
-        for region, files in _files(home).items()
+        region: Manifests([document for parsed in files.values() for document in parsed])
+        for region, files in _load_files(home).items()
     }
 
 
-def _files(home: Path) -> dict[str, dict[str, list[Json]]]:
-    there = home / FILE
-    text = there.read_text() if there.exists() else ""
+def _load_files(home: Path) -> dict[str, dict[str, list[Json]]]:
+    path = home / MANIFESTS_FILE
+    text = path.read_text() if path.exists() else ""
     return dict(json.loads(text or "{}"))
 
 
-def documents(file: Path) -> list[Json]:
+def read_documents(file: Path) -> list[Json]:
     text = file.read_text()
     try:
-        found = json.loads(text)
+        parsed = json.loads(text)
     except ValueError:
-        found = yaml(file, text)
-    found = found if isinstance(found, list) else [found]
-    return [one for some in found if some for one in some.get("items", [some])]
+        parsed = parse_yaml(file, text)
+    parsed = parsed if isinstance(parsed, list) else [parsed]
+    return [document for entry in parsed if entry for document in entry.get("items", [entry])]
 
 
-def yaml(file: Path, text: str) -> list[Json]:
-    """By whatever is there to read it."""
+def parse_yaml(file: Path, text: str) -> list[Json]:
+    """Parses YAML with PyYAML, in a subprocess if this Python does not have it."""
     try:
-        import yaml as reader
+        import yaml
     except ImportError:
-        return by_tool(file)
+        return parse_yaml_in_subprocess(file)
     try:
-        return list(reader.load_all(text, getattr(reader, "CSafeLoader", reader.SafeLoader)))
-    except reader.YAMLError as error:
+        return list(yaml.load_all(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)))
+    except yaml.YAMLError as error:
         raise Unusable(f"{file} is neither JSON nor YAML: {error}") from error
 
 
-def by_tool(file: Path) -> list[Json]:
-    if not READER.exists():
+def parse_yaml_in_subprocess(file: Path) -> list[Json]:
+    if not YAML_PYTHON.exists():
         raise Unusable(f"cannot read the YAML file {file}; install python3-yaml, or pass JSON")
     with tempfile.TemporaryDirectory() as folder:
         shutil.copy(file, folder)
         script = DEPLOY.parent / "tests/tools/manifests.py"
-        made = subprocess.run([READER, script, "read", folder], capture_output=True, check=False)
-    if made.returncode != 0:
-        raise Unusable(f"{file} is neither JSON nor YAML: {made.stderr.decode().strip()}")
-    return list(json.loads(made.stdout))
+        result = subprocess.run(
+            [YAML_PYTHON, script, "read", folder], capture_output=True, check=False
+        )
+    if result.returncode != 0:
+        raise Unusable(f"{file} is neither JSON nor YAML: {result.stderr.decode().strip()}")
+    return list(json.loads(result.stdout))
 
 
-def certificates(documents: list[Json]) -> list[Json]:
-    """The secrets that cert-manager would make, signed by nobody but themselves."""
-    wanted = [one["spec"] for one in documents if one["kind"] == "Certificate"]
-    return [certified(spec["secretName"], spec["dnsNames"]) for spec in wanted]
+def certificate_secrets(documents: list[Json]) -> list[Json]:
+    """Returns self-signed versions of the Secrets that cert-manager would create."""
+    specs = [document["spec"] for document in documents if document["kind"] == "Certificate"]
+    return [self_signed_secret(spec["secretName"], spec["dnsNames"]) for spec in specs]
 
 
-def certified(secret: str, names: list[str]) -> Json:
+def self_signed_secret(secret: str, names: list[str]) -> Json:
     if not shutil.which("openssl"):
         raise Unusable(
             f"openssl is not installed; it is required to create the certificate for {secret}"
@@ -149,10 +153,10 @@ def certified(secret: str, names: list[str]) -> Json:
             str(certificate),
         ]
         command += ["-addext", "subjectAltName=" + ",".join(f"DNS:{name}" for name in names)]
-        made = subprocess.run(command, capture_output=True, text=True, check=False)
-        if made.returncode != 0:
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        if result.returncode != 0:
             raise Unusable(
-                f"openssl failed to create a certificate for {secret}: {made.stderr.strip()}"
+                f"openssl failed to create a certificate for {secret}: {result.stderr.strip()}"
             )
-        texts = {file.name: file.read_text() for file in (key, certificate)}
-    return {"kind": "Secret", "metadata": {"name": secret}, "stringData": texts}
+        data = {file.name: file.read_text() for file in (key, certificate)}
+    return {"kind": "Secret", "metadata": {"name": secret}, "stringData": data}

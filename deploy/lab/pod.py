@@ -1,4 +1,4 @@
-"""A pod: a machine made of a template, whose one container has what the kubelet would give it."""
+"""A simulated pod: a machine that runs the single container of a pod template."""
 
 import os
 import re
@@ -7,21 +7,21 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Optional, Union
 
-from container import CLONE_NEWPID, PROGRAMS, Container, Volume
+from container import BIN_DIR, CLONE_NEWPID, Container, Volume
 from machine import Machine, call
 from manifests import Json, Manifests
 from plan import Options, Unusable, found, program
 
-# Those that images have, by their names, and what does as well if it is not installed.
-OURS = {"wcdn-node": ["wcdn-node"], "wcdn-control-plane": ["wcdn-control-plane", "wcdn"]}
-OTHERS = {"valkey": {"valkey-server": "redis-server", "valkey-cli": "redis-cli"}}
+# The binaries in each image. Third-party binaries have a fallback, used if they are not installed.
+WCDN_IMAGES = {"wcdn-node": ["wcdn-node"], "wcdn-control-plane": ["wcdn-control-plane", "wcdn"]}
+THIRD_PARTY_IMAGES = {"valkey": {"valkey-server": "redis-server", "valkey-cli": "redis-cli"}}
 
-SEARCH = "search wcdn.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
+DNS_SEARCH = "search wcdn.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
 
 
 @dataclass
-class Origin:
-    """What a pod is made of."""
+class PodContext:
+    """The region's settings that are needed to create a pod."""
 
     region: str
     manifests: Manifests
@@ -30,11 +30,13 @@ class Origin:
 
 
 class Pod(Machine):
-    """One of a StatefulSet. `revision` tells whether it is still what that wants."""
+    """A StatefulSet replica. `revision` identifies the template and binaries that it runs."""
 
-    def __init__(self, origin: Origin, workload: Json, index: int, address: str, revision: str):
+    def __init__(
+        self, context: PodContext, workload: Json, index: int, address: str, revision: str
+    ):
         self.short_name = f"{workload['metadata']['name']}-{index}"
-        super().__init__(f"{origin.region}/{self.short_name}", origin.region, address, [])
+        super().__init__(f"{context.region}/{self.short_name}", context.region, address, [])
         self.netmask = "128.0.0.0"
         self.revision = revision
         template = workload["spec"]["template"]
@@ -49,23 +51,23 @@ class Pod(Machine):
             raise Unusable(f"{self.name} has several containers; the lab supports one per pod")
         if self.spec.get("hostNetwork"):
             raise Unusable(f"{self.name} uses hostNetwork, which the lab does not support")
-        self.definition = self.spec["containers"][0]
-        self.folder = origin.options.home / "pods" / origin.region / self.short_name
+        self.container_spec = self.spec["containers"][0]
+        self.folder = context.options.home / "pods" / context.region / self.short_name
         shutil.rmtree(self.folder, ignore_errors=True)
-        self.container = self._container(origin)
-        self.environment = self._environment(origin.manifests)
+        self.container = self._container(context)
+        self.environment = self._environment(context.manifests)
         self.command = self._command()
-        # What the kubelet knows, and tells others.
-        self.is_ready = self.is_ending = False
+        # Status, which the kubelet maintains.
+        self.is_ready = self.is_terminating = False
         self.restarts = 0
 
     def port(self, port: Union[int, str], protocol: str = "TCP") -> Optional[int]:
-        """A port of its container by its name, or the number that it is; nothing if there is none."""
+        """Resolves a container port's name or number. Returns None for an unknown name."""
         if isinstance(port, int):
             return port
-        for one in self.definition.get("ports", []):
-            if one.get("name") == port and one.get("protocol", "TCP") == protocol:
-                return int(one["containerPort"])
+        for entry in self.container_spec.get("ports", []):
+            if entry.get("name") == port and entry.get("protocol", "TCP") == protocol:
+                return int(entry["containerPort"])
         return None
 
     def state(self) -> Json:
@@ -73,16 +75,16 @@ class Pod(Machine):
 
     def start(self, log: Path) -> None:
         if os.geteuid() != 0:
-            super().start(log)  # only root finds back from what follows
+            super().start(log)  # only root can return to the original PID namespace
             return
-        # What is started next is the first process of a namespace, and takes all others there with it.
-        own = os.open("/proc/self/ns/pid", os.O_RDONLY)
+        # The next child is PID 1 of a new namespace, so its descendants are killed when it exits.
+        original_namespace = os.open("/proc/self/ns/pid", os.O_RDONLY)
         call("unshare", CLONE_NEWPID)
         try:
             super().start(log)
         finally:
-            call("setns", own, CLONE_NEWPID)
-            os.close(own)
+            call("setns", original_namespace, CLONE_NEWPID)
+            os.close(original_namespace)
 
     def send_signal(self, number: int) -> None:
         """Sends a signal to the container's process, unless it has exited."""
@@ -92,45 +94,45 @@ class Pod(Machine):
     def settle(self) -> None:
         self.container.enter(self.folder)
 
-    def _container(self, origin: Origin) -> Container:
+    def _container(self, context: PodContext) -> Container:
         security = {
             **self.spec.get("securityContext", {}),
-            **self.definition.get("securityContext", {}),
+            **self.container_spec.get("securityContext", {}),
         }
         self.folder.mkdir(mode=0o711, parents=True)
         group = security.get("fsGroup", security.get("runAsGroup", 0))
         return Container(
             self.short_name,
-            programs(self.definition["image"], origin.options),
-            [self._volume(origin, mount) for mount in self.definition.get("volumeMounts", [])],
-            f"nameserver {origin.name_server}\n{SEARCH}",
+            image_binaries(self.container_spec["image"], context.options),
+            [self._volume(context, mount) for mount in self.container_spec.get("volumeMounts", [])],
+            f"nameserver {context.name_server}\n{DNS_SEARCH}",
             security.get("runAsUser", 0),
             group,
             security.get("readOnlyRootFilesystem", False),
         )
 
-    def _volume(self, origin: Origin, mount: Json) -> Volume:
+    def _volume(self, context: PodContext, mount: Json) -> Volume:
         path, name = mount["mountPath"], mount["name"]
-        volumes = [one for one in self.spec.get("volumes", []) if one["name"] == name]
-        claimed = {"persistentVolumeClaim": {"claimName": f"{name}-{self.short_name}"}}
-        source: Json = volumes[0] if volumes else claimed
-        for key, kind, what in [
+        volumes = [volume for volume in self.spec.get("volumes", []) if volume["name"] == name]
+        default_claim = {"persistentVolumeClaim": {"claimName": f"{name}-{self.short_name}"}}
+        source: Json = volumes[0] if volumes else default_claim
+        for key, kind, name_field in [
             ("configMap", "ConfigMap", "name"),
             ("secret", "Secret", "secretName"),
         ]:
             if key in source:
-                texts = origin.manifests.texts(kind, source[key][what])
-                items = source[key].get("items") or [{"key": one, "path": one} for one in texts]
+                data = context.manifests.data(kind, source[key][name_field])
+                items = source[key].get("items") or [{"key": name, "path": name} for name in data]
                 for item in items:
-                    if item["key"] not in texts:
+                    if item["key"] not in data:
                         raise Unusable(
-                            f"{kind} {source[key][what]} has no {item['key']} for {self.name}"
+                            f"{kind} {source[key][name_field]} has no {item['key']} for {self.name}"
                         )
-                files = {item["path"]: texts[item["key"]] for item in items}
+                files = {item["path"]: data[item["key"]] for item in items}
                 return Volume(path, files, source[key].get("defaultMode", 0o644))
         if "persistentVolumeClaim" in source:
             claim = source["persistentVolumeClaim"]["claimName"]
-            folder = origin.options.home / "state" / origin.region / claim
+            folder = context.options.home / "state" / context.region / claim
         elif "emptyDir" in source:
             folder = self.folder.with_name(f"{self.short_name}.{name}")
             shutil.rmtree(folder, ignore_errors=True)
@@ -142,20 +144,20 @@ class Pod(Machine):
         return Volume(path, folder=folder)
 
     def _environment(self, manifests: Manifests) -> dict[str, str]:
-        """Variables as the kubelet gives them: those above can be named in those below."""
-        known = {"PATH": f"/{PROGRAMS}:/usr/bin:/bin"}
-        for one in self.definition.get("env", []):
-            source = one.get("valueFrom", {})
+        """Returns the container's environment. A variable can reference earlier ones."""
+        variables = {"PATH": f"/{BIN_DIR}:/usr/bin:/bin"}
+        for entry in self.container_spec.get("env", []):
+            source = entry.get("valueFrom", {})
             if "fieldRef" in source:
                 value = self._field(source["fieldRef"]["fieldPath"])
             elif "secretKeyRef" in source or "configMapKeyRef" in source:
                 kind = "Secret" if "secretKeyRef" in source else "ConfigMap"
                 reference = source.get("secretKeyRef") or source["configMapKeyRef"]
-                value = manifests.texts(kind, reference["name"])[reference["key"]].decode()
+                value = manifests.data(kind, reference["name"])[reference["key"]].decode()
             else:
-                value = expand(one.get("value", ""), known)
-            known[one["name"]] = value
-        return known
+                value = expand(entry.get("value", ""), variables)
+            variables[entry["name"]] = value
+        return variables
 
     def _field(self, path: str) -> str:
         label = re.fullmatch(r"metadata\.labels\['(.+)'\]", path)
@@ -170,31 +172,35 @@ class Pod(Machine):
         return fields[path]
 
     def _command(self) -> list[str]:
-        command = self.definition.get("command") or [
-            f"/{PROGRAMS}/{name_of(self.definition['image'])}"
+        command = self.container_spec.get("command") or [
+            f"/{BIN_DIR}/{image_name(self.container_spec['image'])}"
         ]
         return [
-            expand(word, self.environment) for word in command + self.definition.get("args", [])
+            expand(argument, self.environment)
+            for argument in command + self.container_spec.get("args", [])
         ]
 
 
-def programs(image: str, options: Options) -> dict[str, Path]:
-    """What an image has in it, by name."""
-    name = name_of(image)
-    if name in OURS:
-        return {one: Path(program(options, one)) for one in OURS[name]}
-    if name in OTHERS:
-        return {one: Path(shutil.which(one) or found(other)) for one, other in OTHERS[name].items()}
+def image_binaries(image: str, options: Options) -> dict[str, Path]:
+    """Returns the host paths of an image's binaries, by name."""
+    name = image_name(image)
+    if name in WCDN_IMAGES:
+        return {binary: Path(program(options, binary)) for binary in WCDN_IMAGES[name]}
+    if name in THIRD_PARTY_IMAGES:
+        return {
+            binary: Path(shutil.which(binary) or found(fallback))
+            for binary, fallback in THIRD_PARTY_IMAGES[name].items()
+        }
     raise Unusable(
-        f"the lab does not support the image {image}; supported: {', '.join([*OURS, *OTHERS])}"
+        f"the lab does not support the image {image}; supported: {', '.join([*WCDN_IMAGES, *THIRD_PARTY_IMAGES])}"
     )
 
 
-def name_of(image: str) -> str:
-    """Without its registry, its tag and its digest."""
+def image_name(image: str) -> str:
+    """Returns an image's name without its registry, tag or digest."""
     return re.split("[:@]", image.split("/")[-1])[0]
 
 
 def expand(text: str, variables: dict[str, str]) -> str:
-    """`$(NAME)` is replaced where it is known, and stays where not."""
-    return re.sub(r"\$\((\w+)\)", lambda name: variables.get(name[1], name[0]), text)
+    """Expands `$(NAME)` references. Unknown names are left unchanged."""
+    return re.sub(r"\$\((\w+)\)", lambda match: variables.get(match[1], match[0]), text)

@@ -1,6 +1,7 @@
-"""NetworkPolicies: who may begin a conversation with whom.
+"""NetworkPolicy evaluation.
 
-A pod that is selected by a policy may do only what some policy allows. Answers need no rule.
+Once a policy selects a pod, only connections that some policy allows are accepted. Reply packets
+need no rule.
 """
 
 import ipaddress
@@ -12,30 +13,32 @@ from manifests import NAMESPACE, Json
 from pod import Pod
 from traffic import TCP
 
-# What the only namespace is selected by.
-LABELS = {"kubernetes.io/metadata.name": NAMESPACE}
+# Labels of the only namespace, for matching a namespaceSelector.
+NAMESPACE_LABELS = {"kubernetes.io/metadata.name": NAMESPACE}
 
 
 @dataclass
 class Peer:
-    """The other end, as a pod of the same cluster or as somebody outside."""
+    """The remote end of a connection. `pod` is None if it is outside the cluster."""
 
     pod: Optional[Pod]
     address: bytes
 
 
-def selects(selector: Json, labels: dict[str, str]) -> bool:
+def selector_matches(selector: Json, labels: dict[str, str]) -> bool:
     expressions = selector.get("matchExpressions", [])
     return all(
         [labels.get(name) == value for name, value in selector.get("matchLabels", {}).items()]
         + [
-            meets(labels.get(one["key"]), one["operator"], one.get("values", []))
-            for one in expressions
+            expression_matches(
+                labels.get(expression["key"]), expression["operator"], expression.get("values", [])
+            )
+            for expression in expressions
         ]
     )
 
 
-def meets(value: Optional[str], operator: str, values: list[str]) -> bool:
+def expression_matches(value: Optional[str], operator: str, values: list[str]) -> bool:
     return {
         "In": value in values,
         "NotIn": value not in values,
@@ -44,58 +47,70 @@ def meets(value: Optional[str], operator: str, values: list[str]) -> bool:
     }[operator]
 
 
-def lets(policies: list[Json], pod: Pod, way: str, peer: Peer, protocol: int, port: int) -> bool:
-    """Whether a pod may ask a peer (`egress`) or be asked (`ingress`), at a port of whoever is asked."""
-    own = [one["spec"] for one in policies if selects(one["spec"]["podSelector"], pod.labels)]
-    own = [spec for spec in own if way in kinds(spec)]
-    rules = [rule for spec in own for rule in spec.get(way) or []]
-    asked = pod if way == "ingress" else peer.pod
-    return not own or any(
-        names_port(rule.get("ports"), asked, protocol, port)
-        and names_peer(rule.get(END[way]), peer)
+def is_allowed(
+    policies: list[Json], pod: Pod, direction: str, peer: Peer, protocol: int, port: int
+) -> bool:
+    """Returns whether policies allow an "ingress" or "egress" connection to a destination port."""
+    specs = [
+        policy["spec"]
+        for policy in policies
+        if selector_matches(policy["spec"]["podSelector"], pod.labels)
+    ]
+    specs = [spec for spec in specs if direction in policy_types(spec)]
+    rules = [rule for spec in specs for rule in spec.get(direction) or []]
+    destination = pod if direction == "ingress" else peer.pod
+    return not specs or any(
+        port_matches(rule.get("ports"), destination, protocol, port)
+        and any_peer_matches(rule.get(PEER_FIELD[direction]), peer)
         for rule in rules
     )
 
 
-END = {"ingress": "from", "egress": "to"}
+PEER_FIELD = {"ingress": "from", "egress": "to"}
 
 
-def kinds(spec: Json) -> list[str]:
-    given = ["Ingress", "Egress"] if "egress" in spec else ["Ingress"]
-    return [kind.lower() for kind in spec.get("policyTypes", given)]
+def policy_types(spec: Json) -> list[str]:
+    defaults = ["Ingress", "Egress"] if "egress" in spec else ["Ingress"]
+    return [kind.lower() for kind in spec.get("policyTypes", defaults)]
 
 
-def names_port(ports: Optional[list[Json]], asked: Optional[Pod], protocol: int, port: int) -> bool:
+def port_matches(
+    ports: Optional[list[Json]], destination: Optional[Pod], protocol: int, port: int
+) -> bool:
     if not ports:
         return True
-    name = "TCP" if protocol == TCP else "UDP"
-    for one in ports:
-        first = one.get("port", 0)
+    protocol_name = "TCP" if protocol == TCP else "UDP"
+    for entry in ports:
+        first = entry.get("port", 0)
         if isinstance(first, str):
-            # Who is outside has no names for ports.
-            first = asked.port(first, name) if asked else None
-        last: int = one.get("endPort") or first or 65_535
-        if one.get("protocol", "TCP") == name and first is not None and first <= port <= last:
+            # Named ports cannot be resolved for a destination outside the cluster.
+            first = destination.port(first, protocol_name) if destination else None
+        last: int = entry.get("endPort") or first or 65_535
+        if (
+            entry.get("protocol", "TCP") == protocol_name
+            and first is not None
+            and first <= port <= last
+        ):
             return True
     return False
 
 
-def names_peer(peers: Optional[list[Json]], peer: Peer) -> bool:
-    return not peers or any(is_peer(one, peer) for one in peers)
+def any_peer_matches(peers: Optional[list[Json]], peer: Peer) -> bool:
+    return not peers or any(peer_matches(entry, peer) for entry in peers)
 
 
-def is_peer(one: Json, peer: Peer) -> bool:
-    if "ipBlock" in one:
-        # Some networks do not count pods among addresses; where it works here, it works with all.
-        return peer.pod is None and is_within(one["ipBlock"], peer.address)
+def peer_matches(entry: Json, peer: Peer) -> bool:
+    if "ipBlock" in entry:
+        # Some network plugins never match pods by ipBlock, so the lab assumes the stricter rule.
+        return peer.pod is None and ip_block_contains(entry["ipBlock"], peer.address)
     return (
         peer.pod is not None
-        and selects(one.get("podSelector") or {}, peer.pod.labels)
-        and selects(one.get("namespaceSelector") or {}, LABELS)
+        and selector_matches(entry.get("podSelector") or {}, peer.pod.labels)
+        and selector_matches(entry.get("namespaceSelector") or {}, NAMESPACE_LABELS)
     )
 
 
-def is_within(block: Json, address: bytes) -> bool:
-    here = ipaddress.ip_address(socket.inet_ntoa(address))
+def ip_block_contains(block: Json, address: bytes) -> bool:
+    ip = ipaddress.ip_address(socket.inet_ntoa(address))
     networks = [ipaddress.ip_network(text) for text in [block["cidr"], *block.get("except", [])]]
-    return here in networks[0] and not any(here in network for network in networks[1:])
+    return ip in networks[0] and not any(ip in network for network in networks[1:])

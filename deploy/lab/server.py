@@ -59,7 +59,7 @@ class Lab:
     async def start(self):
         if self.options.are_manifests:
             self.clusters = Clusters(self.options, self._connect, self.log, self.wan)
-            self.stages = [self.clusters.ground()]
+            self.stages = [self.clusters.infrastructure()]
         else:
             self.stages = machines(self.options)
         self._make_weather()
@@ -167,7 +167,7 @@ class Lab:
 
     async def _until_settled(self):
         end = self.loop.time() + READY_TIMEOUT
-        while not self.clusters.is_settled():
+        while not self.clusters.is_rolled_out():
             if self.clusters.problem():
                 raise Unusable(self.clusters.problem())
             if self.loop.time() > end:
@@ -228,7 +228,7 @@ class Lab:
             if isinstance(machine, Pod):
                 if not machine.runs():
                     raise Unusable(f"{machine.name} is not running")
-                files.append(machine.container.view(machine.process.pid))
+                files.append(machine.container.open_pidfd(machine.process.pid))
                 self.loop.call_soon(os.close, files[-1])
                 answer["container"] = machine.container.user, machine.container.group
                 answer["environment"] = machine.environment
@@ -269,7 +269,7 @@ class Lab:
         clusters = self.clusters
         return {
             "pid": os.getpid(),
-            **({"settled": clusters.is_settled(), "trouble": clusters.problem()} if clusters else {}),
+            **({"settled": clusters.is_rolled_out(), "trouble": clusters.problem()} if clusters else {}),
             "machines": {
                 machine.name: {
                     "place": machine.place,

@@ -1,8 +1,7 @@
-"""What the networks of clusters do to packets: those for a service go to one of its pods, and what no
-policy allows goes nowhere.
+"""Packet forwarding for clusters: NAT from Services to pods, and NetworkPolicy enforcement.
 
-Which pod it is, is chosen when a connection begins, as kube-proxy does it. So it stays with a pod that is
-no longer ready.
+Like kube-proxy, it selects the pod when a connection opens. The connection stays with that pod even
+if the pod is no longer ready.
 """
 
 import random
@@ -13,12 +12,12 @@ from typing import Optional
 
 TCP, UDP = 6, 17
 
-# Whom a packet comes from, and whom it goes to: where its header has the address, and the next the port.
+# Offsets of the address in the IP header, and of the port in the TCP or UDP header.
 SOURCE, TARGET = (12, 0), (16, 2)
 
 SYN, ACK = 0x02, 0x10
 
-# Conversations that are remembered; the oldest make room.
+# Size of the connection tracking table. The oldest flows are evicted first.
 MAX_FLOWS = 100_000
 
 # An address and a port, in network byte order.
@@ -29,95 +28,100 @@ Routes = dict[tuple[int, bytes, bytes], list[Endpoint]]
 
 
 @dataclass
-class Change:
-    """One end of a packet is replaced by another address and port."""
+class NatRule:
+    """Rewrites a packet's source or destination address and port."""
 
-    end: tuple[int, int]
+    offsets: tuple[int, int]
     address: bytes
     port: bytes
 
-    def of(self, packet: bytes, ports_at: int) -> bytes:
-        changed = bytearray(packet)
-        address_at, port_at = self.end[0], ports_at + self.end[1]
-        before = packet[address_at : address_at + 4]
-        changed[address_at : address_at + 4] = self.address
-        changed[port_at : port_at + 2] = self.port
-        _correct(changed, 10, before, self.address)
-        checksum_at = ports_at + (16 if packet[9] == TCP else 6)
-        before += packet[port_at : port_at + 2]
-        # Without a checksum there is none to correct; only UDP allows that.
-        if any(changed[checksum_at : checksum_at + 2]):
-            _correct(changed, checksum_at, before, self.address + self.port)
-        return bytes(changed)
+    def apply(self, packet: bytes, header_length: int) -> bytes:
+        rewritten = bytearray(packet)
+        address_offset, port_offset = self.offsets[0], header_length + self.offsets[1]
+        before = packet[address_offset : address_offset + 4]
+        rewritten[address_offset : address_offset + 4] = self.address
+        rewritten[port_offset : port_offset + 2] = self.port
+        _update_checksum(rewritten, 10, before, self.address)
+        checksum_offset = header_length + (16 if packet[9] == TCP else 6)
+        before += packet[port_offset : port_offset + 2]
+        # A zero checksum means that the packet has none, which only UDP allows.
+        if any(rewritten[checksum_offset : checksum_offset + 2]):
+            _update_checksum(rewritten, checksum_offset, before, self.address + self.port)
+        return bytes(rewritten)
 
 
-def _correct(packet: bytearray, at: int, before: bytes, after: bytes) -> None:
-    """Changes a checksum by what has changed (RFC 1624, equation 3)."""
+def _update_checksum(packet: bytearray, offset: int, before: bytes, after: bytes) -> None:
+    """Updates a checksum incrementally (RFC 1624, equation 3)."""
     words = len(before) // 2
-    total = ~int.from_bytes(packet[at : at + 2], "big") & 0xFFFF
+    total = ~int.from_bytes(packet[offset : offset + 2], "big") & 0xFFFF
     total += sum(~word & 0xFFFF for word in struct.unpack(f"!{words}H", before))
     total += sum(struct.unpack(f"!{words}H", after))
     while total > 0xFFFF:
         total = (total & 0xFFFF) + (total >> 16)
-    packet[at : at + 2] = (~total & 0xFFFF).to_bytes(2, "big")
+    packet[offset : offset + 2] = (~total & 0xFFFF).to_bytes(2, "big")
 
 
 class Traffic:
-    """Called with each packet. `lets` is asked whether a conversation may begin: by its protocol, who
-    begins it, whom that asked for, and whom it gets, each an address with a port."""
+    """A packet filter with connection tracking.
 
-    def __init__(self, lets: Callable[[int, Endpoint, Endpoint, Endpoint], bool]):
-        self.ways: Routes = {}
-        self._lets = lets
-        self._flows: dict[bytes, Optional[Change]] = {}
+    `is_allowed` decides whether a connection may open. It receives the protocol, the source, the
+    original destination and the destination after NAT.
+    """
+
+    def __init__(self, is_allowed: Callable[[int, Endpoint, Endpoint, Endpoint], bool]):
+        self.routes: Routes = {}
+        self._is_allowed = is_allowed
+        self._flows: dict[bytes, Optional[NatRule]] = {}
 
     def __call__(self, packet: bytes) -> Optional[bytes]:
-        """The packet as it goes on, or nothing."""
-        protocol, ports_at = packet[9], 4 * (packet[0] & 0xF)
-        # What follows the first fragment has no ports.
+        """Returns the packet to forward, or None to drop it."""
+        protocol, header_length = packet[9], 4 * (packet[0] & 0xF)
+        # Only the first fragment has ports.
         if protocol not in (TCP, UDP) or packet[6] & 0x1F or packet[7]:
             return packet
-        flow = packet[9:10] + packet[12:20] + packet[ports_at : ports_at + 4]
+        flow = packet[9:10] + packet[12:20] + packet[header_length : header_length + 4]
         if protocol == TCP:
-            begins = packet[ports_at + 13] & (SYN | ACK) == SYN
+            is_new = packet[header_length + 13] & (SYN | ACK) == SYN
         else:
-            begins = flow not in self._flows
-        if begins and not self._begin(flow):
+            is_new = flow not in self._flows
+        if is_new and not self._open_flow(flow):
             return None
-        change = self._flows.get(flow)
-        return change.of(packet, ports_at) if change else packet
+        rule = self._flows.get(flow)
+        return rule.apply(packet, header_length) if rule else packet
 
     def forget(self, address: bytes) -> None:
-        """Whoever talked with a pod that is gone finds another one."""
+        """Removes a deleted pod's flows, so that its clients are routed to another pod."""
         self._flows = {
-            flow: change
-            for flow, change in self._flows.items()
-            if address not in (flow[1:5], flow[5:9], change and change.address)
+            flow: rule
+            for flow, rule in self._flows.items()
+            if address not in (flow[1:5], flow[5:9], rule and rule.address)
         }
 
-    def _begin(self, flow: bytes) -> bool:
-        protocol, source, asked = flow[0], (flow[1:5], flow[9:11]), (flow[5:9], flow[11:13])
-        target = self._choose(flow, protocol, asked)
-        if target is None or not self._lets(protocol, source, asked, target):
+    def _open_flow(self, flow: bytes) -> bool:
+        protocol, source, destination = flow[0], (flow[1:5], flow[9:11]), (flow[5:9], flow[11:13])
+        target = self._select_backend(flow, protocol, destination)
+        if target is None or not self._is_allowed(protocol, source, destination, target):
             return False
-        back = flow[:1] + target[0] + source[0] + target[1] + source[1]
-        is_service = target != asked
-        self._remember(flow, Change(TARGET, *target) if is_service else None)
-        self._remember(back, Change(SOURCE, *asked) if is_service else None)
+        reverse_flow = flow[:1] + target[0] + source[0] + target[1] + source[1]
+        is_service = target != destination
+        self._track_flow(flow, NatRule(TARGET, *target) if is_service else None)
+        self._track_flow(reverse_flow, NatRule(SOURCE, *destination) if is_service else None)
         return True
 
-    def _choose(self, flow: bytes, protocol: int, asked: Endpoint) -> Optional[Endpoint]:
-        pods = self.ways.get((protocol, *asked))
+    def _select_backend(
+        self, flow: bytes, protocol: int, destination: Endpoint
+    ) -> Optional[Endpoint]:
+        pods = self.routes.get((protocol, *destination))
         if pods is None:
-            return asked
-        # What is sent again goes where it went before.
-        before = self._flows.get(flow)
-        if before and (before.address, before.port) in pods:
-            return before.address, before.port
+            return destination
+        # Send a retransmission to the same pod.
+        previous = self._flows.get(flow)
+        if previous and (previous.address, previous.port) in pods:
+            return previous.address, previous.port
         return random.choice(pods) if pods else None
 
-    def _remember(self, flow: bytes, change: Optional[Change]) -> None:
+    def _track_flow(self, flow: bytes, rule: Optional[NatRule]) -> None:
         self._flows.pop(flow, None)
         if len(self._flows) >= MAX_FLOWS:
             del self._flows[next(iter(self._flows))]
-        self._flows[flow] = change
+        self._flows[flow] = rule

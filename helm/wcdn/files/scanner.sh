@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs ClamAV for uploads: its daemon, and what brings new signatures. SCANNER_MAX_FILE is the largest file, in MiB.
+# Runs clamd to scan uploads, and freshclam to update its signatures. SCANNER_MAX_FILE is the size limit in MiB.
 set -eu
 
 home=/var/lib/clamav
@@ -22,7 +22,7 @@ ConcurrentDatabaseReload no
 END
 printf '%s\n' "DatabaseDirectory $home" "DatabaseMirror database.clamav.net" "TestDatabases no" >"$home/freshclam.conf"
 
-# It does not start without signatures; old ones do until there are others.
+# clamd cannot start without signatures. If the update fails, use the existing ones.
 freshclam --config-file="$home/freshclam.conf" --foreground --stdout || [ -e "$home/main.cvd" ] || [ -e "$home/main.cld" ]
 echo "NotifyClamd $home/clamd.conf" >>"$home/freshclam.conf"
 freshclam --config-file="$home/freshclam.conf" --foreground --stdout --daemon --checks=12 &
