@@ -132,7 +132,7 @@ fn sentence(change: &Change) -> String {
         "key.revoke" => "API key revocation".to_owned(),
         kind => kind.to_owned(),
     };
-    let at = text::wire_position(change.last);
+    let at = wcdn_json::position(change.last);
     let at = at.as_deref().unwrap_or(text::NOTHING);
     if change.committed_at_ms == 0 {
         // Its count is still provisional.

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_proto::{
     ContentId, InvalidLine, InvalidMoment, Position, Removable, Span, VaultUrl, parse_time_ms,
-    pb::event::v1 as event, written::is_invisible,
+    written::is_invisible,
 };
 
 /// What stands where there is nothing.
@@ -62,9 +62,11 @@ pub(crate) fn position(position: Position) -> String {
     format!("{}:{}", position.epoch, position.seq)
 }
 
-/// The same of one that may be missing.
-pub(crate) fn wire_position(wire: Option<event::Position>) -> Option<String> {
-    wire.map(|at| position(at.into()))
+/// Replaces the REST API's name for an unrecognized enum value with the CLI's.
+pub(crate) fn rename_unspecified(name: &mut String) {
+    if name == "unspecified" {
+        "unknown".clone_into(name);
+    }
 }
 
 /// A time in RFC 3339, in UTC; none of one beyond all calendars.

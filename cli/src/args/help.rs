@@ -97,7 +97,7 @@ JSON output:
   No subcommand: {members: [MEMBER]}
   remove, in an encrypted vault: {vault, recovery, sealedTo: [{key, recipient}]}
   invite: {code, invitation}
-  invitations: {invitations: [{id, role, until, expiresAt, uses, createdBy}]}";
+  invitations: {invitations: [{id, role, until, expiresAt, uses, createdAt, createdBy}]}";
 
 pub(super) const JOIN: &str = "\
 JSON output:
@@ -121,7 +121,7 @@ JSON output:
 pub(super) const IMPORT_TUSKY: &str = "\
 JSON output:
   {import: {id, publisher, vaultPrefix, dryRun, state, problem, linked, copied, known, failed, left: {files, bytes}, begunAt, \
-  endedAt}, failures: [{id, vault, name, problem}]}";
+  endedAt, begunBy}, failures: [{id, vault, name, problem}]}";
 
 pub(super) const IMPORT_LIST: &str = "\
 List format:
@@ -200,7 +200,7 @@ JSON output:
 pub(super) const NODES: &str = "\
 JSON output:
   A node: {node, region, state, applied, confirmedAgoMs, version, hasSession, strict, edgeUrl, cordoned, cordonReason, load: \
-  {cpu, memoryBytes, memoryLimitBytes, diskBytes, diskFreeBytes}}
+  {cpu, memoryBytes, memoryLimitBytes, diskBytes, diskFreeBytes, cacheBytes, cacheLimitBytes, connections, uptimeS}}
   No subcommand: {head, nodes: [NODE]}
   forget: {node, forgotten}
 
@@ -340,7 +340,7 @@ JSON output:
   With --top: {top: [{name, requests, bytes, file}]}
   With --usage: {month, usages: [{owner, vault, requests, bytes, uploads, uploadBytes, costFrost, estimatedCostFrost, \
   storedBytes}], completeUntil}
-  With --live, one line per second: {at, total, nodes: [{node, region, figures}]}";
+  With --live, one line per second: {at, total, nodes: [{node, region, figures, load}]}";
 
 pub(super) const WEBHOOKS: &str = "\
 JSON output:
@@ -349,12 +349,12 @@ JSON output:
   create: {secret, webhook}
   rotate: {secret}
   send: {webhooks}
-  deliveries, test, resend: {deliveries: [{id, event, state, tries, createdAt, nextTryAt, triedAt, tookMs, status, body, answer, \
+  deliveries, test, resend: {deliveries: [{id, webhookId, event, state, tries, createdAt, nextTryAt, triedAt, tookMs, status, body, answer, \
   problem}]}";
 
 pub(super) const AUDIT: &str = "\
 JSON output:
-  No subcommand: {entries: [{seq, at, class, action, outcome, keyId, keyName, address, requestId, target, count, detail}]}
+  No subcommand: {entries: [{seq, at, class, action, outcome, keyId, keyName, address, requestId, target, count, detail, previous, hash}]}
   verify: {first, last, hash, issuerKey, isKeyGiven}";
 
 pub(super) const DOCTOR: &str = "\

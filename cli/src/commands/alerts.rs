@@ -5,6 +5,7 @@ mod rules;
 mod save_mode;
 
 use serde::Serialize;
+use wcdn_json::{alerts as json, time};
 use wcdn_proto::pb::admin::v1::{
     Alert, CreateSilenceRequest, DeleteSilenceRequest, ListAlertsRequest, ListSilencesRequest,
     Severity, Silence,
@@ -25,38 +26,12 @@ const SILENCE: &str = "the silence";
 
 #[derive(Debug, Serialize)]
 struct Document {
-    alerts: Vec<AlertDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct AlertDocument {
-    id: String,
-    rule: String,
-    subject: Option<String>,
-    severity: &'static str,
-    summary: String,
-    value: f64,
-    began_at: Option<String>,
-    ended_at: Option<String>,
-    told: Vec<String>,
-    silenced: bool,
+    alerts: Vec<json::Alert>,
 }
 
 #[derive(Debug, Serialize)]
 struct SilencesDocument {
-    silences: Vec<SilenceDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct SilenceDocument {
-    id: String,
-    rule: Option<String>,
-    subject: Option<String>,
-    until: Option<String>,
-    reason: String,
-    created_by: String,
+    silences: Vec<json::Silence>,
 }
 
 pub(super) async fn run(
@@ -109,14 +84,14 @@ async fn list(
         let request = ListAlertsRequest { ended: include_resolved, page_size, page_token };
         let rpc = async |admin: &mut Admin, request| admin.alerts.list_alerts(request).await;
         let page = client.call("the alert list", request, rpc).await?;
-        alerts.extend(page.alerts.into_iter().map(AlertDocument::from));
+        alerts.extend(page.alerts);
         page_token = page.next_page_token;
         if page_token.is_empty() {
             break;
         }
     }
     if output.is_json() {
-        output.document(&Document { alerts })?;
+        output.document(&Document { alerts: alerts.into_iter().map(Into::into).collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["SEVERITY", "STARTED", "RESOLVED", "RULE", "NOTIFIED", "SUMMARY"]);
@@ -127,9 +102,9 @@ async fn list(
             notified => notified,
         };
         table.row([
-            alert.severity(),
-            alert.began_at.as_deref().unwrap_or(NOTHING).into(),
-            alert.ended_at.as_deref().unwrap_or(NOTHING).into(),
+            severity_cell(alert),
+            time(alert.began_at_ms).as_deref().unwrap_or(NOTHING).into(),
+            time(alert.ended_at_ms).as_deref().unwrap_or(NOTHING).into(),
             (&alert.rule).into(),
             notified.into(),
             (&alert.summary).into(),
@@ -143,7 +118,7 @@ async fn list(
 }
 
 fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<Outcome, Failure> {
-    let silences: Vec<_> = silences.into_iter().map(SilenceDocument::from).collect();
+    let silences: Vec<_> = silences.into_iter().map(json::Silence::from).collect();
     if output.is_json() {
         output.document(&SilencesDocument { silences })?;
         return Ok(Outcome::Done);
@@ -166,45 +141,13 @@ fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<Outcome, Fa
     Ok(Outcome::Done)
 }
 
-impl AlertDocument {
-    fn severity(&self) -> Cell {
-        let tone = match self.severity {
-            _ if self.ended_at.is_some() => Tone::Plain,
-            "critical" => Tone::Bad,
-            _ => Tone::Doubtful,
-        };
-        Cell::toned(self.severity, tone)
-    }
-}
-
-impl From<Alert> for AlertDocument {
-    fn from(alert: Alert) -> Self {
-        Self {
-            severity: severity_label(alert.severity()),
-            id: alert.id,
-            rule: alert.rule,
-            subject: non_empty(alert.subject),
-            summary: alert.summary,
-            value: alert.value,
-            began_at: format_time(alert.began_at_ms),
-            ended_at: format_time(alert.ended_at_ms),
-            told: alert.told,
-            silenced: alert.silenced,
-        }
-    }
-}
-
-impl From<Silence> for SilenceDocument {
-    fn from(silence: Silence) -> Self {
-        Self {
-            id: silence.id,
-            rule: non_empty(silence.rule),
-            subject: non_empty(silence.subject),
-            until: format_time(silence.until_ms),
-            reason: silence.reason,
-            created_by: silence.created_by,
-        }
-    }
+fn severity_cell(alert: &Alert) -> Cell {
+    let tone = match alert.severity() {
+        _ if alert.ended_at_ms > 0 => Tone::Plain,
+        Severity::Critical => Tone::Bad,
+        _ => Tone::Doubtful,
+    };
+    Cell::toned(severity_label(alert.severity()), tone)
 }
 
 impl From<SeverityArg> for Severity {
@@ -223,13 +166,4 @@ fn severity_label(severity: Severity) -> &'static str {
         Severity::Warning => "warning",
         Severity::Critical => "critical",
     }
-}
-
-fn non_empty(text: String) -> Option<String> {
-    Some(text).filter(|text| !text.is_empty())
-}
-
-/// Formats a Unix time in milliseconds; `None` for 0.
-fn format_time(unix_ms: u64) -> Option<String> {
-    text::time(unix_ms).filter(|_| unix_ms > 0)
 }

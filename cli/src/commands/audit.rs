@@ -6,6 +6,7 @@ pub(super) mod verify;
 use std::{io::Write as _, path::PathBuf};
 
 use serde::Serialize;
+use wcdn_json::audit as json;
 use wcdn_proto::pb::admin::v1::{
     AuditEntry, AuditFilter, AuditFormat, ExportAuditRequest, ListAuditRequest,
 };
@@ -28,24 +29,7 @@ const PAGE: u32 = 1_000;
 
 #[derive(Debug, Serialize)]
 struct Document {
-    entries: Vec<EntryDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct EntryDocument {
-    seq: u64,
-    at: Option<String>,
-    class: String,
-    action: String,
-    outcome: String,
-    key_id: String,
-    key_name: String,
-    address: String,
-    request_id: String,
-    target: String,
-    count: u64,
-    detail: serde_json::Value,
+    entries: Vec<json::AuditEntry>,
 }
 
 /// The latest entries, the latest last, as a log reads.
@@ -71,7 +55,7 @@ pub(super) async fn list(
     }
     entries.reverse();
     if output.is_json() {
-        let entries = entries.into_iter().map(EntryDocument::from).collect();
+        let entries = entries.into_iter().map(entry_document).collect();
         output.document(&Document { entries })?;
         return Ok(Outcome::Done);
     }
@@ -151,21 +135,12 @@ fn asked(args: FilterArgs) -> AuditFilter {
     }
 }
 
-impl From<AuditEntry> for EntryDocument {
-    fn from(entry: AuditEntry) -> Self {
-        Self {
-            seq: entry.seq,
-            at: text::time(entry.at_ms),
-            class: entry.class,
-            action: entry.action,
-            outcome: entry.outcome,
-            key_id: entry.key_id,
-            key_name: entry.key_name,
-            address: entry.address,
-            request_id: entry.request_id,
-            target: entry.target,
-            count: entry.count,
-            detail: serde_json::from_str(&entry.detail).unwrap_or_default(),
-        }
+/// Differs from REST: unset text fields are empty, and an unset time is the Unix epoch, instead of null.
+fn entry_document(entry: AuditEntry) -> json::AuditEntry {
+    let mut document = json::AuditEntry { at: text::time(entry.at_ms), ..entry.into() };
+    let json::AuditEntry { key_id, key_name, address, request_id, target, .. } = &mut document;
+    for field in [key_id, key_name, address, request_id, target] {
+        field.get_or_insert_default();
     }
+    document
 }

@@ -32,6 +32,7 @@ struct Document<'a> {
     blocks: Vec<BlockDocument<'a>>,
 }
 
+/// Differs from REST: a missing `cid` is omitted and a missing `reason` is empty, instead of null.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct BlockDocument<'a> {

@@ -2,7 +2,7 @@
 
 mod upload;
 
-use serde::Serialize;
+use wcdn_json::doctor::Diagnosis;
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus, DiagnoseRequest};
 
 use crate::{
@@ -17,22 +17,6 @@ use crate::{
 
 /// The control plane finishes within 25 s, which is longer than the default `--call-timeout`.
 const CALL_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
-
-#[derive(Debug, Serialize)]
-struct Document<'a> {
-    ok: bool,
-    checks: Vec<Line<'a>>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Line<'a> {
-    name: &'a str,
-    subject: Option<&'a str>,
-    status: &'static str,
-    message: &'a str,
-    next_step: Option<&'a str>,
-}
 
 pub(super) async fn run(
     client: &mut Client,
@@ -54,8 +38,7 @@ pub(super) async fn run(
     let total = checks.len();
     checks.retain(|check| !output.is_quiet() || check.status() != CheckStatus::Pass);
     if output.is_json() {
-        output
-            .document(&Document { ok: failed == 0, checks: checks.iter().map(line).collect() })?;
+        output.document(&Diagnosis::from(checks))?;
     } else {
         output.uncut_table(&table(&checks))?;
         output.remark("")?;
@@ -65,16 +48,6 @@ pub(super) async fn run(
     match failed {
         0 => Ok(Outcome::Done),
         _ => Err(Failure::NotAll { failed, of: total, what: "checks failed" }),
-    }
-}
-
-fn line(check: &Check) -> Line<'_> {
-    Line {
-        name: &check.name,
-        subject: Some(check.subject.as_str()).filter(|text| !text.is_empty()),
-        status: label(check.status()).0,
-        message: &check.message,
-        next_step: Some(check.next_step.as_str()).filter(|text| !text.is_empty()),
     }
 }
 
@@ -90,12 +63,13 @@ fn table(checks: &[Check]) -> Table<4> {
     let mut table = Table::new(["STATUS", "CHECK", "SUBJECT", "RESULT"]);
     for check in checks {
         let (status, tone) = label(check.status());
-        let Line { name, subject, message, next_step, .. } = line(check);
-        let result = match next_step {
-            Some(next_step) => format!("{message}. Next: {next_step}"),
-            None => message.to_owned(),
+        let Check { name, subject, message, next_step, .. } = check;
+        let result = if next_step.is_empty() {
+            message.clone()
+        } else {
+            format!("{message}. Next: {next_step}")
         };
-        let subject = subject.unwrap_or(NOTHING);
+        let subject = if subject.is_empty() { NOTHING } else { subject };
         table.row([Cell::toned(status, tone), name.into(), subject.into(), result.into()]);
     }
     table

@@ -32,12 +32,14 @@ struct NodeDocument<'a> {
     pin: Option<PinDocument<'a>>,
 }
 
+/// Differs from REST, which names the state `keeping`.
 #[derive(Debug, Serialize)]
 struct PinDocument<'a> {
     state: &'static str,
     reason: Option<&'a str>,
 }
 
+/// Differs from REST, which has `insertedAt` for `fetchedAt`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct HoldingDocument<'a> {
@@ -117,9 +119,9 @@ fn told(output: &Output, holding: &Holding) -> [Cell; 6] {
         },
         of_held(Some(output.size(holding.length))),
         of_held(some(&holding.verified).map(str::to_owned)),
-        of_held(text::wire_position(holding.token)),
-        cell(text::wire_position(holding.removed)),
-        of_held(fetched(holding)),
+        of_held(wcdn_json::position(holding.token)),
+        cell(wcdn_json::position(holding.removed)),
+        of_held(wcdn_json::time(holding.inserted_at_ms)),
     ]
 }
 
@@ -154,10 +156,6 @@ fn some(text: &str) -> Option<&str> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-fn fetched(holding: &Holding) -> Option<String> {
-    Some(holding.inserted_at_ms).filter(|ms| *ms > 0).and_then(text::time)
-}
-
 impl<'a> From<&'a ExplainResponse> for Document<'a> {
     fn from(found: &'a ExplainResponse) -> Self {
         let nodes = found.nodes.iter().map(|node| NodeDocument {
@@ -184,10 +182,10 @@ impl<'a> From<&'a Holding> for HoldingDocument<'a> {
             length: holding.length,
             verified: some(&holding.verified),
             content_type: some(&holding.content_type),
-            token: text::wire_position(holding.token),
-            removed: text::wire_position(holding.removed),
-            fetched_at: fetched(holding),
-            applied: text::wire_position(holding.applied),
+            token: wcdn_json::position(holding.token),
+            removed: wcdn_json::position(holding.removed),
+            fetched_at: wcdn_json::time(holding.inserted_at_ms),
+            applied: wcdn_json::position(holding.applied),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Hooks: listed, made and ended.
 
 use serde::Serialize;
+use wcdn_json::purge::hooks as json;
 use wcdn_proto::pb::admin::v1::{CreateHookRequest, DeleteHookRequest, Hook, ListHooksRequest};
 
 use crate::{
@@ -15,30 +16,7 @@ use crate::{
 
 #[derive(Debug, Serialize)]
 struct Document {
-    hooks: Vec<HookDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct HookDocument {
-    id: String,
-    name: String,
-    all: bool,
-    force: bool,
-    created_at: Option<String>,
-    created_by: String,
-    used_at: Option<String>,
-    networks: Vec<String>,
-    per_minute: Option<u32>,
-    expires_at: Option<String>,
-}
-
-/// A hook with what is told this once.
-#[derive(Debug, Serialize)]
-struct MadeDocument {
-    path: String,
-    secret: String,
-    hook: Option<HookDocument>,
+    hooks: Vec<json::Hook>,
 }
 
 pub(super) async fn run(
@@ -63,7 +41,7 @@ pub(super) async fn run(
 async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.hooks.list_hooks(request).await;
     let told = client.call("the purge hook list", ListHooksRequest {}, rpc).await?;
-    let hooks: Vec<HookDocument> = told.hooks.into_iter().map(HookDocument::from).collect();
+    let hooks: Vec<json::Hook> = told.hooks.into_iter().map(hook_document).collect();
     if output.is_json() {
         output.document(&Document { hooks })?;
         return Ok(Outcome::Done);
@@ -97,14 +75,14 @@ async fn create(
     let made = client.call("the purge hook", question, rpc).await?;
     let (path, secret) = (made.path, made.secret);
     if output.is_json() {
-        let hook = made.hook.map(HookDocument::from);
-        output.document(&MadeDocument { path, secret, hook })?;
+        let hook = made.hook.map(hook_document);
+        output.document(&json::MadeHook { path, secret, hook })?;
         return Ok(Outcome::Done);
     }
     output.line(&text::plain(&format!("{:<15} {path}", "path")))?;
     output.line(&text::plain(&format!("{:<15} {secret}", "secret")))?;
     output.remark("save the path and the secret now; they will not be shown again")?;
-    if let Some(end) = made.hook.and_then(|hook| HookDocument::from(hook).expires_at) {
+    if let Some(end) = made.hook.and_then(|hook| hook_document(hook).expires_at) {
         output.remark(&format!(
             "this purge hook expires at {end}, together with the API key that created it"
         ))?;
@@ -112,19 +90,7 @@ async fn create(
     Ok(Outcome::Done)
 }
 
-impl From<Hook> for HookDocument {
-    fn from(hook: Hook) -> Self {
-        Self {
-            id: hook.id,
-            name: hook.name,
-            all: hook.all,
-            force: hook.force,
-            created_at: text::time(hook.created_at_ms),
-            created_by: hook.created_by,
-            used_at: text::time(hook.used_at_ms).filter(|_| hook.used_at_ms > 0),
-            networks: hook.networks,
-            per_minute: Some(hook.per_minute).filter(|count| *count > 0),
-            expires_at: text::time(hook.expires_at_ms).filter(|_| hook.expires_at_ms > 0),
-        }
-    }
+/// Differs from REST: an unset `createdAt` is the Unix epoch, not null.
+fn hook_document(hook: Hook) -> json::Hook {
+    json::Hook { created_at: text::time(hook.created_at_ms), ..hook.into() }
 }

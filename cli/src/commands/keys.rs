@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use serde::Serialize;
+use wcdn_json::{keys::Key, time};
 use wcdn_proto::{
     ByteSize,
     pb::admin::v1::{
@@ -31,41 +32,14 @@ const MAX_PAGES: usize = 1_000;
 
 #[derive(Debug, Serialize)]
 struct Document {
-    keys: Vec<KeyDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct KeyDocument {
-    id: String,
-    name: String,
-    scopes: Vec<String>,
-    vaults: Vec<String>,
-    owners: Vec<String>,
-    networks: Vec<String>,
-    per_minute: Option<u32>,
-    expires_at: Option<String>,
-    max_file: Option<u64>,
-    max_bytes: Option<u64>,
-    uploaded_bytes: u64,
-    member_only: bool,
-    rotate_every_days: Option<u32>,
-    ends_if_not_rotated: bool,
-    rotate_at: Option<String>,
-    created_at: Option<String>,
-    created_by: String,
-    rotated_at: Option<String>,
-    previous_until: Option<String>,
-    revoked_at: Option<String>,
-    used_at: Option<String>,
-    used_from: String,
+    keys: Vec<Key>,
 }
 
 /// A key with its text, which is told this once.
 #[derive(Debug, Serialize)]
 struct MadeDocument {
     key: String,
-    about: KeyDocument,
+    about: Key,
 }
 
 pub(super) async fn run(
@@ -119,12 +93,12 @@ async fn all(client: &mut Client, ended: bool) -> Result<Vec<ApiKey>, Failure> {
 async fn list(client: &mut Client, output: &Output, ended: bool) -> Result<Outcome, Failure> {
     let keys = all(client, ended).await?;
     if output.is_json() {
-        output.document(&Document { keys: keys.into_iter().map(KeyDocument::from).collect() })?;
+        output.document(&Document { keys: keys.into_iter().map(key_document).collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["ID", "NAME", "STATE", "LAST USED", "LAST IP", "SCOPES"]);
     for key in keys {
-        let (state, used) = (state(output, &key), moment(key.used_at_ms));
+        let (state, used) = (state(output, &key), time(key.used_at_ms));
         let scopes = key.settings.unwrap_or_default().scopes.join(" ");
         let used = used.as_deref().unwrap_or(NOTHING);
         let from = if key.used_from.is_empty() { NOTHING } else { &key.used_from };
@@ -257,12 +231,12 @@ fn applied(args: SettingsArgs, before: KeySettings) -> KeySettings {
 
 fn print_made(output: &Output, key: String, about: ApiKey) -> Result<Outcome, Failure> {
     if output.is_json() {
-        output.document(&MadeDocument { key, about: about.into() })?;
+        output.document(&MadeDocument { key, about: key_document(about) })?;
         return Ok(Outcome::Done);
     }
     output.line(&key)?;
     let until = Some(about.previous_until_ms).filter(|until| *until > Moment::now().unix_ms());
-    if let Some(until) = until.and_then(moment) {
+    if let Some(until) = until.and_then(time) {
         output.remark(&format!("the previous secret stays valid until {until}"))?;
     }
     output.remark("save this API key now; it will not be shown again")?;
@@ -271,11 +245,11 @@ fn print_made(output: &Output, key: String, about: ApiKey) -> Result<Outcome, Fa
 
 fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
     if output.is_json() {
-        output.document(&KeyDocument::from(key))?;
+        output.document(&key_document(key))?;
         return Ok(Outcome::Done);
     }
     let state = state(output, &key);
-    let document = KeyDocument::from(key);
+    let document = key_document(key);
     let or_nothing = |time: Option<String>| time.unwrap_or_else(|| NOTHING.to_owned());
     let list = |texts: Vec<String>, none: &str| {
         if texts.is_empty() { none.to_owned() } else { texts.join(" ") }
@@ -306,7 +280,7 @@ fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
         (output.wording("max file size", "largest file"), max_file),
         ("uploaded", format!("{}{most}", size(document.uploaded_bytes))),
         ("created", or_nothing(document.created_at)),
-        ("created by", document.created_by),
+        ("created by", or_nothing(document.created_by)),
         ("rotated", or_nothing(document.rotated_at)),
         (
             output.wording("rotation due", "to be rotated"),
@@ -314,7 +288,7 @@ fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
         ),
         (output.wording("grace until", "previous until"), or_nothing(document.previous_until)),
         (output.wording("last used", "used"), or_nothing(document.used_at)),
-        (output.wording("last IP", "used from"), document.used_from),
+        (output.wording("last IP", "used from"), or_nothing(document.used_from)),
     ] {
         let value = if value.is_empty() { NOTHING } else { &value };
         output.line(&text::plain(&format!("{what:<15} {value}")))?;
@@ -340,39 +314,15 @@ fn state(output: &Output, key: &ApiKey) -> String {
     }
 }
 
-/// A time; none for 0.
-fn moment(unix_ms: u64) -> Option<String> {
-    text::time(unix_ms).filter(|_| unix_ms > 0)
-}
-
-impl From<ApiKey> for KeyDocument {
-    fn from(key: ApiKey) -> Self {
-        let settings = key.settings.unwrap_or_default();
-        // A control plane of the version before knows no names.
-        let vaults = if key.vault_names.is_empty() { settings.vaults } else { key.vault_names };
-        Self {
-            id: key.id,
-            name: key.name,
-            scopes: settings.scopes,
-            vaults,
-            owners: settings.owners,
-            networks: settings.networks,
-            per_minute: Some(settings.per_minute).filter(|count| *count > 0),
-            expires_at: moment(settings.expires_at_ms),
-            max_file: Some(settings.max_file).filter(|bytes| *bytes > 0),
-            max_bytes: Some(settings.max_bytes).filter(|bytes| *bytes > 0),
-            uploaded_bytes: key.uploaded_bytes,
-            member_only: settings.member_only.unwrap_or(false),
-            rotate_every_days: settings.rotate_every_days.filter(|days| *days > 0),
-            ends_if_not_rotated: settings.ends_if_not_rotated.unwrap_or(false),
-            rotate_at: moment(key.rotate_at_ms),
-            created_at: moment(key.created_at_ms),
-            created_by: key.created_by,
-            rotated_at: moment(key.rotated_at_ms),
-            previous_until: moment(key.previous_until_ms),
-            revoked_at: moment(key.revoked_at_ms),
-            used_at: moment(key.used_at_ms),
-            used_from: key.used_from,
-        }
+/// Differs from REST: an unset `createdBy` or `usedFrom` is empty, not null.
+fn key_document(mut key: ApiKey) -> Key {
+    // Older control planes send only vault IDs.
+    if let Some(settings) = key.settings.as_ref().filter(|_| key.vault_names.is_empty()) {
+        key.vault_names.clone_from(&settings.vaults);
+    }
+    Key {
+        created_by: Some(key.created_by.clone()),
+        used_from: Some(key.used_from.clone()),
+        ..key.into()
     }
 }

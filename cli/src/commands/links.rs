@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use data_encoding::HEXLOWER;
 use serde::Serialize;
+use wcdn_json::signed_urls::{Link, LinkSecret};
 use wcdn_proto::{
     Region, Span,
     pb::admin::v1::{
@@ -26,19 +26,6 @@ use crate::{
 
 const LINK: &str = "the signed URL";
 const KEY: &str = "the URL signing key";
-
-#[derive(Debug, Serialize)]
-struct Document {
-    path: String,
-    urls: BTreeMap<String, String>,
-    until: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct SecretDocument {
-    secret: String,
-    number: u32,
-}
 
 #[derive(Debug, Serialize)]
 struct RotatedDocument {
@@ -122,7 +109,7 @@ fn print(
         }
     }
     if output.is_json() {
-        output.document(&Document { path: link.path, urls, until })?;
+        output.document(&Link { path: link.path, urls, until })?;
         return Ok(Outcome::Done);
     }
     if urls.is_empty() {
@@ -185,10 +172,9 @@ async fn rotate(
 async fn secret(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.links.get_link_secret(request).await;
     let response = client.call(KEY, GetLinkSecretRequest { vault }, rpc).await?;
-    let secret = HEXLOWER.encode(&response.secret);
-    let number = response.number;
+    let LinkSecret { secret, number } = response.into();
     if output.is_json() {
-        output.document(&SecretDocument { secret, number })?;
+        output.document(&LinkSecret { secret, number })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["KEY", "SECRET"]);

@@ -1,6 +1,7 @@
 //! Commands that list, add, remove and invite vault members.
 
 use serde::Serialize;
+use wcdn_json::{members as json, time};
 use wcdn_proto::pb::admin::v1::{
     AcceptInvitationRequest, CreateInvitationRequest, DeleteInvitationRequest, GetCallerRequest,
     Invitation, ListInvitationsRequest, Member, MemberRole, RemoveMemberRequest, SetMemberRequest,
@@ -18,7 +19,7 @@ use crate::{
     outcome::Outcome,
     output::{Output, complain},
     table::Table,
-    text::{self, Moment, NOTHING},
+    text::{Moment, NOTHING},
 };
 
 const INVITATION: &str = "the invitation";
@@ -34,40 +35,16 @@ struct Document {
 }
 
 #[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
 struct MemberDocument {
-    key_id: String,
-    key: String,
-    role: &'static str,
-    until: Option<String>,
-    recipient: Option<String>,
+    #[serde(flatten)]
+    member: json::Member,
     /// Whether the vault's latest keys are sealed to this member; null if the vault has no keys.
     opens: Option<bool>,
-    created_at: Option<String>,
-    created_by: String,
 }
 
 #[derive(Debug, Serialize)]
 struct InvitationsDocument {
-    invitations: Vec<InvitationDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct InvitationDocument {
-    id: String,
-    role: &'static str,
-    until: Option<String>,
-    expires_at: Option<String>,
-    uses: u32,
-    created_by: String,
-}
-
-/// A new invitation and its code, which is shown only once.
-#[derive(Debug, Serialize)]
-struct InvitedDocument {
-    code: String,
-    invitation: InvitationDocument,
+    invitations: Vec<json::Invitation>,
 }
 
 #[derive(Debug, Serialize)]
@@ -135,7 +112,7 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
             (&member.key).into(),
             (&member.key_id).into(),
             role(member.role()).into(),
-            format_time(member.until_ms).unwrap_or_else(|| "never".to_owned()).into(),
+            time(member.until_ms).unwrap_or_else(|| "never".to_owned()).into(),
             can_decrypt.into(),
             (&member.created_by).into(),
         ]);
@@ -268,11 +245,14 @@ async fn invite(
         code.push_str(&text.strip_prefix(PRIVATE_KEY_PREFIX).unwrap_or(&text).to_lowercase());
     }
     if output.is_json() {
-        output.document(&InvitedDocument { code, invitation: invitation.into() })?;
+        output.document(&json::CreatedInvitation {
+            code,
+            invitation: invitation_document(invitation),
+        })?;
         return Ok(Outcome::Done);
     }
     output.line(&code)?;
-    let until = format_time(invitation.expires_at_ms).unwrap_or_default();
+    let until = time(invitation.expires_at_ms).unwrap_or_default();
     output
         .remark(&format!("send this code to the person you are inviting; they can accept with `wcdn join CODE` until {until}"))?;
     Ok(Outcome::Done)
@@ -285,8 +265,8 @@ async fn invitations(
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.members.list_invitations(request).await;
     let response = client.call(INVITATION, ListInvitationsRequest { vault }, rpc).await?;
-    let invitations: Vec<InvitationDocument> =
-        response.invitations.into_iter().map(InvitationDocument::from).collect();
+    let invitations: Vec<json::Invitation> =
+        response.invitations.into_iter().map(invitation_document).collect();
     if output.is_json() {
         output.document(&InvitationsDocument { invitations })?;
         return Ok(Outcome::Done);
@@ -341,44 +321,17 @@ pub(super) async fn join(
     Ok(Outcome::Done)
 }
 
+/// Differs from REST: an unrecognized role is not reported as "viewer".
 fn role(role: MemberRole) -> &'static str {
-    match role {
-        MemberRole::Unspecified => NOTHING,
-        MemberRole::Viewer => "viewer",
-        MemberRole::Contributor => "contributor",
-        MemberRole::Owner => "owner",
-    }
-}
-
-/// Formats a Unix time in milliseconds; `None` for 0, which means never.
-fn format_time(unix_ms: u64) -> Option<String> {
-    text::time(unix_ms).filter(|_| unix_ms > 0)
+    if role == MemberRole::Unspecified { NOTHING } else { json::role_name(role) }
 }
 
 impl MemberDocument {
-    fn new(member: Member, can_decrypt: Option<bool>) -> Self {
-        Self {
-            role: role(member.role()),
-            key_id: member.key_id,
-            key: member.key,
-            until: format_time(member.until_ms),
-            recipient: Some(member.recipient).filter(|key| !key.is_empty()),
-            opens: can_decrypt,
-            created_at: format_time(member.created_at_ms),
-            created_by: member.created_by,
-        }
+    fn new(member: Member, opens: Option<bool>) -> Self {
+        Self { member: json::Member { role: role(member.role()), ..member.into() }, opens }
     }
 }
 
-impl From<Invitation> for InvitationDocument {
-    fn from(invitation: Invitation) -> Self {
-        Self {
-            role: role(invitation.role()),
-            id: invitation.id,
-            until: format_time(invitation.until_ms),
-            expires_at: format_time(invitation.expires_at_ms),
-            uses: invitation.uses,
-            created_by: invitation.created_by,
-        }
-    }
+fn invitation_document(invitation: Invitation) -> json::Invitation {
+    json::Invitation { role: role(invitation.role()), ..invitation.into() }
 }

@@ -1,8 +1,9 @@
 //! The nodes, how far each is, and whether it takes viewers.
 
 use serde::Serialize;
+use wcdn_json::fleet as json;
 use wcdn_proto::pb::{
-    admin::v1::{CordonNodeRequest, ForgetNodeRequest, ListNodesRequest, Node, NodeLoad},
+    admin::v1::{CordonNodeRequest, ForgetNodeRequest, ListNodesRequest, Node},
     event::v1::Position,
 };
 
@@ -17,38 +18,9 @@ use crate::{
 };
 
 #[derive(Debug, Serialize)]
-struct Document<'a> {
+struct Document {
     head: Option<String>,
-    nodes: Vec<NodeDocument<'a>>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct NodeDocument<'a> {
-    node: &'a str,
-    region: &'a str,
-    state: &'a str,
-    applied: Option<String>,
-    confirmed_ago_ms: u64,
-    version: &'a str,
-    has_session: bool,
-    strict: bool,
-    edge_url: &'a str,
-    cordoned: bool,
-    cordon_reason: Option<&'a str>,
-    load: Option<LoadDocument>,
-}
-
-/// How a machine is.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct LoadDocument {
-    /// Thousandths of all its cores, by the edge.
-    cpu: u32,
-    memory_bytes: u64,
-    memory_limit_bytes: u64,
-    disk_bytes: u64,
-    disk_free_bytes: u64,
+    nodes: Vec<json::Node>,
 }
 
 pub(super) async fn run(
@@ -67,7 +39,7 @@ pub(super) async fn run(
     let told = client.call("the node", request, rpc).await?;
     let node = client.present("the node", told.node, "no node")?;
     if output.is_json() {
-        output.document(&NodeDocument::from(&node))?;
+        output.document(&json::Node::from(node))?;
         return Ok(Outcome::Done);
     }
     let takes = if node.cordoned {
@@ -94,8 +66,8 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
     let rpc = async |admin: &mut Admin, request| admin.list_nodes(request).await;
     let known = client.call("the list of nodes", ListNodesRequest {}, rpc).await?;
     if output.is_json() {
-        let nodes = known.nodes.iter().map(NodeDocument::from).collect();
-        output.document(&Document { head: text::wire_position(known.head), nodes })?;
+        let nodes = known.nodes.into_iter().map(json::Node::from).collect();
+        output.document(&Document { head: wcdn_json::position(known.head), nodes })?;
         return Ok(Outcome::Done);
     }
     output.table(&table(&known.nodes, known.head))?;
@@ -122,7 +94,7 @@ fn table(nodes: &[Node], head: Option<Position>) -> Table<12> {
         "DISK",
     ]);
     for node in nodes {
-        let applied = text::wire_position(node.applied);
+        let applied = wcdn_json::position(node.applied);
         let confirmed = format!("{} ago", text::after(node.confirmed_ago_ms.saturating_mul(1_000)));
         let [cpu, memory, disk] = shares(node);
         table.row([
@@ -171,7 +143,7 @@ fn behind(applied: Option<Position>, head: Option<Position>) -> String {
 
 fn summary(nodes: &[Node], head: Option<Position>) -> String {
     let live = nodes.iter().filter(|node| node.state == "live").count();
-    let head = text::wire_position(head);
+    let head = wcdn_json::position(head);
     let all = text::count(nodes.len() as u64, "node");
     format!(
         "{live} of {all} live; latest event log position: {}",
@@ -193,36 +165,5 @@ fn tone(state: &str) -> Tone {
         "unconfirmed" | "fenced" => Tone::Doubtful,
         "lost" => Tone::Bad,
         _ => Tone::Plain,
-    }
-}
-
-impl<'a> From<&'a Node> for NodeDocument<'a> {
-    fn from(node: &'a Node) -> Self {
-        Self {
-            node: &node.node,
-            region: &node.region,
-            state: &node.state,
-            applied: text::wire_position(node.applied),
-            confirmed_ago_ms: node.confirmed_ago_ms,
-            version: &node.version,
-            has_session: node.has_session,
-            strict: node.strict,
-            edge_url: &node.edge_url,
-            cordoned: node.cordoned,
-            cordon_reason: Some(&*node.cordon_reason).filter(|reason| !reason.is_empty()),
-            load: node.load.as_ref().map(LoadDocument::from),
-        }
-    }
-}
-
-impl From<&NodeLoad> for LoadDocument {
-    fn from(load: &NodeLoad) -> Self {
-        Self {
-            cpu: load.cpu,
-            memory_bytes: load.memory_bytes,
-            memory_limit_bytes: load.memory_limit_bytes,
-            disk_bytes: load.disk_bytes,
-            disk_free_bytes: load.disk_free_bytes,
-        }
     }
 }

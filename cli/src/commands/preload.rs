@@ -4,6 +4,7 @@ use std::{io, time::Duration};
 
 use serde::Serialize;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use wcdn_json::fleet::preloads as json;
 use wcdn_proto::pb::admin::v1::{
     PreloadFailure, PreloadJob, PreloadRequest, PreloadedRegion, WatchPreloadRequest,
 };
@@ -54,34 +55,8 @@ struct Wait<'a> {
 }
 
 #[derive(Debug, Serialize)]
-struct Document<'a> {
-    job: JobDocument<'a>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct JobDocument<'a> {
-    id: &'a str,
-    begun_at: Option<String>,
-    regions: Vec<RegionDocument<'a>>,
-    settled: bool,
-    failures: Vec<FailureDocument<'a>>,
-}
-
-#[derive(Debug, Serialize)]
-struct RegionDocument<'a> {
-    region: &'a str,
-    wanted: u32,
-    done: u32,
-    failed: u32,
-    bytes: u64,
-}
-
-#[derive(Debug, Serialize)]
-struct FailureDocument<'a> {
-    id: &'a str,
-    region: &'a str,
-    reason: &'a str,
+struct Document {
+    job: json::Preload,
 }
 
 impl Preload {
@@ -273,28 +248,9 @@ fn print(output: &Output, job: &PreloadJob) -> io::Result<()> {
     output.remark(&standing(job))
 }
 
-impl<'a> From<&'a PreloadJob> for Document<'a> {
-    fn from(job: &'a PreloadJob) -> Self {
-        let region = |region: &'a PreloadedRegion| RegionDocument {
-            region: &region.region,
-            wanted: region.wanted,
-            done: region.done,
-            failed: region.failed,
-            bytes: region.bytes,
-        };
-        let failure = |failure: &'a PreloadFailure| FailureDocument {
-            id: &failure.id,
-            region: &failure.region,
-            reason: &failure.reason,
-        };
-        Self {
-            job: JobDocument {
-                id: &job.id,
-                begun_at: text::time(job.begun_at_ms),
-                regions: job.regions.iter().map(region).collect(),
-                settled: job.settled,
-                failures: job.failures.iter().map(failure).collect(),
-            },
-        }
+/// Differs from REST: an unknown `begunAt` is the Unix epoch, not null.
+impl From<&PreloadJob> for Document {
+    fn from(job: &PreloadJob) -> Self {
+        Self { job: json::Preload { begun_at: text::time(job.begun_at_ms), ..job.clone().into() } }
     }
 }

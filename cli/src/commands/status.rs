@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use wcdn_json::fleet as json;
 use wcdn_proto::pb::admin::v1::{Committee, GetStatusRequest, GetStatusResponse};
 
 use crate::{
@@ -14,6 +15,7 @@ use crate::{
     text::{self, NOTHING},
 };
 
+/// Differs from REST: a missing `committee` is null, not omitted.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Document<'a> {
@@ -22,25 +24,15 @@ struct Document<'a> {
     head: Option<String>,
     floor_seq: u64,
     nodes_live: u64,
-    committee: Option<StorageNodes<'a>>,
+    committee: Option<json::Committee>,
     checks_by_proof: u64,
     checks_by_id: u64,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct StorageNodes<'a> {
-    epoch: u32,
-    nodes: u64,
-    left_out: u64,
-    age_ms: u64,
-    problem: &'a str,
 }
 
 pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.get_status(request).await;
     let status = client.call("status", GetStatusRequest {}, rpc).await?;
-    let head = text::wire_position(status.head);
+    let head = wcdn_json::position(status.head);
     if output.is_json() {
         output.document(&Document {
             endpoint: client.address(),
@@ -48,13 +40,7 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Outcome
             head,
             floor_seq: status.floor_seq,
             nodes_live: status.nodes_live,
-            committee: status.committee.as_ref().map(|it| StorageNodes {
-                epoch: it.epoch,
-                nodes: it.nodes,
-                left_out: it.left_out,
-                age_ms: it.age_ms,
-                problem: &it.problem,
-            }),
+            committee: status.committee.clone().map(Into::into),
             checks_by_proof: status.checks_by_proof,
             checks_by_id: status.checks_by_id,
         })?;

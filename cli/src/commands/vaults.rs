@@ -5,6 +5,7 @@ mod reserved_names;
 use std::{io, path::PathBuf};
 
 use serde::Serialize;
+use wcdn_json::vaults as json;
 use wcdn_proto::{
     ByteSize, Span,
     pb::admin::v1::{
@@ -34,37 +35,15 @@ const MAX_PAGES: usize = 10_000;
 
 #[derive(Debug, Serialize)]
 struct Document {
-    vaults: Vec<VaultDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct VaultDocument {
-    id: String,
-    name: String,
-    owner: String,
-    tags: Vec<String>,
-    epochs: Option<u32>,
-    renew: bool,
-    max_bytes: Option<u64>,
-    batch: bool,
-    backend: Option<String>,
-    encrypted: bool,
-    /// `None` if the control plane predates named URLs.
-    access: Option<&'static str>,
-    max_age: u32,
-    site: bool,
-    files: u64,
-    bytes: u64,
-    created_at: Option<String>,
-    created_by: String,
+    vaults: Vec<json::Vault>,
 }
 
 /// A vault, and the change that propagates its update to edges.
+/// Differs from REST: a missing `change` is omitted, not null.
 #[derive(Debug, Serialize)]
 struct ChangedDocument {
     #[serde(flatten)]
-    vault: VaultDocument,
+    vault: json::Vault,
     #[serde(skip_serializing_if = "Option::is_none")]
     change: Option<ChangeDocument>,
 }
@@ -139,7 +118,7 @@ async fn list(
 ) -> Result<Outcome, Failure> {
     let vaults = fetch_all(client, args).await?;
     if output.is_json() {
-        let vaults = vaults.into_iter().map(VaultDocument::from).collect();
+        let vaults = vaults.into_iter().map(vault_document).collect();
         output.document(&Document { vaults })?;
         return Ok(Outcome::Done);
     }
@@ -310,7 +289,7 @@ async fn report_deletion(
 
 /// Prints one vault, or only its ID in quiet mode.
 fn show(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()> {
-    let vault = VaultDocument::from(vault);
+    let vault = vault_document(vault);
     if output.is_json() {
         output.document(&ChangedDocument { vault, change: change.map(ChangeDocument::from) })
     } else if output.is_quiet() {
@@ -320,7 +299,7 @@ fn show(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()
     }
 }
 
-fn print_fields(output: &Output, vault: &VaultDocument) -> io::Result<()> {
+fn print_fields(output: &Output, vault: &json::Vault) -> io::Result<()> {
     let quota = vault
         .max_bytes
         .map_or_else(String::new, |quota| format!(" (quota: {})", output.size(quota)));
@@ -344,7 +323,7 @@ fn print_fields(output: &Output, vault: &VaultDocument) -> io::Result<()> {
         ("batching", yes_no(vault.batch)),
         ("backend", vault.backend.clone().unwrap_or_else(|| "Walrus publishers".to_owned())),
         ("encrypted", yes_no(vault.encrypted)),
-        ("access", vault.access.unwrap_or_default().to_owned()),
+        ("access", vault.access.clone().unwrap_or_default()),
         ("max age", max_age),
         ("website", yes_no(vault.site)),
         ("created", vault.created_at.clone().unwrap_or_default()),
@@ -365,26 +344,8 @@ fn access_label(access: VaultAccess) -> Option<&'static str> {
     }
 }
 
-impl From<Vault> for VaultDocument {
-    fn from(vault: Vault) -> Self {
-        Self {
-            access: access_label(vault.access()),
-            max_age: vault.max_age_s,
-            site: vault.site,
-            id: vault.id,
-            name: vault.name,
-            owner: vault.owner,
-            tags: vault.tags,
-            epochs: Some(vault.epochs).filter(|count| *count > 0),
-            renew: vault.renew,
-            max_bytes: Some(vault.max_bytes).filter(|count| *count > 0),
-            batch: vault.batch,
-            backend: Some(vault.backend).filter(|name| !name.is_empty()),
-            encrypted: vault.encrypted,
-            files: vault.files,
-            bytes: vault.bytes,
-            created_at: text::time(vault.created_at_ms),
-            created_by: vault.created_by,
-        }
-    }
+/// Differs from REST: an unset `access` is null, and an unset `createdAt` is the Unix epoch.
+fn vault_document(vault: Vault) -> json::Vault {
+    let access = access_label(vault.access()).map(str::to_owned);
+    json::Vault { access, created_at: text::time(vault.created_at_ms), ..vault.into() }
 }

@@ -1,7 +1,8 @@
 //! `wcdn webhooks`: manages and tests webhooks, and lists their deliveries.
 
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, value::to_raw_value};
+use wcdn_json::webhooks as json;
 use wcdn_proto::pb::admin::v1::{
     CreateWebhookRequest, DeleteWebhookRequest, Delivery, DeliveryState, GetWebhookRequest,
     ListDeliveriesRequest, ListWebhooksRequest, ResendDeliveryRequest, RotateWebhookSecretRequest,
@@ -23,63 +24,12 @@ const MESSAGE: &str = "the delivery";
 
 #[derive(Debug, Serialize)]
 struct Document {
-    webhooks: Vec<WebhookDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct WebhookDocument {
-    id: String,
-    name: String,
-    url: String,
-    events: Vec<String>,
-    vaults: Vec<String>,
-    enabled: bool,
-    disabled_reason: Option<String>,
-    created_at: Option<String>,
-    created_by: String,
-    last_success_at: Option<String>,
-    failures: u32,
-    waiting: u32,
-}
-
-/// A new webhook and its secret, which is shown only once.
-#[derive(Debug, Serialize)]
-struct CreatedDocument {
-    secret: String,
-    webhook: Option<WebhookDocument>,
-}
-
-#[derive(Debug, Serialize)]
-struct SecretDocument {
-    secret: String,
+    webhooks: Vec<json::Webhook>,
 }
 
 #[derive(Debug, Serialize)]
 struct DeliveriesDocument {
-    deliveries: Vec<DeliveryDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct DeliveryDocument {
-    id: String,
-    event: String,
-    state: &'static str,
-    tries: u32,
-    created_at: Option<String>,
-    next_try_at: Option<String>,
-    tried_at: Option<String>,
-    took_ms: u32,
-    status: Option<u32>,
-    body: Option<Value>,
-    answer: Option<String>,
-    problem: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct SentDocument {
-    webhooks: u32,
+    deliveries: Vec<json::Delivery>,
 }
 
 pub(super) async fn run(
@@ -153,7 +103,7 @@ pub(super) async fn run(
             let request = SendEventRequest { name, data, vault };
             let webhooks = client.call("the event", request, rpc).await?.webhooks;
             match output.is_json() {
-                true => output.document(&SentDocument { webhooks })?,
+                true => output.document(&json::SentEvent { webhooks })?,
                 false => {
                     let count = text::count(webhooks.into(), "webhook");
                     output.line(&output.wording(format!("event queued for {count}"), count))?;
@@ -189,7 +139,7 @@ async fn deliveries(
 async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.list_webhooks(request).await;
     let response = client.call("the list of webhooks", ListWebhooksRequest {}, rpc).await?;
-    let webhooks: Vec<_> = response.webhooks.into_iter().map(WebhookDocument::from).collect();
+    let webhooks: Vec<_> = response.webhooks.into_iter().map(json::Webhook::from).collect();
     if output.is_json() {
         output.document(&Document { webhooks })?;
         return Ok(Outcome::Done);
@@ -201,7 +151,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
         let last = webhook.last_success_at.as_deref().unwrap_or(NOTHING);
         table.row([
             (&webhook.name).into(),
-            webhook.state(output),
+            state_cell(output, webhook),
             webhook.waiting.to_string().into(),
             last.into(),
             events.into(),
@@ -223,8 +173,7 @@ async fn create(
     let rpc = async |admin: &mut Admin, request| admin.webhooks.create_webhook(request).await;
     let response = client.call(WEBHOOK, req, rpc).await?;
     if output.is_json() {
-        let webhook = response.webhook.map(WebhookDocument::from);
-        output.document(&CreatedDocument { secret: response.secret, webhook })?;
+        output.document(&json::CreatedWebhook::from(response))?;
         return Ok(Outcome::Done);
     }
     print_secret(output, &response.secret)
@@ -237,12 +186,12 @@ async fn rotate(
 ) -> Result<Outcome, Failure> {
     let rpc =
         async |admin: &mut Admin, request| admin.webhooks.rotate_webhook_secret(request).await;
-    let secret = client.call("the secret", req, rpc).await?.secret;
+    let response = client.call("the secret", req, rpc).await?;
     if output.is_json() {
-        output.document(&SecretDocument { secret })?;
+        output.document(&json::WebhookSecret::from(response))?;
         return Ok(Outcome::Done);
     }
-    print_secret(output, &secret)
+    print_secret(output, &response.secret)
 }
 
 fn print_secret(output: &Output, secret: &str) -> Result<Outcome, Failure> {
@@ -266,7 +215,7 @@ async fn test(
 }
 
 fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
-    let webhook = WebhookDocument::from(webhook);
+    let webhook = json::Webhook::from(webhook);
     if output.is_json() {
         output.document(&webhook)?;
         return Ok(Outcome::Done);
@@ -297,7 +246,7 @@ fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
 }
 
 fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure> {
-    let deliveries: Vec<_> = deliveries.into_iter().map(DeliveryDocument::from).collect();
+    let deliveries: Vec<_> = deliveries.into_iter().map(delivery_document).collect();
     if output.is_json() {
         output.document(&DeliveriesDocument { deliveries })?;
         return Ok(Outcome::Done);
@@ -305,7 +254,7 @@ fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure>
     let mut table =
         Table::new(["ID", "EVENT", "STATE", "ATTEMPTS", "LAST ATTEMPT", "DURATION", "ERROR"]);
     for delivery in &deliveries {
-        let tone = match delivery.state {
+        let tone = match delivery.state.as_str() {
             "delivered" => Tone::Good,
             "failed" => Tone::Bad,
             _ => Tone::Doubtful,
@@ -313,7 +262,7 @@ fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure>
         table.row([
             (&delivery.id).into(),
             (&delivery.event).into(),
-            Cell::toned(delivery.state, tone),
+            Cell::toned(&delivery.state, tone),
             delivery.tries.to_string().into(),
             delivery.tried_at.as_deref().unwrap_or(NOTHING).into(),
             format!("{} ms", delivery.took_ms).into(),
@@ -327,13 +276,11 @@ fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure>
     Ok(Outcome::Done)
 }
 
-impl WebhookDocument {
-    fn state(&self, output: &Output) -> Cell {
-        match (self.enabled, self.failures) {
-            (false, _) => Cell::toned("disabled", Tone::Bad),
-            (true, 0) => Cell::toned(output.wording("active", "good"), Tone::Good),
-            (true, _) => Cell::toned("failing", Tone::Doubtful),
-        }
+fn state_cell(output: &Output, webhook: &json::Webhook) -> Cell {
+    match (webhook.enabled, webhook.failures) {
+        (false, _) => Cell::toned("disabled", Tone::Bad),
+        (true, 0) => Cell::toned(output.wording("active", "good"), Tone::Good),
+        (true, _) => Cell::toned("failing", Tone::Doubtful),
     }
 }
 
@@ -347,55 +294,10 @@ impl From<DeliveryStateArg> for DeliveryState {
     }
 }
 
-impl From<Webhook> for WebhookDocument {
-    fn from(webhook: Webhook) -> Self {
-        Self {
-            id: webhook.id,
-            name: webhook.name,
-            url: webhook.url,
-            events: webhook.events,
-            vaults: webhook.vaults,
-            enabled: webhook.enabled,
-            disabled_reason: non_empty(webhook.disabled_reason),
-            created_at: format_time(webhook.created_at_ms),
-            created_by: webhook.created_by,
-            last_success_at: format_time(webhook.last_success_at_ms),
-            failures: webhook.failures,
-            waiting: webhook.waiting,
-        }
-    }
-}
-
-impl From<Delivery> for DeliveryDocument {
-    fn from(delivery: Delivery) -> Self {
-        let state = match delivery.state() {
-            DeliveryState::Waiting => "waiting",
-            DeliveryState::Delivered => "delivered",
-            DeliveryState::Failed => "failed",
-            DeliveryState::Unspecified => "unknown",
-        };
-        Self {
-            id: delivery.id,
-            event: delivery.event,
-            state,
-            tries: delivery.tries,
-            created_at: format_time(delivery.created_at_ms),
-            next_try_at: format_time(delivery.next_try_at_ms),
-            tried_at: format_time(delivery.tried_at_ms),
-            took_ms: delivery.took_ms,
-            status: Some(delivery.status).filter(|status| *status > 0),
-            body: serde_json::from_str(&delivery.body).ok(),
-            answer: non_empty(delivery.answer),
-            problem: non_empty(delivery.problem),
-        }
-    }
-}
-
-fn non_empty(text: String) -> Option<String> {
-    Some(text).filter(|text| !text.is_empty())
-}
-
-/// Formats a Unix time in milliseconds; `None` for 0.
-fn format_time(unix_ms: u64) -> Option<String> {
-    text::time(unix_ms).filter(|_| unix_ms > 0)
+/// Differs from REST: the body is compacted to fit on one line, and an unrecognized state is "unknown".
+fn delivery_document(delivery: Delivery) -> json::Delivery {
+    let body = serde_json::from_str(&delivery.body).and_then(|body: Value| to_raw_value(&body));
+    let mut document = json::Delivery { body: body.ok(), ..delivery.into() };
+    text::rename_unspecified(&mut document.state);
+    document
 }

@@ -1,6 +1,7 @@
 //! Changes and receipts in JSON.
 
 use serde::Serialize;
+use wcdn_json::purge as json;
 use wcdn_proto::pb::admin::v1::{Change, NodeReceipt, Receipt};
 
 use super::table::{applied_after, read_back, redis, state};
@@ -12,17 +13,9 @@ pub(crate) struct Committed {
     change: ChangeDocument,
 }
 
+/// Differs from REST: `committedAt` of a running change is the Unix epoch, not null.
 #[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct ChangeDocument {
-    id: String,
-    kind: String,
-    first: Option<String>,
-    last: Option<String>,
-    committed_at: Option<String>,
-    ids: u64,
-    by: String,
-}
+pub(crate) struct ChangeDocument(json::Change);
 
 #[derive(Debug, Serialize)]
 pub(crate) struct ReceiptDocument {
@@ -32,6 +25,7 @@ pub(crate) struct ReceiptDocument {
     complete: bool,
 }
 
+/// Differs from REST: the outcome is flattened, and the delay is in milliseconds.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct NodeDocument {
@@ -54,15 +48,8 @@ impl From<&Change> for Committed {
 
 impl From<&Change> for ChangeDocument {
     fn from(change: &Change) -> Self {
-        Self {
-            id: change.id.clone(),
-            kind: change.kind.clone(),
-            first: text::wire_position(change.first),
-            last: text::wire_position(change.last),
-            committed_at: text::time(change.committed_at_ms),
-            ids: change.ids,
-            by: change.by.clone(),
-        }
+        let committed_at = text::time(change.committed_at_ms);
+        Self(json::Change { committed_at, ..change.clone().into() })
     }
 }
 

@@ -68,6 +68,7 @@ us-1       us       lost           1:30     12      61 s ago    no              
             "load": {
                 "cpu": 257, "memoryBytes": 1_000, "memoryLimitBytes": 4_000,
                 "diskBytes": 500, "diskFreeBytes": 450,
+                "cacheBytes": 0, "cacheLimitBytes": 0, "connections": 0, "uptimeS": 0,
             },
         })
     );

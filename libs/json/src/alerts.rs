@@ -148,7 +148,7 @@ pub struct AlertRules {
 
 /// A metric that alert rules can watch.
 #[derive(Debug, Serialize, ToSchema)]
-struct MetricInfo {
+pub struct MetricInfo {
     name: String,
     /// Unit of the metric, such as "%" or "ms". Empty for a count.
     unit: String,
@@ -197,15 +197,15 @@ pub struct ChannelTestResponse {
 #[serde(rename_all = "camelCase")]
 pub struct Silence {
     #[schema(example = "sil_01jd8m5x2q9v7k3w4r6t8y0z")]
-    id: String,
+    pub id: String,
     /// Name of the silenced rule. Null for all rules.
-    rule: Option<String>,
+    pub rule: Option<String>,
     /// The resource whose alerts are muted, such as a node or a region. Null for all resources.
-    subject: Option<String>,
+    pub subject: Option<String>,
     #[schema(format = DateTime)]
-    until: Option<String>,
-    reason: String,
-    created_by: String,
+    pub until: Option<String>,
+    pub reason: String,
+    pub created_by: String,
 }
 
 /// Settings for a new silence.
@@ -305,15 +305,17 @@ impl AlertRule {
     }
 }
 
+impl From<admin::Figure> for MetricInfo {
+    fn from(admin::Figure { name, unit, by, note }: admin::Figure) -> Self {
+        Self { name, unit, by, note }
+    }
+}
+
 impl From<admin::ListRulesResponse> for AlertRules {
     fn from(list: admin::ListRulesResponse) -> Self {
-        let figure = |figure: admin::Figure| {
-            let admin::Figure { name, unit, by, note } = figure;
-            MetricInfo { name, unit, by, note }
-        };
         Self {
             items: list.rules.into_iter().map(AlertRule::from).collect(),
-            figures: list.figures.into_iter().map(figure).collect(),
+            figures: list.figures.into_iter().map(MetricInfo::from).collect(),
         }
     }
 }

@@ -16,14 +16,13 @@ macro_rules! figures {
         #[serde(rename_all = "camelCase")]
         pub struct Figures { $($(#[$doc])* $name: u64,)* }
 
-        /// CSV column names of the metrics, each preceded by a comma.
-        const FIGURES: &str = concat!($(",", stringify!($name)),*);
-
         impl Figures {
-            fn cells(&self, lines: &mut String) {
-                for figure in [$(self.$name),*] {
-                    write!(lines, ",{figure}").expect("writing to a string succeeds");
-                }
+            /// CSV column names of the metrics.
+            pub const NAMES: &[&str] = &[$(stringify!($name)),*];
+
+            /// Returns the metrics as CSV cells, in the order of [`Self::NAMES`].
+            pub fn cells(&self) -> Vec<String> {
+                vec![$(self.$name.to_string()),*]
             }
         }
 
@@ -66,15 +65,15 @@ figures! {
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Traffic {
-    total: Figures,
+    pub total: Figures,
     /// Traffic totals for the previous period of the same length, for comparison.
-    before: Figures,
-    points: Vec<TrafficPoint>,
+    pub before: Figures,
+    pub points: Vec<TrafficPoint>,
     /// Interval between data points, in seconds.
-    step_s: u64,
+    pub step_s: u64,
     /// Time up to which every live edge has reported its traffic data.
     #[schema(format = DateTime)]
-    complete_until: Option<String>,
+    pub complete_until: Option<String>,
 }
 
 /// Traffic metrics for one interval of a time series.
@@ -82,10 +81,10 @@ pub struct Traffic {
 pub struct TrafficPoint {
     /// Start of the interval.
     #[schema(format = DateTime)]
-    at: Option<String>,
-    figures: Figures,
+    pub at: Option<String>,
+    pub figures: Figures,
     #[serde(skip)]
-    at_ms: u64,
+    pub at_ms: u64,
 }
 
 /// One entry in a traffic ranking.
@@ -107,10 +106,10 @@ pub struct TopEntry {
 pub struct MonthlyUsage {
     #[schema(example = "2026-12")]
     pub month: String,
-    usages: Vec<Usage>,
+    pub usages: Vec<Usage>,
     /// Time up to which every live edge has reported its usage data. Usage after `completeUntil` may be undercounted.
     #[schema(format = DateTime)]
-    complete_until: Option<String>,
+    pub complete_until: Option<String>,
 }
 
 /// The usage of one vault.
@@ -151,9 +150,9 @@ pub struct DailyReport {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LiveTraffic {
     #[schema(format = DateTime)]
-    at: Option<String>,
-    total: Figures,
-    nodes: Vec<LiveNode>,
+    pub at: Option<String>,
+    pub total: Figures,
+    pub nodes: Vec<LiveNode>,
 }
 
 /// One edge's traffic and resource usage.
@@ -193,15 +192,14 @@ impl Traffic {
 
     /// Renders CSV with one row per data point.
     pub fn to_csv(&self) -> String {
-        let mut csv = format!("at{FIGURES}\r\n");
+        let mut csv = format!("at,{}\r\n", Figures::NAMES.join(","));
         for point in &self.points {
             // UTC, in a format that spreadsheets parse.
             let at =
                 i64::try_from(point.at_ms).ok().and_then(|at| Timestamp::from_millisecond(at).ok());
             let at = at.map(|at| at.strftime("%Y-%m-%d %H:%M:%S").to_string());
-            csv.push_str(&at.unwrap_or_default());
-            point.figures.cells(&mut csv);
-            csv.push_str("\r\n");
+            write!(csv, "{},{}\r\n", at.unwrap_or_default(), point.figures.cells().join(","))
+                .expect("writing to a string succeeds");
         }
         csv
     }

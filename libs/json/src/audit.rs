@@ -1,4 +1,4 @@
-//! The audit log.
+//! JSON types for the audit log.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -12,35 +12,35 @@ use crate::{hex, some, time};
 #[serde(rename_all = "camelCase")]
 pub struct AuditEntry {
     /// Sequence number of the entry. Audit log entries are numbered from 1, without gaps.
-    seq: u64,
+    pub seq: u64,
     #[schema(format = DateTime)]
-    at: Option<String>,
+    pub at: Option<String>,
     /// Category of the entry: "authentication" (an API key check), "operation" (a client's request) or "system" (an
     /// automatic action).
     #[schema(example = "operation")]
-    class: String,
+    pub class: String,
     /// The recorded action, such as "purge" or "key.rotate".
     #[schema(example = "purge")]
-    action: String,
+    pub action: String,
     /// Outcome of the action: "done", "refused" or "failed".
     #[schema(example = "done")]
-    outcome: String,
-    key_id: Option<String>,
-    key_name: Option<String>,
+    pub outcome: String,
+    pub key_id: Option<String>,
+    pub key_name: Option<String>,
     /// IP address of the client. Null if the control plane performed the action itself, without a client request.
-    address: Option<String>,
-    request_id: Option<String>,
+    pub address: Option<String>,
+    pub request_id: Option<String>,
     /// The resource that the action applied to.
-    target: Option<String>,
+    pub target: Option<String>,
     /// Number of times that the action occurred. Frequently repeated actions are combined into one audit log entry.
-    count: u64,
+    pub count: u64,
     /// Additional details, such as old and new values or the reason for a rejection.
     #[schema(value_type = Object)]
-    detail: Value,
+    pub detail: Value,
     /// Hash of the previous entry.
-    previous: String,
+    pub previous: String,
     /// BLAKE3 hash of all other fields of this entry, including the previous entry's hash (`previous`).
-    hash: String,
+    pub hash: String,
 }
 
 impl From<admin::AuditEntry> for AuditEntry {

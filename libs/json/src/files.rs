@@ -13,31 +13,31 @@ use crate::{keys::given, purge::Change, some, time, word};
 #[serde(rename_all = "camelCase")]
 pub struct File {
     #[schema(example = "fil_01jd8m5x2q9v7k3w4r6t8y0z")]
-    id: String,
-    vault_id: String,
+    pub id: String,
+    pub vault_id: String,
     /// Name of the vault that contains the file.
     #[schema(example = "photos")]
-    vault: String,
+    pub vault: String,
     /// File name, unique within the vault. "/" separates folders.
     #[schema(example = "2026/cat.jpg")]
-    name: String,
-    tags: Vec<String>,
-    metadata: BTreeMap<String, String>,
+    pub name: String,
+    pub tags: Vec<String>,
+    pub metadata: BTreeMap<String, String>,
     #[serde(flatten)]
-    current: Version,
+    pub current: Version,
     /// Number of versions of the file.
-    versions: u32,
+    pub versions: u32,
     /// URL that serves the file by name, for each region. The vault's `access` setting controls who can use these URLs.
     /// Each URL serves the file's current version. While a newly uploaded version is being written to Walrus, the
     /// file's URLs continue to serve the last stored version. Empty for a file in the trash.
-    urls_by_name: BTreeMap<String, String>,
+    pub urls_by_name: BTreeMap<String, String>,
     #[schema(format = DateTime)]
-    created_at: Option<String>,
+    pub created_at: Option<String>,
     #[schema(format = DateTime)]
-    changed_at: Option<String>,
+    pub changed_at: Option<String>,
     /// Time when the file was moved to the trash.
     #[schema(format = DateTime)]
-    trashed_at: Option<String>,
+    pub trashed_at: Option<String>,
     /// Incremented on every update, and used as the ETag.
     #[serde(skip)]
     pub revision: u64,
@@ -48,11 +48,11 @@ pub struct File {
 #[serde(rename_all = "camelCase")]
 pub struct Version {
     /// Version number, starting at 1.
-    version: u32,
+    pub version: u32,
     /// ID of the content on Walrus. Small files that are stored together in one blob each have their own ID (a quilt
     /// patch ID). Null while a small file waits to be stored together with other files.
     #[schema(example = "AGWKSVxMdoyCHdYpfXRyCPHoE2zdwqTE5-_h4FxKKlc")]
-    blob_id: Option<String>,
+    pub blob_id: Option<String>,
     /// Storage status of the version:
     ///
     /// - `received`: the control plane has saved the upload to disk.
@@ -61,49 +61,49 @@ pub struct Version {
     /// - `failed`: the content could not be stored on Walrus.
     /// - `expired`: the paid storage period has ended.
     #[schema(example = "certified")]
-    status: String,
+    pub status: String,
     /// Reason why storing the version on Walrus is delayed or has failed.
-    problem: Option<String>,
+    pub problem: Option<String>,
     /// Time of the next attempt to store the version. Null if no retry is scheduled.
     #[schema(format = DateTime)]
-    next_try_at: Option<String>,
+    pub next_try_at: Option<String>,
     /// True if the upload cannot succeed until an operator fixes the error described in `problem`. `needsOperator` is
     /// omitted for temporary upload errors, such as a busy, slow or unreachable upload server (Walrus publisher).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
-    needs_operator: bool,
-    size: u64,
+    pub needs_operator: bool,
+    pub size: u64,
     /// Media type declared at upload. If the upload declared no media type, WCDN detects one from the file extension,
     /// or failing that from the content.
     #[schema(example = "image/jpeg")]
-    content_type: String,
+    pub content_type: String,
     /// IPFS content identifier (CID) of the content. Null if the file was not uploaded through WCDN, or was uploaded
     /// before WCDN recorded CIDs.
     #[schema(example = "bafkreiguaique6a6jkf4ixouilf3rix5nidkp2ttqjmcge2dbzjb5qheaq")]
-    cid: Option<String>,
+    pub cid: Option<String>,
     /// URL that serves this exact version by its blob ID, for each region.
-    urls: BTreeMap<String, String>,
+    pub urls: BTreeMap<String, String>,
     /// Regions that have fetched this version.
-    served: Vec<String>,
+    pub served: Vec<String>,
     /// Number of the Walrus epoch (storage period) in which the version expires. The version's storage ends at the
     /// start of epoch `endEpoch`, not at the end.
-    end_epoch: Option<u32>,
+    pub end_epoch: Option<u32>,
     /// Approximate time when the storage expires.
     #[schema(format = DateTime)]
-    ends_at: Option<String>,
+    pub ends_at: Option<String>,
     /// Storage cost in FROST, the smallest unit of the Walrus token (1 WAL is 10⁹ FROST). The cost is 0 if the content
     /// was already on Walrus.
-    cost_frost: u64,
+    pub cost_frost: u64,
     /// Portion of the storage cost (`costFrost`) that is estimated rather than exact. WCDN uses an estimate when the
     /// upload server (a Walrus publisher) may have paid for storage but did not report the price. Omitted if 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    estimated_cost_frost: Option<u64>,
+    pub estimated_cost_frost: Option<u64>,
     /// Name of the publisher (upload server) that wrote the version to Walrus.
-    publisher: Option<String>,
+    pub publisher: Option<String>,
     #[schema(format = DateTime)]
-    uploaded_at: Option<String>,
-    uploaded_by: String,
+    pub uploaded_at: Option<String>,
+    pub uploaded_by: String,
 }
 
 /// One page of a file list.

@@ -1,4 +1,7 @@
-//! Nodes, and the control plane itself.
+//! JSON types for edge nodes and the control plane's status.
+
+pub mod pins;
+pub mod preloads;
 
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -74,7 +77,7 @@ pub struct Status {
 /// Status of the list of Walrus storage nodes, which supply the hashes that edges use to check downloaded content.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-struct Committee {
+pub struct Committee {
     /// Number of the current Walrus epoch (storage period), or 0 if unknown.
     epoch: u32,
     /// Number of Walrus storage nodes that edges can query, or 0 if the storage node list has never been loaded.
@@ -129,15 +132,17 @@ impl From<admin::GetStatusResponse> for Status {
             head: position(status.head),
             floor_seq: status.floor_seq,
             nodes_live: status.nodes_live,
-            committee: status.committee.map(|it| Committee {
-                epoch: it.epoch,
-                nodes: it.nodes,
-                left_out: it.left_out,
-                age_ms: it.age_ms,
-                problem: it.problem,
-            }),
+            committee: status.committee.map(Committee::from),
             checks_by_proof: status.checks_by_proof,
             checks_by_id: status.checks_by_id,
         }
+    }
+}
+
+impl From<admin::Committee> for Committee {
+    fn from(
+        admin::Committee { epoch, nodes, left_out, age_ms, problem }: admin::Committee,
+    ) -> Self {
+        Self { epoch, nodes, left_out, age_ms, problem }
     }
 }

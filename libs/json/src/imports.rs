@@ -14,35 +14,35 @@ pub struct Import {
     pub id: String,
     /// Name of the account to import from at Tusky, a third-party storage service. The control plane's configuration
     /// holds the URL and API key of each Tusky account, in a `[[publisher]]` section with this name.
-    publisher: String,
+    pub publisher: String,
     /// Prefix added to the names of the imported vaults.
-    vault_prefix: String,
+    pub vault_prefix: String,
     /// Whether the import is a dry run, which only counts the files that a real import would add.
-    dry_run: bool,
+    pub dry_run: bool,
     /// State of the import: `reading` (listing the account's files), `moving` (importing the files), `done`, `failed`
     /// or `stopped`.
-    state: String,
+    pub state: String,
     /// Reason why the import failed or is waiting.
-    problem: Option<String>,
+    pub problem: Option<String>,
     /// Count and total size of the files that were imported without copying, because they were already on Walrus.
-    linked: ImportCount,
+    pub linked: ImportCount,
     /// Count and total size of the files that the import had to copy, because they were not on Walrus yet.
-    copied: ImportCount,
+    pub copied: ImportCount,
     /// Count and total size of the files that an earlier import already added.
-    known: ImportCount,
+    pub known: ImportCount,
     /// Count and total size of the files that could not be imported.
-    failed: ImportCount,
+    pub failed: ImportCount,
     /// Count and total size of the files that are waiting to be imported.
-    left: ImportCount,
+    pub left: ImportCount,
     #[schema(format = DateTime)]
-    begun_at: Option<String>,
+    pub begun_at: Option<String>,
     #[schema(format = DateTime)]
-    ended_at: Option<String>,
-    begun_by: String,
+    pub ended_at: Option<String>,
+    pub begun_by: String,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
-struct ImportCount {
+pub struct ImportCount {
     files: u64,
     bytes: u64,
 }

@@ -1,4 +1,4 @@
-//! API keys.
+//! JSON types for API keys.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -12,51 +12,51 @@ use crate::{InvalidField, some, time};
 pub struct Key {
     /// Ten-character key ID, which is also part of the key's secret.
     #[schema(example = "4f8k2m9q1r")]
-    id: String,
+    pub id: String,
     /// Key name, unique among all API keys, including revoked and expired ones.
     #[schema(example = "ci")]
-    name: String,
+    pub name: String,
     #[schema(example = json!(["cache:purge"]))]
-    scopes: Vec<String>,
+    pub scopes: Vec<String>,
     /// Vaults that the key is restricted to. A key with `vaults` or `owners` set can only access the listed vaults,
     /// plus all vaults of the listed owners. The list shows each vault's current name, or its ID if the vault was
     /// deleted.
-    vaults: Vec<String>,
-    owners: Vec<String>,
-    networks: Vec<String>,
+    pub vaults: Vec<String>,
+    pub owners: Vec<String>,
+    pub networks: Vec<String>,
     /// Rate limit in requests per minute. If null, the control plane's default rate limit applies.
-    per_minute: Option<u32>,
+    pub per_minute: Option<u32>,
     #[schema(format = DateTime)]
-    expires_at: Option<String>,
+    pub expires_at: Option<String>,
     /// Maximum size of an uploaded file, in bytes. If null, the control plane's default file size limit applies.
-    max_file: Option<u64>,
+    pub max_file: Option<u64>,
     /// Quota for the total size of all file versions uploaded with this key, in bytes. Null for no limit.
-    max_bytes: Option<u64>,
+    pub max_bytes: Option<u64>,
     /// Total size of all file versions uploaded with this key, in bytes.
-    uploaded_bytes: u64,
+    pub uploaded_bytes: u64,
     /// Whether the API key is limited to vaults that are shared with it. Vaults allowed by the key's `vaults` or
     /// `owners` field remain accessible.
-    member_only: bool,
+    pub member_only: bool,
     /// Rotation interval in days, counted from the key's creation or last rotation. Null for no schedule.
-    rotate_every_days: Option<u32>,
+    pub rotate_every_days: Option<u32>,
     /// Whether the API key expires if it is not rotated on schedule (`rotateEveryDays`).
-    ends_if_not_rotated: bool,
+    pub ends_if_not_rotated: bool,
     /// Time when the next rotation is due.
     #[schema(format = DateTime)]
-    rotate_at: Option<String>,
+    pub rotate_at: Option<String>,
     #[schema(format = DateTime)]
-    created_at: Option<String>,
-    created_by: Option<String>,
+    pub created_at: Option<String>,
+    pub created_by: Option<String>,
     #[schema(format = DateTime)]
-    rotated_at: Option<String>,
+    pub rotated_at: Option<String>,
     /// Time when the key's old secret stops working after a rotation.
     #[schema(format = DateTime)]
-    previous_until: Option<String>,
+    pub previous_until: Option<String>,
     #[schema(format = DateTime)]
-    revoked_at: Option<String>,
+    pub revoked_at: Option<String>,
     #[schema(format = DateTime)]
-    used_at: Option<String>,
-    used_from: Option<String>,
+    pub used_at: Option<String>,
+    pub used_from: Option<String>,
     /// Grows with every change to it; it is the ETag.
     #[serde(skip)]
     pub revision: u64,

@@ -1,4 +1,4 @@
-//! JSON types of the REST API, with conversions from and to the messages of `wcdn.admin.v1`.
+//! JSON types of the REST API and the CLI, with conversions from and to the messages of `wcdn.admin.v1`.
 //!
 //! Doc comments in this crate become descriptions in the OpenAPI document.
 
@@ -11,6 +11,7 @@
 pub mod alerts;
 pub mod analytics;
 pub mod audit;
+pub mod doctor;
 pub mod files;
 pub mod fleet;
 pub mod imports;

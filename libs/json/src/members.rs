@@ -1,4 +1,4 @@
-//! Members of vaults, invitations, and the keys of encrypted vaults.
+//! JSON types for vault members, invitations and the keys of encrypted vaults.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{self as admin, MemberRole};
 use crate::{InvalidField, keys::moment, some, time};
 
 /// A member's permissions: read, read and write, or full access.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Role {
     Viewer,
@@ -22,19 +22,19 @@ enum Role {
 pub struct Member {
     /// ID of the member's API key.
     #[schema(example = "4f8k2m9q1r")]
-    key_id: String,
+    pub key_id: String,
     /// Name of the member's API key.
-    key: String,
+    pub key: String,
     /// The member's role: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
-    role: Role,
+    pub role: &'static str,
     #[schema(format = DateTime)]
-    until: Option<String>,
+    pub until: Option<String>,
     /// The member's public key, used to share the vault's encryption keys with the member. Null if unknown.
-    recipient: Option<String>,
+    pub recipient: Option<String>,
     #[schema(format = DateTime)]
-    created_at: Option<String>,
-    created_by: String,
+    pub created_at: Option<String>,
+    pub created_by: String,
 }
 
 /// A request to share a vault with an API key in a given role.
@@ -62,29 +62,29 @@ pub struct NewMember {
 #[serde(rename_all = "camelCase")]
 pub struct Invitation {
     /// Invitation ID. The ID only identifies the invitation: joining the vault requires the secret invitation code.
-    id: String,
+    pub id: String,
     /// Role that the invitation grants: "viewer", "contributor" or "owner".
     #[schema(value_type = String, example = "viewer")]
-    role: Role,
+    pub role: &'static str,
     /// Time when members who join through this invitation lose access to the vault.
     #[schema(format = DateTime)]
-    until: Option<String>,
+    pub until: Option<String>,
     /// Time when the invitation expires.
     #[schema(format = DateTime)]
-    expires_at: Option<String>,
+    pub expires_at: Option<String>,
     /// Number of API keys that can still accept the invitation.
-    uses: u32,
+    pub uses: u32,
     #[schema(format = DateTime)]
-    created_at: Option<String>,
-    created_by: String,
+    pub created_at: Option<String>,
+    pub created_by: String,
 }
 
 /// A new invitation. Save the invitation code, because it cannot be retrieved later.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = MadeInvitation)]
 pub struct CreatedInvitation {
-    code: String,
-    invitation: Invitation,
+    pub code: String,
+    pub invitation: Invitation,
 }
 
 /// Settings for a new invitation.
@@ -195,15 +195,16 @@ struct SealedCopy {
     sealed: String,
 }
 
-impl Role {
-    fn of(role: MemberRole) -> Self {
-        match role {
-            MemberRole::Owner => Self::Owner,
-            MemberRole::Contributor => Self::Contributor,
-            MemberRole::Viewer | MemberRole::Unspecified => Self::Viewer,
-        }
+/// Returns a role's name in JSON.
+pub fn role_name(role: MemberRole) -> &'static str {
+    match role {
+        MemberRole::Owner => "owner",
+        MemberRole::Contributor => "contributor",
+        MemberRole::Viewer | MemberRole::Unspecified => "viewer",
     }
+}
 
+impl Role {
     fn wire(self) -> i32 {
         match self {
             Self::Viewer => MemberRole::Viewer,
@@ -217,7 +218,7 @@ impl Role {
 impl From<admin::Member> for Member {
     fn from(member: admin::Member) -> Self {
         Self {
-            role: Role::of(member.role()),
+            role: role_name(member.role()),
             key_id: member.key_id,
             key: member.key,
             until: time(member.until_ms),
@@ -231,7 +232,7 @@ impl From<admin::Member> for Member {
 impl From<admin::Invitation> for Invitation {
     fn from(invitation: admin::Invitation) -> Self {
         Self {
-            role: Role::of(invitation.role()),
+            role: role_name(invitation.role()),
             id: invitation.id,
             until: time(invitation.until_ms),
             expires_at: time(invitation.expires_at_ms),

@@ -1,4 +1,4 @@
-//! Origins, and how they are doing.
+//! JSON types for the origin pool and origin health.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -137,11 +137,11 @@ struct Probe {
 
 /// An origin's health check results for one 15-minute interval.
 #[derive(Debug, Serialize, ToSchema)]
-struct Cell {
+pub struct Cell {
     #[schema(format = DateTime)]
-    from: Option<String>,
-    good: u32,
-    bad: u32,
+    pub from: Option<String>,
+    pub good: u32,
+    pub bad: u32,
 }
 
 /// An origin's health as reported by the edges of one region.

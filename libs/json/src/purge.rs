@@ -1,8 +1,9 @@
-//! Changes, and who has applied them.
+//! JSON types for changes, such as purges, and their receipts.
 
+pub mod blocks;
 pub mod denylist;
 pub mod explain;
-pub mod lists;
+pub mod hooks;
 
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -16,22 +17,22 @@ use crate::{position, time, word};
 pub struct Change {
     /// Change ID. Pass the change ID to `GET /changes/{id}` to see which nodes have applied the change.
     #[schema(example = "chg_01jd8m5x2q9v7k3w4r6t8y0z1a")]
-    id: String,
+    pub id: String,
     /// Type of the change, such as "purge".
     #[schema(example = "purge")]
-    kind: String,
+    pub kind: String,
     /// Position in the event log where the record of this change begins.
     #[schema(example = "1764000000000:41")]
-    first: Option<String>,
+    pub first: Option<String>,
     /// Position in the event log where the record of this change ends.
     #[schema(example = "1764000000000:42")]
-    last: Option<String>,
+    pub last: Option<String>,
     #[schema(format = DateTime)]
-    committed_at: Option<String>,
+    pub committed_at: Option<String>,
     /// Number of content IDs (such as blob IDs) that the change affects, or 0 if the change applies to all content.
-    ids: u64,
+    pub ids: u64,
     /// Name of the API key that requested the change.
-    by: String,
+    pub by: String,
 }
 
 /// The response to a request that sends a change, such as a block or a pin, to every edge.

@@ -47,21 +47,21 @@ pub struct NewLink {
 pub struct Link {
     /// Path of the signed URL, valid on any edge.
     #[schema(example = "/cdn/l/1798761600~1~f~2C5…/example/2026/cat.jpg")]
-    path: String,
+    pub path: String,
     /// Full signed URL for an edge in each available region.
-    urls: BTreeMap<String, String>,
+    pub urls: BTreeMap<String, String>,
     /// Time when the URL expires.
     #[schema(format = DateTime)]
-    until: Option<String>,
+    pub until: Option<String>,
 }
 
 /// The secret for creating signed URLs in your own code.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LinkSecret {
     /// The 32-byte signing secret, in hexadecimal.
-    secret: String,
+    pub secret: String,
     /// Version number of the signing secret. Every signed URL includes the version number of the secret that signed it.
-    number: u32,
+    pub number: u32,
 }
 
 /// Options for revoking a vault's signed URLs.

@@ -20,47 +20,48 @@ enum Access {
 #[serde(rename_all = "camelCase")]
 pub struct Vault {
     #[schema(example = "vlt_01jd8m5x2q9v7k3w4r6t8y0z")]
-    id: String,
+    pub id: String,
     /// Unique name of the vault.
     #[schema(example = "photos")]
-    name: String,
+    pub name: String,
     /// Owner (tenant) of the vault. To limit an API key to one owner's vaults, add that owner to the key's `owners`
     /// field.
-    owner: String,
-    tags: Vec<String>,
+    pub owner: String,
+    pub tags: Vec<String>,
     /// Default storage duration for the vault's files, in Walrus epochs (storage periods). Null to use the control
     /// plane's default storage duration.
-    epochs: Option<u32>,
+    pub epochs: Option<u32>,
     /// Whether WCDN automatically renews the Walrus storage for each file's current version before it expires.
-    renew: bool,
+    pub renew: bool,
     /// Quota for the total size of all file versions, in bytes. Null for no limit.
-    max_bytes: Option<u64>,
+    pub max_bytes: Option<u64>,
     /// Whether small files are stored together in one Walrus blob, which costs less.
-    batch: bool,
+    pub batch: bool,
     /// Name of the account that stores the vault's files at Tusky, a third-party storage service. Null if the vault
     /// stores its files directly on Walrus.
-    backend: Option<String>,
+    pub backend: Option<String>,
     /// Whether clients must encrypt files before uploading them.
-    encrypted: bool,
+    pub encrypted: bool,
     /// Who can download the vault's files by name (`/cdn/n/`):
     ///
     /// - `public`: anyone can download the files.
     /// - `key`: downloads require an API key with read access, or a signed URL.
     /// - `private`: downloads require a signed URL.
-    #[schema(example = "public")]
-    access: String,
+    // Never null in REST responses. The CLI prints null if the control plane predates named URLs.
+    #[schema(value_type = String, example = "public")]
+    pub access: Option<String>,
     /// How long browsers can cache a file requested by name before revalidating it, in seconds.
-    max_age: u32,
+    pub max_age: u32,
     /// Whether the vault is served as a website. In a website, a folder URL serves the folder's `index.html`, and edges
     /// apply the rules in the `_redirects` and `_headers` files.
-    site: bool,
+    pub site: bool,
     /// Number of files, including those in the trash.
-    files: u64,
+    pub files: u64,
     /// Total size of all file versions, in bytes.
-    bytes: u64,
+    pub bytes: u64,
     #[schema(format = DateTime)]
-    created_at: Option<String>,
-    created_by: String,
+    pub created_at: Option<String>,
+    pub created_by: String,
     /// Incremented on every update, and used as the ETag.
     #[serde(skip)]
     pub revision: u64,
@@ -197,7 +198,7 @@ impl From<Access> for VaultAccess {
 impl From<admin::Vault> for Vault {
     fn from(vault: admin::Vault) -> Self {
         Self {
-            access: word(vault.access().as_str_name(), "VAULT_ACCESS_"),
+            access: Some(word(vault.access().as_str_name(), "VAULT_ACCESS_")),
             max_age: vault.max_age_s,
             site: vault.site,
             id: vault.id,

@@ -19,25 +19,25 @@ pub struct Webhook {
     pub id: String,
     /// Unique name of the webhook.
     #[schema(example = "cms")]
-    name: String,
+    pub name: String,
     #[schema(example = "https://cms.example.com/wcdn")]
-    url: String,
+    pub url: String,
     /// Event types that the webhook receives, such as "file.certified" or "file.*". Empty for all types.
-    events: Vec<String>,
+    pub events: Vec<String>,
     /// IDs of the vaults whose events the webhook receives. Empty for all vaults.
-    vaults: Vec<String>,
-    enabled: bool,
+    pub vaults: Vec<String>,
+    pub enabled: bool,
     /// Reason why the webhook was disabled automatically, or null if it was not.
-    disabled_reason: Option<String>,
+    pub disabled_reason: Option<String>,
     #[schema(format = DateTime)]
-    created_at: Option<String>,
-    created_by: String,
+    pub created_at: Option<String>,
+    pub created_by: String,
     #[schema(format = DateTime)]
-    last_success_at: Option<String>,
+    pub last_success_at: Option<String>,
     /// Number of failed attempts since the last successful delivery.
-    failures: u32,
+    pub failures: u32,
     /// Number of pending deliveries.
-    waiting: u32,
+    pub waiting: u32,
 }
 
 /// Settings for a new webhook.
@@ -109,32 +109,32 @@ pub struct WebhookSecret {
 pub struct Delivery {
     /// Delivery ID, sent in the `webhook-id` header. The delivery ID stays the same across retries.
     #[schema(example = "msg_01jd8m5x2q9v7k3w4r6t8y0z")]
-    id: String,
-    webhook_id: String,
+    pub id: String,
+    pub webhook_id: String,
     #[schema(example = "file.certified")]
-    event: String,
+    pub event: String,
     /// Delivery state: "waiting", "delivered" or "failed".
     #[schema(example = "delivered")]
-    state: String,
-    tries: u32,
+    pub state: String,
+    pub tries: u32,
     #[schema(format = DateTime)]
-    created_at: Option<String>,
+    pub created_at: Option<String>,
     /// Time of the next delivery attempt. Null if the delivery has finished or is queued behind an earlier one. A
     /// delivery waits for earlier deliveries about the same file or API key, so that events arrive in order.
     #[schema(format = DateTime)]
-    next_try_at: Option<String>,
+    pub next_try_at: Option<String>,
     #[schema(format = DateTime)]
-    tried_at: Option<String>,
-    took_ms: u32,
+    pub tried_at: Option<String>,
+    pub took_ms: u32,
     /// HTTP status of the last response. Null if there was no response.
-    status: Option<u32>,
+    pub status: Option<u32>,
     /// The request body that was sent.
     #[schema(value_type = Object)]
-    body: Option<Box<RawValue>>,
+    pub body: Option<Box<RawValue>>,
     /// The first part of the response body that the webhook returned on the last attempt.
-    answer: Option<String>,
+    pub answer: Option<String>,
     /// Reason why the last attempt failed.
-    problem: Option<String>,
+    pub problem: Option<String>,
 }
 
 fn nothing() -> Box<RawValue> {

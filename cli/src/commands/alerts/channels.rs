@@ -7,12 +7,13 @@ use std::{
 };
 
 use serde::Serialize;
+use wcdn_json::{alerts::ChannelTestResponse, some};
 use wcdn_proto::pb::admin::v1::{
     AlertChannel, ChannelKind, DeleteChannelRequest, ListChannelsRequest, SetChannelRequest,
     Severity, TestChannelRequest,
 };
 
-use super::{SaveMode, non_empty, severity_label};
+use super::{SaveMode, severity_label};
 use crate::{
     args::{ChannelArgs, ChannelKindArg, ChannelsArgs, ChannelsCommand},
     client::{Admin, Client},
@@ -30,6 +31,7 @@ struct Document {
     channels: Vec<ChannelDocument>,
 }
 
+/// Differs from REST, whose `kind` cannot be "unknown".
 #[derive(Debug, Serialize)]
 struct ChannelDocument {
     name: String,
@@ -38,12 +40,6 @@ struct ChannelDocument {
     least: &'static str,
     enabled: bool,
     problem: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct TestResultDocument {
-    delivered: bool,
-    answer: String,
 }
 
 pub(super) async fn run(
@@ -108,15 +104,15 @@ pub(super) async fn test(
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.test_channel(request).await;
     let response = client.call(CHANNEL, TestChannelRequest { name }, rpc).await?;
-    let (delivered, answer) = (response.delivered, response.answer);
+    let delivered = response.delivered;
     if output.is_json() {
-        output.document(&TestResultDocument { delivered, answer })?;
+        output.document(&ChannelTestResponse::from(response))?;
     } else {
         let label = match delivered {
             true => output.wording("test notification delivered", "it arrived"),
             false => output.wording("test notification failed", "it did not arrive"),
         };
-        output.line(&text::plain(&format!("{label}: {answer}")))?;
+        output.line(&text::plain(&format!("{label}: {}", response.answer)))?;
     }
     Ok(if delivered { Outcome::Done } else { Outcome::Incomplete })
 }
@@ -190,7 +186,7 @@ impl From<AlertChannel> for ChannelDocument {
             name: channel.name,
             settings: channel.settings.into_iter().collect(),
             enabled: channel.enabled,
-            problem: non_empty(channel.problem),
+            problem: some(channel.problem),
         }
     }
 }

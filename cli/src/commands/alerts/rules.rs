@@ -2,15 +2,16 @@
 
 use serde::Serialize;
 use tonic::{Code, Status};
+use wcdn_json::{alerts::MetricInfo, some};
 use wcdn_proto::{
     Span,
     pb::admin::v1::{
-        AlertRule, DeleteRuleRequest, Figure, ListRulesRequest, ListRulesResponse, RuleKind,
+        AlertRule, DeleteRuleRequest, ListRulesRequest, ListRulesResponse, RuleKind,
         SetRuleRequest, Severity,
     },
 };
 
-use super::{SaveMode, non_empty, severity_label};
+use super::{SaveMode, severity_label};
 use crate::{
     args::{RuleArgs, RuleKindArg},
     client::{Admin, Client},
@@ -28,6 +29,7 @@ struct Document {
     rules: Vec<RuleDocument>,
 }
 
+/// Differs from REST: `by` is null, not empty, without grouping.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct RuleDocument {
@@ -48,15 +50,7 @@ struct RuleDocument {
 
 #[derive(Debug, Serialize)]
 struct MetricsDocument {
-    figures: Vec<MetricDocument>,
-}
-
-#[derive(Debug, Serialize)]
-struct MetricDocument {
-    name: String,
-    unit: String,
-    by: Vec<String>,
-    note: String,
+    figures: Vec<MetricInfo>,
 }
 
 pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
@@ -66,8 +60,9 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome
 pub(super) async fn list_metrics(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
     let metrics = fetch_rules(client).await?.figures;
     if output.is_json() {
-        let metric = |Figure { name, unit, by, note }| MetricDocument { name, unit, by, note };
-        output.document(&MetricsDocument { figures: metrics.into_iter().map(metric).collect() })?;
+        output.document(&MetricsDocument {
+            figures: metrics.into_iter().map(Into::into).collect(),
+        })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "UNIT", "GROUP BY", "DESCRIPTION"]);
@@ -244,7 +239,7 @@ impl From<AlertRule> for RuleDocument {
             severity: severity_label(rule.severity()),
             name: rule.name,
             figure: rule.figure,
-            by: non_empty(rule.by),
+            by: some(rule.by),
             below: rule.below,
             bound: rule.bound,
             time: Span::millis(rule.for_ms).to_string(),

@@ -7,6 +7,7 @@
 use std::{io, iter::Peekable};
 
 use serde::Serialize;
+use wcdn_json::purge::denylist as json;
 use wcdn_proto::{
     Denylist, ListedUrl, NotServed, Removable,
     pb::admin::v1::{Change, ImportBlocksRequest, ImportBlocksResponse},
@@ -66,20 +67,14 @@ struct Document<'a> {
     blocked: u64,
     already: u64,
     allowed: u64,
-    not_served: NotServedDocument,
+    not_served: json::NotServed,
     damaged: u64,
     damaged_lines: Vec<LineDocument<'a>>,
     dry_run: bool,
     changes: Vec<ChangeDocument>,
 }
 
-#[derive(Debug, Serialize)]
-struct NotServedDocument {
-    ipfs: u64,
-    ipns: u64,
-    hashed: u64,
-}
-
+/// Differs from REST, which has `number` for `line`.
 #[derive(Debug, Serialize)]
 struct LineDocument<'a> {
     line: u64,
@@ -193,7 +188,7 @@ impl Import {
             blocked: done.blocked,
             already: done.already,
             allowed: *allowed,
-            not_served: NotServedDocument { ipfs, ipns, hashed },
+            not_served: json::NotServed { ipfs, ipns, hashed },
             damaged: *damaged,
             damaged_lines: damaged_lines
                 .iter()

@@ -28,6 +28,7 @@ struct Document<'a> {
     change: Option<ChangeDocument>,
 }
 
+/// Differs from REST, which has an `error` object instead of `problem`.
 #[derive(Debug, Serialize)]
 struct ResultDocument<'a> {
     file: &'a str,

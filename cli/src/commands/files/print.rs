@@ -1,11 +1,9 @@
 //! Text and JSON output for files and versions.
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    io,
-};
+use std::{collections::HashMap, io};
 
 use serde::Serialize;
+use wcdn_json::files as json;
 use wcdn_proto::pb::admin::v1::{Change, File, Version, VersionState};
 
 use super::signed::BLOB_URLS;
@@ -19,65 +17,22 @@ use crate::{
 
 #[derive(Debug, Serialize)]
 struct ListDocument {
-    files: Vec<FileDocument>,
+    files: Vec<json::File>,
 }
 
 #[derive(Debug, Serialize)]
 struct VersionsDocument {
-    versions: Vec<VersionDocument>,
-}
-
-/// A file and its current version, as JSON.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(in crate::commands) struct FileDocument {
-    id: String,
-    vault_id: String,
-    vault: String,
-    name: String,
-    tags: Vec<String>,
-    metadata: BTreeMap<String, String>,
-    #[serde(flatten)]
-    current: VersionDocument,
-    versions: u32,
-    urls_by_name: BTreeMap<String, String>,
-    created_at: Option<String>,
-    changed_at: Option<String>,
-    trashed_at: Option<String>,
+    versions: Vec<json::Version>,
 }
 
 /// A file, and the change that updates its name on edges.
+/// Differs from REST: a missing `change` is omitted, not null.
 #[derive(Debug, Serialize)]
 struct ChangedDocument {
     #[serde(flatten)]
-    file: FileDocument,
+    file: json::File,
     #[serde(skip_serializing_if = "Option::is_none")]
     change: Option<ChangeDocument>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct VersionDocument {
-    version: u32,
-    blob_id: Option<String>,
-    status: &'static str,
-    problem: Option<String>,
-    next_try_at: Option<String>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    needs_operator: bool,
-    size: u64,
-    content_type: String,
-    cid: Option<String>,
-    urls: BTreeMap<String, String>,
-    served: Vec<String>,
-    end_epoch: Option<u32>,
-    ends_at: Option<String>,
-    cost_frost: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    estimated_cost_frost: Option<u64>,
-    publisher: Option<String>,
-    uploaded_at: Option<String>,
-    uploaded_by: String,
 }
 
 /// Facts about a file that only the human-readable output shows.
@@ -91,7 +46,7 @@ pub(super) struct Extras {
 /// Prints a list of files.
 pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Result<Outcome> {
     if output.is_json() {
-        let files = files.into_iter().map(FileDocument::from).collect();
+        let files = files.into_iter().map(file_document).collect();
         output.document(&ListDocument { files })?;
         return Ok(Outcome::Done);
     }
@@ -125,7 +80,7 @@ pub(super) fn versions(
     versions: Vec<Version>,
 ) -> io::Result<Outcome> {
     if output.is_json() {
-        let versions = versions.into_iter().map(VersionDocument::from).collect();
+        let versions = versions.into_iter().map(version_document).collect();
         output.document(&VersionsDocument { versions })?;
         return Ok(Outcome::Done);
     }
@@ -157,16 +112,16 @@ pub(super) fn file_details(
     extras: &Extras,
 ) -> io::Result<()> {
     if output.is_json() {
-        let (file, change) = (file.into(), change.map(ChangeDocument::from));
+        let (file, change) = (file_document(file), change.map(ChangeDocument::from));
         output.document(&ChangedDocument { file, change })
     } else if output.is_quiet() {
         output.line(&text::plain(&file.id))
     } else {
-        print_fields(output, &FileDocument::from(file), extras)
+        print_fields(output, &file_document(file), extras)
     }
 }
 
-fn print_fields(output: &Output, file: &FileDocument, extras: &Extras) -> io::Result<()> {
+fn print_fields(output: &Output, file: &json::File, extras: &Extras) -> io::Result<()> {
     let signed = extras.signed.as_deref();
     let time = |time: &Option<String>| time.clone().unwrap_or_default();
     let version = &file.current;
@@ -193,7 +148,7 @@ fn print_fields(output: &Output, file: &FileDocument, extras: &Extras) -> io::Re
         ("metadata", metadata.join(", ")),
         ("version", format!("{} of {}", version.version, file.versions)),
         ("blob ID", version.blob_id.clone().unwrap_or_default()),
-        ("state", version.status.to_owned()),
+        ("state", version.status.clone()),
         ("error", version.problem.clone().unwrap_or_default()),
         ("next retry", time(&version.next_try_at)),
         ("needs operator", if version.needs_operator { "yes" } else { "" }.to_owned()),
@@ -268,55 +223,13 @@ pub(in crate::commands) fn state_label(state: VersionState) -> &'static str {
     }
 }
 
-fn non_empty(text: String) -> Option<String> {
-    Some(text).filter(|text| !text.is_empty())
+/// Differs from REST: an unrecognized status is "unknown".
+pub(in crate::commands) fn file_document(file: File) -> json::File {
+    let mut document = json::File::from(file);
+    text::rename_unspecified(&mut document.current.status);
+    document
 }
 
-/// Formats a Unix time in milliseconds; `None` for 0.
-fn format_time(unix_ms: u64) -> Option<String> {
-    text::time(unix_ms).filter(|_| unix_ms > 0)
-}
-
-impl From<File> for FileDocument {
-    fn from(file: File) -> Self {
-        Self {
-            id: file.id,
-            vault_id: file.vault_id,
-            vault: file.vault,
-            name: file.name,
-            tags: file.tags,
-            metadata: file.metadata.into_iter().collect(),
-            current: file.current.unwrap_or_default().into(),
-            versions: file.versions,
-            urls_by_name: file.urls.into_iter().collect(),
-            created_at: format_time(file.created_at_ms),
-            changed_at: format_time(file.changed_at_ms),
-            trashed_at: format_time(file.trashed_at_ms),
-        }
-    }
-}
-
-impl From<Version> for VersionDocument {
-    fn from(version: Version) -> Self {
-        Self {
-            version: version.number,
-            status: state_label(version.state()),
-            blob_id: non_empty(version.content_id),
-            problem: non_empty(version.problem),
-            next_try_at: format_time(version.next_try_at_ms),
-            needs_operator: version.needs_operator,
-            size: version.size,
-            content_type: version.media_type,
-            cid: non_empty(version.cid),
-            urls: version.urls.into_iter().collect(),
-            served: version.served,
-            end_epoch: Some(version.end_epoch).filter(|epoch| *epoch > 0),
-            ends_at: format_time(version.ends_at_ms),
-            cost_frost: version.cost_frost,
-            estimated_cost_frost: Some(version.estimated_cost_frost).filter(|frost| *frost > 0),
-            publisher: non_empty(version.publisher),
-            uploaded_at: format_time(version.created_at_ms),
-            uploaded_by: version.created_by,
-        }
-    }
+fn version_document(version: Version) -> json::Version {
+    json::Version { status: state_label(version.state()).to_owned(), ..version.into() }
 }

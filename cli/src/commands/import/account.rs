@@ -4,6 +4,7 @@ use std::{io, time::Duration};
 
 use serde::Serialize;
 use tokio::time::sleep;
+use wcdn_json::imports as json;
 use wcdn_proto::pb::admin::v1::{
     BeginImportRequest, GetImportRequest, Import, ImportCount, ImportFile, ImportOutcome,
     ImportState, ListImportFilesRequest, StopImportRequest,
@@ -31,34 +32,11 @@ const MAX_REPORTED_FAILURES: usize = 10_000;
 
 #[derive(Debug, Serialize)]
 struct Document<'a> {
-    import: ImportDocument<'a>,
+    import: json::Import,
     failures: Vec<FailureDocument<'a>>,
 }
 
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct ImportDocument<'a> {
-    id: &'a str,
-    publisher: &'a str,
-    vault_prefix: &'a str,
-    dry_run: bool,
-    state: &'static str,
-    problem: Option<&'a str>,
-    linked: CountDocument,
-    copied: CountDocument,
-    known: CountDocument,
-    failed: CountDocument,
-    left: CountDocument,
-    begun_at: Option<String>,
-    ended_at: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct CountDocument {
-    files: u64,
-    bytes: u64,
-}
-
+/// Differs from REST, which has `remoteId` for `id`.
 #[derive(Debug, Serialize)]
 struct FailureDocument<'a> {
     id: &'a str,
@@ -196,7 +174,7 @@ async fn failures(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Fail
 fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Result<()> {
     if output.is_json() {
         let failures = failures.iter().map(FailureDocument::from).collect();
-        return output.document(&Document { import: import.into(), failures });
+        return output.document(&Document { import: import_document(import), failures });
     }
     let labels = match import.dry_run {
         true => output.wording(
@@ -236,42 +214,12 @@ fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Resul
     }
 }
 
-fn state_label(state: ImportState) -> &'static str {
-    match state {
-        ImportState::Unspecified => "unknown",
-        ImportState::Reading => "reading",
-        ImportState::Moving => "moving",
-        ImportState::Done => "done",
-        ImportState::Failed => "failed",
-        ImportState::Stopped => "stopped",
-    }
-}
-
-impl<'a> From<&'a Import> for ImportDocument<'a> {
-    fn from(import: &'a Import) -> Self {
-        Self {
-            id: &import.id,
-            publisher: &import.publisher,
-            vault_prefix: &import.vault_prefix,
-            dry_run: import.dry_run,
-            state: state_label(import.state()),
-            problem: Some(import.problem.as_str()).filter(|problem| !problem.is_empty()),
-            linked: import.linked.into(),
-            copied: import.copied.into(),
-            known: import.known.into(),
-            failed: import.failed.into(),
-            left: import.left.into(),
-            begun_at: text::time(import.begun_at_ms),
-            ended_at: text::time(import.ended_at_ms).filter(|_| import.ended_at_ms > 0),
-        }
-    }
-}
-
-impl From<Option<ImportCount>> for CountDocument {
-    fn from(count: Option<ImportCount>) -> Self {
-        let ImportCount { files, bytes } = count.unwrap_or_default();
-        Self { files, bytes }
-    }
+/// Differs from REST: an unrecognized state is "unknown", and an unset `begunAt` is the Unix epoch.
+fn import_document(import: &Import) -> json::Import {
+    let begun_at = text::time(import.begun_at_ms);
+    let mut document = json::Import { begun_at, ..import.clone().into() };
+    text::rename_unspecified(&mut document.state);
+    document
 }
 
 impl<'a> From<&'a ImportFile> for FailureDocument<'a> {

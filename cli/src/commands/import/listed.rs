@@ -42,6 +42,7 @@ pub(in crate::commands) struct ListImport {
     args: ImportListArgs,
 }
 
+/// Differs from REST, which has one list for imported and failed files.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Document<'a> {

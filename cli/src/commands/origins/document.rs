@@ -1,6 +1,7 @@
 //! How origins do, in JSON.
 
 use serde::Serialize;
+use wcdn_json::{origins::Cell, time};
 use wcdn_proto::pb::{
     admin::v1::{
         GetOriginHealthResponse, HealthCell, OriginChange, OriginHealth, OriginKind, OriginProbe,
@@ -9,14 +10,13 @@ use wcdn_proto::pb::{
     edge::v1::Origin,
 };
 
-use crate::text;
-
 #[derive(Debug, Serialize)]
 pub(super) struct Document<'a> {
     revision: u64,
     origins: Vec<OriginDocument<'a>>,
 }
 
+/// Differs from REST: latencies are in milliseconds, unknown numbers are null, and failures are counted by cause.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct OriginDocument<'a> {
@@ -38,7 +38,7 @@ struct OriginDocument<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     dialect: Option<&'a str>,
     probes: Vec<ProbeDocument<'a>>,
-    strip: Vec<CellDocument>,
+    strip: Vec<Cell>,
     regions: Vec<RegionDocument<'a>>,
     changes: Vec<ChangeDocument<'a>>,
 }
@@ -55,13 +55,6 @@ pub(super) struct ProbeDocument<'a> {
     result: &'a str,
     reason: Option<&'a str>,
     took_ms: f64,
-}
-
-#[derive(Debug, Serialize)]
-struct CellDocument {
-    from: Option<String>,
-    good: u32,
-    bad: u32,
 }
 
 #[derive(Debug, Serialize)]
@@ -121,10 +114,6 @@ fn some(text: &str) -> Option<&str> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-fn time(ms: u64) -> Option<String> {
-    Some(ms).filter(|ms| *ms > 0).and_then(text::time)
-}
-
 fn millis(micros: u64) -> f64 {
     std::time::Duration::from_micros(micros).as_secs_f64() * 1_000.0
 }
@@ -158,7 +147,11 @@ impl<'a> OriginDocument<'a> {
             operator: some(&origin.operator),
             dialect: some(&origin.dialect),
             probes: health.probes.iter().map(ProbeDocument::of).collect(),
-            strip: health.strip.iter().map(CellDocument::from).collect(),
+            strip: health
+                .strip
+                .iter()
+                .map(|&HealthCell { from_ms, good, bad }| Cell { from: time(from_ms), good, bad })
+                .collect(),
             regions: health.regions.iter().map(RegionDocument::from).collect(),
             changes: health.changes.iter().map(ChangeDocument::from).collect(),
         })
@@ -181,12 +174,6 @@ impl<'a> ProbeDocument<'a> {
     /// Beside those of others.
     pub(super) fn named(name: &'a str, kind: OriginKind, probe: &'a OriginProbe) -> Self {
         Self { name: Some(name), kind: Some(self::kind(kind)), ..Self::of(probe) }
-    }
-}
-
-impl From<&HealthCell> for CellDocument {
-    fn from(cell: &HealthCell) -> Self {
-        Self { from: time(cell.from_ms), good: cell.good, bad: cell.bad }
     }
 }
 

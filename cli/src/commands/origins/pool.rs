@@ -63,6 +63,7 @@ pub(crate) struct Pool {
     publishers: Vec<OriginDocument>,
 }
 
+/// Differs from REST: `weight`, `ejected` and `automatic` are omitted if they have their default values.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct OriginDocument {

@@ -3,6 +3,7 @@
 use std::io;
 
 use serde::Serialize;
+use wcdn_json::fleet::pins::Standing;
 use wcdn_proto::pb::admin::v1::{Change, PinStanding, PinState, PinnedId, WatchPinsResponse};
 
 use super::word;
@@ -18,26 +19,16 @@ struct ListDocument<'a> {
     pins: Vec<PinDocument<'a>>,
 }
 
+/// Differs from REST: `standing` is flattened, and a missing `note` is empty, not null.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct PinDocument<'a> {
     id: &'a str,
     #[serde(flatten)]
-    standing: StandingDocument<'a>,
+    standing: Standing,
     note: &'a str,
     by: &'a str,
     pinned_at: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct StandingDocument<'a> {
-    state: &'static str,
-    held: u32,
-    expected: u32,
-    over_budget: u32,
-    failed: u32,
-    reason: Option<&'a str>,
 }
 
 #[derive(Debug, Serialize)]
@@ -62,7 +53,7 @@ struct CountsDocument {
 struct TroubledDocument<'a> {
     id: &'a str,
     #[serde(flatten)]
-    standing: StandingDocument<'a>,
+    standing: Standing,
 }
 
 /// The list.
@@ -153,7 +144,7 @@ impl<'a> From<&'a PinnedId> for PinDocument<'a> {
     fn from(pin: &'a PinnedId) -> Self {
         Self {
             id: &pin.id,
-            standing: pin.standing.as_ref().into(),
+            standing: standing_document(pin.standing.as_ref()),
             note: &pin.note,
             by: &pin.by,
             pinned_at: text::time(pin.pinned_at_ms),
@@ -161,19 +152,9 @@ impl<'a> From<&'a PinnedId> for PinDocument<'a> {
     }
 }
 
-impl<'a> From<Option<&'a PinStanding>> for StandingDocument<'a> {
-    fn from(standing: Option<&'a PinStanding>) -> Self {
-        let reason = standing.map(|standing| standing.reason.as_str());
-        let count = |count: fn(&PinStanding) -> u32| standing.map(count).unwrap_or_default();
-        Self {
-            state: word(standing.map(PinStanding::state).unwrap_or_default()),
-            held: count(|standing| standing.held),
-            expected: count(|standing| standing.expected),
-            over_budget: count(|standing| standing.over_budget),
-            failed: count(|standing| standing.failed),
-            reason: reason.filter(|reason| !reason.is_empty()),
-        }
-    }
+fn standing_document(standing: Option<&PinStanding>) -> Standing {
+    let standing = standing.cloned().unwrap_or_default();
+    Standing { state: word(standing.state()).to_owned(), ..standing.into() }
 }
 
 impl From<&WatchPinsResponse> for CountsDocument {
@@ -191,6 +172,6 @@ impl From<&WatchPinsResponse> for CountsDocument {
 
 impl<'a> From<&'a PinnedId> for TroubledDocument<'a> {
     fn from(pin: &'a PinnedId) -> Self {
-        Self { id: &pin.id, standing: pin.standing.as_ref().into() }
+        Self { id: &pin.id, standing: standing_document(pin.standing.as_ref()) }
     }
 }

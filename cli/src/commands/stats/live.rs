@@ -5,14 +5,11 @@ use std::{
     time::Duration,
 };
 
-use serde::Serialize;
 use tokio::time::Instant;
+use wcdn_json::analytics::LiveTraffic;
 use wcdn_proto::pb::admin::v1::{Figures, LiveNode, WatchTrafficRequest, WatchTrafficResponse};
 
-use super::{
-    amounts::{format_count, hit_rate},
-    tables,
-};
+use super::amounts::{format_count, hit_rate};
 use crate::{
     args::StatsFilterArgs,
     client::{Admin, Client},
@@ -30,20 +27,6 @@ const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Screen lines reserved for the header and footer.
 const RESERVED_LINES: usize = 4;
-
-#[derive(Debug, Serialize)]
-struct Document {
-    at: Option<String>,
-    total: tables::Figures,
-    nodes: Vec<NodeDocument>,
-}
-
-#[derive(Debug, Serialize)]
-struct NodeDocument {
-    node: String,
-    region: String,
-    figures: tables::Figures,
-}
 
 /// Shows live traffic until the user presses Ctrl-C.
 pub(super) async fn watch(
@@ -172,16 +155,7 @@ fn print_line(output: &Output, update: WatchTrafficResponse) -> io::Result<()> {
     if !output.is_json() {
         return output.line(&summary(&update));
     }
-    let node = |node: LiveNode| NodeDocument {
-        node: node.node,
-        region: node.region,
-        figures: node.figures.unwrap_or_default().into(),
-    };
-    output.document(&Document {
-        at: text::time(update.at_ms),
-        total: update.total.unwrap_or_default().into(),
-        nodes: update.nodes.into_iter().map(node).collect(),
-    })
+    output.document(&LiveTraffic { at: text::time(update.at_ms), ..update.into() })
 }
 
 fn summary(update: &WatchTrafficResponse) -> String {

@@ -3,6 +3,7 @@
 use std::io;
 
 use serde::Serialize;
+use wcdn_json::analytics::{Figures, MonthlyUsage, TopEntry, Traffic, TrafficPoint};
 use wcdn_proto::{
     pb::admin::v1::{self as admin, GetTrafficResponse, GetUsageResponse},
     written::without_formulas,
@@ -24,84 +25,9 @@ pub(super) enum ReportFormat {
     Csv,
 }
 
-macro_rules! figures {
-    ($($name:ident)*) => {
-        /// Traffic metrics for one time interval.
-        #[derive(Debug, Serialize)]
-        #[serde(rename_all = "camelCase")]
-        pub(super) struct Figures { $($name: u64,)* }
-
-        impl Figures {
-            const NAMES: &[&str] = &[$(stringify!($name)),*];
-
-            fn cells(&self) -> Vec<String> {
-                vec![$(self.$name.to_string()),*]
-            }
-        }
-
-        impl From<admin::Figures> for Figures {
-            fn from(figures: admin::Figures) -> Self {
-                Self { $($name: figures.$name),* }
-            }
-        }
-    };
-}
-
-figures! {
-    requests memory_hits redis_hits misses redirects client_errors server_errors bytes origin_bytes p50_us p95_us p99_us
-    uploads upload_bytes api_calls viewers
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Traffic {
-    total: Figures,
-    before: Figures,
-    points: Vec<Point>,
-    step_s: u64,
-    complete_until: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct Point {
-    at: Option<String>,
-    figures: Figures,
-}
-
 #[derive(Debug, Serialize)]
 struct Tops {
-    top: Vec<Top>,
-}
-
-#[derive(Debug, Serialize)]
-struct Top {
-    name: String,
-    requests: u64,
-    bytes: u64,
-    file: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Month {
-    month: String,
-    usages: Vec<Usage>,
-    complete_until: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Usage {
-    owner: String,
-    vault: String,
-    requests: u64,
-    bytes: u64,
-    uploads: u64,
-    upload_bytes: u64,
-    cost_frost: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    estimated_cost_frost: Option<u64>,
-    stored_bytes: u64,
+    top: Vec<TopEntry>,
 }
 
 impl ReportFormat {
@@ -120,39 +46,27 @@ pub(super) fn traffic(
     format: ReportFormat,
     response: GetTrafficResponse,
 ) -> io::Result<()> {
-    let point = |point: admin::TrafficPoint| Point {
-        at: text::time(point.at_ms),
-        figures: point.figures.unwrap_or_default().into(),
-    };
-    let points: Vec<Point> = response.points.into_iter().map(point).collect();
-    if format == ReportFormat::Json {
-        return output.document(&Traffic {
-            total: response.total.unwrap_or_default().into(),
-            before: response.before.unwrap_or_default().into(),
-            points,
-            step_s: response.step_ms / 1_000,
-            complete_until: text::time(response.complete_until_ms),
-        });
+    // Differs from REST: time 0 is the Unix epoch, not null.
+    let complete_until = text::time(response.complete_until_ms);
+    let mut traffic = Traffic { complete_until, ..response.into() };
+    for point in &mut traffic.points {
+        point.at = text::time(point.at_ms);
     }
-    let line = |point: Point| {
+    if format == ReportFormat::Json {
+        return output.document(&traffic);
+    }
+    let line = |point: TrafficPoint| {
         let at = point.at.unwrap_or_default();
         [vec![at], point.figures.cells()].concat()
     };
-    write_csv(&[&["at"][..], Figures::NAMES].concat(), points.into_iter().map(line))
+    write_csv(&[&["at"][..], Figures::NAMES].concat(), traffic.points.into_iter().map(line))
 }
 
 /// Prints a top list.
 pub(super) fn top(output: &Output, format: ReportFormat, entries: &[admin::Top]) -> io::Result<()> {
-    let file = |it: &admin::Top| Some(it.file.clone()).filter(|file| !file.is_empty());
     match format {
         ReportFormat::Json => {
-            let top = entries.iter().map(|it| Top {
-                name: it.name.clone(),
-                requests: it.requests,
-                bytes: it.bytes,
-                file: file(it),
-            });
-            output.document(&Tops { top: top.collect() })
+            output.document(&Tops { top: entries.iter().cloned().map(Into::into).collect() })
         }
         ReportFormat::Csv => {
             let line = |it: &admin::Top| {
@@ -181,21 +95,7 @@ pub(super) fn usage(
 ) -> io::Result<()> {
     let complete_until = text::time(response.complete_until_ms);
     match format {
-        ReportFormat::Json => {
-            let usage = |it: admin::Usage| Usage {
-                owner: it.owner,
-                vault: it.vault,
-                requests: it.requests,
-                bytes: it.bytes,
-                uploads: it.uploads,
-                upload_bytes: it.upload_bytes,
-                cost_frost: it.cost_frost,
-                estimated_cost_frost: Some(it.estimated_cost_frost).filter(|frost| *frost > 0),
-                stored_bytes: it.stored_bytes,
-            };
-            let usages = response.usages.into_iter().map(usage).collect();
-            output.document(&Month { month: response.month, usages, complete_until })
-        }
+        ReportFormat::Json => output.document(&MonthlyUsage { complete_until, ..response.into() }),
         ReportFormat::Csv => {
             let names =
                 ["requests", "bytes", "uploads", "upload_bytes", "cost_frost", "stored_bytes"];

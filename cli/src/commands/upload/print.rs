@@ -4,11 +4,12 @@ use std::io;
 
 use serde::Serialize;
 use unicode_width::UnicodeWidthStr as _;
+use wcdn_json::files as json;
 use wcdn_proto::pb::admin::v1::File;
 
 use super::{UploadResults, is_failed, prune::StaleFile};
 use crate::{
-    commands::files::print::{FileDocument, blob, path, state, url, url_by_name},
+    commands::files::print::{blob, file_document, path, state, url, url_by_name},
     output::{Output, complain},
     table::Table,
     text::quoted,
@@ -22,7 +23,7 @@ const MAX_NAME: usize = 76;
 
 #[derive(Debug, Serialize)]
 struct Document<'a> {
-    files: Vec<FileDocument>,
+    files: Vec<json::File>,
     failed: Vec<FailedDocument<'a>>,
     /// Present with `--delete`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -42,7 +43,7 @@ pub(super) fn results(output: &Output, results: &UploadResults) -> io::Result<()
         complain(&format!("{name}: {}", failure.line()));
     }
     if output.is_json() {
-        let files = files.iter().cloned().map(FileDocument::from).collect();
+        let files = files.iter().cloned().map(file_document).collect();
         let failed =
             failed.iter().map(|(name, failure)| FailedDocument { name, problem: failure.line() });
         let problem = || "not uploaded, because files that it may need are not live".to_owned();

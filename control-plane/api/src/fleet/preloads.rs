@@ -7,7 +7,7 @@ use axum::{
 };
 use http::{StatusCode, header::LOCATION};
 use wcdn_core::{auth::Operation, fleet::ops::preloads};
-use wcdn_json::purge::lists::{NewPreload, Preload};
+use wcdn_json::fleet::preloads::{NewPreload, Preload};
 use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::rest::{error::Problem, id::Id, paths::HOME, read, request::ApiCall};

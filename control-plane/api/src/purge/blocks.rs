@@ -16,8 +16,8 @@ use wcdn_json::{
     Page,
     purge::{
         Changed,
+        blocks::{Block, NewBlock},
         denylist::{Denylist, Imported},
-        lists::{Block, NewBlock},
     },
 };
 use wcdn_proto::pb::admin::v1 as admin;

@@ -9,7 +9,7 @@ use http::StatusCode;
 use wcdn_core::{auth::Operation, purge::ops::hooks};
 use wcdn_json::{
     Page,
-    purge::lists::{Hook, MadeHook, NewHook},
+    purge::hooks::{Hook, MadeHook, NewHook},
 };
 use wcdn_proto::pb::admin::v1 as admin;
 

@@ -1,4 +1,4 @@
-//! What came of a denylist.
+//! JSON types for denylist imports.
 
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -38,13 +38,13 @@ pub struct Imported {
 
 /// Counts of skipped denylist lines, for each type of content that edges do not serve.
 #[derive(Debug, Serialize, ToSchema)]
-struct NotServed {
+pub struct NotServed {
     /// Number of denylist lines that name a path inside an IPFS directory. Lines with an IPFS directory path are
     /// skipped, because the control plane cannot look up the path's content ID.
-    ipfs: u64,
-    ipns: u64,
+    pub ipfs: u64,
+    pub ipns: u64,
     /// Number of denylist lines that were skipped because they give a hash of an IPFS path instead of the path itself.
-    hashed: u64,
+    pub hashed: u64,
 }
 
 /// An invalid line in a denylist.

@@ -1,4 +1,4 @@
-//! What nodes hold of an id.
+//! JSON types for the cache status of a blob.
 
 use serde::Serialize;
 use utoipa::ToSchema;
