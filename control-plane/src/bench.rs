@@ -8,8 +8,12 @@ use sqlx::AssertSqlSafe;
 use wcdn_core::{analytics::ops, auth::Operation, services::Services};
 use wcdn_proto::{BlobId, KeyId, pb::edge::v1::ReportTrafficRequest};
 use wcdn_store::{
-    StoreError, audit::model::AuditDraft, db::seed::SEEDED_END_EPOCH, now_ms,
-    publishing::expiry::PAGE_ROWS, vaults::model::VaultId,
+    StoreError,
+    audit::model::{AuditAction, AuditDraft},
+    db::seed::SEEDED_END_EPOCH,
+    now_ms,
+    publishing::expiry::PAGE_ROWS,
+    vaults::model::VaultId,
 };
 
 use crate::control_plane::ControlPlane;
@@ -65,7 +69,11 @@ impl Internals {
     /// When the store refuses.
     pub async fn write_entries(&self, from: u64, count: u64, nodes: u64) -> Result<(), StoreError> {
         let entry = |n: u64| {
-            AuditDraft::system("node.registered", format!("node-{}", n % nodes), json!({"n": n}))
+            AuditDraft::system(
+                AuditAction::NODE_REGISTERED,
+                format!("node-{}", n % nodes),
+                json!({"n": n}),
+            )
         };
         let entries: Vec<AuditDraft> = (from..from + count).map(entry).collect();
         self.0.records.store.write_audit("bench", from + 1, &entries).await

@@ -21,7 +21,7 @@ use wcdn_core::{
     tusky_proxy,
 };
 use wcdn_daemon::api_key;
-use wcdn_store::audit::model::{AuditDraft, Class, Outcome};
+use wcdn_store::audit::model::{AuditAction, AuditDraft, Class, Outcome};
 use wcdn_walrus::{HttpClient, Payload, Pieces};
 
 use crate::rest::{error::Problem, paths::TUSKY_PREFIX, read, request::ApiCall};
@@ -94,7 +94,7 @@ fn move_api_key_header(headers: &mut HeaderMap) {
 
 /// Records a write in the audit log, because Tusky sees only the operator's account.
 fn audit_write(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
-    let draft = AuditDraft::done(Class::Operation, "tusky.write", caller.author());
+    let draft = AuditDraft::done(Class::Operation, AuditAction::TUSKY_WRITE, caller.author());
     let outcome = if status.is_success() { Outcome::Done } else { Outcome::Failed };
     let draft = AuditDraft { outcome, target: endpoint.to_owned(), ..draft };
     call.services.records.audit.note_often(draft, Instant::now());

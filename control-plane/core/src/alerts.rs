@@ -32,7 +32,7 @@ use wcdn_proto::{
 use wcdn_store::{
     StoreError,
     alerts::{Channel, model::AlertTimes},
-    audit::model::AuditDraft,
+    audit::model::{AuditAction, AuditDraft},
     now_ms,
     sealing::Sealer,
 };
@@ -193,6 +193,10 @@ impl Alerting {
     /// Records a channel's permanent failure in the audit log.
     fn audit_channel_failure(&self, channel: &str, problem: &str) {
         let detail = json!({"problem": problem});
-        self.0.records.audit.note(AuditDraft::system("alert_channel.fail", channel, detail));
+        self.0.records.audit.note(AuditDraft::system(
+            AuditAction::ALERT_CHANNEL_FAIL,
+            channel,
+            detail,
+        ));
     }
 }

@@ -17,5 +17,5 @@ pub use self::{
     caller::Caller,
     expiry::{Grant, expired},
     keyring::{Keyring, MAX_KEYS},
-    operation::Operation,
+    operation::{Operation, RestEndpoint},
 };

@@ -7,7 +7,12 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use wcdn_config as config;
 use wcdn_proto::{NodeId, Span, pb::admin::v1::Receipt};
-use wcdn_store::{Store, StoreError, audit::model::AuditDraft, jobs::Fence, log::prune::Retention};
+use wcdn_store::{
+    Store, StoreError,
+    audit::model::{AuditAction, AuditDraft},
+    jobs::Fence,
+    log::prune::Retention,
+};
 
 use crate::{
     auth::Access,
@@ -68,13 +73,17 @@ impl Background {
             };
             self.update_pin_status(&[&lost[..], &vacated[..]].concat(), &nodes);
             for (node, _) in &lost {
-                let draft = AuditDraft::system("node.lost", node.to_string(), json!({}));
+                let draft = AuditDraft::system(AuditAction::NODE_LOST, node.to_string(), json!({}));
                 self.records.audit.note_often(draft, Instant::now());
             }
             let head = self.records.log.head();
             if head.epoch != epoch {
                 let detail = json!({"before": epoch, "after": head.epoch});
-                self.records.audit.note(AuditDraft::system("log.begun_anew", "", detail));
+                self.records.audit.note(AuditDraft::system(
+                    AuditAction::LOG_BEGUN_ANEW,
+                    "",
+                    detail,
+                ));
                 epoch = head.epoch;
             }
             self.nodes.preloads.lock().sweep(Instant::now());
@@ -102,7 +111,7 @@ impl Background {
         // Save once more, so that nodes that just registered are still awaited after a restart.
         self.save_tracker().await;
         self.save_key_usage().await;
-        self.records.audit.note(AuditDraft::system("control_plane.stop", "", json!({})));
+        self.records.audit.note(AuditDraft::system(AuditAction::CONTROL_PLANE_STOP, "", json!({})));
         self.log_failure("audit", self.records.audit.write(true).await);
     }
 

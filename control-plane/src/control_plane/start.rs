@@ -51,7 +51,11 @@ use wcdn_daemon::{
     health::Health,
     proxy::{Proxies, Proxy},
 };
-use wcdn_store::{Location, Store, StoreError, audit::model::AuditDraft, log::Most};
+use wcdn_store::{
+    Location, Store, StoreError,
+    audit::model::{AuditAction, AuditDraft},
+    log::Most,
+};
 use wcdn_ui::guides::GUIDES;
 
 use super::{Addresses, ControlPlane, monitoring, open_store::open_with_retry};
@@ -378,7 +382,7 @@ impl ControlPlane {
             "version": env!("CARGO_PKG_VERSION"), "node": config.gossip.node.to_string(),
             "position": format!("{}:{}", head.epoch, head.seq),
         });
-        audit.note(AuditDraft::system("control_plane.start", "", detail));
+        audit.note(AuditDraft::system(AuditAction::CONTROL_PLANE_START, "", detail));
         let Addresses { grpc, http, admin, .. } = self.addresses;
         tracing::info!(
             %grpc, %http, %admin, epoch = head.epoch, seq = head.seq, issuer_key = %self.issuer,

@@ -15,7 +15,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::row::from_row,
     now_ms, number, sql,
@@ -101,15 +101,20 @@ impl Store {
             "kind": rule.kind().as_str_name(), "figure": rule.figure, "by": rule.by, "below": rule.below,
             "bound": rule.bound, "forMs": rule.for_ms, "enabled": rule.enabled,
         });
-        append_audit(&mut tx, "alert_rule.set", &rule.name, detail, author).await?;
+        append_audit(&mut tx, AuditAction::ALERT_RULE_SET, &rule.name, detail, author).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
 
     /// Deletes a stored rule. Returns false if there is none.
     pub async fn remove_alert_rule(&self, name: &str, author: &Author) -> Result<bool, StoreError> {
-        self.remove("DELETE FROM alert_rules WHERE name = $1", "alert_rule.delete", name, author)
-            .await
+        self.remove(
+            "DELETE FROM alert_rules WHERE name = $1",
+            AuditAction::ALERT_RULE_DELETE,
+            name,
+            author,
+        )
+        .await
     }
 
     /// Lists alerts with IDs below `before`, newest first. Includes resolved alerts only if `include_resolved` is set.
@@ -175,20 +180,26 @@ impl Store {
             "rule": silence.rule, "subject": silence.subject, "untilMs": silence.until_ms,
             "reason": silence.reason,
         });
-        append_audit(&mut tx, "silence.create", &silence.id, detail, author).await?;
+        append_audit(&mut tx, AuditAction::SILENCE_CREATE, &silence.id, detail, author).await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
 
     /// Deletes a silence. Returns false if the ID is unknown.
     pub async fn remove_silence(&self, id: &str, author: &Author) -> Result<bool, StoreError> {
-        self.remove("DELETE FROM alert_silences WHERE id = $1", "silence.delete", id, author).await
+        self.remove(
+            "DELETE FROM alert_silences WHERE id = $1",
+            AuditAction::SILENCE_DELETE,
+            id,
+            author,
+        )
+        .await
     }
 
     async fn remove(
         &self,
         statement: &'static str,
-        action: &str,
+        action: AuditAction,
         name: &str,
         author: &Author,
     ) -> Result<bool, StoreError> {
@@ -205,7 +216,7 @@ impl Store {
 
 async fn append_audit(
     tx: &mut Tx,
-    action: &str,
+    action: AuditAction,
     target: &str,
     detail: serde_json::Value,
     author: &Author,

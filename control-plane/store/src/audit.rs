@@ -9,7 +9,7 @@ use serde_json::json;
 use wcdn_proto::audit::{AuditEntry, AuditHash, AuditLink};
 
 pub use self::list::{Filter, Forgotten, Order};
-use self::model::AuditDraft;
+use self::model::{AuditAction, AuditDraft};
 use crate::{
     ROWS, Store, StoreError, Tx, db::statement::Statement, jobs::Fence, number, sql,
     webhooks::outbox,
@@ -93,7 +93,7 @@ fn entry(draft: &AuditDraft, after: AuditLink, at_ms: u64) -> Result<AuditEntry,
         seq: after.seq + 1,
         at_ms,
         class: class.as_str().to_owned(),
-        action: action.clone(),
+        action: action.as_str().to_owned(),
         outcome: outcome.as_str().to_owned(),
         key_id: author.key_id.clone(),
         key_name: author.name.clone(),
@@ -223,7 +223,7 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         let detail = json!({"first": floor + 1, "last": upto, "beforeMs": before_ms});
-        let pruned = AuditDraft::system("audit.pruned", "", detail);
+        let pruned = AuditDraft::system(AuditAction::AUDIT_PRUNED, "", detail);
         append(&mut tx, &[AuditDraft { count: number(upto - floor), ..pruned }]).await?;
         tx.commit().await?;
         Ok(upto == floor + FORGOTTEN)

@@ -15,7 +15,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::row::from_row,
     jobs::Fence,
@@ -85,7 +85,7 @@ impl Row {
     }
 }
 
-fn audit_entry(action: &str, import: &Import, author: Author) -> AuditDraft {
+fn audit_entry(action: AuditAction, import: &Import, author: Author) -> AuditDraft {
     let files = |outcome| import.counts.of(outcome).files;
     let detail = json!({
         "publisher": import.publisher,
@@ -135,7 +135,7 @@ async fn end(
     }
     let import = by_id(&mut *tx, id).await?.ok_or(DAMAGED)?;
     let author = author.unwrap_or(&import.author).clone();
-    audit::append(tx, &[audit_entry("import.end", &import, author)]).await?;
+    audit::append(tx, &[audit_entry(AuditAction::IMPORT_END, &import, author)]).await?;
     Ok(true)
 }
 
@@ -177,7 +177,8 @@ impl Store {
         .bind(&new.author.name)
         .execute(&mut *tx)
         .await?;
-        audit::append(&mut tx, &[audit_entry("import.begin", new, new.author.clone())]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::IMPORT_BEGIN, new, new.author.clone())])
+            .await?;
         tx.commit().await?;
         Ok(new.clone())
     }

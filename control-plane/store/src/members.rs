@@ -16,7 +16,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::row::from_row,
     now_ms, number, sql, vaults,
@@ -203,8 +203,11 @@ impl Store {
             }));
         }
         let saved = find_member(&mut tx, vault, &member.key).await?.ok_or(DAMAGED)?;
-        audit::append(&mut tx, &[audit_entry("member.set", vault, audit_detail(&saved), author)])
-            .await?;
+        audit::append(
+            &mut tx,
+            &[audit_entry(AuditAction::MEMBER_SET, vault, audit_detail(&saved), author)],
+        )
+        .await?;
         tx.commit().await?;
         Ok(Ok(saved))
     }
@@ -234,7 +237,8 @@ impl Store {
         revoke_invitations(&mut tx, Some(vault), key, author).await?;
         secrets::delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
         let detail = json!({"key": key.as_str()});
-        audit::append(&mut tx, &[audit_entry("member.remove", vault, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::MEMBER_REMOVE, vault, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -249,7 +253,12 @@ fn audit_detail(member: &Member) -> Value {
     })
 }
 
-fn audit_entry(action: &str, vault: impl Display, detail: Value, author: &Author) -> AuditDraft {
+fn audit_entry(
+    action: AuditAction,
+    vault: impl Display,
+    detail: Value,
+    author: &Author,
+) -> AuditDraft {
     let draft = AuditDraft::done(Class::Operation, action, author.clone());
     AuditDraft { target: vault.to_string(), detail, ..draft }
 }

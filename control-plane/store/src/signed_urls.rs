@@ -9,7 +9,7 @@ use crate::{
     Store, StoreError, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     files::names,
     now_ms,
@@ -69,7 +69,7 @@ impl Store {
         names::enqueue_vault(&mut tx, &[id, &vault.name]).await?;
         let number = keys.into_vec().last().map_or(0, |latest| latest.number);
         let detail = json!({"name": vault.name, "key": number, "graceMs": grace_ms});
-        let draft = AuditDraft::done(Class::Operation, "link.rotate", author.clone());
+        let draft = AuditDraft::done(Class::Operation, AuditAction::LINK_ROTATE, author.clone());
         audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..draft }]).await?;
         tx.commit().await?;
         Ok(Ok(number))

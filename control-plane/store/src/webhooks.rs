@@ -19,7 +19,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::row::from_row,
     number, sql,
@@ -203,7 +203,7 @@ impl Store {
         }
         audit::append(
             &mut tx,
-            &[audit_entry("webhook.create", &webhook.id, audit_detail(webhook), author)],
+            &[audit_entry(AuditAction::WEBHOOK_CREATE, &webhook.id, audit_detail(webhook), author)],
         )
         .await?;
         update_subscriptions(&mut tx).await?;
@@ -225,7 +225,7 @@ fn audit_detail(webhook: &Webhook) -> Value {
     })
 }
 
-fn audit_entry(action: &str, id: &WebhookId, detail: Value, author: &Author) -> AuditDraft {
+fn audit_entry(action: AuditAction, id: &WebhookId, detail: Value, author: &Author) -> AuditDraft {
     let draft = AuditDraft::done(Class::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }

@@ -2,8 +2,6 @@
 
 use axum::{Json, body::Body};
 use http::StatusCode;
-use serde::Deserialize;
-use utoipa::IntoParams;
 use wcdn_core::{alerts::ops, auth::Operation, fleet, services::Services};
 use wcdn_json::{
     Page,
@@ -15,25 +13,16 @@ use wcdn_json::{
 };
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::rest::{error::Problem, id::Id, read, read::Limit, request::ApiCall};
+use crate::rest::{error::Problem, id::Id, read, read::list_query, request::ApiCall};
 
-/// Query parameters for listing alerts.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct AlertsQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Include resolved alerts.
-    #[serde(default)]
-    #[param(required = false)]
-    ended: bool,
+list_query! {
+    /// Query parameters for listing alerts.
+    pub(crate) struct AlertsQuery {
+        /// Include resolved alerts.
+        #[serde(default)]
+        #[param(required = false)]
+        ended: bool,
+    }
 }
 
 /// List alerts

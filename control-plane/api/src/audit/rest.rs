@@ -13,51 +13,43 @@ use wcdn_core::{audit::ops, auth::Operation, refusal::Refusal};
 use wcdn_json::{Page, audit::AuditEntry, keys::moment};
 use wcdn_proto::pb::admin::v1::{self as admin, AuditFormat};
 
-use crate::rest::{error::Problem, read::Limit, request::ApiCall};
+use crate::rest::{error::Problem, read::list_query, request::ApiCall};
 
-/// Which entries, and how many of them: all that is given must hold.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[into_params(parameter_in = Query)]
-pub(crate) struct AuditQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Start of the time range, inclusive.
-    #[param(format = DateTime)]
-    from: Option<String>,
-    /// End of the time range, exclusive.
-    #[param(format = DateTime)]
-    until: Option<String>,
-    /// Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
-    /// actions).
-    #[serde(default)]
-    #[param(required = false)]
-    class: String,
-    /// Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
-    #[serde(default)]
-    #[param(required = false)]
-    action: String,
-    /// Filter by outcome: "done", "refused" or "failed".
-    #[serde(default)]
-    #[param(required = false)]
-    outcome: String,
-    /// Filter by API key ID or name.
-    #[serde(default)]
-    #[param(required = false)]
-    key: String,
-    /// Filter by the resource that the action applied to, such as a purge, an API key or a node.
-    #[serde(default)]
-    #[param(required = false)]
-    target: String,
-    #[serde(default)]
-    #[param(required = false)]
-    request_id: String,
+list_query! {
+    /// Which entries, and how many of them: all that is given must hold.
+    #[serde(rename_all = "camelCase")]
+    pub(crate) struct AuditQuery {
+        /// Start of the time range, inclusive.
+        #[param(format = DateTime)]
+        from: Option<String>,
+        /// End of the time range, exclusive.
+        #[param(format = DateTime)]
+        until: Option<String>,
+        /// Filter by category: "authentication" (API key checks), "operation" (client requests) or "system" (automatic
+        /// actions).
+        #[serde(default)]
+        #[param(required = false)]
+        class: String,
+        /// Filter by action, such as "purge". To match all actions with a prefix, end the value with a dot, such as "key.".
+        #[serde(default)]
+        #[param(required = false)]
+        action: String,
+        /// Filter by outcome: "done", "refused" or "failed".
+        #[serde(default)]
+        #[param(required = false)]
+        outcome: String,
+        /// Filter by API key ID or name.
+        #[serde(default)]
+        #[param(required = false)]
+        key: String,
+        /// Filter by the resource that the action applied to, such as a purge, an API key or a node.
+        #[serde(default)]
+        #[param(required = false)]
+        target: String,
+        #[serde(default)]
+        #[param(required = false)]
+        request_id: String,
+    }
 }
 
 /// Which entries, and how they are written: all that is given must hold.

@@ -11,10 +11,8 @@ use http::{
     StatusCode,
     header::{ETAG, LOCATION},
 };
-use serde::Deserialize;
 use tokio::time::{Instant, timeout_at};
 use tokio_stream::StreamExt as _;
-use utoipa::IntoParams;
 use wcdn_core::{
     auth::{Caller, Operation},
     files::ops,
@@ -41,7 +39,7 @@ use crate::{
         id::Id,
         paths::HOME,
         read,
-        read::{Cursor, Limit},
+        read::{Cursor, list_query},
         request::ApiCall,
     },
 };
@@ -49,49 +47,41 @@ use crate::{
 /// Maximum number of attempts to apply a patch when concurrent updates conflict.
 const MAX_PATCH_ATTEMPTS: usize = 5;
 
-/// Query parameters for listing files. All given filters must match.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[into_params(parameter_in = Query)]
-pub(crate) struct FilesQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Filter by vault ID or name. Default: all vaults that the API key can access.
-    #[serde(default)]
-    #[param(required = false)]
-    vault: String,
-    /// Only return files whose names start with this prefix.
-    #[serde(default)]
-    #[param(required = false)]
-    prefix: String,
-    /// Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
-    /// `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
-    /// `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
-    #[serde(default)]
-    #[param(required = false)]
-    delimiter: String,
-    /// Only return files whose names contain this text (case-insensitive).
-    #[serde(default)]
-    #[param(required = false)]
-    q: String,
-    #[serde(default)]
-    #[param(required = false)]
-    tag: String,
-    /// Only return files that have a version with this Walrus ID. If several small files are stored together in one
-    /// blob, that blob's ID matches all of them.
-    #[serde(default)]
-    #[param(required = false)]
-    blob_id: String,
-    /// List the files in the trash instead of the active files.
-    #[serde(default)]
-    #[param(required = false)]
-    trashed: bool,
+list_query! {
+    /// Query parameters for listing files. All given filters must match.
+    #[serde(rename_all = "camelCase")]
+    pub(crate) struct FilesQuery {
+        /// Filter by vault ID or name. Default: all vaults that the API key can access.
+        #[serde(default)]
+        #[param(required = false)]
+        vault: String,
+        /// Only return files whose names start with this prefix.
+        #[serde(default)]
+        #[param(required = false)]
+        prefix: String,
+        /// Set to "/" to list one folder level. With `delimiter` set, the response lists the subfolders of `prefix` in
+        /// `folders` and omits the files inside those subfolders. Each subfolder counts as one item towards `limit`.
+        /// `delimiter` requires `vault`, and cannot be combined with `q`, `tag` or `blobId`.
+        #[serde(default)]
+        #[param(required = false)]
+        delimiter: String,
+        /// Only return files whose names contain this text (case-insensitive).
+        #[serde(default)]
+        #[param(required = false)]
+        q: String,
+        #[serde(default)]
+        #[param(required = false)]
+        tag: String,
+        /// Only return files that have a version with this Walrus ID. If several small files are stored together in one
+        /// blob, that blob's ID matches all of them.
+        #[serde(default)]
+        #[param(required = false)]
+        blob_id: String,
+        /// List the files in the trash instead of the active files.
+        #[serde(default)]
+        #[param(required = false)]
+        trashed: bool,
+    }
 }
 
 /// List files

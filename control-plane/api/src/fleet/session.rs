@@ -29,7 +29,11 @@ use wcdn_proto::{
         self as edge, OriginPool, session_request::Kind as Up, session_response::Kind as Down,
     },
 };
-use wcdn_store::{audit::model::AuditDraft, fleet::model::NodeRegistration, now_ms};
+use wcdn_store::{
+    audit::model::{AuditAction, AuditDraft},
+    fleet::model::NodeRegistration,
+    now_ms,
+};
 
 use crate::grpc::admit;
 
@@ -95,7 +99,7 @@ pub(crate) async fn open(
     let entered = services.nodes.sessions.enter(&who)?;
     tracing::info!(node = %who.node, region = %who.region, epoch = applied.epoch, seq = applied.seq, "edge registered");
     let detail = json!({"region": who.region.to_string(), "version": who.version});
-    let draft = AuditDraft::system("node.registered", who.node.to_string(), detail);
+    let draft = AuditDraft::system(AuditAction::NODE_REGISTERED, who.node.to_string(), detail);
     services.records.audit.note_often(draft, Instant::now());
     services.nodes.record_applied(&who, applied);
     services.nodes.pins.lock().registered(&who, entered.number);
@@ -337,7 +341,7 @@ impl Session {
         let (node, now) = (&self.who.node, Instant::now());
         if self.services.nodes.tracker.lock().stopped(node, self.entered.number, now) {
             tracing::info!(%node, "edge stopped cleanly");
-            let draft = AuditDraft::system("node.stopped", node.to_string(), json!({}));
+            let draft = AuditDraft::system(AuditAction::NODE_STOPPED, node.to_string(), json!({}));
             self.services.records.audit.note_often(draft, now);
         }
     }

@@ -6,8 +6,6 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use serde::Deserialize;
-use utoipa::IntoParams;
 use wcdn_core::{auth::Operation, imports::ops, refusal::Refusal};
 use wcdn_json::{
     Page,
@@ -15,26 +13,17 @@ use wcdn_json::{
 };
 use wcdn_proto::pb::admin::v1::{self as admin, ImportOutcome};
 
-use crate::rest::{error::Problem, id::Id, paths::HOME, read, read::Limit, request::ApiCall};
+use crate::rest::{error::Problem, id::Id, paths::HOME, read, read::list_query, request::ApiCall};
 
-/// Which files of an import.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct ImportFilesQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Filter by import result: "left" (waiting), "linked" (added without copying), "copied", "known" (imported
-    /// earlier) or "failed".
-    #[serde(default)]
-    #[param(required = false)]
-    result: String,
+list_query! {
+    /// Which files of an import.
+    pub(crate) struct ImportFilesQuery {
+        /// Filter by import result: "left" (waiting), "linked" (added without copying), "copied", "known" (imported
+        /// earlier) or "failed".
+        #[serde(default)]
+        #[param(required = false)]
+        result: String,
+    }
 }
 
 /// List account imports

@@ -25,29 +25,20 @@ use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::revision::Replaces;
 
 use crate::rest::{
-    error::Problem, etags, id::Id, paths::HOME, read, read::Limit, request::ApiCall,
+    error::Problem, etags, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
 };
 
 /// How often a patch is made anew because another change came between.
 const TRIES: usize = 5;
 
-/// Which keys.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct KeysQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Include revoked and expired API keys.
-    #[serde(default)]
-    #[param(required = false)]
-    ended: bool,
+list_query! {
+    /// Which keys.
+    pub(crate) struct KeysQuery {
+        /// Include revoked and expired API keys.
+        #[serde(default)]
+        #[param(required = false)]
+        ended: bool,
+    }
 }
 
 /// List API keys

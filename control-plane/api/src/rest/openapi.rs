@@ -6,143 +6,38 @@ use utoipa::{
     PartialSchema as _, ToSchema as _,
     openapi::{ContactBuilder, InfoBuilder, OpenApi, OpenApiBuilder, ServerBuilder},
 };
-use wcdn_core::auth::Operation;
+use wcdn_core::auth::{Operation, RestEndpoint};
 
 use super::{error::ProblemDocument, examples, paths::HOME};
 
-/// Calls whose name is another one than that of the operation that they are.
-pub(crate) const OPERATIONS: [(&str, Operation); 16] = [
-    ("purgeOne", Operation::Purge),
-    ("getPurge", Operation::GetReceipt),
-    ("getDailyReport", Operation::GetTraffic),
-    ("getBlob", Operation::Explain),
-    ("getPreload", Operation::WatchPreload),
-    ("getPin", Operation::ListPins),
-    ("listEvents", Operation::TailEvents),
-    ("liveEvents", Operation::TailEvents),
-    ("socketEvents", Operation::TailEvents),
-    ("uploadFiles", Operation::UploadFile),
-    ("deleteFile", Operation::DeleteFiles),
-    ("trashFile", Operation::TrashFiles),
-    ("restoreFile", Operation::RestoreFiles),
-    ("retryFile", Operation::RetryUploads),
-    ("uncordonNode", Operation::CordonNode),
-    ("signIn", Operation::GetCaller),
-];
-
 /// Calls that need no key.
-pub(crate) const FOR_EVERYBODY: [&str; 1] = ["health"];
+pub(crate) const FOR_EVERYBODY: &[&str] = &["health"];
 
 /// What a status means, where nothing else is said.
-const MEANINGS: [(&str, &str); 18] = [
-    ("304", "The resource is unchanged: its ETag matches the If-None-Match header."),
-    ("400", "The request is invalid. The response lists each invalid field."),
-    ("401", "The API key is missing or invalid."),
-    ("403", "The API key does not have permission for this operation."),
-    ("404", "The resource was not found."),
-    ("409", "The request conflicts with the current state of the resource."),
-    ("410", "The requested data is no longer available, such as old events or an expired upload."),
-    ("412", "The resource was modified, so its ETag no longer matches the If-Match header."),
-    ("413", "The request body is too large."),
-    ("415", "The request body has an unsupported content type or is compressed."),
-    ("422", "The virus scanner found malware, or could not scan the file."),
-    ("423", "Another request is writing to the upload."),
-    ("426", "The request is not a WebSocket upgrade."),
-    ("428", "The If-Match header is missing."),
-    ("429", "The rate limit was exceeded. See the Retry-After header."),
-    ("503", "The service is temporarily unavailable. See the Retry-After header."),
-    ("504", "The request timed out."),
-    ("507", "The disk queue for pending uploads is full."),
+const MEANINGS: &[(u16, &str)] = &[
+    (304, "The resource is unchanged: its ETag matches the If-None-Match header."),
+    (400, "The request is invalid. The response lists each invalid field."),
+    (401, "The API key is missing or invalid."),
+    (403, "The API key does not have permission for this operation."),
+    (404, "The resource was not found."),
+    (409, "The request conflicts with the current state of the resource."),
+    (410, "The requested data is no longer available, such as old events or an expired upload."),
+    (412, "The resource was modified, so its ETag no longer matches the If-Match header."),
+    (413, "The request body is too large."),
+    (415, "The request body has an unsupported content type or is compressed."),
+    (422, "The virus scanner found malware, or could not scan the file."),
+    (423, "Another request is writing to the upload."),
+    (426, "The request is not a WebSocket upgrade."),
+    (428, "The If-Match header is missing."),
+    (429, "The rate limit was exceeded. See the Retry-After header."),
+    (503, "The service is temporarily unavailable. See the Retry-After header."),
+    (504, "The request timed out."),
+    (507, "The disk queue for pending uploads is full."),
 ];
 
 /// What every call may be answered, and what every call with a key.
-const ALL: [&str; 3] = ["400", "503", "504"];
-const KEYED: [&str; 3] = ["401", "403", "429"];
-
-/// What else, by the name of the call. Whatever has a body has 413 and 415, too.
-const MORE: [(&str, &[&str]); 81] = [
-    ("purge", &["404", "409"]),
-    ("purgeOne", &["409"]),
-    ("getPurge", &["404"]),
-    ("getTraffic", &["404"]),
-    ("listTop", &["404"]),
-    ("getReceipt", &["404"]),
-    ("preload", &["409"]),
-    ("getPreload", &["404"]),
-    ("pin", &["409"]),
-    ("getPin", &["404"]),
-    ("unpin", &["409"]),
-    ("block", &["409"]),
-    ("unblock", &["409"]),
-    ("importBlocks", &["409"]),
-    ("getOrigins", &["304"]),
-    ("setOrigins", &["412", "428"]),
-    ("refreshOrigins", &["409", "412"]),
-    ("createKey", &["409"]),
-    ("getKey", &["304", "404"]),
-    ("updateKey", &["404", "409", "412", "428"]),
-    ("revokeKey", &["404", "409", "412"]),
-    ("rotateKey", &["404", "409", "412"]),
-    ("createHook", &["409"]),
-    ("deleteHook", &["404"]),
-    ("createWebhook", &["404", "409"]),
-    ("getWebhook", &["404"]),
-    ("updateWebhook", &["404", "409"]),
-    ("deleteWebhook", &["404"]),
-    ("rotateWebhookSecret", &["404"]),
-    ("testWebhook", &["404"]),
-    ("listDeliveries", &["404"]),
-    ("resendDelivery", &["404"]),
-    ("sendEvent", &["404"]),
-    ("listEvents", &["410"]),
-    ("liveEvents", &["410"]),
-    ("socketEvents", &["410", "426"]),
-    ("createVault", &["409"]),
-    ("getVault", &["404"]),
-    ("updateVault", &["404", "409", "412", "428"]),
-    ("deleteVault", &["404", "409", "412"]),
-    ("emptyVault", &["404"]),
-    ("releaseReservedName", &["404"]),
-    ("listMembers", &["404"]),
-    ("setMember", &["404", "409"]),
-    ("removeMember", &["404"]),
-    ("listInvitations", &["404"]),
-    ("createInvitation", &["404", "409"]),
-    ("deleteInvitation", &["404"]),
-    ("acceptInvitation", &["404", "409"]),
-    ("listVaultSecrets", &["404"]),
-    ("addVaultSecret", &["404", "409"]),
-    ("sealVaultSecrets", &["404", "409"]),
-    ("createLink", &["404"]),
-    ("getLinkSecret", &["404"]),
-    ("rotateLinkKey", &["404"]),
-    ("uploadFiles", &["404", "409", "422", "507"]),
-    ("getUpload", &["404", "410", "422", "423"]),
-    ("listFiles", &["404"]),
-    ("getFile", &["404"]),
-    ("updateFile", &["404", "409", "412", "428"]),
-    ("deleteFile", &["404", "412"]),
-    ("listVersions", &["404"]),
-    ("useVersion", &["404"]),
-    ("trashFile", &["404"]),
-    ("restoreFile", &["404", "409"]),
-    ("retryFile", &["404", "409"]),
-    ("retryUploads", &["404"]),
-    ("getImport", &["404"]),
-    ("stopImport", &["404"]),
-    ("listImportFiles", &["404"]),
-    ("importFiles", &["404"]),
-    ("setRule", &["409"]),
-    ("setChannel", &["409"]),
-    ("deleteRule", &["404"]),
-    ("deleteChannel", &["404"]),
-    ("testChannel", &["404"]),
-    ("createSilence", &["404", "409"]),
-    ("deleteSilence", &["404"]),
-    ("cordonNode", &["404"]),
-    ("uncordonNode", &["404"]),
-    ("forgetNode", &["404", "409"]),
-];
+const ALL: &[u16] = &[400, 503, 504];
+const KEYED: &[u16] = &[401, 403, 429];
 
 /// What is said of the whole.
 pub(crate) fn about() -> OpenApi {
@@ -196,7 +91,7 @@ pub(crate) fn finished(described: &OpenApi) -> String {
 
 fn finish(path: &str, method: &str, call: &mut Value, schemas: &Value) {
     let id = call["operationId"].as_str().unwrap_or_default().to_owned();
-    let is_open = FOR_EVERYBODY.contains(&id.as_str());
+    let row = (!FOR_EVERYBODY.contains(&id.as_str())).then(|| table_row(&id));
     let has_body = call["requestBody"].is_object();
     let responses = call["responses"].as_object_mut().expect("a call has responses");
     for (_, response) in responses.iter_mut() {
@@ -206,32 +101,35 @@ fn finish(path: &str, method: &str, call: &mut Value, schemas: &Value) {
         "application/problem+json": {"schema": {"$ref": "#/components/schemas/ProblemDocument"}}
     });
     let responses = call["responses"].as_object_mut().expect("a call has responses");
-    for status in statuses(&id, is_open, has_body) {
+    for status in statuses(row.map(|(_, endpoint)| endpoint), has_body) {
         let meaning = MEANINGS.iter().find(|(it, _)| *it == status);
         let (_, description) = meaning.expect("every status has a meaning");
         let response = match status {
-            "304" => json!({"description": description}),
+            304 => json!({"description": description}),
             _ => json!({"description": description, "content": problem}),
         };
-        responses.entry(status).or_insert(response);
+        responses.entry(status.to_string()).or_insert(response);
     }
     // What the handler says of itself comes first, and these in their order.
     responses.sort_keys();
     tell_patterns(call);
-    tell_scopes(&id, call);
-    if is_changing(method, &id) {
-        add_idempotency_key(call);
+    if let Some((operation, endpoint)) = row {
+        tell_scopes(operation, call);
+        if endpoint.accepts_idempotency_key {
+            add_idempotency_key(call);
+        }
     }
     examples::fill_in(call, schemas);
     call["x-codeSamples"] = examples::of(path, method, call, schemas);
 }
 
-/// What a call may be answered when it is not done.
-fn statuses(id: &str, is_open: bool, has_body: bool) -> Vec<&'static str> {
-    let of_bodies: &[&str] = if has_body { &["413", "415"] } else { &[] };
-    let of_keys: &[&str] = if is_open { &[] } else { &KEYED };
-    let more = MORE.iter().find(|(name, _)| *name == id).map_or(&[][..], |(_, more)| more);
-    [&ALL, of_keys, of_bodies, more].concat()
+/// Returns the statuses of a call other than success. `endpoint` is `None` for a call that needs no API key.
+fn statuses(endpoint: Option<&RestEndpoint>, has_body: bool) -> Vec<u16> {
+    let of_bodies: &[u16] = if has_body { &[413, 415] } else { &[] };
+    match endpoint {
+        Some(endpoint) => [ALL, of_bodies, KEYED, endpoint.extra_statuses].concat(),
+        None => [ALL, of_bodies].concat(),
+    }
 }
 
 /// A response needs words.
@@ -242,7 +140,7 @@ fn describe(response: &mut Value) {
 }
 
 /// Parameters that have one of a few words. The audit filters are not among them: an unknown value matches no entry.
-const WORDS: [(&str, &[&str]); 4] = [
+const WORDS: &[(&str, &[&str])] = &[
     ("format", &["jsonl", "csv"]),
     ("kind", &["aggregator", "publisher"]),
     ("progress", &["waiting", "delivered", "failed"]),
@@ -250,7 +148,7 @@ const WORDS: [(&str, &[&str]); 4] = [
 ];
 
 /// The same of one call, where others have other words.
-const WORDS_OF: [(&str, &str, &[&str]); 7] = [
+const WORDS_OF: &[(&str, &str, &[&str])] = &[
     // As a form sends it that asks for all.
     ("listPins", "state", &["", "requested", "filling", "held", "degraded", "over_budget"]),
     ("getTraffic", "format", &["json", "csv"]),
@@ -286,8 +184,7 @@ fn tell_patterns(call: &mut Value) {
 }
 
 /// Which scopes admit to a call.
-fn tell_scopes(id: &str, call: &mut Value) {
-    let Some(operation) = operation(id) else { return };
+fn tell_scopes(operation: Operation, call: &mut Value) {
     let scopes: Vec<String> = operation.scopes().iter().map(|it| format!("`{it}`")).collect();
     if scopes.is_empty() {
         return;
@@ -300,20 +197,16 @@ fn tell_scopes(id: &str, call: &mut Value) {
     call["x-scopes"] = json!(operation.scopes().iter().map(|it| it.as_str()).collect::<Vec<_>>());
 }
 
-/// The operation that a call is.
-pub(crate) fn operation(id: &str) -> Option<Operation> {
-    if let Some((_, operation)) = OPERATIONS.iter().find(|(name, _)| *name == id) {
-        return Some(*operation);
-    }
-    let mut letters = id.chars();
-    let first = letters.next()?.to_ascii_uppercase();
-    Operation::of_method(&format!("{first}{}", letters.as_str()))
-}
-
-/// Whether a call becomes a change that is made once under one token.
-fn is_changing(method: &str, id: &str) -> bool {
-    let changes = ["purge", "purgeOne", "pin", "unpin", "block", "unblock"];
-    method != "get" && changes.contains(&id)
+/// Looks up an OpenAPI operation ID in the operation table.
+///
+/// # Panics
+/// If no row lists it.
+fn table_row(id: &str) -> (Operation, &'static RestEndpoint) {
+    let row = Operation::ALL.iter().find_map(|operation| {
+        let endpoint = operation.rest_endpoints().iter().find(|endpoint| endpoint.id == id)?;
+        Some((*operation, endpoint))
+    });
+    row.unwrap_or_else(|| panic!("add the REST endpoint {id} to the operation table"))
 }
 
 fn add_idempotency_key(call: &mut Value) {

@@ -13,7 +13,6 @@ use http::{
 };
 use http_body_util::BodyExt as _;
 use serde::{Deserialize, de::DeserializeOwned};
-use utoipa::IntoParams;
 use wcdn_core::{ops::parse::entries, refusal::Refusal};
 use wcdn_proto::written;
 
@@ -37,19 +36,33 @@ const TEXTS: [&str; 3] = [TEXT, "text/csv", "text/tab-separated-values"];
 #[serde(try_from = "u32")]
 pub(crate) struct Limit(pub(crate) u32);
 
-/// Which page of a list.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct Cursor {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    pub(crate) cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    pub(crate) limit: Limit,
+/// Defines the query parameters of a paginated list: `cursor` and `limit`, followed by the given fields.
+///
+/// This is a macro because `#[serde(flatten)]` does not work with `deny_unknown_fields`.
+macro_rules! list_query {
+    ($(#[$($attribute:tt)*])* pub(crate) struct $name:ident { $($fields:tt)* }) => {
+        #[derive(Debug, serde::Deserialize, utoipa::IntoParams)]
+        #[serde(deny_unknown_fields)]
+        #[into_params(parameter_in = Query)]
+        $(#[$($attribute)*])*
+        pub(crate) struct $name {
+            /// Pagination cursor: the `next` value of the previous page.
+            #[serde(default)]
+            #[param(required = false)]
+            pub(crate) cursor: String,
+            /// Maximum number of items per page, up to 1,000. Default: 100.
+            #[serde(default)]
+            #[param(required = false, maximum = 1_000, value_type = u32)]
+            pub(crate) limit: $crate::rest::read::Limit,
+            $($fields)*
+        }
+    };
+}
+pub(crate) use list_query;
+
+list_query! {
+    /// Which page of a list.
+    pub(crate) struct Cursor {}
 }
 
 impl TryFrom<u32> for Limit {

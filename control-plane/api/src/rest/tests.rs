@@ -42,21 +42,17 @@ fn the_description_is_the_one_in_the_repository() {
 
 #[test]
 fn every_operation_can_be_asked_for_and_every_call_is_one() {
-    let mut missing: BTreeSet<&str> = Operation::ALL.iter().map(|it| it.name()).collect();
-    for (method, path, id) in calls(&described()) {
-        if openapi::FOR_EVERYBODY.contains(&id.as_str()) {
-            continue;
-        }
-        let operation = openapi::operation(&id);
-        let operation =
-            operation.unwrap_or_else(|| panic!("{method} {path}: {id} is no operation"));
-        missing.remove("WatchFile");
-        missing.remove(operation.name());
-    }
-    // Those that wait for news are `?wait=` and lists here.
-    missing.remove("WatchReceipt");
-    missing.remove("WatchPins");
-    assert!(missing.is_empty(), "{missing:?}");
+    let endpoints = Operation::ALL.iter().flat_map(|operation| operation.rest_endpoints());
+    let mut declared: Vec<&str> = endpoints.map(|endpoint| endpoint.id).collect();
+    declared.extend(openapi::FOR_EVERYBODY);
+    declared.sort_unstable();
+    let mut routed: Vec<String> = calls(&described()).into_iter().map(|(_, _, id)| id).collect();
+    routed.sort_unstable();
+    assert_eq!(declared, routed);
+    // REST offers `?wait=` and lists instead of these streams.
+    let grpc_only = Operation::ALL.iter().filter(|it| it.rest_endpoints().is_empty());
+    let grpc_only: BTreeSet<&str> = grpc_only.map(|it| it.name()).collect();
+    assert_eq!(grpc_only, BTreeSet::from(["WatchFile", "WatchPins", "WatchReceipt"]));
 }
 
 #[test]

@@ -2,13 +2,13 @@
 
 use axum::Json;
 use http::StatusCode;
-use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use serde::Serialize;
+use utoipa::ToSchema;
 use wcdn_core::{auth::Operation, vaults::ops::reserved_names};
 use wcdn_json::{Page, time};
 use wcdn_proto::pb::admin::v1 as admin;
 
-use crate::rest::{error::Problem, id::Id, read::Limit, request::ApiCall};
+use crate::rest::{error::Problem, id::Id, read::list_query, request::ApiCall};
 
 /// The former name of a renamed or deleted vault. Only the owner of the original vault can reuse a reserved name.
 #[derive(Debug, Serialize, ToSchema)]
@@ -24,23 +24,14 @@ pub(crate) struct ReservedName {
     reserved_at: Option<String>,
 }
 
-/// Filter and page of the list.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct ReservedNamesQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Only return names that are reserved for this owner.
-    #[serde(default)]
-    #[param(required = false)]
-    owner: String,
+list_query! {
+    /// Filter and page of the list.
+    pub(crate) struct ReservedNamesQuery {
+        /// Only return names that are reserved for this owner.
+        #[serde(default)]
+        #[param(required = false)]
+        owner: String,
+    }
 }
 
 /// List reserved vault names

@@ -25,35 +25,26 @@ use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::revision::Replaces;
 
 use crate::rest::{
-    error::Problem, etags, id::Id, paths::HOME, read, read::Limit, request::ApiCall,
+    error::Problem, etags, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
 };
 
 /// Maximum number of attempts to apply a patch when concurrent updates conflict.
 const MAX_PATCH_ATTEMPTS: usize = 5;
 
-/// Query parameters for listing vaults. All given filters must match.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct VaultsQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Only return vaults whose names contain this text (case-insensitive).
-    #[serde(default)]
-    #[param(required = false)]
-    q: String,
-    #[serde(default)]
-    #[param(required = false)]
-    owner: String,
-    #[serde(default)]
-    #[param(required = false)]
-    tag: String,
+list_query! {
+    /// Query parameters for listing vaults. All given filters must match.
+    pub(crate) struct VaultsQuery {
+        /// Only return vaults whose names contain this text (case-insensitive).
+        #[serde(default)]
+        #[param(required = false)]
+        q: String,
+        #[serde(default)]
+        #[param(required = false)]
+        owner: String,
+        #[serde(default)]
+        #[param(required = false)]
+        tag: String,
+    }
 }
 
 /// List vaults

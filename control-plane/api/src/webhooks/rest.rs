@@ -6,8 +6,6 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header::LOCATION};
-use serde::Deserialize;
-use utoipa::IntoParams;
 use wcdn_core::{auth::Operation, refusal::Refusal, services::Services, webhooks::ops};
 use wcdn_json::{
     Page,
@@ -18,7 +16,7 @@ use wcdn_json::{
 };
 use wcdn_proto::pb::admin::v1::{self as admin, DeliveryState};
 
-use crate::rest::{error::Problem, id::Id, paths::HOME, read, read::Limit, request::ApiCall};
+use crate::rest::{error::Problem, id::Id, paths::HOME, read, read::list_query, request::ApiCall};
 
 /// List webhooks
 #[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "listWebhooks",
@@ -126,23 +124,14 @@ pub(crate) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, P
     Ok(Json(response.delivery.unwrap_or_default().into()))
 }
 
-/// Query parameters for listing deliveries.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct DeliveriesQuery {
-    /// Pagination cursor: the `next` value of the previous page.
-    #[serde(default)]
-    #[param(required = false)]
-    cursor: String,
-    /// Maximum number of items per page, up to 1,000. Default: 100.
-    #[serde(default)]
-    #[param(required = false, maximum = 1_000, value_type = u32)]
-    limit: Limit,
-    /// Filter by delivery state: "waiting", "delivered" or "failed". Default: all states.
-    #[serde(default)]
-    #[param(required = false)]
-    progress: String,
+list_query! {
+    /// Query parameters for listing deliveries.
+    pub(crate) struct DeliveriesQuery {
+        /// Filter by delivery state: "waiting", "delivered" or "failed". Default: all states.
+        #[serde(default)]
+        #[param(required = false)]
+        progress: String,
+    }
 }
 
 /// List webhook deliveries

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use wcdn_proto::pb::admin::v1::Severity::{self, Critical, Notice, Warning};
+use wcdn_store::audit::model::AuditAction;
 
 use super::{
     metrics::{AlertMetric, GroupBy},
@@ -115,7 +116,7 @@ pub(crate) fn rules() -> Vec<Rule> {
         rule(
             "publisher-failing",
             Critical,
-            audit_pattern("publisher.failing", 1.0, HOUR),
+            audit_pattern(AuditAction::PUBLISHER_FAILING, 1.0, HOUR),
             "The publisher's wallet may be empty; fund it with WAL and SUI. Uploads use the other publishers \
              in the meantime.",
         ),
@@ -128,7 +129,7 @@ pub(crate) fn rules() -> Vec<Rule> {
         rule(
             "keys-guessed",
             Notice,
-            audit_pattern("key.refused", 500.0, 10 * MINUTE),
+            audit_pattern(AuditAction::KEY_REFUSED, 500.0, 10 * MINUTE),
             "Many requests had an invalid API key. Run `wcdn audit --action key.refused` to see their source \
              addresses. The cause may be an attack or a client that uses an old key.",
         ),
@@ -190,9 +191,9 @@ fn anomaly_below(metric: AlertMetric, deviations: f64, seconds: u64) -> RuleCond
     )
 }
 
-fn audit_pattern(action: &str, count: f64, seconds: u64) -> RuleCondition {
+fn audit_pattern(action: AuditAction, count: f64, seconds: u64) -> RuleCondition {
     RuleCondition::AuditEntries {
-        action: action.to_owned(),
+        action: action.as_str().to_owned(),
         count,
         window: Duration::from_secs(seconds),
     }

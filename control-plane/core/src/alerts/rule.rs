@@ -6,7 +6,7 @@ use wcdn_proto::{
     Span,
     pb::admin::v1::{self as admin, RuleKind, Severity},
 };
-use wcdn_store::audit::model::ACTIONS;
+use wcdn_store::audit::model::AuditAction;
 
 use super::metrics::{AlertMetric, GroupBy};
 use crate::refusal::Violation;
@@ -234,7 +234,7 @@ fn parse_pattern(
     window: Duration,
     problems: &mut Problems,
 ) -> Option<RuleCondition> {
-    if !ACTIONS.contains(&rule.figure.as_str()) {
+    if !AuditAction::ALL.iter().any(|action| action.as_str() == rule.figure) {
         let shown: String = rule.figure.chars().take(MAX_NAME).collect();
         let problem = format!("is {shown:?}, which is not an audit log action such as key.refused");
         problems.push("figure", problem);

@@ -14,7 +14,7 @@ use wcdn_store::audit::{
 };
 
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     ops::{
         page,
         page::{Page, invalid_token},
@@ -68,7 +68,11 @@ pub async fn export(
     };
     let filter = filter(request.filter)?;
     let room = streams.permit(caller)?;
-    let draft = AuditDraft::done(Class::Operation, "audit.export", caller.author());
+    let draft = AuditDraft::done(
+        Class::Operation,
+        const { Operation::ExportAudit.audit_action() },
+        caller.author(),
+    );
     records.audit.note(AuditDraft { target: format.as_str_name().to_owned(), ..draft });
     // What has happened so far is in it.
     records.audit.write(false).await?;

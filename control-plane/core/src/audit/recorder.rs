@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use wcdn_daemon::proxy::Customer;
 use wcdn_store::audit::{
     author::Author,
-    model::{AuditDraft, Class, Outcome},
+    model::{AuditAction, AuditDraft, Class, Outcome},
 };
 
 /// What waits to be written down.
@@ -39,7 +39,7 @@ struct Waiting {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Kind {
     class: Class,
-    action: String,
+    action: AuditAction,
     outcome: Outcome,
     key_id: String,
     key_name: String,
@@ -130,7 +130,10 @@ impl Recorder {
         if lost > 0 {
             let detail =
                 json!({"reason": "audit events arrived faster than they could be written"});
-            taken.push(AuditDraft { count: lost, ..AuditDraft::system("audit.lost", "", detail) });
+            taken.push(AuditDraft {
+                count: lost,
+                ..AuditDraft::system(AuditAction::AUDIT_LOST, "", detail)
+            });
         }
         taken
     }
@@ -178,7 +181,7 @@ impl Kind {
         };
         Self {
             class,
-            action: draft.action.clone(),
+            action: draft.action,
             outcome,
             key_id: key_id.clone(),
             key_name: name.clone(),
@@ -205,7 +208,7 @@ impl Kind {
         let address = counted.address.take()?;
         let (key_id, name) = (self.key_id.clone(), self.key_name.clone());
         let author = Author { key_id, name, address, request_id: String::new() };
-        let done = AuditDraft::done(self.class, &self.action, author);
+        let done = AuditDraft::done(self.class, self.action, author);
         let (outcome, target) = (self.outcome, self.target.clone());
         Some(AuditDraft { outcome, target, count: counted.count, ..done })
     }

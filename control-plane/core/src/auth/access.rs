@@ -10,7 +10,7 @@ use wcdn_daemon::{api_key::shown, proxy::Proxies};
 use wcdn_store::{
     audit::{
         author::Author,
-        model::{AuditDraft, Class, Outcome},
+        model::{AuditAction, AuditDraft, Class, Outcome},
     },
     base32,
     keys::{api_key, model::Presented},
@@ -44,9 +44,6 @@ pub struct Access {
 /// Maximum length of a request ID supplied by the client.
 const MAX_REQUEST_ID: usize = 64;
 
-/// Audit log action for a sign-in.
-const SIGN_IN: &str = "key.sign_in";
-
 impl Access {
     /// Authenticates the caller and authorizes `operation`.
     ///
@@ -79,7 +76,8 @@ impl Access {
         address: Option<IpAddr>,
     ) -> Result<Caller, Refusal> {
         let (admitted, draft) = self.decide(records, headers, address, Operation::GetCaller).await;
-        let sign_in = AuditDraft { action: SIGN_IN.to_owned(), detail: json!({}), ..draft.clone() };
+        let sign_in =
+            AuditDraft { action: AuditAction::KEY_SIGN_IN, detail: json!({}), ..draft.clone() };
         for draft in [draft, sign_in] {
             records.audit.note_often(draft, Instant::now());
         }
@@ -115,8 +113,10 @@ impl Access {
             Err(refusal) => Err(refusal),
         };
         let (action, outcome, target) = match &admitted {
-            Ok(_) => ("key.used", Outcome::Done, String::new()),
-            Err(refusal) => ("key.refused", Outcome::Refused, refusal.reason().to_owned()),
+            Ok(_) => (AuditAction::KEY_USED, Outcome::Done, String::new()),
+            Err(refusal) => {
+                (AuditAction::KEY_REFUSED, Outcome::Refused, refusal.reason().to_owned())
+            }
         };
         let detail = match &admitted {
             Ok(_) => json!({}),

@@ -1,232 +1,118 @@
-//! What may be asked for, and what scopes admit to it.
+//! API operations and their properties. The rows are in `operation/table.rs`.
 
 use wcdn_proto::{Scope, Scopes};
-use wcdn_store::members::model::Role;
+use wcdn_store::{audit::model::AuditAction, members::model::Role};
 
+/// Generates the [`Operation`] enum and its rows from the table.
 macro_rules! operations {
-    ($($name:ident $(: $($scope:ident)|+)?,)*) => {
-        /// A call, by the name that it has in `wcdn.admin.v1`.
+    (@optional $type:ident -) => { None };
+    (@optional $type:ident $value:ident) => { Some($type::$value) };
+    ($(
+        $name:ident [$($scope:ident),*] $role:tt $audit:tt
+        [$($id:ident $(($($status:literal),+))? $(+ $option:ident)?),*];
+    )*) => {
+        /// An API operation, named after its method in `wcdn.admin.v1`.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
         pub enum Operation { $($name,)* }
 
         impl Operation {
-            /// Each.
+            /// All operations.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
 
-            /// The one of this name.
+            /// Returns the operation for a gRPC method name.
             pub fn of_method(name: &str) -> Option<Self> {
                 match name { $(stringify!($name) => Some(Self::$name),)* _ => None }
             }
 
-            /// Its name.
-            pub fn name(self) -> &'static str {
-                match self { $(Self::$name => stringify!($name),)* }
-            }
-
-            /// Any of these admits to it; none if every key does.
-            pub fn scopes(self) -> &'static [Scope] {
-                match self { $(Self::$name => &[$($(Scope::$scope),+)?],)* }
+            pub(super) const fn row(self) -> &'static Row {
+                const ROWS: &[Row] = &[$(Row {
+                    name: stringify!($name),
+                    scopes: &[$(Scope::$scope),*],
+                    vault_role: operations!(@optional Role $role),
+                    audit_action: operations!(@optional AuditAction $audit),
+                    rest_endpoints: &[$(
+                        RestEndpoint::new(stringify!($id), &[$($($status),+)?])$(.$option())?
+                    ),*],
+                },)*];
+                &ROWS[self as usize]
             }
         }
     };
 }
 
-operations! {
-    Purge: CachePurge,
-    Block: BlocksWrite,
-    Unblock: BlocksWrite,
-    ImportBlocks: BlocksWrite,
-    ListBlocks: BlocksRead,
-    Pin: PinsWrite,
-    Unpin: PinsWrite,
-    ListPins: PinsRead,
-    WatchPins: PinsRead,
-    Preload: CachePreload,
-    WatchPreload: CachePreload | CacheRead,
-    Barrier: NodesAdmin,
-    GetReceipt: CacheRead | CachePurge | BlocksWrite | PinsWrite | OriginsWrite | FilesWrite | KeysAdmin | NodesAdmin,
-    WatchReceipt: CacheRead | CachePurge | BlocksWrite | PinsWrite | OriginsWrite | FilesWrite | KeysAdmin | NodesAdmin,
-    ListNodes: NodesRead,
-    CordonNode: NodesAdmin,
-    ForgetNode: NodesAdmin,
-    ListAlerts: AnalyticsRead,
-    ListRules: AnalyticsRead,
-    SetRule: NodesAdmin,
-    DeleteRule: NodesAdmin,
-    ListChannels: AnalyticsRead,
-    SetChannel: NodesAdmin,
-    DeleteChannel: NodesAdmin,
-    TestChannel: NodesAdmin,
-    CreateSilence: NodesAdmin,
-    ListSilences: AnalyticsRead,
-    DeleteSilence: NodesAdmin,
-    GetOrigins: OriginsRead,
-    SetOrigins: OriginsWrite,
-    GetOriginHealth: OriginsRead,
-    ProbeOrigins: OriginsWrite,
-    RefreshOrigins: OriginsWrite,
-    TailEvents: EventsRead,
-    Explain: CacheRead,
-    GetStatus: NodesRead,
-    Diagnose: NodesAdmin,
-    CreateKey: KeysAdmin,
-    ListKeys: KeysAdmin,
-    GetKey: KeysAdmin,
-    UpdateKey: KeysAdmin,
-    RotateKey: KeysAdmin,
-    RevokeKey: KeysAdmin,
-    GetCaller,
-    GetTraffic: AnalyticsRead,
-    ListTop: AnalyticsRead,
-    GetUsage: AnalyticsRead,
-    WatchTraffic: AnalyticsRead,
-    ListAudit: AuditRead,
-    ExportAudit: AuditRead,
-    CreateHook: HooksAdmin,
-    ListHooks: HooksAdmin,
-    DeleteHook: HooksAdmin,
-    CreateWebhook: HooksAdmin,
-    GetWebhook: HooksAdmin,
-    ListWebhooks: HooksAdmin,
-    UpdateWebhook: HooksAdmin,
-    DeleteWebhook: HooksAdmin,
-    RotateWebhookSecret: HooksAdmin,
-    TestWebhook: HooksAdmin,
-    ListDeliveries: HooksAdmin,
-    ResendDelivery: HooksAdmin,
-    SendEvent: HooksAdmin,
-    CreateVault: FilesWrite,
-    GetVault: FilesRead,
-    ListVaults: FilesRead,
-    UpdateVault: FilesWrite,
-    EmptyVault: FilesWrite,
-    DeleteVault: FilesWrite,
-    ListReservedNames: FilesRead,
-    ReleaseReservedName: FilesWrite,
-    UploadFile: FilesUpload,
-    GetUpload: FilesUpload,
-    GetFile: FilesRead,
-    ListFiles: FilesRead,
-    UpdateFile: FilesWrite,
-    ListVersions: FilesRead,
-    UseVersion: FilesWrite,
-    TrashFiles: FilesWrite,
-    RestoreFiles: FilesWrite,
-    RetryUploads: FilesWrite,
-    DeleteFiles: FilesWrite,
-    WatchFile: FilesRead,
-    BeginImport: FilesWrite,
-    GetImport: FilesRead,
-    ListImports: FilesRead,
-    ListImportFiles: FilesRead,
-    StopImport: FilesWrite,
-    ImportFiles: FilesWrite,
-    ListMembers: FilesWrite,
-    SetMember: FilesWrite,
-    RemoveMember: FilesWrite | FilesRead,
-    CreateInvitation: FilesWrite,
-    ListInvitations: FilesWrite,
-    DeleteInvitation: FilesWrite,
-    AcceptInvitation: FilesRead,
-    ListVaultSecrets: FilesRead | FilesUpload,
-    AddVaultSecret: FilesWrite,
-    SealVaultSecrets: FilesRead,
-    CreateLink: FilesRead,
-    GetLinkSecret: FilesWrite,
-    RotateLinkKey: FilesWrite,
+mod table;
+
+pub use self::table::Operation;
+
+/// One row of the operation table, whose documentation explains the columns.
+struct Row {
+    name: &'static str,
+    scopes: &'static [Scope],
+    vault_role: Option<Role>,
+    audit_action: Option<AuditAction>,
+    rest_endpoints: &'static [RestEndpoint],
+}
+
+/// A REST endpoint that performs an operation.
+#[derive(Debug)]
+pub struct RestEndpoint {
+    /// The OpenAPI operation ID.
+    pub id: &'static str,
+    /// HTTP statuses that the endpoint returns in addition to the common ones.
+    pub extra_statuses: &'static [u16],
+    /// Whether the endpoint accepts an `Idempotency-Key` header.
+    pub accepts_idempotency_key: bool,
+}
+
+impl RestEndpoint {
+    const fn new(id: &'static str, extra_statuses: &'static [u16]) -> Self {
+        Self { id, extra_statuses, accepts_idempotency_key: false }
+    }
+
+    const fn idempotent(self) -> Self {
+        Self { accepts_idempotency_key: true, ..self }
+    }
 }
 
 impl Operation {
-    /// Whether scopes admit to it.
+    /// Returns the gRPC method name.
+    pub fn name(self) -> &'static str {
+        self.row().name
+    }
+
+    /// Returns the scopes of which a key needs at least one. Empty if every key is accepted.
+    pub fn scopes(self) -> &'static [Scope] {
+        self.row().scopes
+    }
+
+    /// Returns the REST endpoints that perform the operation.
+    pub fn rest_endpoints(self) -> &'static [RestEndpoint] {
+        self.row().rest_endpoints
+    }
+
+    /// Returns whether `scopes` permit the operation.
     pub fn admits(self, scopes: Scopes) -> bool {
         let needed = self.scopes();
         needed.is_empty() || needed.iter().any(|scope| scopes.has(*scope))
     }
 
-    /// Whether a key that is bound to vaults or owners may ask for it. What it touches then is looked at by
-    /// the call itself.
+    /// Returns whether a key that is restricted to vaults or owners may request the operation. The operation itself
+    /// then checks the vaults that it touches.
     pub(crate) fn is_within_vaults(self) -> bool {
-        matches!(
-            self,
-            Self::GetCaller
-                | Self::GetTraffic
-                | Self::ListTop
-                | Self::GetUsage
-                | Self::Purge
-                | Self::GetReceipt
-                | Self::WatchReceipt
-                | Self::CreateVault
-                | Self::GetVault
-                | Self::ListVaults
-                | Self::UpdateVault
-                | Self::EmptyVault
-                | Self::DeleteVault
-                | Self::UploadFile
-                | Self::GetUpload
-                | Self::GetFile
-                | Self::ListFiles
-                | Self::UpdateFile
-                | Self::ListVersions
-                | Self::UseVersion
-                | Self::TrashFiles
-                | Self::RestoreFiles
-                | Self::RetryUploads
-                | Self::DeleteFiles
-                | Self::WatchFile
-                | Self::ImportFiles
-                | Self::ListMembers
-                | Self::SetMember
-                | Self::RemoveMember
-                | Self::CreateInvitation
-                | Self::ListInvitations
-                | Self::DeleteInvitation
-                | Self::AcceptInvitation
-                | Self::ListVaultSecrets
-                | Self::AddVaultSecret
-                | Self::SealVaultSecrets
-                | Self::CreateLink
-                | Self::GetLinkSecret
-                | Self::RotateLinkKey
-                | Self::CreateWebhook
-                | Self::GetWebhook
-                | Self::ListWebhooks
-                | Self::UpdateWebhook
-                | Self::DeleteWebhook
-                | Self::RotateWebhookSecret
-                | Self::TestWebhook
-                | Self::ListDeliveries
-                | Self::ResendDelivery
-                | Self::SendEvent
-        )
+        self.row().vault_role.is_some()
     }
 
-    /// What a member of a vault has to be, to ask for it there. Whatever is not named here is an owner's.
+    /// Returns the role that a member needs to perform the operation in a shared vault.
     pub(crate) fn role(self) -> Role {
-        match self {
-            Self::GetVault
-            | Self::ListVaults
-            | Self::GetFile
-            | Self::ListFiles
-            | Self::ListVersions
-            | Self::WatchFile
-            | Self::ListVaultSecrets
-            | Self::SealVaultSecrets
-            | Self::CreateLink
-            // Whoever sees files may hear of them.
-            | Self::CreateWebhook
-            | Self::UpdateWebhook => Role::Viewer,
-            Self::Purge
-            | Self::UploadFile
-            | Self::ImportFiles
-            | Self::GetUpload
-            | Self::UpdateFile
-            | Self::UseVersion
-            | Self::TrashFiles
-            | Self::RestoreFiles
-            | Self::RetryUploads
-            | Self::SendEvent => Role::Contributor,
-            _ => Role::Owner,
-        }
+        self.row().vault_role.unwrap_or(Role::Owner)
+    }
+
+    /// Returns the audit action that records the operation.
+    ///
+    /// # Panics
+    /// If the row has no audit action. Call this in a `const` context to make that a compile error.
+    pub(crate) const fn audit_action(self) -> AuditAction {
+        self.row().audit_action.expect("the operation's row has no audit action")
     }
 }
 

@@ -5,7 +5,7 @@ use wcdn_proto::{BlobId, pb::admin::v1 as admin};
 use wcdn_store::audit::model::{AuditDraft, Class};
 
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     committee::Committees,
     doctor::{Deployment, Doctor},
     fleet::Nodes,
@@ -25,7 +25,11 @@ pub async fn diagnose(
 ) -> Result<admin::DiagnoseResponse, Refusal> {
     let blob = Some(request.blob_id).filter(|id| !id.is_empty()).map(|id| id.parse::<BlobId>());
     let blob = blob.transpose().map_err(|error| Refusal::invalid("blob_id", error.to_string()))?;
-    let draft = AuditDraft::done(Class::Operation, "doctor.run", caller.author());
+    let draft = AuditDraft::done(
+        Class::Operation,
+        const { Operation::Diagnose.audit_action() },
+        caller.author(),
+    );
     records.audit.note_often(draft, Instant::now());
     let deployment = Deployment { store: &records.store, nodes, health, committees };
     Ok(admin::DiagnoseResponse { checks: Box::pin(doctor.run(deployment, blob)).await? })

@@ -16,7 +16,7 @@ use wcdn_store::{
 
 use super::{Importer, Linkable};
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     ops::{page::Page, parse},
     purge::ops::note_refused,
     records::Records,
@@ -145,7 +145,12 @@ pub async fn add(
             Err(refusal) => Err(refusal),
         };
         if let Err(refusal) = &added {
-            note_refused(records, "file.import", caller.author(), refusal);
+            note_refused(
+                records,
+                const { Operation::ImportFiles.audit_action() },
+                caller.author(),
+                refusal,
+            );
         }
         results.push(result(name, added)?);
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use wcdn_proto::{Span, pb::admin::v1 as admin};
 use wcdn_store::{
+    audit::model::AuditAction,
     keys::{
         api_key::ApiKey,
         model::{Key, KeyChange, NewKey, Settings},
@@ -296,7 +297,7 @@ fn within(
     let own = &caller.key.settings;
     let beyond = |what: &str| {
         let refusal = Refusal::BeyondCaller { what: what.to_owned() };
-        note_refused(records, "key.change", caller.author(), &refusal);
+        note_refused(records, AuditAction::KEY_CHANGE, caller.author(), &refusal);
         Err(refusal)
     };
     if let Some(scope) = own.scopes.lacks(settings.scopes) {

@@ -19,7 +19,7 @@ use wcdn_store::{
 pub use self::secrets::{add_secret, seal_secrets, secrets};
 use super::ops;
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     purge::ops::note_refused,
     records::Records,
     refusal::Refusal,
@@ -186,7 +186,12 @@ pub async fn accept(
     let accepted = records.store.in_time(acceptance).await?.map_err(Refusal::from);
     // Audit failures so that code guessing is visible.
     let (vault, member) = accepted.inspect_err(|refusal| {
-        note_refused(records, "invitation.accept", author.clone(), refusal)
+        note_refused(
+            records,
+            const { Operation::AcceptInvitation.audit_action() },
+            author.clone(),
+            refusal,
+        )
     })?;
     try_notify_edges(records, caller).await;
     Ok(admin::AcceptInvitationResponse {

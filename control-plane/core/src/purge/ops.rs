@@ -14,7 +14,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     audit::{
         author::Author,
-        model::{AuditDraft, Class, Outcome},
+        model::{AuditAction, AuditDraft, Class, Outcome},
     },
     log::{model, model::Action},
 };
@@ -93,19 +93,21 @@ pub async fn append(
     caller: &Caller,
     token: Option<String>,
 ) -> Result<admin::Change, Refusal> {
-    let (kind, by) = (action.kind(), caller.author());
+    let (audit_action, by) = (action.audit_action(), caller.author());
     let request = model::Request { action, by: by.clone(), token };
     match records.log.append(request).await.map_err(Refusal::from) {
         Ok(recorded) => Ok(recorded.to_wire()),
         Err(refusal) => {
-            note_refused(records, kind, by, &refusal);
+            if let Some(action) = audit_action {
+                note_refused(records, action, by, &refusal);
+            }
             Err(refusal)
         }
     }
 }
 
 /// What was not done is remembered, too.
-pub(crate) fn note_refused(records: &Records, action: &str, by: Author, refusal: &Refusal) {
+pub(crate) fn note_refused(records: &Records, action: AuditAction, by: Author, refusal: &Refusal) {
     let target = refusal.reason().to_owned();
     let outcome =
         if matches!(refusal, Refusal::StoreFailed) { Outcome::Failed } else { Outcome::Refused };

@@ -11,7 +11,7 @@ use wcdn_proto::{
     pb::admin::v1 as admin,
 };
 use wcdn_store::{
-    audit::model::{AuditDraft, Class},
+    audit::model::{AuditAction, AuditDraft, Class},
     files::model::FileName,
     now_ms,
     signed_urls::{LinkKeyRefused, model::MAX_LINK_KEYS},
@@ -19,7 +19,7 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::{Access, Caller},
+    auth::{Access, Caller, Operation},
     files::ops::{FileView, encode_path},
     keys::ops,
     records::Records,
@@ -60,7 +60,7 @@ pub async fn create(
         Link { until_s: expires_at_s, key, covers, is_head_only: request.head_only, network };
     let signed = link.sign(&secret, &path);
     let path = signed_url_path(&signed, vault_segment(&vault, &request.vault), &path, covers);
-    record_audit(records, caller, "link.create", &vault);
+    record_audit(records, caller, const { Operation::CreateLink.audit_action() }, &vault);
     let url = |(region, base): (String, String)| (region, format!("{base}{path}"));
     let urls = view.regions().into_iter().map(url).collect();
     Ok(admin::CreateLinkResponse { path, urls, until_ms: expires_at_s.saturating_mul(1_000) })
@@ -74,7 +74,7 @@ pub async fn secret(
 ) -> Result<admin::GetLinkSecretResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
     let (number, secret) = current_signing_key(records, access, &vault).await?;
-    record_audit(records, caller, "link.secret", &vault);
+    record_audit(records, caller, const { Operation::GetLinkSecret.audit_action() }, &vault);
     let secret = Bytes::copy_from_slice(secret.as_bytes());
     Ok(admin::GetLinkSecretResponse { secret, number })
 }
@@ -119,7 +119,7 @@ async fn current_signing_key(
 }
 
 /// Records in the audit log who issued a signed URL or read the secret, because using the URL needs no API key.
-fn record_audit(records: &Records, caller: &Caller, action: &str, vault: &Vault) {
+fn record_audit(records: &Records, caller: &Caller, action: AuditAction, vault: &Vault) {
     let draft = AuditDraft::done(Class::Operation, action, caller.author());
     let target = vault.id.to_string();
     records.audit.note_often(AuditDraft { target, ..draft }, Instant::now());

@@ -30,7 +30,7 @@ pub use self::{
 };
 use super::{Intake, NewUpload, UploadSpec, UploadStream};
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     files::{ops, ops::FileView},
     ops::parse,
     purge::ops::note_refused,
@@ -50,7 +50,14 @@ pub async fn ingest(
     bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
     let result = intake.ingest(spec, bytes).await;
-    result.inspect_err(|refusal| note_refused(records, "file.upload", spec.author.clone(), refusal))
+    result.inspect_err(|refusal| {
+        note_refused(
+            records,
+            const { Operation::UploadFile.audit_action() },
+            spec.author.clone(),
+            refusal,
+        )
+    })
 }
 
 pub async fn stream(

@@ -19,7 +19,13 @@ use wcdn_store::{
 
 pub use self::deliveries::{list as list_deliveries, resend, test};
 use super::WebhookSender;
-use crate::{auth::Caller, ops::parse, records::Records, refusal::Refusal, vaults::ops};
+use crate::{
+    auth::{Caller, Operation},
+    ops::parse,
+    records::Records,
+    refusal::Refusal,
+    vaults::ops,
+};
 
 /// Maximum number of event patterns, and of vaults, per webhook.
 const MAX_FILTER_ENTRIES: usize = 100;
@@ -178,7 +184,11 @@ pub async fn send_event(
         sender_id: caller.key.id.as_str(),
     };
     let body = message_from(Some(origin), &kind, now_ms(), &data);
-    let draft = AuditDraft::done(Class::Operation, "event.send", caller.author());
+    let draft = AuditDraft::done(
+        Class::Operation,
+        const { Operation::SendEvent.audit_action() },
+        caller.author(),
+    );
     records.audit.note_often(AuditDraft { target: kind.clone(), ..draft }, Instant::now());
     let mut event = Event { kind, body, ..Event::default() };
     if let Some(vault) = vault {

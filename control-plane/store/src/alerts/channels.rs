@@ -4,7 +4,12 @@ use serde_json::json;
 use wcdn_proto::pb::admin::v1::{ChannelKind, Severity};
 
 use super::{RowLimitReached, append_audit, deliveries::DELIVERED};
-use crate::{Store, StoreError, audit::author::Author, db::row::from_row, number, sql};
+use crate::{
+    Store, StoreError,
+    audit::{author::Author, model::AuditAction},
+    db::row::from_row,
+    number, sql,
+};
 
 /// Maximum number of channels. Each can be slow to deliver to.
 const MAX_CHANNELS: i64 = 50;
@@ -109,7 +114,8 @@ impl Store {
             "kind": channel.kind.as_str_name(), "least": channel.min_severity.as_str_name(),
             "enabled": channel.enabled,
         });
-        append_audit(&mut tx, "alert_channel.set", &channel.name, detail, author).await?;
+        append_audit(&mut tx, AuditAction::ALERT_CHANNEL_SET, &channel.name, detail, author)
+            .await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -144,7 +150,7 @@ impl Store {
             .bind(name)
             .execute(&mut *tx)
             .await?;
-        append_audit(&mut tx, "alert_channel.delete", name, json!({}), author).await?;
+        append_audit(&mut tx, AuditAction::ALERT_CHANNEL_DELETE, name, json!({}), author).await?;
         tx.commit().await?;
         Ok(true)
     }

@@ -13,8 +13,11 @@ use super::{
     model::{AlertChanges, AlertTimes, Notice, NoticeDisposition, ResolvedAlert, RuleSubject},
 };
 use crate::{
-    Store, StoreError, Tx, audit, audit::model::AuditDraft, db::row::from_row, jobs::Fence, number,
-    sql,
+    Store, StoreError, Tx, audit,
+    audit::model::{AuditAction, AuditDraft},
+    db::row::from_row,
+    jobs::Fence,
+    number, sql,
 };
 
 /// Maximum number of notifications loaded at once. Those for one channel are merged into one message.
@@ -65,7 +68,7 @@ impl Store {
             let detail = json!({
                 "rule": alert.rule, "subject": alert.subject, "severity": severity, "summary": alert.summary,
             });
-            drafts.push(AuditDraft::system("alert.begin", alert.id.clone(), detail));
+            drafts.push(AuditDraft::system(AuditAction::ALERT_BEGIN, alert.id.clone(), detail));
         }
         for ResolvedAlert { id, rule_subject: watched, reason: why } in &changes.resolved {
             let notified: Option<String> = sqlx::query_scalar(
@@ -79,7 +82,7 @@ impl Store {
                 queue(&mut tx, channel, id, true, times).await?;
             }
             let detail = json!({"rule": watched.rule, "subject": watched.subject, "why": why});
-            drafts.push(AuditDraft::system("alert.end", id.clone(), detail));
+            drafts.push(AuditDraft::system(AuditAction::ALERT_END, id.clone(), detail));
         }
         for (alert, channels) in &changes.channels {
             for channel in channels {

@@ -7,7 +7,12 @@ use super::{
     buckets::{Step, Subject},
     contents::trim_finished_day,
 };
-use crate::{Store, StoreError, audit, audit::model::AuditDraft, jobs::Fence, number, sql};
+use crate::{
+    Store, StoreError, audit,
+    audit::model::{AuditAction, AuditDraft},
+    jobs::Fence,
+    number, sql,
+};
 
 /// Number of rows deleted per transaction. Rows with the same timestamp are deleted together, even beyond this.
 const PRUNE_BATCH_SIZE: i64 = 1_000;
@@ -58,7 +63,8 @@ impl Store {
                 .bind(sql(day_ms))
                 .execute(&mut *tx)
                 .await?;
-            audit::append(&mut tx, &[AuditDraft::system("report.daily", day, detail)]).await?;
+            audit::append(&mut tx, &[AuditDraft::system(AuditAction::REPORT_DAILY, day, detail)])
+                .await?;
             Ok(tx.commit().await?)
         })
         .await

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::{
     author::Author,
-    model::{AuditDraft, Class, detail, detail::Before},
+    model::{AuditAction, AuditDraft, Class, detail, detail::Before},
 };
 use crate::{
     log::model::{Action, CommittedChange, Request},
@@ -31,7 +31,7 @@ struct Many {
     key_id: String,
     name: String,
     address: String,
-    kind: &'static str,
+    kind: AuditAction,
 }
 
 impl ChangeEntries {
@@ -43,10 +43,7 @@ impl ChangeEntries {
         before: &Before,
         files: Vec<AffectedFile>,
     ) {
-        if matches!(request.action, Action::MoveNames) || !request.is_noted() {
-            return;
-        }
-        let kind = request.action.kind();
+        let Some(kind) = request.action.audit_action() else { return };
         let done = AuditDraft::done(Class::Operation, kind, request.by.clone());
         let detail = detail::of(&request.action, change, before);
         let target = match &request.action {

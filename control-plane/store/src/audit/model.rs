@@ -1,9 +1,11 @@
 //! Audit log entries: actor, action, source address and outcome.
 
+mod action;
 pub(crate) mod detail;
 
 use serde_json::{Value, json};
 
+pub use self::action::AuditAction;
 use super::author::Author;
 use crate::webhooks::model::AffectedFile;
 
@@ -11,8 +13,7 @@ use crate::webhooks::model::AffectedFile;
 #[derive(Debug, Clone, PartialEq)]
 pub struct AuditDraft {
     pub class: Class,
-    /// Such as "purge" or "key.rotate".
-    pub action: String,
+    pub action: AuditAction,
     pub outcome: Outcome,
     pub author: Author,
     /// The object of the action.
@@ -44,94 +45,6 @@ pub enum Outcome {
     Failed,
 }
 
-/// Known audit actions, for use in filters. Entries written by a later version may have others.
-pub const ACTIONS: [&str; 84] = [
-    "alert.begin",
-    "alert.end",
-    "alert_channel.delete",
-    "alert_channel.fail",
-    "alert_channel.set",
-    "alert_rule.delete",
-    "alert_rule.set",
-    "audit.export",
-    "audit.lost",
-    "audit.pruned",
-    "barrier",
-    "block",
-    "certify",
-    "control_plane.start",
-    "control_plane.stop",
-    "doctor.run",
-    "event.send",
-    "file.delay",
-    "file.delete",
-    "file.fail",
-    "file.import",
-    "file.restore",
-    "file.retry",
-    "file.serve",
-    "file.store",
-    "file.trash",
-    "file.update",
-    "file.upload",
-    "file.use",
-    "hook.call",
-    "hook.create",
-    "hook.delete",
-    "import.begin",
-    "import.end",
-    "invitation.accept",
-    "invitation.create",
-    "invitation.delete",
-    "key.change",
-    "key.create",
-    "key.expiring",
-    "key.refused",
-    "key.revoke",
-    "key.rotate",
-    "key.sign_in",
-    "key.update",
-    "key.used",
-    "link.create",
-    "link.rotate",
-    "link.secret",
-    "log.begun_anew",
-    "member.remove",
-    "member.set",
-    "node.cordon",
-    "node.forget",
-    "node.lost",
-    "node.registered",
-    "node.stopped",
-    "node.uncordon",
-    "node.warm",
-    "origins",
-    "origins.probe",
-    "pin",
-    "preload",
-    "publisher.failing",
-    "purge",
-    "region.scale",
-    "report.daily",
-    "silence.create",
-    "silence.delete",
-    "tusky.write",
-    "unblock",
-    "unpin",
-    "vault.create",
-    "vault.delete",
-    "vault.expiring",
-    "vault.release_name",
-    "vault.rotate",
-    "vault.seal",
-    "vault.update",
-    "webhook.create",
-    "webhook.delete",
-    "webhook.disable",
-    "webhook.rotate",
-    "webhook.update",
-];
-
 impl Class {
     /// Returns the lowercase name.
     pub fn as_str(self) -> &'static str {
@@ -156,10 +69,10 @@ impl Outcome {
 
 impl AuditDraft {
     /// Creates an entry for a successful action.
-    pub fn done(class: Class, action: &str, author: Author) -> Self {
+    pub fn done(class: Class, action: AuditAction, author: Author) -> Self {
         Self {
             class,
-            action: action.to_owned(),
+            action,
             outcome: Outcome::Done,
             author,
             target: String::new(),
@@ -170,8 +83,12 @@ impl AuditDraft {
     }
 
     /// Creates an entry for an action of the control plane itself.
-    pub fn system(action: &str, target: impl Into<String>, detail: Value) -> Self {
-        let done = Self::done(Class::System, action, Author::internal("control-plane"));
+    pub fn system(
+        action: impl Into<AuditAction>,
+        target: impl Into<String>,
+        detail: Value,
+    ) -> Self {
+        let done = Self::done(Class::System, action.into(), Author::internal("control-plane"));
         Self { target: target.into(), detail, ..done }
     }
 }

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     Store, StoreError, Tx, analytics, audit,
-    audit::model::{AuditDraft, Class},
+    audit::model::{AuditAction, AuditDraft, Class},
     db::transaction::retry_deadlocks,
     imports,
     imports::model::LinkedContent,
@@ -355,9 +355,9 @@ fn audit_draft(
     source: VersionSource<'_>,
 ) -> AuditDraft {
     let (action, blob) = match source {
-        VersionSource::Linked(link) => ("file.import", link.content.to_string()),
+        VersionSource::Linked(link) => (AuditAction::FILE_IMPORT, link.content.to_string()),
         VersionSource::Direct | VersionSource::Resumable(_) => {
-            ("file.upload", new.blob.id.to_string())
+            (AuditAction::FILE_UPLOAD, new.blob.id.to_string())
         }
     };
     let draft = AuditDraft::done(Class::Operation, action, new.author.clone());

@@ -13,7 +13,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::transaction::{lock_vaults_of, retry_deadlocks},
     now_ms, number,
@@ -97,7 +97,8 @@ impl Store {
             queue_name_change(&mut tx, &after).await?;
         }
         let detail = json!({"before": audit_snapshot(&before), "after": audit_snapshot(&after)});
-        audit::append(&mut tx, &[audit_draft("file.update", id, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPDATE, id, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -143,7 +144,7 @@ impl Store {
         }
         let (name, before) = (after.name.as_str(), before.current.number);
         let detail = json!({"name": name, "before": before, "after": number});
-        audit::append(&mut tx, &[audit_draft("file.use", id, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_draft(AuditAction::FILE_USE, id, detail, author)]).await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -183,7 +184,7 @@ impl Store {
             .await?;
         touch(&mut tx, id, now).await?;
         names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
-        let action = if is_trashed { "file.trash" } else { "file.restore" };
+        let action = if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };
         let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
         audit::append(&mut tx, &[audit_draft(action, id, detail, author)]).await?;
         tx.commit().await?;
@@ -270,7 +271,7 @@ fn audit_snapshot(file: &File) -> Value {
     })
 }
 
-fn audit_draft(action: &str, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
+fn audit_draft(action: AuditAction, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
     let draft = AuditDraft::done(Class::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }

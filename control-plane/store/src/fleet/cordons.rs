@@ -10,7 +10,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::row::from_row,
     jobs::Fence,
@@ -79,7 +79,7 @@ impl Store {
         .await?;
         if result.rows_affected() > 0 {
             let detail = json!({"reason": reason});
-            append_audit(&mut tx, "node.cordon", &cordon.node, detail, author).await?;
+            append_audit(&mut tx, AuditAction::NODE_CORDON, &cordon.node, detail, author).await?;
         }
         Ok(tx.commit().await?)
     }
@@ -99,7 +99,14 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         if result.rows_affected() > 0 {
-            append_audit(&mut tx, "node.uncordon", node, json!({"reason": reason}), author).await?;
+            append_audit(
+                &mut tx,
+                AuditAction::NODE_UNCORDON,
+                node,
+                json!({"reason": reason}),
+                author,
+            )
+            .await?;
         }
         Ok(tx.commit().await?)
     }
@@ -115,7 +122,7 @@ async fn begin(store: &Store, job_fence: Option<Fence>) -> Result<Tx, StoreError
 
 async fn append_audit(
     tx: &mut Tx,
-    action: &str,
+    action: AuditAction,
     node: &NodeId,
     detail: serde_json::Value,
     author: &Author,

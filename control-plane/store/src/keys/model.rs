@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use wcdn_proto::{KeyId, Scopes, pb::admin::v1 as admin, written::is_invisible};
 
 use super::api_key::{ApiKeyHash, Pepper};
-use crate::{audit::author, revision::Replaces};
+use crate::{audit::author, audit::model::AuditAction, revision::Replaces};
 
 /// A key as it is stored: never its text.
 #[derive(Debug, Clone)]
@@ -279,13 +279,13 @@ impl Key {
 }
 
 impl KeyChange {
-    /// As one word, such as "key.create".
-    pub fn kind(&self) -> &'static str {
+    /// Returns the audit action that records the change.
+    pub fn audit_action(&self) -> AuditAction {
         match self {
-            Self::Create(_) => "key.create",
-            Self::Update { .. } => "key.update",
-            Self::Rotate { .. } => "key.rotate",
-            Self::Revoke { .. } => "key.revoke",
+            Self::Create(_) => AuditAction::KEY_CREATE,
+            Self::Update { .. } => AuditAction::KEY_UPDATE,
+            Self::Rotate { .. } => AuditAction::KEY_ROTATE,
+            Self::Revoke { .. } => AuditAction::KEY_REVOKE,
         }
     }
 

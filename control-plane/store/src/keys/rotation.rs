@@ -9,7 +9,12 @@ use serde_json::json;
 use wcdn_proto::KeyId;
 
 use super::model::Settings;
-use crate::{Store, StoreError, Tx, audit, audit::model::AuditDraft, jobs::Fence, number, sql};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::model::{AuditAction, AuditDraft},
+    jobs::Fence,
+    number, sql,
+};
 
 const DAY_MS: i64 = 86_400_000;
 
@@ -104,7 +109,7 @@ impl Store {
             let is_expiry = deadline_ms == expires_at_ms;
             let detail =
                 json!({"name": name, "atMs": number(deadline_ms), "days": days, "ends": is_expiry});
-            drafts.push(AuditDraft::system("key.expiring", id, detail));
+            drafts.push(AuditDraft::system(AuditAction::KEY_EXPIRING, id, detail));
         }
         audit::append(&mut tx, &drafts).await?;
         Ok(tx.commit().await?)

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Store, StoreError, Tx, audit,
-    audit::author::Author,
+    audit::{author::Author, model::AuditAction},
     db::row::from_row,
     now_ms, number, sql,
     vaults::{
@@ -86,7 +86,7 @@ pub(crate) async fn revoke_invitations(
     for (id, vault, recipient) in deleted {
         delete_sealed_copies(tx, &vault, &recipient).await?;
         let detail = json!({"id": id, "with": key.as_str()});
-        drafts.push(audit_entry("invitation.delete", vault, detail, author));
+        drafts.push(audit_entry(AuditAction::INVITATION_DELETE, vault, detail, author));
     }
     audit::append(tx, &drafts).await
 }
@@ -139,8 +139,11 @@ impl Store {
         .execute(&mut *tx)
         .await?;
         let detail = json!({"id": new.id.as_str(), "role": new.role.as_str(), "uses": new.uses});
-        audit::append(&mut tx, &[audit_entry("invitation.create", &new.vault, detail, author)])
-            .await?;
+        audit::append(
+            &mut tx,
+            &[audit_entry(AuditAction::INVITATION_CREATE, &new.vault, detail, author)],
+        )
+        .await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -177,7 +180,11 @@ impl Store {
         let Some(recipient) = removed else { return Ok(false) };
         delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
         let detail = json!({"id": id.as_str()});
-        audit::append(&mut tx, &[audit_entry("invitation.delete", vault, detail, author)]).await?;
+        audit::append(
+            &mut tx,
+            &[audit_entry(AuditAction::INVITATION_DELETE, vault, detail, author)],
+        )
+        .await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -248,7 +255,12 @@ impl Store {
         let member = find_member(&mut tx, &vault.id, key).await?.ok_or(DAMAGED)?;
         audit::append(
             &mut tx,
-            &[audit_entry("invitation.accept", &vault.id, audit_detail(&member), author)],
+            &[audit_entry(
+                AuditAction::INVITATION_ACCEPT,
+                &vault.id,
+                audit_detail(&member),
+                author,
+            )],
         )
         .await?;
         tx.commit().await?;

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     ROWS, Store, StoreError, Tx, audit,
-    audit::author::Author,
+    audit::{author::Author, model::AuditAction},
     db::{row::from_row, statement::Statement},
     now_ms, number, sql,
     vaults::{locked, model::VaultId},
@@ -183,7 +183,8 @@ impl Store {
         .await?;
         store_sealed_copies(&mut tx, vault, copies, true).await?;
         let detail = json!({"number": secret.number, "sealedTo": copies.len()});
-        audit::append(&mut tx, &[audit_entry("vault.rotate", vault, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_ROTATE, vault, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -208,7 +209,8 @@ impl Store {
         let recipients: BTreeSet<&str> =
             copies.iter().map(|copy| copy.recipient.as_str()).collect();
         let detail = json!({"copies": copies.len(), "sealedTo": recipients.len()});
-        audit::append(&mut tx, &[audit_entry("vault.seal", vault, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_SEAL, vault, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(Ok(()))
     }

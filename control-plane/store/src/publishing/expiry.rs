@@ -8,7 +8,11 @@ use wcdn_proto::BlobId;
 pub use self::page::{ExpiryCounts, ExpiryTotals, PAGE_ROWS, Renewal};
 use super::DAMAGED;
 use crate::{
-    Store, StoreError, audit, audit::model::AuditDraft, files::names, jobs::Fence, number, sql,
+    Store, StoreError, audit,
+    audit::model::{AuditAction, AuditDraft},
+    files::names,
+    jobs::Fence,
+    number, sql,
 };
 
 /// An upcoming expiry, shared by all blobs with the same end epoch.
@@ -74,7 +78,7 @@ impl Store {
             totals.vaults.iter().filter(|(id, _)| **id > last).take(limit).collect();
         let draft = |(id, ExpiringFiles { vault, files }): &(&String, &ExpiringFiles)| {
             let detail = json!({"name": vault, "files": files, "endsAtMs": at_ms, "days": days});
-            AuditDraft::system("vault.expiring", (*id).clone(), detail)
+            AuditDraft::system(AuditAction::VAULT_EXPIRING, (*id).clone(), detail)
         };
         let drafts: Vec<AuditDraft> = vaults.iter().map(draft).collect();
         let mut tx = self.write().await?;

@@ -9,7 +9,7 @@ use wcdn_proto::{BlobId, ContentId};
 use super::{DAMAGED, blob_key::BlobKey};
 use crate::{
     Store, StoreError, audit,
-    audit::model::{AuditDraft, detail::NAMED},
+    audit::model::{AuditAction, AuditDraft, detail::NAMED},
     db::statement::Statement,
     files::log_change::Certified,
     jobs::Fence,
@@ -154,7 +154,7 @@ impl Store {
             return Ok(());
         }
         let detail = json!({"files": files.len(), "some": sample, "regions": regions});
-        let served = AuditDraft::system("file.serve", "", detail);
+        let served = AuditDraft::system(AuditAction::FILE_SERVE, "", detail);
         audit::append(&mut tx, &[AuditDraft { count: files.len() as u64, files, ..served }])
             .await?;
         Ok(tx.commit().await?)

@@ -18,9 +18,9 @@ on_both!(
     a_clock_that_was_set_back_turns_no_time_back,
 );
 
-fn draft(action: &str, name: &str) -> AuditDraft {
+fn draft(action: &'static str, name: &str) -> AuditDraft {
     let author = Author { key_id: "0123456789".to_owned(), ..Author::internal(name) };
-    let done = AuditDraft::done(Class::Operation, action, author);
+    let done = AuditDraft::done(Class::Operation, action.into(), author);
     AuditDraft { target: "t".to_owned(), detail: json!({"a": [1, "é\"\n"]}), ..done }
 }
 

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     Store, StoreError, Tx, audit,
-    audit::author::Author,
+    audit::{author::Author, model::AuditAction},
     files::{names, tags},
     members, sql,
 };
@@ -120,7 +120,8 @@ impl Store {
         if is_renamed {
             detail[reserved::AUDIT_FIELD] = json!(before.name);
         }
-        audit::append(&mut tx, &[audit_entry("vault.update", id, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_UPDATE, id, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(Ok(after))
     }
@@ -147,7 +148,8 @@ impl Store {
         names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
         let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
         detail[reserved::AUDIT_FIELD] = json!(vault.name);
-        audit::append(&mut tx, &[audit_entry("vault.delete", id, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_DELETE, id, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(Ok(()))
     }

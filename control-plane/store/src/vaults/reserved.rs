@@ -12,7 +12,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::statement::Statement,
     now_ms, number, sql,
@@ -128,7 +128,8 @@ impl Store {
                 .await?;
         let Some((owner, target)) = released else { return Ok(false) };
         let detail = json!({"name": name, "owner": owner});
-        let draft = AuditDraft::done(Class::Operation, "vault.release_name", author.clone());
+        let draft =
+            AuditDraft::done(Class::Operation, AuditAction::VAULT_RELEASE_NAME, author.clone());
         audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
         tx.commit().await?;
         Ok(true)
@@ -197,7 +198,7 @@ async fn freed_name(
     if !detail[AUDIT_FIELD].is_null() {
         return Ok(None);
     }
-    if action == "vault.delete" {
+    if action == AuditAction::VAULT_DELETE.as_str() {
         return Ok(text(&detail["name"]).zip(owner(detail)));
     }
     // An update records only the new name.

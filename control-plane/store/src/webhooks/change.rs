@@ -9,7 +9,10 @@ use super::{
 };
 use crate::{
     Store, StoreError, Tx, audit,
-    audit::{author::Author, model::AuditDraft},
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditDraft},
+    },
     now_ms, sql,
     vaults::model::VaultId,
 };
@@ -63,7 +66,7 @@ pub(crate) async fn disable_for_key(tx: &mut Tx, key: &str) -> Result<(), StoreE
 
 fn disable_audit_entry(id: &str, name: &str, creator: &str, reason: &str) -> AuditDraft {
     let detail = json!({"name": name, "reason": reason, "madeBy": creator});
-    AuditDraft::system("webhook.disable", id, detail)
+    AuditDraft::system(AuditAction::WEBHOOK_DISABLE, id, detail)
 }
 
 impl Store {
@@ -110,7 +113,8 @@ impl Store {
             .await?;
         }
         let detail = json!({"before": audit_detail(&before), "after": audit_detail(&after)});
-        audit::append(&mut tx, &[audit_entry("webhook.update", id, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::WEBHOOK_UPDATE, id, detail, author)])
+            .await?;
         update_subscriptions(&mut tx).await?;
         let after = find(&mut tx, id.as_str()).await?.ok_or(DAMAGED)?;
         tx.commit().await?;
@@ -133,7 +137,8 @@ impl Store {
             .await?;
         let Some(webhook) = find(&mut tx, id.as_str()).await? else { return Ok(None) };
         let detail = json!({"name": webhook.name, "formerUntilMs": former_until_ms});
-        audit::append(&mut tx, &[audit_entry("webhook.rotate", id, detail, author)]).await?;
+        audit::append(&mut tx, &[audit_entry(AuditAction::WEBHOOK_ROTATE, id, detail, author)])
+            .await?;
         tx.commit().await?;
         Ok(Some(webhook))
     }
@@ -151,8 +156,11 @@ impl Store {
                 .fetch_optional(&mut *tx)
                 .await?;
         let Some(name) = name else { return Ok(false) };
-        audit::append(&mut tx, &[audit_entry("webhook.delete", id, json!({"name": name}), author)])
-            .await?;
+        audit::append(
+            &mut tx,
+            &[audit_entry(AuditAction::WEBHOOK_DELETE, id, json!({"name": name}), author)],
+        )
+        .await?;
         update_subscriptions(&mut tx).await?;
         tx.commit().await?;
         Ok(true)

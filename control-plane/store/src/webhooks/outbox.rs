@@ -11,7 +11,7 @@ use self::files::VersionSnapshot;
 use super::model::{AffectedFile, Event, events::of_action, message};
 use crate::{
     ROWS, StoreError, Tx,
-    audit::model::{AuditDraft, Outcome},
+    audit::model::{AuditAction, AuditDraft, Outcome},
     db::statement::Statement,
     number,
 };
@@ -27,7 +27,7 @@ pub(crate) async fn enqueue_for_audit(
     let is_subscribed = |kind: &str| subscriptions.iter().any(|pattern| pattern.matches(kind));
     let mut events = Vec::new();
     for draft in drafts.iter().filter(|draft| draft.outcome == Outcome::Done) {
-        if of_action(&draft.action).iter().any(|kind| is_subscribed(kind)) {
+        if of_action(draft.action).iter().any(|kind| is_subscribed(kind)) {
             events.extend(events_for_entry(tx, draft).await?);
         }
     }
@@ -90,11 +90,17 @@ impl EventDraft {
 
 /// Converts an audit entry to its webhook events.
 async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDraft>, StoreError> {
-    let kinds = of_action(&draft.action);
+    let kinds = of_action(draft.action);
     let kind = kinds.first().copied().unwrap_or_default();
-    let class = draft.action.split('.').next().unwrap_or_default();
-    Ok(match (class, draft.action.as_str()) {
-        (_, "certify" | "file.store" | "file.delay" | "file.fail") => {
+    let class = draft.action.as_str().split('.').next().unwrap_or_default();
+    Ok(match (class, draft.action) {
+        (
+            _,
+            AuditAction::CERTIFY
+            | AuditAction::FILE_STORE
+            | AuditAction::FILE_DELAY
+            | AuditAction::FILE_FAIL,
+        ) => {
             let blobs = draft.files.iter().filter_map(|file| match file {
                 AffectedFile::WithContent(blob) => Some(blob.clone()),
                 AffectedFile::Deleted { .. } | AffectedFile::Version { .. } => None,
@@ -102,8 +108,8 @@ async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDr
             let files = VersionSnapshot::of_blobs(tx, blobs.collect()).await?;
             files.iter().map(|file| file.to_event(kind, draft)).collect()
         }
-        (_, "file.delete") => files::deletion_events(tx, draft).await?,
-        (_, "file.serve") => {
+        (_, AuditAction::FILE_DELETE) => files::deletion_events(tx, draft).await?,
+        (_, AuditAction::FILE_SERVE) => {
             let files = VersionSnapshot::of_versions(tx, &draft.files).await?;
             files.iter().map(|file| file.to_event(kind, draft)).collect()
         }
@@ -121,7 +127,7 @@ async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDr
             let creator = draft.detail["madeBy"].as_str().unwrap_or_default();
             vec![key_event(tx, kind, creator, draft).await?]
         }
-        (_, "origins") => origin_events(draft),
+        (_, AuditAction::ORIGINS) => origin_events(draft),
         _ => vec![EventDraft::new(kind, subject(draft), audit_payload(draft))],
     })
 }

@@ -57,7 +57,7 @@ async fn make(store: &Store, name: &str, events: &[&str]) -> Webhook {
 }
 
 /// Writes down that something happened to a node.
-async fn happen(store: &Store, action: &str, node: &str) {
+async fn happen(store: &Store, action: &'static str, node: &str) {
     let mut tx = store.write().await.unwrap();
     audit::append(&mut tx, &[AuditDraft::system(action, node, json!({}))]).await.unwrap();
     tx.commit().await.unwrap();

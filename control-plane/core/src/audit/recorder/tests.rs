@@ -4,13 +4,13 @@ use super::*;
 
 fn used() -> AuditDraft {
     let author = Author { key_id: "0123456789".to_owned(), ..crate::testing::author("ci") };
-    AuditDraft::done(Class::Authentication, "key.used", author)
+    AuditDraft::done(Class::Authentication, AuditAction::KEY_USED, author)
 }
 
 /// A call without a key that was refused.
 fn refused(reason: &str, address: IpAddr) -> AuditDraft {
     let author = Author { address: address.to_string(), ..Author::default() };
-    let done = AuditDraft::done(Class::Authentication, "key.refused", author);
+    let done = AuditDraft::done(Class::Authentication, AuditAction::KEY_REFUSED, author);
     AuditDraft { outcome: Outcome::Refused, target: reason.to_owned(), ..done }
 }
 
@@ -50,7 +50,7 @@ async fn what_there_is_no_room_for_is_counted() {
     }
     let taken = recorder.take(Instant::now(), false);
     assert_eq!((taken.len(), taken[MAX_WAITING].count), (MAX_WAITING + 1, 7));
-    assert_eq!(taken[MAX_WAITING].action, "audit.lost");
+    assert_eq!(taken[MAX_WAITING].action.as_str(), "audit.lost");
 }
 
 #[tokio::test(start_paused = true)]
@@ -85,7 +85,7 @@ async fn a_flood_of_strangers_is_some_entries_and_takes_nobody_the_room() {
     for network in 0..flood {
         recorder.note_often(refused("API_KEY_UNKNOWN", address(network, 1)), now);
     }
-    let operation = AuditDraft::done(Class::Operation, "audit.export", used().author);
+    let operation = AuditDraft::done(Class::Operation, AuditAction::AUDIT_EXPORT, used().author);
     recorder.note_often(used(), now);
     recorder.note(operation.clone());
     let told = recorder.take(now, true);
@@ -108,7 +108,7 @@ async fn while_nothing_can_be_written_noise_leaves_room_for_operations() {
         waiting.extend(recorder.take(begin + (minute + 1) * MINUTE, false));
         waiting.drain(..).for_each(|draft| recorder.0.lock().push(draft, MAX_WAITING_ANONYMOUS));
     }
-    let operation = AuditDraft::done(Class::Operation, "audit.export", used().author);
+    let operation = AuditDraft::done(Class::Operation, AuditAction::AUDIT_EXPORT, used().author);
     recorder.note(operation.clone());
     assert!(recorder.take(begin, true).contains(&operation));
 }

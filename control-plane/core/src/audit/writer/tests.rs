@@ -14,8 +14,8 @@ on_both!(
     a_write_whose_end_nobody_heard_of_is_there_once
 );
 
-fn draft(action: &str, name: &str) -> AuditDraft {
-    AuditDraft::done(Class::Operation, action, author(name))
+fn draft(action: &'static str, name: &str) -> AuditDraft {
+    AuditDraft::done(Class::Operation, action.into(), author(name))
 }
 
 async fn actions(store: &Store) -> Vec<String> {

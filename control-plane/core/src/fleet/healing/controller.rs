@@ -16,7 +16,10 @@ use wcdn_proto::{
 use wcdn_store::{
     StoreError,
     analytics::{Step, Subject, TrafficFilter},
-    audit::{author::Author, model::AuditDraft},
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditDraft},
+    },
     fleet::cordons::model::{Cause, Cordon},
     jobs::Fence,
     now_ms,
@@ -221,7 +224,7 @@ impl HealingController {
         let job = preloads.begin_at(&ids, node, Instant::now(), now_ms()).ok();
         if job.is_some() {
             let detail = json!({"region": region.to_string(), "blobs": ids.len()});
-            self.record_audit("node.warm", node.to_string(), detail);
+            self.record_audit(AuditAction::NODE_WARM, node.to_string(), detail);
         }
         Ok(job)
     }
@@ -274,7 +277,7 @@ impl HealingController {
                     "recommended number of edges for the region changed"
                 );
                 let detail = json!({"nodes": nodes, "wanted": wanted});
-                self.record_audit("region.scale", name.clone(), detail);
+                self.record_audit(AuditAction::REGION_SCALE, name.clone(), detail);
             }
             let wanted = scaling.recommendations(|region| regions.contains_key(region.as_str()));
             self.shared.metrics.set_desired_nodes(&wanted);
@@ -282,7 +285,7 @@ impl HealingController {
     }
 
     /// Records an action in the audit log.
-    fn record_audit(&self, action: &str, target: String, detail: Value) {
+    fn record_audit(&self, action: AuditAction, target: String, detail: Value) {
         let result = AuditDraft::system(action, target, detail);
         let author = Author::internal(super::AUDIT_AUTHOR);
         self.shared.records.audit.note(AuditDraft { author, ..result });

@@ -11,7 +11,7 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     fleet::Nodes,
     ops::{
         parse,
@@ -42,7 +42,11 @@ pub async fn begin(
         }
         other => other,
     })?;
-    let draft = AuditDraft::done(Class::Operation, "preload", caller.author());
+    let draft = AuditDraft::done(
+        Class::Operation,
+        const { Operation::Preload.audit_action() },
+        caller.author(),
+    );
     let detail = json!({"ids": ids.len(), "regions": request.regions});
     records.audit.note(AuditDraft { target: id.clone(), detail, ..draft });
     tracing::info!(job = id, by = caller.key.name, blobs = ids.len(), "preload started");

@@ -25,7 +25,7 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     ops::streams::{Responses, Sender, Streams},
     origins::Monitor,
     records::Records,
@@ -81,7 +81,11 @@ pub fn probe(
 ) -> Result<Responses<admin::ProbeOriginsResponse>, Refusal> {
     let targets = chosen(health, &request.names, request.kind())?;
     let room = streams.permit(caller)?;
-    let draft = AuditDraft::done(Class::Operation, "origins.probe", caller.author());
+    let draft = AuditDraft::done(
+        Class::Operation,
+        const { Operation::ProbeOrigins.audit_action() },
+        caller.author(),
+    );
     let detail = json!({"origins": targets.len()});
     records.audit.note_often(AuditDraft { detail, ..draft }, Instant::now());
     let health = health.clone();

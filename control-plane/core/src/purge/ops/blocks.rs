@@ -11,7 +11,7 @@ use wcdn_store::log::model::Action;
 
 use super::{append, note_refused, urls, urls::Resolver};
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     fleet::Nodes,
     ops::{page::Page, parse, parse::MAX_BLOCKED},
     records::Records,
@@ -68,7 +68,12 @@ pub async fn import(
     let most = records.log.most().blocks;
     if records.log.state().read().blocks().len() + new.len() > most {
         let refusal = Refusal::BlocksFull { most };
-        note_refused(records, "block", caller.author(), &refusal);
+        note_refused(
+            records,
+            const { Operation::ImportBlocks.audit_action() },
+            caller.author(),
+            &refusal,
+        );
         return Err(refusal);
     }
     if !dry_run {

@@ -50,10 +50,10 @@ pub(super) async fn run(
 ) -> Result<admin::Change, Refusal> {
     let deadline = caller.deadline.and_then(|deadline| deadline.checked_sub(DEADLINE_MARGIN));
     let wait_deadline = deadline.into_iter().fold(Instant::now() + JOB_WAIT_TIMEOUT, Instant::min);
-    let (mut finished, kind, store) =
-        (records.log.finished_jobs(), job.summary.kind(), &records.store);
+    let (mut finished, action, store) =
+        (records.log.finished_jobs(), job.summary.audit_action(), &records.store);
     let id = records.log.submit(store, job).await.map_err(Refusal::from);
-    let id = id.inspect_err(|refusal| note_refused(records, kind, caller.author(), refusal))?;
+    let id = id.inspect_err(|refusal| note_refused(records, action, caller.author(), refusal))?;
     loop {
         drop(
             timeout_at(wait_deadline.min(Instant::now() + POLL_INTERVAL), finished.changed()).await,
@@ -77,7 +77,7 @@ pub(crate) async fn provisional_change(
 ) -> Result<Option<admin::Change>, Refusal> {
     let job = records.store.in_time(records.store.running_job(id)).await?;
     Ok(job.map(|job| {
-        let (head, kind) = (records.log.head(), job.summary.kind().to_owned());
+        let (head, kind) = (records.log.head(), job.summary.audit_action().as_str().to_owned());
         let (id, ids, by) = (job.lease.job, job.summary.ids, job.by.name);
         CommittedChange { id, kind, first: head, last: head, committed_at_ms: 0, ids, by }.to_wire()
     }))

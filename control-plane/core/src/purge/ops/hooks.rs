@@ -6,7 +6,7 @@ use http::HeaderMap;
 use serde::Deserialize;
 use wcdn_proto::{Scope, pb::admin::v1 as admin};
 use wcdn_store::{
-    audit::author::Author,
+    audit::{author::Author, model::AuditAction},
     base32,
     keys::model::Key,
     now_ms,
@@ -55,8 +55,14 @@ pub async fn create(
     let name = parse::name(request.name)?;
     let needed = if request.all { Scope::CachePurgeAll } else { Scope::CachePurge };
     let allowed = caller.needs(needed);
-    allowed
-        .inspect_err(|refusal| note_refused(records, "hook.create", caller.author(), refusal))?;
+    allowed.inspect_err(|refusal| {
+        note_refused(
+            records,
+            const { Operation::CreateHook.audit_action() },
+            caller.author(),
+            refusal,
+        )
+    })?;
     let id = base32::encode(&rand::random::<[u8; 6]>());
     let hook = Hook {
         id: id.parse().expect("ten digits are an id"),
@@ -137,7 +143,7 @@ pub async fn recognise<'a>(
     match find(records, access, token, address, &mut author).await {
         Ok((hook, key)) => Ok(HookCall { records, access, hook, key, headers, address, author }),
         Err(refusal) => {
-            note_refused(records, "hook.call", author, &refusal);
+            note_refused(records, AuditAction::HOOK_CALL, author, &refusal);
             Err(refusal)
         }
     }
@@ -227,7 +233,7 @@ impl HookCall<'_> {
         let author = self.author.clone();
         let records = self.records;
         let done = self.pass(nodes, body).await;
-        done.inspect_err(|refusal| note_refused(records, "hook.call", author, refusal))
+        done.inspect_err(|refusal| note_refused(records, AuditAction::HOOK_CALL, author, refusal))
     }
 
     async fn pass(self, nodes: &Nodes, body: &[u8]) -> Result<admin::PurgeResponse, Refusal> {

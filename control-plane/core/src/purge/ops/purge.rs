@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use wcdn_proto::{BlobId, Purge, Removable, Scope, VaultUrl, pb::admin::v1 as admin};
 use wcdn_store::{
+    audit::model::AuditAction,
     files::log_change::Selector,
     fleet::pins::Spared,
     log::model::Action,
@@ -13,7 +14,15 @@ use wcdn_store::{
 };
 
 use super::{append, bulk, note_refused, urls};
-use crate::{auth::Caller, fleet::Nodes, ops::parse, records::Records, refusal::Refusal};
+use crate::{
+    auth::{Caller, Operation},
+    fleet::Nodes,
+    ops::parse,
+    records::Records,
+    refusal::Refusal,
+};
+
+const AUDIT_ACTION: AuditAction = Operation::Purge.audit_action();
 
 /// Number of pages that a request reads itself before it leaves a selector to a bulk job.
 const INLINE_PAGES: usize = 32;
@@ -47,7 +56,7 @@ async fn execute(
     sent: &[String],
 ) -> Result<admin::PurgeResponse, Refusal> {
     let audit_rejection =
-        |refusal: &Refusal| note_refused(records, "purge", caller.author(), refusal);
+        |refusal: &Refusal| note_refused(records, AUDIT_ACTION, caller.author(), refusal);
     if request.all {
         check_purge_all(caller).inspect_err(audit_rejection)?;
     }
@@ -133,7 +142,7 @@ async fn purge_tenant_ids(
                 Refusal::invalid("ids", format!("has a folder URL with content that {problem}"))
             }
         };
-        note_refused(records, "purge", caller.author(), &refusal);
+        note_refused(records, AUDIT_ACTION, caller.author(), &refusal);
         return Err(refusal);
     }
     let matched = ids.len() as u64;
@@ -170,7 +179,7 @@ async fn purge_files(
     let change = purge_selector(records, caller, files, request.force, token).await?;
     match change.ids {
         0 if change.id.is_empty() || !change.is_running() => {
-            note_refused(records, "purge", caller.author(), &Refusal::NoFiles);
+            note_refused(records, AUDIT_ACTION, caller.author(), &Refusal::NoFiles);
             Err(Refusal::NoFiles)
         }
         matched => Ok(admin::PurgeResponse { change: Some(change), matched }),
@@ -249,7 +258,7 @@ async fn find_idempotent_change(
     match store.in_time(store.change_by_token(&job.by.name, token)).await? {
         Some((change, digest)) if digest != job.summary.digest => {
             let refusal = Refusal::TokenReused { change: change.id };
-            note_refused(records, "purge", job.by.clone(), &refusal);
+            note_refused(records, AUDIT_ACTION, job.by.clone(), &refusal);
             Err(refusal)
         }
         found => Ok(found.map(|(change, _)| change.to_wire())),
@@ -272,6 +281,6 @@ fn reject_pinned(
     let count = pinned.len() as u64;
     pinned.truncate(3);
     let refusal = Refusal::Pinned { spared: Spared { some: pinned, count } };
-    note_refused(records, "purge", caller.author(), &refusal);
+    note_refused(records, AUDIT_ACTION, caller.author(), &refusal);
     Err(refusal)
 }

@@ -12,7 +12,7 @@ use wcdn_store::{
 
 use super::{head, ingest, note_refused};
 use crate::{
-    auth::Caller,
+    auth::{Caller, Operation},
     records::Records,
     refusal::Refusal,
     uploads::{Intake, NewUpload, Part, UploadStream, UploadWriter, spool::Spool},
@@ -170,7 +170,12 @@ async fn finish(
         Ok(spec) => {
             let finished = writer.finish(&spec).await.map(|(upload, file)| (upload, Some(file)));
             finished.inspect_err(|refusal| {
-                note_refused(records, "file.upload", caller.author(), refusal);
+                note_refused(
+                    records,
+                    const { Operation::UploadFile.audit_action() },
+                    caller.author(),
+                    refusal,
+                );
             })
         }
         Err(refusal) => {

@@ -117,7 +117,7 @@ fn drafts() -> Vec<AuditDraft> {
             // One is named as another one's id is, and one as its own.
             for by in [author(ID, "ci"), author("abcdefghjk", ID), author(ID, ID), author("", "")] {
                 let target = format!("{action} {}", by.name);
-                drafts.push(AuditDraft { target, ..AuditDraft::done(class, action, by) });
+                drafts.push(AuditDraft { target, ..AuditDraft::done(class, action.into(), by) });
             }
         }
     }

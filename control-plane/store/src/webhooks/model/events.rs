@@ -4,49 +4,54 @@ use std::{fmt, str::FromStr};
 
 use wcdn_proto::Scope;
 
+use crate::audit::model::AuditAction;
+
 /// The event types that each audit action can produce. Unlisted actions produce no events.
-const EVENTS_BY_ACTION: [(&str, &[&str]); 40] = [
-    ("alert.begin", &["system.alert_began"]),
-    ("alert.end", &["system.alert_ended"]),
-    ("block", &["cache.blocked"]),
-    ("certify", &["file.certified"]),
-    ("control_plane.start", &["system.control_plane_started"]),
-    ("control_plane.stop", &["system.control_plane_stopped"]),
-    ("file.delay", &["file.delayed"]),
-    ("file.delete", &["file.deleted"]),
-    ("file.fail", &["file.failed"]),
+const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
+    (AuditAction::ALERT_BEGIN, &["system.alert_began"]),
+    (AuditAction::ALERT_END, &["system.alert_ended"]),
+    (AuditAction::BLOCK, &["cache.blocked"]),
+    (AuditAction::CERTIFY, &["file.certified"]),
+    (AuditAction::CONTROL_PLANE_START, &["system.control_plane_started"]),
+    (AuditAction::CONTROL_PLANE_STOP, &["system.control_plane_stopped"]),
+    (AuditAction::FILE_DELAY, &["file.delayed"]),
+    (AuditAction::FILE_DELETE, &["file.deleted"]),
+    (AuditAction::FILE_FAIL, &["file.failed"]),
     // The same bytes may already be on Walrus.
-    ("file.import", &["file.uploaded", "file.certified"]),
-    ("file.restore", &["file.updated"]),
-    ("file.serve", &["file.served"]),
-    ("file.store", &[STORING]),
-    ("file.trash", &["file.updated"]),
-    ("file.update", &["file.updated"]),
-    ("file.upload", &["file.uploaded", "file.certified"]),
-    ("file.use", &["file.updated"]),
-    ("key.create", &["key.created"]),
-    ("key.expiring", &["key.expiring"]),
-    ("key.revoke", &["key.revoked"]),
-    ("key.rotate", &["key.rotated"]),
-    ("key.update", &["key.updated"]),
-    ("log.begun_anew", &["system.log_begun_anew"]),
-    ("node.cordon", &["system.node_cordoned"]),
-    ("node.lost", &["system.node_lost"]),
-    ("node.registered", &["system.node_registered"]),
-    ("node.uncordon", &["system.node_uncordoned"]),
-    ("origins", &["system.origin_ejected", "system.origin_returned", "system.origins_changed"]),
-    ("pin", &["cache.pinned"]),
-    ("publisher.failing", &["system.publisher_failing"]),
-    ("purge", &["cache.purged"]),
-    ("region.scale", &["system.region_scaled"]),
-    ("report.daily", &["report.daily"]),
-    ("unblock", &["cache.unblocked"]),
-    ("unpin", &["cache.unpinned"]),
-    ("vault.create", &["vault.created"]),
-    ("vault.delete", &["vault.deleted"]),
-    ("vault.expiring", &["file.expiring"]),
-    ("vault.update", &["vault.updated"]),
-    ("webhook.disable", &["webhook.disabled"]),
+    (AuditAction::FILE_IMPORT, &["file.uploaded", "file.certified"]),
+    (AuditAction::FILE_RESTORE, &["file.updated"]),
+    (AuditAction::FILE_SERVE, &["file.served"]),
+    (AuditAction::FILE_STORE, &[STORING]),
+    (AuditAction::FILE_TRASH, &["file.updated"]),
+    (AuditAction::FILE_UPDATE, &["file.updated"]),
+    (AuditAction::FILE_UPLOAD, &["file.uploaded", "file.certified"]),
+    (AuditAction::FILE_USE, &["file.updated"]),
+    (AuditAction::KEY_CREATE, &["key.created"]),
+    (AuditAction::KEY_EXPIRING, &["key.expiring"]),
+    (AuditAction::KEY_REVOKE, &["key.revoked"]),
+    (AuditAction::KEY_ROTATE, &["key.rotated"]),
+    (AuditAction::KEY_UPDATE, &["key.updated"]),
+    (AuditAction::LOG_BEGUN_ANEW, &["system.log_begun_anew"]),
+    (AuditAction::NODE_CORDON, &["system.node_cordoned"]),
+    (AuditAction::NODE_LOST, &["system.node_lost"]),
+    (AuditAction::NODE_REGISTERED, &["system.node_registered"]),
+    (AuditAction::NODE_UNCORDON, &["system.node_uncordoned"]),
+    (
+        AuditAction::ORIGINS,
+        &["system.origin_ejected", "system.origin_returned", "system.origins_changed"],
+    ),
+    (AuditAction::PIN, &["cache.pinned"]),
+    (AuditAction::PUBLISHER_FAILING, &["system.publisher_failing"]),
+    (AuditAction::PURGE, &["cache.purged"]),
+    (AuditAction::REGION_SCALE, &["system.region_scaled"]),
+    (AuditAction::REPORT_DAILY, &["report.daily"]),
+    (AuditAction::UNBLOCK, &["cache.unblocked"]),
+    (AuditAction::UNPIN, &["cache.unpinned"]),
+    (AuditAction::VAULT_CREATE, &["vault.created"]),
+    (AuditAction::VAULT_DELETE, &["vault.deleted"]),
+    (AuditAction::VAULT_EXPIRING, &["file.expiring"]),
+    (AuditAction::VAULT_UPDATE, &["vault.updated"]),
+    (AuditAction::WEBHOOK_DISABLE, &["webhook.disabled"]),
 ];
 
 /// An event that wildcards do not match: subscribers to all file events rely on `file.certified` directly following an
@@ -74,7 +79,7 @@ pub struct InvalidPattern {
 }
 
 /// Returns the event types that an audit action can produce.
-pub(crate) fn of_action(action: &str) -> &'static [&'static str] {
+pub(crate) fn of_action(action: AuditAction) -> &'static [&'static str] {
     EVENTS_BY_ACTION.iter().find(|(name, _)| *name == action).map_or(&[], |(_, kinds)| *kinds)
 }
 
@@ -166,21 +171,19 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::audit::model::ACTIONS;
 
     #[test]
     fn every_event_is_of_something_that_is_written_down_and_is_in_the_manual() {
         let manual = include_str!("../../../../../docs/reference/events.md");
-        for (action, kinds) in EVENTS_BY_ACTION {
-            assert!(ACTIONS.contains(&action), "{action}");
-            for kind in kinds {
+        for (_, kinds) in EVENTS_BY_ACTION {
+            for kind in *kinds {
                 assert!(
                     manual.contains(&format!("`{kind}`")),
                     "docs/reference/events.md lacks {kind}"
                 );
             }
         }
-        assert!(of_action("key.used").is_empty());
+        assert!(of_action(AuditAction::KEY_USED).is_empty());
     }
 
     #[test]

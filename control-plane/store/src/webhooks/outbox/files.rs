@@ -121,7 +121,7 @@ impl VersionSnapshot {
         });
         if kind == "file.updated" {
             // The operation: "update", "use", "trash" or "restore".
-            data["change"] = json!(draft.action.split('.').nth(1));
+            data["change"] = json!(draft.action.as_str().split('.').nth(1));
         }
         if kind == "file.served" {
             data["regions"] = draft.detail["regions"].clone();
