@@ -3,7 +3,7 @@
 //! - `config`: configuration keys, defaults and validation
 //! - `store`: the data model and SQL
 //! - `core`: operations and background jobs
-//! - `api`: the REST and gRPC servers
+//! - `grpc`, `rest`: the API servers
 //! - `ui`: the embedded dashboard and guides
 //!
 //! [`start`] takes configuration, bound sockets and a shutdown token, and nothing else.

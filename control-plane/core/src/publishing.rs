@@ -1,19 +1,5 @@
 //! Publishing uploads to Walrus, and renewing them for as long as they are needed.
 //!
-//! - `plan`: what to store next, and which small files share a quilt
-//! - `worker`: the workers, from reading the spool to notifying the edges
-//! - `quilts`: batching small files into one blob
-//! - `publish`: requests to publishers, with failover
-//! - `payments`: attempts that may have been paid, and where they are retried
-//! - `publishers`: ranking publishers
-//! - `endpoints`, `tusky`: Tusky accounts, and the files of vaults that are stored there
-//! - `end_epoch`: the end epoch of such files
-//! - `classify`, `price`: classifying failures, and estimating costs
-//! - `preload`: preloading certified blobs into the regions
-//! - `expiry`, `renewals`: expiry warnings and automatic renewal
-//! - `fetching`, `columns`: downloading a blob back into the spool, and reading a quilt there
-//! - `metrics`: Prometheus metrics
-//!
 //! One control plane at a time, the leader, does all of this. It records each step in the store before performing it,
 //! so that a successor can resume. Blobs are permanent, so a repeated request finds a blob that was already paid for.
 
@@ -33,6 +19,7 @@ mod publish;
 mod publishers;
 mod quilts;
 mod renewals;
+mod request;
 mod tusky;
 mod worker;
 

@@ -2,6 +2,7 @@
 
 use std::{io, sync::Arc, time::Duration};
 
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use serde_json::json;
@@ -10,7 +11,6 @@ use tokio::{
     time::Instant,
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use wcdn_api::{grpc, rest, rest::Cors};
 use wcdn_config::{Config, Limits};
 use wcdn_core::{
     analytics,
@@ -51,6 +51,8 @@ use wcdn_daemon::{
     health::Health,
     proxy::{Proxies, Proxy},
 };
+use wcdn_grpc::server as grpc;
+use wcdn_rest::server::{self as rest, Cors};
 use wcdn_store::{
     Location, Store, StoreError,
     audit::model::{AuditAction, AuditDraft},
@@ -100,6 +102,23 @@ const CERTIFICATE_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 /// # Errors
 /// [`StartError`], before anything is served.
 pub async fn start(
+    config: Config,
+    listeners: Listeners,
+    shutdown: CancellationToken,
+) -> Result<ControlPlane, StartError> {
+    start_boxed(config, listeners, shutdown).await
+}
+
+/// Boxes the startup future, so that it is compiled here once, and not again in every crate that awaits [`start`].
+fn start_boxed(
+    config: Config,
+    listeners: Listeners,
+    shutdown: CancellationToken,
+) -> BoxFuture<'static, Result<ControlPlane, StartError>> {
+    Box::pin(start_components(config, listeners, shutdown))
+}
+
+async fn start_components(
     config: Config,
     listeners: Listeners,
     shutdown: CancellationToken,

@@ -1,146 +1,36 @@
-//! API keys: what they are, never the keys themselves.
+//! Storage of API keys: their settings, hashes, rotation schedules and usage. Secrets are never stored.
 
 pub mod api_key;
 pub(crate) mod change;
 pub mod model;
 mod rotation;
+pub(crate) mod row;
 pub(crate) mod usage;
 mod vaults;
 
 use std::collections::HashMap;
 
-use ipnet::IpNet;
 use serde_json::json;
 use wcdn_proto::{KeyId, KeyState, Scopes};
 
 pub use self::change::KeyRefused;
-pub(crate) use self::change::{change, networks};
+pub(crate) use self::change::change;
 use self::{
     api_key::{ApiKey, ApiKeyHash, Pepper},
-    model::{Key, KeyHashes, NewKey, Presented, Rotation, Settings, Use},
+    model::{Key, KeyHashes, NewKey, Presented, Settings, Use},
+    row::{Row, select},
 };
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
-    db::{row::from_row, statement::Statement},
-    keys, now_ms, number, sql,
+    db::statement::Statement,
+    now_ms, number, sql,
 };
 
 const PEPPER: &str = "api keys";
-
-/// What stands among the vaults of a key that touches only what is shared with it. It is none, so that the version before, which
-/// knows nothing of members, lets the key touch nothing, and not everything.
-const MEMBER_ONLY: &str = "(members only)";
-
-from_row! {
-    struct Row {
-        id: String,
-        name: String,
-        scopes: String,
-        vaults: String,
-        owners: String,
-        networks: String,
-        per_minute: i64,
-        expires_at_ms: i64,
-        max_file: i64,
-        max_bytes: i64,
-        created_at_ms: i64,
-        created_by: String,
-        rotated_at_ms: i64,
-        revoked_at_ms: i64,
-        revision: i64,
-        previous_until_ms: i64,
-        used_at_ms: i64,
-        used_from: String,
-        uploaded_bytes: i64,
-        rotate_days: i64,
-        rotate_at_ms: i64,
-        ends_unrotated: i64,
-    }
-}
-
-/// What makes a [`Row`] of a key `k`.
-macro_rules! row {
-    ($and:literal) => {
-        concat!(
-            "SELECT k.id, k.name, k.scopes, k.vaults, k.owners, k.networks, k.per_minute, k.expires_at_ms, \
-             k.max_file, k.max_bytes, k.created_at_ms, k.created_by, k.rotated_at_ms, k.revoked_at_ms, \
-             k.revision, k.rotate_days, k.rotate_at_ms, k.ends_unrotated, \
-             COALESCE((SELECT MAX(t.until_ms) FROM api_key_texts t WHERE t.key = k.id), 0) \
-             AS previous_until_ms, COALESCE(u.used_at_ms, 0) AS used_at_ms, \
-             COALESCE(u.address, '') AS used_from, \
-             CAST(COALESCE((SELECT SUM(b.bytes) FROM api_key_bytes b WHERE b.name = k.name), 0) AS BIGINT) \
-             AS uploaded_bytes \
-             FROM api_keys k LEFT JOIN api_key_uses u ON u.key = k.id ",
-            $and
-        )
-    };
-}
-
-impl Row {
-    fn key(self) -> Result<Key, StoreError> {
-        let damaged = StoreError::Damaged { what: "API key" };
-        let networks: Result<Vec<IpNet>, _> =
-            self.networks.split_whitespace().map(str::parse).collect();
-        // A scope of a later version is none that this one has.
-        let mut scopes = Scopes::NONE;
-        for name in self.scopes.split_whitespace() {
-            drop(scopes.add(name));
-        }
-        let Ok(networks) = networks else { return Err(damaged) };
-        let (marks, vaults): (Vec<&str>, Vec<&str>) =
-            self.vaults.lines().partition(|line| *line == MEMBER_ONLY);
-        let settings = Settings {
-            scopes,
-            member_only: !marks.is_empty(),
-            vaults: vaults.into_iter().map(str::to_owned).collect(),
-            owners: self.owners.lines().map(str::to_owned).collect(),
-            networks,
-            per_minute: u32::try_from(self.per_minute).unwrap_or(0),
-            expires_at_ms: number(self.expires_at_ms),
-            max_file: number(self.max_file),
-            max_bytes: number(self.max_bytes),
-            rotation: Rotation {
-                every_days: u32::try_from(self.rotate_days).unwrap_or(0),
-                ends: self.ends_unrotated != 0,
-            },
-        };
-        Ok(Key {
-            id: self.id.parse().map_err(|_| damaged)?,
-            name: self.name,
-            settings,
-            created_at_ms: number(self.created_at_ms),
-            created_by: self.created_by,
-            rotated_at_ms: number(self.rotated_at_ms),
-            rotate_at_ms: number(self.rotate_at_ms),
-            previous_until_ms: number(self.previous_until_ms),
-            revoked_at_ms: number(self.revoked_at_ms),
-            used_at_ms: number(self.used_at_ms),
-            used_from: self.used_from,
-            uploaded_bytes: number(self.uploaded_bytes),
-            revision: number(self.revision),
-        })
-    }
-}
-
-/// What a key is bound to, as it is stored.
-fn bound_to(settings: &Settings) -> String {
-    let mark = settings.member_only.then_some(MEMBER_ONLY);
-    mark.into_iter()
-        .chain(settings.vaults.iter().map(String::as_str))
-        .collect::<Vec<_>>()
-        .join("\n")
-}
-
-/// A key as it is in a transaction.
-pub(crate) async fn present(tx: &mut Tx, id: &KeyId) -> Result<Option<Key>, StoreError> {
-    let row: Option<Row> =
-        sqlx::query_as(row!("WHERE k.id = $1")).bind(id.as_str()).fetch_optional(&mut **tx).await?;
-    row.map(Row::key).transpose()
-}
 
 /// The keys of these names that have not ended.
 pub(crate) async fn good(
@@ -149,7 +39,7 @@ pub(crate) async fn good(
 ) -> Result<Vec<Key>, StoreError> {
     let mut select = Statement::new(
         tx,
-        row!("WHERE k.revoked_at_ms = 0 AND (k.expires_at_ms = 0 OR k.expires_at_ms > "),
+        select!("WHERE k.revoked_at_ms = 0 AND (k.expires_at_ms = 0 OR k.expires_at_ms > "),
     );
     select.bind(sql(now_ms())).push(") AND k.name IN ").list(names);
     let rows: Vec<Row> = select.build_as().fetch_all(&mut **tx).await?;
@@ -187,8 +77,10 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let Some((id, hash, until_ms)) = found else { return Ok(None) };
-        let row: Option<Row> =
-            sqlx::query_as(row!("WHERE k.id = $1")).bind(&id).fetch_optional(&self.readers).await?;
+        let row: Option<Row> = sqlx::query_as(select!("WHERE k.id = $1"))
+            .bind(&id)
+            .fetch_optional(&self.readers)
+            .await?;
         let Some(key) = row.map(Row::key).transpose()? else { return Ok(None) };
         let until_ms = (until_ms >= 0).then(|| number(until_ms));
         Ok(Some(Presented { key: key.into(), hash: stored(hash)?, until_ms }))
@@ -208,7 +100,7 @@ impl Store {
 
     /// The key of this id, or of this name if there is none.
     pub async fn key(&self, id_or_name: &str) -> Result<Option<Key>, StoreError> {
-        let row: Option<Row> = sqlx::query_as(row!(
+        let row: Option<Row> = sqlx::query_as(select!(
             "WHERE k.id = $1 OR k.name = $1 ORDER BY CASE WHEN k.id = $1 THEN 0 ELSE 1 END LIMIT 1"
         ))
         .bind(id_or_name)
@@ -225,7 +117,7 @@ impl Store {
         ended_ms: u64,
         most: u32,
     ) -> Result<Vec<Key>, StoreError> {
-        let rows: Vec<Row> = sqlx::query_as(row!(
+        let rows: Vec<Row> = sqlx::query_as(select!(
             "WHERE k.id > $1 AND ($2 = 0 OR (k.revoked_at_ms = 0 AND \
              (k.expires_at_ms = 0 OR k.expires_at_ms > $2))) ORDER BY k.id LIMIT $3"
         ))
@@ -239,7 +131,7 @@ impl Store {
 
     /// Keys that somebody of this name made, also those that have ended: what they made may be good yet.
     pub async fn keys_made_by(&self, name: &str) -> Result<Vec<Key>, StoreError> {
-        let rows: Vec<Row> = sqlx::query_as(row!("WHERE k.created_by = $1 ORDER BY k.id"))
+        let rows: Vec<Row> = sqlx::query_as(select!("WHERE k.created_by = $1 ORDER BY k.id"))
             .bind(name)
             .fetch_all(&self.readers)
             .await?;
@@ -267,9 +159,9 @@ impl Store {
         let settings = Settings { scopes, ..Settings::unrestricted() };
         let new = NewKey { id, name: name.to_owned(), text, settings };
         let mut tx = self.write().await?;
-        let is_new = keys::change::insert(&mut tx, &new, by, sql(now_ms())).await?;
+        let is_new = change::insert(&mut tx, &new, by, sql(now_ms())).await?;
         if is_new {
-            let draft = AuditDraft::done(Class::Operation, "key.create", by.clone());
+            let draft = AuditDraft::done(Class::Operation, AuditAction::KEY_CREATE, by.clone());
             let detail = json!({"name": name, "after": {"scopes": scopes.names()}});
             let draft = AuditDraft { target: new.id.to_string(), detail, ..draft };
             audit::append(&mut tx, &[draft]).await?;
@@ -325,7 +217,7 @@ pub(crate) async fn states(tx: &mut Tx) -> Result<Vec<KeyState>, StoreError> {
     let state = |(id, per_minute, expires): (String, _, _)| {
         let texts = of_key.remove(&id).unwrap_or_default();
         let id = id.parse().map_err(|_| StoreError::Damaged { what: "API key" })?;
-        keys::change::key_state(id, per_minute, expires, texts, now)
+        change::key_state(id, per_minute, expires, texts, now)
     };
     keys.into_iter().map(state).collect()
 }

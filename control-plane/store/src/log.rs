@@ -1,10 +1,11 @@
-//! Writing the log: changes get their places, their frames and their names in one transaction.
+//! Storage of the event log. One transaction assigns the positions, frames and IDs of changes.
 
 mod effect;
 pub mod follow;
 pub mod model;
 pub mod prune;
 pub mod read;
+pub(crate) mod refused;
 pub mod state;
 
 use std::{
@@ -16,6 +17,7 @@ use prost::Message as _;
 use wcdn_gossip::frame::{Frame, SigningKey};
 use wcdn_proto::{Change, Position, pb::edge::v1::OriginPool};
 
+pub use self::refused::Refused;
 use self::{
     effect::Effect,
     model::{Action, CommittedChange, Request, new_id},
@@ -24,8 +26,6 @@ use crate::{
     ROWS, Store, StoreError, Tx, audit,
     audit::change_entries::ChangeEntries,
     db::{id_limits::Quota, listen, statement::Statement},
-    fleet::pins::Spared,
-    keys::KeyRefused,
     purge::{receipts, receipts::Found},
     sql,
 };
@@ -46,39 +46,6 @@ pub struct Committed {
     pub new: Vec<CommittedChange>,
     /// The origin pool, if it is another one.
     pub pool: Option<OriginPool>,
-}
-
-/// Why one request of a transaction was not done; the others were.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Refused {
-    /// The token is of another request.
-    TokenReused {
-        /// What that became.
-        change: String,
-    },
-    /// More ids would be withheld than may be.
-    BlocksFull {
-        /// The most.
-        most: usize,
-    },
-    /// More blobs would be pinned than may be.
-    PinsFull {
-        /// The most.
-        most: usize,
-    },
-    /// What should be purged is pinned.
-    Pinned(Spared),
-    /// The key is not as it was thought to be.
-    Key(KeyRefused),
-    /// The pool that should be replaced is not the present one.
-    PoolChanged {
-        /// Of the present one.
-        revision: u64,
-    },
-    /// The caller already has the maximum number of bulk jobs.
-    TooManyJobs,
-    /// Another control plane has taken over what only one may do.
-    Superseded,
 }
 
 /// How many ids may be what.

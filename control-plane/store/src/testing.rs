@@ -1,15 +1,11 @@
 //! Fresh stores for tests, on both databases.
 
-use std::{
-    collections::BTreeMap,
-    path::PathBuf,
-    sync::atomic::{AtomicU32, Ordering::Relaxed},
-};
+use std::{collections::BTreeMap, path::PathBuf};
 
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 use tempfile::TempDir;
-use tokio::sync::OnceCell;
 use wcdn_config as config;
-use wcdn_postgres::Postgres;
+use wcdn_postgres::shared_url;
 use wcdn_proto::{BlobId, pb::edge::v1::OriginPool};
 use wcdn_store::{
     Location, Store,
@@ -18,11 +14,11 @@ use wcdn_store::{
     vaults::model::{Vault, VaultId, VaultSettings},
 };
 
-/// One server for all tests of this program; a shell ends it when the program has.
-static SERVER: OnceCell<Postgres> = OnceCell::const_new();
+/// PostgreSQL's own template, which has no tables.
+const EMPTY: &str = "template1";
 
-/// The databases that were made there.
-static DATABASES: AtomicU32 = AtomicU32::new(0);
+/// The template that has the current schema and no rows.
+const MIGRATED: &str = "migrated";
 
 /// Where a store is, and a folder beside it.
 pub(crate) struct TestStore {
@@ -47,6 +43,7 @@ macro_rules! on_both {
             }
 
             #[tokio::test]
+            #[ignore = "needs PostgreSQL"]
             async fn postgres() {
                 Box::pin(super::$test($crate::testing::Backend::Postgres)).await;
             }
@@ -63,13 +60,18 @@ impl Backend {
 
     /// The same, with something else about it.
     pub(crate) async fn fresh_with(self, change: impl FnOnce(&mut config::Store)) -> TestStore {
+        self.create(EMPTY, change).await
+    }
+
+    /// Prepares a location. On PostgreSQL, its database is a copy of `template`.
+    async fn create(self, template: &str, change: impl FnOnce(&mut config::Store)) -> TestStore {
         let folder = tempfile::tempdir().unwrap();
         let mut config = match self {
             Self::Sqlite => {
                 config::Store { path: folder.path().join("a.db"), ..Default::default() }
             }
             Self::Postgres => {
-                let url = database().await.parse().unwrap();
+                let url = copy_database(template).await.parse().unwrap();
                 config::Store { url: Some(url), max_connections: 6, ..Default::default() }
             }
         };
@@ -79,7 +81,7 @@ impl Backend {
 
     /// A fresh store.
     pub(crate) async fn store(self) -> (TestStore, Store) {
-        let fresh = self.fresh().await;
+        let fresh = self.create(MIGRATED, |_| {}).await;
         let store = fresh.open().await;
         (fresh, store)
     }
@@ -133,17 +135,39 @@ pub(crate) async fn wait_for_blocked(store: &Store, count: i64) {
     while sqlx::query_scalar::<_, i64>(BLOCKED).fetch_one(&store.readers).await.unwrap() < count {}
 }
 
-/// The URL of an empty database.
-async fn database() -> String {
-    let server = SERVER.get_or_init(|| async {
-        let mut server = Postgres::temporary().await.unwrap();
-        let settings = [("fsync", "off"), ("full_page_writes", "off"), ("max_connections", "300")];
-        server.start(&settings).await.unwrap();
-        server
-    });
-    let (server, name) = (server.await, format!("t{}", DATABASES.fetch_add(1, Relaxed)));
-    server.create_database(&name).await.unwrap();
-    server.url(&name)
+/// Copies a template on the shared PostgreSQL server, and returns the new database's URL.
+async fn copy_database(template: &str) -> String {
+    assert!(
+        std::env::args().any(|it| it == "--ignored" || it == "--include-ignored"),
+        "add #[ignore = \"needs PostgreSQL\"] to this test, so that `make test-unit` skips it"
+    );
+    // sqlx needs a host name, although it connects to the socket.
+    let url = shared_url("postgres").await.unwrap().replacen("@/", "@localhost/", 1);
+    let mut admin = PgConnection::connect(&url).await.unwrap();
+    if template == MIGRATED {
+        create_migrated_template(&mut admin).await;
+    }
+    let name = format!("t{:016x}", rand::random::<u64>());
+    let create = format!("CREATE DATABASE {name} TEMPLATE {template}");
+    admin.execute(AssertSqlSafe(create)).await.unwrap();
+    shared_url(&name).await.unwrap()
+}
+
+/// Creates the template [`MIGRATED`], unless another test has. That test may be in another process.
+async fn create_migrated_template(admin: &mut PgConnection) {
+    admin.execute("SELECT pg_advisory_lock(0)").await.unwrap();
+    let find = sqlx::query("SELECT 1 FROM pg_database WHERE datname = $1").bind(MIGRATED);
+    if admin.fetch_optional(find).await.unwrap().is_none() {
+        // The database gets its name last, so a failed migration leaves no incomplete template.
+        admin.execute("DROP DATABASE IF EXISTS migrating").await.unwrap();
+        admin.execute("CREATE DATABASE migrating").await.unwrap();
+        let url = shared_url("migrating").await.unwrap().parse().unwrap();
+        let config = config::Store { url: Some(url), ..Default::default() };
+        Location::of(&config).unwrap().open().await.unwrap();
+        let rename = format!("ALTER DATABASE migrating RENAME TO {MIGRATED}");
+        admin.execute(AssertSqlSafe(rename)).await.unwrap();
+    }
+    admin.execute("SELECT pg_advisory_unlock(0)").await.unwrap();
 }
 
 /// Returns an author without an API key.

@@ -83,18 +83,22 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(12))]
 
     #[test]
-    fn a_log_that_forgot_its_beginning_amounts_to_the_same(
-        batches in proptest::collection::vec(proptest::collection::vec(action(), 1..6), 1..8),
-        kept in 0..6_u64,
-    ) {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(async {
-            forgets(Backend::Sqlite, batches.clone(), kept).await;
-            forgets(Backend::Postgres, batches, kept).await;
-        });
+    fn a_log_that_forgot_its_beginning_amounts_to_the_same_on_sqlite(batches in batches(), kept in 0..6_u64) {
+        forgets(Backend::Sqlite, batches, kept);
+    }
+
+    #[test]
+    #[ignore = "needs PostgreSQL"]
+    fn a_log_that_forgot_its_beginning_amounts_to_the_same_on_postgres(batches in batches(), kept in 0..6_u64) {
+        forgets(Backend::Postgres, batches, kept);
     }
 }
 
+fn batches() -> impl Strategy<Value = Vec<Vec<Action>>> {
+    proptest::collection::vec(proptest::collection::vec(action(), 1..6), 1..8)
+}
+
+#[tokio::main(flavor = "current_thread")]
 async fn forgets(on: Backend, batches: Vec<Vec<Action>>, kept: u64) {
     let (_fresh, store) = on.store().await;
     let frames = batches.len() as u64;

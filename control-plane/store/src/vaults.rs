@@ -1,10 +1,6 @@
-//! Creating, finding and listing vaults.
-//!
-//! - `change`: updates and deletion
-//! - `reserved`: former names, which only their owner can reuse
-//! - `size_limit`: the operator's cap on a vault's size limit
+//! Storage of vaults, their size limits and their reserved names.
 
-mod change;
+pub mod change;
 pub mod model;
 mod reserved;
 mod size_limit;
@@ -13,13 +9,12 @@ use serde_json::{Value, json};
 use sqlx::AnyConnection;
 use unicode_normalization::UnicodeNormalization as _;
 
-pub use self::change::VaultChange;
 use self::model::{Access, Vault, VaultId, VaultScope, VaultSettings};
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::{row::from_row, statement::Statement},
     files::{names, tags},
@@ -269,7 +264,7 @@ pub(crate) async fn add(
     // An edge may have looked up this name before the vault existed.
     names::enqueue_vault(tx, &[vault.id.as_str(), &vault.name]).await?;
     let detail = json!({"name": vault.name, "after": audit_detail(&vault.settings)});
-    audit::append(tx, &[audit_entry("vault.create", &vault.id, detail, author)]).await?;
+    audit::append(tx, &[audit_entry(AuditAction::VAULT_CREATE, &vault.id, detail, author)]).await?;
     Ok(Ok(vault))
 }
 
@@ -364,7 +359,7 @@ fn audit_detail(settings: &VaultSettings) -> Value {
     })
 }
 
-fn audit_entry(action: &str, id: &VaultId, detail: Value, author: &Author) -> AuditDraft {
+fn audit_entry(action: AuditAction, id: &VaultId, detail: Value, author: &Author) -> AuditDraft {
     let draft = AuditDraft::done(Class::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }

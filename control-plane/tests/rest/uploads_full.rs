@@ -41,14 +41,10 @@ async fn patch(
 }
 
 #[tokio::test]
+#[ignore = "needs Linux namespaces"]
 async fn a_disk_that_is_full_takes_nothing_more_and_has_what_was_acknowledged() {
     let home = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(home.path().join("wcdn-data/control-plane.db.spool")).unwrap();
-    let tried = on_small_disk("true").current_dir(home.path()).output().await;
-    if !tried.as_ref().is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: nobody may mount a disk of their own here: {tried:?}");
-        return;
-    }
     let program = on_small_disk(env!("CARGO_BIN_EXE_wcdn-control-plane"));
     let process = Process::start_by(program, home.path()).await;
     let json = [("content-type", "application/json")];

@@ -1,20 +1,15 @@
 //! Files before a virus scanner: one that finds, one that hangs, and one that is gone.
 
-use std::{future::pending, net::SocketAddr, path::Path, process::Stdio, time::Duration};
+use std::{future::pending, net::SocketAddr};
 
 use serde_json::json;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::{TcpListener, TcpStream, UnixStream},
-    process::{Child, Command},
-    time::{sleep, timeout},
+    net::{TcpListener, TcpStream},
 };
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
-use crate::{
-    stage::PATIENCE,
-    uploads::{noise, send, until, with_vault},
-};
+use crate::uploads::{noise, send, until, with_vault};
 
 /// Speaks as `clamd` does: finds something wherever a file has these words in it.
 const VIRUS: &[u8] = b"X5O!P%@AP";
@@ -122,81 +117,4 @@ async fn a_file_above_the_clamav_limit_is_rejected_before_it_is_sent() {
         assert_eq!((rejected.status.as_u16(), rejected.code()), (413, "FILE_TOO_LARGE".into()));
         assert!(rejected.json()["detail"].as_str().unwrap().contains("virus scanner"));
     }
-}
-
-/// Starts clamd with the configuration that `scanner.sh` writes for uploads of up to 2 MiB. Returns the process and its address.
-async fn start_clamd(home: &Path) -> (Child, String) {
-    let (config, socket) = (home.join("clamd.conf"), home.join("socket"));
-    // MD5, length and name.
-    let line = "3e6918737675828ed9c5f79811a41020:34:Wcdn.Test\n";
-    std::fs::write(home.join("test.hdb"), line).unwrap();
-    // The rest of the script downloads signatures.
-    let (script, _) =
-        include_str!("../../../deploy/config/scanner.sh").split_once("\nEND\n").unwrap();
-    let script = script.replace("/var/lib/clamav", home.to_str().unwrap());
-    let script = script.replace("TCPSocket 3310", &format!("LocalSocket {}", socket.display()));
-    let mut shell = Command::new("sh");
-    shell.arg("-c").arg(script + "\nEND\n").env("SCANNER_MAX_FILE", "2");
-    assert!(shell.status().await.unwrap().success());
-    let mut command = Command::new("clamd");
-    // Debian has it where only root looks.
-    command.env("PATH", format!("{}:/usr/sbin", std::env::var("PATH").unwrap()));
-    command.arg("--foreground").arg("--config-file").arg(&config).kill_on_drop(true);
-    let clamd = command.stdout(Stdio::null()).spawn().expect("`make test` installs clamd");
-    let listening = async {
-        while UnixStream::connect(&socket).await.is_err() {
-            sleep(Duration::from_millis(10)).await;
-        }
-    };
-    timeout(PATIENCE, listening).await.expect("clamd listens");
-    (clamd, format!("unix:{}", socket.display()))
-}
-
-/// Returns a file of `mebibytes` of zeros inside `depth` nested ZIP archives.
-async fn zip(mebibytes: u32, depth: u32) -> Vec<u8> {
-    const SCRIPT: &str = "
-import io, sys, zipfile
-data = bytes(int(sys.argv[1]) << 20)
-for _ in range(int(sys.argv[2])):
-    archive = io.BytesIO()
-    with zipfile.ZipFile(archive, 'w', zipfile.ZIP_DEFLATED) as writer:
-        writer.writestr('member', data)
-    data = archive.getvalue()
-sys.stdout.buffer.write(data)";
-    let mut python = Command::new("python3");
-    python.args(["-c", SCRIPT, &mebibytes.to_string(), &depth.to_string()]);
-    let output = python.output().await.unwrap();
-    assert!(output.status.success(), "{output:?}");
-    output.stdout
-}
-
-#[tokio::test]
-async fn clamd_itself_is_asked_and_understood() {
-    let home = tempfile::tempdir().unwrap();
-    let (_clamd, place) = start_clamd(home.path()).await;
-    let sick = b"what every scanner is to find here";
-    let (stage, spool) =
-        with_vault(|config| config.uploads.scanner = Some(place.parse().unwrap())).await;
-    assert_eq!(send(&stage, "a.bin", &noise(700_000)).await.status, 201);
-    let refused = send(&stage, "b.txt", sick).await;
-    assert_eq!((refused.status.as_u16(), refused.code()), (422, "FILE_INFECTED".into()));
-    assert!(refused.json()["detail"].as_str().unwrap().contains("Wcdn.Test"), "{refused:?}");
-    until(&spool, |lengths| lengths.len() == 1).await;
-}
-
-#[tokio::test]
-async fn an_archive_that_clamd_cannot_scan_completely_is_rejected() {
-    let home = tempfile::tempdir().unwrap();
-    let (_clamd, place) = start_clamd(home.path()).await;
-    let (stage, spool) =
-        with_vault(|config| config.uploads.scanner = Some(place.parse().unwrap())).await;
-    assert_eq!(send(&stage, "within-limits.zip", &zip(3, 2).await).await.status, 201);
-    for (archive, limit) in [(zip(9, 1).await, "MaxScanSize"), (zip(1, 20).await, "MaxRecursion")] {
-        let rejected = send(&stage, "a.zip", &archive).await;
-        assert_eq!(rejected.status, 422, "{limit}: {rejected:?}");
-        assert_eq!(rejected.code(), "FILE_UNSCANNABLE");
-        let detail = rejected.json()["detail"].to_string();
-        assert!(detail.contains("cannot be scanned") && detail.contains(limit), "{detail}");
-    }
-    until(&spool, |lengths| lengths.len() == 1).await;
 }

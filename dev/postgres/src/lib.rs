@@ -6,6 +6,7 @@
 
 mod account;
 mod programs;
+mod shared;
 
 use std::{
     ffi::OsStr,
@@ -22,7 +23,10 @@ use anyhow::{Context as _, bail};
 use tokio::time::{Instant, sleep};
 
 use self::account::Account;
-pub use self::programs::is_installed;
+pub use self::{
+    programs::is_installed,
+    shared::{SHARED_SERVER_VARIABLE, shared_url, start_for_tests},
+};
 
 /// The user of every server, who owns every database of it.
 pub const USER: &str = "wcdn";

@@ -3,6 +3,7 @@
 use super::*;
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_keeps_what_it_was_given_and_goes_with_its_folder() {
     let mut server = Postgres::temporary().await.unwrap();
     server.start(&[]).await.unwrap();
@@ -19,6 +20,7 @@ async fn a_server_keeps_what_it_was_given_and_goes_with_its_folder() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_that_was_killed_has_what_was_committed() {
     let home = tempfile::tempdir().unwrap();
     open(home.path());
@@ -36,6 +38,7 @@ async fn a_server_that_was_killed_has_what_was_committed() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_standby_has_what_its_primary_has_and_takes_its_place() {
     let mut primary = Postgres::temporary().await.unwrap();
     primary.listen(&[]).await.unwrap();
@@ -54,6 +57,7 @@ async fn a_standby_has_what_its_primary_has_and_takes_its_place() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_that_cannot_start_says_why() {
     let mut server = Postgres::temporary().await.unwrap();
     let refused = server.start(&[("shared_buffers", "nonsense")]).await.unwrap_err();

@@ -18,7 +18,7 @@ const LISTS: [&str; 2] = ["metrics/edge.txt", "metrics/control-plane.txt"];
 /// Where metrics are registered, and how their names begin there.
 const REGISTERED: [(&str, &[&str]); 3] = [
     ("node/src", &["wcdn_"]),
-    ("control-plane/src", &["wcdn_", "wcdn_control_"]),
+    ("control-plane/core/src", &["wcdn_", "wcdn_control_"]),
     ("libs/gossip/src", &["wcdn_gossip_"]),
 ];
 

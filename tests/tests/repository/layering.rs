@@ -2,82 +2,46 @@
 
 use cargo_metadata::{DependencyKind, MetadataCommand};
 
-/// Which of our crates each one may depend on. Dependencies of tests count too.
+/// Which of our crates each one may depend on, directly or through another. Dependencies of tests count too. Names omit `wcdn-`.
 const ARROWS: &[(&str, &[&str])] = &[
-    ("wcdn-proto", &["wcdn-ipfs"]),
-    ("wcdn-encoding", &["wcdn-proto"]),
-    ("wcdn-walrus", &["wcdn-proto", "wcdn-encoding"]),
-    ("wcdn-tusky", &["wcdn-proto", "wcdn-walrus"]),
-    ("wcdn-ipfs", &[]),
-    ("wcdn-site", &["wcdn-proto"]),
-    ("wcdn-gossip", &["wcdn-proto"]),
-    ("wcdn-daemon", &["wcdn-proto"]),
-    (
-        "wcdn-node",
-        &["wcdn-proto", "wcdn-walrus", "wcdn-ipfs", "wcdn-site", "wcdn-gossip", "wcdn-daemon"],
-    ),
-    ("wcdn-control-plane", &BELOW_CONTROL_PLANE),
-    ("wcdn", &["wcdn-proto", "wcdn-site", "wcdn-walrus"]),
-    ("wcdn-postgres", &[]),
-    ("wcdn-dev", &BELOW_DEV),
-    ("wcdn-tests", &ALL_OTHERS),
-    ("wcdn-bench", &ALL_OTHERS),
-    ("wcdn-fuzz", &BELOW_FUZZ),
-];
-
-const BELOW_CONTROL_PLANE: [&str; 8] = [
-    "wcdn-proto",
-    "wcdn-walrus",
-    "wcdn-tusky",
-    "wcdn-ipfs",
-    "wcdn-site",
-    "wcdn-gossip",
-    "wcdn-daemon",
-    FOR_TESTS,
-];
-
-const BELOW_FUZZ: [&str; 8] = [
-    "wcdn-proto",
-    "wcdn-walrus",
-    "wcdn-ipfs",
-    "wcdn-site",
-    "wcdn-gossip",
-    "wcdn-daemon",
-    "wcdn-node",
-    "wcdn-control-plane",
-];
-
-const BELOW_DEV: [&str; 10] = [
-    "wcdn-proto",
-    "wcdn-walrus",
-    "wcdn-tusky",
-    "wcdn-ipfs",
-    "wcdn-site",
-    "wcdn-gossip",
-    "wcdn-daemon",
-    "wcdn-node",
-    "wcdn-control-plane",
-    FOR_TESTS,
+    ("workspace-hack", &[]),
+    ("postgres", &[]),
+    ("ipfs", &[]),
+    ("types", &["ipfs"]),
+    ("encoding", &["types"]),
+    ("walrus", &["encoding"]),
+    ("tusky", &["walrus"]),
+    ("site", &["types"]),
+    ("gossip", &["types"]),
+    ("daemon", &["types"]),
+    ("node", &["walrus", "site", "gossip", "daemon"]),
+    ("proto", &["types"]),
+    ("json", &["proto"]),
+    ("wcdn", &["json", "site", "walrus"]),
+    ("control-plane-ui", &[]),
+    ("control-plane-config", &["proto", "tusky", "gossip", "daemon"]),
+    ("control-plane-store", &["control-plane-config", "site", "postgres"]),
+    ("control-plane-core", &["control-plane-store"]),
+    ("control-plane-grpc", &["control-plane-core"]),
+    ("control-plane-rest", &["control-plane-grpc", "json"]),
+    ("control-plane", &["control-plane-rest", "control-plane-ui"]),
+    ("dev", &["node", "control-plane"]),
+    ("fuzz", &["node", "control-plane"]),
+    ("tests", &["dev", "wcdn"]),
+    ("bench", &["tests"]),
 ];
 
 /// What the programs that are shipped use in their tests only.
-const FOR_TESTS: &str = "wcdn-postgres";
+const FOR_TESTS: [&str; 2] = ["wcdn-postgres", "wcdn-workspace-hack"];
 
-const ALL_OTHERS: [&str; 13] = [
-    "wcdn-proto",
-    "wcdn-walrus",
-    "wcdn-tusky",
-    "wcdn-ipfs",
-    "wcdn-site",
-    "wcdn-gossip",
-    "wcdn-daemon",
-    "wcdn-node",
-    "wcdn-control-plane",
-    "wcdn",
-    "wcdn-dev",
-    "wcdn-tests",
-    FOR_TESTS,
-];
+/// Returns whether `upper` may depend on `lower`.
+fn may_depend(upper: &str, lower: &str) -> bool {
+    let (_, below) = ARROWS
+        .iter()
+        .find(|(name, _)| *name == upper)
+        .unwrap_or_else(|| panic!("{upper} has no place in the layering; give it one here"));
+    lower == "workspace-hack" || below.iter().any(|it| *it == lower || may_depend(it, lower))
+}
 
 fn metadata() -> cargo_metadata::Metadata {
     let mut command = MetadataCommand::new();
@@ -88,31 +52,31 @@ fn metadata() -> cargo_metadata::Metadata {
 
 #[test]
 fn crates_depend_on_those_below_them_only() {
+    let short = |name: &str| name.trim_start_matches("wcdn-").to_owned();
     for package in metadata().packages {
-        let name = package.name.to_string();
-        let (_, allowed) = ARROWS
-            .iter()
-            .find(|(ours, _)| *ours == name)
-            .unwrap_or_else(|| panic!("{name} has no place in the layering; give it one here"));
-        for dependency in package.dependencies {
-            let ours = dependency.name.starts_with("wcdn");
-            assert!(
-                !ours || allowed.contains(&dependency.name.as_str()),
-                "{name} must not depend on {}",
-                dependency.name
-            );
+        for dependency in package.dependencies.iter().filter(|it| it.name.starts_with("wcdn")) {
+            let (upper, lower) = (short(&package.name), short(&dependency.name));
+            assert!(may_depend(&upper, &lower), "{upper} must not depend on {lower}");
         }
     }
 }
 
 #[test]
+fn changes_to_the_operator_api_and_the_dashboard_recompile_little() {
+    assert!(may_depend("node", "types") && !may_depend("node", "proto"));
+    assert!(!may_depend("control-plane-rest", "control-plane-ui"));
+}
+
+#[test]
 fn what_is_shipped_starts_no_database() {
     for package in metadata().packages {
-        if ["wcdn-node", "wcdn-control-plane", "wcdn"].contains(&package.name.as_str()) {
-            let mut dependencies = package.dependencies.iter();
-            let shipped = dependencies
-                .any(|it| it.name == FOR_TESTS && it.kind != DependencyKind::Development);
-            assert!(!shipped, "{} needs {FOR_TESTS} outside its tests", package.name);
+        if !["wcdn-dev", "wcdn-tests", "wcdn-bench"].contains(&package.name.as_str()) {
+            let normal =
+                package.dependencies.iter().filter(|it| it.kind != DependencyKind::Development);
+            for dependency in normal {
+                let (name, needed) = (&package.name, dependency.name.as_str());
+                assert!(!FOR_TESTS.contains(&needed), "{name} needs {needed} outside its tests");
+            }
         }
     }
 }

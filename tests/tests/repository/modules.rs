@@ -10,28 +10,44 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
-/// The crates with modules, which may not go in circles.
-const CRATES: [&str; 12] = [
-    "proto",
+/// Crates whose top-level modules must not depend on each other in a cycle.
+const CRATES: [&str; 13] = [
+    "proto/types",
     "libs/walrus/encoding",
     "libs/walrus",
     "libs/tusky",
     "libs/ipfs",
+    "libs/json",
     "libs/site",
     "libs/gossip",
     "libs/daemon",
     "node",
-    "control-plane",
+    "control-plane/core",
     "cli",
     "dev",
 ];
 
-/// The modules that each module at the top of a crate names.
+/// Crates that are checked file by file. In the store, one transaction spans several features, and the API's router and its
+/// handlers use each other's folders, so only their files can be ordered.
+const LAYERS: [&str; 6] = [
+    "control-plane",
+    "control-plane/config",
+    "control-plane/store",
+    "control-plane/core",
+    "control-plane/grpc",
+    "control-plane/rest",
+];
+
+/// The modules that each module names.
 type Uses = BTreeMap<String, BTreeSet<String>>;
 
-fn uses(krate: &str) -> Uses {
+/// A path from the root of a crate.
+type ItemPath = Vec<String>;
+
+/// Returns the paths within the crate that each of its files names.
+fn imports(krate: &str) -> BTreeMap<ItemPath, BTreeSet<ItemPath>> {
     let source = Path::new(ROOT).join(krate).join("src");
-    let (mut uses, mut folders) = (Uses::new(), vec![source.clone()]);
+    let (mut imports, mut folders) = (BTreeMap::new(), vec![source.clone()]);
     while let Some(folder) = folders.pop() {
         for file in fs::read_dir(folder).unwrap() {
             let path = file.unwrap().path();
@@ -40,17 +56,38 @@ fn uses(krate: &str) -> Uses {
                 continue;
             }
             let module = module(path.strip_prefix(&source).unwrap());
-            let is_test = module.iter().any(|name| name.contains("test"));
+            let is_test = module.iter().any(|name| name.contains("test") || name == "fixtures");
             if is_test || ["lib", "main"].contains(&module[0].as_str()) {
                 continue;
             }
             let tokens = fs::read_to_string(&path).unwrap().parse().unwrap();
-            let named = uses.entry(module[0].clone()).or_default();
-            look(tokens, module.len(), named);
-            named.remove(&module[0]);
+            look(tokens, &module, imports.entry(module.clone()).or_default());
         }
     }
+    imports
+}
+
+/// Returns the dependencies between top-level modules. The `ops` modules of all features count as one.
+fn uses(krate: &str) -> Uses {
+    let top = |path: &ItemPath| path.get(1).filter(|it| *it == "ops").unwrap_or(&path[0]).clone();
+    let mut uses = Uses::new();
+    for (module, paths) in imports(krate) {
+        let named = uses.entry(top(&module)).or_default();
+        named.extend(paths.iter().map(top));
+        named.remove(&top(&module));
+    }
     uses
+}
+
+/// Returns the dependencies between files, except those of a file on the modules that contain it.
+fn file_uses(krate: &str) -> Uses {
+    let imports = imports(krate);
+    let file_of = |path: &ItemPath| imports.keys().rfind(|file| path.starts_with(file));
+    let uses = imports.iter().map(|(module, paths)| {
+        let files = paths.iter().filter_map(file_of).filter(|file| !module.starts_with(file));
+        (module.join("::"), files.map(|file| file.join("::")).collect())
+    });
+    uses.collect()
 }
 
 fn module(file: &Path) -> Vec<String> {
@@ -58,8 +95,8 @@ fn module(file: &Path) -> Vec<String> {
     path.iter().map(|name| name.to_str().unwrap().to_owned()).collect()
 }
 
-/// Notes the modules at the top that code names which lies so many modules deep.
-fn look(code: TokenStream, depth: usize, named: &mut BTreeSet<String>) {
+/// Collects the paths that start with `crate`, `super` or `self` in the code of `module`.
+fn look(code: TokenStream, module: &[String], named: &mut BTreeSet<ItemPath>) {
     let code: Vec<TokenTree> = code.into_iter().collect();
     let is = |at: usize, text: &str| code.get(at).is_some_and(|token| token.to_string() == text);
     let mut at = 0;
@@ -75,20 +112,21 @@ fn look(code: TokenStream, depth: usize, named: &mut BTreeSet<String>) {
         while is(next, "super") && is(next + 1, ":") {
             (ups, next) = (ups + 1, next + 3);
         }
-        if is(at, "crate") && is(at + 1, ":") {
-            (ups, next) = (depth, at + 3);
+        if is(at + 1, ":") && is(at + 2, ":") && (is(at, "crate") || is(at, "self")) {
+            (ups, next) = (if is(at, "crate") { module.len() } else { 0 }, at + 3);
         }
         if is_module {
-            look(body(&code[at + 2]).unwrap(), depth + 1, named);
+            let inner = [module, &[code[at + 1].to_string()]].concat();
+            look(body(&code[at + 2]).unwrap(), &inner, named);
             at += 3;
-        } else if ups == depth {
-            named.extend(beginnings(&code[next]));
+        } else if next > at {
+            expand(&code[next..], module[..module.len() - ups].to_vec(), named);
             at = next + 1;
         } else {
             if let TokenTree::Group(group) = &code[at] {
-                look(group.stream(), depth, named);
+                look(group.stream(), module, named);
             }
-            at = next.max(at + 1);
+            at += 1;
         }
     }
 }
@@ -100,12 +138,21 @@ fn body(token: &TokenTree) -> Option<TokenStream> {
     }
 }
 
-/// What a path goes on with, or each path of several in braces.
-fn beginnings(token: &TokenTree) -> Vec<String> {
-    let Some(paths) = body(token) else { return vec![token.to_string()] };
-    let paths: Vec<TokenTree> = paths.into_iter().collect();
-    let paths = paths.split(|token| token.to_string() == ",");
-    paths.filter_map(|path| path.first().map(ToString::to_string)).collect()
+/// Appends the path at the start of `code` to `prefix`, once for each path in braces.
+fn expand(code: &[TokenTree], mut prefix: ItemPath, named: &mut BTreeSet<ItemPath>) {
+    let Some(first) = code.first() else { return };
+    if let Some(paths) = body(first) {
+        let paths: Vec<TokenTree> = paths.into_iter().collect();
+        for path in paths.split(|token| token.to_string() == ",") {
+            expand(path, prefix.clone(), named);
+        }
+        return;
+    }
+    prefix.push(first.to_string());
+    match code.get(1..3).is_some_and(|next| next.iter().all(|it| it.to_string() == ":")) {
+        true => expand(&code[3..], prefix, named),
+        false => drop(named.insert(prefix)),
+    }
 }
 
 /// The modules in an order in which each uses those before it only, or those that are left.
@@ -144,6 +191,17 @@ fn modules_do_not_go_in_circles() {
     }
 }
 
+#[test]
+fn files_of_the_control_plane_have_no_import_cycles() {
+    for krate in LAYERS {
+        let uses = file_uses(krate);
+        assert!(uses.len() > 2, "{krate}: {uses:?}");
+        if let Err(cycles) = ordered(uses) {
+            panic!("these files of {krate} are in an import cycle: {cycles:#?}");
+        }
+    }
+}
+
 /// The modules that a crate's documentation lists, lowest first.
 fn listed(krate: &str) -> Vec<String> {
     let library = fs::read_to_string(Path::new(ROOT).join(krate).join("src/lib.rs")).unwrap();
@@ -154,7 +212,7 @@ fn listed(krate: &str) -> Vec<String> {
 
 #[test]
 fn each_module_of_a_program_uses_only_those_before_it_in_its_documentation() {
-    for krate in ["node", "control-plane"] {
+    for krate in ["node", "control-plane/core"] {
         let (order, mut wrong) = (listed(krate), Vec::new());
         let place = |module: &str| order.iter().position(|it| it == module);
         for (module, of) in uses(krate) {
@@ -176,6 +234,7 @@ fn a_module_is_found_however_it_is_named() {
         #[cfg(test)] mod tests { use crate::unseen; }
     ";
     let mut named = BTreeSet::new();
-    look(code.parse().unwrap(), 1, &mut named);
-    assert_eq!(named.into_iter().collect::<Vec<_>>().concat(), "abegim");
+    look(code.parse().unwrap(), &["top".to_owned()], &mut named);
+    let named: Vec<_> = named.iter().map(|path| path.join("::")).collect();
+    assert_eq!(named, ["a", "b::C", "b::d", "e::*", "g::h", "i::J", "m::n"]);
 }

@@ -89,6 +89,7 @@ impl Replica {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn one_works_and_when_it_leaves_another_does() {
     let (fresh, working) = (Backend::Postgres.fresh().await, Arc::default());
     let mut first = Replica::start(&fresh, &working).await;
@@ -103,6 +104,7 @@ async fn one_works_and_when_it_leaves_another_does() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn one_that_cannot_renew_stops_before_another_begins() {
     let (fresh, working) = (Backend::Postgres.fresh().await, Arc::default());
     let mut first = Replica::start(&fresh, &working).await;

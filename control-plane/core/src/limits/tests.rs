@@ -176,6 +176,7 @@ async fn is_up(limiter: &Limiter, expected: bool) {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn two_that_count_in_one_redis_give_one_budget_together() {
     let folder = tempfile::tempdir().unwrap();
     let _redis = Redis::start(folder.path());
@@ -194,6 +195,7 @@ async fn two_that_count_in_one_redis_give_one_budget_together() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_redis_that_hangs_or_dies_costs_one_deadline_and_each_gives_its_part() {
     let folder = tempfile::tempdir().unwrap();
     let redis = Redis::start(folder.path());
@@ -220,6 +222,7 @@ async fn a_redis_that_hangs_or_dies_costs_one_deadline_and_each_gives_its_part()
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn what_lies_in_redis_wrongly_costs_a_budget_at_most_and_nobody_else_anything() {
     let folder = tempfile::tempdir().unwrap();
     let _redis = Redis::start(folder.path());

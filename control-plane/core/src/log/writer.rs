@@ -307,6 +307,7 @@ mod tests {
         WHERE datname = current_database() AND wait_event_type = 'Lock'";
 
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn what_the_database_undoes_since_two_wait_for_each_other_is_written_all_the_same() {
         let (fresh, store) = Backend::Postgres.store().await;
         let watching = fresh.open().await;

@@ -11,7 +11,7 @@ use tokio::{
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, BlobResponse, BodyError, QuiltPart};
 
-use super::{StoringLeader, columns::SpooledQuilt, publish::Content};
+use super::{StoringLeader, columns::SpooledQuilt, request::Content};
 use crate::{
     fleet::tracker::State,
     refusal::Refusal,

@@ -15,7 +15,7 @@ use wcdn_walrus::BlobStatus;
 use super::{
     StoringLeader,
     classify::{ClassifiedFailure, PaymentState},
-    publish::{Certificate, PublishRequest},
+    request::{Certificate, PublishRequest},
 };
 
 /// Number of retries sent to the same publisher before failing over. It may already have paid for the blob; another would pay again.

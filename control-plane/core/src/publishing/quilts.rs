@@ -20,7 +20,8 @@ use wcdn_walrus::{
 
 use super::{
     StoringLeader,
-    publish::{Content, PublishFailure, PublishRequest, RetrySchedule},
+    publish::{PublishFailure, RetrySchedule},
+    request::{Content, PublishRequest},
 };
 use crate::uploads::spool::SpoolError;
 

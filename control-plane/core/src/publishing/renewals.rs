@@ -10,7 +10,7 @@ use wcdn_store::{
     publishing::expiry::{PAGE_ROWS, Renewal},
 };
 
-use super::{StoringLeader, publish::PublishRequest};
+use super::{StoringLeader, request::PublishRequest};
 
 /// Interval between scans, unless a new epoch begins first. A failed renewal is retried until the blob expires.
 const SCAN_INTERVAL: Duration = Duration::from_secs(1_800);

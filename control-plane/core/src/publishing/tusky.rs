@@ -7,11 +7,6 @@
 //! No worker waits for a received file; its next poll is scheduled like a retry. Pending files therefore block no
 //! others, and polling resumes after a crash. Walrus publishers have separate workers, so a slow or dead Tusky endpoint
 //! does not delay their uploads.
-//!
-//! - `upload`: transfers the data
-//! - `verify`: verifies that Walrus has the data that was sent
-//! - `backoff`: backs off from failing endpoints
-//! - `lookup_cache`: caches lookups that many files share
 
 mod backoff;
 mod lookup_cache;
@@ -39,7 +34,8 @@ use super::{
     StoringLeader,
     classify::{ClassifiedFailure, REASON_SPOOL_READ},
     endpoints::TuskyAccount,
-    publish::{Certificate, PublishFailure, RetrySchedule},
+    publish::{PublishFailure, RetrySchedule},
+    request::Certificate,
     worker::MIN_ATTEMPTS,
 };
 use crate::uploads::spool::SpoolError;

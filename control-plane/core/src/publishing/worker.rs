@@ -22,7 +22,8 @@ use wcdn_store::{
 use super::{
     AUTHOR, RETRY_DELAY, StoringLeader,
     plan::{Job, covers_term},
-    publish::{Certificate, Content, PublishFailure, PublishRequest, RetrySchedule},
+    publish::{PublishFailure, RetrySchedule},
+    request::{Certificate, Content, PublishRequest},
 };
 use crate::log::LogError;
 

@@ -7,7 +7,9 @@ use wcdn_store::{
     files::log_change::Deletion,
     now_ms,
     vaults::{
-        VaultChange, VaultQuery, folded,
+        VaultQuery,
+        change::VaultChange,
+        folded,
         model::{Access, TUSKY_SETTINGS_CONFLICT, Vault, VaultId, VaultSettings},
         normalize_nfc,
     },

@@ -61,7 +61,8 @@ pub enum Location {
 }
 
 /// Connections that write, and connections that read.
-pub(crate) struct Pools {
+#[derive(Debug)]
+pub struct Pools {
     pub(crate) writer: AnyPool,
     pub(crate) readers: AnyPool,
 }
@@ -110,7 +111,7 @@ impl Location {
     }
 
     /// Connects, and brings the tables up to date.
-    pub(crate) async fn open(&self) -> Result<Pools, StoreError> {
+    pub async fn open(&self) -> Result<Pools, StoreError> {
         sqlx::any::install_default_drivers();
         let opened = async {
             match self {

@@ -4,8 +4,8 @@
 ///
 /// It replaces the sqlx derive, whose crate compiles both database drivers a second time.
 macro_rules! from_row {
-    (struct $Row:ident { $($(#[$about:meta])* $column:ident: $Type:ty,)* }) => {
-        struct $Row { $($(#[$about])* $column: $Type,)* }
+    ($visibility:vis struct $Row:ident { $($(#[$about:meta])* $column:ident: $Type:ty,)* }) => {
+        $visibility struct $Row { $($(#[$about])* $column: $Type,)* }
 
         impl sqlx::FromRow<'_, sqlx::any::AnyRow> for $Row {
             fn from_row(row: &sqlx::any::AnyRow) -> Result<Self, sqlx::Error> {

@@ -44,16 +44,6 @@ impl Selector {
     pub fn all(reach: VaultScope) -> Self {
         Self { vault: None, owner: None, tag: None, prefix: None, pattern: None, reach }
     }
-
-    /// Returns the digest that identifies a purge of these files under an idempotency token.
-    pub fn purge_digest(&self, force: bool) -> [u8; 32] {
-        let mut hash = blake3::Hasher::new();
-        hash.update(crate::log::model::DIGEST_CONTEXT);
-        for part in ["purge", "", "", &self.to_string(), if force { "force" } else { "" }] {
-            hash.update(&(part.len() as u64).to_le_bytes()).update(part.as_bytes());
-        }
-        *hash.finalize().as_bytes()
-    }
 }
 
 /// A record that Walrus has certified uploaded bytes.

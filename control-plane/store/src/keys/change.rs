@@ -1,12 +1,12 @@
 //! What becomes of a key, in the transaction that tells of it.
 
-use ipnet::IpNet;
 use wcdn_proto::{KeyId, KeySecret, KeyState};
 
 use super::{
-    bound_to, bytes,
+    bytes,
     model::{KeyChange, KeyHashes, NewKey, Settings},
     rotation,
+    row::{bound_to, networks},
 };
 use crate::{StoreError, Tx, audit::author::Author, members, number, purge::hooks, sql, webhooks};
 
@@ -302,9 +302,4 @@ pub(super) fn key_state(
     let good = texts.into_iter().filter(|(_, until)| *until < 0 || *until > now);
     let secrets: Result<Vec<_>, StoreError> = good.map(secret).collect();
     Ok(KeyState { id, secrets: secrets?, per_minute: u32::try_from(per_minute).unwrap_or(0) })
-}
-
-/// As they are stored.
-pub(crate) fn networks(networks: &[IpNet]) -> String {
-    networks.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
 }

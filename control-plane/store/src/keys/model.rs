@@ -6,7 +6,10 @@ use ipnet::IpNet;
 use wcdn_proto::{KeyId, Scopes, pb::admin::v1 as admin, written::is_invisible};
 
 use super::api_key::{ApiKeyHash, Pepper};
-use crate::{audit::author, audit::model::AuditAction, revision::Replaces};
+use crate::{
+    audit::{author, model::AuditAction},
+    revision::Replaces,
+};
 
 /// A key as it is stored: never its text.
 #[derive(Debug, Clone)]

@@ -264,7 +264,7 @@ impl Batch {
                 Before { pool: Some(pool).filter(|pool| pool.revision > 0), key: None }
             }
             Action::Key(change) => {
-                Before { key: keys::present(&mut self.tx, change.id()).await?, pool: None }
+                Before { key: keys::row::present(&mut self.tx, change.id()).await?, pool: None }
             }
             _ => Before::default(),
         })

@@ -9,16 +9,16 @@ use wcdn_proto::{
 };
 
 use crate::{
-    audit::author::Author,
+    audit::{author::Author, model::AuditAction},
     base32,
-    files::log_change::{Certification, Deletion},
+    files::log_change::{Certification, Deletion, Selector},
     keys::model::KeyChange,
-    purge::bulk::model,
+    purge::bulk::batch::Batch,
     revision::Replaces,
 };
 
 /// What digests of requests begin with, so that they are none of a former version.
-pub(crate) const DIGEST_CONTEXT: &[u8] = b"wcdn request 2\n";
+const DIGEST_CONTEXT: &[u8] = b"wcdn request 2\n";
 
 /// A change that somebody asks for.
 #[derive(Debug, Clone)]
@@ -73,7 +73,7 @@ pub enum Action {
     /// Make, change or end an API key.
     Key(KeyChange),
     /// One batch of a bulk operation.
-    Batch(Box<model::Batch>),
+    Batch(Box<Batch>),
     /// End files, and remove their content.
     DeleteFiles(Deletion),
     /// Walrus has what was uploaded.
@@ -134,19 +134,27 @@ impl Action {
     /// As one word.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Purge(_) | Self::ForcedPurge(_) | Self::PurgeContent { .. } => "purge",
-            Self::Block { .. } => "block",
-            Self::Unblock(_) => "unblock",
-            Self::Pin { .. } => "pin",
-            Self::Unpin(_) => "unpin",
-            Self::Origins { .. } => "origins",
-            Self::Key(change) => change.kind(),
-            Self::Batch(batch) => batch.summary.as_ref().map_or("batch", model::Summary::kind),
-            Self::DeleteFiles(_) => "file.delete",
-            Self::Certify(_) => "certify",
             Self::MoveNames => "names",
-            Self::Barrier => "barrier",
+            _ => self.audit_action().map_or("batch", AuditAction::as_str),
         }
+    }
+
+    /// Returns the audit action that records the change. Name moves and unfinished bulk jobs have none.
+    pub fn audit_action(&self) -> Option<AuditAction> {
+        Some(match self {
+            Self::Purge(_) | Self::ForcedPurge(_) | Self::PurgeContent { .. } => AuditAction::PURGE,
+            Self::Block { .. } => AuditAction::BLOCK,
+            Self::Unblock(_) => AuditAction::UNBLOCK,
+            Self::Pin { .. } => AuditAction::PIN,
+            Self::Unpin(_) => AuditAction::UNPIN,
+            Self::Origins { .. } => AuditAction::ORIGINS,
+            Self::Key(change) => change.audit_action(),
+            Self::Batch(batch) => batch.summary.as_ref()?.audit_action(),
+            Self::DeleteFiles(_) => AuditAction::FILE_DELETE,
+            Self::Certify(_) => AuditAction::CERTIFY,
+            Self::MoveNames => return None,
+            Self::Barrier => AuditAction::BARRIER,
+        })
     }
 
     /// Ids that it names, as far as that is known before.
@@ -308,6 +316,18 @@ impl CommittedChange {
             ids: self.ids,
             by: self.by.clone(),
         }
+    }
+}
+
+impl Selector {
+    /// Returns the digest that identifies a purge of these files under an idempotency token.
+    pub fn purge_digest(&self, force: bool) -> [u8; 32] {
+        let mut hash = blake3::Hasher::new();
+        hash.update(DIGEST_CONTEXT);
+        for part in ["purge", "", "", &self.to_string(), if force { "force" } else { "" }] {
+            hash.update(&(part.len() as u64).to_le_bytes()).update(part.as_bytes());
+        }
+        *hash.finalize().as_bytes()
     }
 }
 

@@ -5,7 +5,11 @@
 
 use sqlx::AnyConnection;
 
-use crate::{Store, StoreError, Tx, keys, keys::model::Key, vaults::model::VaultId};
+use crate::{
+    Store, StoreError, Tx,
+    keys::{model::Key, row::present},
+    vaults::model::VaultId,
+};
 
 /// The value of `members.consent` in rows that an older control plane wrote.
 const UNDETERMINED: i64 = -1;
@@ -85,7 +89,7 @@ impl Store {
 
 async fn key(tx: &mut Tx, id: &str) -> Result<Option<Key>, StoreError> {
     let Ok(id) = id.parse() else { return Ok(None) };
-    keys::present(tx, &id).await
+    present(tx, &id).await
 }
 
 /// Whether the audit log shows that the member accepted an invitation during its current membership.

@@ -2,14 +2,35 @@
 
 use wcdn_proto::BlobId;
 
-use super::{
-    blob_key::BlobKey,
-    budget,
-    pending::{Attempt, ids},
-};
+use super::{blob_key::BlobKey, budget};
 use crate::{
     Store, StoreError, Tx, analytics, db::statement::Statement, jobs::Fence, now_ms, number, sql,
 };
+
+/// An attempt to store a blob on Walrus.
+#[derive(Debug)]
+pub struct Attempt<'a> {
+    /// The resulting blob ID: that of the single upload in `uploads`, or of their quilt.
+    pub blob: BlobId,
+    /// The pending uploads in this attempt; empty if they are already stored.
+    pub uploads: &'a [BlobKey],
+    /// The ID of the vault that pays.
+    pub payer: &'a str,
+    /// The attempt number, starting at 1. One attempt may try several publishers.
+    pub attempt: u32,
+    pub publisher: &'a str,
+    /// The time before which no other attempt starts.
+    pub deadline_ms: u64,
+    /// The maximum cost in FROST. `max_frost_per_day` is the daily budget, where 0 means unlimited.
+    pub max_cost_frost: u64,
+    pub max_frost_per_day: u64,
+    /// The cost to record if the publisher pays without reporting it, in FROST; 0 if no wallet pays.
+    pub estimated_cost_frost: u64,
+}
+
+pub(super) fn ids(blobs: &[BlobKey]) -> impl Iterator<Item = Vec<u8>> {
+    blobs.iter().map(|id| id.to_vec())
+}
 
 /// Retention of rows whose blob is never stored, for example because its file was deleted.
 const RETENTION_MS: u64 = 30 * 86_400_000;

@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
-use super::{DAMAGED, Epochs, attempts, blob_key::BlobKey, budget, state_code};
+pub use super::attempts::Attempt;
+use super::{DAMAGED, Epochs, attempts, attempts::ids, blob_key::BlobKey, budget, state_code};
 use crate::{
     Store, StoreError, Tx, audit,
-    audit::model::AuditDraft,
+    audit::model::{AuditAction, AuditDraft},
     db::{row::from_row, statement::Statement},
     jobs::Fence,
     now_ms, number, sql,
@@ -54,27 +55,6 @@ pub enum BackendKind {
     Publishers,
     /// A Tusky endpoint.
     Tusky,
-}
-
-/// An attempt to store a blob on Walrus.
-#[derive(Debug)]
-pub struct Attempt<'a> {
-    /// The resulting blob ID: that of the single upload in `uploads`, or of their quilt.
-    pub blob: BlobId,
-    /// The pending uploads in this attempt; empty if they are already stored.
-    pub uploads: &'a [BlobKey],
-    /// The ID of the vault that pays.
-    pub payer: &'a str,
-    /// The attempt number, starting at 1. One attempt may try several publishers.
-    pub attempt: u32,
-    pub publisher: &'a str,
-    /// The time before which no other attempt starts.
-    pub deadline_ms: u64,
-    /// The maximum cost in FROST. `max_frost_per_day` is the daily budget, where 0 means unlimited.
-    pub max_cost_frost: u64,
-    pub max_frost_per_day: u64,
-    /// The cost to record if the publisher pays without reporting it, in FROST; 0 if no wallet pays.
-    pub estimated_cost_frost: u64,
 }
 
 /// The result of trying to start an attempt.
@@ -266,8 +246,14 @@ impl Store {
             if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
                 return Ok(AttemptStart::Deleted);
             }
-            audit_blobs(&mut tx, "file.store", blob, to_audit, json!({"publisher": publisher}))
-                .await?;
+            audit_blobs(
+                &mut tx,
+                AuditAction::FILE_STORE,
+                blob,
+                to_audit,
+                json!({"publisher": publisher}),
+            )
+            .await?;
         }
         tx.commit().await?;
         Ok(AttemptStart::Started)
@@ -306,7 +292,7 @@ impl Store {
         let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
         postpone(&mut tx, blobs, problem, true, next_at_ms).await?;
         let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
-        audit_blobs(&mut tx, "file.delay", blob, to_audit, detail).await?;
+        audit_blobs(&mut tx, AuditAction::FILE_DELAY, blob, to_audit, detail).await?;
         Ok(tx.commit().await?)
     }
 
@@ -378,7 +364,7 @@ async fn postpone(
 /// Writes an audit entry about `blobs`, unless there are none. `blob` is their ID on Walrus.
 pub(super) async fn audit_blobs(
     tx: &mut Tx,
-    action: &str,
+    action: AuditAction,
     blob: &BlobId,
     blobs: Vec<Vec<u8>>,
     mut detail: Value,
@@ -391,8 +377,4 @@ pub(super) async fn audit_blobs(
     let draft = AuditDraft::system(action, blob.to_string(), detail);
     audit::append(tx, &[AuditDraft { files, ..draft }]).await?;
     Ok(())
-}
-
-pub(super) fn ids(blobs: &[BlobKey]) -> impl Iterator<Item = Vec<u8>> {
-    blobs.iter().map(|id| id.to_vec())
 }

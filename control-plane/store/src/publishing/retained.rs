@@ -3,18 +3,12 @@
 use serde_json::json;
 use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 
-use super::{
-    attempts,
-    blob_key::BlobKey,
-    budget,
-    pending::{audit_blobs, ids},
-    state_code,
-};
+use super::{attempts, attempts::ids, blob_key::BlobKey, budget, pending::audit_blobs, state_code};
 use crate::{
     Store, StoreError, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::statement::Statement,
     files::model::FileId,
@@ -57,7 +51,8 @@ impl Store {
         let failed =
             rows.into_iter().filter(|(_, state)| *state == state_code(VersionState::Failed));
         let failed = failed.map(|(id, _)| id).collect();
-        audit_blobs(&mut tx, "file.fail", blob, failed, json!({"problem": problem})).await?;
+        audit_blobs(&mut tx, AuditAction::FILE_FAIL, blob, failed, json!({"problem": problem}))
+            .await?;
         Ok(tx.commit().await?)
     }
 
@@ -86,7 +81,7 @@ impl Store {
         let queued = update.build().execute(&mut *tx).await?.rows_affected();
         if queued > 0 {
             let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
-            let draft = AuditDraft::done(Class::Operation, "file.retry", author.clone());
+            let draft = AuditDraft::done(Class::Operation, AuditAction::FILE_RETRY, author.clone());
             let detail = json!({"uploads": queued});
             audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
         }

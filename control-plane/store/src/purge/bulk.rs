@@ -3,6 +3,7 @@
 //! A deletion batch does not lock the log head. It saves the events that it owes the edges in the job's row, in the same
 //! transaction, and the log publishes them afterwards. After a crash they are published again, which is harmless.
 
+pub(crate) mod batch;
 pub mod model;
 
 use serde_json::json;
@@ -16,7 +17,7 @@ use crate::{
     audit::model::{AuditDraft, Class},
     db::statement::Statement,
     files::{delete, model::FileId},
-    log::{Refused, model::CommittedChange},
+    log::{model::CommittedChange, refused::Refused},
     number,
 };
 
@@ -196,7 +197,8 @@ impl Store {
             let mut detail = job.summary.detail.clone();
             detail["change"] = json!(job.lease.job);
             detail["deleted"] = json!(deleted.files.len());
-            let draft = AuditDraft::done(Class::Operation, job.summary.kind(), job.by.clone());
+            let draft =
+                AuditDraft::done(Class::Operation, job.summary.audit_action(), job.by.clone());
             let draft =
                 AuditDraft { target: job.lease.job.clone(), detail, files: deleted.files, ..draft };
             audit::append(&mut tx, &[draft]).await?;

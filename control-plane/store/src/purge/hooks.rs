@@ -9,10 +9,10 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditDraft, Class},
     },
     db::row::from_row,
-    keys::{api_key::ApiKeyHash, networks},
+    keys::{api_key::ApiKeyHash, row::networks},
     now_ms, number, sql,
 };
 
@@ -84,7 +84,7 @@ pub(crate) async fn end_of(tx: &mut Tx, key: &str, by: &Author) -> Result<(), St
             .fetch_all(&mut **tx)
             .await?;
     let told = |(id, name): &(String, String)| {
-        draft("hook.delete", id, json!({"name": name, "with": key}), by)
+        draft(AuditAction::HOOK_DELETE, id, json!({"name": name, "with": key}), by)
     };
     audit::append(tx, &ended.iter().map(told).collect::<Vec<_>>()).await
 }
@@ -159,7 +159,8 @@ impl Store {
             return Ok(Err(HookRefused::NameTaken));
         }
         let detail = json!({"name": hook.name, "all": hook.all, "force": hook.force});
-        audit::append(&mut tx, &[draft("hook.create", hook.id.as_str(), detail, by)]).await?;
+        audit::append(&mut tx, &[draft(AuditAction::HOOK_CREATE, hook.id.as_str(), detail, by)])
+            .await?;
         tx.commit().await?;
         Ok(Ok(()))
     }
@@ -175,7 +176,8 @@ impl Store {
         .fetch_optional(&mut *tx)
         .await?;
         let Some((id, name)) = removed else { return Ok(false) };
-        audit::append(&mut tx, &[draft("hook.delete", &id, json!({"name": name}), by)]).await?;
+        audit::append(&mut tx, &[draft(AuditAction::HOOK_DELETE, &id, json!({"name": name}), by)])
+            .await?;
         tx.commit().await?;
         Ok(true)
     }
@@ -192,7 +194,7 @@ impl Store {
     }
 }
 
-fn draft(action: &str, id: &str, detail: serde_json::Value, by: &Author) -> AuditDraft {
+fn draft(action: AuditAction, id: &str, detail: serde_json::Value, by: &Author) -> AuditDraft {
     let done = AuditDraft::done(Class::Operation, action, by.clone());
     AuditDraft { target: id.to_owned(), detail, ..done }
 }

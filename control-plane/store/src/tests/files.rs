@@ -14,7 +14,8 @@ use crate::{
     log::Refused,
     purge::bulk::model::Cursor,
     vaults::{
-        VaultChange, VaultQuery, VaultRefused,
+        VaultQuery, VaultRefused,
+        change::VaultChange,
         model::{Vault, VaultId, VaultScope, VaultSettings},
     },
 };
@@ -308,6 +309,7 @@ async fn a_file_goes_into_the_trash_and_out_of_it_unless_its_name_is_taken(on: B
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_file_that_is_restored_while_the_trash_is_emptied_stays() {
     /// How many wait for another transaction.
     const WAITING: &str = "SELECT COUNT(*) FROM pg_stat_activity \

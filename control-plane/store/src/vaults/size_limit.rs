@@ -6,7 +6,7 @@ use super::{
     VaultRefused,
     model::{Vault, VaultScope},
 };
-use crate::{StoreError, Tx, keys, number, sql};
+use crate::{StoreError, Tx, audit::model::AuditAction, keys::row::present, number, sql};
 
 /// Audit entries of one vault that are searched for the operator's last change.
 const MAX_AUDIT_ENTRIES: i64 = 1_000;
@@ -14,7 +14,7 @@ const MAX_AUDIT_ENTRIES: i64 = 1_000;
 /// Returns the vaults that the key with this ID can access. The control plane itself has no key, and counts as an operator.
 pub(super) async fn scope_of_key(tx: &mut Tx, key_id: &str) -> Result<VaultScope, StoreError> {
     let Ok(id) = key_id.parse() else { return Ok(VaultScope::All) };
-    Ok(keys::present(tx, &id).await?.map_or(VaultScope::All, |key| VaultScope::of(&key.settings)))
+    Ok(present(tx, &id).await?.map_or(VaultScope::All, |key| VaultScope::of(&key.settings)))
 }
 
 /// Returns the stricter of two limits, where 0 means no limit.
@@ -59,7 +59,7 @@ pub(super) async fn operator_limit(tx: &mut Tx, vault: &Vault) -> Result<u64, St
         {
             return Ok(after);
         }
-        if action == "vault.create" {
+        if action == AuditAction::VAULT_CREATE.as_str() {
             return Ok(recorded);
         }
     }

@@ -1,4 +1,4 @@
-use super::*;
+use super::{change::VaultChange, *};
 use crate::{
     fixtures::upload,
     testing::{Backend, on_both},

@@ -132,6 +132,7 @@ async fn emptying_keeps_later_uploads_and_a_repeated_request_joins_the_job(on: B
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_purge_is_committed_while_a_deletion_batch_is_stuck() {
     let (fresh, store) = Backend::Postgres.store().await;
     let vault = seed(&store, "ann", 0, 100).await;

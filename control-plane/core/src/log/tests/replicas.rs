@@ -24,6 +24,7 @@ async fn agree(one: &Bench, other: &Bench) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn what_two_write_at_once_is_one_log_and_told_once_by_each_in_its_order() {
     let (one, other) = two().await;
     let mut callers = Vec::new();
@@ -58,6 +59,7 @@ async fn what_two_write_at_once_is_one_log_and_told_once_by_each_in_its_order() 
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn blocks_pools_and_tokens_of_one_are_those_of_the_other() {
     let (one, other) = two().await;
     one.log.append(blocks([1, 2])).await.unwrap();
@@ -80,6 +82,7 @@ async fn blocks_pools_and_tokens_of_one_are_those_of_the_other() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_new_log_that_one_begins_is_that_of_the_other() {
     let (one, other) = two().await;
     one.log.append(blocks([1])).await.unwrap();
@@ -93,6 +96,7 @@ async fn a_new_log_that_one_begins_is_that_of_the_other() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_database_that_is_another_one_begins_a_new_log_before_anything_is_written_or_read() {
     let (one, other) = two().await;
     let before = one.log.append(purge(1)).await.unwrap().last;
@@ -112,6 +116,7 @@ async fn a_database_that_is_another_one_begins_a_new_log_before_anything_is_writ
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn whoever_looks_knows_what_was_committed_before() {
     let (one, other) = two().await;
     for n in 0..20 {
@@ -122,6 +127,7 @@ async fn whoever_looks_knows_what_was_committed_before() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn one_that_stands_still_in_a_commit_holds_the_others_up_for_a_time_limit_only() {
     let fresh =
         Backend::Postgres.fresh_with(|store| store.statement_timeout = wcdn_proto::Span::secs(1));

@@ -143,6 +143,7 @@ async fn a_hole_is_no_file() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn uploads_leave_connections_to_others() {
     let fresh = Backend::Postgres.fresh_with(|config| config.max_connections = 16).await;
     let store = fresh.open().await;

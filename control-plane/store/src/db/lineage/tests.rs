@@ -81,6 +81,7 @@ async fn promoted_standby(primary: &Postgres) -> Postgres {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn with_wal_functions_a_failover_begins_an_epoch_and_a_restart_does_not() {
     let mut server = server().await;
     let first = epoch(&server).await;
@@ -95,6 +96,7 @@ async fn with_wal_functions_a_failover_begins_an_epoch_and_a_restart_does_not() 
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn without_wal_functions_a_failover_a_restart_and_a_restore_begin_an_epoch() {
     let mut server = server().await;
     break_wal_function(&server, "object_not_in_prerequisite_state").await;
@@ -111,6 +113,7 @@ async fn without_wal_functions_a_failover_a_restart_and_a_restore_begin_an_epoch
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_kept_epoch_survives_a_failover_but_not_a_restore_with_either_marker() {
     for has_wal_functions in [true, false] {
         let server = server().await;
@@ -131,6 +134,7 @@ async fn a_kept_epoch_survives_a_failover_but_not_a_restore_with_either_marker()
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn each_revoked_function_selects_the_fallback_and_a_later_grant_keeps_the_epoch() {
     let server = server().await;
     for function in ["pg_current_wal_lsn", "pg_walfile_name", "pg_control_system"] {
@@ -145,6 +149,7 @@ async fn each_revoked_function_selects_the_fallback_and_a_later_grant_keeps_the_
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn startup_fails_on_a_transient_error_or_without_any_marker() {
     let server = server().await;
     let error = async || match open(&server).await {

@@ -39,6 +39,7 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn compression_is_disabled_at_the_first_start_that_finds_the_table_idle() {
         let (fresh, store) = Backend::Postgres.store().await;
         assert_eq!(mode(&store).await, "e");

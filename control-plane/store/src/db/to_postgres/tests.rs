@@ -45,6 +45,7 @@ async fn dump(store: &Store, table: &str) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn every_column_of_every_table_is_copied() {
     let (source, store, target) = stores().await;
     // One row in each empty table, so that a future schema migration is covered too.
@@ -77,6 +78,7 @@ async fn every_column_of_every_table_is_copied() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn only_the_first_copy_continues_the_epoch() {
     let (source, store, target) = stores().await;
     let head = store.head().await.unwrap();
@@ -92,6 +94,7 @@ async fn only_the_first_copy_continues_the_epoch() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn loose_values_are_converted_or_reported() {
     let (source, store, target) = stores().await;
     let loose = "INSERT INTO pins (content, note, pinned_by, pinned_at_ms) VALUES \
@@ -111,6 +114,7 @@ async fn loose_values_are_converted_or_reported() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_failed_run_is_not_served_and_its_repeat_copies_the_acknowledged_uploads() {
     let (source, store, target) = stores().await;
     let head = store.head().await.unwrap();
@@ -136,6 +140,7 @@ async fn a_failed_run_is_not_served_and_its_repeat_copies_the_acknowledged_uploa
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_source_in_use_a_newer_schema_and_a_target_with_data_are_rejected() {
     let (source, store, target) = stores().await;
     let lock = source.location.lock().await.unwrap();

@@ -32,6 +32,7 @@ async fn assert_counters_match(store: &Store) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn opposite_moves_take_their_locks_in_the_same_order() {
     let (fresh, store) = Backend::Postgres.store().await;
     let other = fresh.open().await;
@@ -59,6 +60,7 @@ async fn opposite_moves_take_their_locks_in_the_same_order() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_file_that_moves_during_the_wait_is_locked_in_its_new_vault() {
     let (fresh, store) = Backend::Postgres.store().await;
     let other = fresh.open().await;
@@ -82,6 +84,7 @@ async fn a_file_that_moves_during_the_wait_is_locked_in_its_new_vault() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn concurrent_moves_keep_the_vault_counters_exact() {
     let (fresh, store) = Backend::Postgres.store().await;
     let (mut vaults, mut files) = (Vec::new(), Vec::new());
@@ -103,6 +106,7 @@ async fn concurrent_moves_keep_the_vault_counters_exact() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_deadlocked_transaction_is_retried_and_other_errors_are_not() {
     let (fresh, store) = Backend::Postgres.store().await;
     let other = fresh.open().await;

@@ -131,6 +131,7 @@ fn assert_bounded(plan: &query_plan::Plan, case: usize) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn the_later_of_two_concurrent_deletions_purges_shared_content() {
     let (fresh, store) = Backend::Postgres.store().await;
     let ann = Deletion::OfVault(seed(&store, "ann", 0, 1).await);

@@ -1,7 +1,7 @@
 //! Bytes that Tusky is to store.
 
 use super::*;
-use crate::vaults::VaultChange;
+use crate::vaults::change::VaultChange;
 
 on_both!(
     what_lies_at_tusky_is_known_there_until_walrus_has_it,

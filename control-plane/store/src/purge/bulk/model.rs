@@ -4,9 +4,10 @@
 //! earlier batch.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use wcdn_proto::BlobId;
 
+pub(crate) use super::batch::FilePath;
+pub use super::batch::{Batch, Lease, Summary};
 use crate::{
     audit::{
         author::Author,
@@ -25,46 +26,6 @@ pub const BATCH_BLOBS: usize = 240;
 
 /// Maximum number of files in a batch: ten frames of names and two of blob IDs.
 pub(crate) const BATCH_FILES: usize = 48;
-
-/// A file's vault ID and name.
-pub(crate) type FilePath = (String, String);
-
-/// One log request of a bulk operation.
-#[derive(Debug, Clone, Default)]
-pub struct Batch {
-    /// Names of deleted files. The log resolves them again, because a new upload may have taken a name.
-    pub names: Vec<FilePath>,
-    /// Blobs to purge.
-    pub blobs: Vec<BlobId>,
-    /// The batch is rejected if any of these blobs is pinned.
-    pub unless_pinned: Vec<BlobId>,
-    /// Present on the last batch.
-    pub summary: Option<Summary>,
-    /// The job that this batch completes.
-    pub completes: Option<Lease>,
-}
-
-/// A bulk operation as the change list and the audit log record it.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Summary {
-    /// Whether it deletes files. Otherwise it is a purge.
-    pub is_deletion: bool,
-    /// The digest of the request, compared when an idempotency token is reused.
-    pub digest: [u8; 32],
-    /// The detail of the audit entry.
-    pub detail: Value,
-    /// Number of blobs so far. It includes those left in the cache for other tenants, so that it reveals nothing about them.
-    pub ids: u64,
-}
-
-/// The right to run a job.
-#[derive(Debug, Clone, Default)]
-pub struct Lease {
-    /// The job's ID.
-    pub job: String,
-    /// Random, and replaced at every takeover.
-    pub holder: String,
-}
 
 /// What a job still has to read or delete.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -146,11 +107,6 @@ impl Summary {
         let is_deletion = matches!(action, Action::DeleteFiles(_));
         let detail = detail::of_action(action, &Before::default());
         Self { is_deletion, digest: action.digest(), detail, ids: 0 }
-    }
-
-    /// Returns the kind of the change.
-    pub fn kind(&self) -> &'static str {
-        if self.is_deletion { "file.delete" } else { "purge" }
     }
 }
 

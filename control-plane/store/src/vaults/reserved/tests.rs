@@ -8,7 +8,7 @@ use crate::{
     members::model::{Invitation, InvitationId, Member, Role},
     testing::{Backend, StoreExt as _, on_both},
     vaults::{
-        VaultChange,
+        change::VaultChange,
         model::{VaultId, VaultSettings},
     },
 };

@@ -49,6 +49,7 @@ fn only_indexes_on_existing_tables_are_deferred() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn two_control_planes_upgrade_an_old_database_to_the_schema_of_a_new_one() {
     const CHECKSUMS: &str = "SELECT encode(checksum, 'hex') FROM _sqlx_migrations ORDER BY version";
     let fresh = old_schema(1).await;
@@ -67,13 +68,15 @@ async fn two_control_planes_upgrade_an_old_database_to_the_schema_of_a_new_one()
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_migration_that_waits_for_a_table_lets_queries_through() {
     let fresh = old_schema(18).await;
     let (mut dump, mut reader) = (connect(&fresh).await, connect(&fresh).await);
     dump.execute("BEGIN; SET LOCAL idle_in_transaction_session_timeout = 0").await.unwrap();
     dump.execute("LOCK TABLE blobs IN ACCESS SHARE MODE").await.unwrap();
     let reading = async {
-        let queued = "SELECT 1 FROM pg_locks WHERE NOT granted AND relation = to_regclass('blobs')";
+        let queued = "SELECT 1 FROM pg_locks WHERE NOT granted AND relation = to_regclass('blobs') \
+            AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
         while reader.fetch_optional(queued).await.unwrap().is_none() {}
         // This fails with a lock timeout if ALTER TABLE stays in the queue.
         reader.execute("SET lock_timeout = '8s'; SELECT COUNT(*) FROM blobs").await.unwrap();
@@ -84,6 +87,7 @@ async fn a_migration_that_waits_for_a_table_lets_queries_through() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_index_build_blocks_no_upload_and_is_repeated_after_an_interruption() {
     let (fresh, store) = Backend::Postgres.store().await;
     let Location::Server(server) = &fresh.location else { panic!("not PostgreSQL") };
@@ -110,6 +114,7 @@ async fn an_index_build_blocks_no_upload_and_is_repeated_after_an_interruption()
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_database_that_refuses_the_extension_gets_the_other_indexes() {
     let (_fresh, store) = Backend::Postgres.store().await;
     store.run("DROP INDEX blobs_cid").await;

@@ -1,4 +1,0 @@
-//! API handlers for alert rules, channels and silences.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

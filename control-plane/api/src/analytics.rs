@@ -1,4 +1,0 @@
-//! API handlers for traffic analytics.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

@@ -1,4 +1,0 @@
-//! API handlers for the audit log.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

@@ -1,4 +1,0 @@
-//! API handlers for `wcdn doctor`.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

@@ -1,4 +1,0 @@
-//! API handlers for files and their versions.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

@@ -1,4 +1,0 @@
-//! API handlers for imports.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

@@ -1,3 +1,0 @@
-//! API handlers for reading and streaming the event log.
-
-pub(crate) mod rest;

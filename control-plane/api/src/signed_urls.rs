@@ -1,4 +1,0 @@
-//! API handlers for signed URLs.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

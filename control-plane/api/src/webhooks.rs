@@ -1,4 +1,0 @@
-//! API handlers for outbound webhooks.
-
-pub(crate) mod grpc;
-pub(crate) mod rest;

@@ -1,0 +1,375 @@
+//! One edge's session: it registers, reports and answers; it hears of the origin pool and of questions.
+
+use std::{collections::HashMap, future::pending, sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use serde_json::json;
+use tokio::{
+    sync::{oneshot, watch},
+    time::{Instant, sleep_until, timeout},
+};
+use tonic::{Request, Status, Streaming};
+use wcdn_core::{
+    committee::CommitteeState,
+    fleet::{
+        healing,
+        healing::CordonWatcher,
+        sessions::{Question, SessionGuard},
+    },
+    ops::{
+        parse,
+        streams::{Responses, Sender},
+    },
+    refusal::Refusal,
+    services::Services,
+};
+use wcdn_proto::{
+    KeyState, Position,
+    pb::edge::v1::{
+        self as edge, OriginPool, session_request::Kind as Up, session_response::Kind as Down,
+    },
+};
+use wcdn_store::{
+    audit::model::{AuditAction, AuditDraft},
+    fleet::model::NodeRegistration,
+    now_ms,
+};
+
+use crate::server::admit;
+
+/// From the begin of the call to the registration.
+const REGISTER: Duration = Duration::from_secs(10);
+
+/// Between two tellings of the head: datagrams are faster, and this is for nodes that they miss.
+const BETWEEN_HEADS: Duration = Duration::from_millis(100);
+
+/// Keys of one message: at most 1 MB, of five texts each.
+const KEYS: usize = 4_096;
+
+/// Questions to one node that are not answered yet.
+const MAX_PENDING: usize = 64;
+
+/// How long a report waits for the log, if it tells of an event that cannot be read here yet: what an
+/// event did is told to a receipt that is there.
+const BEHIND: Duration = Duration::from_secs(3);
+
+/// Outcomes, pins and preloads of one report: several times what nodes send.
+const MAX_OUTCOMES: usize = 4_096;
+const MAX_PINS: usize = 4_096;
+const MAX_PRELOADS: usize = 1_024;
+
+/// Origins and lies of one report: several times what nodes have.
+const MAX_ORIGINS: usize = 4_096;
+const MAX_LIES: usize = 1_024;
+
+/// The task of a session.
+struct Session {
+    services: Arc<Services>,
+    who: NodeRegistration,
+    entered: SessionGuard,
+    /// The last outcome that was known when it registered.
+    last_outcome: u64,
+    up: Streaming<edge::SessionRequest>,
+    down: Sender<edge::SessionResponse>,
+    pools: watch::Receiver<OriginPool>,
+    committees: watch::Receiver<CommitteeState>,
+    heads: watch::Receiver<Position>,
+    preloads: watch::Receiver<()>,
+    pending: HashMap<u64, oneshot::Sender<edge::Answer>>,
+    asked: u64,
+    tells_keys: bool,
+    /// What it is told of viewers, if it does what it is told.
+    cordon: Option<CordonWatcher>,
+}
+
+pub(crate) async fn open(
+    services: &Arc<Services>,
+    request: Request<Streaming<edge::SessionRequest>>,
+) -> Result<Responses<edge::SessionResponse>, Refusal> {
+    admit::edge(&request)?;
+    let mut up = request.into_inner();
+    let first = timeout(REGISTER, up.message()).await.map_err(|_| Refusal::Deadline)?;
+    let Ok(Some(edge::SessionRequest { kind: Some(Up::Register(register)) })) = first else {
+        return Err(Refusal::invalid("kind", "must be register in the first message"));
+    };
+    let (proof, preloads, tells_keys) = (register.proof.clone(), register.preloads, register.keys);
+    let heeds = register.cordons;
+    let (who, applied) = parse::register(register)?;
+    services.nodes.rollback.verify_position(&services.records, applied, proof).await?;
+    let entered = services.nodes.sessions.enter(&who)?;
+    tracing::info!(node = %who.node, region = %who.region, epoch = applied.epoch, seq = applied.seq, "edge registered");
+    let detail = json!({"region": who.region.to_string(), "version": who.version});
+    let draft = AuditDraft::system(AuditAction::NODE_REGISTERED, who.node.to_string(), detail);
+    services.records.audit.note_often(draft, Instant::now());
+    services.nodes.record_applied(&who, applied);
+    services.nodes.pins.lock().registered(&who, entered.number);
+    let greeting =
+        healing::startup_cordon(&services.cordons, &services.nodes, &services.live_traffic, &who);
+    let last_outcome = services.nodes.tracker.lock().registered(
+        who.clone(),
+        applied,
+        entered.number,
+        Instant::now(),
+    );
+    services.metrics.sessions.inc();
+    let (down, sent) = services.streams.channel();
+    let cordon = heeds.then(|| services.cordons.subscribe_node(&who.node, greeting));
+    let session = Session {
+        services: Arc::clone(services),
+        who,
+        entered,
+        last_outcome,
+        up,
+        down,
+        pools: services.records.log.pools(),
+        committees: services.committees.watch(),
+        heads: services.records.log.heads(),
+        preloads: services.nodes.preloads.lock().updates(),
+        pending: HashMap::new(),
+        asked: 0,
+        tells_keys,
+        cordon,
+    };
+    if preloads {
+        let Session { who, entered, .. } = &session;
+        services.nodes.preloads.lock().entered(&who.node, &who.region, entered.number);
+    }
+    services.lifecycle.tasks.spawn(session.run());
+    Ok(sent)
+}
+
+impl Session {
+    async fn run(mut self) {
+        let ended = self.converse().await;
+        let Self { services, who, entered, down, .. } = self;
+        let node = who.node;
+        services.nodes.tracker.lock().left(&node, entered.number, Instant::now());
+        services.nodes.preloads.lock().left(&node, entered.number);
+        services.nodes.verification.remove_session(&node, entered.number);
+        services.metrics.sessions.dec();
+        drop(entered);
+        match ended {
+            Ok(()) => tracing::info!(%node, "edge disconnected"),
+            Err(refusal) => {
+                tracing::info!(%node, reason = refusal.reason(), "edge session closed");
+                down.end(refusal).await;
+            }
+        }
+    }
+
+    async fn converse(&mut self) -> Result<(), Refusal> {
+        let head = *self.heads.borrow_and_update();
+        let epoch = head.epoch;
+        let head = Some(head.into());
+        let version = env!("CARGO_PKG_VERSION").to_owned();
+        let welcome = edge::Welcome {
+            head,
+            version,
+            last_outcome: Some(self.last_outcome),
+            instance: self.services.instance,
+            now_ms: now_ms(),
+            wants_live: true,
+            issuer_key: self.services.issuer.to_string(),
+        };
+        self.send(Down::Welcome(welcome)).await?;
+        if let Some(told) = &mut self.cordon {
+            // Before it may be ready.
+            let word = told.next().await;
+            self.send(Down::Cordon(word)).await?;
+        }
+        let pool = self.pools.borrow_and_update().clone();
+        self.send(Down::Origins(pool)).await?;
+        if self.tells_keys {
+            self.tell_keys().await?;
+        }
+        self.tell_committee().await?;
+        let mut next_head = Instant::now();
+        loop {
+            let heads = &mut self.heads;
+            let moved = async {
+                sleep_until(next_head).await;
+                heads.changed().await
+            };
+            tokio::select! {
+                biased;
+                () = self.services.lifecycle.end_streams.cancelled() => return Err(Refusal::Draining),
+                () = self.entered.superseded.cancelled() => return Err(Refusal::Superseded),
+                Ok(()) = self.pools.changed() => {
+                    let pool = self.pools.borrow_and_update().clone();
+                    self.send(Down::Origins(pool)).await?;
+                }
+                Ok(()) = self.committees.changed() => self.tell_committee().await?,
+                cordon = next_cordon(&mut self.cordon) => self.send(Down::Cordon(cordon)).await?,
+                Ok(()) = moved => {
+                    let head = *self.heads.borrow_and_update();
+                    if head.epoch != epoch {
+                        return Err(Refusal::EpochRaised);
+                    }
+                    self.send(Down::Head(head.into())).await?;
+                    next_head = Instant::now() + BETWEEN_HEADS;
+                }
+                Some(question) = self.entered.questions.recv() => self.ask(question).await?,
+                message = self.up.message() => {
+                    if !self.hear(message).await? {
+                        return Ok(());
+                    }
+                }
+                Ok(()) = self.preloads.changed() => self.preload().await?,
+            }
+        }
+    }
+
+    /// Tells of every key; events tell of the rest.
+    async fn tell_keys(&self) -> Result<(), Refusal> {
+        let (position, keys): (_, Vec<_>) = {
+            let state = self.services.records.log.state().read();
+            (state.position(), state.keys().map(KeyState::to_wire).collect())
+        };
+        let pepper = Bytes::copy_from_slice(self.services.access.keyring.edge_pepper().as_bytes());
+        let mut parts = keys.chunks(KEYS).peekable();
+        loop {
+            let keys = parts.next().unwrap_or_default().to_vec();
+            let more = parts.peek().is_some();
+            let (position, pepper) = (Some(position.into()), pepper.clone());
+            self.send(Down::Keys(edge::ApiKeys { position, pepper, keys, more })).await?;
+            if !more {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Tells who stores blobs, if that is known.
+    async fn tell_committee(&mut self) -> Result<(), Refusal> {
+        let told = self.committees.borrow_and_update().committee.clone();
+        if told.read_at_ms > 0 { self.send(Down::Committee(told)).await } else { Ok(()) }
+    }
+
+    async fn send(&self, kind: Down) -> Result<(), Refusal> {
+        self.down.send(edge::SessionResponse { kind: Some(kind) }).await
+    }
+
+    async fn ask(&mut self, question: Question) -> Result<(), Refusal> {
+        self.pending.retain(|_, answer| !answer.is_closed());
+        if self.pending.len() >= MAX_PENDING {
+            // Whoever asks hears that nobody answers.
+            return Ok(());
+        }
+        self.asked += 1;
+        self.pending.insert(self.asked, question.answer);
+        self.send(Down::Ask(edge::Ask { id: self.asked, ..question.ask })).await
+    }
+
+    /// Gives the node what is to be preloaded, as much as it takes.
+    async fn preload(&self) -> Result<(), Refusal> {
+        let (node, session) = (&self.who.node, self.entered.number);
+        let next = || self.services.nodes.preloads.lock().take(node, session);
+        while let Some(piece) = next() {
+            self.send(Down::Preload(piece)).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes a message in; false at the end.
+    async fn hear(
+        &mut self,
+        message: Result<Option<edge::SessionRequest>, Status>,
+    ) -> Result<bool, Refusal> {
+        // A connection that breaks is an end like any other.
+        let Ok(Some(message)) = message else { return Ok(false) };
+        match message.kind {
+            Some(Up::Report(report)) if report.stopped => {
+                self.report(report).await?;
+                self.stopped();
+                return Ok(false);
+            }
+            Some(Up::Report(report)) => self.report(report).await?,
+            Some(Up::Answer(answer)) => {
+                if let Some(waiting) = self.pending.remove(&answer.id) {
+                    // Whoever asked may have left.
+                    drop(waiting.send(answer));
+                }
+            }
+            Some(Up::Register(_)) => {
+                return Err(Refusal::invalid(
+                    "kind",
+                    "must not be register after the first message",
+                ));
+            }
+            // Of a later version.
+            None => {}
+        }
+        Ok(true)
+    }
+
+    async fn report(&mut self, report: edge::Report) -> Result<(), Refusal> {
+        let applied = Position::from(report.applied);
+        bounded("report.outcomes", report.outcomes.len(), MAX_OUTCOMES)?;
+        bounded("report.origins", report.origins.len(), MAX_ORIGINS)?;
+        bounded("report.lies", report.lies.len(), MAX_LIES)?;
+        if let Some(live) = &report.live {
+            self.services.live_traffic.record_report(
+                &self.who.node,
+                &self.who.region,
+                live,
+                Instant::now(),
+            );
+        }
+        self.services.health.heard(&self.who, &report.origins, &report.lies);
+        let places = report.outcomes.iter().map(|outcome| Position::from(outcome.position));
+        self.catch_up(places.fold(applied, Position::max)).await;
+        // Whoever is ahead shows its proof when it registers.
+        let Services { nodes, records, .. } = &*self.services;
+        nodes.rollback.verify_position(records, applied, Bytes::new()).await?;
+        nodes.record_applied(&self.who, applied);
+        let (node, session) = (&self.who.node, self.entered.number);
+        if let Some(pins) = &report.pins {
+            bounded("report.pins.states", pins.states.len(), MAX_PINS)?;
+            self.services.nodes.pins.lock().reported(node, session, pins)?;
+        }
+        if let Some(checks) = report.checks {
+            self.services.nodes.verification.record(node, session, checks);
+        }
+        bounded("report.preloads", report.preloads.len(), MAX_PRELOADS)?;
+        let settled = self.services.nodes.preloads.lock().reported(node, session, &report.preloads);
+        self.services.metrics.preloaded(settled.done, settled.failed);
+        let mut tracker = self.services.nodes.tracker.lock();
+        tracker.reported(node, session, &report, Instant::now());
+        Ok(())
+    }
+
+    fn stopped(&self) {
+        let (node, now) = (&self.who.node, Instant::now());
+        if self.services.nodes.tracker.lock().stopped(node, self.entered.number, now) {
+            tracing::info!(%node, "edge stopped cleanly");
+            let draft = AuditDraft::system(AuditAction::NODE_STOPPED, node.to_string(), json!({}));
+            self.services.records.audit.note_often(draft, now);
+        }
+    }
+
+    /// Knows what a report tells of, also if another control plane wrote it, if that is soon.
+    async fn catch_up(&self, last: Position) {
+        if self.services.records.log.catch_up(last).await {
+            return;
+        }
+        let mut heads = self.services.records.log.heads();
+        let known = timeout(BEHIND, heads.wait_for(|head| *head >= last));
+        drop(self.services.lifecycle.end_streams.run_until_cancelled(known).await);
+    }
+}
+
+/// What a node is to be told next of viewers; one that does not heed it is told nothing.
+async fn next_cordon(cordon: &mut Option<CordonWatcher>) -> edge::Cordon {
+    match cordon {
+        Some(told) => told.next().await,
+        None => pending().await,
+    }
+}
+
+fn bounded(field: &'static str, count: usize, most: usize) -> Result<(), Refusal> {
+    match count <= most {
+        true => Ok(()),
+        false => {
+            Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {most}")))
+        }
+    }
+}

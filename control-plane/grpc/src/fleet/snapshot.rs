@@ -1,0 +1,83 @@
+//! All that a node must know to begin.
+
+use std::future::pending;
+
+use bytes::Bytes;
+use tonic::Request;
+use wcdn_core::{
+    log::Log,
+    ops::streams::{Responses, Sender},
+    refusal::Refusal,
+    services::Services,
+};
+use wcdn_proto::{REMOVAL_SLOTS, pb::edge::v1 as edge};
+
+use crate::server::admit;
+
+/// Slots of one message: at most 240 kB.
+const SLOTS: usize = 16_384;
+
+/// Ids of one message: at most 160 kB.
+const IDS: usize = 4_096;
+
+pub(crate) fn get(
+    services: &Services,
+    request: Request<edge::GetSnapshotRequest>,
+) -> Result<Responses<edge::GetSnapshotResponse>, Refusal> {
+    admit::edge(&request)?;
+    // Each holds a copy of what is not zero in the table: 12 MiB at most, and the ids withheld or
+    // pinned.
+    let room = services.streams.read_permit()?;
+    let deadline = admit::deadline(request.metadata());
+    let log = services.records.log.clone();
+    Ok(services
+        .streams
+        .begin_until(room, deadline, pending(), |sender| async move { send(&log, &sender).await }))
+}
+
+async fn send(log: &Log, sender: &Sender<edge::GetSnapshotResponse>) -> Result<(), Refusal> {
+    let Copied { head, removed, blocked, pinned } = copy(log);
+    part(sender, edge::get_snapshot_response::Part::Head(head)).await?;
+    for removed in removed.chunks(SLOTS) {
+        let (slots, seqs) = removed.iter().copied().unzip();
+        let removed = edge::RemovedSlots { slots, seqs };
+        part(sender, edge::get_snapshot_response::Part::Removed(removed)).await?;
+    }
+    for ids in blocked.chunks(IDS) {
+        let blocked = edge::BlockedIds { ids: ids.to_vec() };
+        part(sender, edge::get_snapshot_response::Part::Blocked(blocked)).await?;
+    }
+    for ids in pinned.chunks(IDS) {
+        let pinned = edge::PinnedIds { ids: ids.to_vec() };
+        part(sender, edge::get_snapshot_response::Part::Pinned(pinned)).await?;
+    }
+    Ok(())
+}
+
+/// What a snapshot is made of.
+struct Copied {
+    head: edge::SnapshotHead,
+    removed: Vec<(u32, u64)>,
+    blocked: Vec<Bytes>,
+    pinned: Vec<Bytes>,
+}
+
+/// All of one position: the lock is held for the copy, not while it is sent.
+fn copy(log: &Log) -> Copied {
+    let state = log.state().read();
+    let head = edge::SnapshotHead {
+        position: Some(state.position().into()),
+        floor_seq: state.floor(),
+        slots: REMOVAL_SLOTS,
+    };
+    let blocked = state.blocks().iter().map(|id| id.to_vec().into()).collect();
+    let pinned = state.pins().iter().map(|id| id.as_bytes().to_vec().into()).collect();
+    Copied { head, removed: state.removed().collect(), blocked, pinned }
+}
+
+async fn part(
+    sender: &Sender<edge::GetSnapshotResponse>,
+    part: edge::get_snapshot_response::Part,
+) -> Result<(), Refusal> {
+    sender.send(edge::GetSnapshotResponse { part: Some(part) }).await
+}

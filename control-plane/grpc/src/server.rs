@@ -1,0 +1,155 @@
+//! The services of operators and edges, on one port.
+
+pub(crate) mod admit;
+mod call_timeout;
+mod connections;
+mod gate;
+pub(crate) mod handlers;
+mod operator_api;
+pub(crate) mod response;
+
+use std::{sync::Arc, time::Duration};
+
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+use tonic::{codec::CompressionEncoding::Gzip, service::Routes, transport::Server};
+use tonic_health::server::HealthReporter;
+use tower::layer::layer_fn;
+use wcdn_core::{limits::connections::ConnectionLimits, secrets::ServerTls, services::Services};
+use wcdn_proto::pb::{
+    DESCRIPTORS,
+    admin::v1::{
+        admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
+        analytics_service_server::AnalyticsServiceServer, audit_service_server::AuditServiceServer,
+        doctor_service_server::DoctorServiceServer, file_service_server::FileServiceServer,
+        hook_service_server::HookServiceServer, import_service_server::ImportServiceServer,
+        key_service_server::KeyServiceServer, link_service_server::LinkServiceServer,
+        member_service_server::MemberServiceServer, vault_service_server::VaultServiceServer,
+        webhook_service_server::WebhookServiceServer,
+    },
+    edge::v1::edge_service_server::EdgeServiceServer,
+};
+
+pub use self::operator_api::OperatorApi;
+use self::{call_timeout::CallTimeout, connections::Incoming, gate::Gate, handlers::Handlers};
+
+/// After how much silence a peer is pinged, and how long it may take to answer.
+///
+/// A machine that is short of processor time answers seconds late, and all its edges would have to
+/// register anew if it were cut for that; five seconds are what edges give us, too. No receipt is late
+/// by it: what a node lacks counts from the commit, whether or not it has a session.
+const KEEP_ALIVE: Duration = Duration::from_secs(2);
+const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Bytes of the head of a call.
+const MAX_HEAD: u32 = 16 << 10;
+
+/// Bytes of one message of an edge: a thousand outcomes need some 60 kB.
+const MAX_EDGE: usize = 1 << 20;
+
+/// The port of the services.
+pub struct Port {
+    pub listener: TcpListener,
+    pub tls: Option<ServerTls>,
+    pub clients: ConnectionLimits,
+}
+
+/// Serves until `refuse`, then finishes what runs, unless its connection is cut before.
+///
+/// # Errors
+/// If the library does not go on.
+pub async fn serve(
+    services: Arc<Services>,
+    port: Port,
+    refuse: CancellationToken,
+) -> Result<(), tonic::transport::Error> {
+    let limits = &services.limits;
+    let most = usize::try_from(limits.max_message.bytes()).unwrap_or(usize::MAX);
+    let edge = EdgeServiceServer::new(Handlers(Arc::clone(&services)));
+    let (health, health_service) = tonic_health::server::health_reporter();
+    let v1 = reflection().build_v1().expect("the descriptors are those of this build");
+    let v1alpha = reflection().build_v1alpha().expect("they are the same");
+    let (gated, patience) = (Arc::clone(&services), limits.call_timeout.duration());
+    let mut server = Server::builder()
+        .layer(layer_fn(move |service| {
+            CallTimeout::new(patience, Gate::new(Arc::clone(&gated), service))
+        }))
+        .http2_keepalive_interval(Some(KEEP_ALIVE))
+        .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))
+        .http2_max_header_list_size(MAX_HEAD)
+        .max_concurrent_streams(limits.max_streams);
+    let router = server
+        .add_routes(operator_routes(&services))
+        .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
+        .add_service(health_service.accept_compressed(Gzip))
+        .add_service(v1.accept_compressed(Gzip))
+        .add_service(v1alpha.accept_compressed(Gzip));
+    services.lifecycle.tasks.spawn(tell_health(health, services.lifecycle.shutdown.clone()));
+    let refused = refuse.cancelled_owned();
+    let Port { listener, tls, clients } = port;
+    let most = limits.max_connections;
+    let incoming =
+        Incoming { listener, clients, most, cut: services.lifecycle.close_connections.clone() };
+    match tls {
+        None => {
+            let incoming = connections::plain(incoming);
+            router.serve_with_incoming_shutdown(incoming, refused).await
+        }
+        Some(tls) => {
+            let incoming = connections::encrypted(incoming, &tls);
+            router.serve_with_incoming_shutdown(incoming, refused).await
+        }
+    }
+}
+
+/// Returns the `wcdn.admin.v1` services, without authentication: callers must put a [`Gate`] in front of them.
+fn operator_routes(services: &Arc<Services>) -> Routes {
+    let most = usize::try_from(services.limits.max_message.bytes()).unwrap_or(usize::MAX);
+    // What some clients pack unless they are told not to; a message has its bound unpacked. Nothing is packed for those who
+    // do not ask for it.
+    let admin = AdminServiceServer::new(Handlers(Arc::clone(services)));
+    let admin = admin.accept_compressed(Gzip).send_compressed(Gzip);
+    let keys = KeyServiceServer::new(Handlers(Arc::clone(services)));
+    let links = LinkServiceServer::new(Handlers(Arc::clone(services)));
+    let alerts = AlertServiceServer::new(Handlers(Arc::clone(services)));
+    let audit = AuditServiceServer::new(Handlers(Arc::clone(services)));
+    let analytics = AnalyticsServiceServer::new(Handlers(Arc::clone(services)));
+    let doctor = DoctorServiceServer::new(Handlers(Arc::clone(services)));
+    let hooks = HookServiceServer::new(Handlers(Arc::clone(services)));
+    let webhooks = WebhookServiceServer::new(Handlers(Arc::clone(services)));
+    let imports = ImportServiceServer::new(Handlers(Arc::clone(services)));
+    let vaults = VaultServiceServer::new(Handlers(Arc::clone(services)));
+    let members = MemberServiceServer::new(Handlers(Arc::clone(services)));
+    let files = FileServiceServer::new(Handlers(Arc::clone(services)));
+    let files = files.accept_compressed(Gzip).send_compressed(Gzip);
+    Routes::default()
+        .add_service(admin.max_decoding_message_size(most).max_encoding_message_size(most))
+        .add_service(keys.accept_compressed(Gzip))
+        .add_service(links.accept_compressed(Gzip))
+        .add_service(alerts.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(audit.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(analytics.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(doctor.accept_compressed(Gzip))
+        .add_service(hooks.accept_compressed(Gzip))
+        .add_service(webhooks.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(imports.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(vaults.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(members.accept_compressed(Gzip).send_compressed(Gzip))
+        .add_service(files.max_decoding_message_size(most).max_encoding_message_size(most))
+}
+
+fn reflection<'a>() -> tonic_reflection::server::Builder<'a> {
+    tonic_reflection::server::Builder::configure()
+        .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+}
+
+/// Whoever asks for health hears that the process leaves before it refuses.
+async fn tell_health(health: HealthReporter, leaving: CancellationToken) {
+    health.set_serving::<AdminServiceServer<Handlers>>().await;
+    health.set_serving::<EdgeServiceServer<Handlers>>().await;
+    leaving.cancelled().await;
+    health.set_not_serving::<AdminServiceServer<Handlers>>().await;
+    health.set_not_serving::<EdgeServiceServer<Handlers>>().await;
+    health.set_service_status("", tonic_health::ServingStatus::NotServing).await;
+}

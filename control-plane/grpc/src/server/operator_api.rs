@@ -1,0 +1,40 @@
+//! The operator services as a handler that another listener can call.
+
+use std::{net::IpAddr, sync::Arc};
+
+use http::{Request, Response};
+use tokio::time::timeout_at;
+use tonic::{Status, body::Body, metadata::MetadataMap, service::Routes};
+use tower::ServiceExt as _;
+use wcdn_core::services::Services;
+
+use super::{
+    admit::deadline, call_timeout::CallTimeout, connections::ConnectionInfo, gate::Gate,
+    operator_routes,
+};
+
+/// The `wcdn.admin.v1` services, with the same authentication, limits and call timeout as on the gRPC port.
+#[derive(Clone)]
+pub struct OperatorApi(CallTimeout<Gate<Routes>>);
+
+impl OperatorApi {
+    pub fn new(services: &Arc<Services>) -> Self {
+        let gate = Gate::new(Arc::clone(services), operator_routes(services).prepare());
+        Self(CallTimeout::new(services.limits.call_timeout.duration(), gate))
+    }
+
+    /// Handles one call that arrived on a connection from `peer`.
+    pub async fn call(self, peer: IpAddr, mut request: Request<Body>) -> Response<Body> {
+        request.extensions_mut().insert(ConnectionInfo { peer, has_certificate: false });
+        // On the gRPC port, tonic's server enforces the client's deadline.
+        let deadline = deadline(&MetadataMap::from_headers(request.headers().clone()));
+        let call = self.0.oneshot(request);
+        let Ok(response) = match deadline {
+            Some(deadline) => timeout_at(deadline, call)
+                .await
+                .unwrap_or_else(|_| Ok(Status::cancelled("Timeout expired").into_http())),
+            None => call.await,
+        };
+        response
+    }
+}

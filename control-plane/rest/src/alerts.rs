@@ -1,0 +1,198 @@
+//! REST handlers for alerts, rules, channels, silences and cordons.
+
+use axum::{Json, body::Body};
+use http::StatusCode;
+use wcdn_core::{alerts::ops, auth::Operation, fleet, services::Services};
+use wcdn_json::{
+    Page,
+    alerts::{
+        Alert, AlertChannel, AlertRule, AlertRules, ChannelTestResponse, CordonReason, NewSilence,
+        Silence,
+    },
+    fleet::Node,
+};
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::server::{error::Problem, id::Id, read, read::list_query, request::ApiCall};
+
+list_query! {
+    /// Query parameters for listing alerts.
+    pub(crate) struct AlertsQuery {
+        /// Include resolved alerts.
+        #[serde(default)]
+        #[param(required = false)]
+        ended: bool,
+    }
+}
+
+/// List alerts
+///
+/// Returns alerts, newest first.
+#[utoipa::path(get, path = "/alerts", tag = "alerts", operation_id = "listAlerts",
+    params(AlertsQuery), responses((status = 200, body = Page<Alert>)))]
+pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Alert>>, Problem> {
+    let (caller, query) = call.admit_asking::<AlertsQuery>(Operation::ListAlerts).await?;
+    let AlertsQuery { cursor: page_token, limit, ended } = query;
+    let request = admin::ListAlertsRequest { ended, page_size: limit.0, page_token };
+    let list = ops::list(&call.services.records, &caller, request).await?;
+    Ok(Json(Page::new(list.alerts, list.next_page_token)))
+}
+
+/// List alert rules
+///
+/// Returns all alert rules, and the metrics that rules can watch.
+#[utoipa::path(get, path = "/alert-rules", tag = "alerts", operation_id = "listRules",
+    responses((status = 200, body = AlertRules)))]
+pub(crate) async fn list_rules(call: ApiCall) -> Result<Json<AlertRules>, Problem> {
+    let caller = call.admit(Operation::ListRules).await?;
+    let request = admin::ListRulesRequest {};
+    Ok(Json(ops::list_rules(&call.services.alerting, &caller, request).await?.into()))
+}
+
+/// Create or replace an alert rule
+///
+/// Replaces any existing rule with the same name.
+#[utoipa::path(post, path = "/alert-rules", tag = "alerts", operation_id = "setRule",
+    request_body = AlertRule, responses((status = 200, body = AlertRule)))]
+pub(crate) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule>, Problem> {
+    let caller = call.admit(Operation::SetRule).await?;
+    let input: AlertRule = read::json(&call.head, body, read::BODY).await?;
+    let response = ops::set_rule(&call.services.records, &caller, input.request()?).await?;
+    Ok(Json(response.rule.unwrap_or_default().into()))
+}
+
+/// Delete an alert rule
+///
+/// Deleting a modified built-in rule restores its default settings.
+#[utoipa::path(delete, path = "/alert-rules/{id}", tag = "alerts", operation_id = "deleteRule",
+    params(("id" = String, Path, description = "Alert rule name.")),
+    responses((status = 204)))]
+pub(crate) async fn delete_rule(call: ApiCall, rule: Id) -> Result<StatusCode, Problem> {
+    let caller = call.admit(Operation::DeleteRule).await?;
+    let request = admin::DeleteRuleRequest { name: rule.read()? };
+    ops::delete_rule(&call.services.records, &caller, request).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// List alert channels
+#[utoipa::path(get, path = "/alert-channels", tag = "alerts", operation_id = "listChannels",
+    responses((status = 200, body = Page<AlertChannel>)))]
+pub(crate) async fn list_channels(call: ApiCall) -> Result<Json<Page<AlertChannel>>, Problem> {
+    let caller = call.admit(Operation::ListChannels).await?;
+    let Services { records, alerting, .. } = &*call.services;
+    let request = admin::ListChannelsRequest {};
+    let list = ops::list_channels(records, alerting, &caller, request).await?;
+    Ok(Json(Page::new(list.channels, String::new())))
+}
+
+/// Create or replace an alert channel
+///
+/// Replaces any existing channel with the same name. Responses never include a channel's secret settings.
+#[utoipa::path(post, path = "/alert-channels", tag = "alerts", operation_id = "setChannel",
+    request_body = AlertChannel, responses((status = 200, body = AlertChannel)))]
+pub(crate) async fn set_channel(call: ApiCall, body: Body) -> Result<Json<AlertChannel>, Problem> {
+    let caller = call.admit(Operation::SetChannel).await?;
+    let input: AlertChannel = read::json(&call.head, body, read::BODY).await?;
+    let Services { records, alerting, .. } = &*call.services;
+    let response = ops::set_channel(records, alerting, &caller, input.into()).await?;
+    Ok(Json(response.channel.unwrap_or_default().into()))
+}
+
+/// Delete an alert channel
+#[utoipa::path(delete, path = "/alert-channels/{id}", tag = "alerts", operation_id = "deleteChannel",
+    params(("id" = String, Path, description = "Alert channel name.")),
+    responses((status = 204)))]
+pub(crate) async fn delete_channel(call: ApiCall, channel: Id) -> Result<StatusCode, Problem> {
+    let caller = call.admit(Operation::DeleteChannel).await?;
+    let request = admin::DeleteChannelRequest { name: channel.read()? };
+    ops::delete_channel(&call.services.records, &caller, request).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Test an alert channel
+///
+/// Sends a test notification to the channel and returns the result.
+#[utoipa::path(post, path = "/alert-channels/{id}/test", tag = "alerts", operation_id = "testChannel",
+    params(("id" = String, Path, description = "Alert channel name.")),
+    responses((status = 200, body = ChannelTestResponse)))]
+pub(crate) async fn test_channel(
+    call: ApiCall,
+    channel: Id,
+) -> Result<Json<ChannelTestResponse>, Problem> {
+    let caller = call.admit(Operation::TestChannel).await?;
+    let request = admin::TestChannelRequest { name: channel.read()? };
+    let Services { records, alerting, .. } = &*call.services;
+    Ok(Json(ops::test_channel(records, alerting, &caller, request).await?.into()))
+}
+
+/// List silences
+#[utoipa::path(get, path = "/silences", tag = "alerts", operation_id = "listSilences",
+    responses((status = 200, body = Page<Silence>)))]
+pub(crate) async fn list_silences(call: ApiCall) -> Result<Json<Page<Silence>>, Problem> {
+    let caller = call.admit(Operation::ListSilences).await?;
+    let request = admin::ListSilencesRequest {};
+    let list = ops::list_silences(&call.services.records, &caller, request).await?;
+    Ok(Json(Page::new(list.silences, String::new())))
+}
+
+/// Create a silence
+///
+/// Mutes notifications for matching alerts for a limited time.
+#[utoipa::path(post, path = "/silences", tag = "alerts", operation_id = "createSilence",
+    request_body = NewSilence, responses((status = 200, body = Silence)))]
+pub(crate) async fn create_silence(call: ApiCall, body: Body) -> Result<Json<Silence>, Problem> {
+    let caller = call.admit(Operation::CreateSilence).await?;
+    let input: NewSilence = read::json(&call.head, body, read::BODY).await?;
+    let Services { records, alerting, .. } = &*call.services;
+    let response = ops::create_silence(records, alerting, &caller, input.request()?).await?;
+    Ok(Json(response.silence.unwrap_or_default().into()))
+}
+
+/// Delete a silence
+#[utoipa::path(delete, path = "/silences/{id}", tag = "alerts", operation_id = "deleteSilence",
+    params(("id" = String, Path, description = "Silence ID.")),
+    responses((status = 204)))]
+pub(crate) async fn delete_silence(call: ApiCall, silence: Id) -> Result<StatusCode, Problem> {
+    let caller = call.admit(Operation::DeleteSilence).await?;
+    let request = admin::DeleteSilenceRequest { id: silence.read()? };
+    ops::delete_silence(&call.services.records, &caller, request).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Cordon a node
+///
+/// Makes the node fail its readiness check, so that load balancers stop sending it new traffic. A cordoned node
+/// continues to serve viewers that are already connected.
+#[utoipa::path(post, path = "/nodes/{id}/cordon", tag = "system", operation_id = "cordonNode",
+    params(("id" = String, Path, description = "Node name.")),
+    request_body(content = Option<CordonReason>),
+    responses((status = 200, body = Node)))]
+pub(crate) async fn cordon(call: ApiCall, node: Id, body: Body) -> Result<Json<Node>, Problem> {
+    change_cordon(call, node, body, true).await
+}
+
+/// Uncordon a node
+///
+/// Returns a cordoned node to service, so that load balancers send it traffic again.
+#[utoipa::path(post, path = "/nodes/{id}/uncordon", tag = "system", operation_id = "uncordonNode",
+    params(("id" = String, Path, description = "Node name.")),
+    request_body(content = Option<CordonReason>),
+    responses((status = 200, body = Node)))]
+pub(crate) async fn uncordon(call: ApiCall, node: Id, body: Body) -> Result<Json<Node>, Problem> {
+    change_cordon(call, node, body, false).await
+}
+
+async fn change_cordon(
+    call: ApiCall,
+    node: Id,
+    body: Body,
+    cordoned: bool,
+) -> Result<Json<Node>, Problem> {
+    let caller = call.admit(Operation::CordonNode).await?;
+    let node = node.read()?;
+    let CordonReason { reason } = read::json_or_nothing(&call.head, body).await?;
+    let request = admin::CordonNodeRequest { node, cordoned, reason };
+    let Services { records, nodes: node_state, cordons, live_traffic: live, .. } = &*call.services;
+    let response = fleet::ops::cordon(records, node_state, cordons, live, &caller, request).await?;
+    Ok(Json(response.node.unwrap_or_default().into()))
+}

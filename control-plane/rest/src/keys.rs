@@ -1,0 +1,239 @@
+//! API keys.
+
+use axum::{
+    Json,
+    body::Body,
+    response::{IntoResponse, Response},
+};
+use http::{
+    StatusCode,
+    header::{ETAG, LOCATION},
+};
+use serde::Deserialize;
+use utoipa::IntoParams;
+use wcdn_core::{
+    auth::{Caller, Operation},
+    keys::ops,
+    refusal::Refusal,
+};
+use wcdn_json::{
+    Page,
+    keys::{Key, KeyPatch, MadeKey, Me, NewKey, Rotation, moment, span},
+    purge::Revoked,
+};
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::revision::Replaces;
+
+use crate::server::{
+    error::Problem, etags, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
+};
+
+/// How often a patch is made anew because another change came between.
+const TRIES: usize = 5;
+
+list_query! {
+    /// Which keys.
+    pub(crate) struct KeysQuery {
+        /// Include revoked and expired API keys.
+        #[serde(default)]
+        #[param(required = false)]
+        ended: bool,
+    }
+}
+
+/// List API keys
+#[utoipa::path(get, path = "/keys", tag = "keys", operation_id = "listKeys", params(KeysQuery),
+    responses((status = 200, body = Page<Key>)))]
+pub(crate) async fn list(call: ApiCall) -> Result<Json<Page<Key>>, Problem> {
+    let (caller, KeysQuery { cursor, limit, ended }) =
+        call.admit_asking(Operation::ListKeys).await?;
+    let request = admin::ListKeysRequest { page_size: limit.0, page_token: cursor, ended };
+    let list = ops::list(&call.services.records, &call.services.access, &caller, request).await?;
+    Ok(Json(Page::new(list.keys, list.next_page_token)))
+}
+
+/// Create an API key
+///
+/// The key's secret is only returned in this response.
+#[utoipa::path(post, path = "/keys", tag = "keys", operation_id = "createKey",
+    request_body = NewKey,
+    responses((status = 201, body = MadeKey, headers(("location" = String), ("etag" = String)))))]
+pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::CreateKey).await?;
+    let asked: NewKey = read::json(&call.head, body, read::BODY).await?;
+    let name = asked.name.clone();
+    let settings = Some(asked.settings()?);
+    let request = admin::CreateKeyRequest { name, settings };
+    let made = ops::create(&call.services.records, &call.services.access, &caller, request).await?;
+    let about = made.key.map(Key::from);
+    let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
+    let location = format!("{HOME}/keys/{id}");
+    let tag = etags::tag(about.as_ref().map_or(0, |key| key.revision));
+    let response = MadeKey { id, key: made.text, about };
+    Ok((StatusCode::CREATED, [(LOCATION, location), (ETAG, tag)], Json(response)).into_response())
+}
+
+/// Get an API key
+#[utoipa::path(get, path = "/keys/{id}", tag = "keys", operation_id = "getKey",
+    params(("id" = String, Path, description = "API key ID or name."),
+        ("If-None-Match" = Option<String>, Header, description = "ETag from an earlier response. Returns 304 if the API key is unchanged.")),
+    responses((status = 200, body = Key, headers(("etag" = String)))))]
+pub(crate) async fn get(call: ApiCall, key: Id) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::GetKey).await?;
+    let key = key.read()?;
+    let response = ops::get(
+        &call.services.records,
+        &call.services.access,
+        &caller,
+        admin::GetKeyRequest { key },
+    )
+    .await?;
+    let key = Key::from(response.key.unwrap_or_default());
+    Ok(etags::unless_known(&call.head.headers, key.revision, Json(key)))
+}
+
+/// Update an API key
+///
+/// Omitted fields are unchanged (RFC 7396).
+#[utoipa::path(patch, path = "/keys/{id}", tag = "keys", operation_id = "updateKey",
+    params(("id" = String, Path, description = "API key ID or name."),
+        ("If-Match" = String, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
+    request_body = KeyPatch,
+    responses((status = 200, body = Key, headers(("etag" = String)))))]
+pub(crate) async fn update(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::UpdateKey).await?;
+    let key = key.read()?;
+    let replaces = etags::if_match(&call.head.headers)?;
+    let patch: KeyPatch = read::json(&call.head, body, read::BODY).await?;
+    let mut tries = TRIES;
+    loop {
+        match patched(&call, &caller, &key, patch.clone(), &replaces).await {
+            // Another change came between, which may be as good to be replaced.
+            Err(Problem::Refused(Refusal::KeyChanged { .. })) if tries > 1 => tries -= 1,
+            done => return Ok(tagged(done?)),
+        }
+    }
+}
+
+/// Changes a key as it is now, unless it may not be replaced, or another change comes between.
+async fn patched(
+    call: &ApiCall,
+    caller: &Caller,
+    key: &str,
+    patch: KeyPatch,
+    replaces: &Replaces,
+) -> Result<admin::ApiKey, Problem> {
+    let request = admin::GetKeyRequest { key: key.to_owned() };
+    let before = ops::get(&call.services.records, &call.services.access, caller, request)
+        .await?
+        .key
+        .unwrap_or_default();
+    let revision = before.revision;
+    if !replaces.admits(revision) {
+        return Err(Refusal::KeyChanged { revision }.into());
+    }
+    let settings = Some(patch.settings(before.settings.unwrap_or_default())?);
+    let request = admin::UpdateKeyRequest { key: key.to_owned(), revision, settings };
+    let of_this = Replaces::OneOf(vec![revision]);
+    let response =
+        ops::update_if(&call.services.records, &call.services.access, caller, request, of_this)
+            .await?;
+    Ok(response.key.unwrap_or_default())
+}
+
+/// Revoke an API key
+///
+/// Permanently disables the key and its purge hooks on all nodes. Revoking a key does not revoke other API keys that it
+/// created. Alert channels that were configured with the revoked key also stay active. The response lists the API keys
+/// and alert channels that stay active.
+#[utoipa::path(delete, path = "/keys/{id}", tag = "keys", operation_id = "revokeKey",
+    params(("id" = String, Path, description = "API key ID or name."), Reason,
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
+    responses((status = 202, body = Revoked, headers(("location" = String)))))]
+pub(crate) async fn revoke(call: ApiCall, key: Id) -> Result<Response, Problem> {
+    let (caller, Reason { reason }) = call.admit_asking(Operation::RevokeKey).await?;
+    let key = key.read()?;
+    let replaces = etags::if_match_is_sent(&call.head.headers)?;
+    let request = admin::RevokeKeyRequest { key, reason };
+    let response =
+        ops::revoke_if(&call.services.records, &call.services.access, &caller, request, replaces)
+            .await?;
+    let name = response.key.unwrap_or_default().name;
+    // What was done was done, whether or not this can be told.
+    let made = ops::made_by(&call.services.records, &name).await.unwrap_or_default();
+    let change = response.change.unwrap_or_default();
+    let location = format!("{HOME}/changes/{}", change.id);
+    let response = Revoked { change: change.into(), made, channels: response.channels };
+    Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(response)).into_response())
+}
+
+/// Why a key is ended.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct Reason {
+    /// Reason for the revocation, recorded in the audit log.
+    #[serde(default)]
+    #[param(required = false)]
+    reason: String,
+}
+
+/// Rotate an API key
+///
+/// Issues a new secret, which is only returned in this response. The key's old secret stays valid for a grace period.
+#[utoipa::path(post, path = "/keys/{id}/rotate", tag = "keys", operation_id = "rotateKey",
+    params(("id" = String, Path, description = "API key ID or name."),
+        ("If-Match" = Option<String>, Header, description = "Only apply the request if the API key's current ETag is one of these ETags. Use * to match any ETag.")),
+    request_body(content = Option<Rotation>),
+    responses((status = 200, body = MadeKey, headers(("etag" = String)))))]
+pub(crate) async fn rotate(call: ApiCall, key: Id, body: Body) -> Result<Response, Problem> {
+    let caller = call.admit(Operation::RotateKey).await?;
+    let key = key.read()?;
+    let replaces = etags::if_match_is_sent(&call.head.headers)?;
+    let Rotation { grace, at } = read::json_or_nothing(&call.head, body).await?;
+    let grace_ms = grace.map(|text| span("grace", &text)).transpose()?;
+    let request = admin::RotateKeyRequest { key, grace_ms, at_ms: moment("at", at)? };
+    let made =
+        ops::rotate_if(&call.services.records, &call.services.access, &caller, request, replaces)
+            .await?;
+    let about = made.key.map(Key::from);
+    let id = about.as_ref().map(|key| key.id().to_owned()).unwrap_or_default();
+    let tag = etags::tag(about.as_ref().map_or(0, |key| key.revision));
+    Ok(([(ETAG, tag)], Json(MadeKey { id, key: made.text, about })).into_response())
+}
+
+/// Get the current API key
+///
+/// Returns the API key that authenticated this request. The response also gives the default storage duration and the
+/// length of a Walrus epoch (storage period).
+#[utoipa::path(get, path = "/me", tag = "keys", operation_id = "getCaller",
+    responses((status = 200, body = Me)))]
+pub(crate) async fn me(call: ApiCall) -> Result<Json<Me>, Problem> {
+    let caller = call.admit(Operation::GetCaller).await?;
+    about(&call, &caller).await
+}
+
+/// Sign in
+///
+/// Verifies the API key and records `key.sign_in` in the audit log. The dashboard calls this endpoint when a user
+/// enters a key. No session is created: later requests must still send the key.
+#[utoipa::path(post, path = "/sign-in", tag = "keys", operation_id = "signIn",
+    responses((status = 200, body = Me)))]
+pub(crate) async fn sign_in(call: ApiCall) -> Result<Json<Me>, Problem> {
+    let caller = call.sign_in().await?;
+    about(&call, &caller).await
+}
+
+async fn about(call: &ApiCall, caller: &Caller) -> Result<Json<Me>, Problem> {
+    let (records, access) = (&call.services.records, &call.services.access);
+    let response = ops::caller(records, access, caller, admin::GetCallerRequest {}).await?;
+    let address = Some(response.address).filter(|address| !address.is_empty());
+    let view = &call.services.file_view;
+    let (default_epochs, epoch_seconds) = (view.default_epochs(), view.epoch_seconds());
+    Ok(Json(Me { key: response.key.map(Key::from), address, default_epochs, epoch_seconds }))
+}
+
+fn tagged(key: admin::ApiKey) -> Response {
+    let key = Key::from(key);
+    ([(ETAG, etags::tag(key.revision))], Json(key)).into_response()
+}

@@ -1,0 +1,46 @@
+//! Retries of failed uploads.
+
+use axum::Json;
+use serde::Serialize;
+use utoipa::ToSchema;
+use wcdn_core::{auth::Operation, files, publishing::ops};
+use wcdn_json::files::File;
+use wcdn_proto::pb::admin::v1 as admin;
+
+use crate::server::{error::Problem, id::Id, request::ApiCall};
+
+/// The result of retrying the failed uploads of a vault.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct RetriedUploads {
+    /// Number of uploads that were queued. Files with identical content count once.
+    queued: u64,
+}
+
+/// Retry a failed upload
+///
+/// Queues every failed version of the file for another upload to Walrus, using the copy saved on the control plane.
+/// Normal storage costs apply.
+#[utoipa::path(post, path = "/files/{id}/retry", tag = "files", operation_id = "retryFile",
+    params(("id" = String, Path, description = "File ID, or vault/name with each slash encoded as %2F.")),
+    responses((status = 200, body = File)))]
+pub(crate) async fn file(call: ApiCall, file: Id) -> Result<Json<File>, Problem> {
+    let caller = call.admit(Operation::RetryUploads).await?;
+    let (records, file) = (&call.services.records, file.read()?);
+    let request = admin::RetryUploadsRequest { file: file.clone(), vault: String::new() };
+    ops::uploads(records, &caller, request).await?;
+    let file = files::ops::find(records, &caller, &file).await?;
+    Ok(Json(call.services.file_view.file(&file).into()))
+}
+
+/// Retry all failed uploads in a vault
+///
+/// Files in the trash are skipped. Normal storage costs apply.
+#[utoipa::path(post, path = "/vaults/{id}/retry", tag = "vaults", operation_id = "retryUploads",
+    params(("id" = String, Path, description = "Vault ID or name.")),
+    responses((status = 200, body = RetriedUploads)))]
+pub(crate) async fn vault(call: ApiCall, vault: Id) -> Result<Json<RetriedUploads>, Problem> {
+    let caller = call.admit(Operation::RetryUploads).await?;
+    let request = admin::RetryUploadsRequest { file: String::new(), vault: vault.read()? };
+    let queued = ops::uploads(&call.services.records, &caller, request).await?.queued;
+    Ok(Json(RetriedUploads { queued }))
+}

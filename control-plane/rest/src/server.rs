@@ -1,0 +1,212 @@
+//! The REST server: routes under `/api/v1`, middleware, the API documentation and the dashboard.
+//!
+//! Handlers are in the feature modules. Each authorizes the caller before it reads the body (`request::ApiCall`), calls the same
+//! operation as gRPC does, and responds with a type from `wcdn_json`. `request` turns errors into problem documents.
+
+pub(crate) mod accepted;
+mod assets;
+mod bodies;
+mod compression;
+mod cors;
+mod dashboard;
+mod discard;
+mod docs;
+pub(crate) mod error;
+pub(crate) mod etags;
+mod examples;
+mod grpc_calls;
+mod handler;
+pub(crate) mod id;
+mod openapi;
+pub(crate) mod paths;
+mod peer;
+pub(crate) mod read;
+pub(crate) mod request;
+mod serve;
+mod stalls;
+
+use std::sync::Arc;
+
+use axum::{
+    Router,
+    http::Uri,
+    middleware,
+    response::Redirect,
+    routing::{MethodRouter, any, get, head, post},
+};
+use bytes::Bytes;
+use utoipa_axum::router::OpenApiRouter;
+use wcdn_core::services::Services;
+
+pub use self::{
+    assets::{Assets, EmbeddedFile},
+    cors::Cors,
+    serve::serve,
+};
+use self::{
+    bodies::BodyBudget,
+    error::Problem,
+    handler::{erased, route},
+    paths::HOME,
+    request::AppState,
+};
+use crate::{fleet, purge::hook_calls, tusky_proxy, uploads, uploads::tus, vaults};
+
+/// What can be asked for under [`HOME`], and how it is described.
+fn api() -> OpenApiRouter<Arc<Services>> {
+    OpenApiRouter::with_openapi(openapi::about())
+        .routes(route!(purge, invalidate))
+        .routes(route!(purge, forget))
+        .routes(route!(purge, purge))
+        .routes(route!(purge, change))
+        .routes(route!(purge, blob))
+        .routes(route!(purge, explain))
+        .routes(route!(fleet::preloads, begin))
+        .routes(route!(fleet::preloads, get))
+        .routes(route!(fleet::pins, list))
+        .routes(route!(fleet::pins, pin))
+        .routes(route!(fleet::pins, get))
+        .routes(route!(fleet::pins, unpin))
+        .routes(route!(purge::blocks, list))
+        .routes(route!(purge::blocks, block))
+        .routes(route!(purge::blocks, unblock))
+        .routes(route!(purge::blocks, import))
+        .routes(route!(origins, get))
+        .routes(route!(origins, set))
+        .routes(route!(origins, health))
+        .routes(route!(origins, probe))
+        .routes(route!(origins, refresh))
+        .routes(route!(alerts, list))
+        .routes(route!(alerts, list_rules))
+        .routes(route!(alerts, set_rule))
+        .routes(route!(alerts, delete_rule))
+        .routes(route!(alerts, list_channels))
+        .routes(route!(alerts, set_channel))
+        .routes(route!(alerts, delete_channel))
+        .routes(route!(alerts, test_channel))
+        .routes(route!(alerts, list_silences))
+        .routes(route!(alerts, create_silence))
+        .routes(route!(alerts, delete_silence))
+        .routes(route!(fleet, nodes))
+        .routes(route!(fleet, forget_node))
+        .routes(route!(alerts, cordon))
+        .routes(route!(alerts, uncordon))
+        .routes(route!(fleet, status))
+        .routes(route!(doctor, diagnose))
+        .routes(route!(fleet, barrier))
+        .routes(route!(fleet, health))
+        .routes(route!(keys, list))
+        .routes(route!(keys, create))
+        .routes(route!(keys, get))
+        .routes(route!(keys, update))
+        .routes(route!(keys, revoke))
+        .routes(route!(keys, rotate))
+        .routes(route!(keys, me))
+        .routes(route!(keys, sign_in))
+        .routes(route!(audit, list))
+        .routes(route!(audit, export))
+        .routes(route!(analytics, traffic))
+        .routes(route!(analytics, top))
+        .routes(route!(analytics, usage))
+        .routes(route!(analytics, report))
+        .routes(route!(analytics, live))
+        .routes(route!(purge::hooks, list))
+        .routes(route!(purge::hooks, create))
+        .routes(route!(purge::hooks, delete))
+        .routes(route!(webhooks, list))
+        .routes(route!(webhooks, create))
+        .routes(route!(webhooks, get))
+        .routes(route!(webhooks, update))
+        .routes(route!(webhooks, delete))
+        .routes(route!(webhooks, rotate))
+        .routes(route!(webhooks, test))
+        .routes(route!(webhooks, deliveries))
+        .routes(route!(webhooks, resend))
+        .routes(route!(webhooks, send_event))
+        .routes(route!(vaults, list))
+        .routes(route!(vaults, create))
+        .routes(route!(vaults, get))
+        .routes(route!(vaults, update))
+        .routes(route!(vaults, delete))
+        .routes(route!(vaults, empty))
+        .routes(route!(vaults::reserved_names, list))
+        .routes(route!(vaults::reserved_names, release))
+        .routes(route!(members, list))
+        .routes(route!(members, set))
+        .routes(route!(members, remove))
+        .routes(route!(members, invitations))
+        .routes(route!(members, invite))
+        .routes(route!(members, revoke_invitation))
+        .routes(route!(members, accept))
+        .routes(route!(members, secrets))
+        .routes(route!(members, add_secret))
+        .routes(route!(members, seal_secrets))
+        .routes(route!(signed_urls, create))
+        .routes(route!(signed_urls, secret))
+        .routes(route!(signed_urls, rotate))
+        .routes(route!(files, list))
+        .routes(route!(uploads, create))
+        .routes(route!(files, get))
+        .routes(route!(files, update))
+        .routes(route!(files, delete))
+        .routes(route!(files, versions))
+        .routes(route!(files, use_version))
+        .routes(route!(files, trash))
+        .routes(route!(files, restore))
+        .routes(route!(publishing, file))
+        .routes(route!(publishing, vault))
+        .routes(route!(files, trash_many))
+        .routes(route!(files, restore_many))
+        .routes(route!(files, delete_many))
+        .routes(route!(uploads, get))
+        .route("/uploads", post(erased!(tus::create)).options(erased!(tus::options)))
+        .route("/uploads/{id}", upload_routes())
+        .routes(route!(imports, list))
+        .routes(route!(imports, begin))
+        .routes(route!(imports, add))
+        .routes(route!(imports, get))
+        .routes(route!(imports, stop))
+        .routes(route!(imports, files))
+        .routes(route!(log, page))
+        .routes(route!(log, live))
+        .routes(route!(log, socket))
+}
+
+/// What tus asks of an upload.
+fn upload_routes() -> MethodRouter<Arc<Services>> {
+    let routes = head(erased!(tus::head)).patch(erased!(tus::patch)).delete(erased!(tus::delete));
+    routes.post(erased!(tus::method_override)).options(erased!(tus::options))
+}
+
+/// Everything on the port.
+fn router(services: &Arc<Services>, cors: Cors, assets: Assets) -> Router {
+    let (api, described) = api().split_for_parts();
+    let most = usize::try_from(services.limits.max_bodies.bytes()).unwrap_or(usize::MAX);
+    let body_budget = BodyBudget::new(most, read::LARGE_BODY);
+    let state = AppState { services: Arc::clone(services), body_budget, cors: Arc::new(cors) };
+    let described = Bytes::from(openapi::finished(&described));
+    let api = api.route("/openapi.json", get(move |call| docs::described(call, described)));
+    Router::new()
+        .nest(HOME, api.layer(compression::layer()))
+        .merge(docs::pages(assets.guides))
+        .merge(dashboard::pages(assets.dashboard))
+        .route("/hooks/{token}", post(erased!(hook_calls::call)))
+        .route("/health", get(erased!(fleet::health)))
+        .route("/tusky/{endpoint}/{*path}", any(erased!(tusky_proxy::proxy)))
+        .route("/preload", any(home))
+        .route("/cache/{id}", any(home))
+        .route("/upload/file", post(erased!(uploads::create)))
+        .route("/upload/vaults", post(erased!(vaults::create)))
+        .method_not_allowed_fallback(|| async { Problem::Method })
+        .layer(middleware::from_fn_with_state(state, request::handle))
+        .with_state(Arc::clone(services))
+}
+
+/// Short paths lead to their home, with the same method and body.
+async fn home(uri: Uri) -> Redirect {
+    Redirect::permanent(&format!("{HOME}{}", uri.path_and_query().map_or("", |it| it.as_str())))
+}
+
+#[cfg(test)]
+mod tests;
+mod timeouts;

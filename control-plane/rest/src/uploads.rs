@@ -1,0 +1,193 @@
+//! REST handlers for uploads: multipart forms, and resumable uploads with `tus`.
+
+mod metadata;
+mod multipart;
+mod response;
+pub(crate) mod tus;
+
+use std::{pin::pin, sync::Arc};
+
+use axum::{Json, body::Body, response::Response};
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+use utoipa::{IntoParams, ToSchema};
+use wcdn_core::{
+    auth::{Caller, Operation},
+    files,
+    ops::parse,
+    refusal::Refusal,
+    services::Services,
+    uploads::{ops, ops::AcceptedFiles},
+};
+use wcdn_json::{files::File, time};
+use wcdn_proto::{Scope, Span, pb::admin::v1 as admin};
+
+use self::{
+    multipart::{Form, FormPart},
+    response::UploadedFiles,
+};
+use crate::{
+    purge::patience,
+    server::{error::Problem, id::Id, request::ApiCall},
+};
+
+/// A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
+/// field.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it is read as it comes; this describes it")]
+struct FileForm {
+    /// ID or name of the destination vault.
+    #[schema(example = "photos")]
+    vault: String,
+    /// Tag to add to the files. Repeat the `tag` field to add up to 50 tags.
+    #[schema(required = false, example = "summer")]
+    tag: String,
+    /// Storage duration for the files, in Walrus epochs (storage periods). Default: the vault's setting.
+    #[schema(required = false, example = 5)]
+    epochs: u32,
+    /// One or more files, each with a filename. Use "/" in the filename to separate folders.
+    #[schema(format = Binary, example = "cat.jpg")]
+    file: String,
+}
+
+/// How long to wait for the URLs of uploaded files.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct UploadWait {
+    /// Maximum time to wait after the upload for the files to become available on every edge. The wait ends early if a
+    /// file cannot be stored. The server limits `wait` to 25 seconds. `wait` is also limited to the server's request
+    /// timeout (`limits.call_timeout`) minus one second. The response status is 201 even if the wait times out or a
+    /// file cannot be stored.
+    #[param(value_type = Option<String>, example = "25s")]
+    wait: Option<Span>,
+}
+
+/// The status of a resumable upload.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Upload {
+    id: String,
+    /// Number of bytes received and saved to disk.
+    received: u64,
+    /// Total size of the upload in bytes. Null if not yet known.
+    length: Option<u64>,
+    /// Time after which the upload can no longer be resumed.
+    #[schema(format = DateTime)]
+    expires_at: Option<String>,
+    /// The uploaded file. Null until the upload is complete.
+    file: Option<File>,
+}
+
+/// Upload files
+///
+/// Uploading to an existing file name creates a new version. A successful response means that each file is saved on the
+/// control plane's disk and has its permanent Walrus ID. If one file is rejected, the files that came earlier in the
+/// request are still stored.
+#[utoipa::path(post, path = "/files", tag = "files", operation_id = "uploadFiles", params(UploadWait),
+    request_body(content = FileForm, content_type = "multipart/form-data"),
+    responses((status = 201, body = UploadedFiles)))]
+pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
+    let (caller, UploadWait { wait }) = call.admit_asking(Operation::UploadFile).await?;
+    let form = Form::new(&call.head.headers, body, call.services.intake.stall_timeout())?;
+    let (services, uploader) = (Arc::clone(&call.services), caller.clone());
+    let work = async move { receive_form(&services, &uploader, form).await };
+    let files = call.services.intake.run_detached(work).await?;
+    let Services { records, nodes, file_view: view, limits, lifecycle, .. } = &*call.services;
+    let wait = patience(wait, limits.call_timeout);
+    if !wait.is_zero() {
+        let served = Box::pin(ops::until_served(records, nodes, view, &caller, &files));
+        // The files are stored, so a timeout, a shutdown or a store error only ends the wait.
+        drop(lifecycle.end_streams.run_until_cancelled(timeout(wait, served)).await);
+    }
+    let files = files.into_stream(records.clone(), Arc::clone(view), caller, !wait.is_zero());
+    response::created(files).await
+}
+
+async fn receive_form(
+    services: &Services,
+    caller: &Caller,
+    mut form: Form,
+) -> Result<AcceptedFiles, Refusal> {
+    let Services { records, intake, file_view: view, .. } = services;
+    let (mut fields, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
+    while let Some(FormPart { name, file_name, media_type }) = form.next_part().await? {
+        if name == "file" {
+            if fields.vault.is_empty() {
+                return Err(Refusal::invalid("vault", "is missing; send it before the first file"));
+            }
+            let name = file_name.ok_or_else(|| Refusal::invalid("file", "has no file name"))?;
+            let fields = admin::UploadHead { name, media_type, ..fields.clone() };
+            let head = ops::read_head(records, caller, fields).await?;
+            let bytes = pin!(form.bytes());
+            let file = ops::ingest(records, intake, &head, bytes).await?;
+            files.push(view, caller, &file);
+            continue;
+        }
+        if !files.is_empty() {
+            return Err(Refusal::invalid(
+                name,
+                "was sent after a file; send all other fields before the first file",
+            ));
+        }
+        let text = form.text(&name).await?;
+        match name.as_str() {
+            "vault" if !fields.vault.is_empty() => {
+                return Err(Refusal::invalid(
+                    "vault",
+                    "was sent twice; all files in a request go to one vault",
+                ));
+            }
+            "vault" => fields.vault = text,
+            "tag" => {
+                fields.tags.push(text);
+                parse::tag_count(fields.tags.len(), 0)?;
+            }
+            "epochs" => {
+                let invalid = |_| Refusal::invalid("epochs", "must be a whole number");
+                fields.epochs = text.trim().parse().map_err(invalid)?;
+            }
+            _ => {
+                let problem = "is an unknown field; use vault, tag, epochs or file";
+                return Err(Refusal::invalid(name, problem));
+            }
+        }
+    }
+    match files.is_empty() {
+        true => Err(Refusal::invalid("file", "is missing; send at least one file")),
+        false => Ok(files),
+    }
+}
+
+/// Get the progress of a resumable upload
+#[utoipa::path(get, path = "/uploads/{id}", tag = "files", operation_id = "getUpload",
+    params(("id" = String, Path, description = "Upload ID: the last path segment of the upload's URL.")),
+    responses((status = 200, body = Upload)))]
+pub(crate) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Problem> {
+    let caller = call.admit(Operation::GetUpload).await?;
+    let Services { records, intake, file_view: view, .. } = &*call.services;
+    let upload = ops::find(records, intake, &caller, &upload.read()?).await?;
+    let file = match &upload.version {
+        None => None,
+        Some(result) => match files::ops::find(records, &caller, result.file.as_str()).await {
+            // The current version is a later upload, possibly by another visitor of the same page.
+            Ok(file)
+                if file.current.number != result.version
+                    && caller.needs(Scope::FilesRead).is_err() =>
+            {
+                None
+            }
+            Ok(file) => Some(File::from(ops::uploader_view(view, &caller, &file))),
+            // The file has been deleted since the upload.
+            Err(Refusal::NoFile { .. }) => None,
+            Err(refusal) => return Err(refusal.into()),
+        },
+    };
+    Ok(Json(Upload {
+        id: upload.id,
+        received: upload.received,
+        length: upload.length,
+        expires_at: time(upload.expires_at_ms),
+        file,
+    }))
+}
