@@ -11,6 +11,8 @@ TRIED := --locked --features wcdn-dev/as-tested
 # With huge pages, where Linux has them, the compiler is quicker: its tables are gigabytes.
 COMPILE := $(if $(wildcard /sys/kernel/mm/transparent_hugepage),MALLOC_CONF=thp:always )$(CARGO)
 
+TEST := CARGO="$(CARGO)" COMPILE="$(COMPILE)" scripts/test
+
 # Lints and documentation see the crates through one program, so that each is checked once for both.
 LINTED := RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings RUSTDOCFLAGS=-Dwarnings
 
@@ -18,10 +20,10 @@ LINTED := RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings RUSTDOCFL
 BUILD_CLI := $(COMPILE) build $(TRIED) --workspace --bin wcdn
 
 .DEFAULT_GOAL := help
-.PHONY: help dashboard run build test upgrade check references bench fuzz release cargo-is-here
+.PHONY: help dashboard run build test test-unit test-fleet test-clients test-deploy upgrade check references bench fuzz release cargo-is-here
 
 help: ## list the targets
-	@grep -E '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z]+):.*## /  make \1\t/' | expand -t 19
+	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 21
 
 cargo-is-here:
 	@command -v $(CARGO) >/dev/null || { echo "cargo is missing; install Rust with rustup (https://rustup.rs) or your distribution's package"; exit 1; }
@@ -39,20 +41,23 @@ run: cargo-is-here dashboard ## build and run three local regions with a Walrus 
 build: cargo-is-here dashboard ## build optimized binaries into target/release
 	$(COMPILE) build --release --locked $(PROGRAMS:%=-p %)
 
-# Many tests wait for something, so more of them run than there are cores.
-test: export RUST_TEST_THREADS ?= $(shell echo $$((3 * $$(getconf _NPROCESSORS_ONLN))))
-# Properties are tried with the same cases each time; `make fuzz` makes up others.
-test: export PROPTEST_RNG_SEED ?= 1
-test: cargo-is-here ## install test tools and run all tests; ARGS=purge runs only tests that match "purge"
-	@scripts/install test
-	@dashboard/scripts/make build $(if $(ARGS),,--needed)
-	$(if $(ARGS),,@dashboard/scripts/make test)
-	$(COMPILE) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
-	$(CARGO) test $(TRIED) --workspace $(ARGS)
-	$(CARGO) test $(TRIED) --workspace --features wcdn-daemon/otlp --test otlp $(ARGS)
+test: cargo-is-here ## run all four tiers of tests below; ARGS=purge runs only tests that match "purge"
+	@$(TEST) all $(ARGS)
+
+test-unit: cargo-is-here ## run the tests that need only cargo
+	@$(TEST) unit $(ARGS)
+
+test-fleet: cargo-is-here ## test edges and control planes together, with Redis and PostgreSQL
+	@$(TEST) fleet $(ARGS)
+
+test-clients: cargo-is-here ## test the dashboard, the SDKs and third-party clients
+	@$(TEST) clients $(ARGS)
+
+test-deploy: cargo-is-here ## test the Helm chart, images, packages and the lab
+	@$(TEST) deploy $(ARGS)
 
 upgrade: cargo-is-here ## test a rolling upgrade under load from an older commit; set FROM=<commit>
-	@scripts/install test
+	@scripts/install deploy
 	CARGO="$(CARGO)" scripts/upgrade "$(FROM)"
 	$(COMPILE) build $(TRIED) --workspace --tests $(PROGRAMS:%=--bin %)
 	WCDN_OLDER="$(abspath $(TARGET))/upgrade/older" \
@@ -67,6 +72,7 @@ check: cargo-is-here ## check formatting, lints, docs, file lengths and generate
 	$(LINTED) $(COMPILE) doc $(TRIED) --workspace --features wcdn-daemon/otlp --no-deps
 	$(BUILD_CLI)
 	@scripts/references --check
+	@scripts/lint
 
 references: cargo-is-here ## regenerate the CLI, configuration and Helm values references
 	$(BUILD_CLI)
@@ -83,7 +89,8 @@ bench: cargo-is-here ## run microbenchmarks, compare the edge with other caches,
 fuzz: cargo-is-here ## fuzz each parser for FUZZ_SECONDS, then run the property tests with more cases
 	@scripts/fuzz
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} PROPTEST_MAX_GLOBAL_REJECTS=1000000 \
-	$(CARGO) test --locked --release --no-fail-fast --lib -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-gossip -p wcdn-daemon -p wcdn-node -p wcdn-control-plane
+	$(CARGO) test --locked --release --no-fail-fast --lib -p wcdn-types -p wcdn-proto -p wcdn-walrus -p wcdn-ipfs -p wcdn-site -p wcdn-gossip -p wcdn-daemon -p wcdn-node \
+		-p wcdn-control-plane-config -p wcdn-control-plane-store -p wcdn-control-plane-core -p wcdn-control-plane-grpc -p wcdn-control-plane-rest
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --bins -p wcdn
 	PROPTEST_CASES=$${PROPTEST_CASES:-20000} $(CARGO) test --locked --release --no-fail-fast --tests -p wcdn-encoding
 

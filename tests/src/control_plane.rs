@@ -177,5 +177,5 @@ fn libfaketime() -> PathBuf {
     let mut found = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
     found
         .find(|library| library.exists())
-        .expect("faketime is installed; scripts/install test does it")
+        .expect("faketime is installed; scripts/install fleet does it")
 }

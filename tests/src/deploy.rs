@@ -49,15 +49,19 @@ pub fn dclint(compose: &Path) -> String {
     told(linter.output().expect("node runs it"))
 }
 
-/// What Docker itself says of a compose file: nothing if all is well, nor where it is not installed.
+/// Validates a Compose file with Docker Compose, and returns its errors.
 ///
 /// # Panics
-/// Never.
-pub fn docker(compose: &Path) -> Option<String> {
-    let docker = |words: &[&str]| Command::new("docker").arg("compose").args(words).output();
-    let is_here = docker(&["version"]).is_ok_and(|output| output.status.success());
-    let compose = compose.to_str().expect("text");
-    is_here.then(|| told(docker(&["--file", compose, "config", "--quiet"]).expect("it runs")))
+/// If Docker Compose is not installed.
+pub fn docker(compose: &Path) -> String {
+    let mut command = Command::new("docker");
+    let plugin = Command::new("docker").args(["compose", "version"]).output();
+    if plugin.is_ok_and(|output| output.status.success()) {
+        command.arg("compose");
+    } else {
+        command = Command::new(tool("docker-compose/bin/docker-compose"));
+    }
+    told(command.arg("--file").arg(compose).args(["config", "--quiet"]).output().expect("it runs"))
 }
 
 /// What a command says if it fails.

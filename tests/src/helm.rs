@@ -75,7 +75,7 @@ pub fn value_sets() -> Vec<PathBuf> {
 
 /// Helm of this version.
 pub fn helm(major: u8) -> Command {
-    Command::new(tool(&format!("helm/helm{major}")))
+    Command::new(tool(&format!("helm{major}/bin/helm")))
 }
 
 /// What Helm says of values, as `--set` and `--values` have them; nothing if all is well.

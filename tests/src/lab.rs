@@ -25,23 +25,6 @@ pub struct Lab {
     began: Value,
 }
 
-/// The exit code of a lab where the kernel has none for us.
-const IMPOSSIBLE: i32 = 3;
-
-/// Why there can be no lab on this machine, if so: its kernel, or a rule of whoever runs it.
-///
-/// # Panics
-/// When that cannot be told.
-pub fn impossible() -> Option<String> {
-    let output = lab(Path::new("/nowhere"), &["check"]);
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    match output.status.code() {
-        Some(0) => None,
-        Some(IMPOSSIBLE) => Some(told),
-        other => panic!("{other:?}: {told}"),
-    }
-}
-
 impl Lab {
     /// Starts one on free ports, all of whose programs are ready then.
     ///

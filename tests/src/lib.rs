@@ -2,6 +2,7 @@
 //!
 //! - [`Fleet`]: the whole system on free ports, with the doors users have
 //! - [`operator`]: an operator, with a key to the control plane
+//! - [`uploader`]: a REST client that uploads files
 //! - [`origins`]: how origins do, as an operator sees it
 //! - [`forged`]: a node that says whatever a test makes it say
 //! - [`program`]: our programs as processes, to be stopped and killed
@@ -73,6 +74,7 @@ pub mod slowhttptest;
 pub mod storm;
 pub mod tls;
 pub mod tools;
+pub mod uploader;
 pub mod wan;
 pub mod wire;
 

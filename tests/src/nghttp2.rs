@@ -55,7 +55,7 @@ pub async fn h2load(url: &str) -> Count {
 async fn run(command: &mut Command) -> String {
     command.stdin(Stdio::null()).kill_on_drop(true);
     let output = timeout(DEADLINE, command.output()).await.expect("it comes to an end");
-    let output = output.expect("it is installed; scripts/install test does it");
+    let output = output.expect("it is installed; scripts/install clients does it");
     let said = |bytes| String::from_utf8_lossy(bytes).into_owned();
     assert!(output.status.success(), "{command:?}: {}", said(&output.stderr));
     said(&output.stdout)

@@ -72,7 +72,7 @@ impl Nginx {
         // nginx cannot listen on port 0, but it adopts the listening sockets that `NGINX` lists.
         command.env("PATH", path).env("NGINX", "0;");
         command.stdin(OwnedFd::from(listener)).stdout(Stdio::null());
-        let child = command.spawn().expect("nginx is installed; run `scripts/install test`");
+        let child = command.spawn().expect("nginx is installed; run `scripts/install fleet`");
         // Closes our copy of the socket, so that the request below fails if nginx exits.
         drop(command);
         let nginx = Self { url: format!("http://{address}"), child, _home: home };

@@ -129,7 +129,7 @@ impl EdgeProcess {
         config.walrus.n_shards = Topology::for_tests().encoding.n_shards();
         config.origins = fleet.origins();
         config.cluster.key_file = Some(data.join("cluster.key"));
-        fleet.cluster.control_plane().expect("a control plane").introduce(&mut config);
+        fleet.cluster.control_plane().expect("a control plane").connect_edge(&mut config);
         change(&mut config);
         Self::start(config, data).await
     }

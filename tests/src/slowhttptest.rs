@@ -29,5 +29,5 @@ pub fn begin(slow: Slow, url: &str) -> Child {
     let mut command = Command::new("slowhttptest");
     command.args(way).args(["-c", &VIEWERS.to_string(), "-r", "200", "-l", "60", "-u", url]);
     command.stdin(Stdio::null()).stdout(Stdio::null()).kill_on_drop(true);
-    command.spawn().expect("slowhttptest is installed; scripts/install test does it")
+    command.spawn().expect("slowhttptest is installed; scripts/install clients does it")
 }

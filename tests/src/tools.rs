@@ -13,9 +13,7 @@ pub fn tool(file: &str) -> PathBuf {
     let program = std::env::current_exe().expect("a test is a program");
     let place = |folder: &Path| folder.join("tools").join(file);
     let found = program.ancestors().map(place).find(|path| path.exists());
-    found.unwrap_or_else(|| {
-        panic!("{file} is not installed; `make test` does it, or scripts/install test")
-    })
+    found.unwrap_or_else(|| panic!("{file} is not installed; run `scripts/install clients deploy`"))
 }
 
 /// A program in Python of `target/tools`. Its own first line names the interpreter by where that was when it was

@@ -1,9 +1,23 @@
-//! Clients of others upload to a control plane, and edges serve what they sent: each as it comes from its registry. One receives webhooks.
+//! Tests that use a client: the dashboard in a browser, the SDKs, and third-party upload tools, fuzzers and linters.
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
 
+#[path = "clients/dashboard.rs"]
+mod dashboard;
+#[path = "clients/dashboard_images.rs"]
+mod dashboard_images;
 #[path = "clients/desk.rs"]
 mod desk;
+#[path = "clients/grpc.rs"]
+mod grpc;
+#[path = "clients/linters.rs"]
+mod linters;
+#[path = "clients/openapi.rs"]
+mod openapi;
+#[path = "clients/peers.rs"]
+mod peers;
+#[path = "clients/proto_lint.rs"]
+mod proto_lint;
 #[path = "clients/python.rs"]
 mod python;
 #[path = "clients/tusky.rs"]

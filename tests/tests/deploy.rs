@@ -46,5 +46,7 @@ mod monitoring_rules;
 mod publisher;
 #[path = "deploy/release.rs"]
 mod release;
+#[path = "deploy/scanner.rs"]
+mod scanner;
 #[path = "deploy/units.rs"]
 mod units;

@@ -35,10 +35,6 @@ mod conditions;
 mod control_planes;
 #[path = "fleet/cors.rs"]
 mod cors;
-#[path = "fleet/dashboard.rs"]
-mod dashboard;
-#[path = "fleet/dashboard_images.rs"]
-mod dashboard_images;
 #[path = "fleet/denylists.rs"]
 mod denylists;
 #[path = "fleet/departures.rs"]
@@ -65,8 +61,6 @@ mod limits;
 mod linked_renewals;
 #[path = "fleet/links.rs"]
 mod links;
-#[path = "fleet/linters.rs"]
-mod linters;
 #[path = "fleet/login.rs"]
 mod login;
 #[path = "fleet/manual.rs"]
@@ -77,8 +71,6 @@ mod moving;
 mod names;
 #[path = "fleet/names_only.rs"]
 mod names_only;
-#[path = "fleet/openapi.rs"]
-mod openapi;
 #[path = "fleet/operations.rs"]
 mod operations;
 #[path = "fleet/origins.rs"]
@@ -87,8 +79,6 @@ mod origins;
 mod ours;
 #[path = "fleet/pages.rs"]
 mod pages;
-#[path = "fleet/peers.rs"]
-mod peers;
 #[path = "fleet/pins.rs"]
 mod pins;
 #[path = "fleet/postgres_moves.rs"]

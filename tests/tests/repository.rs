@@ -14,11 +14,14 @@ mod layering;
 mod links;
 #[path = "repository/modules.rs"]
 mod modules;
-#[path = "repository/proto_lint.rs"]
-mod proto_lint;
 
 /// What `format` gives of each package that is compiled for `what`, by its name and version.
 fn tree(format: &str, what: &[&str]) -> BTreeMap<String, String> {
+    tree_lines(format, what).into_iter().collect()
+}
+
+/// Like [`tree`], but keeps every line of a package that is compiled more than once.
+fn tree_lines(format: &str, what: &[&str]) -> Vec<(String, String)> {
     let mut tree = Command::new(env!("CARGO"));
     tree.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
     tree.args(["tree", "--locked", "--prefix", "none"]);

@@ -76,23 +76,3 @@ async fn parts_of_our_client_in_python() {
     python.args(["-B", "-m", "unittest", "discover", "tests"]).env("PYTHONPATH", "src");
     printed(python.current_dir(PACKAGE)).await;
 }
-
-/// The program that uses it here is checked with it: its types are for such.
-#[tokio::test]
-async fn our_client_in_python_is_typed() {
-    let all = [
-        "generate.py",
-        "src",
-        "tests",
-        "../../scripts/references",
-        "../../tests/clients/client.py",
-        "../../tests/clients/wait_and_sign.py",
-    ];
-    for check in [
-        &["mypy", "--cache-dir", "/dev/null"][..],
-        &["ruff", "check", "--no-cache", "--config", "pyproject.toml"],
-        &["ruff", "format", "--check", "--no-cache", "--config", "pyproject.toml"],
-    ] {
-        printed(python().arg("-m").args(check).args(all).current_dir(PACKAGE)).await;
-    }
-}

@@ -8,7 +8,8 @@ use wcdn_tests::helm::{self, MAJORS};
 /// What is the same each time: without the keys, which are new ones.
 fn lasting(manifests: &str) -> String {
     let documents = manifests.split("\n---\n").filter(|one| !one.contains("\nkind: Secret\n"));
-    documents.collect::<Vec<_>>().join("\n")
+    // Helm 4.2 keeps the blank lines at the end of a document, and Helm 3 removes them.
+    documents.map(str::trim_end).collect::<Vec<_>>().join("\n")
 }
 
 #[test]

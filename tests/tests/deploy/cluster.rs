@@ -10,7 +10,7 @@ use wcdn_tests::{
     client::{Client, Reply},
     eventually,
     helm::file,
-    lab::{Lab, Regions, impossible, programs},
+    lab::{Lab, Regions, programs},
     signal::Signal,
 };
 
@@ -20,11 +20,8 @@ const REGIONS: [&str; 3] = ["us-west", "eu-west", "asia-pacific"];
 const FAR: [&str; 2] = ["asia-pacific-0", "asia-pacific-1"];
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
 async fn regions_of_the_chart_serve_purge_and_come_back() {
-    if let Some(why) = impossible() {
-        eprintln!("skipped: {why}");
-        return;
-    }
     let lab = Lab::of(&Regions::new(&REGIONS, &file("wcdn")), &programs());
     all_edges_are_live(&lab).await;
     let id = lab.store(bytes(1, 40_000)).await;

@@ -14,7 +14,7 @@ use wcdn_tests::{
     bytes,
     client::Client,
     helm::file,
-    lab::{Lab, Regions, impossible, programs},
+    lab::{Lab, Regions, programs},
 };
 
 /// Viewers of each kind, who ask without a pause.
@@ -112,11 +112,8 @@ fn revisions(lab: &Lab) -> [String; 2] {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
 async fn no_request_fails_while_the_pods_of_a_region_are_replaced() {
-    if let Some(why) = impossible() {
-        eprintln!("skipped: {why}");
-        return;
-    }
     let regions = Regions::new(&["us-west"], &file("wcdn"));
     let lab = Lab::of(&regions, &programs());
     let before = revisions(&lab);

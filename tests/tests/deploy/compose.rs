@@ -43,9 +43,7 @@ fn config(name: &str) -> Table {
 fn linters_find_nothing_wrong() {
     let deployment = Deployment::make();
     assert_eq!(deploy::dclint(&deployment.path("compose.yaml")), "");
-    if let Some(found) = deploy::docker(&deployment.path("compose.yaml")) {
-        assert_eq!(found, "");
-    }
+    assert_eq!(deploy::docker(&deployment.path("compose.yaml")), "");
 }
 
 #[test]

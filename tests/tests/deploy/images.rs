@@ -154,6 +154,7 @@ fn pages_are_still_to_be_built(context: &Path) {
 }
 
 #[test]
+#[ignore = "needs Linux namespaces"]
 fn every_image_has_its_programs_and_they_start_there() {
     let workshop = Workshop::new();
     for (target, programs) in [
@@ -170,6 +171,7 @@ fn every_image_has_its_programs_and_they_start_there() {
 }
 
 #[tokio::test]
+#[ignore = "needs Linux namespaces"]
 async fn an_edge_serves_from_its_image() {
     let workshop = Workshop::new();
     let image = workshop.image("node");

@@ -8,7 +8,7 @@ use wcdn_tests::{
     bytes,
     client::{Client, Reply},
     eventually,
-    lab::{Lab, impossible},
+    lab::Lab,
     operator::{assert_nothing_older, line},
     signal::Signal,
 };
@@ -46,11 +46,8 @@ fn round_trip(lab: &Lab, from: &str) -> Duration {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
 async fn a_region_that_was_cut_off_during_a_purge_serves_nothing_old_once_it_is_back() {
-    if let Some(why) = impossible() {
-        eprintln!("skipped: {why}");
-        return;
-    }
     let lab = Lab::up(&[]);
     let operator = lab.operator("control-plane-1");
     operator.sees(EDGES.len()).await;
@@ -92,11 +89,8 @@ async fn a_region_that_was_cut_off_during_a_purge_serves_nothing_old_once_it_is_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
 async fn packets_between_regions_take_their_time() {
-    if let Some(why) = impossible() {
-        eprintln!("skipped: {why}");
-        return;
-    }
     let lab = Lab::up(&["--edges", "1"]);
     let there_and_back = Duration::from_millis(170);
     assert!(round_trip(&lab, "us-west") >= there_and_back);
@@ -112,11 +106,8 @@ async fn packets_between_regions_take_their_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Linux namespaces"]
 async fn nothing_is_left_of_a_lab_however_it_ends() {
-    if let Some(why) = impossible() {
-        eprintln!("skipped: {why}");
-        return;
-    }
     let options = ["--edges", "1", "--ideal"];
     let mut lab = Lab::up(&options);
     let status = lab.status();

@@ -31,7 +31,7 @@ fn situations() -> Vec<PathBuf> {
 
 /// What it finds wrong; nothing if all is well.
 fn wrong(promtool: &mut Command) -> String {
-    told(promtool.output().expect("scripts/install test installs prometheus"))
+    told(promtool.output().expect("scripts/install deploy installs prometheus"))
 }
 
 /// What follows this key in each line that has it.

@@ -189,8 +189,7 @@ fn units_of_the_package_find_their_programs_and_users() {
 
     let mut lint = Command::new("lintian");
     let lint = lint.args(["--allow-root", "--fail-on", "error"]).arg(package).output();
-    // It is not there on most machines.
-    assert_eq!(lint.map_or_else(|_| String::new(), told), "");
+    assert_eq!(told(lint.expect("lintian is installed; run `scripts/install deploy`")), "");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::{
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_dev::{ProcessCluster, Topology, apart::Run};
-use wcdn_proto::moment_ms;
+use wcdn_proto::parse_time_ms;
 use wcdn_tests::{bytes, client::Client, eventually, operator::Operator};
 
 use crate::{
@@ -70,7 +70,7 @@ impl Viewer<'_> {
         eventually("every edge has told", async || {
             let told = self.told(owner).await;
             let all = traffic(owner, ALL).await;
-            let until_ms = moment_ms(all["completeUntil"].as_str().unwrap()).unwrap();
+            let until_ms = parse_time_ms(all["completeUntil"].as_str().unwrap()).unwrap();
             told.values().all(|(requests, _)| *requests > 0) && u128::from(until_ms) >= end_ms
         })
         .await;

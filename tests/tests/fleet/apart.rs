@@ -7,7 +7,7 @@ use tokio::process::{Child, Command};
 use wcdn_dev::{ProcessCluster, Topology, apart::Run};
 use wcdn_proto::pb::admin::v1::NodeState;
 use wcdn_tests::{
-    bytes, client::Client, eventually, lab, operator::Operator, program::program, signal::Signal,
+    bytes, client::Client, eventually, operator::Operator, program::program, signal::Signal,
 };
 
 fn topology(data: &Path) -> Topology {
@@ -96,11 +96,8 @@ kill $! && wait $!
 "#;
 
 #[test]
+#[ignore = "needs Linux namespaces"]
 fn whoever_stops_it_while_it_starts_does_not_wait_until_it_has() {
-    if let Some(why) = lab::impossible() {
-        eprintln!("skipped: {why}");
-        return;
-    }
     let home = tempfile::tempdir().unwrap();
     let mut shell = std::process::Command::new("timeout");
     shell.args(["60", "unshare"]);

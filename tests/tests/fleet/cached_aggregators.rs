@@ -159,7 +159,7 @@ async fn blobs_are_served_through_nginx_without_storage_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "stores and reads 300 MiB twice, which is slow in a debug build"]
+#[ignore = "stores and reads 300 MiB twice, which is slow: cargo test --test fleet -- --ignored a_300_mib"]
 async fn a_300_mib_blob_is_served_through_nginx_with_default_limits() {
     for has_storage_nodes in [true, false] {
         let public = |topology: &mut Topology| topology.encoding = Encoding::PUBLIC;

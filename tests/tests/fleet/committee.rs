@@ -145,7 +145,7 @@ async fn a_full_node_that_fails_is_asked_again_and_gets_the_headers_that_it_want
         (FullNodeFaults { code, ..FullNodeFaults::default() }, "Unavailable"),
         (FullNodeFaults { status, ..FullNodeFaults::default() }, "429 Too Many Requests"),
     ] {
-        full_node.misbehave(faults);
+        full_node.set_faults(faults);
         read_again(&mut fleet, |_| {}).await;
         let operator = fleet.operator();
         let known = async || operator.status().await.committee.expect("it is read");
@@ -153,7 +153,7 @@ async fn a_full_node_that_fails_is_asked_again_and_gets_the_headers_that_it_want
             .await;
         assert_eq!(known().await.nodes, 0);
         assert_eq!(fleet.metric("wcdn_storage_nodes", "").await, 3.0, "edges go on");
-        full_node.misbehave(token("sesame"));
+        full_node.set_faults(token("sesame"));
         eventually("it is read in the end", || async { known().await.nodes == 3 }).await;
         assert_eq!(known().await.problem, "");
     }

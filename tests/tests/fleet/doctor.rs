@@ -213,7 +213,7 @@ async fn a_stopped_region_a_dead_redis_and_an_unreachable_full_node_are_reported
     })
     .await;
     let faults = FullNodeFaults { status: Some(StatusCode::BAD_GATEWAY), ..Default::default() };
-    fleet.cluster.standin().unwrap().full_node.misbehave(faults);
+    fleet.cluster.standin().unwrap().full_node.set_faults(faults);
     let report = doctor(&fleet, &[]).await;
     report.assert("warn", "redis", "eu-west", "unavailable to eu-west-1");
     report.assert("warn", "committee", "", "cannot be refreshed");

@@ -10,7 +10,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use wcdn_tests::{lab, program::program};
+use wcdn_tests::program::program;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
@@ -113,10 +113,6 @@ fn with_setup(steps: Vec<Step>) -> Vec<Step> {
 
 /// Follows a page from its beginning to its end.
 fn follow(page: &str) {
-    if let Some(why) = lab::impossible() {
-        eprintln!("skipped: {why}");
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let home = folder.path();
     let programs = program("wcdn-dev").parent().unwrap().to_owned();
@@ -156,102 +152,36 @@ fn follow(page: &str) {
     assert!(wrong.is_empty(), "{page}:\n{}\n{said}", wrong.join("\n\n"));
 }
 
-#[test]
-fn readme() {
-    follow("README.md");
+/// Defines one test for each page.
+macro_rules! pages {
+    ($($test:ident: $page:literal,)*) => {$(
+        #[test]
+        #[ignore = "needs Linux namespaces"]
+        fn $test() {
+            follow($page);
+        }
+    )*};
 }
 
-#[test]
-fn quickstart() {
-    follow("docs/quickstart.md");
-}
-
-#[test]
-fn security() {
-    follow("docs/security.md");
-}
-
-#[test]
-fn uploads() {
-    follow("docs/guides/uploads.md");
-}
-
-#[test]
-fn files() {
-    follow("docs/guides/files.md");
-}
-
-#[test]
-fn websites() {
-    follow("docs/guides/websites.md");
-}
-
-#[test]
-fn private_files() {
-    follow("docs/guides/private-files.md");
-}
-
-#[test]
-fn caching() {
-    follow("docs/guides/caching.md");
-}
-
-#[test]
-fn api() {
-    follow("docs/guides/api.md");
-}
-
-#[test]
-fn alerts() {
-    follow("docs/guides/alerts.md");
-}
-
-#[test]
-fn webhooks() {
-    follow("docs/guides/webhooks.md");
-}
-
-#[test]
-fn analytics() {
-    follow("docs/guides/analytics.md");
-}
-
-#[test]
-fn ipfs() {
-    follow("docs/guides/ipfs.md");
-}
-
-#[test]
-fn migration() {
-    follow("docs/guides/migration.md");
-}
-
-#[test]
-fn monitoring() {
-    follow("docs/operations/monitoring.md");
-}
-
-#[test]
-fn key_rotation() {
-    follow("docs/operations/key-rotation.md");
-}
-
-#[test]
-fn signed_url_format() {
-    follow("docs/reference/http.md");
-}
-
-#[test]
-fn fault_injection() {
-    follow("docs/internals/fault-injection.md");
-}
-
-#[test]
-fn process_failures() {
-    follow("docs/internals/process-failures.md");
-}
-
-#[test]
-fn tusky() {
-    follow("docs/internals/tusky.md");
+pages! {
+    readme: "README.md",
+    quickstart: "docs/quickstart.md",
+    security: "docs/security.md",
+    uploads: "docs/guides/uploads.md",
+    files: "docs/guides/files.md",
+    websites: "docs/guides/websites.md",
+    private_files: "docs/guides/private-files.md",
+    caching: "docs/guides/caching.md",
+    api: "docs/guides/api.md",
+    alerts: "docs/guides/alerts.md",
+    webhooks: "docs/guides/webhooks.md",
+    analytics: "docs/guides/analytics.md",
+    ipfs: "docs/guides/ipfs.md",
+    migration: "docs/guides/migration.md",
+    monitoring: "docs/operations/monitoring.md",
+    key_rotation: "docs/operations/key-rotation.md",
+    signed_url_format: "docs/reference/http.md",
+    fault_injection: "docs/internals/fault-injection.md",
+    process_failures: "docs/internals/process-failures.md",
+    tusky: "docs/internals/tusky.md",
 }

@@ -13,7 +13,7 @@ use wcdn_proto::{
 use wcdn_tests::{
     Fleet, bytes,
     client::Reply,
-    eventually, grpc_peer,
+    eventually,
     operator::{Operator, assert_nothing_older},
     program::program,
 };
@@ -218,21 +218,4 @@ async fn missed_by_all(fleet: &Fleet, id: &BlobId) {
         let reply = get(fleet, edge, &format!("/cdn/{id}")).await;
         assert_eq!(reply.header("x-cache"), "MISS", "edge {edge}");
     }
-}
-
-#[tokio::test]
-async fn a_program_in_python_purges_without_generated_code() {
-    let (fleet, _) = three().await;
-    let id = fleet.store(bytes(22, 5_000)).await;
-    fleet.everywhere(&format!("/cdn/{id}")).await;
-    let control_plane = fleet.cluster.control_plane().unwrap();
-    let found = grpc_peer::purge(control_plane.grpc, &control_plane.key, &id.to_string()).await;
-    assert!(found.services.contains(&"wcdn.admin.v1.AdminService".to_owned()), "{found:?}");
-    assert_eq!(found.change["kind"], "purge");
-    let last = found.receipts.last().expect("a receipt");
-    assert_eq!(last["complete"], serde_json::json!(true));
-    let nodes = last["nodes"].as_array().unwrap();
-    assert_eq!(nodes.len(), 3);
-    assert!(nodes.iter().all(|node| node["state"] == "NODE_STATE_APPLIED"), "{nodes:?}");
-    missed_by_all(&fleet, &id).await;
 }

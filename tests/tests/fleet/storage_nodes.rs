@@ -36,7 +36,7 @@ async fn client(fleet: &Fleet) -> StorageNodes {
 
 fn is_backing_off(fleet: &Fleet, client: &StorageNodes) -> bool {
     let shards = 0..fleet.encoding.n_shards();
-    shards.filter_map(|shard| client.nodes().of_shard(shard)).any(|node| node.is_left_alone())
+    shards.filter_map(|shard| client.nodes().of_shard(shard)).any(|node| node.is_in_backoff())
 }
 
 struct Blob {
@@ -114,7 +114,7 @@ async fn only_errors_of_the_node_itself_cause_backoff() {
     for (status, is_failure) in [(400, false), (404, false), (500, true)] {
         fleet.fault_storage_nodes(json!({"status": status})).await;
         assert!(client.rows(&blob.id, &blob.hashes, &[0]).await.is_empty());
-        assert!(client.ask(blob.id).unwrap().within(Duration::MAX).await.is_none());
+        assert!(client.request_hashes(blob.id).unwrap().within(Duration::MAX).await.is_none());
         assert_eq!(is_backing_off(&fleet, &client), is_failure, "{status}");
     }
 }

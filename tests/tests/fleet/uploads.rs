@@ -8,11 +8,8 @@ use http::{Method, StatusCode};
 use serde_json::{Value, json};
 use wcdn_dev::{ProcessCluster, Topology};
 use wcdn_proto::{BlobId, Span};
-use wcdn_tests::{
-    Fleet, bytes,
-    client::{Client, Reply},
-    eventually,
-};
+pub(crate) use wcdn_tests::uploader::{Uploader, fault, fleet};
+use wcdn_tests::{bytes, client::Client, eventually, uploader::short_timeouts};
 use wcdn_walrus::{Encoding, blob_id};
 
 use crate::{
@@ -20,114 +17,8 @@ use crate::{
     purchases::paid_frost,
 };
 
-/// Somebody who uploads with any client of HTTP.
-pub(crate) struct Uploader {
-    pub(crate) client: Client,
-    /// `http://…/api/v1`.
-    pub(crate) api: String,
-    pub(crate) key: String,
-}
-
-/// A control plane that does not wait long.
-fn hasty(topology: &mut Topology) {
-    topology.control_plane = true;
-    topology.control.storing.timeout = Span::secs(2);
-    topology.control.storing.retry_after = Span::millis(50);
-}
-
 pub(crate) fn id_of(encoding: Encoding, content: &Bytes) -> BlobId {
     blob_id(encoding, std::slice::from_ref(content)).unwrap()
-}
-
-impl Uploader {
-    /// Creates a client of the fleet's running control plane.
-    pub(crate) fn of(fleet: &Fleet) -> Self {
-        let control_plane = fleet.cluster.control_plane().unwrap();
-        let api = format!("http://{}/api/v1", control_plane.http);
-        Self { client: Client::default(), api, key: control_plane.key.clone() }
-    }
-
-    pub(crate) async fn ask(
-        &self,
-        method: Method,
-        path: &str,
-        media: &str,
-        body: impl Into<Bytes>,
-    ) -> Reply {
-        let url = format!("{}{path}", self.api);
-        let asking = self.client.request(method, &url).header("x-api-key", &self.key);
-        asking.header("content-type", media).header("if-match", "*").body(body).send().await
-    }
-
-    pub(crate) async fn has_vault(&self, vault: Value) {
-        let made = self.ask(Method::POST, "/vaults", "application/json", vault.to_string()).await;
-        assert_eq!(made.status, StatusCode::CREATED, "{made:?}");
-    }
-
-    /// Uploads a file into the vault "photos"; its id.
-    pub(crate) async fn upload(&self, name: &str, content: &Bytes) -> String {
-        self.upload_to("photos", name, content).await
-    }
-
-    pub(crate) async fn upload_to(&self, vault: &str, name: &str, content: &Bytes) -> String {
-        let mut form = Vec::new();
-        for (head, content) in [
-            ("name=\"vault\"".to_owned(), vault.as_bytes()),
-            (format!("name=\"file\"; filename=\"{name}\""), content),
-        ] {
-            let head = format!("--edge\r\ncontent-disposition: form-data; {head}\r\n\r\n");
-            form.extend_from_slice(head.as_bytes());
-            form.extend_from_slice(content);
-            form.extend_from_slice(b"\r\n");
-        }
-        form.extend_from_slice(b"--edge--\r\n");
-        let sent = self.ask(Method::POST, "/files", "multipart/form-data; boundary=edge", form);
-        let sent = sent.await;
-        assert_eq!(sent.status, StatusCode::CREATED, "{sent:?}");
-        sent.json()["files"][0]["id"].as_str().unwrap().to_owned()
-    }
-
-    pub(crate) async fn file(&self, id: &str) -> Value {
-        let reply = self.ask(Method::GET, &format!("/files/{id}"), "text/plain", "").await;
-        assert_eq!(reply.status, StatusCode::OK, "{reply:?}");
-        reply.json()
-    }
-
-    /// Waits until a file has this status, and so many regions have it; the file.
-    pub(crate) async fn sees(&self, id: &str, status: &str, regions: usize) -> Value {
-        eventually(&format!("the file is {status}"), async || {
-            let file = self.file(id).await;
-            file["status"] == status && file["served"].as_array().unwrap().len() >= regions
-        })
-        .await;
-        self.file(id).await
-    }
-
-    /// Waits until it is told why a file is not stored.
-    pub(crate) async fn is_told(&self, id: &str, why: &str) {
-        eventually(&format!("it is told: {why}"), async || {
-            self.file(id).await["problem"].as_str().is_some_and(|problem| problem.contains(why))
-        })
-        .await;
-    }
-}
-
-pub(crate) async fn fleet(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploader) {
-    let fleet = Fleet::with(|topology| {
-        hasty(topology);
-        change(topology);
-    })
-    .await;
-    fleet.operator().sees(3).await;
-    let uploader = Uploader::of(&fleet);
-    (fleet, uploader)
-}
-
-/// Makes a publisher misbehave.
-pub(crate) async fn fault(publisher: &str, faults: Value) {
-    let url = format!("{publisher}/_faults");
-    let reply = Client::default().request(Method::PUT, &url).body(faults.to_string()).send().await;
-    assert!(reply.status.is_success(), "{reply:?}");
 }
 
 /// How often a publisher paid for a blob.
@@ -336,7 +227,7 @@ async fn what_is_to_be_renewed_is_stored_again_before_its_end_once_and_within_th
 async fn a_control_plane_that_is_killed_while_a_file_is_certified_goes_on_and_pays_nothing_twice() {
     let data = tempfile::tempdir().unwrap();
     let mut topology = Topology::for_tests();
-    hasty(&mut topology);
+    short_timeouts(&mut topology);
     topology.control.storing.timeout = Span::secs(60);
     topology.data = Some(data.path().to_owned());
     let apart = ProcessCluster::start(&topology).await.unwrap();

@@ -1,20 +1,58 @@
-//! `make run` and `make test` share what they compile, and do without the dashboard where they may.
+//! `make run`, `make test` and `cargo test -p CRATE` share one build, and the dashboard is optional where it can be.
 
-use std::{env, os::unix::fs::symlink, path::PathBuf, process::Command};
+use std::{collections::BTreeSet, env, os::unix::fs::symlink, path::PathBuf, process::Command};
 
-use super::tree;
+use super::{tree, tree_lines};
+
+const PROGRAMS: [&str; 4] = ["-pwcdn-dev", "-pwcdn-node", "-pwcdn-control-plane", "-pwcdn"];
+
+const WITH_TESTS: &str = "--edges=normal,build,dev";
+
+/// Returns each package that cargo compiles for these options, with its features.
+fn compiled(options: &[&str]) -> BTreeSet<(String, String)> {
+    // Without a target, `cargo tree` merges a build dependency with the same package in a program.
+    let options = [options, &["--target=x86_64-unknown-linux-gnu"]].concat();
+    tree_lines("{f}", &options).into_iter().collect()
+}
 
 #[test]
-fn what_is_run_has_the_features_that_are_tested() {
-    let programs = ["wcdn-dev", "wcdn-node", "wcdn-control-plane", "wcdn"];
-    let programs = programs.map(|name| ["-p", name]).concat();
-    let shared = ["--features", "wcdn-dev/as-tested", "--edges"];
-    let run = tree("{f}", &[&shared[..], &["normal"], &programs].concat());
-    let tested = tree("{f}", &[&shared[..], &["normal,dev", "--workspace"]].concat());
+fn make_run_reuses_the_workspace_build() {
+    let workspace = compiled(&["--workspace", WITH_TESTS]);
+    let options = ["--features=wcdn-dev/as-tested", "--edges=normal,build"];
+    let run = compiled(&[&PROGRAMS[..], &options].concat());
     assert!(run.len() > 300, "{}", run.len());
-    let other: Vec<_> =
-        run.iter().filter(|(name, features)| tested.get(*name) != Some(features)).collect();
-    assert!(other.is_empty(), "add to the feature as-tested of wcdn-dev: {other:#?}");
+    let rebuilt: Vec<_> = run.difference(&workspace).collect();
+    assert!(rebuilt.is_empty(), "add their other features to dev/workspace-hack: {rebuilt:#?}");
+}
+
+#[test]
+fn testing_one_crate_reuses_the_workspace_build() {
+    let workspace = compiled(&["--workspace", WITH_TESTS]);
+    let members = tree("", &["--workspace", "--depth=0"]);
+    assert!(members.len() > 10, "{members:?}");
+    for member in members.keys() {
+        let name = member.split(' ').next().unwrap();
+        // Its dev-dependencies are part of `cargo bench`, which must measure the release features.
+        if name == "wcdn-bench" {
+            continue;
+        }
+        let alone = compiled(&["--package", name, WITH_TESTS]);
+        // A crate cannot enable a feature of its own, so wcdn-dev itself is compiled again.
+        let rebuilt: Vec<_> = alone.difference(&workspace).filter(|it| it.0 != *member).collect();
+        assert!(
+            rebuilt.is_empty(),
+            "{name} needs wcdn-workspace-hack as a dev-dependency, or dev/workspace-hack lacks \
+             features of these packages: {rebuilt:#?}"
+        );
+    }
+}
+
+#[test]
+fn release_builds_have_no_test_features() {
+    let release = tree("{f}", &[&PROGRAMS[..], &["--edges=normal"]].concat());
+    assert!(!release.keys().any(|package| package.starts_with("wcdn-workspace-hack ")));
+    let (_, features) = release.iter().find(|(package, _)| package.starts_with("tokio ")).unwrap();
+    assert!(!features.contains("test-util"), "{features}");
 }
 
 /// Where this program is.

@@ -10,9 +10,8 @@ use wcdn_tests::{
     eventually,
     operator::Operator,
     receiver::Receiver,
+    uploader::{Uploader, fault, fleet},
 };
-
-use crate::uploads::{Uploader, fault, fleet};
 
 const MARKUP: &str = "\"><img data-hostile src=x onerror=alert(1)>";
 

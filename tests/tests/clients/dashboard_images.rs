@@ -6,12 +6,14 @@ use futures_util::future::join_all;
 use http::Method;
 use serde_json::json;
 use tokio::time::{Instant, interval, sleep};
-use wcdn_tests::{Fleet, browser::Browser, bytes, eventually};
-
-use crate::{
-    dashboard::has,
-    uploads::{Uploader, fleet},
+use wcdn_tests::{
+    Fleet,
+    browser::Browser,
+    bytes, eventually,
+    uploader::{Uploader, fleet},
 };
+
+use crate::dashboard::has;
 
 /// What a picture in the manual may have. Bytes.
 const MOST: u64 = 200_000;

@@ -1,0 +1,131 @@
+//! Uploads through the REST API of a [`Fleet`]. Every function panics on an unexpected response.
+
+use bytes::Bytes;
+use http::{Method, StatusCode};
+use serde_json::Value;
+use wcdn_dev::Topology;
+use wcdn_proto::Span;
+
+use crate::{
+    Fleet,
+    client::{Client, Reply},
+    eventually,
+};
+
+/// A REST client with an API key.
+#[derive(Debug)]
+pub struct Uploader {
+    /// The HTTP client.
+    pub client: Client,
+    /// `http://…/api/v1`.
+    pub api: String,
+    /// The API key.
+    pub key: String,
+}
+
+/// Enables the control plane, with short publisher timeouts.
+pub fn short_timeouts(topology: &mut Topology) {
+    topology.control_plane = true;
+    topology.control.storing.timeout = Span::secs(2);
+    topology.control.storing.retry_after = Span::millis(50);
+}
+
+impl Uploader {
+    /// Creates a client of the fleet's running control plane.
+    pub fn of(fleet: &Fleet) -> Self {
+        let control_plane = fleet.cluster.control_plane().expect("the fleet has a control plane");
+        let api = format!("http://{}/api/v1", control_plane.http);
+        Self { client: Client::default(), api, key: control_plane.key.clone() }
+    }
+
+    /// Sends a request to a path of the API.
+    pub async fn ask(
+        &self,
+        method: Method,
+        path: &str,
+        media: &str,
+        body: impl Into<Bytes>,
+    ) -> Reply {
+        let url = format!("{}{path}", self.api);
+        let asking = self.client.request(method, &url).header("x-api-key", &self.key);
+        asking.header("content-type", media).header("if-match", "*").body(body).send().await
+    }
+
+    /// Creates a vault.
+    pub async fn has_vault(&self, vault: Value) {
+        let made = self.ask(Method::POST, "/vaults", "application/json", vault.to_string()).await;
+        assert_eq!(made.status, StatusCode::CREATED, "{made:?}");
+    }
+
+    /// Uploads a file into the vault "photos", and returns its ID.
+    pub async fn upload(&self, name: &str, content: &Bytes) -> String {
+        self.upload_to("photos", name, content).await
+    }
+
+    /// Uploads a file into a vault, and returns its ID.
+    pub async fn upload_to(&self, vault: &str, name: &str, content: &Bytes) -> String {
+        let sent = self.send_file(vault, name, content).await;
+        assert_eq!(sent.status, StatusCode::CREATED, "{sent:?}");
+        sent.json()["files"][0]["id"].as_str().expect("a file has an ID").to_owned()
+    }
+
+    /// Sends a file as a multipart form, and returns the response.
+    pub async fn send_file(&self, vault: &str, name: &str, content: &[u8]) -> Reply {
+        let mut form = Vec::new();
+        for (head, content) in [
+            ("name=\"vault\"".to_owned(), vault.as_bytes()),
+            (format!("name=\"file\"; filename=\"{name}\""), content),
+        ] {
+            let head = format!("--edge\r\ncontent-disposition: form-data; {head}\r\n\r\n");
+            form.extend_from_slice(head.as_bytes());
+            form.extend_from_slice(content);
+            form.extend_from_slice(b"\r\n");
+        }
+        form.extend_from_slice(b"--edge--\r\n");
+        self.ask(Method::POST, "/files", "multipart/form-data; boundary=edge", form).await
+    }
+
+    /// Returns the JSON document of a file.
+    pub async fn file(&self, id: &str) -> Value {
+        let reply = self.ask(Method::GET, &format!("/files/{id}"), "text/plain", "").await;
+        assert_eq!(reply.status, StatusCode::OK, "{reply:?}");
+        reply.json()
+    }
+
+    /// Waits until a file has this status and at least `regions` regions serve it. Returns the file.
+    pub async fn sees(&self, id: &str, status: &str, regions: usize) -> Value {
+        eventually(&format!("the file is {status}"), async || {
+            let file = self.file(id).await;
+            file["status"] == status && file["served"].as_array().expect("a list").len() >= regions
+        })
+        .await;
+        self.file(id).await
+    }
+
+    /// Waits until a file's `problem` contains `why`.
+    pub async fn is_told(&self, id: &str, why: &str) {
+        eventually(&format!("it is told: {why}"), async || {
+            self.file(id).await["problem"].as_str().is_some_and(|problem| problem.contains(why))
+        })
+        .await;
+    }
+}
+
+/// Starts a fleet with a control plane, and waits until its three edges are registered.
+pub async fn fleet(change: impl FnOnce(&mut Topology)) -> (Fleet, Uploader) {
+    let fleet = Fleet::with(|topology| {
+        short_timeouts(topology);
+        change(topology);
+    })
+    .await;
+    fleet.operator().sees(3).await;
+    let uploader = Uploader::of(&fleet);
+    (fleet, uploader)
+}
+
+/// Injects faults into a simulated publisher.
+pub async fn fault(publisher: &str, faults: Value) {
+    let url = format!("{publisher}/_faults");
+    let reply = Client::default().request(Method::PUT, &url).body(faults.to_string()).send().await;
+    assert!(reply.status.is_success(), "{reply:?}");
+}
