@@ -49,7 +49,7 @@ pub use self::{
     renewals::renewal_epochs,
 };
 use self::{
-    metrics::StoringMetrics, plan::Batching, preload::PreloadQueues, publishers::Publishers,
+    metrics::PublishingMetrics, plan::Batching, preload::PreloadQueues, publishers::Publishers,
     tusky::TuskyState, worker::JobQueue,
 };
 use crate::{
@@ -78,7 +78,7 @@ const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A handle to the publishing job. Clones share the same state.
 #[derive(Debug, Clone)]
-pub struct Storing {
+pub struct Publishing {
     wake: Wake,
 }
 
@@ -87,7 +87,7 @@ type Wake = Arc<[Notify; 2]>;
 
 /// The dependencies of the publishing job.
 #[derive(Debug)]
-pub struct StoringDeps {
+pub struct PublishingDeps {
     pub records: Records,
     pub spool: Spool,
     pub hasher: ContentHasher,
@@ -113,13 +113,13 @@ struct Shared {
     publishers: Publishers,
     tusky: TuskyEndpoints,
     price: Mutex<Price>,
-    metrics: StoringMetrics,
+    metrics: PublishingMetrics,
     wake: Wake,
 }
 
 /// The state of the publishing job while this control plane is its leader.
 #[derive(Debug)]
-struct StoringLeader {
+struct PublishingLeader {
     shared: Arc<Shared>,
     fence: Fence,
     /// One queue per [`BackendKind`], each with its own workers.
@@ -132,12 +132,17 @@ struct StoringLeader {
     tusky_state: TuskyState,
 }
 
-impl Storing {
+impl Publishing {
     /// Starts the publishing job, which runs on one control plane at a time.
-    pub fn start(config: &Config, deps: StoringDeps, registry: &mut Registry, jobs: &Jobs) -> Self {
-        let StoringDeps { records, spool, hasher, health, nodes, committees, secrets, tusky } =
+    pub fn start(
+        config: &Config,
+        deps: PublishingDeps,
+        registry: &mut Registry,
+        jobs: &Jobs,
+    ) -> Self {
+        let PublishingDeps { records, spool, hasher, health, nodes, committees, secrets, tusky } =
             deps;
-        let (metrics, wake) = (StoringMetrics::default(), Wake::default());
+        let (metrics, wake) = (PublishingMetrics::default(), Wake::default());
         metrics.register(registry);
         let encoding = config.walrus.encoding();
         let storing = config.storing.clone();
@@ -159,7 +164,7 @@ impl Storing {
             wake: Arc::clone(&wake),
         });
         jobs.run_as_singleton("storing", move |fence| {
-            let leader = StoringLeader::new(Arc::clone(&shared), fence);
+            let leader = PublishingLeader::new(Arc::clone(&shared), fence);
             async move { leader.run().await }
         });
         Self { wake }
@@ -185,7 +190,7 @@ fn batching(config: &config::Storing, encoding: Encoding) -> Batching {
     }
 }
 
-impl StoringLeader {
+impl PublishingLeader {
     fn new(shared: Arc<Shared>, fence: Fence) -> Self {
         let (queues, in_flight, unpack_lock, preloads, tusky_state) = Default::default();
         Self { shared, fence, queues, in_flight, unpack_lock, preloads, tusky_state }
@@ -232,14 +237,16 @@ impl StoringLeader {
 
     async fn update_pending_gauge(&self) {
         loop {
-            let count = self.retry_forever("count", || self.store().count_pending_blobs()).await;
+            let count = self
+                .retry_forever("count pending blobs", || self.store().count_pending_blobs())
+                .await;
             self.shared.metrics.pending_blobs.set(i64::try_from(count).unwrap_or(i64::MAX));
             sleep(METRICS_INTERVAL).await;
         }
     }
 }
 
-impl Drop for StoringLeader {
+impl Drop for PublishingLeader {
     fn drop(&mut self) {
         // The next leader reports these metrics, and will have newer information about the publishers.
         self.shared.metrics.pending_blobs.set(0);

@@ -37,7 +37,7 @@ use wcdn_core::{
     ops::streams::Streams,
     origins::Monitor,
     publishing,
-    publishing::{Storing, TuskyEndpoints},
+    publishing::{Publishing, TuskyEndpoints},
     records::Records,
     secrets::{Secrets, ServerTls},
     services::Services,
@@ -203,7 +203,7 @@ async fn start_components(
     let live = LiveTrafficStats::default();
     let tusky = TuskyEndpoints::new(&config, &secrets.tusky);
     let hasher = ContentHasher::new(config.walrus.encoding(), &config.uploads);
-    let deps = publishing::StoringDeps {
+    let deps = publishing::PublishingDeps {
         records: records.clone(),
         spool: spool.clone(),
         hasher: hasher.clone(),
@@ -214,7 +214,7 @@ async fn start_components(
         tusky: tusky.clone(),
     };
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
-    let storing = Storing::start(&config, deps, sub_registry, &jobs);
+    let storing = Publishing::start(&config, deps, sub_registry, &jobs);
     let deps = uploads::IntakeDeps {
         store: records.store.clone(),
         spool,

@@ -11,7 +11,7 @@ use wcdn_store::{
     purge::bulk::model::Job,
 };
 
-use super::{AUTHOR, StoringLeader};
+use super::{AUTHOR, PublishingLeader};
 
 /// Interval between checks. A new epoch triggers one earlier.
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
@@ -33,7 +33,7 @@ const CHECK_PAUSE_FACTOR: u32 = 20;
 /// A file that was stored this recently may not have been seen by a renewal round yet.
 const RENEWAL_GRACE_MS: u64 = 3_600_000;
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Expires blobs and empties the trash periodically, while this control plane is the leader.
     pub(super) async fn run_expiry_loop(&self) {
         let mut epochs = self.shared.committees.watch();
@@ -71,8 +71,10 @@ impl StoringLeader {
             let (started, current_epoch) = (Instant::now(), self.shared.committees.epoch());
             if let Some(current_epoch) = current_epoch {
                 let counts = self.warn_of_expiry(current_epoch).await;
-                self.retry_forever("count", || self.store().set_expiry_counts(self.fence, counts))
-                    .await;
+                self.retry_forever("set expiry counts", || {
+                    self.store().set_expiry_counts(self.fence, counts)
+                })
+                .await;
                 self.shared.metrics.set_expiry(counts);
             }
             let pause = CHECK_INTERVAL.max(started.elapsed() * CHECK_PAUSE_FACTOR);
@@ -88,7 +90,9 @@ impl StoringLeader {
     async fn warn_of_expiry(&self, current_epoch: u32) -> ExpiryCounts {
         let (now, committees, mut total) =
             (now_ms(), &self.shared.committees, ExpiryCounts::default());
-        for epoch in self.retry_forever("look", || self.store().end_epochs(current_epoch)).await {
+        for epoch in
+            self.retry_forever("end epochs", || self.store().end_epochs(current_epoch)).await
+        {
             let Some(at_ms) = committees.begins_at_ms(epoch) else { break };
             let is_near = |days: &u32| at_ms <= now.saturating_add(u64::from(*days) * DAY_MS);
             let Some(days) = WARNING_DAYS.into_iter().find(is_near) else { break };
@@ -99,7 +103,7 @@ impl StoringLeader {
             let mut last = None;
             loop {
                 let read_page = || self.store().expiry_page(epoch, last.as_ref(), PAGE_ROWS);
-                let page = self.retry_forever("look", read_page).await;
+                let page = self.retry_forever("read", read_page).await;
                 totals.add(&page);
                 last = page.last;
                 if last.is_none() {
@@ -116,7 +120,7 @@ impl StoringLeader {
     async fn warn_vaults(&self, totals: &ExpiryTotals, days: u32) {
         loop {
             let warned = self
-                .retry_forever("tell", || {
+                .retry_forever("record expiry warnings", || {
                     self.store().record_expiry_warnings(self.fence, totals, WARNING_BATCH_SIZE)
                 })
                 .await;
@@ -136,8 +140,10 @@ impl StoringLeader {
 
     async fn empty_trash(&self) {
         let before = now_ms().saturating_sub(TRASH_RETENTION_MS);
-        self.retry_forever("keep", || self.store().must_have(self.fence)).await;
-        let files = self.retry_forever("look", || self.store().count_trashed_before(before)).await;
+        self.retry_forever("must have", || self.store().must_have(self.fence)).await;
+        let files = self
+            .retry_forever("count trashed before", || self.store().count_trashed_before(before))
+            .await;
         if files == 0 {
             return;
         }

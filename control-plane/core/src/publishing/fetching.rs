@@ -11,7 +11,7 @@ use tokio::{
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, BlobResponse, BodyError, QuiltPart};
 
-use super::{StoringLeader, columns::SpooledQuilt, request::Content};
+use super::{PublishingLeader, columns::SpooledQuilt, request::Content};
 use crate::{
     fleet::tracker::State,
     refusal::Refusal,
@@ -60,7 +60,7 @@ const MAX_BYTES_WITHOUT_DIGEST: u64 = 512 << 20;
 /// Maximum padding in a quilt that WCDN built. With more, it would cost more than two quilts.
 const MAX_QUILT_PADDING: u64 = 32 << 20;
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Downloads a blob so that a publisher can renew it.
     ///
     /// A quilt, which has no known digest, is returned as its files, because publishers accept larger quilts than

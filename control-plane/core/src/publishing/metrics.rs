@@ -12,7 +12,7 @@ use wcdn_store::publishing::expiry::ExpiryCounts;
 
 /// The metrics of the publishing job. Only the leading control plane reports values.
 #[derive(Debug)]
-pub(super) struct StoringMetrics {
+pub(super) struct PublishingMetrics {
     /// The number of blobs waiting to be stored.
     pub(super) pending_blobs: Gauge,
     pub(super) preloads_skipped: Counter,
@@ -42,7 +42,7 @@ fn histogram() -> Histogram {
     Histogram::new(BUCKETS)
 }
 
-impl Default for StoringMetrics {
+impl Default for PublishingMetrics {
     fn default() -> Self {
         Self {
             pending_blobs: Gauge::default(),
@@ -57,7 +57,7 @@ impl Default for StoringMetrics {
     }
 }
 
-impl StoringMetrics {
+impl PublishingMetrics {
     pub(super) fn register(&self, registry: &mut Registry) {
         let help = "Files waiting to be stored on Walrus";
         registry.register("storing_open", help, self.pending_blobs.clone());

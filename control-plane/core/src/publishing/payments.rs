@@ -13,7 +13,7 @@ use wcdn_store::{
 use wcdn_walrus::BlobStatus;
 
 use super::{
-    StoringLeader,
+    PublishingLeader,
     classify::{ClassifiedFailure, PaymentState},
     request::{Certificate, PublishRequest},
 };
@@ -50,7 +50,7 @@ impl Purchases {
     }
 }
 
-impl StoringLeader {
+impl PublishingLeader {
     pub(super) async fn purchases(&self, upload: &PublishRequest) -> Purchases {
         let listing = || self.store().unconfirmed_purchases(&upload.blob, &upload.payer);
         Purchases(self.retry_forever("list purchases", listing).await)

@@ -20,7 +20,7 @@ use self::{
     queue::{MissingBlobs, Queue},
     stall::StallDetector,
 };
-use super::StoringLeader;
+use super::PublishingLeader;
 use crate::fleet::tracker::State;
 
 /// Number of blobs per preload. A preload can list the failures of this many blobs in five regions.
@@ -57,12 +57,14 @@ const MAX_BACKLOG: usize = 1_000;
 /// Blobs that are admitted, or marked as served without a preload, in one step.
 const ADMIT_BATCH_SIZE: usize = 100;
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Preloads certified blobs into the regions, while this control plane is the leader.
     pub(super) async fn run_preloads(&self) {
         let since = now_ms().saturating_sub(RECENT_WINDOW_MS);
         let recent = self
-            .retry_forever("look", || self.store().certified_since(since, MAX_RECENT_BLOBS))
+            .retry_forever("certified since", || {
+                self.store().certified_since(since, MAX_RECENT_BLOBS)
+            })
             .await;
         tokio::join!(
             self.resume_preloads(recent),
@@ -81,7 +83,8 @@ impl StoringLeader {
     async fn resume_preloads(&self, recent: Vec<BlobId>) {
         let (mut budget, mut admitted) = (self.preload_budget(), Vec::new());
         for blob in recent {
-            let uploader = self.retry_forever("look", || self.store().uploader_of(&blob)).await;
+            let uploader =
+                self.retry_forever("uploader of", || self.store().uploader_of(&blob)).await;
             if uploader.is_some_and(|(owner, bytes)| budget.take(&owner, bytes, Instant::now())) {
                 admitted.push(blob);
             }
@@ -94,8 +97,9 @@ impl StoringLeader {
         let mut budget = self.preload_budget();
         loop {
             for queued in self.preloads.submitted.take(ADMIT_BATCH_SIZE).await {
-                let uploader =
-                    self.retry_forever("look", || self.store().uploader_of(&queued.blob)).await;
+                let uploader = self
+                    .retry_forever("uploader of", || self.store().uploader_of(&queued.blob))
+                    .await;
                 let Some((owner, bytes)) = uploader else { continue };
                 if self.shared.config.preload
                     && self.preloads.backlog(&owner) < MAX_BACKLOG
@@ -121,8 +125,9 @@ impl StoringLeader {
             if self.shared.nodes.preloads.lock().known_regions().is_empty() {
                 continue;
             }
-            let missing =
-                self.retry_forever("look", || self.store().unserved_blobs(MAX_RECENT_BLOBS)).await;
+            let missing = self
+                .retry_forever("unserved blobs", || self.store().unserved_blobs(MAX_RECENT_BLOBS))
+                .await;
             self.preloads.add_missing(missing);
         }
     }
@@ -133,7 +138,9 @@ impl StoringLeader {
             let queued = queue.take(batch_size).await;
             let blobs: Vec<BlobId> = queued.iter().map(|queued| queued.blob).collect();
             // Deleted blobs have been purged from the edges, and must not come back.
-            let blobs = self.retry_forever("look", || self.store().referenced_blobs(&blobs)).await;
+            let blobs = self
+                .retry_forever("referenced blobs", || self.store().referenced_blobs(&blobs))
+                .await;
             if blobs.is_empty() {
                 continue;
             }

@@ -12,7 +12,7 @@ use wcdn_store::publishing::pending::AttemptStart;
 use wcdn_walrus::{Pieces, PublisherError, StoreOptions, Stored};
 
 use super::{
-    StoringLeader,
+    PublishingLeader,
     classify::{ClassifiedFailure, PaymentState, REASON_SPOOL_READ, REASON_TOO_LARGE},
     payments::{STICKY_RETRIES, is_reuse},
     publishers::Candidate,
@@ -56,7 +56,7 @@ const TIMEOUT_PER_MIB: Duration = Duration::from_secs(5);
 /// Number of bytes read at once. It matches the spool's chunk size.
 const CHUNK_SIZE: usize = 1 << 20;
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Stores the blob through the first publisher that succeeds, in order of rank.
     pub(super) async fn publish(
         &self,
@@ -78,7 +78,7 @@ impl StoringLeader {
         for (index, publisher) in candidates.iter().enumerate() {
             let attempt = self.attempt(upload, &publisher.name);
             match self
-                .retry_forever("begin", || self.store().begin_attempt(self.fence, &attempt))
+                .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
                 .await
             {
                 AttemptStart::Started => {}

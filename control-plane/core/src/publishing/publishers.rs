@@ -23,7 +23,7 @@ use wcdn_walrus::{Aggregator, BaseUrl, HttpClient, HttpOptions, Publisher, Token
 
 use super::{
     classify::{REASON_BUSY, REASON_INTERNAL, REASON_QUOTA},
-    metrics::StoringMetrics,
+    metrics::PublishingMetrics,
 };
 use crate::{origins::Monitor, records::Records};
 
@@ -211,7 +211,7 @@ impl Publishers {
     }
 
     /// Records a successful request to a publisher.
-    pub(super) fn record_success(&self, name: &OriginName, metrics: &StoringMetrics) {
+    pub(super) fn record_success(&self, name: &OriginName, metrics: &PublishingMetrics) {
         let before = self.history.lock().insert(name.clone(), FailureHistory::default());
         metrics.set_failing(name, false);
         if before.is_some_and(|before| before.payment_failures >= EMPTY_WALLET_THRESHOLD) {
@@ -231,7 +231,7 @@ impl Publishers {
         name: &OriginName,
         reason: &'static str,
         records: &Records,
-        metrics: &StoringMetrics,
+        metrics: &PublishingMetrics,
     ) {
         let payment_failures =
             self.history.lock().entry(name.clone()).or_default().fail(reason, Instant::now());

@@ -19,7 +19,7 @@ use wcdn_walrus::{
 };
 
 use super::{
-    StoringLeader,
+    PublishingLeader,
     publish::{PublishFailure, RetrySchedule},
     request::{Content, PublishRequest},
 };
@@ -31,7 +31,7 @@ struct Quilt {
     files: Vec<Certified>,
 }
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Builds a quilt from files, and stores it.
     pub(super) async fn store_as_quilt(&self, files: Vec<PendingBlob>) {
         let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
@@ -40,7 +40,7 @@ impl StoringLeader {
         let vault = files.first().map_or("", |file| &file.vault);
         // Otherwise the next planning round builds another quilt.
         if self
-            .retry_forever("place", || {
+            .retry_forever("assign patch ids", || {
                 self.store().assign_patch_ids(self.fence, vault, &assignments)
             })
             .await
@@ -51,7 +51,9 @@ impl StoringLeader {
 
     /// Stores a quilt that was planned earlier.
     pub(super) async fn store_quilt(&self, id: BlobId) {
-        let files = self.retry_forever("look", || self.store().pending_blobs_in_quilt(&id)).await;
+        let files = self
+            .retry_forever("pending blobs in quilt", || self.store().pending_blobs_in_quilt(&id))
+            .await;
         if files.is_empty() {
             return;
         }
@@ -67,7 +69,7 @@ impl StoringLeader {
         })
         .await;
         let assignments: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
-        self.retry_forever("place", || {
+        self.retry_forever("assign patch ids", || {
             self.store().assign_patch_ids(self.fence, payer, &assignments)
         })
         .await;

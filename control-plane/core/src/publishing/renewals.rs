@@ -10,7 +10,7 @@ use wcdn_store::{
     publishing::expiry::{PAGE_ROWS, Renewal},
 };
 
-use super::{StoringLeader, request::PublishRequest};
+use super::{PublishingLeader, request::PublishRequest};
 
 /// Interval between scans, unless a new epoch begins first. A failed renewal is retried until the blob expires.
 const SCAN_INTERVAL: Duration = Duration::from_secs(1_800);
@@ -21,7 +21,7 @@ const MIN_RENEWAL_EPOCHS: u32 = 2;
 /// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
 const STATUS_DEADLINE_MS: u64 = 6 * 3_600_000;
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Renews blobs that expire after the current epoch, if their vault enables renewal. Runs while the lease is held.
     pub(super) async fn renew(&self) {
         let mut epochs = self.shared.committees.watch();
@@ -41,7 +41,7 @@ impl StoringLeader {
         let mut last = None;
         loop {
             let read_page = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
-            let page = self.retry_forever("look", read_page).await;
+            let page = self.retry_forever("read", read_page).await;
             let renewals = page.renewals(self.shared.config.epochs);
             // Renew concurrently, so that one slow blob cannot delay the others until they expire.
             let renewing = |renewal| Box::pin(self.renew_one(renewal, end_epoch > 0, next_epoch));
@@ -60,7 +60,7 @@ impl StoringLeader {
         if !has_end && !self.is_link_due(blob, next_epoch).await {
             return;
         }
-        let digest = self.retry_forever("look", || self.store().digest_of(blob)).await;
+        let digest = self.retry_forever("digest of", || self.store().digest_of(blob)).await;
         let Some((info, content)) = self.fetch_for_renewal(blob, digest).await else {
             tracing::warn!(%blob, "cannot renew a blob because no source returned its data");
             return;
@@ -78,7 +78,8 @@ impl StoringLeader {
         };
         match self.publish(&upload).await {
             Ok(certificate) => {
-                let files = self.retry_forever("look", || self.store().certified_in(blob)).await;
+                let files =
+                    self.retry_forever("certified in", || self.store().certified_in(blob)).await;
                 // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
                 self.record_certificate(info, files, &upload.payer, upload.epochs, certificate)
                     .await;

@@ -31,7 +31,7 @@ use self::{
     verify::{PatchCheck, VerifiedQuilt},
 };
 use super::{
-    StoringLeader,
+    PublishingLeader,
     classify::{ClassifiedFailure, REASON_SPOOL_READ},
     endpoints::TuskyAccount,
     publish::{PublishFailure, RetrySchedule},
@@ -92,7 +92,7 @@ const NOT_STORED_MESSAGE: &str = "received the file but has not stored it on Wal
 const NOT_VERIFIED_MESSAGE: &str =
     "stored the file, but its quilt cannot be fetched for verification yet";
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Uploads a blob to its Tusky endpoint or, if it is already there, polls whether it is on Walrus.
     pub(super) async fn store_at_tusky(&self, blob: PendingBlob) {
         if let Some(end) = blob.end_epoch
@@ -237,7 +237,7 @@ impl StoringLeader {
         let next_at_ms = now_ms().saturating_add(delay_ms);
         let schedule =
             || self.store().schedule_remote_check(self.fence, &blob.id, problem, next_at_ms);
-        self.retry_forever("wait", schedule).await;
+        self.retry_forever("schedule", schedule).await;
     }
 
     /// Increments a file's poll count and returns it, starting at 1.
@@ -257,7 +257,7 @@ impl StoringLeader {
             }
             RemoteError::Mismatch(classified) => {
                 let clear = || self.store().clear_remote_file(self.fence, &blob.id);
-                self.retry_forever("forget", clear).await;
+                self.retry_forever("delete", clear).await;
                 classified
             }
             RemoteError::NoDestination => {

@@ -20,7 +20,7 @@ use wcdn_store::{
 };
 
 use super::{
-    AUTHOR, RETRY_DELAY, StoringLeader,
+    AUTHOR, PublishingLeader, RETRY_DELAY,
     plan::{Job, covers_term},
     publish::{PublishFailure, RetrySchedule},
     request::{Certificate, Content, PublishRequest},
@@ -33,7 +33,7 @@ pub(super) struct JobQueue(VecDeque<Job>);
 
 /// A guard that gives exclusive access to a set of blobs until it is dropped.
 pub(super) struct Claim<'a> {
-    leader: &'a StoringLeader,
+    leader: &'a PublishingLeader,
     keys: Vec<BlobKey>,
 }
 
@@ -61,7 +61,7 @@ impl Drop for Claim<'_> {
     }
 }
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Runs jobs for one kind of backend while the lease is held.
     pub(super) async fn run_worker(&self, kind: BackendKind) {
         loop {
@@ -102,7 +102,7 @@ impl StoringLeader {
                 }
             }
             let due = self
-                .retry_forever("look", || self.store().due_blobs(kind, now_ms(), SCAN_LIMIT))
+                .retry_forever("due blobs", || self.store().due_blobs(kind, now_ms(), SCAN_LIMIT))
                 .await;
             let in_flight = self.in_flight.lock().clone();
             let due = self.postpone_backed_off(due, &in_flight).await;
@@ -162,7 +162,8 @@ impl StoringLeader {
                 let blobs = match &blob.quilt {
                     None => vec![Certified { id: blob.id, content: ContentId::Blob(info.id) }],
                     Some(quilt) => {
-                        self.retry_forever("look", || self.store().certified_in(quilt)).await
+                        self.retry_forever("certified in", || self.store().certified_in(quilt))
+                            .await
                     }
                 };
                 self.certify(info, blobs, &blob.vault, epochs, certificate).await;
@@ -285,13 +286,14 @@ impl StoringLeader {
         let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
         let payer = blobs.first().map_or("", |blob| &blob.vault);
         let giving_up = || self.store().give_up_blobs(self.fence, blob, payer, &ids, problem);
-        self.retry_forever("leave", giving_up).await;
+        self.retry_forever("give up", giving_up).await;
     }
 
     /// Deletes the uploads from the spool, unless they must be stored again because a longer retention was requested.
     pub(super) async fn release_spooled(&self, blobs: &[&PendingBlob]) {
         let names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
-        let needed = self.retry_forever("look", || self.store().needed_in_spool(&names)).await;
+        let needed =
+            self.retry_forever("needed in spool", || self.store().needed_in_spool(&names)).await;
         for blob in blobs.iter().filter(|blob| !needed.contains(&blob.spool)) {
             if let Err(error) = self.shared.spool.remove(&blob.spool).await {
                 // The cleanup of orphaned spool files will remove it.

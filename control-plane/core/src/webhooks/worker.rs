@@ -63,7 +63,8 @@ impl DeliveryWorker {
     /// Fans events out to the subscribed webhooks, in order.
     async fn fan_out(&self) {
         loop {
-            if !self.retry_forever("spread", || self.store.fan_out_events(self.fence)).await {
+            if !self.retry_forever("fan out events", || self.store.fan_out_events(self.fence)).await
+            {
                 sleep(POLL_INTERVAL).await;
             }
         }
@@ -80,7 +81,7 @@ impl DeliveryWorker {
                     active.remove(&finished);
                 }
                 _ = poll.tick() => {
-                    let due = self.retry_forever("look", || self.store.webhooks_due(now_ms())).await;
+                    let due = self.retry_forever("webhooks due", || self.store.webhooks_due(now_ms())).await;
                     for webhook in due {
                         if active.insert(webhook.clone()) {
                             in_flight.push(self.drain_webhook(webhook));
@@ -95,20 +96,22 @@ impl DeliveryWorker {
     async fn drain_webhook(&self, id: WebhookId) -> WebhookId {
         loop {
             let webhook =
-                self.retry_forever("look", || self.store.live_webhook(&id, now_ms())).await;
+                self.retry_forever("live webhook", || self.store.live_webhook(&id, now_ms())).await;
             let Some(webhook) = webhook else { return id };
             let limit =
                 if webhook.failures < UNHEALTHY_AFTER_FAILURES { MAX_BATCH_DELIVERIES } else { 1 };
             let due = self
-                .retry_forever("look", || self.store.due_deliveries(&id, now_ms(), limit))
+                .retry_forever("due deliveries", || self.store.due_deliveries(&id, now_ms(), limit))
                 .await;
             if due.is_empty() {
                 return id;
             }
             let results = self.attempt_batch(&webhook, due).await;
             let batch = batch_result(webhook, results);
-            self.retry_forever("settle", || self.store.record_delivery_batch(self.fence, &batch))
-                .await;
+            self.retry_forever("record delivery batch", || {
+                self.store.record_delivery_batch(self.fence, &batch)
+            })
+            .await;
         }
     }
 
@@ -156,7 +159,7 @@ impl DeliveryWorker {
         loop {
             let before_ms = now_ms().saturating_sub(RETENTION_MS);
             let prune = || self.store.prune_webhook_deliveries(self.fence, before_ms);
-            while self.retry_forever("forget", prune).await {}
+            while self.retry_forever("delete", prune).await {}
             let disable_full =
                 || self.store.disable_full_webhooks(self.fence, MAX_PENDING_DELIVERIES);
             for name in self.retry_forever("count", disable_full).await {

@@ -14,7 +14,7 @@ use wcdn_store::{
 };
 
 use crate::publishing::{
-    StoringLeader,
+    PublishingLeader,
     classify::ClassifiedFailure,
     plan::Job,
     publish::{PublishFailure, RetrySchedule},
@@ -68,7 +68,7 @@ impl EndpointBackoffs {
     }
 }
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Returns whether the job's endpoint is in backoff.
     pub(in crate::publishing) fn is_backing_off(&self, job: &Job) -> bool {
         let Job::Tusky(blob) = job else { return false };

@@ -15,14 +15,14 @@ use super::{
     NOT_STORED_MESSAGE, REQUEST_TIMEOUT, RemoteError, TuskyAccount, TuskyProgress,
     lookup_cache::CacheLookup,
 };
-use crate::publishing::{StoringLeader, publish::stream_from_spool};
+use crate::publishing::{PublishingLeader, publish::stream_from_spool};
 
 /// Maximum number of pages to scan when looking for a vault.
 const MAX_PAGES: usize = 100;
 
 const VAULT_LOOKUP_MESSAGE: &str = "is looking up the vault for another upload";
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Sends the data that the endpoint lacks: all of it, unless `existing` names an upload to resume.
     pub(super) async fn send_to_tusky(
         &self,
@@ -69,7 +69,7 @@ impl StoringLeader {
     ) -> Result<Option<Upload>, RemoteError> {
         let lookup = || self.store().remote_destination(&blob.id, &blob.backend);
         let destination =
-            self.retry_forever("look", lookup).await.ok_or(RemoteError::NoDestination)?;
+            self.retry_forever("read", lookup).await.ok_or(RemoteError::NoDestination)?;
         let key = (account.name.clone(), destination.vault);
         let cached = match self.tusky_state.vaults.lookup(&key) {
             CacheLookup::Hit(id) => Ok(id),
@@ -100,7 +100,7 @@ impl StoringLeader {
         let (endpoint, id) = (account.name.as_str(), upload.id().as_str());
         let record =
             || self.store().set_remote_file(self.fence, &blob.id, endpoint, id, &destination.file);
-        self.retry_forever("note", record).await;
+        self.retry_forever("record", record).await;
         Ok(Some(upload))
     }
 
@@ -123,7 +123,9 @@ impl StoringLeader {
             max_frost_per_day: 0,
             estimated_cost_frost: 0,
         };
-        match self.retry_forever("begin", || self.store().begin_attempt(self.fence, &attempt)).await
+        match self
+            .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
+            .await
         {
             AttemptStart::Started => Ok(()),
             AttemptStart::Deleted | AttemptStart::OverBudget => Err(RemoteError::NoDestination),

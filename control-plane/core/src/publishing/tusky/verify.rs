@@ -10,7 +10,7 @@ use wcdn_proto::{BlobId, CertifiedBlob, QuiltPatchId};
 
 use super::lookup_cache::CacheLookup;
 use crate::publishing::{
-    StoringLeader,
+    PublishingLeader,
     columns::{Digests, SpooledQuilt},
     fetching::Fetched,
 };
@@ -35,7 +35,7 @@ pub(super) struct VerifiedQuilt {
     files: Digests,
 }
 
-impl StoringLeader {
+impl PublishingLeader {
     /// Checks whether the quilt has a file with this BLAKE3 digest at the patch's position.
     pub(super) async fn verify_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> PatchCheck {
         let id = patch.quilt();
