@@ -2,11 +2,11 @@ import tailwindcss from "@tailwindcss/vite";
 import { tanstackRouter } from "@tanstack/router-plugin/vite";
 import react from "@vitejs/plugin-react";
 import { defineConfig } from "vitest/config";
-import { precompress, sizeBudget } from "./scripts/build-plugins.ts";
+import { precompressPlugin, sizeBudgetPlugin } from "./scripts/build-plugins.ts";
 import { prepaintScript } from "./scripts/prepaint-script.ts";
 
 /** The control plane that `npm run dev` proxies to. Defaults to the one that `make run` starts. */
-const control = process.env.WCDN_CONTROL ?? "http://127.0.0.1:4500";
+const controlPlaneUrl = process.env.WCDN_CONTROL ?? "http://127.0.0.1:4500";
 
 export default defineConfig(({ mode }) => ({
   plugins: [
@@ -19,8 +19,8 @@ export default defineConfig(({ mode }) => ({
     react(),
     mode !== "test" && tailwindcss(),
     prepaintScript("src/first.ts"),
-    sizeBudget(),
-    precompress(),
+    sizeBudgetPlugin(),
+    precompressPlugin(),
   ],
   resolve: {
     alias: {
@@ -37,7 +37,7 @@ export default defineConfig(({ mode }) => ({
     // All target browsers support modulepreload.
     modulePreload: { polyfill: false },
   },
-  server: { proxy: { "/api": control, "/docs": control } },
+  server: { proxy: { "/api": controlPlaneUrl, "/docs": controlPlaneUrl } },
   test: {
     environment: "jsdom",
     setupFiles: "./src/demo/setup.ts",

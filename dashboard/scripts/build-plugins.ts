@@ -7,14 +7,14 @@ import type { Plugin } from "vite";
 const MAX_INITIAL_LOAD_BYTES = 160_000;
 
 /** Keeps the output folder in the repository, so that cargo can watch it, but ignores its contents. */
-const GITIGNORE =
+const OUTPUT_GITIGNORE =
   "# Filled by `npm run build`, and taken into the control plane.\n*\n!.gitignore\n";
 
 const gzip = (content: string | Uint8Array) =>
   gzipSync(content, { level: constants.Z_BEST_COMPRESSION });
 
 /** Emits a `.gz` copy of each file that compresses well. */
-export function precompress(): Plugin {
+export function precompressPlugin(): Plugin {
   return {
     name: "packed",
     apply: "build",
@@ -29,14 +29,14 @@ export function precompress(): Plugin {
             this.emitFile({ type: "asset", fileName: `${file.fileName}.gz`, source });
           }
         }
-        this.emitFile({ type: "asset", fileName: ".gitignore", source: GITIGNORE });
+        this.emitFile({ type: "asset", fileName: ".gitignore", source: OUTPUT_GITIGNORE });
       },
     },
   };
 }
 
 /** Fails the build if the initial page load is too large for a slow connection. */
-export function sizeBudget(): Plugin {
+export function sizeBudgetPlugin(): Plugin {
   return {
     name: "limited",
     apply: "build",

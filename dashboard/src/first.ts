@@ -10,5 +10,5 @@ import { applyTheme } from "./shell/theme";
 
 applyTheme();
 
-const key = linkKey() ? isTrustedHost() : storedKey() !== undefined;
-document.documentElement.classList.toggle("has-key", key);
+const hasKey = linkKey() ? isTrustedHost() : storedKey() !== undefined;
+document.documentElement.classList.toggle("has-key", hasKey);

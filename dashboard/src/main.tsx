@@ -18,9 +18,9 @@ if (import.meta.env.MODE === "demo") {
 
 shareSession();
 
-const root = document.getElementById("root");
-if (!root) throw new Error("index.html has no #root");
-const page = (
+const rootElement = document.getElementById("root");
+if (!rootElement) throw new Error("index.html has no #root");
+const appElement = (
   <StrictMode>
     <QueryClientProvider client={queryClient}>
       <RouterProvider router={router} />
@@ -28,7 +28,7 @@ const page = (
   </StrictMode>
 );
 // Render in a transition, so that the main thread stays responsive.
-startTransition(() => createRoot(root).render(page));
+startTransition(() => createRoot(rootElement).render(appElement));
 
 /** Delay before prefetching, long enough for a phone to render the page. */
 const PREFETCH_DELAY_MS = 4_000;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { mockControlPlane } from "@/demo/control-plane";
-import { request } from "./calls";
+import { callApi } from "./calls";
 import { setApiFetch, signIn } from "./session";
 
 it("continues a file search past empty pages", async () => {
@@ -13,7 +13,7 @@ it("continues a file search past empty pages", async () => {
     mockControlPlane({ listFiles: ({ cursor }) => pages[(cursor ?? "") as "a"] as never }),
   );
   await signIn("wcdn_test");
-  expect(await request("listFiles", { q: "needle" })).toEqual(pages.b);
+  expect(await callApi("listFiles", { q: "needle" })).toEqual(pages.b);
 });
 
 it("fills a list of vaults from short pages", async () => {
@@ -26,5 +26,5 @@ it("fills a list of vaults from short pages", async () => {
   );
   await signIn("wcdn_test");
   const items = [{ name: "one" }, { name: "two" }];
-  expect(await request("listVaults", { limit: 2 })).toEqual({ items, next: "b" });
+  expect(await callApi("listVaults", { limit: 2 })).toEqual({ items, next: "b" });
 });

@@ -18,8 +18,8 @@ import {
 } from "@wcdn/client";
 import { useMemo } from "react";
 import { toast } from "@/ui/toast";
-import { useLive } from "./live";
-import { invalidate } from "./queries";
+import { useLiveStatus } from "./live";
+import { invalidateOperations } from "./queries";
 import { canCall, type Operation, useSession } from "./session";
 
 export type ParamsOf<Name extends Operation> = Operations[Name]["takes"];
@@ -53,10 +53,10 @@ export function useApiQuery<Name extends Operation>(
   params?: ParamsOf<Name>,
   { pollSeconds, enabled = true }: QueryOptions = {},
 ): UseQueryResult<ResponseOf<Name>, RequestError> {
-  const isLive = useLive((live) => live.state !== "paused");
+  const isLive = useLiveStatus((live) => live.state !== "paused");
   return useQuery<ResponseOf<Name>, RequestError>({
     queryKey: [name, params ?? {}],
-    queryFn: ({ signal }) => request(name, params, signal),
+    queryFn: ({ signal }) => callApi(name, params, signal),
     enabled,
     refetchInterval: pollSeconds && isLive ? pollSeconds * 1_000 : false,
     placeholderData: keepPreviousData,
@@ -69,12 +69,12 @@ export function useApiList<Name extends ListOperation>(
   params?: Omit<ParamsOf<Name>, "cursor">,
   { pollSeconds, enabled = true }: QueryOptions = {},
 ) {
-  const isLive = useLive((live) => live.state !== "paused");
+  const isLive = useLiveStatus((live) => live.state !== "paused");
   const query = useInfiniteQuery({
     queryKey: [name, params ?? {}, "pages"],
     queryFn: ({ pageParam, signal }) => {
       const page = { ...params, ...(pageParam && { cursor: pageParam }) } as ParamsOf<Name>;
-      return request(name, page, signal) as Promise<Page<ItemOf<Name>>>;
+      return callApi(name, page, signal) as Promise<Page<ItemOf<Name>>>;
     },
     initialPageParam: "",
     getNextPageParam: ({ next }) => next,
@@ -102,19 +102,19 @@ export function useApiMutation<Name extends Operation>(
   { invalidates = [], successMessage, errorMessage }: MutationOptions<Name> = {},
 ): UseMutationResult<ResponseOf<Name>, RequestError, ParamsOf<Name>> {
   return useMutation<ResponseOf<Name>, RequestError, ParamsOf<Name>>({
-    mutationFn: (params) => request(name, params),
+    mutationFn: (params) => callApi(name, params),
     onSuccess: (response, params) => {
       if (successMessage) toast.success(successMessage(response, params));
     },
     onError: (error) => {
       if (errorMessage) toast.error(errorMessage, error);
     },
-    onSettled: () => invalidate(invalidates),
+    onSettled: () => invalidateOperations(invalidates),
   });
 }
 
 /** Calls the API. Throws a 403 error without sending the request if the key lacks the scope. */
-export async function request<Name extends Operation>(
+export async function callApi<Name extends Operation>(
   name: Name,
   params?: ParamsOf<Name>,
   signal?: AbortSignal,
@@ -138,12 +138,12 @@ export async function request<Name extends Operation>(
     const { items, next } = response as Page<unknown>;
     const limit = ((params as ParamsOf<"listVaults"> | undefined)?.limit ?? 0) - items.length;
     if (limit <= 0 || !next) return response;
-    const rest = await request("listVaults", { ...params, cursor: next, limit }, signal);
+    const rest = await callApi("listVaults", { ...params, cursor: next, limit }, signal);
     return { ...rest, items: [...items, ...rest.items] } as ResponseOf<Name>;
   }
   if (name !== "listFiles") return response;
   // A search reads a limited number of files per request, so an empty page need not be the last.
   const { items, folders, next } = response as Page<unknown>;
   if (items.length > 0 || folders?.length || !next) return response;
-  return request(name, { ...params, cursor: next } as ParamsOf<Name>, signal);
+  return callApi(name, { ...params, cursor: next } as ParamsOf<Name>, signal);
 }

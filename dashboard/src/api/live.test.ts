@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type MockHandlers, mockControlPlane } from "@/demo/control-plane";
-import { followEvents, pause, resume, useLive } from "./live";
+import { followEvents, pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "./live";
 import { queryClient } from "./queries";
 import { setApiFetch, signIn, signOut, useSession } from "./session";
 
@@ -27,7 +27,7 @@ let handleClose: AbortController;
 beforeEach(() => {
   vi.useFakeTimers();
   handleClose = new AbortController();
-  useLive.setState({ state: "live", asOf: new Date(), missedEvents: 0 });
+  useLiveStatus.setState({ state: "live", asOf: new Date(), missedEvents: 0 });
 });
 afterEach(() => {
   handleClose.abort();
@@ -58,19 +58,19 @@ describe("the log, followed", () => {
     await streams(...Array.from({ length: 20 }, () => new TypeError("no way there")));
     void followEvents(handleClose.signal);
     await vi.advanceTimersByTimeAsync(100);
-    expect(useLive.getState().state).toBe("reconnecting");
+    expect(useLiveStatus.getState().state).toBe("reconnecting");
     await vi.advanceTimersByTimeAsync(90_000);
-    expect(useLive.getState().state).toBe("stale");
+    expect(useLiveStatus.getState().state).toBe("stale");
   });
 
   it("counts what it misses while it is paused", async () => {
     await streams(event("1:7", "begin") + event("1:8", "pin") + event("1:9", "purge"));
-    pause();
+    pauseLiveUpdates();
     void followEvents(handleClose.signal);
     await vi.advanceTimersByTimeAsync(100);
-    expect(useLive.getState()).toMatchObject({ state: "paused", missedEvents: 2 });
-    resume();
-    expect(useLive.getState()).toMatchObject({ state: "live", missedEvents: 0 });
+    expect(useLiveStatus.getState()).toMatchObject({ state: "paused", missedEvents: 2 });
+    resumeLiveUpdates();
+    expect(useLiveStatus.getState()).toMatchObject({ state: "live", missedEvents: 0 });
   });
 
   it("ends with its key", async () => {

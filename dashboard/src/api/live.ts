@@ -2,7 +2,7 @@
 
 import { ApiError, type LogEvent, Unreachable } from "@wcdn/client";
 import { create } from "zustand";
-import { invalidate, queryClient } from "./queries";
+import { invalidateOperations, queryClient } from "./queries";
 import { canCall, type Operation, signOut, useSession } from "./session";
 
 export interface LiveStatus {
@@ -34,7 +34,7 @@ const INVALIDATED_BY_EVENT: Record<string, Operation[]> = {
   names: ["listEvents", "listFiles", "getFile", "listVaults", "getVault"],
 };
 
-export const useLive = create<LiveStatus>(() => ({
+export const useLiveStatus = create<LiveStatus>(() => ({
   state: "live",
   asOf: new Date(),
   retryAt: undefined,
@@ -44,15 +44,15 @@ export const useLive = create<LiveStatus>(() => ({
 /** Skips the rest of the reconnect backoff. */
 let skipBackoff = () => {};
 
-export function pause(): void {
-  useLive.setState({ state: "paused", missedEvents: 0 });
+export function pauseLiveUpdates(): void {
+  useLiveStatus.setState({ state: "paused", missedEvents: 0 });
 }
 
 /** Resumes paused updates, or reconnects immediately. */
-export function resume(): void {
-  const { state } = useLive.getState();
+export function resumeLiveUpdates(): void {
+  const { state } = useLiveStatus.getState();
   if (state === "paused") {
-    useLive.setState({ state: "live", asOf: new Date(), missedEvents: 0 });
+    useLiveStatus.setState({ state: "live", asOf: new Date(), missedEvents: 0 });
     void queryClient.invalidateQueries();
   } else skipBackoff();
 }
@@ -84,7 +84,7 @@ export async function followEvents(signal: AbortSignal): Promise<void> {
       }
     }
     if (signal.aborted) return;
-    if (isConnected) useLive.setState({ asOf: new Date() });
+    if (isConnected) useLiveStatus.setState({ asOf: new Date() });
     await waitToReconnect(failures++, signal);
   }
 }
@@ -94,34 +94,34 @@ function trackPollingState(signal: AbortSignal): void {
   const stop = queryClient.getQueryCache().subscribe(({ type, query }) => {
     if (type !== "updated" || query.state.fetchStatus !== "idle") return;
     if (query.state.error instanceof Unreachable) {
-      const { state } = useLive.getState();
-      if (state === "live") useLive.setState({ state: "stale" });
+      const { state } = useLiveStatus.getState();
+      if (state === "live") useLiveStatus.setState({ state: "stale" });
     } else {
       markConnected();
-      useLive.setState({ asOf: new Date() });
+      useLiveStatus.setState({ asOf: new Date() });
     }
   });
   signal.addEventListener("abort", stop, { once: true });
 }
 
 function markConnected(): void {
-  const { state } = useLive.getState();
+  const { state } = useLiveStatus.getState();
   if (state === "reconnecting" || state === "stale") void queryClient.invalidateQueries();
-  useLive.setState({ retryAt: undefined, state: state === "paused" ? "paused" : "live" });
+  useLiveStatus.setState({ retryAt: undefined, state: state === "paused" ? "paused" : "live" });
 }
 
 /** Queues the operations that an event invalidates, and refetches them as one batch after a short delay. */
 function handleEvent({ kind }: LogEvent, pending: Set<Operation>): void {
-  const { state, missedEvents } = useLive.getState();
+  const { state, missedEvents } = useLiveStatus.getState();
   const staleOperations = INVALIDATED_BY_EVENT[kind];
   if (!staleOperations) return;
   if (state === "paused") {
-    useLive.setState({ missedEvents: missedEvents + 1 });
+    useLiveStatus.setState({ missedEvents: missedEvents + 1 });
     return;
   }
   if (pending.size === 0) {
     setTimeout(() => {
-      void invalidate(pending);
+      void invalidateOperations(pending);
       pending.clear();
     }, BATCH_WINDOW_MS);
   }
@@ -131,11 +131,11 @@ function handleEvent({ kind }: LogEvent, pending: Set<Operation>): void {
 /** Waits before reconnecting, with jittered exponential backoff from 1 s to 30 s. */
 async function waitToReconnect(failures: number, signal: AbortSignal): Promise<void> {
   const delayMs = Math.min(30_000, 1_000 * 2 ** failures) * (0.75 + Math.random() / 2);
-  const { state, asOf } = useLive.getState();
+  const { state, asOf } = useLiveStatus.getState();
   const isStale = Date.now() - asOf.getTime() > STALE_MS;
   const retryAt = new Date(Date.now() + delayMs);
-  if (state === "paused") useLive.setState({ retryAt });
-  else useLive.setState({ state: isStale ? "stale" : "reconnecting", retryAt });
+  if (state === "paused") useLiveStatus.setState({ retryAt });
+  else useLiveStatus.setState({ state: isStale ? "stale" : "reconnecting", retryAt });
   await new Promise<void>((resolve) => {
     const timer = setTimeout(resolve, delayMs);
     skipBackoff = () => {

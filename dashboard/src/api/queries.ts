@@ -21,7 +21,7 @@ export const queryClient = new QueryClient({
 });
 
 /** Invalidates the cached responses of these operations, and refetches those on screen. */
-export async function invalidate(names: Iterable<Operation>): Promise<void> {
+export async function invalidateOperations(names: Iterable<Operation>): Promise<void> {
   const refetches = [...names].map((name) => queryClient.invalidateQueries({ queryKey: [name] }));
   await Promise.all(refetches);
 }

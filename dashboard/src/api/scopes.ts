@@ -1,6 +1,6 @@
 /** Scopes that imply other scopes. Mirrors the control plane's rules. */
 
-const IMPLIED: Record<string, readonly string[]> = {
+const IMPLIED_SCOPES: Record<string, readonly string[]> = {
   "blocks:write": ["blocks:read"],
   "cache:purge_all": ["cache:purge"],
   "files:write": ["files:read", "files:upload"],
@@ -11,7 +11,7 @@ const IMPLIED: Record<string, readonly string[]> = {
 
 /** Returns the other scopes that a scope grants. */
 export function impliedBy(scope: string): readonly string[] {
-  return IMPLIED[scope] ?? [];
+  return IMPLIED_SCOPES[scope] ?? [];
 }
 
 /** Returns whether `scopes` grants `scope`, directly or by implication. */

@@ -1,31 +1,31 @@
 /** The API key's secret, kept in this tab's session storage and never in local storage. */
 
-const SECRET = "wcdn-key";
+const API_KEY_STORAGE_KEY = "wcdn-key";
 
 /**
  * Marks the last sign-out in this browser. Each tab copies the marker when it signs in, and its key is valid only while
  * the two match. This also signs out tabs that were suspended or closed at the time and are restored later.
  */
-const SIGN_OUT = "wcdn-sign-out";
+const SIGN_OUT_STORAGE_KEY = "wcdn-sign-out";
 
-const lastSignOut = () => localStorage.getItem(SIGN_OUT) ?? "";
+const lastSignOut = () => localStorage.getItem(SIGN_OUT_STORAGE_KEY) ?? "";
 
 /** Returns this tab's secret, unless the user has since signed out in any tab. */
 export function storedKey(): string | undefined {
-  if ((sessionStorage.getItem(SIGN_OUT) ?? "") !== lastSignOut()) clearStoredKey();
-  return sessionStorage.getItem(SECRET) ?? undefined;
+  if ((sessionStorage.getItem(SIGN_OUT_STORAGE_KEY) ?? "") !== lastSignOut()) clearStoredKey();
+  return sessionStorage.getItem(API_KEY_STORAGE_KEY) ?? undefined;
 }
 
 export function storeKey(secret: string): void {
-  sessionStorage.setItem(SECRET, secret);
-  sessionStorage.setItem(SIGN_OUT, lastSignOut());
+  sessionStorage.setItem(API_KEY_STORAGE_KEY, secret);
+  sessionStorage.setItem(SIGN_OUT_STORAGE_KEY, lastSignOut());
 }
 
 export function clearStoredKey(): void {
-  sessionStorage.removeItem(SECRET);
+  sessionStorage.removeItem(API_KEY_STORAGE_KEY);
 }
 
 /** Invalidates the key of every tab. Other open tabs receive a `storage` event. */
 export function invalidateStoredKeys(): void {
-  localStorage.setItem(SIGN_OUT, String(Math.random()));
+  localStorage.setItem(SIGN_OUT_STORAGE_KEY, String(Math.random()));
 }

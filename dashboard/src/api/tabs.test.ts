@@ -3,7 +3,7 @@ import { mockControlPlane } from "@/demo/control-plane";
 import { takeLinkKey } from "./link-key";
 import { setApiFetch, signIn, signOut, signOutAllTabs, storedKey, useSession } from "./session";
 import { invalidateStoredKeys } from "./stored-key";
-import { CHANNEL, shareSession, type TabMessage } from "./tabs";
+import { SESSION_CHANNEL_NAME, shareSession, type TabMessage } from "./tabs";
 
 let otherTab: BroadcastChannel;
 let received: TabMessage[];
@@ -17,7 +17,7 @@ beforeEach(() => {
     return isExpired ? new Response("{}", { status: 401 }) : plane(input, init);
   });
   received = [];
-  otherTab = new BroadcastChannel(CHANNEL);
+  otherTab = new BroadcastChannel(SESSION_CHANNEL_NAME);
   otherTab.onmessage = ({ data }) => received.push(data);
 });
 

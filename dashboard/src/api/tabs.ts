@@ -3,7 +3,7 @@
 import { linkKey } from "./link-key";
 import { signIn, signOut, storedKey, useSession } from "./session";
 
-export const CHANNEL = "wcdn-session";
+export const SESSION_CHANNEL_NAME = "wcdn-session";
 
 export type TabMessage =
   { type: "request"; id: number } | { type: "reply"; id: number; secret: string };
@@ -13,7 +13,7 @@ export type TabMessage =
  * Call it once when the page loads. Returns a function that stops sharing.
  */
 export function shareSession(): () => void {
-  const channel = new BroadcastChannel(CHANNEL);
+  const channel = new BroadcastChannel(SESSION_CHANNEL_NAME);
   const send = (message: TabMessage) => channel.postMessage(message);
   const isSignedIn = () => useSession.getState().key !== undefined;
 

@@ -2,40 +2,40 @@
 
 import { useNavigate, useSearch } from "@tanstack/react-router";
 
-const MINUTE = 60_000;
+const MINUTE_MS = 60_000;
 
 /** Selectable time ranges and their lengths in milliseconds. */
-export const RANGES = {
-  "15m": 15 * MINUTE,
-  "1h": 60 * MINUTE,
-  "6h": 360 * MINUTE,
-  "24h": 1_440 * MINUTE,
-  "7d": 10_080 * MINUTE,
-  "30d": 43_200 * MINUTE,
+export const TIME_RANGES_MS = {
+  "15m": 15 * MINUTE_MS,
+  "1h": 60 * MINUTE_MS,
+  "6h": 360 * MINUTE_MS,
+  "24h": 1_440 * MINUTE_MS,
+  "7d": 10_080 * MINUTE_MS,
+  "30d": 43_200 * MINUTE_MS,
 } as const;
 
-export type Range = keyof typeof RANGES;
+export type TimeRange = keyof typeof TIME_RANGES_MS;
 
-export interface View {
+export interface ViewFilter {
   /** Defaults to all regions. */
   region?: string;
   /** Defaults to the last hour. */
-  range?: Range;
+  range?: TimeRange;
 }
 
 /** Parses the view from the URL's search parameters, ignoring invalid values. */
-export function parseView(search: Record<string, unknown>): View {
+export function parseViewFilter(search: Record<string, unknown>): ViewFilter {
   const { region, range } = search;
   return {
     ...(typeof region === "string" && region !== "" && { region }),
-    ...(typeof range === "string" && range in RANGES && { range: range as Range }),
+    ...(typeof range === "string" && range in TIME_RANGES_MS && { range: range as TimeRange }),
   };
 }
 
-export function useView() {
-  const { region, range = "1h" }: View = useSearch({ strict: false });
+export function useViewFilter() {
+  const { region, range = "1h" }: ViewFilter = useSearch({ strict: false });
   const navigate = useNavigate();
-  const setView = (change: View) =>
+  const setView = (change: ViewFilter) =>
     void navigate({ to: ".", search: (search) => ({ ...search, ...change }), replace: true });
   return { region, range, setView };
 }

@@ -32,7 +32,7 @@ export class MockApiError extends Error {
 }
 
 /** Handler modules, one per page. */
-const files = import.meta.glob<{ handlers: MockHandlers; streams?: MockStreams }>(
+const handlerModules = import.meta.glob<{ handlers: MockHandlers; streams?: MockStreams }>(
   "./handlers/*.ts",
   {
     eager: true,
@@ -40,9 +40,12 @@ const files = import.meta.glob<{ handlers: MockHandlers; streams?: MockStreams }
 );
 const defaultHandlers: MockHandlers = Object.assign(
   {},
-  ...Object.values(files).map((file) => file.handlers),
+  ...Object.values(handlerModules).map((file) => file.handlers),
 );
-const streams: MockStreams = Object.assign({}, ...Object.values(files).map((file) => file.streams));
+const defaultStreams: MockStreams = Object.assign(
+  {},
+  ...Object.values(handlerModules).map((file) => file.streams),
+);
 
 /** Returns a mock `fetch`. Handlers passed by a test override those of the demo. */
 export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
@@ -52,12 +55,12 @@ export function mockControlPlane(overrides: MockHandlers = {}): typeof fetch {
     const match = matchOperation(init?.method ?? "GET", url.pathname.replace("/api/v1", ""));
     if (!match) return errorResponse(new MockApiError(404, "NO_PATH", "path not found"));
     const { name, pathParams } = match;
-    const stream = streams[name as keyof MockStreams];
+    const stream = defaultStreams[name as keyof MockStreams];
     if (stream) return sseResponse(stream, init?.signal ?? new AbortController().signal);
     const params = {
       ...pathParams,
       ...Object.fromEntries(url.searchParams),
-      ...bodyOf(init?.body),
+      ...parseRequestBody(init?.body),
     };
     const handler = handlers[name] as ((params: object) => unknown) | undefined;
     try {
@@ -92,7 +95,7 @@ function matchOperation(method: string, path: string) {
   return undefined;
 }
 
-function bodyOf(body: BodyInit | null | undefined): object {
+function parseRequestBody(body: BodyInit | null | undefined): object {
   if (typeof body !== "string") return body ? { body } : {};
   try {
     return { body: JSON.parse(body) };

@@ -1,9 +1,9 @@
 /** Vault and file fixtures for mock handlers and tests. */
 
 import type { File, Vault } from "@wcdn/client";
-import { ago, MINUTE, NOW, REGIONS } from "./scenario";
+import { isoTimeAgo, MINUTE_MS, NOW, REGIONS } from "./scenario";
 
-export const DAY = 1_440 * MINUTE;
+export const DAY = 1_440 * MINUTE_MS;
 
 export const vault = (
   name: string,
@@ -25,7 +25,7 @@ export const vault = (
   renew: true,
   site: false,
   tags: [],
-  createdAt: ago(90 * DAY),
+  createdAt: isoTimeAgo(90 * DAY),
   createdBy: "ops-oncall",
   ...overrides,
 });
@@ -73,10 +73,10 @@ export function mockFile(
     endsAt: new Date(NOW + 83 * DAY).toISOString(),
     costFrost: 184_000_000,
     publisher: "main",
-    uploadedAt: ago(index * 9 * 60 * MINUTE),
+    uploadedAt: isoTimeAgo(index * 9 * 60 * MINUTE_MS),
     uploadedBy: "ci-deploy",
-    createdAt: ago(index * 9 * 60 * MINUTE + 3 * DAY),
-    changedAt: ago(index * 9 * 60 * MINUTE),
+    createdAt: isoTimeAgo(index * 9 * 60 * MINUTE_MS + 3 * DAY),
+    changedAt: isoTimeAgo(index * 9 * 60 * MINUTE_MS),
     trashedAt: null,
     ...overrides,
   };

@@ -3,12 +3,12 @@
 import { ApiError } from "@wcdn/client";
 import { Ellipsis, Plus, Webhook } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { bytes, micros, percent, rate } from "@/format/numbers";
+import { byteQuantity, microsQuantity, percentQuantity, rateQuantity } from "@/format/numbers";
 import { Badge, Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { Chart } from "@/ui/chart";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { CopyLine, Id } from "@/ui/copy";
+import { CopyableId, CopyLine } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { DescriptionList, Meter } from "@/ui/description-list";
 import { Checkbox, Field, Input, SearchField, Select } from "@/ui/field";
@@ -17,35 +17,35 @@ import { Notice } from "@/ui/notice";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { Stat, Stats } from "@/ui/stat";
+import { StatTile, StatTileRow } from "@/ui/stat";
 import { EmptyState, LoadError, RowsLoading } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
-import { Bytes, Time, Value } from "@/ui/value";
-import { MINUTE, NOW, noise } from "./scenario";
+import { Bytes, QuantityValue, Time } from "@/ui/value";
+import { MINUTE_MS, NOW, seededNoise } from "./scenario";
 
-const ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
-const TIMES = Array.from({ length: 60 }, (_, index) => NOW - (60 - index) * MINUTE);
-const P95 = TIMES.map((_, index) =>
-  index > 35 && index < 41 ? null : 25_000 + 4_000 * noise(index / 6),
+const SAMPLE_BLOB_ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
+const CHART_TIMESTAMPS = Array.from({ length: 60 }, (_, index) => NOW - (60 - index) * MINUTE_MS);
+const P95_LATENCIES = CHART_TIMESTAMPS.map((_, index) =>
+  index > 35 && index < 41 ? null : 25_000 + 4_000 * seededNoise(index / 6),
 );
-const P50 = TIMES.map((_, index) => 2_900 + 200 * noise(index / 3));
-const SERIES = [
-  { name: "p95", values: P95 },
-  { name: "p50", values: P50, kind: "other" as const },
+const P50_LATENCIES = CHART_TIMESTAMPS.map((_, index) => 2_900 + 200 * seededNoise(index / 3));
+const LATENCY_SERIES = [
+  { name: "p95", values: P95_LATENCIES },
+  { name: "p50", values: P50_LATENCIES, kind: "other" as const },
 ];
-const MARKS = [{ at: NOW - 12 * MINUTE, name: "node unreachable" }];
+const CHART_MARKS = [{ at: NOW - 12 * MINUTE_MS, name: "node unreachable" }];
 
-interface Row {
+interface SampleRow {
   id: string;
   size: number;
   requests: number;
 }
-const ROWS: Row[] = Array.from({ length: 100_000 }, (_, index) => ({
+const SAMPLE_ROWS: SampleRow[] = Array.from({ length: 100_000 }, (_, index) => ({
   id: `file-${index}.webm`,
-  size: Math.round(1e8 * (1 + noise(index))),
-  requests: Math.round(500 * (1 + noise(index, 3))),
+  size: Math.round(1e8 * (1 + seededNoise(index))),
+  requests: Math.round(500 * (1 + seededNoise(index, 3))),
 }));
-const COLUMNS: Column<Row>[] = [
+const COLUMNS: Column<SampleRow>[] = [
   { id: "name", header: "File", sortKey: ({ id }) => id, cell: ({ id }) => id },
   {
     id: "size",
@@ -60,7 +60,7 @@ const COLUMNS: Column<Row>[] = [
     header: "Requests",
     isNumeric: true,
     sortKey: (row) => row.requests,
-    cell: (row) => <Value value={rate(row.requests)} />,
+    cell: (row) => <QuantityValue value={rateQuantity(row.requests)} />,
   },
 ];
 
@@ -78,48 +78,54 @@ export default function ComponentGallery() {
       <Notice tone="warn" action={<Button>Retry now</Button>}>
         <b>A notice.</b> Notices apply to the whole page.
       </Notice>
-      <Stats label="Key metrics">
-        <Stat
+      <StatTileRow label="Key metrics">
+        <StatTile
           name="Hit rate"
-          value={percent(0.948)}
+          value={percentQuantity(0.948)}
           change="−0.9 pt"
           baseline="from 95.7 %"
           warn
-          points={P95}
+          points={P95_LATENCIES}
         />
-        <Stat
+        <StatTile
           name="Requests"
-          value={rate(18_400)}
+          value={rateQuantity(18_400)}
           change="+7 %"
           baseline="from 17.2 k/s"
-          points={P50}
-          past={P50.map((item) => item - 90)}
+          points={P50_LATENCIES}
+          past={P50_LATENCIES.map((item) => item - 90)}
         />
-        <Stat name="TTFB (p95)" value={micros(31_000)} />
-        <Stat name="Loading" value={undefined} />
-      </Stats>
+        <StatTile name="TTFB (p95)" value={microsQuantity(31_000)} />
+        <StatTile name="Loading" value={undefined} />
+      </StatTileRow>
       <div className="grid grid-cols-[minmax(0,1fr)] gap-4 lg:grid-cols-2">
         <Panel title="Chart" note="missing data is shown as a gap">
-          <Chart label="TTFB" times={TIMES} series={SERIES} format={micros} marks={MARKS} />
+          <Chart
+            label="TTFB"
+            times={CHART_TIMESTAMPS}
+            series={LATENCY_SERIES}
+            format={microsQuantity}
+            marks={CHART_MARKS}
+          />
         </Panel>
         <Panel title="Badges, values and buttons" aside={<ToastMenu />}>
           <PanelBody className="grid gap-3">
-            <Line>
+            <ExampleRow>
               <Badge>served</Badge> <Badge tone="warn">unreachable</Badge>{" "}
               <Badge tone="bad">failed</Badge>
               <Tag>pinned</Tag>
-            </Line>
-            <Line>
-              <Id value={ID} /> <Bytes value={48_200_000} /> <Time at={new Date(NOW)} />{" "}
-              <Time at={new Date(NOW - 9e6)} relative />
-            </Line>
-            <CopyLine>{`wcdn purge ${ID} --wait`}</CopyLine>
-            <Line>
+            </ExampleRow>
+            <ExampleRow>
+              <CopyableId value={SAMPLE_BLOB_ID} /> <Bytes value={48_200_000} />{" "}
+              <Time at={new Date(NOW)} /> <Time at={new Date(NOW - 9e6)} relative />
+            </ExampleRow>
+            <CopyLine>{`wcdn purge ${SAMPLE_BLOB_ID} --wait`}</CopyLine>
+            <ExampleRow>
               <Button>Plain</Button> <Button kind="primary">Main</Button>{" "}
               <Button kind="ghost">Bare</Button>
               <Button kind="danger">Risk…</Button> <Button kind="dangerSolid">Harm</Button>{" "}
               <Button disabled>Disabled</Button>
-            </Line>
+            </ExampleRow>
             <SegmentedControl
               label="Metric"
               value={measure}
@@ -149,13 +155,13 @@ export default function ComponentGallery() {
             <Field label="Network" problem="10.0.0.0/40 is not a valid CIDR range">
               {(control) => <Input {...control} defaultValue="10.0.0.0/40" />}
             </Field>
-            <Line>
+            <ExampleRow>
               <Select aria-label="Kind">
                 <option>slack</option>
                 <option>email</option>
               </Select>
               <Checkbox aria-label="Confirm" />
-            </Line>
+            </ExampleRow>
           </PanelBody>
         </Panel>
         <Panel title="Loading">
@@ -195,7 +201,7 @@ export default function ComponentGallery() {
       <Panel title="100,000 rows" note="j and k move, x selects, Enter opens">
         <DataTable
           label="Files"
-          items={ROWS}
+          items={SAMPLE_ROWS}
           columns={COLUMNS}
           getId={({ id }) => id}
           needsAttention={({ id }) => id === "file-77.webm"}
@@ -211,7 +217,7 @@ export default function ComponentGallery() {
   );
 }
 
-function Line({ children }: { children: ReactNode }) {
+function ExampleRow({ children }: { children: ReactNode }) {
   return <div className="flex flex-wrap items-center gap-3">{children}</div>;
 }
 
@@ -242,7 +248,7 @@ function ConfirmExamples() {
   const [open, setOpen] = useState<"one" | "some" | "all">();
   const close = () => setOpen(undefined);
   return (
-    <Line>
+    <ExampleRow>
       <Button onClick={() => setOpen("one")}>Eject…</Button>
       <Button kind="danger" onClick={() => setOpen("some")}>
         Purge 3 files…
@@ -284,12 +290,12 @@ function ConfirmExamples() {
         isDestructive
         confirmationPhrase="purge production"
         impact={[
-          ["Bytes", <Value key="b" value={bytes(6.71e12)} />],
+          ["Bytes", <QuantityValue key="b" value={byteQuantity(6.71e12)} />],
           ["Nodes", "14"],
         ]}
       >
         This empties the cache in every region.
       </ConfirmDialog>
-    </Line>
+    </ExampleRow>
   );
 }

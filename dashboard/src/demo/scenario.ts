@@ -2,15 +2,15 @@
 
 import type { Figures, Node } from "@wcdn/client";
 
-export const MINUTE = 60_000;
+export const MINUTE_MS = 60_000;
 /** Start time of the demo. All mock timestamps are relative to it. */
 export const NOW = Date.now();
-export const EJECTED_AT = NOW - 14 * MINUTE;
-export const NODE_LOST_AT = NOW - 8 * MINUTE;
+export const EJECTED_AT = NOW - 14 * MINUTE_MS;
+export const NODE_LOST_AT = NOW - 8 * MINUTE_MS;
 
-export const ago = (ms: number) => new Date(NOW - ms).toISOString();
+export const isoTimeAgo = (ms: number) => new Date(NOW - ms).toISOString();
 
-export interface Region {
+export interface MockRegion {
   name: string;
   nodes: number;
   /** Requests per second. */
@@ -19,7 +19,7 @@ export interface Region {
   p95Us: number;
 }
 
-export const REGIONS: readonly Region[] = [
+export const REGIONS: readonly MockRegion[] = [
   { name: "eu-west", nodes: 4, rate: 7_310, hitRate: 0.961, p95Us: 22_000 },
   { name: "us-west", nodes: 4, rate: 5_920, hitRate: 0.956, p95Us: 26_000 },
   { name: "asia-pacific", nodes: 4, rate: 3_870, hitRate: 0.955, p95Us: 41_000 },
@@ -46,17 +46,21 @@ export const NODES: readonly Node[] = REGIONS.flatMap(({ name, nodes }) =>
 );
 
 /** Returns deterministic noise between −1 and 1. */
-export function noise(...values: number[]): number {
+export function seededNoise(...values: number[]): number {
   const seed = values.reduce((sum, item, at) => sum + item * (12.9898 + at * 65.233), 0);
   return Math.sin(seed) * 0.6 + Math.sin(seed * 2.3 + 1) * 0.4;
 }
 
 /** Generates a region's traffic metrics for the `seconds` that start at `at`. */
-export function trafficMetrics({ name, ...region }: Region, at: number, seconds: number): Figures {
-  const wave = noise(at / (20 * MINUTE), region.rate);
+export function trafficMetrics(
+  { name, ...region }: MockRegion,
+  at: number,
+  seconds: number,
+): Figures {
+  const wave = seededNoise(at / (20 * MINUTE_MS), region.rate);
   const isDegraded = name === "asia-pacific" && at > EJECTED_AT;
   const requests = Math.round(
-    region.rate * seconds * (1 + 0.06 * wave + 0.02 * noise(at / MINUTE)),
+    region.rate * seconds * (1 + 0.06 * wave + 0.02 * seededNoise(at / MINUTE_MS)),
   );
   const hits = Math.round(requests * (region.hitRate + 0.004 * wave - (isDegraded ? 0.046 : 0)));
   const memoryHits = Math.round(hits * 0.93);

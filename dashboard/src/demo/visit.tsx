@@ -1,9 +1,9 @@
-/** Test helper that renders a page as a browser would: `await visit("/nodes", { listNodes: () => … })`. */
+/** Test helper that renders a page as a browser would: `await visitPage("/nodes", { listNodes: () => … })`. */
 
 import { QueryClientProvider } from "@tanstack/react-query";
 import { createMemoryHistory, createRouter, RouterProvider } from "@tanstack/react-router";
 import { render, screen } from "@testing-library/react";
-import { useLive } from "@/api/live";
+import { useLiveStatus } from "@/api/live";
 import { queryClient } from "@/api/queries";
 import { setApiFetch, signIn } from "@/api/session";
 import { routeTree } from "@/routeTree.gen";
@@ -19,10 +19,10 @@ import "@/ui/picker/choices";
 import "@/ui/toast/viewport";
 
 /** Renders a page and waits for its heading. Operations without an entry in `handlers` use the demo's. */
-export async function visit(path: string, handlers: MockHandlers = {}) {
+export async function visitPage(path: string, handlers: MockHandlers = {}) {
   resetMockState();
   queryClient.clear();
-  useLive.setState(useLive.getInitialState());
+  useLiveStatus.setState(useLiveStatus.getInitialState());
   setApiFetch(mockControlPlane(handlers));
   await signIn("wcdn_demo");
   const router = createRouter({

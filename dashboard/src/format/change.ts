@@ -3,7 +3,7 @@
 import type { Figures, Traffic } from "@wcdn/client";
 import { formatQuantity, type Quantity } from "@/format/numbers";
 
-const sign = (value: number) => (value < 0 ? "−" : "+");
+const signPrefix = (value: number) => (value < 0 ? "−" : "+");
 
 /**
  * Formats a change as "−0.9 pt", "+7 %" or "+6 ms". Returns undefined if there is no baseline or the change is
@@ -19,12 +19,14 @@ export function formatChange(
   const delta = current - before;
   if (kind === "points") {
     const formatted = formatQuantity(format(Math.abs(delta)));
-    return /[1-9]/.test(formatted) ? `${sign(delta)}${formatted.replace("%", "pt")}` : undefined;
+    return /[1-9]/.test(formatted)
+      ? `${signPrefix(delta)}${formatted.replace("%", "pt")}`
+      : undefined;
   }
   if (before === 0) return undefined;
   const percentChange = Math.round((Math.abs(delta) / before) * 100);
   if (percentChange === 0) return undefined;
-  return `${sign(delta)}${kind === "relative" ? `${percentChange} %` : formatQuantity(format(Math.abs(delta)))}`;
+  return `${signPrefix(delta)}${kind === "relative" ? `${percentChange} %` : formatQuantity(format(Math.abs(delta)))}`;
 }
 
 /** Returns a metric's time series, omitting trailing points that some edges have not reported yet. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { HOSTILE } from "@/demo/hostile";
+import { HOSTILE_STRINGS } from "@/demo/hostile";
 import { escapeInvisible, inlineName } from "./escape";
-import { shellQuote, wcdn, wcdnWithIds } from "./shell";
+import { shellQuote, wcdnCommand, wcdnCommandWithIds } from "./shell";
 
 describe("text that others wrote", () => {
   it("cannot be read backwards, nor have parts that are not seen", () => {
@@ -21,7 +21,7 @@ describe("text that others wrote", () => {
 describe("a name in a sentence", () => {
   it("is no longer than a line, and turns nothing around", () => {
     expect(inlineName("ci")).toBe("ci");
-    expect([...inlineName(HOSTILE.long)].length).toBeLessThan(41);
+    expect([...inlineName(HOSTILE_STRINGS.long)].length).toBeLessThan(41);
     expect(inlineName("a\u202eb")).toBe("a[U+202E]b");
     expect(inlineName("ש")).toBe("\u2068ש\u2069");
   });
@@ -35,13 +35,15 @@ it("a word of a command line is one, whatever is in it", () => {
 
 it("a command line says what was asked for, and takes no name for an option", () => {
   const note = { note: "front page", wait: true, force: false, region: undefined };
-  expect(wcdn("pin", ["a"], note)).toBe("wcdn pin a --note 'front page' --wait");
-  expect(wcdn("hooks create", ["--all"], { force: true })).toBe(
+  expect(wcdnCommand("pin", ["a"], note)).toBe("wcdn pin a --note 'front page' --wait");
+  expect(wcdnCommand("hooks create", ["--all"], { force: true })).toBe(
     "wcdn hooks create --force -- '--all'",
   );
-  expect(wcdn("keys revoke", ["ci"], { reason: "-x" })).toBe("wcdn keys revoke ci --reason='-x'");
-  expect(wcdn("keys set", ["ci"], { vault: ["a", "b"] })).toBe(
+  expect(wcdnCommand("keys revoke", ["ci"], { reason: "-x" })).toBe(
+    "wcdn keys revoke ci --reason='-x'",
+  );
+  expect(wcdnCommand("keys set", ["ci"], { vault: ["a", "b"] })).toBe(
     "wcdn keys set ci --vault a --vault b",
   );
-  expect(wcdnWithIds("purge", ["a", "b", "c", "d"])).toBe("wcdn purge --from-file FILE");
+  expect(wcdnCommandWithIds("purge", ["a", "b", "c", "d"])).toBe("wcdn purge --from-file FILE");
 });

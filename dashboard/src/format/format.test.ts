@@ -1,35 +1,35 @@
 import { describe, expect, it } from "vitest";
 import {
-  bitrate,
-  bytes,
-  count,
+  bitrateQuantity,
+  byteQuantity,
+  countQuantity,
   formatInteger,
   formatQuantity,
   groupDigits,
-  micros,
-  percent,
-  rate,
+  microsQuantity,
+  percentQuantity,
+  rateQuantity,
 } from "./numbers";
 import { formatClock, formatDate, formatDuration, formatRelative } from "./times";
-import { degradedSince, errorRate, METRICS } from "./traffic";
+import { degradedSince, errorRate, TRAFFIC_METRICS } from "./traffic";
 import { plural } from "./words";
 
 describe("figures", () => {
   it("have three digits that count, and the unit that fits", () => {
     const text = [
-      [bytes(0), "0 B"],
-      [bytes(999), "999 B"],
-      [bytes(1_023), "1,023 B"],
-      [bytes(1_024), "1 KiB"],
-      [bytes(1_048_500), "1 MiB"],
-      [bytes(688_000_000), "656 MiB"],
-      [bitrate(12.5e9), "12.5 Gbit/s"],
-      [rate(18_400), "18.4 k/s"],
-      [rate(0.25), "0.25 /s"],
-      [count(1_204), "1.2 k"],
-      [micros(380), "0.38 ms"],
-      [micros(31_000), "31 ms"],
-      [micros(1_250_000), "1.25 s"],
+      [byteQuantity(0), "0 B"],
+      [byteQuantity(999), "999 B"],
+      [byteQuantity(1_023), "1,023 B"],
+      [byteQuantity(1_024), "1 KiB"],
+      [byteQuantity(1_048_500), "1 MiB"],
+      [byteQuantity(688_000_000), "656 MiB"],
+      [bitrateQuantity(12.5e9), "12.5 Gbit/s"],
+      [rateQuantity(18_400), "18.4 k/s"],
+      [rateQuantity(0.25), "0.25 /s"],
+      [countQuantity(1_204), "1.2 k"],
+      [microsQuantity(380), "0.38 ms"],
+      [microsQuantity(31_000), "31 ms"],
+      [microsQuantity(1_250_000), "1.25 s"],
     ] as const;
     for (const [figure, expected] of text) expect(formatQuantity(figure)).toBe(expected);
     expect(formatInteger(1_204)).toBe("1,204");
@@ -39,10 +39,10 @@ describe("figures", () => {
   });
 
   it("do not call nearly all all, nor hardly anything nothing", () => {
-    expect(formatQuantity(percent(0.99996))).toBe("99.9 %");
-    expect(formatQuantity(percent(1))).toBe("100 %");
-    expect(formatQuantity(percent(0.0004))).toBe("0.04 %");
-    expect(formatQuantity(percent(0))).toBe("0 %");
+    expect(formatQuantity(percentQuantity(0.99996))).toBe("99.9 %");
+    expect(formatQuantity(percentQuantity(1))).toBe("100 %");
+    expect(formatQuantity(percentQuantity(0.0004))).toBe("0.04 %");
+    expect(formatQuantity(percentQuantity(0))).toBe("0 %");
   });
 });
 
@@ -70,9 +70,9 @@ describe("times", () => {
 describe("trouble", () => {
   it("begins where a line went wrong that is still wrong", () => {
     const line = [0.95, 0.95, null, 0.9, 0.91, null];
-    expect(degradedSince(line, 0.95, METRICS.hits)).toBe(2);
-    expect(degradedSince([...line, 0.95], 0.95, METRICS.hits)).toBeUndefined();
-    expect(degradedSince([], 0.95, METRICS.hits)).toBeUndefined();
+    expect(degradedSince(line, 0.95, TRAFFIC_METRICS.hits)).toBe(2);
+    expect(degradedSince([...line, 0.95], 0.95, TRAFFIC_METRICS.hits)).toBeUndefined();
+    expect(degradedSince([], 0.95, TRAFFIC_METRICS.hits)).toBeUndefined();
   });
 
   it("is not known where nobody asked for anything", () => {

@@ -9,10 +9,10 @@ export function shellQuote(word: string): string {
 type OptionValue = string | number | boolean | readonly string[] | null | undefined;
 
 /**
- * Builds a command: `wcdn("pin", [id], { note: "front page", wait: true })` is `wcdn pin ID --note 'front page'
+ * Builds a command: `wcdnCommand("pin", [id], { note: "front page", wait: true })` is `wcdn pin ID --note 'front page'
  * --wait`.
  */
-export function wcdn(
+export function wcdnCommand(
   command: string,
   args: readonly string[],
   options: Record<string, OptionValue> = {},
@@ -37,11 +37,12 @@ export function wcdn(
 const MAX_INLINE_IDS = 3;
 
 /** Builds a command that takes a list of IDs. */
-export function wcdnWithIds(
+export function wcdnCommandWithIds(
   command: string,
   ids: readonly string[],
   options: Record<string, OptionValue> = {},
 ): string {
-  if (ids.length > MAX_INLINE_IDS) return wcdn(command, [], { "from-file": "FILE", ...options });
-  return wcdn(command, ids.length > 0 ? ids : ["ID"], options);
+  if (ids.length > MAX_INLINE_IDS)
+    return wcdnCommand(command, [], { "from-file": "FILE", ...options });
+  return wcdnCommand(command, ids.length > 0 ? ids : ["ID"], options);
 }

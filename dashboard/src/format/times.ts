@@ -6,17 +6,17 @@ import { groupDigits } from "./numbers";
 const STORAGE_KEY = "wcdn-zone";
 
 /** Store for the time zone in which times are displayed. */
-export const useZone = create<{ zone: "utc" | "local" }>(() => ({
+export const useTimeZone = create<{ zone: "utc" | "local" }>(() => ({
   zone: localStorage.getItem(STORAGE_KEY) === "local" ? "local" : "utc",
 }));
 
 export function setTimeZone(zone: "utc" | "local"): void {
   localStorage.setItem(STORAGE_KEY, zone);
-  useZone.setState({ zone });
+  useTimeZone.setState({ zone });
 }
 
 /** Returns the time zone's short name, such as "UTC" or "GMT+2". */
-export function zoneName(zone = useZone.getState().zone): string {
+export function zoneName(zone = useTimeZone.getState().zone): string {
   if (zone === "utc") return "UTC";
   const parts = new Intl.DateTimeFormat("en", { timeZoneName: "short" }).formatToParts();
   return parts.find(({ type }) => type === "timeZoneName")?.value ?? "";
@@ -27,11 +27,11 @@ export function withZone(time: string): string {
   return `${time} ${zoneName()}`;
 }
 
-const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sept Oct Nov Dec".split(" ");
+const MONTH_NAMES = "Jan Feb Mar Apr May Jun Jul Aug Sept Oct Nov Dec".split(" ");
 
 /** Formats a time as ISO 8601 in the display time zone. Avoids `Intl`, which is slow to load on phones. */
 function toDisplayIso(date: Date): string {
-  const isUtc = useZone.getState().zone === "utc";
+  const isUtc = useTimeZone.getState().zone === "utc";
   return new Date(date.getTime() - (isUtc ? 0 : date.getTimezoneOffset() * 60_000)).toISOString();
 }
 
@@ -43,7 +43,7 @@ export function formatClock(date: Date, { seconds = false } = {}): string {
 /** Formats a date as "21 Dec", adding the year unless it is the current one. */
 export function formatDate(date: Date, now = new Date()): string {
   const [year, month, day] = toDisplayIso(date).slice(0, 10).split("-").map(Number);
-  const dayAndMonth = `${day} ${MONTHS[(month ?? 1) - 1]}`;
+  const dayAndMonth = `${day} ${MONTH_NAMES[(month ?? 1) - 1]}`;
   return date.getUTCFullYear() === now.getUTCFullYear() ? dayAndMonth : `${dayAndMonth} ${year}`;
 }
 

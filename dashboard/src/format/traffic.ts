@@ -1,7 +1,7 @@
 /** Ratios, rates and latencies derived from the edges' traffic counters. */
 
 import type { Figures } from "@wcdn/client";
-import { micros, percent, type Quantity, rate } from "./numbers";
+import { microsQuantity, percentQuantity, type Quantity, rateQuantity } from "./numbers";
 
 /** Returns the fraction of cache lookups that hit, or null if there were none. */
 export function hitRate({ memoryHits, redisHits, misses }: Figures): number | null {
@@ -14,44 +14,44 @@ export function errorRate({ serverErrors, requests }: Figures): number | null {
   return requests > 0 ? serverErrors / requests : null;
 }
 
-export function p95({ p95Us, requests }: Figures): number | null {
+export function p95LatencyUs({ p95Us, requests }: Figures): number | null {
   return requests > 0 ? p95Us : null;
 }
 
 /** A metric that can be charted, and its test for degradation. */
-export interface Metric {
+export interface TrafficMetric {
   getValue: (figures: Figures, seconds: number) => number | null;
   format: (value: number) => Quantity;
   /** Returns whether a value is far enough from the baseline to need attention. */
   isDegraded?: (value: number, baseline: number) => boolean;
 }
 
-export const METRICS = {
+export const TRAFFIC_METRICS = {
   hits: {
     getValue: hitRate,
-    format: percent,
+    format: percentQuantity,
     isDegraded: (value, baseline) => value < baseline - 0.02,
   },
   p95: {
-    getValue: p95,
-    format: micros,
+    getValue: p95LatencyUs,
+    format: microsQuantity,
     isDegraded: (value, baseline) => value > baseline * 1.5 && value > baseline + 5_000,
   },
   errors: {
     getValue: errorRate,
-    format: percent,
+    format: percentQuantity,
     isDegraded: (value, baseline) => value > baseline * 2 + 0.0005,
   },
-  requests: { getValue: ({ requests }, seconds) => requests / seconds, format: rate },
-} as const satisfies Record<string, Metric>;
+  requests: { getValue: ({ requests }, seconds) => requests / seconds, format: rateQuantity },
+} as const satisfies Record<string, TrafficMetric>;
 
-export type MetricName = keyof typeof METRICS;
+export type MetricName = keyof typeof TRAFFIC_METRICS;
 
 /** Returns the index at which an ongoing degradation began, or undefined if the series ends healthy. */
 export function degradedSince(
   values: readonly (number | null)[],
   baseline: number | null,
-  { isDegraded }: Metric,
+  { isDegraded }: TrafficMetric,
 ): number | undefined {
   if (baseline === null || !isDegraded) return undefined;
   const isBad = (value: number | null | undefined) => value != null && isDegraded(value, baseline);

@@ -10,26 +10,26 @@ import {
 import { Compass } from "lucide-react";
 import { useDeferredValue } from "react";
 import { useSession } from "@/api/session";
-import { parseView, type View } from "@/api/view";
+import { parseViewFilter, type ViewFilter } from "@/api/view";
 import { AppLayout } from "@/shell/layout";
 import { SignIn } from "@/shell/sign-in";
 import { words } from "@/shell/words";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { Panel } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
 import { Toasts } from "@/ui/toast";
 
 export const Route = createRootRoute({
-  validateSearch: (search): View => parseView(search),
-  search: { middlewares: [retainSearchParams<View>(["region", "range"])] },
-  component: Root,
+  validateSearch: (search): ViewFilter => parseViewFilter(search),
+  search: { middlewares: [retainSearchParams<ViewFilter>(["region", "range"])] },
+  component: RootLayout,
   notFoundComponent: NotFound,
 });
 
 /** The page for unattended screens, which is rendered without navigation. */
 const KIOSK_PATH = "/wall";
 
-function Root() {
+function RootLayout() {
   const isSignedIn = useSession(({ key }) => key !== undefined);
   // Defer rendering after sign-in to keep phones responsive. Sign-out takes effect immediately.
   const isReady = useDeferredValue(isSignedIn) && isSignedIn;
@@ -50,7 +50,7 @@ function Root() {
 
 function NotFound() {
   const home = (
-    <Link to="/" className={button()}>
+    <Link to="/" className={buttonVariants()}>
       {words.home}
     </Link>
   );

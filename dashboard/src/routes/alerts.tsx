@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
 import { stringParams } from "@/format/search";
-import { Alerts } from "@/pages/alerts/page";
+import { AlertsPage } from "@/pages/alerts/page";
 
 export const Route = createFileRoute("/alerts")({
   validateSearch: stringParams("id"),
-  component: Alerts,
+  component: AlertsPage,
 });

@@ -1,6 +1,6 @@
 import { createFileRoute } from "@tanstack/react-router";
 import { stringParams } from "@/format/search";
-import { Analytics } from "@/pages/analytics/page";
+import { AnalyticsPage } from "@/pages/analytics/page";
 
 export const Route = createFileRoute("/analytics")({
   validateSearch: stringParams(
@@ -14,5 +14,5 @@ export const Route = createFileRoute("/analytics")({
     "month",
     "owner",
   ),
-  component: Analytics,
+  component: AnalyticsPage,
 });

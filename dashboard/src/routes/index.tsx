@@ -1,4 +1,4 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { Overview } from "@/pages/overview/page";
+import { OverviewPage } from "@/pages/overview/page";
 
-export const Route = createFileRoute("/")({ component: Overview });
+export const Route = createFileRoute("/")({ component: OverviewPage });

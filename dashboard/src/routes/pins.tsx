@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
 import { stringParams } from "@/format/search";
-import { Pins } from "@/pages/pins/page";
+import { PinsPage } from "@/pages/pins/page";
 
 export const Route = createFileRoute("/pins")({
   validateSearch: stringParams("id"),
-  component: Pins,
+  component: PinsPage,
 });

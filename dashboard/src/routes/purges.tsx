@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
 import { stringParams } from "@/format/search";
-import { Purges } from "@/pages/purges/page";
+import { PurgesPage } from "@/pages/purges/page";
 
 export const Route = createFileRoute("/purges")({
   validateSearch: stringParams("id"),
-  component: Purges,
+  component: PurgesPage,
 });

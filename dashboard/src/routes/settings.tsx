@@ -1,4 +1,4 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { Settings } from "@/pages/settings/page";
+import { SettingsPage } from "@/pages/settings/page";
 
-export const Route = createFileRoute("/settings")({ component: Settings });
+export const Route = createFileRoute("/settings")({ component: SettingsPage });

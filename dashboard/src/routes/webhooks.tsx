@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
 import { stringParams } from "@/format/search";
-import { Webhooks } from "@/pages/webhooks/page";
+import { WebhooksPage } from "@/pages/webhooks/page";
 
 export const Route = createFileRoute("/webhooks")({
   validateSearch: stringParams("id", "delivery"),
-  component: Webhooks,
+  component: WebhooksPage,
 });

@@ -1,7 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 const caller = (scopes: string[]) => () => ({
   key: {
@@ -19,7 +19,7 @@ const caller = (scopes: string[]) => () => ({
 
 describe("the frame", () => {
   it("offers what the key may see, and nothing else", async () => {
-    await visit("/settings", { getCaller: caller(["pins:read"]) });
+    await visitPage("/settings", { getCaller: caller(["pins:read"]) });
     const names = within(screen.getByRole("navigation", { name: "Main" }))
       .getAllByRole("link")
       .map((link) => link.textContent);
@@ -35,7 +35,7 @@ describe("the frame", () => {
     ["/keys", false, false],
     ["/settings", false, false],
   ])("shows only the pickers that %s uses", async (path, hasRegion, hasRange) => {
-    const { container } = await visit(path);
+    const { container } = await visitPage(path);
     const toolbar = container.querySelector("header")?.textContent ?? "";
     expect([toolbar.includes("All regions"), toolbar.includes("Last hour")]).toEqual([
       hasRegion,
@@ -44,13 +44,13 @@ describe("the frame", () => {
   });
 
   it("goes to a page by g and its letter", async () => {
-    const { router } = await visit("/settings");
+    const { router } = await visitPage("/settings");
     await userEvent.keyboard("gn");
     expect(router.state.location.pathname).toBe("/nodes");
   });
 
   it("leads from a pasted id to the page that knows it", async () => {
-    const { router } = await visit("/settings");
+    const { router } = await visitPage("/settings");
     await userEvent.keyboard("{Control>}k{/Control}");
     await userEvent.type(await screen.findByRole("combobox"), "chg_06h1m438dp3rqpac6ztgkdt5");
     await userEvent.click(await screen.findByRole("option", { name: /Open change/ }));

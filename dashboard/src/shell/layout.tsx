@@ -1,10 +1,10 @@
 /** The layout around every page for signed-in users. */
 
 import { lazy, type ReactNode, Suspense, useCallback, useState } from "react";
-import { useMedia } from "@/ui/media";
+import { useMediaQuery } from "@/ui/media";
 import { prefetch } from "@/ui/prefetch";
 import { useLiveUpdates } from "./live-updates";
-import { Offline } from "./offline";
+import { OfflineNotice } from "./offline";
 import { useShortcuts } from "./shortcuts";
 import { Sidebar } from "./sidebar";
 import { Toolbar } from "./toolbar";
@@ -12,7 +12,7 @@ import { words } from "./words";
 
 /** Overlays, which are loaded lazily. */
 const MenuSheet = lazy(prefetch(() => import("./menu-sheet")));
-const Palette = lazy(prefetch(() => import("./palette")));
+const CommandPalette = lazy(prefetch(() => import("./palette")));
 const ShortcutsDialog = lazy(prefetch(() => import("./shortcuts-dialog")));
 
 type OpenOverlay = "menu" | "palette" | "keys" | undefined;
@@ -25,7 +25,7 @@ export function AppLayout({ children }: { children: ReactNode }) {
   useShortcuts({ openPalette, openShortcuts });
   useLiveUpdates();
   // Matches the `lg:` breakpoint. On phones the sidebar is in the menu, so its queries run only once that opens.
-  const isWide = useMedia("(min-width: 1001px)");
+  const isWide = useMediaQuery("(min-width: 1001px)");
   return (
     <div className="grid min-h-dvh lg:grid-cols-[204px_minmax(0,1fr)]">
       <a
@@ -46,13 +46,13 @@ export function AppLayout({ children }: { children: ReactNode }) {
           tabIndex={-1}
           className="grid grid-cols-[minmax(0,1fr)] content-start gap-4 p-6 outline-none max-sm:gap-3 max-sm:px-3 max-sm:py-4"
         >
-          <Offline />
+          <OfflineNotice />
           {children}
         </main>
       </div>
       <Suspense>
         {open === "menu" && <MenuSheet close={close} />}
-        {open === "palette" && <Palette close={close} />}
+        {open === "palette" && <CommandPalette close={close} />}
         {open === "keys" && <ShortcutsDialog close={close} />}
       </Suspense>
     </div>

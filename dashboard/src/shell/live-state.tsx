@@ -2,14 +2,14 @@
 
 import { Pause, Play, RotateCw } from "lucide-react";
 import { useEffect, useState } from "react";
-import { type LiveStatus, pause, resume, useLive } from "@/api/live";
-import { formatClock, useZone, withZone } from "@/format/times";
+import { type LiveStatus, pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "@/api/live";
+import { formatClock, useTimeZone, withZone } from "@/format/times";
 import { cn } from "@/ui/classes";
 import { words } from "./words";
 
 export function LiveState() {
-  const live = useLive();
-  useZone();
+  const live = useLiveStatus();
+  useTimeZone();
   const now = useNow(live.state === "reconnecting");
   const isLive = live.state === "live";
   const isPaused = live.state === "paused";
@@ -32,7 +32,7 @@ export function LiveState() {
         type="button"
         aria-label={action}
         title={action}
-        onClick={isLive ? pause : resume}
+        onClick={isLive ? pauseLiveUpdates : resumeLiveUpdates}
         className="grid h-full w-7 place-items-center border-l hover:bg-muted max-sm:w-9"
       >
         <Icon className="size-3.5" />

@@ -1,18 +1,18 @@
 /** Banner shown while the control plane is unreachable. It explains whether viewers are affected. */
 
 import { PlugZap } from "lucide-react";
-import { resume, useLive } from "@/api/live";
-import { formatClock, useZone, withZone } from "@/format/times";
+import { resumeLiveUpdates, useLiveStatus } from "@/api/live";
+import { formatClock, useTimeZone, withZone } from "@/format/times";
 import { Button } from "@/ui/button";
 import { Notice } from "@/ui/notice";
 import { words } from "./words";
 
-export function Offline() {
-  const { state, asOf } = useLive();
-  useZone();
+export function OfflineNotice() {
+  const { state, asOf } = useLiveStatus();
+  useTimeZone();
   if (state !== "stale") return null;
   const retry = (
-    <Button onClick={resume}>
+    <Button onClick={resumeLiveUpdates}>
       <PlugZap /> {words.live.retry}
     </Button>
   );

@@ -18,14 +18,14 @@ export default function Palette({ close }: { close: () => void }) {
           aria-label={words.palette.title}
           className="fixed top-[10vh] left-1/2 z-40 w-[min(560px,calc(100vw-1.5rem))] -translate-x-1/2 overflow-hidden rounded-lg border bg-popover shadow-dialog outline-none"
         >
-          <Finder close={close} />
+          <CommandPalette close={close} />
         </Dialog.Popup>
       </Dialog.Portal>
     </Dialog.Root>
   );
 }
 
-function Finder({ close }: { close: () => void }) {
+function CommandPalette({ close }: { close: () => void }) {
   const [text, setText] = useState("");
   const groups = useCommands(useDeferredValue(text.trim()));
   return (

@@ -4,9 +4,9 @@ import { useLocation } from "@tanstack/react-router";
 import { Clock, Globe } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { RANGES, type Range, useView } from "@/api/view";
+import { TIME_RANGES_MS, type TimeRange, useViewFilter } from "@/api/view";
 import { isServing } from "@/format/nodes";
-import { useZone, zoneName } from "@/format/times";
+import { useTimeZone, zoneName } from "@/format/times";
 import { Picker } from "@/ui/picker";
 import { words } from "./words";
 
@@ -14,7 +14,7 @@ import { words } from "./words";
 const REGION_PAGES = ["/", "/analytics", "/explorer", "/files", "/uploads", "/nodes"];
 const RANGE_PAGES = ["/", "/analytics"];
 
-export function Pickers() {
+export function ViewFilterPickers() {
   const { pathname, search } = useLocation();
   const page = pathname.replace(/(.)\/$/, "$1");
   // The Nodes page has a chart only while a node is open.
@@ -28,7 +28,7 @@ export function Pickers() {
 }
 
 function RegionPicker() {
-  const { region = "", setView } = useView();
+  const { region = "", setView } = useViewFilter();
   const canReadNodes = useCanCall("listNodes");
   const { data } = useApiQuery("listNodes", {}, { pollSeconds: 10, enabled: canReadNodes });
   const nodes = data?.items ?? [];
@@ -54,9 +54,9 @@ function RegionPicker() {
 }
 
 function RangePicker() {
-  const { range, setView } = useView();
-  useZone();
-  const choices = (Object.keys(RANGES) as Range[]).map((value) => ({
+  const { range, setView } = useViewFilter();
+  useTimeZone();
+  const choices = (Object.keys(TIME_RANGES_MS) as TimeRange[]).map((value) => ({
     value,
     name: words.ranges[value],
   }));

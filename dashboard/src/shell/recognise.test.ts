@@ -1,29 +1,29 @@
 import { describe, expect, it } from "vitest";
-import { recognise } from "./recognise";
+import { recogniseInput } from "./recognise";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
 describe("what was pasted", () => {
   it("is known by its looks", () => {
-    expect(recognise(` ${BLOB}\n`)).toMatchObject({ kind: "blob", to: "/explorer" });
-    expect(recognise("bafybeigdyrzt5sfp7udm7hu76uh7y26nf3efuylqabf3oclgtqy55fbzdi")?.kind).toBe(
-      "CID",
-    );
-    expect(recognise("chg_06h1m438dp3rqpac6ztgkdt5")).toMatchObject({ to: "/purges" });
-    expect(recognise("tfgzfh0k3m5p7r9tvx2ah4d1")?.search).toEqual({
+    expect(recogniseInput(` ${BLOB}\n`)).toMatchObject({ kind: "blob", to: "/explorer" });
+    expect(
+      recogniseInput("bafybeigdyrzt5sfp7udm7hu76uh7y26nf3efuylqabf3oclgtqy55fbzdi")?.kind,
+    ).toBe("CID");
+    expect(recogniseInput("chg_06h1m438dp3rqpac6ztgkdt5")).toMatchObject({ to: "/purges" });
+    expect(recogniseInput("tfgzfh0k3m5p7r9tvx2ah4d1")?.search).toEqual({
       requestId: "tfgzfh0k3m5p7r9tvx2ah4d1",
     });
   });
 
   it("may be an address of an edge or of an aggregator", () => {
-    expect(recognise(`https://eu.example.com/cdn/${BLOB}?x=1`)?.id).toBe(BLOB);
-    expect(recognise(`https://aggregator.example.com/v1/blobs/${BLOB}`)?.id).toBe(BLOB);
+    expect(recogniseInput(`https://eu.example.com/cdn/${BLOB}?x=1`)?.id).toBe(BLOB);
+    expect(recogniseInput(`https://aggregator.example.com/v1/blobs/${BLOB}`)?.id).toBe(BLOB);
     const nameMatches = { to: "/files", search: { vault: "my photos", q: "trip/a cat.jpg" } };
-    expect(recognise("http://127.0.0.1:4510/cdn/n/my%20photos/trip/a%20cat.jpg")).toMatchObject(
-      nameMatches,
-    );
     expect(
-      recognise("http://127.0.0.1:4510/cdn/l/179~1~f~2C/my%20photos/trip/a%20cat.jpg"),
+      recogniseInput("http://127.0.0.1:4510/cdn/n/my%20photos/trip/a%20cat.jpg"),
+    ).toMatchObject(nameMatches);
+    expect(
+      recogniseInput("http://127.0.0.1:4510/cdn/l/179~1~f~2C/my%20photos/trip/a%20cat.jpg"),
     ).toMatchObject(nameMatches);
   });
 
@@ -36,7 +36,7 @@ describe("what was pasted", () => {
       "https://x/%ff",
       `${BLOB}x`,
     ]) {
-      expect(recognise(text), text).toBeUndefined();
+      expect(recogniseInput(text), text).toBeUndefined();
     }
   });
 });

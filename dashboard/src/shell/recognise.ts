@@ -9,22 +9,22 @@ export interface RecognisedInput {
 }
 
 /** A blob ID is 32 bytes in URL-safe Base64. A patch ID appends the patch's position in the quilt. */
-const BLOB = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
-const PATCH = /^[\w-]{42}[AEIMQUYcgkosw048]B[\w-]{5}[AQgw]$/;
-const CID = /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|b[a-z2-7]{50,}|z[1-9A-HJ-NP-Za-km-z]{40,})$/;
-const REQUEST = /^[0-9a-z]{24}$/;
+const BLOB_ID_PATTERN = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
+const PATCH_ID_PATTERN = /^[\w-]{42}[AEIMQUYcgkosw048]B[\w-]{5}[AQgw]$/;
+const CID_PATTERN = /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|b[a-z2-7]{50,}|z[1-9A-HJ-NP-Za-km-z]{40,})$/;
+const REQUEST_ID_PATTERN = /^[0-9a-z]{24}$/;
 
 /** Identifies pasted text, or returns undefined if it matches no known format. */
-export function recognise(pasted: string): RecognisedInput | undefined {
+export function recogniseInput(pasted: string): RecognisedInput | undefined {
   const text = pasted.trim();
-  if (BLOB.test(text)) return explorerTarget("blob", text);
-  if (PATCH.test(text)) return explorerTarget("quilt patch", text);
-  if (CID.test(text)) return explorerTarget("CID", text);
+  if (BLOB_ID_PATTERN.test(text)) return explorerTarget("blob", text);
+  if (PATCH_ID_PATTERN.test(text)) return explorerTarget("quilt patch", text);
+  if (CID_PATTERN.test(text)) return explorerTarget("CID", text);
   if (text.startsWith("fil_"))
     return { kind: "file", id: text, to: "/files", search: { id: text } };
   if (text.startsWith("chg_"))
     return { kind: "change", id: text, to: "/purges", search: { id: text } };
-  if (REQUEST.test(text)) {
+  if (REQUEST_ID_PATTERN.test(text)) {
     return { kind: "request", id: text, to: "/audit", search: { requestId: text } };
   }
   return recogniseUrl(text);
@@ -45,8 +45,10 @@ function recogniseUrl(text: string): RecognisedInput | undefined {
     const name = path.join("/");
     return { kind: "name", id: `${vault}/${name}`, to: "/files", search: { vault, q: name } };
   }
-  const id = parts.find((part) => BLOB.test(part) || PATCH.test(part) || CID.test(part));
-  return id === undefined ? undefined : recognise(id);
+  const id = parts.find(
+    (part) => BLOB_ID_PATTERN.test(part) || PATCH_ID_PATTERN.test(part) || CID_PATTERN.test(part),
+  );
+  return id === undefined ? undefined : recogniseInput(id);
 }
 
 function safeDecode(part: string): string {

@@ -21,8 +21,8 @@ import {
 import type { Operation } from "@/api/session";
 import { words } from "./words";
 
-export interface Section {
-  to: (typeof PATHS)[number];
+export interface NavSection {
+  to: (typeof PAGE_PATHS)[number];
   name: string;
   icon: LucideIcon;
   letter: string;
@@ -31,7 +31,7 @@ export interface Section {
 }
 
 /** Page paths. Each has its own file in `routes/`. */
-const PATHS = [
+const PAGE_PATHS = [
   "/",
   "/analytics",
   "/alerts",
@@ -51,7 +51,7 @@ const PATHS = [
 
 const { pages } = words;
 
-export const GROUPS: readonly (readonly [name: string, sections: readonly Section[]])[] = [
+export const NAV_GROUPS: readonly (readonly [name: string, sections: readonly NavSection[]])[] = [
   [
     "",
     [
@@ -172,4 +172,4 @@ export const GROUPS: readonly (readonly [name: string, sections: readonly Sectio
   ],
 ];
 
-export const SECTIONS: readonly Section[] = GROUPS.flatMap(([, sections]) => sections);
+export const NAV_SECTIONS: readonly NavSection[] = NAV_GROUPS.flatMap(([, sections]) => sections);

@@ -3,7 +3,7 @@
 import { useSession } from "@/api/session";
 import { Dialog } from "@/ui/dialog";
 import { Kbd } from "@/ui/kbd";
-import { SECTIONS } from "./sections";
+import { NAV_SECTIONS } from "./sections";
 import { visibleSections } from "./sidebar";
 import { words } from "./words";
 
@@ -13,7 +13,7 @@ export default function ShortcutsDialog({ close }: { close: () => void }) {
   const lines: [keys: string, description: string][] = [
     ["⌘K", shortcutsText.find],
     ["/", shortcutsText.search],
-    ...visibleSections(SECTIONS, scopes).map(({ letter, name }): [string, string] => [
+    ...visibleSections(NAV_SECTIONS, scopes).map(({ letter, name }): [string, string] => [
       `g ${letter}`,
       name,
     ]),

@@ -2,8 +2,8 @@
 
 import { useNavigate } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
-import { pause, resume, useLive } from "@/api/live";
-import { SECTIONS } from "./sections";
+import { pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "@/api/live";
+import { NAV_SECTIONS } from "./sections";
 
 /** Returns whether a key press is not a shortcut: a field has focus, a dialog is open or a modifier is held. */
 export function isTyping({ target, ctrlKey, metaKey, altKey }: KeyboardEvent): boolean {
@@ -34,7 +34,7 @@ export function useShortcuts({ openPalette, openShortcuts }: ShortcutHandlers): 
       if (isTyping(event)) return;
       const isChord = Date.now() - chordStartedAt.current < CHORD_MS;
       chordStartedAt.current = 0;
-      const section = SECTIONS.find((section) => section.letter === event.key);
+      const section = NAV_SECTIONS.find((section) => section.letter === event.key);
       if (isChord && section) void navigate({ to: section.to });
       else if (event.key === "g") chordStartedAt.current = Date.now();
       else if (event.key === "?") openShortcuts();
@@ -45,8 +45,8 @@ export function useShortcuts({ openPalette, openShortcuts }: ShortcutHandlers): 
         else openPalette();
       } else if (event.key === " " && event.target === document.body) {
         event.preventDefault();
-        if (useLive.getState().state === "paused") resume();
-        else pause();
+        if (useLiveStatus.getState().state === "paused") resumeLiveUpdates();
+        else pauseLiveUpdates();
       }
     };
     document.addEventListener("keydown", onKeyDown);

@@ -5,22 +5,22 @@ import type { ReactNode } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
-import type { Section } from "./sections";
+import type { NavSection } from "./sections";
 
-export function SidebarWarning({ path }: { path: Section["to"] }) {
+export function SidebarWarning({ path }: { path: NavSection["to"] }) {
   switch (path) {
     case "/alerts":
-      return <Alerts />;
+      return <AlertsWarning />;
     case "/nodes":
-      return <Nodes />;
+      return <NodesWarning />;
     case "/origins":
-      return <Origins />;
+      return <OriginsWarning />;
     default:
       return null;
   }
 }
 
-function Alerts() {
+function AlertsWarning() {
   const { data } = useApiQuery(
     "listAlerts",
     {},
@@ -30,7 +30,7 @@ function Alerts() {
   return open > 0 && <WarningCount>{open}</WarningCount>;
 }
 
-function Nodes() {
+function NodesWarning() {
   const { data } = useApiQuery(
     "listNodes",
     {},
@@ -41,7 +41,7 @@ function Nodes() {
   return serving < nodes.length && <WarningCount>{`${serving}/${nodes.length}`}</WarningCount>;
 }
 
-function Origins() {
+function OriginsWarning() {
   const enabled = useCanCall("getOriginHealth");
   const { data } = useApiQuery("getOriginHealth", { brief: true }, { pollSeconds: 30, enabled });
   const origins = data?.items ?? [];

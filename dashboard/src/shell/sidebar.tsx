@@ -4,15 +4,15 @@ import { Link } from "@tanstack/react-router";
 import { KeyRound, LogOut } from "lucide-react";
 import { type Operation, scopesAllow, signOutAllTabs, useSession } from "@/api/session";
 import { Button } from "@/ui/button";
-import { GROUPS, type Section } from "./sections";
+import { NAV_GROUPS, type NavSection } from "./sections";
 import { SidebarWarning } from "./sidebar-warning";
 import { words } from "./words";
 
 /** Returns the sections that a key with these scopes may view. */
 export function visibleSections(
-  sections: readonly Section[],
+  sections: readonly NavSection[],
   scopes: readonly string[],
-): Section[] {
+): NavSection[] {
   const canCall = (operation: Operation) => scopesAllow(scopes, operation);
   return sections.filter(
     ({ requiredOperations }) => requiredOperations.length === 0 || requiredOperations.some(canCall),
@@ -27,7 +27,7 @@ export function Sidebar({ onNavigate }: { onNavigate: () => void }) {
         <b className="font-[650] tracking-[0.01em]">WCDN</b>
         <span className="truncate text-muted-foreground">{location.hostname}</span>
       </div>
-      {GROUPS.map(([group, sections]) => {
+      {NAV_GROUPS.map(([group, sections]) => {
         const visible = visibleSections(sections, scopes);
         if (visible.length === 0) return null;
         return (
@@ -38,7 +38,7 @@ export function Sidebar({ onNavigate }: { onNavigate: () => void }) {
             <ul className="px-2">
               {visible.map((section) => (
                 <li key={section.to}>
-                  <Entry section={section} onNavigate={onNavigate} />
+                  <SidebarLink section={section} onNavigate={onNavigate} />
                 </li>
               ))}
             </ul>
@@ -50,11 +50,11 @@ export function Sidebar({ onNavigate }: { onNavigate: () => void }) {
   );
 }
 
-function Entry({
+function SidebarLink({
   section: { to, name, icon: Icon },
   onNavigate,
 }: {
-  section: Section;
+  section: NavSection;
   onNavigate: () => void;
 }) {
   return (

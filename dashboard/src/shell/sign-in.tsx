@@ -10,7 +10,7 @@ import { Field, Input } from "@/ui/field";
 import { words } from "./words";
 
 /** Focuses the input, which is the only field on the page. */
-const focus = (input: HTMLInputElement | null) => input?.focus();
+const focusOnMount = (input: HTMLInputElement | null) => input?.focus();
 
 export function SignIn() {
   // A key from an untrusted link, which the user must confirm. After a reload, the tab uses its previous key.
@@ -56,7 +56,7 @@ export function SignIn() {
           {(control) => (
             <Input
               {...control}
-              ref={focus}
+              ref={focusOnMount}
               type="password"
               autoComplete="off"
               spellCheck={false}

@@ -4,7 +4,7 @@ import { Menu as MenuIcon, Search, SunMoon } from "lucide-react";
 import { Button } from "@/ui/button";
 import { Kbd } from "@/ui/kbd";
 import { LiveState } from "./live-state";
-import { Pickers } from "./pickers";
+import { ViewFilterPickers } from "./pickers";
 import { toggleTheme } from "./theme";
 import { words } from "./words";
 
@@ -37,7 +37,7 @@ export function Toolbar({
         </button>
       </div>
       <div className="flex-1 max-sm:hidden" />
-      <Pickers />
+      <ViewFilterPickers />
       <LiveState />
       <Button
         kind="ghost"

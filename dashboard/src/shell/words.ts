@@ -1,8 +1,8 @@
 /** Text of the navigation, toolbar, sign-in form and command palette. */
 
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     pages: {
       overview: "Overview",

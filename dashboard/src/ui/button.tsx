@@ -3,12 +3,12 @@
 import { cva, type VariantProps } from "class-variance-authority";
 import { X } from "lucide-react";
 import type { ComponentProps } from "react";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { cn } from "./classes";
 
-const words = translated({ en: { close: "Close" } });
+const words = selectTranslation({ en: { close: "Close" } });
 
-export const button = cva(
+export const buttonVariants = cva(
   "inline-flex min-h-control items-center justify-center gap-1.5 rounded-sm border px-2.5 py-[3px] " +
     "font-medium whitespace-nowrap no-underline disabled:cursor-not-allowed disabled:border-dashed " +
     "disabled:border-border disabled:bg-transparent disabled:text-muted-foreground",
@@ -31,11 +31,11 @@ export const button = cva(
   },
 );
 
-type Props = ComponentProps<"button"> & VariantProps<typeof button>;
+type Props = ComponentProps<"button"> & VariantProps<typeof buttonVariants>;
 
-/** Renders a button. To style a link as a button, use `className={button()}`. */
+/** Renders a button. To style a link as a button, use `className={buttonVariants()}`. */
 export function Button({ kind, size, className, type = "button", ...rest }: Props) {
-  return <button type={type} className={cn(button({ kind, size }), className)} {...rest} />;
+  return <button type={type} className={cn(buttonVariants({ kind, size }), className)} {...rest} />;
 }
 
 /** Closes a panel or detail view. */

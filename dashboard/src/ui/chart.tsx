@@ -2,8 +2,8 @@
 
 import { lazy, Suspense, useMemo, useState } from "react";
 import { formatQuantity } from "@/format/numbers";
-import { formatClock, formatDate, formatTimestamp, useZone } from "@/format/times";
-import { translated } from "@/format/words";
+import { formatClock, formatDate, formatTimestamp, useTimeZone } from "@/format/times";
+import { selectTranslation } from "@/format/words";
 import type { ChartProps, Series } from "./chart/props";
 import { cn } from "./classes";
 import { type Column, DataTable } from "./data-table";
@@ -12,7 +12,7 @@ import { SegmentedControl } from "./segments";
 /** The plotting code is a third of the first page's size budget, so it loads only when there is a chart to draw. */
 const Plot = lazy(() => import("./chart/plot"));
 
-const words = translated({
+const words = selectTranslation({
   en: {
     view: "View",
     chart: "Chart",
@@ -27,7 +27,7 @@ export function Chart(props: ChartProps) {
   const { label, times, series, format, height = 176 } = props;
   const [view, setView] = useState<"chart" | "table">("chart");
   const [hoverIndex, setHoverIndex] = useState<number>();
-  useZone();
+  useTimeZone();
   const summary = series
     .filter(({ kind }) => kind !== "past")
     .map((series) => summarizeSeries(series, format))

@@ -2,7 +2,7 @@
 
 import { type ClassValue, clsx } from "clsx";
 
-const SIDES: Record<string, string> = { x: "rl", y: "tb", "": "trbl" };
+const SIDES_BY_AXIS: Record<string, string> = { x: "rl", y: "tb", "": "trbl" };
 
 /**
  * The properties that a class sets, by name pattern. The first match wins. `*` expands to the sides that the class
@@ -53,7 +53,7 @@ function propertiesSetBy(name: string): string[] {
   for (const [pattern, properties] of CLASS_PROPERTIES) {
     const found = pattern.exec(utility);
     if (!found) continue;
-    const sides = SIDES[found[1] ?? ""] ?? found[1] ?? "";
+    const sides = SIDES_BY_AXIS[found[1] ?? ""] ?? found[1] ?? "";
     const all = properties.replace("$&", found[0]).split(" ");
     return all
       .flatMap((value) => (value.endsWith("*") ? [...sides].map((side) => value + side) : [value]))
@@ -62,12 +62,12 @@ function propertiesSetBy(name: string): string[] {
   return [variants + utility.replace(/(?<=.)-[^-[]*(?:\[.*)?$/, "") + importantSuffix];
 }
 
-const cache = new Map<string, string>();
+const mergedClassCache = new Map<string, string>();
 
 /** Joins class names, dropping any that later classes override completely. */
 export function cn(...classes: ClassValue[]): string {
   const joined = clsx(classes);
-  let merged = cache.get(joined);
+  let merged = mergedClassCache.get(joined);
   if (merged === undefined) {
     const seenProperties = new Set<string>();
     const names = joined.split(" ").reverse();
@@ -78,7 +78,7 @@ export function cn(...classes: ClassValue[]): string {
       return !isOverridden;
     });
     merged = surviving.reverse().join(" ");
-    cache.set(joined, merged);
+    mergedClassCache.set(joined, merged);
   }
   return merged;
 }

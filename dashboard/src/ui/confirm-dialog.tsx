@@ -1,7 +1,7 @@
 /** Confirmation dialog that scales with the risk: a sentence, then impact counts, then a phrase to type. */
 
 import { type ReactNode, useId, useState } from "react";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { cn } from "./classes";
 import { CopyLine } from "./copy";
@@ -29,7 +29,7 @@ interface Props {
   command?: string;
 }
 
-const words = translated({ en: { cancel: "Cancel", type: "To confirm, type" } });
+const words = selectTranslation({ en: { cancel: "Cancel", type: "To confirm, type" } });
 
 export function ConfirmDialog({
   isOpen,

@@ -3,11 +3,11 @@
 import { Check, Copy } from "lucide-react";
 import { useEffect, useState } from "react";
 import { escapeInvisible } from "@/format/escape";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { cn } from "./classes";
 import { toast } from "./toast";
 
-const words = translated({
+const words = selectTranslation({
   en: {
     copy: "Copy",
     copied: "Copied",
@@ -54,7 +54,7 @@ export function CopyButton({ text, label = words.copy, className }: CopyProps) {
 }
 
 /** Shows the start and end of an ID, where similar IDs differ. The button copies the whole ID. */
-export function Id({ value, showFull = false }: { value: string; showFull?: boolean }) {
+export function CopyableId({ value, showFull = false }: { value: string; showFull?: boolean }) {
   const isShort = showFull || value.length <= 14;
   return (
     <span

@@ -11,7 +11,7 @@ import {
 import { useWindowVirtualizer } from "@tanstack/react-virtual";
 import { type ReactNode, useLayoutEffect, useMemo, useRef, useState } from "react";
 import { cn } from "./classes";
-import { Head, type Row, SelectCell } from "./data-table/cells";
+import { type RowApi, SelectCell, TableHead } from "./data-table/cells";
 import { useRowKeys } from "./data-table/keys";
 import { type Column, cellClass } from "./table";
 
@@ -36,7 +36,7 @@ interface Props<Item extends RowData> {
   pagination?: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
-export const features = tableFeatures({
+export const enabledTableFeatures = tableFeatures({
   rowSortingFeature,
   rowSelectionFeature,
   sortedRowModel: createSortedRowModel(),
@@ -57,14 +57,14 @@ export function DataTable<Item extends RowData>({
   const { needsAttention, sortedBy, open, openId } = rest;
   const columnDefs = useMemo(() => columns.map((item) => toColumnDef(item)), [columns]);
   const table = useTable({
-    features,
+    features: enabledTableFeatures,
     columns: columnDefs,
     data: items,
     getRowId: getId,
     enableRowSelection: bulkActions !== undefined,
     initialState: { sorting: sortedBy ? [{ id: sortedBy.id, desc: sortedBy.desc ?? false }] : [] },
   });
-  const sorted = table.getRowModel().rows as unknown as Row<Item>[];
+  const sorted = table.getRowModel().rows as unknown as RowApi<Item>[];
   const rows = useMemo(() => urgentFirst(sorted, needsAttention), [sorted, needsAttention]);
   const body = useRef<HTMLTableSectionElement>(null);
   const [scrollMargin, setScrollMargin] = useState(0);
@@ -115,7 +115,7 @@ export function DataTable<Item extends RowData>({
         </div>
       )}
       <table aria-label={label} aria-rowcount={rows.length + 1} className="w-full border-collapse">
-        <Head table={table} columns={columns} selectable={bulkActions !== undefined} />
+        <TableHead table={table} columns={columns} selectable={bulkActions !== undefined} />
         <tbody ref={body} onKeyDown={keys}>
           {above > 0 && <SpacerRow height={above} colSpan={colSpan} />}
           {virtualRows.map(({ index }) => {
@@ -180,11 +180,11 @@ function toColumnDef<Item>({ id, sortKey }: Column<Item>) {
 }
 
 function urgentFirst<Item>(
-  rows: Row<Item>[],
+  rows: RowApi<Item>[],
   needsAttention?: (item: Item) => boolean,
-): Row<Item>[] {
+): RowApi<Item>[] {
   if (!needsAttention) return rows;
-  const [urgent, others]: [Row<Item>[], Row<Item>[]] = [[], []];
+  const [urgent, others]: [RowApi<Item>[], RowApi<Item>[]] = [[], []];
   for (const row of rows) (needsAttention(row.original) ? urgent : others).push(row);
   return [...urgent, ...others];
 }

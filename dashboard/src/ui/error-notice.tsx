@@ -1,8 +1,8 @@
 /** Shows a failed request's error message, with the request ID for finding it in the logs. */
 
 import { ApiError } from "@wcdn/client";
-import { translated } from "@/format/words";
-import { Id } from "./copy";
+import { selectTranslation } from "@/format/words";
+import { CopyableId } from "./copy";
 import { Notice } from "./notice";
 
 interface Props {
@@ -11,7 +11,7 @@ interface Props {
   title?: string;
 }
 
-const words = translated({ en: { request: "Request ID" } });
+const words = selectTranslation({ en: { request: "Request ID" } });
 
 export function ErrorNotice({ error, title }: Props) {
   const fields = error instanceof ApiError ? error.fields : [];
@@ -39,7 +39,7 @@ export function RequestId({ error }: { error: Error }) {
   if (!(error instanceof ApiError) || !error.requestId) return null;
   return (
     <p className="mt-1 text-xs">
-      {words.request} <Id value={error.requestId} />
+      {words.request} <CopyableId value={error.requestId} />
     </p>
   );
 }

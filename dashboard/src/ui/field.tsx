@@ -4,20 +4,20 @@ import { Search } from "lucide-react";
 import { type ComponentProps, type ReactNode, useId } from "react";
 import { cn } from "./classes";
 
-const FIELD =
+const FIELD_CLASS =
   "h-8 w-full min-w-0 rounded-sm border border-input bg-card px-2 max-sm:h-9 disabled:text-muted-foreground";
 
 export function Input({ className, ...rest }: ComponentProps<"input">) {
-  return <input className={cn(FIELD, className)} {...rest} />;
+  return <input className={cn(FIELD_CLASS, className)} {...rest} />;
 }
 
 export function TextArea({ className, ...rest }: ComponentProps<"textarea">) {
-  return <textarea className={cn(FIELD, "h-auto min-h-20 py-1.5", className)} {...rest} />;
+  return <textarea className={cn(FIELD_CLASS, "h-auto min-h-20 py-1.5", className)} {...rest} />;
 }
 
 /** Renders a native select, which works everywhere with keyboard and touch. */
 export function Select({ className, ...rest }: ComponentProps<"select">) {
-  return <select className={cn(FIELD, "w-auto", className)} {...rest} />;
+  return <select className={cn(FIELD_CLASS, "w-auto", className)} {...rest} />;
 }
 
 export function Checkbox({ className, ...rest }: Omit<ComponentProps<"input">, "type">) {

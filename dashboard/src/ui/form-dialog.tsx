@@ -1,7 +1,7 @@
 /** Dialog that contains a form. It shows errors from the control plane and keeps the user's input. */
 
 import { type ReactNode, useEffect, useId, useReducer, useRef, useState } from "react";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { CopyLine } from "./copy";
 import { Dialog } from "./dialog";
@@ -30,7 +30,7 @@ interface Props {
   children: ReactNode;
 }
 
-const words = translated({ en: { cancel: "Cancel" } });
+const words = selectTranslation({ en: { cancel: "Cancel" } });
 
 /** Renders a dialog that is open while mounted: `{isOpen && <FormDialog …>}`. */
 export function FormDialog({

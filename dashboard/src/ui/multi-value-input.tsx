@@ -2,12 +2,12 @@
 
 import { X } from "lucide-react";
 import { useId, useState } from "react";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { Field, Input } from "./field";
 import { UntrustedText } from "./untrusted-text";
 
-const words = translated({ en: { add: "Add", remove: (name: string) => `Remove ${name}` } });
+const words = selectTranslation({ en: { add: "Add", remove: (name: string) => `Remove ${name}` } });
 
 interface Props {
   label: string;

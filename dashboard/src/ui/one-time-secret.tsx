@@ -2,12 +2,12 @@
 
 import { TriangleAlert } from "lucide-react";
 import type { ReactNode } from "react";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { CopyButton } from "./copy";
 import { Dialog } from "./dialog";
 
-const words = translated({
+const words = selectTranslation({
   en: {
     warning: "Copy this secret now. It will not be shown again.",
     done: "I have stored it",

@@ -54,7 +54,7 @@ export function PanelFoot({ children }: { children: ReactNode }) {
  *
  * On narrow screens, the first panel of `aside` comes first and its other panels come last.
  */
-export function Columns({ children, aside }: { children: ReactNode; aside: ReactNode }) {
+export function TwoColumnLayout({ children, aside }: { children: ReactNode; aside: ReactNode }) {
   const column = "grid min-w-0 grid-cols-[minmax(0,1fr)] gap-4 max-xl:contents";
   return (
     <div className="grid grid-cols-[minmax(0,1fr)] items-start gap-4 xl:grid-cols-[minmax(0,1fr)_minmax(300px,372px)] 2xl:grid-cols-[minmax(0,1fr)_440px]">

@@ -6,7 +6,7 @@ import { Button } from "./button";
 import { prefetch } from "./prefetch";
 
 /** Loaded lazily, because the menu code is large and is not needed immediately. */
-const Choices = lazy(prefetch(() => import("./picker/choices")));
+const PickerChoices = lazy(prefetch(() => import("./picker/choices")));
 
 interface Props<Value extends string> {
   label: string;
@@ -53,7 +53,7 @@ export function Picker<Value extends string>({
       </Button>
       <Suspense>
         {open && (
-          <Choices
+          <PickerChoices
             {...{ label, value, options, anchorRef, close }}
             openedByKeyboard={open === "by key"}
             onChange={(next) => onChange(next as Value)}

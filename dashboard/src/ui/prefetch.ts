@@ -1,11 +1,11 @@
 /** Prefetches lazy modules when idle, so that they open instantly, even if the server is unreachable. */
 
-type Load<Module> = () => Promise<Module>;
+type ModuleLoader<Module> = () => Promise<Module>;
 
-const pendingLoads: Load<unknown>[] = [];
+const pendingLoads: ModuleLoader<unknown>[] = [];
 
 /** Registers `load` for prefetching and returns it: `lazy(prefetch(() => import("./dialog")))`. */
-export function prefetch<Module>(load: Load<Module>): Load<Module> {
+export function prefetch<Module>(load: ModuleLoader<Module>): ModuleLoader<Module> {
   pendingLoads.push(load);
   return load;
 }

@@ -1,8 +1,10 @@
 import { expect, it } from "vitest";
-import { paddedRange, path } from "./spark";
+import { paddedRange, toLinePath } from "./spark";
 
 it("draws a series of zeros on the baseline", () => {
-  expect(path([0, 0, 0], ...paddedRange([0, 0, 0]))).toBe("M0.00 24.00L50.00 24.00L100.00 24.00");
+  expect(toLinePath([0, 0, 0], ...paddedRange([0, 0, 0]))).toBe(
+    "M0.00 24.00L50.00 24.00L100.00 24.00",
+  );
 });
 
 it("pads the scale, but not below zero", () => {

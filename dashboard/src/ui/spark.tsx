@@ -14,27 +14,27 @@ interface Props {
   className?: string;
 }
 
-const WIDTH = 100;
-const HEIGHT = 24;
+const VIEWBOX_WIDTH = 100;
+const VIEWBOX_HEIGHT = 24;
 
 export function Sparkline({ points, past = [], range, warnFrom, className }: Props) {
   const [min, max] = range ?? paddedRange([...points, ...past]);
-  const toPath = (values: readonly (number | null)[]) => path(values, min, max);
+  const toPath = (values: readonly (number | null)[]) => toLinePath(values, min, max);
   const split = warnFrom ?? points.length;
   const normalPoints = points.map((point, index) => (index <= split ? point : null));
   const warningPoints = points.map((point, index) => (index >= split ? point : null));
   return (
     <svg
       aria-hidden
-      viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
+      viewBox={`0 0 ${VIEWBOX_WIDTH} ${VIEWBOX_HEIGHT}`}
       preserveAspectRatio="none"
       className={cn(
         "block h-6 w-full overflow-visible fill-none *:[vector-effect:non-scaling-stroke]",
         className,
       )}
     >
-      <path d={area(toPath(normalPoints))} className="fill-chart-3" />
-      <path d={area(toPath(warningPoints))} className="fill-warn-soft" />
+      <path d={toAreaPath(toPath(normalPoints))} className="fill-chart-3" />
+      <path d={toAreaPath(toPath(warningPoints))} className="fill-warn-soft" />
       <path d={toPath(past)} className="stroke-chart-past [stroke-dasharray:3_3]" />
       <path d={toPath(normalPoints)} className="stroke-chart-1 [stroke-width:1.5]" />
       <path d={toPath(warningPoints)} className="stroke-chart-2 [stroke-width:1.5]" />
@@ -52,8 +52,8 @@ export function paddedRange(points: readonly (number | null)[]): [min: number, m
 }
 
 /** Returns an SVG path for the points, with gaps for missing data. */
-export function path(points: readonly (number | null)[], min: number, max: number): string {
-  const step = WIDTH / Math.max(1, points.length - 1);
+export function toLinePath(points: readonly (number | null)[], min: number, max: number): string {
+  const step = VIEWBOX_WIDTH / Math.max(1, points.length - 1);
   let isDrawn = false;
   return points
     .map((point, index) => {
@@ -61,13 +61,13 @@ export function path(points: readonly (number | null)[], min: number, max: numbe
       isDrawn = point !== null;
       if (point === null) return "";
       const ratio = Math.min(1, Math.max(0, (point - min) / (max - min || 1)));
-      return `${from}${(index * step).toFixed(2)} ${(HEIGHT * (1 - ratio)).toFixed(2)}`;
+      return `${from}${(index * step).toFixed(2)} ${(VIEWBOX_HEIGHT * (1 - ratio)).toFixed(2)}`;
     })
     .join("");
 }
 
 /** Closes each segment of a path down to the baseline, for filling. */
-function area(lines: string): string {
+function toAreaPath(lines: string): string {
   return lines
     .split("M")
     .filter((segment) => segment.includes("L"))
@@ -75,7 +75,7 @@ function area(lines: string): string {
       const points = segment.split("L");
       const [from] = points[0]?.split(" ") ?? [];
       const [to] = points.at(-1)?.split(" ") ?? [];
-      return `M${segment}L${to} ${HEIGHT}L${from} ${HEIGHT}Z`;
+      return `M${segment}L${to} ${VIEWBOX_HEIGHT}L${from} ${VIEWBOX_HEIGHT}Z`;
     })
     .join("");
 }

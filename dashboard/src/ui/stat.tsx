@@ -22,7 +22,16 @@ interface Props {
   link?: (content: ReactNode) => ReactNode;
 }
 
-export function Stat({ name, value, change, baseline, warn = false, points, past, link }: Props) {
+export function StatTile({
+  name,
+  value,
+  change,
+  baseline,
+  warn = false,
+  points,
+  past,
+  link,
+}: Props) {
   const title = <span className="text-xs text-muted-foreground">{name}</span>;
   return (
     <div className="relative grid min-w-0 content-start grid-rows-[auto_auto_auto_34px] bg-card px-4 pt-3 shadow-[-1px_0_var(--border),0_-1px_var(--border)] focus-within:z-1 max-sm:px-3 [&_a]:after:absolute [&_a]:after:inset-0 [&:has(a):hover]:bg-muted/50">
@@ -46,8 +55,8 @@ export function Stat({ name, value, change, baseline, warn = false, points, past
   );
 }
 
-/** Lays out a row of `Stat` tiles. */
-export function Stats({ label, children }: { label: string; children: ReactNode }) {
+/** Lays out a row of `StatTile` components. */
+export function StatTileRow({ label, children }: { label: string; children: ReactNode }) {
   return (
     <section
       aria-label={label}

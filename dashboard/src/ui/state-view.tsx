@@ -4,13 +4,13 @@ import { ApiError } from "@wcdn/client";
 import { CircleX, Lock, type LucideIcon, RotateCw } from "lucide-react";
 import { type ReactNode, useEffect, useState } from "react";
 import type { RequestError } from "@/api/calls";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { cn } from "./classes";
 import { CopyLine } from "./copy";
 import { RequestId } from "./error-notice";
 
-const words = translated({
+const words = selectTranslation({
   en: {
     loading: "Loading",
     retry: "Try again",
@@ -20,14 +20,14 @@ const words = translated({
   },
 });
 
-interface Query<Data> {
+interface QueryState<Data> {
   data: Data | undefined;
   error: RequestError | null;
   refetch: () => unknown;
 }
 
 interface Props<Data> {
-  query: Query<Data>;
+  query: QueryState<Data>;
   /** The data's name in error messages, as in "Could not load the audit log". */
   resourceName: string;
   /** A loading placeholder of the same size as the data. Defaults to skeleton rows. */

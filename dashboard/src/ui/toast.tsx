@@ -2,32 +2,32 @@
 
 import { ApiError } from "@wcdn/client";
 import { prefetch } from "./prefetch";
-import { type Action, type ToastMessage, useToastStore } from "./toast/store";
+import { type ToastAction, type ToastMessage, useToastStore } from "./toast/store";
 
 /**
  * Loads the viewport even before the first toast. Screen readers announce additions to a live region, but not its
  * initial content.
  */
-const load = prefetch(async () => {
+const loadViewport = prefetch(async () => {
   const { default: Viewport } = await import("./toast/viewport");
   useToastStore.setState({ Viewport });
 });
 
-function enqueue(message: ToastMessage): void {
+function enqueueToast(message: ToastMessage): void {
   useToastStore.setState(({ queue }) => ({ queue: [...queue, message] }));
   // If loading fails while offline, the message appears with the next toast.
-  load().catch(() => {});
+  loadViewport().catch(() => {});
 }
 
 export const toast = {
-  success(title: string, action?: Action): void {
-    enqueue({ title, type: "done", timeout: action ? 10_000 : 4_000, action });
+  success(title: string, action?: ToastAction): void {
+    enqueueToast({ title, type: "done", timeout: action ? 10_000 : 4_000, action });
   },
   /** Shows an error toast that stays until it is closed. */
-  error(title: string, error?: unknown, action?: Action): void {
+  error(title: string, error?: unknown, action?: ToastAction): void {
     const reason = error instanceof Error ? error.message : undefined;
     const request = error instanceof ApiError && error.requestId ? ` (${error.requestId})` : "";
-    enqueue({
+    enqueueToast({
       title,
       description: reason && `${reason}${request}`,
       type: "failed",

@@ -1,10 +1,10 @@
 /** Components that show numbers with units, and timestamps. */
 
-import { bytes, formatQuantity, groupDigits, type Quantity } from "@/format/numbers";
-import { formatRelative, formatTimestamp, useZone, zoneName } from "@/format/times";
+import { byteQuantity, formatQuantity, groupDigits, type Quantity } from "@/format/numbers";
+import { formatRelative, formatTimestamp, useTimeZone, zoneName } from "@/format/times";
 
-/** Shows a number with a smaller unit: `<Value value={rate(18_400)} />`. */
-export function Value({ value }: { value: Quantity }) {
+/** Shows a number with a smaller unit: `<QuantityValue value={rateQuantity(18_400)} />`. */
+export function QuantityValue({ value }: { value: Quantity }) {
   return (
     <span className="whitespace-nowrap">
       {value.value}
@@ -17,7 +17,7 @@ export function Value({ value }: { value: Quantity }) {
 export function Bytes({ value }: { value: number }) {
   return (
     <span title={`${groupDigits(value)} bytes`} className="whitespace-nowrap">
-      {formatQuantity(bytes(value))}
+      {formatQuantity(byteQuantity(value))}
     </span>
   );
 }
@@ -30,7 +30,7 @@ interface TimeProps {
 
 /** Shows a timestamp in the user's chosen time zone. */
 export function Time({ at, relative = false }: TimeProps) {
-  useZone();
+  useTimeZone();
   if (!at) return <span className="text-muted-foreground">–</span>;
   const time = typeof at === "string" ? new Date(at) : at;
   const exact = `${formatTimestamp(time)} ${zoneName()}`;

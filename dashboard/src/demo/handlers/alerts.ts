@@ -3,11 +3,11 @@
 import type { Alert, AlertChannel, AlertRule, Silence } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { mockState } from "../mock-state";
-import { ago, EJECTED_AT, MINUTE, NODE_LOST_AT } from "../scenario";
+import { EJECTED_AT, isoTimeAgo, MINUTE_MS, NODE_LOST_AT } from "../scenario";
 
-const HOSTILE = `"><img src=x onerror=alert(1)> \u202egnp.exe`;
+const HOSTILE_TEXT = `"><img src=x onerror=alert(1)> \u202egnp.exe`;
 
-const alert = (id: string, rule: string, summary: string): Alert => ({
+const mockAlert = (id: string, rule: string, summary: string): Alert => ({
   id: `alr_06h9rvqz6zf12zykve91z3${id}`,
   rule,
   severity: "warning",
@@ -20,12 +20,16 @@ const alert = (id: string, rule: string, summary: string): Alert => ({
 
 const ALERTS: Alert[] = [
   {
-    ...alert("yz", "node-lost", "lost edges in asia-pacific: 1, above the threshold of 0 for 2m"),
+    ...mockAlert(
+      "yz",
+      "node-lost",
+      "lost edges in asia-pacific: 1, above the threshold of 0 for 2m",
+    ),
     subject: "asia-pacific",
     beganAt: new Date(NODE_LOST_AT).toISOString(),
   },
   {
-    ...alert(
+    ...mockAlert(
       "yw",
       "certificate-ends",
       "days until the certificate expires: 9, below the threshold of 14",
@@ -33,32 +37,36 @@ const ALERTS: Alert[] = [
     beganAt: new Date(EJECTED_AT).toISOString(),
   },
   {
-    ...alert("yv", "origins-failing", "healthy origins: 44 %, below the threshold of 50 % for 10m"),
-    beganAt: ago(735 * MINUTE),
-    endedAt: ago(600 * MINUTE),
+    ...mockAlert(
+      "yv",
+      "origins-failing",
+      "healthy origins: 44 %, below the threshold of 50 % for 10m",
+    ),
+    beganAt: isoTimeAgo(735 * MINUTE_MS),
+    endedAt: isoTimeAgo(600 * MINUTE_MS),
   },
   {
-    ...alert("yu", "region-dark", "live edges in sa-east: 0, below the threshold of 1 for 30s"),
+    ...mockAlert("yu", "region-dark", "live edges in sa-east: 0, below the threshold of 1 for 30s"),
     severity: "critical",
     subject: "sa-east",
     told: ["ops", "night"],
-    beganAt: ago(4_000 * MINUTE),
-    endedAt: ago(3_988 * MINUTE),
+    beganAt: isoTimeAgo(4_000 * MINUTE_MS),
+    endedAt: isoTimeAgo(3_988 * MINUTE_MS),
   },
   {
-    ...alert(
+    ...mockAlert(
       "yt",
       "channel-failing",
-      `failing channels for ${HOSTILE}: 1, above the threshold of 0`,
+      `failing channels for ${HOSTILE_TEXT}: 1, above the threshold of 0`,
     ),
     severity: "critical",
-    subject: HOSTILE,
-    beganAt: ago(9_000 * MINUTE),
-    endedAt: ago(8_900 * MINUTE),
+    subject: HOSTILE_TEXT,
+    beganAt: isoTimeAgo(9_000 * MINUTE_MS),
+    endedAt: isoTimeAgo(8_900 * MINUTE_MS),
   },
 ];
 
-const rule = (name: string, figure: string, bound: number, note: string): AlertRule => ({
+const mockRule = (name: string, figure: string, bound: number, note: string): AlertRule => ({
   name,
   kind: "threshold",
   figure,
@@ -75,7 +83,7 @@ const rule = (name: string, figure: string, bound: number, note: string): AlertR
 
 const BUILT_IN_RULES: readonly AlertRule[] = [
   {
-    ...rule(
+    ...mockRule(
       "region-dark",
       "nodes_live",
       1,
@@ -87,7 +95,7 @@ const BUILT_IN_RULES: readonly AlertRule[] = [
     severity: "critical",
   },
   {
-    ...rule(
+    ...mockRule(
       "node-lost",
       "nodes_lost",
       0,
@@ -96,7 +104,7 @@ const BUILT_IN_RULES: readonly AlertRule[] = [
     by: "region",
   },
   {
-    ...rule(
+    ...mockRule(
       "traffic-gone",
       "requests",
       4,
@@ -107,13 +115,13 @@ const BUILT_IN_RULES: readonly AlertRule[] = [
     for: "10m",
   },
   {
-    ...rule("disk-full-soon", "disk", 95, "Free up disk space, or enlarge the volume."),
+    ...mockRule("disk-full-soon", "disk", 95, "Free up disk space, or enlarge the volume."),
     kind: "trend",
     by: "node",
     for: "6h",
   },
   {
-    ...rule(
+    ...mockRule(
       "keys-guessed",
       "key.refused",
       500,
@@ -124,7 +132,7 @@ const BUILT_IN_RULES: readonly AlertRule[] = [
     for: "10m",
   },
   {
-    ...rule(
+    ...mockRule(
       "certificate-ends",
       "certificate_days",
       14,
@@ -138,7 +146,7 @@ const BUILT_IN_RULES: readonly AlertRule[] = [
 const rules = mockState((): AlertRule[] => [
   ...BUILT_IN_RULES,
   {
-    ...rule("slow-eu", "p95", 120, `Contact ${HOSTILE} ${"why-".repeat(60)}`),
+    ...mockRule("slow-eu", "p95", 120, `Contact ${HOSTILE_TEXT} ${"why-".repeat(60)}`),
     by: "region",
     builtIn: false,
     enabled: false,
@@ -152,7 +160,7 @@ const channels = mockState((): AlertChannel[] => [
     kind: "pagerduty",
     least: "critical",
     settings: { routing_key: "…" },
-    problem: `PagerDuty returned 400: ${HOSTILE}`,
+    problem: `PagerDuty returned 400: ${HOSTILE_TEXT}`,
   },
 ]);
 
@@ -161,13 +169,13 @@ const silences = mockState((): Silence[] => [
     id: "sil_06h9rvqz6zf12zykve91z3yx",
     rule: "region-busy",
     subject: "us-west",
-    until: ago(-90 * MINUTE),
-    reason: `planned load test ${HOSTILE}`,
+    until: isoTimeAgo(-90 * MINUTE_MS),
+    reason: `planned load test ${HOSTILE_TEXT}`,
     createdBy: "ops-oncall",
   },
 ]);
 
-const metric = (name: string, unit: string, by: string[], note: string) => ({
+const mockMetric = (name: string, unit: string, by: string[], note: string) => ({
   name,
   unit,
   by,
@@ -182,17 +190,27 @@ export const handlers: MockHandlers = {
   listRules: () => ({
     items: rules.value,
     figures: [
-      metric(
+      mockMetric(
         "requests",
         "/s",
         ["region", "node"],
         "Viewer requests per second over the last minute",
       ),
-      metric("p95", "ms", ["region", "node"], "95th percentile of request latency"),
-      metric("disk", "%", ["region", "node"], "Usage of the file system that holds a node's state"),
-      metric("nodes_live", "", ["region"], "Nodes that follow the event log and are not cordoned"),
-      metric("nodes_lost", "", ["region", "node"], "Nodes lost in the last hour"),
-      metric("certificate_days", "d", [], "Days until the control plane's certificate expires"),
+      mockMetric("p95", "ms", ["region", "node"], "95th percentile of request latency"),
+      mockMetric(
+        "disk",
+        "%",
+        ["region", "node"],
+        "Usage of the file system that holds a node's state",
+      ),
+      mockMetric(
+        "nodes_live",
+        "",
+        ["region"],
+        "Nodes that follow the event log and are not cordoned",
+      ),
+      mockMetric("nodes_lost", "", ["region", "node"], "Nodes lost in the last hour"),
+      mockMetric("certificate_days", "d", [], "Days until the control plane's certificate expires"),
     ],
   }),
   setRule: ({ body }) => {
@@ -226,11 +244,17 @@ export const handlers: MockHandlers = {
   },
   testChannel: ({ id }) =>
     id === "night"
-      ? { delivered: false, answer: `PagerDuty returned 400: ${HOSTILE}` }
+      ? { delivered: false, answer: `PagerDuty returned 400: ${HOSTILE_TEXT}` }
       : { delivered: true, answer: "200" },
   listSilences: () => ({ items: silences.value }),
   createSilence: ({ body: { reason, rule = null, subject = null } }) => {
-    const created = { rule, subject, reason, until: ago(-120 * MINUTE), createdBy: "ops-oncall" };
+    const created = {
+      rule,
+      subject,
+      reason,
+      until: isoTimeAgo(-120 * MINUTE_MS),
+      createdBy: "ops-oncall",
+    };
     const silence = { id: `sil_${silences.value.length}`, ...created };
     silences.value = [...silences.value, silence];
     return silence;

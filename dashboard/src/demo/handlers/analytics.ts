@@ -4,7 +4,7 @@ import type { Top, Usage } from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
 import { NODES, NOW, REGIONS } from "../scenario";
 
-const CONTENTS: readonly (readonly [file: string, requests: number, bytes: number])[] = [
+const TOP_FILES: readonly (readonly [file: string, requests: number, bytes: number])[] = [
   ["releases/2026-12/desktop-4.2.dmg", 8_316_000, 1.18e12],
   ["site/assets/hero.avif", 6_732_000, 4.9e11],
   ["media/talks/opening.webm", 3_672_000, 1.42e12],
@@ -15,53 +15,56 @@ const CONTENTS: readonly (readonly [file: string, requests: number, bytes: numbe
   [`drop/${"a-name-without-end-".repeat(12)}.txt`, 900, 1.2e6],
 ];
 
-const TOPS: Record<string, readonly (readonly [name: string, requests: number, bytes?: number])[]> =
-  {
-    name: [
-      ["site/index.html", 7_102_000, 1.1e11],
-      ["releases/latest/desktop.dmg", 5_204_000, 7.4e11],
-      [`drop/"><img src=x onerror=alert(1)>.png`, 88_000, 7.8e10],
-    ],
-    vault: [
-      ["releases", 8_316_000, 1.18e12],
-      ["site", 7_960_000, 5.6e11],
-      ["media", 5_148_000, 2.03e12],
-      [`<b onclick="alert(1)">drop</b>`, 104_000, 8.5e10],
-    ],
-    key: [
-      ["site-links", 2_904_000, 1.1e12],
-      ["partner 'north'", 1_204_000, 7.9e11],
-    ],
-    region: REGIONS.map(({ name, rate }) => [name, rate * 3_600, rate * 3_600 * 85_000]),
-    node: NODES.map(({ node }, index) => [
-      node,
-      5_400_000 - index * 210_000,
-      (54 - index * 2) * 8.5e9,
-    ]),
-    referrer: [
-      ["", 31_400_000],
-      ["www.example.com", 19_200_000],
-      ["news.example.org", 4_100_000],
-      ["xn--80ak6aa92e.example", 9_000],
-    ],
-    country: [
-      ["DE", 14_800_000],
-      ["US", 12_100_000],
-      ["BR", 4_600_000],
-      ["XX", 640_000],
-      ["", 120_000],
-    ],
-    status: [
-      ["200", 61_000_000],
-      ["206", 4_900_000],
-      ["404", 260_000],
-      ["502", 12_000],
-    ],
-  };
+const TOP_ITEMS_BY_DIMENSION: Record<
+  string,
+  readonly (readonly [name: string, requests: number, bytes?: number])[]
+> = {
+  name: [
+    ["site/index.html", 7_102_000, 1.1e11],
+    ["releases/latest/desktop.dmg", 5_204_000, 7.4e11],
+    [`drop/"><img src=x onerror=alert(1)>.png`, 88_000, 7.8e10],
+  ],
+  vault: [
+    ["releases", 8_316_000, 1.18e12],
+    ["site", 7_960_000, 5.6e11],
+    ["media", 5_148_000, 2.03e12],
+    [`<b onclick="alert(1)">drop</b>`, 104_000, 8.5e10],
+  ],
+  key: [
+    ["site-links", 2_904_000, 1.1e12],
+    ["partner 'north'", 1_204_000, 7.9e11],
+  ],
+  region: REGIONS.map(({ name, rate }) => [name, rate * 3_600, rate * 3_600 * 85_000]),
+  node: NODES.map(({ node }, index) => [
+    node,
+    5_400_000 - index * 210_000,
+    (54 - index * 2) * 8.5e9,
+  ]),
+  referrer: [
+    ["", 31_400_000],
+    ["www.example.com", 19_200_000],
+    ["news.example.org", 4_100_000],
+    ["xn--80ak6aa92e.example", 9_000],
+  ],
+  country: [
+    ["DE", 14_800_000],
+    ["US", 12_100_000],
+    ["BR", 4_600_000],
+    ["XX", 640_000],
+    ["", 120_000],
+  ],
+  status: [
+    ["200", 61_000_000],
+    ["206", 4_900_000],
+    ["404", 260_000],
+    ["502", 12_000],
+  ],
+};
 
 export const handlers: MockHandlers = {
   listTop: ({ kind, limit = 20, format }) => {
-    const items = kind === "content" ? contents() : (TOPS[kind] ?? []).map(top);
+    const items =
+      kind === "content" ? mockTopContent() : (TOP_ITEMS_BY_DIMENSION[kind] ?? []).map(toTopItem);
     const visible = items.slice(0, Number(limit));
     if (format !== "csv") return { items: visible };
     return [
@@ -71,13 +74,13 @@ export const handlers: MockHandlers = {
   },
   getUsage: ({ month = new Date(NOW).toISOString().slice(0, 7), format }) => {
     if (format === "csv") return "month,owner,vault,requests,bytes\n";
-    return { month, usages: USAGES, completeUntil: new Date(NOW).toISOString() };
+    return { month, usages: USAGE_ROWS, completeUntil: new Date(NOW).toISOString() };
   },
 };
 
-function contents(): Top[] {
+function mockTopContent(): Top[] {
   const id = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b";
-  return CONTENTS.map(([file, requests, bytes], index) => ({
+  return TOP_FILES.map(([file, requests, bytes], index) => ({
     name: id + index,
     file,
     requests,
@@ -85,7 +88,7 @@ function contents(): Top[] {
   }));
 }
 
-function top([name, requests, bytes = 0]: readonly [string, number, number?]): Top {
+function toTopItem([name, requests, bytes = 0]: readonly [string, number, number?]): Top {
   return { name, requests, bytes };
 }
 
@@ -100,7 +103,7 @@ const usageRow = (owner: string, vault: string, requests: number): Usage => ({
   costFrost: requests * 1_337,
 });
 
-const USAGES: Usage[] = [
+const USAGE_ROWS: Usage[] = [
   usageRow("", "maps", 3_384_000),
   usageRow("acme", "releases", 8_316_000),
   usageRow("acme", "site", 7_960_113),

@@ -1,10 +1,10 @@
 /** Mock audit log with a valid hash chain. Some names contain injection attempts. */
 
 import type { AuditEntry } from "@wcdn/client";
-import { digest } from "@/pages/audit/chain";
+import { computeEntryHash } from "@/pages/audit/chain";
 import type { MockHandlers } from "../control-plane";
-import { MINUTE, NODE_LOST_AT, NOW } from "../scenario";
-import { HOSTILE } from "./keys";
+import { MINUTE_MS, NODE_LOST_AT, NOW } from "../scenario";
+import { HOSTILE_TEXT } from "./keys";
 
 interface EntrySpec {
   by: string;
@@ -19,42 +19,56 @@ interface EntrySpec {
   kind?: string;
 }
 
-const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
+const SAMPLE_BLOB_ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
-const CHANGE = "chg_06h1m438dp3rqpac6ztgkdt5";
-const file = (index: number) => `fil_${String(index).padStart(24, "0")}`;
+const SAMPLE_CHANGE_ID = "chg_06h1m438dp3rqpac6ztgkdt5";
+const mockFileId = (index: number) => `fil_${String(index).padStart(24, "0")}`;
 
-const LAST = 1_842;
-const FIRST = 1_543;
-const FLOOR = { seq: FIRST - 1, hash: "5d".repeat(32) };
+const LAST_SEQ = 1_842;
+const FIRST_SEQ = 1_543;
+const RETENTION_FLOOR = { seq: FIRST_SEQ - 1, hash: "5d".repeat(32) };
 
-const settings = { scopes: ["cache:purge"], networks: [], perMinute: 0, expiresAtMs: 0 };
+const keySettings = { scopes: ["cache:purge"], networks: [], perMinute: 0, expiresAtMs: 0 };
 
 /** The most recent entries, newest first. */
-const LATEST: readonly EntrySpec[] = [
-  { by: "ci-deploy", action: "purge", target: CHANGE, detail: { ids: 3, some: [BLOB] } },
-  { by: "ops-oncall", action: "pin", target: CHANGE, detail: { ids: 1, some: [BLOB] } },
+const LATEST_ENTRIES: readonly EntrySpec[] = [
+  {
+    by: "ci-deploy",
+    action: "purge",
+    target: SAMPLE_CHANGE_ID,
+    detail: { ids: 3, some: [SAMPLE_BLOB_ID] },
+  },
+  {
+    by: "ops-oncall",
+    action: "pin",
+    target: SAMPLE_CHANGE_ID,
+    detail: { ids: 1, some: [SAMPLE_BLOB_ID] },
+  },
   {
     by: "docs-bot",
     action: "file.upload",
-    target: file(101),
+    target: mockFileId(101),
     detail: { vault: "docs", name: "handbook.pdf" },
   },
-  { by: "", action: "node.lost", target: "asia-pacific-3", ago: (NOW - NODE_LOST_AT) / MINUTE },
+  { by: "", action: "node.lost", target: "asia-pacific-3", ago: (NOW - NODE_LOST_AT) / MINUTE_MS },
   {
     by: "ops-oncall",
     action: "key.update",
     target: "80zvfasma4",
     detail: {
       name: "ci-deploy",
-      after: { ...settings, scopes: ["cache:purge", "cache:preload"], networks: ["10.4.0.0/16"] },
-      before: { ...settings, perMinute: 50 },
+      after: {
+        ...keySettings,
+        scopes: ["cache:purge", "cache:preload"],
+        networks: ["10.4.0.0/16"],
+      },
+      before: { ...keySettings, perMinute: 50 },
     },
   },
   {
     by: "",
     action: "origins",
-    target: CHANGE,
+    target: SAMPLE_CHANGE_ID,
     detail: {
       before: { origins: [{ name: "baltic" }] },
       after: {
@@ -63,10 +77,10 @@ const LATEST: readonly EntrySpec[] = [
     },
   },
   {
-    by: HOSTILE,
+    by: HOSTILE_TEXT,
     action: "file.upload",
-    target: file(103),
-    detail: { vault: "docs", name: HOSTILE },
+    target: mockFileId(103),
+    detail: { vault: "docs", name: HOSTILE_TEXT },
   },
   {
     by: "old-laptop",
@@ -78,8 +92,8 @@ const LATEST: readonly EntrySpec[] = [
   {
     by: "trust-desk",
     action: "block",
-    target: CHANGE,
-    detail: { ids: 1, some: [BLOB], reason: '<a href="javascript:alert(1)">see</a>' },
+    target: SAMPLE_CHANGE_ID,
+    detail: { ids: 1, some: [SAMPLE_BLOB_ID], reason: '<a href="javascript:alert(1)">see</a>' },
   },
   { by: "ops-oncall", action: "key.rotate", target: "80zvfasma4", detail: { name: "ci-deploy" } },
   {
@@ -90,33 +104,43 @@ const LATEST: readonly EntrySpec[] = [
     outcome: "refused",
     count: 3,
   },
-  { by: "", action: "file.serve", target: "", detail: { files: 1, some: [BLOB] } },
+  { by: "", action: "file.serve", target: "", detail: { files: 1, some: [SAMPLE_BLOB_ID] } },
   { by: "ops-oncall", action: "link.create", target: "vlt_talks" },
 ];
 
-const FILLER: readonly EntrySpec[] = [
-  { by: "ci-deploy", action: "purge", target: CHANGE, detail: { ids: 1, some: [BLOB] } },
+const FILLER_ENTRIES: readonly EntrySpec[] = [
+  {
+    by: "ci-deploy",
+    action: "purge",
+    target: SAMPLE_CHANGE_ID,
+    detail: { ids: 1, some: [SAMPLE_BLOB_ID] },
+  },
   {
     by: "docs-bot",
     action: "file.upload",
-    target: file(102),
+    target: mockFileId(102),
     detail: { vault: "docs", name: "notes.txt" },
   },
-  { by: "", action: "certify", target: CHANGE, detail: { ids: 1, files: 1, some: [BLOB] } },
+  {
+    by: "",
+    action: "certify",
+    target: SAMPLE_CHANGE_ID,
+    detail: { ids: 1, files: 1, some: [SAMPLE_BLOB_ID] },
+  },
 ];
 
 /** Builds the log oldest first, as in an export. */
 function buildLog(): { entries: AuditEntry[]; lines: string[] } {
   const [entries, lines]: [AuditEntry[], string[]] = [[], []];
-  let previous = FLOOR.hash;
-  for (let seq = FIRST; seq <= LAST; seq += 1) {
-    const age = LAST - seq;
-    const spec = LATEST[age] ?? FILLER[age % FILLER.length];
+  let previous = RETENTION_FLOOR.hash;
+  for (let seq = FIRST_SEQ; seq <= LAST_SEQ; seq += 1) {
+    const age = LAST_SEQ - seq;
+    const spec = LATEST_ENTRIES[age] ?? FILLER_ENTRIES[age % FILLER_ENTRIES.length];
     if (!spec) continue;
     const detail = JSON.stringify(spec.detail ?? {});
     const line = {
       seq,
-      atMs: Math.round(NOW - (spec.ago ?? 2 + age * 2) * MINUTE),
+      atMs: Math.round(NOW - (spec.ago ?? 2 + age * 2) * MINUTE_MS),
       class: spec.kind ?? (spec.by ? "operation" : "system"),
       action: spec.action,
       outcome: spec.outcome ?? "done",
@@ -127,7 +151,7 @@ function buildLog(): { entries: AuditEntry[]; lines: string[] } {
       target: spec.target,
       count: spec.count ?? 1,
     };
-    const hash = digest({ ...line, previous }, detail);
+    const hash = computeEntryHash({ ...line, previous }, detail);
     lines.push(
       `${JSON.stringify(line).slice(0, -1)},"detail":${detail},"previous":"${previous}","hash":"${hash}"}`,
     );
@@ -137,14 +161,16 @@ function buildLog(): { entries: AuditEntry[]; lines: string[] } {
     previous = hash;
   }
   lines.push(
-    JSON.stringify({ head: { seq: LAST, atMs: NOW, hash: previous, floor: FLOOR, issuer: "" } }),
+    JSON.stringify({
+      head: { seq: LAST_SEQ, atMs: NOW, hash: previous, floor: RETENTION_FLOOR, issuer: "" },
+    }),
   );
   return { entries, lines };
 }
 
 let cachedLog: ReturnType<typeof buildLog> | undefined;
 
-function log() {
+function getAuditLog() {
   cachedLog ??= buildLog();
   return cachedLog;
 }
@@ -162,9 +188,9 @@ export const handlers: MockHandlers = {
       (!rest.target || entry.target === rest.target) &&
       (!rest.requestId || entry.requestId === rest.requestId) &&
       (!cursor || entry.seq < Number(cursor));
-    const found = log().entries.filter(matches).reverse();
+    const found = getAuditLog().entries.filter(matches).reverse();
     const items = found.slice(0, Number(limit ?? 100));
     return { items, next: found.length > items.length ? String(items.at(-1)?.seq) : null };
   },
-  exportAudit: () => `${log().lines.join("\n")}\n`,
+  exportAudit: () => `${getAuditLog().lines.join("\n")}\n`,
 };

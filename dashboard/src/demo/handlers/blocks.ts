@@ -2,25 +2,36 @@
 
 import type { Block } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { HOSTILE } from "../hostile";
+import { HOSTILE_STRINGS } from "../hostile";
 import { mockState } from "../mock-state";
-import { ago, MINUTE } from "../scenario";
-import { commit } from "./purges";
+import { isoTimeAgo, MINUTE_MS } from "../scenario";
+import { recordChange } from "./purges";
 
 const getId = (index: number) =>
   `${index.toString(36).padStart(3, "B")}kzPNKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCXA`;
 
-const REASONS = ["takedown 2026-311", "court order 2026/117", ...Object.values(HOSTILE), ""];
+const BLOCK_REASONS = [
+  "takedown 2026-311",
+  "court order 2026/117",
+  ...Object.values(HOSTILE_STRINGS),
+  "",
+];
 
 const blocks = mockState(
   () =>
     new Map<string, Block>(
       Array.from({ length: 1_204 }, (_, index): [string, Block] => {
         const id = getId(index);
-        const reason = index < 12 ? REASONS[index % REASONS.length] : "takedown 2026-311";
+        const reason =
+          index < 12 ? BLOCK_REASONS[index % BLOCK_REASONS.length] : "takedown 2026-311";
         return [
           id,
-          { id, reason: reason ?? "", by: "trust-desk", blockedAt: ago((21 + index) * MINUTE) },
+          {
+            id,
+            reason: reason ?? "",
+            by: "trust-desk",
+            blockedAt: isoTimeAgo((21 + index) * MINUTE_MS),
+          },
         ];
       }),
     ),
@@ -28,13 +39,13 @@ const blocks = mockState(
 
 export const isBlocked = (id: string) => blocks.value.has(id);
 
-const PAGE = 1_000;
+const PAGE_SIZE = 1_000;
 
 export const handlers: MockHandlers = {
   listBlocks: ({ cursor }) => {
     const from = Number(cursor ?? 0);
-    const items = [...blocks.value.values()].slice(from, from + PAGE);
-    return { items, next: from + PAGE < blocks.value.size ? String(from + PAGE) : null };
+    const items = [...blocks.value.values()].slice(from, from + PAGE_SIZE);
+    return { items, next: from + PAGE_SIZE < blocks.value.size ? String(from + PAGE_SIZE) : null };
   },
   importBlocks: ({ body, dryRun, lenient, reason }) => {
     const lines = String(body).split("\n").filter(Boolean);
@@ -66,16 +77,16 @@ export const handlers: MockHandlers = {
         problem: "does not contain an ID",
       })),
       notServed: { hashed: 0, ipfs: 0, ipns: 0 },
-      changes: isDry || fresh.length === 0 ? [] : [commit("block", fresh.length)],
+      changes: isDry || fresh.length === 0 ? [] : [recordChange("block", fresh.length)],
     };
   },
   block: ({ id, body }) => {
     const blockedAt = new Date().toISOString();
     blocks.value.set(id, { id, reason: body?.reason ?? "", by: "ops-oncall", blockedAt });
-    return { change: commit("block", 1) };
+    return { change: recordChange("block", 1) };
   },
   unblock: ({ id }) => {
     blocks.value.delete(id);
-    return { change: commit("unblock", 1) };
+    return { change: recordChange("unblock", 1) };
   },
 };

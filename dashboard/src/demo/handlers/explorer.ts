@@ -3,16 +3,21 @@
 import type { Explanation, Holding, NodeHolding } from "@wcdn/client";
 import { setEdgeFetch } from "@/pages/explorer/edges";
 import type { MockHandlers } from "../control-plane";
-import { ago, MINUTE, NODES } from "../scenario";
+import { isoTimeAgo, MINUTE_MS, NODES } from "../scenario";
 import { isBlocked } from "./blocks";
 import { isPinned } from "./pins";
 
-const SIZE = 48_204_118;
+const BLOB_SIZE_BYTES = 48_204_118;
 
-function holdingOf(node: string, region: string): Holding {
+function mockNodeHolding(node: string, region: string): Holding {
   const isFirst = node.endsWith("-1") || node.endsWith("-2");
-  const base = { blocked: false, pinned: false, length: SIZE, contentType: "video/webm" };
-  const fetched = { ...base, insertedAt: ago(64 * MINUTE) };
+  const base = {
+    blocked: false,
+    pinned: false,
+    length: BLOB_SIZE_BYTES,
+    contentType: "video/webm",
+  };
+  const fetched = { ...base, insertedAt: isoTimeAgo(64 * MINUTE_MS) };
   if (node === "asia-pacific-4") return { ...base, tier: "filling" };
   // The blob was never requested in this region.
   if (region === "sa-east") return { ...base, length: 0, tier: null };
@@ -21,16 +26,16 @@ function holdingOf(node: string, region: string): Holding {
   return { ...fetched, tier: "memory", verified };
 }
 
-function explain(id: string): Explanation {
+function mockExplanation(id: string): Explanation {
   const nodes = NODES.map(({ node, region, state }): NodeHolding => {
     if (state !== "live")
       return { node, region, unanswered: "the node did not respond within 2 s" };
-    return { node, region, holding: holdingOf(node, region) };
+    return { node, region, holding: mockNodeHolding(node, region) };
   });
   return { id, nodes, blocked: isBlocked(id), pinned: isPinned(id) };
 }
 
-const TIERS: Record<string, readonly [source: string, ms: string]> = {
+const CACHE_TIER_BY_REGION: Record<string, readonly [source: string, ms: string]> = {
   "eu-west": ["memory", "0.412"],
   "us-west": ["memory", "0.518"],
   "asia-pacific": ["redis", "1.704"],
@@ -40,7 +45,7 @@ const TIERS: Record<string, readonly [source: string, ms: string]> = {
 setEdgeFetch(async (input) => {
   const { hostname, pathname } = new URL(String(input));
   const node = hostname.split(".")[0] ?? "";
-  const [source, ms] = TIERS[node.replace(/-\d+$/, "")] ?? ["memory", "0.4"];
+  const [source, ms] = CACHE_TIER_BY_REGION[node.replace(/-\d+$/, "")] ?? ["memory", "0.4"];
   const id = pathname.split("/").at(-1) ?? "";
   if (isBlocked(id)) {
     const error = {
@@ -55,7 +60,7 @@ setEdgeFetch(async (input) => {
     "accept-ranges": "bytes",
     "cache-control": "public, max-age=31536000, immutable",
     "cache-status": `"${node}"; ${isHit ? "hit" : "fwd=miss; fwd-status=200; stored"}; detail=full`,
-    "content-range": `bytes 0-0/${SIZE}`,
+    "content-range": `bytes 0-0/${BLOB_SIZE_BYTES}`,
     "content-type": "video/webm",
     etag: `"${id}"`,
     "server-timing": `edge;dur=${ms};desc=${source}`,
@@ -67,26 +72,32 @@ setEdgeFetch(async (input) => {
 });
 
 export const handlers: MockHandlers = {
-  explain: ({ id }) => explain(id),
+  explain: ({ id }) => mockExplanation(id),
   getBlob: ({ id }) => ({
     id,
     blocked: isBlocked(id),
     pinned: isPinned(id),
     contentType: "video/webm",
-    length: SIZE,
+    length: BLOB_SIZE_BYTES,
     regions: ["asia-pacific", "eu-west", "us-west"],
     verified: "full",
   }),
-  preload: ({ body }) => preload(body.regions ?? []),
-  getPreload: () => preload(["sa-east"]),
+  preload: ({ body }) => mockPreloadJob(body.regions ?? []),
+  getPreload: () => mockPreloadJob(["sa-east"]),
 };
 
-function preload(regions: readonly string[]) {
+function mockPreloadJob(regions: readonly string[]) {
   return {
     id: "pre_3m8v2k5x7z",
     begunAt: new Date().toISOString(),
     failures: [],
-    regions: regions.map((region) => ({ region, wanted: 1, done: 1, failed: 0, bytes: SIZE })),
+    regions: regions.map((region) => ({
+      region,
+      wanted: 1,
+      done: 1,
+      failed: 0,
+      bytes: BLOB_SIZE_BYTES,
+    })),
     settled: true,
   };
 }

@@ -4,7 +4,7 @@ import type { File, Vault, Version } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { DAY, mockFile, VAULTS, vault } from "../fixtures";
 import { mockState } from "../mock-state";
-import { ago, NOW, REGIONS } from "../scenario";
+import { isoTimeAgo, NOW, REGIONS } from "../scenario";
 
 const expiringSoon = { endsAt: new Date(NOW + 9 * DAY).toISOString() };
 
@@ -38,7 +38,7 @@ const files = mockState((): File[] => [
   mockFile(12, "חוזה – שכירות.pdf", 310_000, { contentType: "application/pdf" }),
   mockFile(13, `it's "quoted" & 'more' \`rm -rf\`.txt`, 12),
   mockFile(14, `${"long-".repeat(50)}.txt`.slice(-255), 7),
-  mockFile(15, "old/desktop-4.1.dmg", 2.09e8, { trashedAt: ago(2 * DAY), urlsByName: {} }),
+  mockFile(15, "old/desktop-4.1.dmg", 2.09e8, { trashedAt: isoTimeAgo(2 * DAY), urlsByName: {} }),
   mockFile(16, "2026/opening.webm", 1.94e9, {
     vault: "talks",
     vaultId: "vlt_talks",
@@ -54,7 +54,7 @@ const files = mockState((): File[] => [
 
 const vaults = mockState(() => VAULTS.map((vault) => ({ ...vault })));
 
-const find = (id: string): File => {
+const findFile = (id: string): File => {
   const file = files.value.find((file) => file.id === id);
   if (!file) throw new MockApiError(404, "FILE_UNKNOWN", "file not found");
   return file;
@@ -74,12 +74,12 @@ const updateFiles = (ids: readonly string[], change: (file: File) => File | unde
   return ids.map((id) => ({ file: id, id }));
 };
 
-const purge = {
+const samplePurge = {
   id: "chg_06h1m438dp3rqpac6ztgkdt5",
   by: "ops-oncall",
   kind: "purge",
   ids: 3,
-  committedAt: ago(0),
+  committedAt: isoTimeAgo(0),
 };
 
 export const handlers: MockHandlers = {
@@ -106,9 +106,9 @@ export const handlers: MockHandlers = {
     const { name, files: count } = findVault(id);
     vaults.value = vaults.value.filter((vault) => vault.name !== name);
     files.value = files.value.filter((file) => file.vault !== name);
-    return { files: count, changes: count > 0 ? [purge] : [] };
+    return { files: count, changes: count > 0 ? [samplePurge] : [] };
   },
-  rotateLinkKey: () => ({ number: 2, change: { ...purge, kind: "names" } }),
+  rotateLinkKey: () => ({ number: 2, change: { ...samplePurge, kind: "names" } }),
   listFiles: ({ vault, q = "", tag, prefix = "", blobId, trashed, delimiter }) => {
     const items = files.value.filter(
       (file) =>
@@ -124,37 +124,40 @@ export const handlers: MockHandlers = {
     const folders = [...new Set(items.map(folderOf))].filter(Boolean);
     return { items: items.filter((file) => !folderOf(file)), folders, next: null };
   },
-  getFile: ({ id }) => find(id),
+  getFile: ({ id }) => findFile(id),
   listVersions: ({ id }) => {
-    const file = find(id);
+    const file = findFile(id);
     return {
       items: Array.from({ length: file.versions }, (_, index): Version => {
         const version = file.versions - index;
         const blobId = `${version}${file.blobId?.slice(1)}`;
-        return { ...file, version, blobId, uploadedAt: ago(index * DAY + 4 * DAY) };
+        return { ...file, version, blobId, uploadedAt: isoTimeAgo(index * DAY + 4 * DAY) };
       }),
       next: null,
     };
   },
   updateFile: ({ id, body }) => {
     updateFiles([id], (file) => ({ ...file, ...(body as Partial<File>) }));
-    return find(id);
+    return findFile(id);
   },
   useVersion: ({ id, body: { version } }) => {
     updateFiles([id], (file) => ({ ...file, version }));
-    return find(id);
+    return findFile(id);
   },
   retryFile: ({ id }) => {
     updateFiles([id], (file) => ({ ...file, status: "received", problem: null }));
-    return find(id);
+    return findFile(id);
   },
   trashFiles: ({ body }) => ({
-    results: updateFiles(body.files, (file) => ({ ...file, trashedAt: ago(0) })),
+    results: updateFiles(body.files, (file) => ({ ...file, trashedAt: isoTimeAgo(0) })),
   }),
   restoreFiles: ({ body }) => ({
     results: updateFiles(body.files, (file) => ({ ...file, trashedAt: null })),
   }),
-  deleteFiles: ({ body }) => ({ purge, results: updateFiles(body.files, () => undefined) }),
+  deleteFiles: ({ body }) => ({
+    purge: samplePurge,
+    results: updateFiles(body.files, () => undefined),
+  }),
   createLink: ({ body: { vault, path = "" } }) => {
     const link = `/cdn/l/1798761600~1~f~2C5q0n3vQbM/${vault}/${encodeURI(path)}`;
     return {

@@ -5,7 +5,7 @@ import { MockApiError, type MockHandlers } from "../control-plane";
 import { mockState } from "../mock-state";
 import { NODES } from "../scenario";
 
-const HEAD = "1795733607446:8851";
+const EVENT_LOG_HEAD = "1795733607446:8851";
 
 const nodes = mockState(() => new Map(NODES.map((node) => [node.node, node])));
 
@@ -18,7 +18,7 @@ function patchNode(id: string, to: Pick<Node, "cordoned" | "cordonReason">): Nod
 }
 
 export const handlers: MockHandlers = {
-  listNodes: () => ({ head: HEAD, items: [...nodes.value.values()] }),
+  listNodes: () => ({ head: EVENT_LOG_HEAD, items: [...nodes.value.values()] }),
   cordonNode: ({ id, body }) =>
     patchNode(id, { cordoned: true, cordonReason: body?.reason || "cordoned manually" }),
   uncordonNode: ({ id }) => patchNode(id, { cordoned: false, cordonReason: null }),

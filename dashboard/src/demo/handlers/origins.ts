@@ -3,9 +3,9 @@
 import type { Cell, Origin, OriginHealth, Probe } from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
 import { mockState } from "../mock-state";
-import { ago, EJECTED_AT, MINUTE, NOW } from "../scenario";
+import { EJECTED_AT, isoTimeAgo, MINUTE_MS, NOW } from "../scenario";
 
-const NAMES = [
+const ORIGIN_NAMES = [
   "baltic",
   "sierra",
   "fjord",
@@ -18,11 +18,11 @@ const NAMES = [
 ];
 const CORRUPT_DATA_REASON = "returned data that does not match the blob ID";
 /** An origin's operator controls its error messages, so every page must render them as plain text. */
-const HOSTILE = `returned HTTP 500: "><script>alert('wcdn')</script> \u202etxt.exe ${"and-so-on-".repeat(30)}`;
+const HOSTILE_ERROR = `returned HTTP 500: "><script>alert('wcdn')</script> \u202etxt.exe ${"and-so-on-".repeat(30)}`;
 
-const pool = mockState(() => ({
+const originPool = mockState(() => ({
   revision: 12,
-  origins: NAMES.map(
+  origins: ORIGIN_NAMES.map(
     (name): Origin => ({
       name,
       url: `https://agg.${name}.example`,
@@ -36,33 +36,33 @@ const pool = mockState(() => ({
 }));
 
 export const handlers: MockHandlers = {
-  getOrigins: () => pool.value,
+  getOrigins: () => originPool.value,
   setOrigins: ({ body }) => {
     const { origins, publishers = [] } = body;
-    pool.value = { revision: pool.value.revision + 1, origins, publishers };
+    originPool.value = { revision: originPool.value.revision + 1, origins, publishers };
     const change = {
       id: "chg_06h1m438dp3rqpac6ztgkdt5",
       kind: "origins",
       by: "ops-oncall",
       ids: 0,
     };
-    return { pool: pool.value, change };
+    return { pool: originPool.value, change };
   },
   getOriginHealth: ({ name }) => ({
-    revision: pool.value.revision,
-    items: origins().filter((origin) => !name || origin.name === name),
+    revision: originPool.value.revision,
+    items: allOriginHealth().filter((origin) => !name || origin.name === name),
   }),
   probeOrigins: ({ body }) => ({
-    items: [...pool.value.origins, ...pool.value.publishers]
+    items: [...originPool.value.origins, ...originPool.value.publishers]
       .filter(({ name }) => !body?.names?.length || body.names.includes(name))
       .map(({ name }) => ({
         name,
-        kind: pool.value.origins.some((origin) => origin.name === name)
+        kind: originPool.value.origins.some((origin) => origin.name === name)
           ? "aggregator"
           : "publisher",
         probe: {
           asked: "read",
-          at: ago(0),
+          at: isoTimeAgo(0),
           result: name === "quay" ? "error" : "ok",
           tookUs: 96_000,
         },
@@ -70,14 +70,18 @@ export const handlers: MockHandlers = {
   }),
 };
 
-export function origins(): OriginHealth[] {
+export function allOriginHealth(): OriginHealth[] {
   return [
-    ...pool.value.origins.map((origin, index) => health(origin, "aggregator", index)),
-    ...pool.value.publishers.map((origin, index) => health(origin, "publisher", index)),
+    ...originPool.value.origins.map((origin, index) =>
+      mockOriginHealth(origin, "aggregator", index),
+    ),
+    ...originPool.value.publishers.map((origin, index) =>
+      mockOriginHealth(origin, "publisher", index),
+    ),
   ];
 }
 
-function health(
+function mockOriginHealth(
   { name, url, ejected, reason }: Origin,
   kind: string,
   position: number,
@@ -93,8 +97,10 @@ function health(
         ? "degraded"
         : "healthy";
   const cause =
-    reason ?? (isDegraded ? HOSTILE : isOutOfFunds ? "the wallet has no WAL left" : null);
-  const since = returnedCorruptData ? new Date(EJECTED_AT).toISOString() : ago(9_000 * MINUTE);
+    reason ?? (isDegraded ? HOSTILE_ERROR : isOutOfFunds ? "the wallet has no WAL left" : null);
+  const since = returnedCorruptData
+    ? new Date(EJECTED_AT).toISOString()
+    : isoTimeAgo(9_000 * MINUTE_MS);
   return {
     name,
     kind,
@@ -106,18 +112,18 @@ function health(
     since,
     liedAt: returnedCorruptData ? since : null,
     p50Us: isOutOfFunds ? null : 41_000 + position * 6_000,
-    probedAt: ago(12_000),
-    probes: probes(name, cause),
+    probedAt: isoTimeAgo(12_000),
+    probes: mockProbes(name, cause),
     strip: healthTimeline(name, position),
-    regions: kind === "publisher" ? [] : traffic(returnedCorruptData, position),
+    regions: kind === "publisher" ? [] : mockRegionTraffic(returnedCorruptData, position),
     changes:
       returnedCorruptData || isOutOfFunds
         ? [{ at: since, from: "healthy", to: state, reason: cause }]
         : name === "mesa"
           ? [
-              { at: ago(600 * MINUTE), from: "ejected", to: "healthy", reason: null },
+              { at: isoTimeAgo(600 * MINUTE_MS), from: "ejected", to: "healthy", reason: null },
               {
-                at: ago(735 * MINUTE),
+                at: isoTimeAgo(735 * MINUTE_MS),
                 from: "healthy",
                 to: "ejected",
                 reason: "returned HTTP 503",
@@ -127,7 +133,7 @@ function health(
   };
 }
 
-function probes(name: string, reason: string | null): Probe[] {
+function mockProbes(name: string, reason: string | null): Probe[] {
   return Array.from({ length: 8 }, (_, index): Probe => {
     const isPublisher = name === "quay" || name === "harbour";
     const probeType = isPublisher ? "alive" : (["read", "absent", "verify"][index % 3] ?? "read");
@@ -136,7 +142,7 @@ function probes(name: string, reason: string | null): Probe[] {
     const result = !hasFailed ? "ok" : name === "baltic" ? "lied" : "error";
     const probe = {
       asked: probeType,
-      at: ago(12_000 + index * 150_000),
+      at: isoTimeAgo(12_000 + index * 150_000),
       result,
       tookUs: 41_000 + index * 7_300,
     };
@@ -147,9 +153,9 @@ function probes(name: string, reason: string | null): Probe[] {
 /** Builds the health timeline. The last interval is still in progress. */
 function healthTimeline(name: string, position: number): Cell[] {
   return Array.from({ length: 96 }, (_, index) => {
-    const from = ago((96 - index) * 15 * MINUTE);
+    const from = isoTimeAgo((96 - index) * 15 * MINUTE_MS);
     const isBad =
-      (name === "baltic" && NOW - (95 - index) * 15 * MINUTE > EJECTED_AT) ||
+      (name === "baltic" && NOW - (95 - index) * 15 * MINUTE_MS > EJECTED_AT) ||
       (name === "mesa" && index > 46 && index < 56) ||
       name === "quay";
     const isDegraded = name === "sierra" && [26, 30, 31, 52, 60, 61, 80].includes(index);
@@ -159,7 +165,10 @@ function healthTimeline(name: string, position: number): Cell[] {
   });
 }
 
-function traffic(returnedCorruptData: boolean, position: number): OriginHealth["regions"] {
+function mockRegionTraffic(
+  returnedCorruptData: boolean,
+  position: number,
+): OriginHealth["regions"] {
   return ["eu-west", "us-west", "asia-pacific", "sa-east"].map((region, index) => {
     const requests = returnedCorruptData ? 3 : Math.round(9_400 / (position + 1) / (index + 1));
     return {

@@ -2,9 +2,17 @@
 
 import type { LiveTraffic, Traffic } from "@wcdn/client";
 import { type MockHandlers, type MockStreams, sleep } from "../control-plane";
-import { MINUTE, NODES, NOW, REGIONS, type Region, sumMetrics, trafficMetrics } from "../scenario";
+import {
+  MINUTE_MS,
+  type MockRegion,
+  NODES,
+  NOW,
+  REGIONS,
+  sumMetrics,
+  trafficMetrics,
+} from "../scenario";
 
-const HEAD = "1795733607446:8851";
+const EVENT_LOG_HEAD = "1795733607446:8851";
 
 export const handlers: MockHandlers = {
   getCaller: () => ({
@@ -25,7 +33,7 @@ export const handlers: MockHandlers = {
   }),
   getStatus: () => ({
     version: "0.1.0",
-    head: HEAD,
+    head: EVENT_LOG_HEAD,
     floorSeq: 1,
     nodesLive: 13,
     checksByProof: 1_204_811,
@@ -36,20 +44,20 @@ export const handlers: MockHandlers = {
     const regions = node
       ? singleNodeRegion(node)
       : REGIONS.filter(({ name }) => !region || name === region);
-    return traffic(Date.parse(from ?? ""), Date.parse(until ?? ""), regions);
+    return mockTraffic(Date.parse(from ?? ""), Date.parse(until ?? ""), regions);
   },
 };
 
 /** Returns the node's region, scaled down to one node's share of the traffic. */
-function singleNodeRegion(node: string): Region[] {
+function singleNodeRegion(node: string): MockRegion[] {
   const region = NODES.find((candidate) => candidate.node === node)?.region;
   const found = REGIONS.filter(({ name }) => name === region);
   return found.map((region) => ({ ...region, rate: region.rate / region.nodes }));
 }
 
-function traffic(from: number, until: number, regions: readonly Region[]): Traffic {
+function mockTraffic(from: number, until: number, regions: readonly MockRegion[]): Traffic {
   const length = until - from;
-  const stepS = length <= 360 * MINUTE ? 60 : length <= 10_080 * MINUTE ? 3_600 : 86_400;
+  const stepS = length <= 360 * MINUTE_MS ? 60 : length <= 10_080 * MINUTE_MS ? 3_600 : 86_400;
   const points = (begin: number) =>
     Array.from({ length: Math.floor(length / (stepS * 1_000)) }, (_, index) => {
       const at = begin + index * stepS * 1_000;
@@ -62,14 +70,14 @@ function traffic(from: number, until: number, regions: readonly Region[]): Traff
   return {
     points: now,
     stepS,
-    total: total(now),
-    before: total(points(from - length)),
+    total: sumTrafficPoints(now),
+    before: sumTrafficPoints(points(from - length)),
     completeUntil: new Date(Math.min(until, NOW)).toISOString(),
   };
 }
 
 /** Totals a time series. Unique viewers and latency percentiles cannot be summed. */
-function total(points: Traffic["points"]) {
+function sumTrafficPoints(points: Traffic["points"]) {
   const all = points.map((point) => point.figures);
   const mean = (values: number[]) =>
     Math.round(values.reduce((a, b) => a + b, 0) / Math.max(1, values.length));
@@ -86,8 +94,8 @@ export const streams: MockStreams = {
   async *liveEvents(signal) {
     yield {
       event: "begin",
-      id: HEAD,
-      data: { kind: "begin", all: false, ids: [], position: HEAD },
+      id: EVENT_LOG_HEAD,
+      data: { kind: "begin", all: false, ids: [], position: EVENT_LOG_HEAD },
     };
     while (!signal.aborted) await sleep(3_600_000, signal);
   },

@@ -2,15 +2,15 @@
 
 import type { Pin } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { HOSTILE } from "../hostile";
+import { HOSTILE_STRINGS } from "../hostile";
 import { mockState } from "../mock-state";
-import { ago, MINUTE } from "../scenario";
-import { commit } from "./purges";
+import { isoTimeAgo, MINUTE_MS } from "../scenario";
+import { recordChange } from "./purges";
 
 const getId = (index: number) =>
   `${index.toString(36).padStart(3, "P")}XgyMuh3kzPNKidoGyM9Bn0sjQw0jeHb6hoFFGiA`;
 
-const NOTES = ["front page", "fonts", "app.js 4.2", ...Object.values(HOSTILE), ""];
+const PIN_NOTES = ["front page", "fonts", "app.js 4.2", ...Object.values(HOSTILE_STRINGS), ""];
 
 const pins = mockState(
   () =>
@@ -25,9 +25,9 @@ const pins = mockState(
 function pinStatus(index: number): Omit<Pin, "id"> {
   const base = {
     by: index % 3 ? "ci-deploy" : "ops-oncall",
-    pinnedAt: ago((index + 1) * 37 * MINUTE),
+    pinnedAt: isoTimeAgo((index + 1) * 37 * MINUTE_MS),
   };
-  const note = NOTES[index % NOTES.length] ?? "";
+  const note = PIN_NOTES[index % PIN_NOTES.length] ?? "";
   const held = { expected: 8, held: 8, failed: 0, overBudget: 0, state: "held" };
   if (index === 41) {
     const reason = "asia-pacific-3 is unreachable";
@@ -59,10 +59,10 @@ export const handlers: MockHandlers = {
   pin: ({ id, body }) => {
     const note = body?.note ?? "";
     pins.value.set(id, { id, by: "ops-oncall", pinnedAt: new Date().toISOString(), note });
-    return { change: commit("pin", 1) };
+    return { change: recordChange("pin", 1) };
   },
   unpin: ({ id }) => {
     pins.value.delete(id);
-    return { change: commit("unpin", 1) };
+    return { change: recordChange("unpin", 1) };
   },
 };

@@ -2,12 +2,12 @@
 
 import type { AuditEntry, NodeReceipt, Receipt } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { HOSTILE } from "../hostile";
+import { HOSTILE_STRINGS } from "../hostile";
 import { mockState } from "../mock-state";
-import { ago, MINUTE, NODES, noise } from "../scenario";
+import { isoTimeAgo, MINUTE_MS, NODES, seededNoise } from "../scenario";
 import { handlers as log } from "./audit";
 
-const BLOBS = [
+const SAMPLE_BLOB_IDS = [
   "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8",
   "oJijZZEAU6oBTgTYIG9Z2wyXGt3MVgGiGiXr2VsXmOQ",
 ];
@@ -23,17 +23,17 @@ interface MockChange {
 
 /** Purges, newest first. Changes made during the demo are prepended. */
 const purges = mockState((): MockChange[] => [
-  mockChange("chg_06h9hdpt44egna0vs5gtfe96", 2, "ci-deploy", 3, { ids: 3, some: BLOBS }),
+  mockChange("chg_06h9hdpt44egna0vs5gtfe96", 2, "ci-deploy", 3, { ids: 3, some: SAMPLE_BLOB_IDS }),
   mockChange("chg_06h9hb2m1xk3w8c5p7r9j09t", 25, "docs-bot", 412, {
-    files: `vault ${JSON.stringify(HOSTILE.markup)}`,
+    files: `vault ${JSON.stringify(HOSTILE_STRINGS.markup)}`,
   }),
   mockChange("chg_06h9h7zz5t2v4b6n8m0qa7n3", 41, "ops-oncall", 1, {
     ids: 1,
-    some: [BLOBS[0]],
+    some: [SAMPLE_BLOB_IDS[0]],
     force: true,
   }),
-  mockChange("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE.bidiOverride, 640, {
-    files: `prefix ${JSON.stringify(HOSTILE.long)}`,
+  mockChange("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE_STRINGS.bidiOverride, 640, {
+    files: `prefix ${JSON.stringify(HOSTILE_STRINGS.long)}`,
   }),
   mockChange("chg_06h9g5w9q1s3d5f7g9h1pene", 308, "ops-oncall", 0, { all: true }),
 ]);
@@ -49,7 +49,7 @@ function mockChange(
 }
 
 /** Records a change made in the demo, so that it has a receipt. */
-export function commit(kind: string, ids: number) {
+export function recordChange(kind: string, ids: number) {
   const id = `chg_06h9j${purges.value.length.toString(36).padStart(2, "0")}x5d7f9h2k4m6p8r`;
   purges.value.unshift({
     id,
@@ -57,12 +57,12 @@ export function commit(kind: string, ids: number) {
     by: "ops-oncall",
     ids,
     kind,
-    detail: { ids, some: BLOBS },
+    detail: { ids, some: SAMPLE_BLOB_IDS },
   });
-  return changeOf(id);
+  return findChange(id);
 }
 
-function changeOf(id: string) {
+function findChange(id: string) {
   const item = purges.value.find((created) => created.id === id);
   if (!item) throw new MockApiError(404, "CHANGE_UNKNOWN", `change ${id} not found`);
   const position = `1795733607446:${8_860 - purges.value.indexOf(item)}`;
@@ -71,16 +71,16 @@ function changeOf(id: string) {
     kind: item.kind ?? "purge",
     by: item.by,
     ids: item.ids,
-    committedAt: ago(item.minutes * MINUTE),
+    committedAt: isoTimeAgo(item.minutes * MINUTE_MS),
     first: position,
     last: position,
   };
 }
 
-function receiptOf(id: string): Receipt {
-  const change = changeOf(id);
+function mockReceipt(id: string): Receipt {
+  const change = findChange(id);
   // The node became unreachable eight minutes ago, so it applied only earlier purges.
-  const isLate = Date.parse(change.committedAt) > Date.now() - 8 * MINUTE;
+  const isLate = Date.parse(change.committedAt) > Date.now() - 8 * MINUTE_MS;
   const nodes = NODES.map(({ node, region, state }, index): NodeReceipt => {
     if (isLate && state !== "live") return { node, region, state: "unconfirmed" };
     const distance = { "eu-west": 31, "us-west": 84, "asia-pacific": 142, "sa-east": 118 }[region];
@@ -88,7 +88,9 @@ function receiptOf(id: string): Receipt {
       node,
       region,
       state: "applied",
-      appliedAfterUs: Math.round(((distance ?? 50) + 9 * (1 + noise(index, change.ids))) * 1_000),
+      appliedAfterUs: Math.round(
+        ((distance ?? 50) + 9 * (1 + seededNoise(index, change.ids))) * 1_000,
+      ),
       outcome: {
         fillsMarked: 0,
         memoryRemoved: 1 + (index % 3),
@@ -104,23 +106,23 @@ function receiptOf(id: string): Receipt {
 
 export const handlers: MockHandlers = {
   listAudit: (params) => {
-    if (params.action === "purge") return { items: purges.value.map(entry) };
+    if (params.action === "purge") return { items: purges.value.map(toAuditEntry) };
     return log.listAudit?.(params) ?? { items: [] };
   },
-  getReceipt: ({ id }) => receiptOf(id),
-  getPurge: ({ id }) => receiptOf(id),
+  getReceipt: ({ id }) => mockReceipt(id),
+  getPurge: ({ id }) => mockReceipt(id),
   purge: ({ body }) => {
     const matched = body.ids?.length ?? (body.all ? 0 : 412);
     if (body.dryRun) return { matched };
-    return { matched, purge: commit("purge", matched) };
+    return { matched, purge: recordChange("purge", matched) };
   },
-  purgeOne: () => ({ purge: commit("purge", 1) }),
+  purgeOne: () => ({ purge: recordChange("purge", 1) }),
 };
 
-function entry({ id, by, detail, minutes }: MockChange, at: number): AuditEntry {
+function toAuditEntry({ id, by, detail, minutes }: MockChange, at: number): AuditEntry {
   return {
     seq: 1_842 - at * 7,
-    at: ago(minutes * MINUTE),
+    at: isoTimeAgo(minutes * MINUTE_MS),
     class: "operation",
     action: "purge",
     outcome: "done",

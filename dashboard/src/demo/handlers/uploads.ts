@@ -2,7 +2,7 @@
 
 import type { File as Stored } from "@wcdn/client";
 import { useSession } from "@/api/session";
-import { add, pause, useUploads } from "@/pages/uploads/queue";
+import { enqueueUploads, pauseUploads, useUploads } from "@/pages/uploads/queue";
 import { setTransport } from "@/pages/uploads/send";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { mockFile, VAULTS } from "../fixtures";
@@ -12,11 +12,11 @@ const TICK_MS = 200;
 const BYTES_PER_TICK = 7_600_000;
 
 /** Completed uploads: the resulting file, and the time its last byte arrived. */
-const completed = new Map<string, { at: number; file: Stored }>();
-const received = new Map<string, number>();
+const completedUploads = new Map<string, { at: number; file: Stored }>();
+const receivedBytes = new Map<string, number>();
 
 setTransport({
-  send(file, { vaultId, name, url = `/api/v1/uploads/upl_${received.size}` }, listener) {
+  send(file, { vaultId, name, url = `/api/v1/uploads/upl_${receivedBytes.size}` }, listener) {
     const id = url.split("/").at(-1) ?? "";
     if (name.endsWith(".exe")) {
       const refuse = () =>
@@ -24,19 +24,19 @@ setTransport({
       const timer = setTimeout(refuse, TICK_MS);
       return () => clearTimeout(timer);
     }
-    received.set(id, received.get(id) ?? 0);
+    receivedBytes.set(id, receivedBytes.get(id) ?? 0);
     listener.onUrl(url);
     const timer = setInterval(() => {
-      const sent = Math.min(file.size, (received.get(id) ?? 0) + BYTES_PER_TICK);
-      received.set(id, sent);
+      const sent = Math.min(file.size, (receivedBytes.get(id) ?? 0) + BYTES_PER_TICK);
+      receivedBytes.set(id, sent);
       listener.onProgress(sent);
       if (sent < file.size) return;
       clearInterval(timer);
       const vault =
         VAULTS.find((vault) => vault.id === vaultId)?.name ?? vaultId.replace("vlt_", "");
-      completed.set(id, {
+      completedUploads.set(id, {
         at: Date.now(),
-        file: mockFile(900 + completed.size, name, file.size, { vault }),
+        file: mockFile(900 + completedUploads.size, name, file.size, { vault }),
       });
       listener.onSuccess();
     }, TICK_MS);
@@ -47,7 +47,7 @@ setTransport({
 
 export const handlers: MockHandlers = {
   getUpload: ({ id }) => {
-    const upload = completed.get(id);
+    const upload = completedUploads.get(id);
     if (!upload) throw new MockApiError(404, "UPLOAD_UNKNOWN", "upload not found");
     return { id, received: upload.file.size, file: currentFile(upload) };
   },
@@ -95,8 +95,8 @@ if (import.meta.env.MODE === "demo") {
       const file = new File([], name, { lastModified: 0 });
       return { name, file: Object.defineProperty(file, "size", { value: size }) };
     });
-    add(files, { id: "vlt_releases", name: "releases" });
+    enqueueUploads(files, { id: "vlt_releases", name: "releases" });
     const paused = useUploads.getState().uploads.find(({ name }) => name.endsWith(".quilt"));
-    if (paused) pause([paused.id]);
+    if (paused) pauseUploads([paused.id]);
   });
 }

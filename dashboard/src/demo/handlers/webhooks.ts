@@ -3,10 +3,10 @@
 import type { Delivery, Webhook } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { mockState } from "../mock-state";
-import { ago, MINUTE } from "../scenario";
-import { HOSTILE } from "./keys";
+import { isoTimeAgo, MINUTE_MS } from "../scenario";
+import { HOSTILE_TEXT } from "./keys";
 
-const webhook = (id: string, name: string, overrides: Partial<Webhook> = {}): Webhook => ({
+const mockWebhook = (id: string, name: string, overrides: Partial<Webhook> = {}): Webhook => ({
   id,
   name,
   url: `https://${id}.example.com/wcdn`,
@@ -15,30 +15,30 @@ const webhook = (id: string, name: string, overrides: Partial<Webhook> = {}): We
   enabled: true,
   failures: 0,
   waiting: 0,
-  createdAt: ago(90_000 * MINUTE),
+  createdAt: isoTimeAgo(90_000 * MINUTE_MS),
   createdBy: "ops-oncall",
-  lastSuccessAt: ago(2 * MINUTE),
+  lastSuccessAt: isoTimeAgo(2 * MINUTE_MS),
   ...overrides,
 });
 
 const webhooks = mockState((): Webhook[] => [
-  webhook("whk_cms", "cms", { events: ["file.*", "vault.*"] }),
-  webhook("whk_pager", "pager", { events: ["system.*", "key.expiring"] }),
-  webhook("whk_ledger", "ledger", {
+  mockWebhook("whk_cms", "cms", { events: ["file.*", "vault.*"] }),
+  mockWebhook("whk_pager", "pager", { events: ["system.*", "key.expiring"] }),
+  mockWebhook("whk_ledger", "ledger", {
     enabled: false,
     disabledReason: "no successful delivery for 3 days: ledger.example.com timed out after 15 s",
     failures: 41,
     waiting: 1_204,
-    lastSuccessAt: ago(3 * 1_440 * MINUTE),
+    lastSuccessAt: isoTimeAgo(3 * 1_440 * MINUTE_MS),
   }),
-  webhook("whk_odd", HOSTILE, {
+  mockWebhook("whk_odd", HOSTILE_TEXT, {
     url: `https://example.com/${"a-long-path/".repeat(20)}?q=<b>`,
     events: ["custom.<script>", "file.certified"],
-    vaults: [HOSTILE],
+    vaults: [HOSTILE_TEXT],
   }),
 ]);
 
-const delivery = (index: number, overrides: Partial<Delivery> = {}): Delivery => ({
+const mockDelivery = (index: number, overrides: Partial<Delivery> = {}): Delivery => ({
   id: `msg_06h9rvqz6zf12zykve91z${100 + index}`,
   webhookId: "",
   event: ["file.certified", "file.uploaded", "cache.purged"][index % 3] ?? "",
@@ -46,15 +46,15 @@ const delivery = (index: number, overrides: Partial<Delivery> = {}): Delivery =>
   status: 204,
   tookMs: 31 + index,
   tries: 1,
-  createdAt: ago(index * 7 * MINUTE),
-  triedAt: ago(index * 7 * MINUTE),
+  createdAt: isoTimeAgo(index * 7 * MINUTE_MS),
+  triedAt: isoTimeAgo(index * 7 * MINUTE_MS),
   nextTryAt: null,
   answer: "",
   problem: null,
   body: {
     type: "file.certified",
-    timestamp: ago(index * 7 * MINUTE),
-    data: { id: "fil_06h9rvqz", name: index === 3 ? HOSTILE : "handbook.pdf", by: "docs-bot" },
+    timestamp: isoTimeAgo(index * 7 * MINUTE_MS),
+    data: { id: "fil_06h9rvqz", name: index === 3 ? HOSTILE_TEXT : "handbook.pdf", by: "docs-bot" },
   },
   ...overrides,
 });
@@ -62,8 +62,8 @@ const delivery = (index: number, overrides: Partial<Delivery> = {}): Delivery =>
 const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, index) => {
   if (index === 0) {
     const problem = "the endpoint timed out after 15 s";
-    const nextTryAt = ago(-4 * MINUTE);
-    return delivery(index, {
+    const nextTryAt = isoTimeAgo(-4 * MINUTE_MS);
+    return mockDelivery(index, {
       state: "waiting",
       status: null,
       tries: 2,
@@ -72,9 +72,9 @@ const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, index) => {
       nextTryAt,
     });
   }
-  if (index !== 3) return delivery(index);
-  const responseBody = `<html><script>alert("${HOSTILE}")</script>`;
-  return delivery(index, {
+  if (index !== 3) return mockDelivery(index);
+  const responseBody = `<html><script>alert("${HOSTILE_TEXT}")</script>`;
+  return mockDelivery(index, {
     state: "failed",
     status: 500,
     tries: 10,
@@ -83,15 +83,15 @@ const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, index) => {
   });
 });
 
-const find = (id: string): Webhook => {
+const findWebhook = (id: string): Webhook => {
   const found = webhooks.value.find((webhook) => webhook.id === id);
   if (!found) throw new MockApiError(404, "WEBHOOK_UNKNOWN", `webhook ${id} not found`);
   return found;
 };
 
-const SECRET = "whsec_bWFkZSB1cCBmb3IgdGhlIGRlbW8=";
+const SIGNING_SECRET = "whsec_bWFkZSB1cCBmb3IgdGhlIGRlbW8=";
 
-const hooks = mockState(() => [
+const purgeHooks = mockState(() => [
   {
     id: "hok_cms",
     name: "cms",
@@ -99,29 +99,36 @@ const hooks = mockState(() => [
     force: false,
     createdBy: "ops-oncall",
     networks: [],
-    usedAt: ago(19 * MINUTE),
+    usedAt: isoTimeAgo(19 * MINUTE_MS),
   },
-  { id: "hok_odd", name: HOSTILE, all: true, force: true, createdBy: "ci-deploy", networks: [] },
+  {
+    id: "hok_odd",
+    name: HOSTILE_TEXT,
+    all: true,
+    force: true,
+    createdBy: "ci-deploy",
+    networks: [],
+  },
 ]);
 
 export const handlers: MockHandlers = {
   listWebhooks: () => ({ items: webhooks.value }),
-  getWebhook: ({ id }) => find(id),
+  getWebhook: ({ id }) => findWebhook(id),
   createWebhook: ({ body }) => {
     if (!body.url.startsWith("https://"))
       throw new MockApiError(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);
     const { name, url, events = [], vaults = [] } = body;
-    const created = webhook(`whk_${webhooks.value.length}`, name, {
+    const created = mockWebhook(`whk_${webhooks.value.length}`, name, {
       url,
       events,
       vaults,
       lastSuccessAt: null,
     });
     webhooks.value = [...webhooks.value, created];
-    return { secret: SECRET, webhook: created };
+    return { secret: SIGNING_SECRET, webhook: created };
   },
   updateWebhook: ({ id, body }) => {
-    const base = find(id);
+    const base = findWebhook(id);
     const changed: Webhook = {
       ...base,
       name: body.name ?? base.name,
@@ -138,27 +145,27 @@ export const handlers: MockHandlers = {
     webhooks.value = webhooks.value.filter((webhook) => webhook.id !== id);
     return undefined;
   },
-  rotateWebhookSecret: () => ({ secret: SECRET }),
-  testWebhook: ({ id }) => delivery(1, { webhookId: id, event: "test" }),
+  rotateWebhookSecret: () => ({ secret: SIGNING_SECRET }),
+  testWebhook: ({ id }) => mockDelivery(1, { webhookId: id, event: "test" }),
   listDeliveries: ({ progress }) => ({
     items: DELIVERIES.filter(({ state }) => !progress || state === progress),
   }),
-  resendDelivery: ({ id }) => delivery(0, { id, state: "waiting" }),
-  listHooks: () => ({ items: hooks.value }),
+  resendDelivery: ({ id }) => mockDelivery(0, { id, state: "waiting" }),
+  listHooks: () => ({ items: purgeHooks.value }),
   createHook: ({ body: { name, all = false, force = false } }) => {
     const hook = {
-      id: `hok_${hooks.value.length}`,
+      id: `hok_${purgeHooks.value.length}`,
       name,
       all,
       force,
       createdBy: "ops-oncall",
       networks: [],
     };
-    hooks.value = [...hooks.value, hook];
-    return { hook, path: "/hooks/demo-token", secret: SECRET };
+    purgeHooks.value = [...purgeHooks.value, hook];
+    return { hook, path: "/hooks/demo-token", secret: SIGNING_SECRET };
   },
   deleteHook: ({ id }) => {
-    hooks.value = hooks.value.filter((item) => item.id !== id);
+    purgeHooks.value = purgeHooks.value.filter((item) => item.id !== id);
     return undefined;
   },
 };

@@ -11,7 +11,7 @@ import { SEVERITIES } from "./severity";
 import { words } from "./words";
 
 /** Settings of each channel type. A trailing `*` marks a required setting. */
-const SETTINGS: Record<string, readonly string[]> = {
+const SETTINGS_BY_CHANNEL_TYPE: Record<string, readonly string[]> = {
   slack: ["url*"],
   discord: ["url*"],
   email: ["smtp*", "from*", "to*", "user", "password", "tls", "ca"],
@@ -63,7 +63,7 @@ export function ChannelDialog({ channel, close }: Props) {
             value={kind}
             onChange={({ target }) => setKind(target.value)}
           >
-            {Object.keys(SETTINGS).map((value) => (
+            {Object.keys(SETTINGS_BY_CHANNEL_TYPE).map((value) => (
               <option key={value} value={value}>
                 {words.channelKinds[value]}
               </option>
@@ -71,7 +71,7 @@ export function ChannelDialog({ channel, close }: Props) {
           </Select>
         )}
       </Field>
-      {SETTINGS[kind]?.map((setting) => {
+      {SETTINGS_BY_CHANNEL_TYPE[kind]?.map((setting) => {
         const name = setting.replace("*", "");
         const shared = {
           name: `settings.${name}`,

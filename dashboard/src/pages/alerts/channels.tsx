@@ -16,7 +16,7 @@ import { UntrustedText } from "@/ui/untrusted-text";
 import { ChannelDialog } from "./channel-dialog";
 import { words } from "./words";
 
-export function Channels() {
+export function ChannelsPanel() {
   const channels = useApiQuery("listChannels", {}, { pollSeconds: 30 });
   const canEdit = useCanCall("setChannel");
   /** The channel being edited, or "new" while creating one. */
@@ -48,7 +48,7 @@ export function Channels() {
         {({ items }) => (
           <ul className="divide-y">
             {items.map((channel) => (
-              <Channel key={channel.name} channel={channel} edit={setEditing} remove={remove} />
+              <ChannelItem key={channel.name} channel={channel} edit={setEditing} remove={remove} />
             ))}
           </ul>
         )}
@@ -83,7 +83,7 @@ interface ChannelProps {
   remove: (name: string) => void;
 }
 
-function Channel({ channel, edit: setEditing, remove }: ChannelProps) {
+function ChannelItem({ channel, edit: setEditing, remove }: ChannelProps) {
   const { name, kind, least: minSeverity, problem, enabled = true } = channel;
   const canTest = useCanCall("testChannel");
   const canEdit = useCanCall("setChannel");

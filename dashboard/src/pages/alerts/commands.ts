@@ -1,28 +1,28 @@
 /** Builds the CLI commands for alert rules, channels and silences. */
 
 import type { AlertChannel, AlertRule } from "@wcdn/client";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 
 /** Settings that are passed as files: secrets, to keep them out of the shell history, and multiline values. */
 const FROM_FILES = ["password", "authorization", "routing_key", "headers", "body", "ca"];
 
 /** Builds the command for a rule, with only the options that differ from `before` or from the defaults. */
 export function ruleCommand(rule: AlertRule, before?: AlertRule): string {
-  const previous: Record<string, string> = before ? optionsOf(before) : { for: "0s" };
-  const changedOptions = Object.entries(optionsOf(rule)).filter(
+  const previous: Record<string, string> = before ? ruleCliOptions(before) : { for: "0s" };
+  const changedOptions = Object.entries(ruleCliOptions(rule)).filter(
     ([name, value]) => value !== (previous[name] ?? ""),
   );
   const isOn = rule.enabled ?? true;
   const channels = rule.channels ?? [];
   const channelsChanged = channels.join() !== (before?.channels ?? []).join();
-  return wcdn(before ? "alerts update" : "alerts create", [rule.name || "NAME"], {
+  return wcdnCommand(before ? "alerts update" : "alerts create", [rule.name || "NAME"], {
     ...Object.fromEntries(changedOptions),
     ...(channelsChanged && (channels.length > 0 ? { channel: channels } : { "any-channel": true })),
     ...(isOn !== (before?.enabled ?? true) && { [isOn ? "enable" : "disable"]: true }),
   });
 }
 
-function optionsOf(rule: AlertRule): Record<string, string> {
+function ruleCliOptions(rule: AlertRule): Record<string, string> {
   return {
     kind: rule.kind,
     metric: rule.figure,
@@ -42,7 +42,7 @@ export function channelCommand(channel: AlertChannel, before?: AlertChannel): st
     .map(([name, value]) => `${name}=${isFromFile(channel.kind, name) ? "@FILE" : value}`);
   const clearedSettings = Object.keys(previous).filter((name) => !(name in channel.settings));
   const isOn = channel.enabled ?? true;
-  return wcdn(
+  return wcdnCommand(
     before ? "alerts channels update" : "alerts channels create",
     [channel.name || "NAME", ...settings, ...clearedSettings.map((name) => `${name}=`)],
     {
@@ -64,7 +64,7 @@ export function silenceCommand(values: {
   for: string;
   reason: string;
 }): string {
-  return wcdn("alerts silence", values.rule ? [values.rule] : [], {
+  return wcdnCommand("alerts silence", values.rule ? [values.rule] : [], {
     subject: values.subject || undefined,
     for: values.for,
     reason: values.reason || "TEXT",

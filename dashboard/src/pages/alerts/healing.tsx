@@ -12,7 +12,7 @@ import { words } from "./words";
 /** Actor name of self-healing actions in the audit log. */
 const HEALING_ACTOR = "healing";
 
-export function Healing() {
+export function SelfHealingPanel() {
   return (
     <Panel
       title={words.healing}

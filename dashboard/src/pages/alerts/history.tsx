@@ -16,7 +16,7 @@ interface Props {
   open: (id: string) => void;
 }
 
-export function History({ items, pagination, openId, open }: Props) {
+export function AlertHistoryTable({ items, pagination, openId, open }: Props) {
   return (
     <DataTable
       label={words.resolvedTitle}

@@ -10,8 +10,8 @@ import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { Time } from "@/ui/value";
-import { Note } from "./note";
-import { Severity } from "./severity";
+import { AlertNote } from "./note";
+import { SeverityBadge } from "./severity";
 import { words } from "./words";
 
 interface Props {
@@ -46,7 +46,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
           <UntrustedText text={summary} />
         </h3>
         <p className="flex flex-wrap items-center gap-x-3 text-xs text-muted-foreground">
-          <Severity value={severity} />
+          <SeverityBadge value={severity} />
           <span>
             <Time at={beganAt} relative={!endedAt} />
             {beganAt &&
@@ -54,7 +54,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
               ` · ${formatDuration(Date.parse(endedAt) - Date.parse(beganAt))}`}
           </span>
           <span>{rule}</span>
-          {subject && <Subject value={subject} rule={rule} />}
+          {subject && <AlertSubject value={subject} rule={rule} />}
           {silenced ? (
             <Badge icon={BellOff}>{words.silenced}</Badge>
           ) : (
@@ -67,7 +67,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
         </p>
         {note && (
           <p className="mt-1 max-w-[92ch] break-words">
-            <Note>{note}</Note>
+            <AlertNote>{note}</AlertNote>
           </p>
         )}
       </div>
@@ -79,7 +79,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
 }
 
 /** Shows the alert's subject, linked to the Nodes page if the rule is about nodes, regions or disks. */
-function Subject({ value, rule }: { value: string; rule: string }) {
+function AlertSubject({ value, rule }: { value: string; rule: string }) {
   const isNodeRule = /^(node|region|disk)-/.test(rule);
   if (!isNodeRule) return <UntrustedText text={value} />;
   const search = rule.startsWith("disk-") ? { node: value } : { region: value };

@@ -3,7 +3,7 @@
 import { escapeInvisible } from "@/format/escape";
 import { UntrustedText } from "@/ui/untrusted-text";
 
-export function Note({ children }: { children: string }) {
+export function AlertNote({ children }: { children: string }) {
   const parts = escapeInvisible(children).split("`");
   // If a backtick is unmatched, render the note as plain text.
   if (parts.length % 2 === 0) return <UntrustedText text={children} />;

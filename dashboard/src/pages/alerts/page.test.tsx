@@ -1,17 +1,17 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 describe("the page of alerts", () => {
   it("says what to do about what is wrong", async () => {
-    await visit("/alerts");
+    await visitPage("/alerts");
     const panel = await screen.findByRole("region", { name: "Firing alerts" });
     expect(await within(panel).findByText(/If it was removed on purpose/)).toBeTruthy();
   });
 
   it("tells what came of a test", async () => {
-    await visit("/alerts");
+    await visitPage("/alerts");
     await userEvent.click(
       await screen.findByRole("button", { name: "Send test notification to ops" }),
     );
@@ -22,7 +22,7 @@ describe("the page of alerts", () => {
 
   it("silences an alert with a reason", async () => {
     const dialog: unknown[] = [];
-    await visit("/alerts", {
+    await visitPage("/alerts", {
       createSilence: ({ body }) => {
         dialog.push(body);
         return { id: "sil_1", reason: body.reason, createdBy: "ops-oncall" };
@@ -41,7 +41,7 @@ describe("the page of alerts", () => {
   });
 
   it("shows what people wrote as the text that it is", async () => {
-    const { container } = await visit("/alerts?id=alr_06h9rvqz6zf12zykve91z3yt");
+    const { container } = await visitPage("/alerts?id=alr_06h9rvqz6zf12zykve91z3yt");
     const panel = await screen.findByRole("region", { name: "Selected alert" });
     expect(within(panel).getByRole("heading", { level: 3 }).textContent).toContain("<img src=x");
     expect(container.querySelector("img")).toBeNull();

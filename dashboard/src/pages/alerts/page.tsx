@@ -8,18 +8,18 @@ import { useApiList, useApiQuery } from "@/api/calls";
 import { words as shellWords } from "@/shell/words";
 import { CloseButton } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
-import { Columns, Panel, PanelBody } from "@/ui/panel";
+import { Panel, PanelBody, TwoColumnLayout } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
-import { Channels } from "./channels";
-import { Healing } from "./healing";
-import { History } from "./history";
+import { ChannelsPanel } from "./channels";
+import { SelfHealingPanel } from "./healing";
+import { AlertHistoryTable } from "./history";
 import { AlertItem } from "./item";
-import { Rules } from "./rules";
-import { SilenceDialog, Silences } from "./silences";
+import { RulesPanel } from "./rules";
+import { SilenceDialog, SilencesPanel } from "./silences";
 import { alertsStatus } from "./status";
 import { words } from "./words";
 
-export function Alerts() {
+export function AlertsPage() {
   const { id } = useSearch({ from: "/alerts" });
   const navigate = useNavigate();
   const firingQuery = useApiQuery("listAlerts", {}, { pollSeconds: 10 });
@@ -73,12 +73,12 @@ export function Alerts() {
           {({ items }) => <div className="divide-y">{items.map(item)}</div>}
         </StateView>
       </Panel>
-      <Columns
+      <TwoColumnLayout
         aside={
           <>
-            <Channels />
-            <Silences onCreate={() => setSilenceTarget("new")} />
-            <Healing />
+            <ChannelsPanel />
+            <SilencesPanel onCreate={() => setSilenceTarget("new")} />
+            <SelfHealingPanel />
           </>
         }
       >
@@ -92,11 +92,13 @@ export function Alerts() {
               )
             }
           >
-            {() => <History items={resolved} pagination={all} openId={id} open={choose} />}
+            {() => (
+              <AlertHistoryTable items={resolved} pagination={all} openId={id} open={choose} />
+            )}
           </StateView>
         </Panel>
-        <Rules />
-      </Columns>
+        <RulesPanel />
+      </TwoColumnLayout>
       {silenceTarget && (
         <SilenceDialog alert={silenceTarget} close={() => setSilenceTarget(undefined)} />
       )}

@@ -13,12 +13,12 @@ import { Menu, MenuItem } from "@/ui/menu";
 import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { describeCondition } from "./condition";
-import { Note } from "./note";
+import { AlertNote } from "./note";
 import { RuleDialog } from "./rule-dialog";
 import { severityName } from "./severity";
 import { words } from "./words";
 
-export function Rules() {
+export function RulesPanel() {
   const rules = useApiQuery("listRules");
   const canEdit = useCanCall("setRule");
   /** The rule being edited, or "new" while creating one. */
@@ -35,7 +35,7 @@ export function Rules() {
       }
     >
       <StateView query={rules} resourceName={words.rulesNoun}>
-        {(data) => <List data={data} edit={canEdit ? setEditing : undefined} />}
+        {(data) => <RuleList data={data} edit={canEdit ? setEditing : undefined} />}
       </StateView>
       {editing && rules.data && (
         <RuleDialog
@@ -48,7 +48,7 @@ export function Rules() {
   );
 }
 
-function List({
+function RuleList({
   data,
   edit: setEditing,
 }: {
@@ -67,7 +67,7 @@ function List({
         id: "name",
         header: words.rule,
         sortKey: ({ name }) => name,
-        cell: (rule) => <Name rule={rule} />,
+        cell: (rule) => <RuleName rule={rule} />,
       },
       {
         id: "when",
@@ -78,7 +78,7 @@ function List({
             <span className="wrap-anywhere">{describeCondition(rule, data.figures)}</span>
             {rule.note && (
               <small className="line-clamp-3 text-xs wrap-anywhere text-muted-foreground">
-                <Note>{rule.note}</Note>
+                <AlertNote>{rule.note}</AlertNote>
               </small>
             )}
           </>
@@ -152,7 +152,7 @@ function List({
   );
 }
 
-function Name({ rule: { name, builtIn, enabled = true } }: { rule: AlertRule }) {
+function RuleName({ rule: { name, builtIn, enabled = true } }: { rule: AlertRule }) {
   return (
     <>
       <span className="break-words">{name}</span>

@@ -6,7 +6,7 @@ import { words } from "./words";
 
 export const SEVERITIES = ["notice", "warning", "critical"] as const;
 
-export function Severity({ value }: { value: string }) {
+export function SeverityBadge({ value }: { value: string }) {
   const name = words.severities[value] ?? value;
   if (value === "critical") return <Badge tone="bad">{name}</Badge>;
   if (value === "warning") return <Badge tone="warn">{name}</Badge>;

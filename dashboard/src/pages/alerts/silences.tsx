@@ -15,16 +15,16 @@ import { Time } from "@/ui/value";
 import { silenceCommand } from "./commands";
 import { words } from "./words";
 
-const INVALIDATES = { invalidates: ["listSilences" as const, "listAlerts" as const] };
+const SILENCE_MUTATION_OPTIONS = { invalidates: ["listSilences" as const, "listAlerts" as const] };
 
 const { form } = words;
 
-export function Silences({ onCreate }: { onCreate: () => void }) {
+export function SilencesPanel({ onCreate }: { onCreate: () => void }) {
   const silences = useApiQuery("listSilences", {}, { pollSeconds: 30 });
   const canCreate = useCanCall("createSilence");
   const canEnd = useCanCall("deleteSilence");
   const endMutation = useApiMutation("deleteSilence", {
-    ...INVALIDATES,
+    ...SILENCE_MUTATION_OPTIONS,
     successMessage: () => words.toasts.silenceEnded,
     errorMessage: words.toasts.endSilenceFailed,
   });
@@ -96,7 +96,7 @@ interface DialogProps {
 export function SilenceDialog({ alert, close }: DialogProps) {
   const rules = useApiQuery("listRules").data?.items ?? [];
   const silence = useApiMutation("createSilence", {
-    ...INVALIDATES,
+    ...SILENCE_MUTATION_OPTIONS,
     successMessage: () => words.toasts.silenced,
   });
   const submit = (fields: FormData) => {

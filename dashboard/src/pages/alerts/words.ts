@@ -1,8 +1,8 @@
 /** Text of the Alerts page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     firingTitle: "Firing alerts",
     noneFiring: "No alerts are firing.",

@@ -3,23 +3,23 @@
 import type { Key } from "@wcdn/client";
 
 /** Filter dimensions that the URL may set, narrowest first. */
-const DIMENSIONS = ["content", "node", "vault", "key", "region"] as const;
+const FILTER_DIMENSIONS = ["content", "node", "vault", "key", "region"] as const;
 
-export type Dimension = (typeof DIMENSIONS)[number];
+export type FilterDimension = (typeof FILTER_DIMENSIONS)[number];
 
-export type Filter = { [name in Dimension]?: string };
+export type AnalyticsFilter = { [name in FilterDimension]?: string };
 
 /** Returns the narrowest filter that is set. */
 export function activeFilter(
-  dimensions: { [name in Dimension]?: string | undefined },
-): [Dimension, string] | undefined {
-  const dimension = DIMENSIONS.find((name) => dimensions[name]);
+  dimensions: { [name in FilterDimension]?: string | undefined },
+): [FilterDimension, string] | undefined {
+  const dimension = FILTER_DIMENSIONS.find((name) => dimensions[name]);
   const value = dimension && dimensions[dimension];
   return dimension && value ? [dimension, value] : undefined;
 }
 
 /** Dimensions that can be ranked. The last three are estimated from a sample of requests. */
-export const RANKINGS = [
+export const RANKING_DIMENSIONS = [
   "content",
   "name",
   "vault",
@@ -30,20 +30,21 @@ export const RANKINGS = [
   "status",
 ] as const;
 
-export type Ranking = (typeof RANKINGS)[number];
+export type RankingDimension = (typeof RANKING_DIMENSIONS)[number];
 
 /** Returns the rankings available for a filter. `isRestricted` is set for a key restricted to some vaults. */
 export function availableRankings(
-  dimension: Dimension | undefined,
+  dimension: FilterDimension | undefined,
   isRestricted: boolean,
-): readonly Ranking[] {
+): readonly RankingDimension[] {
   if (dimension === "vault") return ["content", "name"];
-  if (dimension === "region") return RANKINGS.filter((kind) => kind !== "vault" && kind !== "key");
+  if (dimension === "region")
+    return RANKING_DIMENSIONS.filter((kind) => kind !== "vault" && kind !== "key");
   if (dimension !== undefined) return [];
-  return isRestricted ? ["content", "name", "vault"] : RANKINGS;
+  return isRestricted ? ["content", "name", "vault"] : RANKING_DIMENSIONS;
 }
 
-export const isSampled = (kind: Ranking) =>
+export const isSampled = (kind: RankingDimension) =>
   kind === "referrer" || kind === "country" || kind === "status";
 
 /** Returns whether a key is restricted to some tenants or vaults, and so cannot see regions and nodes. */

@@ -4,8 +4,8 @@ import { Link } from "@tanstack/react-router";
 import type { Traffic } from "@wcdn/client";
 import { formatChange, timeSeries } from "@/format/change";
 import { formatQuantity } from "@/format/numbers";
-import { Stat, Stats } from "@/ui/stat";
-import { METRIC_NAMES, METRICS, type Metric, type MetricName } from "./metrics";
+import { StatTile, StatTileRow } from "@/ui/stat";
+import { METRIC_NAMES, METRICS, type MetricDefinition, type MetricName } from "./metrics";
 import { words } from "./words";
 
 interface Props {
@@ -15,16 +15,16 @@ interface Props {
 
 export function KeyMetrics({ traffic, past }: Props) {
   return (
-    <Stats label={words.keyMetrics}>
+    <StatTileRow label={words.keyMetrics}>
       {METRIC_NAMES.map((name) => (
         <MetricStat key={name} name={name} traffic={traffic} past={past} />
       ))}
-    </Stats>
+    </StatTileRow>
   );
 }
 
 function MetricStat({ name, traffic, past }: Props & { name: MetricName }) {
-  const { getValue, format, kind, isDegraded }: Metric = METRICS[name];
+  const { getValue, format, kind, isDegraded }: MetricDefinition = METRICS[name];
   const seconds = traffic ? Math.max(1, traffic.points.length * traffic.stepS) : 1;
   const now = traffic ? getValue(traffic.total, seconds) : null;
   const before = traffic ? getValue(traffic.before, seconds) : null;
@@ -33,7 +33,7 @@ function MetricStat({ name, traffic, past }: Props & { name: MetricName }) {
   const toSeries = (traffic: Traffic | undefined) =>
     timeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
   return (
-    <Stat
+    <StatTile
       name={words.metrics[name]}
       value={traffic && (now === null ? { value: "–", unit: "" } : format(now))}
       change={changed}

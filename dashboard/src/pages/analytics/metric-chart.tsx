@@ -7,7 +7,7 @@ import { formatClock, formatDate, withZone } from "@/format/times";
 import { Chart } from "@/ui/chart";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { METRIC_NAMES, METRICS, type Metric, type MetricName } from "./metrics";
+import { METRIC_NAMES, METRICS, type MetricDefinition, type MetricName } from "./metrics";
 import { words } from "./words";
 
 interface Props {
@@ -18,7 +18,7 @@ interface Props {
 }
 
 export function MetricChart({ metricName, onSelect, traffic, past }: Props) {
-  const { getValue, format }: Metric = METRICS[metricName];
+  const { getValue, format }: MetricDefinition = METRICS[metricName];
   const { times, series } = useMemo(() => {
     const toSeries = (traffic: Traffic | undefined) =>
       timeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));

@@ -1,10 +1,17 @@
 /** Metrics that can be charted, with their formats and degradation thresholds. */
 
 import type { Figures } from "@wcdn/client";
-import { bitrate, count, micros, percent, type Quantity, rate } from "@/format/numbers";
-import { errorRate, hitRate, p95 } from "@/format/traffic";
+import {
+  bitrateQuantity,
+  countQuantity,
+  microsQuantity,
+  percentQuantity,
+  type Quantity,
+  rateQuantity,
+} from "@/format/numbers";
+import { errorRate, hitRate, p95LatencyUs } from "@/format/traffic";
 
-export interface Metric {
+export interface MetricDefinition {
   getValue: (figures: Figures, seconds: number) => number | null;
   format: (value: number) => Quantity;
   /** Format of a change: percentage points, relative percentage, or the metric's own unit. */
@@ -15,34 +22,34 @@ export interface Metric {
 export const METRICS = {
   requests: {
     getValue: ({ requests }, seconds) => requests / seconds,
-    format: rate,
+    format: rateQuantity,
     kind: "relative",
   },
   bytes: {
     getValue: ({ bytes }, seconds) => (bytes * 8) / seconds,
-    format: bitrate,
+    format: bitrateQuantity,
     kind: "relative",
   },
   hits: {
     getValue: hitRate,
-    format: percent,
+    format: percentQuantity,
     kind: "points",
     isDegraded: (now, before) => now < before - 0.005,
   },
   p95: {
-    getValue: p95,
-    format: micros,
+    getValue: p95LatencyUs,
+    format: microsQuantity,
     kind: "absolute",
     isDegraded: (now, before) => now > before * 1.2,
   },
   errors: {
     getValue: errorRate,
-    format: percent,
+    format: percentQuantity,
     kind: "points",
     isDegraded: (now, before) => now > before * 1.5 && now > 0.001,
   },
-  viewers: { getValue: ({ viewers }) => viewers || null, format: count, kind: "relative" },
-} as const satisfies Record<string, Metric>;
+  viewers: { getValue: ({ viewers }) => viewers || null, format: countQuantity, kind: "relative" },
+} as const satisfies Record<string, MetricDefinition>;
 
 export type MetricName = keyof typeof METRICS;
 

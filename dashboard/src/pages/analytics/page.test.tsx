@@ -1,11 +1,11 @@
 import { screen, waitFor } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 describe("the page of analytics", () => {
   it("keeps in its address what is looked at", async () => {
-    const { router } = await visit("/analytics?range=24h");
+    const { router } = await visitPage("/analytics?range=24h");
     await userEvent.click(await screen.findByRole("button", { name: "Referrers" }));
     await waitFor(() =>
       expect(router.state.location.search).toEqual({ range: "24h", top: "referrer" }),
@@ -15,7 +15,7 @@ describe("the page of analytics", () => {
 
   it("asks about one thing alone", async () => {
     const query: unknown[] = [];
-    await visit("/analytics?vault=photos&region=eu-west", {
+    await visitPage("/analytics?vault=photos&region=eu-west", {
       listTop: (getParams) => {
         query.push(getParams);
         return { items: [] };
@@ -27,7 +27,7 @@ describe("the page of analytics", () => {
   });
 
   it("leads from a name to its file", async () => {
-    await visit("/analytics?top=name");
+    await visitPage("/analytics?top=name");
     const link = await screen.findByRole("link", { name: "releases/latest/desktop.dmg" });
     const { pathname, searchParams } = new URL((link as HTMLAnchorElement).href);
     expect([pathname, searchParams.get("vault"), searchParams.get("q")]).toEqual([
@@ -38,7 +38,7 @@ describe("the page of analytics", () => {
   });
 
   it("shows names of strangers as the text that they are", async () => {
-    const { container } = await visit("/analytics");
+    const { container } = await visitPage("/analytics");
     expect(await screen.findByText(`drop/"><img src=x onerror=alert(1)>.png`)).toBeTruthy();
     expect(container.querySelector("img, b[onclick]")).toBeNull();
   });

@@ -4,7 +4,7 @@ import { useNavigate, useSearch } from "@tanstack/react-router";
 import { X } from "lucide-react";
 import { useSession } from "@/api/session";
 import { useTraffic } from "@/api/traffic";
-import { RANGES, useView } from "@/api/view";
+import { TIME_RANGES_MS, useViewFilter } from "@/api/view";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { Notice } from "@/ui/notice";
@@ -16,17 +16,17 @@ import { activeFilter, availableRankings, isRestrictedKey } from "./filter";
 import { KeyMetrics } from "./key-metrics";
 import { MetricChart } from "./metric-chart";
 import { parseMetricName } from "./metrics";
-import { Regions } from "./regions";
+import { RegionTrafficPanel } from "./regions";
 import { analyticsStatus } from "./status";
-import { Top } from "./top";
-import { Usage } from "./usage";
+import { TopItemsPanel } from "./top";
+import { MonthlyUsagePanel } from "./usage";
 import { words } from "./words";
 
-const MINUTE = 60_000;
+const MINUTE_MS = 60_000;
 
-export function Analytics() {
+export function AnalyticsPage() {
   const { measure, top, by, month, owner, ...dimensions } = useSearch({ from: "/analytics" });
-  const { region, range } = useView();
+  const { region, range } = useViewFilter();
   const navigate = useNavigate();
   const isKeyRestricted = useSession(({ key }) => isRestrictedKey(key));
   const dimension = activeFilter({ ...dimensions, region });
@@ -45,8 +45,10 @@ export function Analytics() {
   const kinds = availableRankings(dimension?.[0], isKeyRestricted);
   const kind = kinds.find((value) => value === top) ?? kinds[0];
   // Round to the minute, so that the query key is stable and the response stays cached.
-  const from = new Date(Math.floor(Date.now() / MINUTE) * MINUTE - RANGES[range]).toISOString();
-  const times = () => ({ from: new Date(Date.now() - RANGES[range]).toISOString() });
+  const from = new Date(
+    Math.floor(Date.now() / MINUTE_MS) * MINUTE_MS - TIME_RANGES_MS[range],
+  ).toISOString();
+  const times = () => ({ from: new Date(Date.now() - TIME_RANGES_MS[range]).toISOString() });
   return (
     <>
       <PageHeader
@@ -92,9 +94,9 @@ export function Analytics() {
           past={past.data}
         />
       )}
-      {!dimension && !isKeyRestricted && <Regions from={from} />}
+      {!dimension && !isKeyRestricted && <RegionTrafficPanel from={from} />}
       {kind && (
-        <Top
+        <TopItemsPanel
           kinds={kinds}
           kind={kind}
           by={by === "bytes" ? "bytes" : "requests"}
@@ -103,7 +105,7 @@ export function Analytics() {
           requests={data?.total.requests}
         />
       )}
-      <Usage month={month} owner={owner} onSelect={onSelect} />
+      <MonthlyUsagePanel month={month} owner={owner} onSelect={onSelect} />
     </>
   );
 }

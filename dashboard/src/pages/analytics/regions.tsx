@@ -10,11 +10,11 @@ import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
 import { Skeleton } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
-import { Value } from "@/ui/value";
-import { METRICS, type Metric, type MetricName } from "./metrics";
+import { QuantityValue } from "@/ui/value";
+import { METRICS, type MetricDefinition, type MetricName } from "./metrics";
 import { words } from "./words";
 
-interface Region {
+interface RegionRow {
   name: string;
   traffic: Traffic | undefined;
 }
@@ -30,12 +30,12 @@ const METRIC_COLUMNS: readonly (readonly [measure: MetricName, rank?: 2 | 3 | 4]
   ["errors", 3],
 ];
 
-export function Regions({ from }: { from: string }) {
+export function RegionTrafficPanel({ from }: { from: string }) {
   const top = useApiQuery("listTop", { kind: "region", from, limit: MAX_REGIONS });
   const names = useMemo(() => (top.data?.items ?? []).map(({ name }) => name).sort(), [top.data]);
   const traffic = useTrafficQueries(names.map((region) => ({ region })));
   if (names.length < 2) return null;
-  const regions = names.map((name, index): Region => ({ name, traffic: traffic[index]?.data }));
+  const regions = names.map((name, index): RegionRow => ({ name, traffic: traffic[index]?.data }));
   return (
     <Panel title={words.regions}>
       <Table label={words.regions} items={regions} columns={COLUMNS} getId={({ name }) => name} />
@@ -43,7 +43,7 @@ export function Regions({ from }: { from: string }) {
   );
 }
 
-const COLUMNS: readonly Column<Region>[] = [
+const COLUMNS: readonly Column<RegionRow>[] = [
   {
     id: "region",
     header: words.region,
@@ -62,13 +62,13 @@ const COLUMNS: readonly Column<Region>[] = [
     header: words.metrics[name],
     isNumeric: true,
     ...(rank && { hidePriority: rank }),
-    cell: ({ traffic }: Region) =>
+    cell: ({ traffic }: RegionRow) =>
       traffic ? <MetricCell traffic={traffic} metricName={name} /> : <Skeleton className="w-10" />,
   })),
 ];
 
 function MetricCell({ traffic, metricName }: { traffic: Traffic; metricName: MetricName }) {
-  const { getValue, format, kind, isDegraded }: Metric = METRICS[metricName];
+  const { getValue, format, kind, isDegraded }: MetricDefinition = METRICS[metricName];
   const seconds = Math.max(1, traffic.points.length * traffic.stepS);
   const [now, before] = [getValue(traffic.total, seconds), getValue(traffic.before, seconds)];
   if (now === null) return "–";
@@ -79,7 +79,7 @@ function MetricCell({ traffic, metricName }: { traffic: Traffic; metricName: Met
         {formatChange(now, before, kind, format)}
       </small>
       <span className={cn(isBad && "font-semibold text-warn")}>
-        <Value value={format(now)} />
+        <QuantityValue value={format(now)} />
       </span>
     </>
   );

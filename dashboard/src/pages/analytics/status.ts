@@ -1,8 +1,8 @@
 /** Status line of the Analytics page: request volume, compared with the previous period. */
 
 import type { Traffic } from "@wcdn/client";
-import type { Range } from "@/api/view";
-import { bytes, count, formatQuantity, percent } from "@/format/numbers";
+import type { TimeRange } from "@/api/view";
+import { byteQuantity, countQuantity, formatQuantity, percentQuantity } from "@/format/numbers";
 import { errorRate, hitRate } from "@/format/traffic";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
@@ -14,33 +14,37 @@ const { statusText } = words;
 
 export function analyticsStatus(
   { total, before }: Pick<Traffic, "total" | "before">,
-  range: Range,
+  range: TimeRange,
 ): PageStatus {
   const when = statusText.ranges[range];
   if (total.requests === 0) {
     const previousNote =
-      before.requests > 0 && statusText.previousRequests(formatQuantity(count(before.requests)));
+      before.requests > 0 &&
+      statusText.previousRequests(formatQuantity(countQuantity(before.requests)));
     return {
       tone: previousNote ? "warn" : "ok",
       summary: statusText.noRequests(when),
       ...(previousNote && { detail: previousNote }),
     };
   }
-  const requests = statusText.requests(formatQuantity(count(total.requests)), when);
+  const requests = statusText.requests(formatQuantity(countQuantity(total.requests)), when);
   const failureRatio = errorRate(total) ?? 0;
   const isFailing = failureRatio >= ERROR_RATE_THRESHOLD;
   const hits = hitRate(total);
   const detail = [
     isFailing && `${requests}${describeChange(total.requests, before.requests)}.`,
-    hits !== null && statusText.hits(formatQuantity(percent(hits))),
+    hits !== null && statusText.hits(formatQuantity(percentQuantity(hits))),
     // Not shown as a ratio: every region fetches each upload, even if no viewer requests it.
     total.bytes > 0 &&
-      statusText.sent(formatQuantity(bytes(total.bytes)), formatQuantity(bytes(total.originBytes))),
+      statusText.sent(
+        formatQuantity(byteQuantity(total.bytes)),
+        formatQuantity(byteQuantity(total.originBytes)),
+      ),
   ];
   return {
     tone: isFailing ? "bad" : "ok",
     summary: isFailing
-      ? statusText.failing(formatQuantity(percent(failureRatio)))
+      ? statusText.failing(formatQuantity(percentQuantity(failureRatio)))
       : requests + describeChange(total.requests, before.requests),
     detail: detail.filter(Boolean).join(" "),
   };

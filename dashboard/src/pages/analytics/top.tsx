@@ -5,35 +5,35 @@ import type { Top as Item } from "@wcdn/client";
 import { FileSearch } from "lucide-react";
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
-import { count, percent } from "@/format/numbers";
+import { countQuantity, percentQuantity } from "@/format/numbers";
 import { TopVersion } from "@/pages/overview/top-version";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { Panel, PanelBody } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes, Value } from "@/ui/value";
+import { Bytes, QuantityValue } from "@/ui/value";
 import { CsvButton } from "./csv";
-import { isSampled, type Ranking } from "./filter";
+import { isSampled, type RankingDimension } from "./filter";
 import { words } from "./words";
 
 interface Props {
-  kinds: readonly Ranking[];
-  kind: Ranking;
+  kinds: readonly RankingDimension[];
+  kind: RankingDimension;
   by: "requests" | "bytes";
-  onSelect: (to: { top?: Ranking; by?: "requests" | "bytes" }) => void;
+  onSelect: (to: { top?: RankingDimension; by?: "requests" | "bytes" }) => void;
   /** Start time, and the region or vault filter. */
   filter: { from: string; region?: string | undefined; vault?: string | undefined };
   /** Total requests in the time range, for computing percentages. */
   requests: number | undefined;
 }
 
-export function Top({ kinds, kind, by, onSelect, filter, requests }: Props) {
+export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: Props) {
   const params = { kind, by, ...filter };
   const top = useApiQuery("listTop", { ...params, limit: 20 });
   const columns = useMemo(
-    () => columnsOf(kind, requests, top.data?.items),
+    () => rankingColumns(kind, requests, top.data?.items),
     [kind, requests, top.data],
   );
   return (
@@ -88,8 +88,8 @@ export function Top({ kinds, kind, by, onSelect, filter, requests }: Props) {
   );
 }
 
-function columnsOf(
-  kind: Ranking,
+function rankingColumns(
+  kind: RankingDimension,
   requests: number | undefined,
   items: readonly Item[] | undefined,
 ): Column<Item>[] {
@@ -97,13 +97,13 @@ function columnsOf(
     {
       id: "name",
       header: words.headers[kind],
-      cell: (item) => <Name kind={kind} item={item} items={items} />,
+      cell: (item) => <TopItemName kind={kind} item={item} items={items} />,
     },
     {
       id: "requests",
       header: words.byRequests,
       isNumeric: true,
-      cell: (item) => <Value value={count(item.requests)} />,
+      cell: (item) => <QuantityValue value={countQuantity(item.requests)} />,
     },
   ];
   if (requests) {
@@ -112,7 +112,9 @@ function columnsOf(
       header: words.share,
       isNumeric: true,
       hidePriority: 2,
-      cell: (item) => <Value value={percent(Math.min(1, item.requests / requests))} />,
+      cell: (item) => (
+        <QuantityValue value={percentQuantity(Math.min(1, item.requests / requests))} />
+      ),
     });
   }
   if (!isSampled(kind)) {
@@ -128,12 +130,12 @@ function columnsOf(
 }
 
 /** Shows an item's name, linked to its own analytics if edges count that dimension. A file name links to the file. */
-function Name({
+function TopItemName({
   kind,
   item,
   items,
 }: {
-  kind: Ranking;
+  kind: RankingDimension;
   item: Item;
   items: readonly Item[] | undefined;
 }) {
@@ -166,7 +168,7 @@ function Name({
           to="/explorer"
           search={{ id: name }}
           aria-label={words.explore(file || name)}
-          className={button({ kind: "ghost", size: "icon", className: "min-h-6" })}
+          className={buttonVariants({ kind: "ghost", size: "icon", className: "min-h-6" })}
         >
           <FileSearch />
         </Link>

@@ -26,7 +26,7 @@ const SELECTABLE_MONTHS = 13;
 
 const FROST_PER_WAL = 1_000_000_000;
 
-export function Usage({ month, owner, onSelect }: Props) {
+export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
   const months = recentMonths(SELECTABLE_MONTHS);
   const selectedMonth = month ?? months[0] ?? "";
   const usage = useApiQuery("getUsage", { month: selectedMonth });

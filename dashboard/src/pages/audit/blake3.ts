@@ -10,7 +10,7 @@ const IV = Uint32Array.of(
   0x1f83d9ab,
   0x5be0cd19,
 );
-const PERMUTATION = [2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8];
+const MESSAGE_PERMUTATION = [2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8];
 const COLUMNS_AND_DIAGONALS = [
   [0, 4, 8, 12],
   [1, 5, 9, 13],
@@ -22,8 +22,8 @@ const COLUMNS_AND_DIAGONALS = [
   [3, 4, 9, 14],
 ] as const;
 const ROUNDS = 7;
-const BLOCK = 64;
-const CHUNK = 1_024;
+const BLOCK_BYTES = 64;
+const CHUNK_BYTES = 1_024;
 const [CHUNK_START, CHUNK_END, PARENT, ROOT] = [1, 2, 4, 8];
 
 /** Returns the hash as 64 hexadecimal digits. */
@@ -39,27 +39,27 @@ export function blake3(input: Uint8Array): string {
 
 /** Computes the chaining value of the subtree that starts at chunk index `chunk`. */
 function subtreeValue(input: Uint8Array, chunk: number, flags: number): Uint32Array {
-  if (input.length <= CHUNK) return chunkValue(input, chunk, flags);
+  if (input.length <= CHUNK_BYTES) return chunkValue(input, chunk, flags);
   // The left subtree takes the largest power-of-two number of chunks that leaves the right one non-empty.
-  const left = CHUNK * 2 ** Math.floor(Math.log2((input.length - 1) / CHUNK));
+  const left = CHUNK_BYTES * 2 ** Math.floor(Math.log2((input.length - 1) / CHUNK_BYTES));
   const block = new Uint32Array(16);
   block.set(subtreeValue(input.subarray(0, left), chunk, 0));
-  block.set(subtreeValue(input.subarray(left), chunk + left / CHUNK, 0), 8);
-  return compress(IV, block, { counter: 0, length: BLOCK, flags: PARENT | flags });
+  block.set(subtreeValue(input.subarray(left), chunk + left / CHUNK_BYTES, 0), 8);
+  return compressBlock(IV, block, { counter: 0, length: BLOCK_BYTES, flags: PARENT | flags });
 }
 
 function chunkValue(input: Uint8Array, counter: number, flags: number): Uint32Array {
-  const last = Math.max(0, Math.ceil(input.length / BLOCK) - 1);
+  const last = Math.max(0, Math.ceil(input.length / BLOCK_BYTES) - 1);
   let chained: Uint32Array = IV;
   for (let index = 0; index <= last; index += 1) {
-    const part = input.subarray(index * BLOCK, (index + 1) * BLOCK);
-    const padded = new Uint8Array(BLOCK);
+    const part = input.subarray(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES);
+    const padded = new Uint8Array(BLOCK_BYTES);
     padded.set(part);
     const view = new DataView(padded.buffer);
     const block = Uint32Array.from({ length: 16 }, (_, word) => view.getUint32(word * 4, true));
     const start = index === 0 ? CHUNK_START : 0;
     const end = index === last ? CHUNK_END | flags : 0;
-    chained = compress(chained, block, { counter, length: part.length, flags: start | end });
+    chained = compressBlock(chained, block, { counter, length: part.length, flags: start | end });
   }
   return chained;
 }
@@ -70,7 +70,7 @@ interface BlockParams {
   flags: number;
 }
 
-function compress(chained: Uint32Array, block: Uint32Array, params: BlockParams): Uint32Array {
+function compressBlock(chained: Uint32Array, block: Uint32Array, params: BlockParams): Uint32Array {
   const { counter, length, flags } = params;
   const state = new Uint32Array(16);
   state.set(chained);
@@ -79,17 +79,22 @@ function compress(chained: Uint32Array, block: Uint32Array, params: BlockParams)
   let words = block;
   for (let round = 0; round < ROUNDS; round += 1) {
     COLUMNS_AND_DIAGONALS.forEach((indices, index) => {
-      mix(state, indices, words[index * 2] ?? 0, words[index * 2 + 1] ?? 0);
+      quarterRound(state, indices, words[index * 2] ?? 0, words[index * 2 + 1] ?? 0);
     });
     const previous = words;
-    words = Uint32Array.from(PERMUTATION, (from) => previous[from] ?? 0);
+    words = Uint32Array.from(MESSAGE_PERMUTATION, (from) => previous[from] ?? 0);
   }
   return state.slice(0, 8).map((word, index) => word ^ (state[index + 8] ?? 0));
 }
 
 type StateIndices = (typeof COLUMNS_AND_DIAGONALS)[number];
 
-function mix(state: Uint32Array, [a, b, c, d]: StateIndices, first: number, second: number): void {
+function quarterRound(
+  state: Uint32Array,
+  [a, b, c, d]: StateIndices,
+  first: number,
+  second: number,
+): void {
   const add = (to: number, from: number, extra = 0) => {
     state[to] = (state[to] ?? 0) + (state[from] ?? 0) + extra;
   };

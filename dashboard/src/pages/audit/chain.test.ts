@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { blake3 } from "./blake3";
-import { ChainVerifier, digest } from "./chain";
+import { ChainVerifier, computeEntryHash } from "./chain";
 
 /** As the test vectors of BLAKE3 have it. */
 const input = (length: number) => Uint8Array.from({ length }, (_, index) => index % 251);
@@ -34,7 +34,7 @@ function exported(count: number): string[] {
       target: 'ü,"detail":{}',
       count: 1,
     };
-    const hash = digest({ ...entry, previous }, detail);
+    const hash = computeEntryHash({ ...entry, previous }, detail);
     const begin = JSON.stringify(entry).slice(0, -1);
     lines.push(`${begin},"detail":${detail},"previous":"${previous}","hash":"${hash}"}`);
     previous = hash;

@@ -14,18 +14,18 @@ export interface VerifiedRange {
 /** Verification failure. The message describes where the chain is broken. */
 export class BrokenChainError extends Error {}
 
-interface Link {
+interface ChainLink {
   seq: number;
   hash: string;
 }
 
-interface Head extends Link {
+interface ChainHead extends ChainLink {
   atMs: number;
-  floor?: Link;
+  floor?: ChainLink;
 }
 
 /** An audit entry in the export format. */
-export interface ExportedEntry extends Link {
+export interface ExportedEntry extends ChainLink {
   atMs: number;
   count: number;
   class: string;
@@ -45,8 +45,8 @@ const { chainErrors } = words;
 /** Verifies an exported log line by line, up to its signed head. */
 export class ChainVerifier {
   #first: ExportedEntry | undefined;
-  #last: Link | undefined;
-  #head: Head | undefined;
+  #last: ChainLink | undefined;
+  #head: ChainHead | undefined;
   #lines = 0;
 
   get entries(): number {
@@ -66,7 +66,7 @@ export class ChainVerifier {
       this.#head = line.head;
       return;
     }
-    if (digest(line, rawDetail(text)) !== line.hash)
+    if (computeEntryHash(line, rawDetail(text)) !== line.hash)
       throw new BrokenChainError(chainErrors.modified(line.seq));
     const last = this.#last;
     if (last && line.seq !== last.seq + 1)
@@ -95,7 +95,7 @@ export class ChainVerifier {
   }
 }
 
-function parseLine(text: string): ExportedEntry | { head: Head } | undefined {
+function parseLine(text: string): ExportedEntry | { head: ChainHead } | undefined {
   try {
     return JSON.parse(text);
   } catch {
@@ -109,10 +109,10 @@ function rawDetail(text: string): string {
   return text.slice(begin, text.lastIndexOf(',"previous":"'));
 }
 
-const CONTEXT = "wcdn audit 1\n";
+const HASH_DOMAIN_PREFIX = "wcdn audit 1\n";
 
 /** Computes an entry's expected hash. The layout is defined in `proto/types/src/audit.rs`. */
-export function digest(line: Omit<ExportedEntry, "hash">, detail: string): string {
+export function computeEntryHash(line: Omit<ExportedEntry, "hash">, detail: string): string {
   const encoder = new TextEncoder();
   const number = (value: number) => {
     const bytes = new Uint8Array(8);
@@ -122,7 +122,7 @@ export function digest(line: Omit<ExportedEntry, "hash">, detail: string): strin
   const { action, outcome, keyId, keyName, address, requestId, target } = line;
   const texts = [line.class, action, outcome, keyId, keyName, address, requestId, target, detail];
   const parts = [
-    encoder.encode(CONTEXT),
+    encoder.encode(HASH_DOMAIN_PREFIX),
     Uint8Array.from(line.previous.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16)),
     ...[line.seq, line.atMs, line.count].map(number),
     ...texts.flatMap((text) => {

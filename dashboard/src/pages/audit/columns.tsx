@@ -19,13 +19,13 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
     cell: ({ seq }) => <span className="text-muted-foreground">{seq.toLocaleString("en")}</span>,
   },
   { id: "at", header: columns.at, width: "112px", cell: ({ at }) => <Time at={at} /> },
-  { id: "who", header: columns.actor, width: "20%", cell: (entry) => <Actor entry={entry} /> },
+  { id: "who", header: columns.actor, width: "20%", cell: (entry) => <ActorCell entry={entry} /> },
   {
     id: "action",
     header: columns.action,
     cell: (entry) => (
       <>
-        <Action entry={entry} />
+        <ActionCell entry={entry} />
         {/* Replaces the target column on narrow screens. */}
         <span className="hidden text-xs text-muted-foreground @max-[480px]:block">
           <TargetName entry={entry} isShort />
@@ -49,7 +49,7 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
   },
 ];
 
-export function Actor({
+export function ActorCell({
   entry: { keyName, address, outcome, class: kind },
 }: {
   entry: AuditEntry;
@@ -61,7 +61,7 @@ export function Actor({
   );
 }
 
-export function Action({ entry: { action, outcome, count } }: { entry: AuditEntry }) {
+export function ActionCell({ entry: { action, outcome, count } }: { entry: AuditEntry }) {
   const text = words.outcomes[outcome as keyof typeof words.outcomes] ?? outcome;
   return (
     <span className="flex flex-wrap gap-x-2">

@@ -1,19 +1,19 @@
 /** Values removed from and added to one field, between an audit entry's `before` and `after`. */
 
-export interface Difference {
+export interface FieldDiff {
   field: string;
   removed: string[];
   added: string[];
 }
 
-type Fields = Record<string, unknown>;
+type FieldValues = Record<string, unknown>;
 
-export function isRecord(value: unknown): value is Fields {
+export function isRecord(value: unknown): value is FieldValues {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Compares two objects, omitting unchanged fields and list items that are in both. */
-export function difference(before: unknown, after: unknown): Difference[] {
+export function diffFields(before: unknown, after: unknown): FieldDiff[] {
   const [previous, next] = [isRecord(before) ? before : {}, isRecord(after) ? after : {}];
   const fields = [...new Set([...Object.keys(previous), ...Object.keys(next)])];
   return fields.flatMap((field) => {
@@ -32,7 +32,7 @@ function toLines(field: string, value: unknown): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => toLines(field, item));
   if (value === null || value === undefined || value === "" || value === 0 || value === false)
     return [];
-  if (typeof value === "number" && field.endsWith("Ms")) return [timeOf(value)];
+  if (typeof value === "number" && field.endsWith("Ms")) return [toIsoTime(value)];
   if (isRecord(value)) {
     const parts = Object.entries(value).map(([name, it]) => `${name}: ${stringify(it)}`);
     return [parts.join(", ")];
@@ -44,7 +44,7 @@ function stringify(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-function timeOf(ms: number): string {
+function toIsoTime(ms: number): string {
   const date = new Date(ms);
   return Number.isNaN(date.getTime()) ? String(ms) : date.toISOString();
 }

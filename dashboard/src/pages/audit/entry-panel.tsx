@@ -4,14 +4,14 @@ import { Link } from "@tanstack/react-router";
 import type { AuditEntry } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { CloseButton } from "@/ui/button";
-import { Id } from "@/ui/copy";
+import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { Time } from "@/ui/value";
-import { Action, Actor } from "./columns";
-import { type Difference, difference } from "./difference";
-import { errorCode, targetOf } from "./target";
+import { ActionCell, ActorCell } from "./columns";
+import { diffFields, type FieldDiff } from "./difference";
+import { describeTarget, errorCode } from "./target";
 import { TargetName } from "./target-name";
 import { words } from "./words";
 
@@ -21,16 +21,16 @@ export function EntryPanel({ entry, close }: { entry: AuditEntry; close: () => v
   const { seq, keyId, target, address, requestId, detail } = entry;
   const { before, after, ...extraFields } = detail;
   const code = errorCode(entry);
-  const name = targetOf(entry).text;
+  const name = describeTarget(entry).text;
   const hasChanged = "before" in detail || "after" in detail;
   return (
     <Panel title={labels.title(seq)} aside={<CloseButton close={close} />}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-4">
-        <Action entry={entry} />
+        <ActionCell entry={entry} />
         <DescriptionList
           items={[
-            [labels.actor, <Actor key="who" entry={entry} />],
-            [labels.keyId, keyId ? <Id key="key" value={keyId} /> : undefined],
+            [labels.actor, <ActorCell key="who" entry={entry} />],
+            [labels.keyId, keyId ? <CopyableId key="key" value={keyId} /> : undefined],
             [labels.reason, code],
             [labels.target, name && !code ? <TargetName key={seq} entry={entry} /> : undefined],
             [
@@ -38,19 +38,19 @@ export function EntryPanel({ entry, close }: { entry: AuditEntry; close: () => v
               target && !code ? targetId(target) : undefined,
             ],
             [labels.at, <Time key="at" at={entry.at} />],
-            [labels.address, text(address)],
-            [labels.request, requestId ? request(requestId) : undefined],
-            [labels.hash, <Id key="hash" value={entry.hash} />],
-            [labels.previous, <Id key="previous" value={entry.previous} />],
+            [labels.address, renderOptionalText(address)],
+            [labels.request, requestId ? renderRequestId(requestId) : undefined],
+            [labels.hash, <CopyableId key="hash" value={entry.hash} />],
+            [labels.previous, <CopyableId key="previous" value={entry.previous} />],
           ]}
         />
-        {hasChanged && <FieldChanges differences={difference(before, after)} />}
+        {hasChanged && <FieldChanges differences={diffFields(before, after)} />}
         {Object.keys(extraFields).length > 0 && (
           <section className="grid grid-cols-[minmax(0,1fr)] gap-1.5">
             <h3>{labels.details}</h3>
             <DescriptionList
               items={Object.entries(extraFields).map(([name, value]) => [
-                label(name),
+                fieldLabel(name),
                 renderValue(value),
               ])}
             />
@@ -61,18 +61,18 @@ export function EntryPanel({ entry, close }: { entry: AuditEntry; close: () => v
   );
 }
 
-function text(value: string | null | undefined): ReactNode {
+function renderOptionalText(value: string | null | undefined): ReactNode {
   return value ? <UntrustedText text={value} /> : undefined;
 }
 
-function label(field: string): string {
+function fieldLabel(field: string): string {
   return (Object.hasOwn(labels.fields, field) && labels.fields[field]) || field;
 }
 
 function renderValue(value: unknown): ReactNode {
   if (Array.isArray(value) && value.every((item) => typeof item === "string"))
-    return text(value.join(", "));
-  return text(
+    return renderOptionalText(value.join(", "));
+  return renderOptionalText(
     typeof value === "string" ? value : JSON.stringify(value, null, 1).replace(/\n */g, " "),
   );
 }
@@ -88,10 +88,10 @@ function targetId(id: string): ReactNode {
   );
 }
 
-function request(id: string): ReactNode {
+function renderRequestId(id: string): ReactNode {
   return (
     <>
-      <Id value={id} />{" "}
+      <CopyableId value={id} />{" "}
       <Link to="/audit" search={{ requestId: id }} className="link block w-fit">
         {labels.sameRequest}
       </Link>
@@ -99,7 +99,7 @@ function request(id: string): ReactNode {
   );
 }
 
-function FieldChanges({ differences }: { differences: readonly Difference[] }) {
+function FieldChanges({ differences }: { differences: readonly FieldDiff[] }) {
   return (
     <section className="grid grid-cols-[minmax(0,1fr)] gap-1.5">
       <h3>{labels.changed}</h3>

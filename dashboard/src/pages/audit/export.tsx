@@ -3,21 +3,21 @@
 import { Download } from "lucide-react";
 import { useState } from "react";
 import { useSession } from "@/api/session";
-import { useZone } from "@/format/times";
+import { useTimeZone } from "@/format/times";
 import { Button } from "@/ui/button";
 import { downloadFile } from "@/ui/download";
 import { Menu, MenuItem } from "@/ui/menu";
 import { toast } from "@/ui/toast";
-import { type Filter, toAuditParams } from "./filter";
+import { type AuditFilter, toAuditParams } from "./filter";
 import { words } from "./words";
 
-type Format = keyof typeof words.formats;
+type ExportFormat = keyof typeof words.formats;
 
-export function Export({ filter }: { filter: Filter }) {
+export function AuditExportMenu({ filter }: { filter: AuditFilter }) {
   const [isBusy, setBusy] = useState(false);
   const client = useSession((session) => session.client);
-  const { zone } = useZone();
-  const download = async (format: Format) => {
+  const { zone } = useTimeZone();
+  const download = async (format: ExportFormat) => {
     setBusy(true);
     try {
       const response = await client.callRaw("exportAudit", {
@@ -39,7 +39,7 @@ export function Export({ filter }: { filter: Filter }) {
   return (
     <Menu trigger={trigger}>
       {Object.entries(words.formats).map(([format, name]) => (
-        <MenuItem key={format} onSelect={() => void download(format as Format)}>
+        <MenuItem key={format} onSelect={() => void download(format as ExportFormat)}>
           {name}
         </MenuItem>
       ))}

@@ -3,7 +3,7 @@
 import type { Operations } from "@wcdn/client";
 import { stringParams } from "@/format/search";
 
-const FIELDS = [
+const FILTER_FIELDS = [
   "requestId",
   "key",
   "target",
@@ -14,32 +14,32 @@ const FIELDS = [
   "until",
 ] as const;
 
-export type Field = (typeof FIELDS)[number];
+export type FilterField = (typeof FILTER_FIELDS)[number];
 
 /** Filter values. Dates are in the display time zone, and `until` is inclusive. */
-export type Filter = { [field in Field]?: string };
+export type AuditFilter = { [field in FilterField]?: string };
 
 /** Validates the search parameters: the filters, and the sequence number of the open entry. */
-export const parseAuditSearch = stringParams(...FIELDS, "entry");
+export const parseAuditSearch = stringParams(...FILTER_FIELDS, "entry");
 
 type AuditParams = Omit<Operations["exportAudit"]["takes"], "format">;
 
-const CLASSES = ["authentication", "operation", "system"] as const;
+const ENTRY_CLASSES = ["authentication", "operation", "system"] as const;
 const OUTCOMES = ["done", "refused", "failed"] as const;
 
-export function isFiltered(filter: Filter): boolean {
-  return FIELDS.some((field) => filter[field]);
+export function isFiltered(filter: AuditFilter): boolean {
+  return FILTER_FIELDS.some((field) => filter[field]);
 }
 
 /** Converts the filters to API parameters, omitting invalid values. */
-export function toAuditParams(filter: Filter, zone: "utc" | "local"): AuditParams {
+export function toAuditParams(filter: AuditFilter, zone: "utc" | "local"): AuditParams {
   const { requestId, key, target, action } = filter;
   const params = {
     requestId,
     key,
     target,
     action,
-    class: CLASSES.find((value) => value === filter.class),
+    class: ENTRY_CLASSES.find((value) => value === filter.class),
     outcome: OUTCOMES.find((value) => value === filter.outcome),
     from: startOfDay(filter.from, zone),
     until: startOfDay(filter.until, zone, 1),

@@ -5,17 +5,17 @@ import { useId } from "react";
 import { Button } from "@/ui/button";
 import { Input, Select } from "@/ui/field";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { type Field, type Filter, isFiltered } from "./filter";
+import { type AuditFilter, type FilterField, isFiltered } from "./filter";
 import { words } from "./words";
 
 interface Props {
-  value: Filter;
-  onChange: (part: Filter) => void;
+  value: AuditFilter;
+  onChange: (part: AuditFilter) => void;
 }
 
 const { filter } = words;
 
-const EMPTY_FILTER: Filter = {
+const EMPTY_FILTER: AuditFilter = {
   requestId: undefined,
   key: undefined,
   target: undefined,
@@ -26,7 +26,7 @@ const EMPTY_FILTER: Filter = {
   until: undefined,
 };
 
-export function Filters({ value, onChange }: Props) {
+export function AuditFilterBar({ value, onChange }: Props) {
   const shared = { value, onChange };
   return (
     <form
@@ -68,7 +68,7 @@ export function Filters({ value, onChange }: Props) {
 }
 
 interface FilterFieldProps extends Props {
-  field: Field;
+  field: FilterField;
   label: string;
 }
 

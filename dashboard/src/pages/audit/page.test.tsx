@@ -3,11 +3,11 @@ import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
 import { handlers } from "@/demo/handlers/audit";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 describe("the page of the audit log", () => {
   it("has its filter in the address", async () => {
-    const { router } = await visit("/audit?key=ops-oncall", handlers);
+    const { router } = await visitPage("/audit?key=ops-oncall", handlers);
     const action = await screen.findByLabelText<HTMLInputElement>("Action");
     expect(screen.getByLabelText<HTMLInputElement>("Actor").value).toBe("ops-oncall");
     await userEvent.type(action, "key.{Enter}");
@@ -18,7 +18,7 @@ describe("the page of the audit log", () => {
   });
 
   it("shows what a change removed and added", async () => {
-    await visit("/audit?entry=%221838%22", handlers);
+    await visitPage("/audit?entry=%221838%22", handlers);
     expect((await screen.findByText("10.4.0.0/16")).closest("li")?.textContent).toContain("Added");
     expect(screen.getByText("50", { selector: "bdi" }).closest("li")?.textContent).toContain(
       "Removed",
@@ -26,7 +26,7 @@ describe("the page of the audit log", () => {
   });
 
   it("verifies the whole log", async () => {
-    await visit("/audit", handlers);
+    await visitPage("/audit", handlers);
     await userEvent.click(await screen.findByRole("button", { name: "Verify log…" }));
     await userEvent.click(await screen.findByRole("button", { name: "Verify log" }));
     expect(await screen.findByText("Verified up to entry #1,842.", { selector: "b" })).toBeTruthy();
@@ -38,12 +38,12 @@ describe("the page of the audit log", () => {
     ["link.create", "talks"],
     ["key.rotate", "ci-deploy"],
   ])("names the target of %s", async (action, name) => {
-    await visit(`/audit?action=${action}`);
+    await visitPage(`/audit?action=${action}`);
     await within(await screen.findByRole("table")).findAllByText(name);
   });
 
   it("shows the target's ID beside its name in the details", async () => {
-    await visit("/audit?entry=%221838%22");
+    await visitPage("/audit?entry=%221838%22");
     const panel = within(await screen.findByRole("region", { name: "Entry #1,838" }));
     expect(panel.getByText("Target").nextSibling?.textContent).toBe("ci-deploy");
     expect(panel.getByText("Target ID").nextSibling?.textContent).toContain("80zvfasma4");
@@ -53,7 +53,7 @@ describe("the page of the audit log", () => {
     const getVault = vi.fn(() => {
       throw new MockApiError(404, "VAULT_UNKNOWN", "vault not found");
     });
-    await visit("/audit?action=link.create", { getVault });
+    await visitPage("/audit?action=link.create", { getVault });
     await waitFor(() => expect(getVault).toHaveBeenCalledOnce());
     expect(screen.getAllByText("vlt_talks")).not.toEqual([]);
   });
@@ -62,7 +62,7 @@ describe("the page of the audit log", () => {
     ["key.refused", "Unauthenticated client"],
     ["node.lost", "System"],
   ])("attributes %s to: %s", async (action, actor) => {
-    await visit(`/audit?action=${action}`);
+    await visitPage(`/audit?action=${action}`);
     await within(await screen.findByRole("table")).findByText(actor);
   });
 });

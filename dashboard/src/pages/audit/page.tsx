@@ -5,7 +5,7 @@ import type { AuditEntry } from "@wcdn/client";
 import { ScrollText } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
-import { useZone } from "@/format/times";
+import { useTimeZone } from "@/format/times";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { DataTable } from "@/ui/data-table";
@@ -15,23 +15,23 @@ import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { COLUMNS } from "./columns";
 import { EntryPanel } from "./entry-panel";
-import { Export } from "./export";
+import { AuditExportMenu } from "./export";
 import { isFiltered, toAuditParams } from "./filter";
-import { Filters } from "./filters";
+import { AuditFilterBar } from "./filters";
 import { auditStatus } from "./status";
 import { recordedNames } from "./target";
 import { RecordedNames } from "./target-name";
-import { Verify } from "./verify";
+import { VerifyChainDialog } from "./verify";
 import { words } from "./words";
 
 const getId = ({ seq }: AuditEntry) => String(seq);
 
-export function Audit() {
+export function AuditPage() {
   const { region: _region, range: _range, entry, ...filter } = useSearch({ from: "/audit" });
   const navigate = useNavigate({ from: "/audit" });
   const [isVerifying, setVerifying] = useState(false);
   const [verified, setVerified] = useState<number>();
-  const { zone } = useZone();
+  const { zone } = useTimeZone();
   const list = useApiList("listAudit", toAuditParams(filter, zone), { pollSeconds: 10 });
   const context = { isFiltered: isFiltered(filter), hasMore: list.hasNextPage, verified };
   const pageStatus = list.items && auditStatus({ ...context, entries: list.items });
@@ -48,7 +48,7 @@ export function Audit() {
         detail={pageStatus?.detail}
         actions={
           <>
-            <Export filter={filter} />
+            <AuditExportMenu filter={filter} />
             <Button kind="primary" onClick={() => setVerifying(true)}>
               {words.verify.open}
             </Button>
@@ -62,7 +62,7 @@ export function Audit() {
         }
       >
         <Panel title={words.list}>
-          <Filters value={filter} onChange={show} />
+          <AuditFilterBar value={filter} onChange={show} />
           <StateView
             query={{ ...list, data: list.items }}
             resourceName={words.logNoun}
@@ -90,7 +90,9 @@ export function Audit() {
           </StateView>
         </Panel>
       </ListDetailLayout>
-      {isVerifying && <Verify close={() => setVerifying(false)} onVerified={setVerified} />}
+      {isVerifying && (
+        <VerifyChainDialog close={() => setVerifying(false)} onVerified={setVerified} />
+      )}
     </RecordedNames>
   );
 }

@@ -1,6 +1,6 @@
 import type { AuditEntry } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { difference } from "./difference";
+import { diffFields } from "./difference";
 import { parseAuditSearch, toAuditParams } from "./filter";
 import { auditStatus } from "./status";
 
@@ -71,10 +71,10 @@ describe("before and after", () => {
   it("differ in what was removed and what was added", () => {
     const before = { scopes: ["cache:purge", "pins:read"], perMinute: 0, expiresAtMs: 0 };
     const after = { scopes: ["cache:purge", "<b>"], perMinute: null, expiresAtMs: 86_400_000 };
-    expect(difference(before, after)).toEqual([
+    expect(diffFields(before, after)).toEqual([
       { field: "scopes", removed: ["pins:read"], added: ["<b>"] },
       { field: "expiresAtMs", removed: [], added: ["1970-01-02T00:00:00.000Z"] },
     ]);
-    expect(difference(null, "nonsense")).toEqual([]);
+    expect(diffFields(null, "nonsense")).toEqual([]);
   });
 });

@@ -3,9 +3,9 @@
 import { useQuery } from "@tanstack/react-query";
 import type { AuditEntry } from "@wcdn/client";
 import { createContext, useContext, useEffect, useState } from "react";
-import { request } from "@/api/calls";
+import { callApi } from "@/api/calls";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { targetOf } from "./target";
+import { describeTarget } from "./target";
 import { words } from "./words";
 
 /** Names by ID, from the entries that are loaded. */
@@ -16,8 +16,8 @@ const LOOKUP_DELAY_MS = 200;
 const NAME_TTL_MS = 300_000;
 
 export function TargetName({ entry, isShort }: { entry: AuditEntry; isShort?: boolean }) {
-  const { text, lookup, others } = targetOf(entry);
-  const name = useName(lookup) ?? text;
+  const { text, lookup, others } = describeTarget(entry);
+  const name = useTargetName(lookup) ?? text;
   const isGroup = name?.endsWith(words.target.shared);
   const full = others && !isGroup ? `${name} ${words.target.more(others)}` : name;
   if (!full) return null;
@@ -28,7 +28,7 @@ export function TargetName({ entry, isShort }: { entry: AuditEntry; isShort?: bo
   );
 }
 
-function useName(id: string | undefined): string | undefined {
+function useTargetName(id: string | undefined): string | undefined {
   const recorded = useContext(RecordedNames).get(id ?? "");
   const [isSettled, setSettled] = useState(false);
   useEffect(() => {
@@ -38,21 +38,21 @@ function useName(id: string | undefined): string | undefined {
   const { data } = useQuery({
     queryKey: ["auditTargetName", id],
     // The object may be deleted, or the key may not read it. The ID is shown then.
-    queryFn: () => fetchName(id ?? "").catch(() => null),
+    queryFn: () => fetchTargetName(id ?? "").catch(() => null),
     enabled: isSettled && id !== undefined && recorded === undefined,
     staleTime: NAME_TTL_MS,
   });
   return recorded ?? data ?? undefined;
 }
 
-async function fetchName(id: string): Promise<string | null> {
-  if (id.startsWith("vlt_")) return (await request("getVault", { id })).name;
+async function fetchTargetName(id: string): Promise<string | null> {
+  if (id.startsWith("vlt_")) return (await callApi("getVault", { id })).name;
   if (id.startsWith("fil_")) {
-    const { vault, name } = await request("getFile", { id });
+    const { vault, name } = await callApi("getFile", { id });
     return `${vault}/${name}`;
   }
   if (id.length < 43) return null;
-  const [file, another] = (await request("listFiles", { blobId: id, limit: 2 })).items;
+  const [file, another] = (await callApi("listFiles", { blobId: id, limit: 2 })).items;
   if (!file) return null;
   return `${file.vault}/${file.name}${another ? ` ${words.target.shared}` : ""}`;
 }

@@ -1,6 +1,6 @@
 import type { AuditEntry } from "@wcdn/client";
 import { expect, it } from "vitest";
-import { recordedNames, targetOf } from "./target";
+import { describeTarget, recordedNames } from "./target";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
@@ -30,7 +30,7 @@ it.each([
   [entry("origins", "chg_1"), "Origin pool"],
   [{ ...entry("pin", "SCOPE_MISSING"), outcome: "refused" }, "Reason: SCOPE_MISSING"],
 ])("names the target from the entry itself (%#)", (entry, text) => {
-  expect(targetOf(entry)).toEqual({ text });
+  expect(describeTarget(entry)).toEqual({ text });
 });
 
 it.each([
@@ -40,7 +40,7 @@ it.each([
   [entry("file.delete", "chg_1", { vault: "vlt_1" }), { lookup: "vlt_1" }],
   [entry("member.set", "vlt_1", { name: "press" }), { lookup: "vlt_1" }],
 ])("looks up the object that the action applied to (%#)", (entry, expected) => {
-  expect(targetOf(entry)).toEqual({ text: expected.lookup, ...expected });
+  expect(describeTarget(entry)).toEqual({ text: expected.lookup, ...expected });
 });
 
 it("remembers the latest recorded name of an ID", () => {

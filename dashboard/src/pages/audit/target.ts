@@ -4,7 +4,7 @@ import type { AuditEntry } from "@wcdn/client";
 import { isRecord } from "./difference";
 import { words } from "./words";
 
-export interface Target {
+export interface AuditTarget {
   /** The name, or the fallback if `lookup` finds none. */
   text: string;
   /** A vault, file or blob whose name the entry does not record. */
@@ -15,11 +15,11 @@ export interface Target {
 
 const { target: labels } = words;
 
-const ID = /^[a-z]{3}_\w+$/;
-const BLOB_ID = /^[\w-]{43}([\w-]{7})?$/;
+const RESOURCE_ID_PATTERN = /^[a-z]{3}_\w+$/;
+const BLOB_ID_PATTERN = /^[\w-]{43}([\w-]{7})?$/;
 
-const textOf = (value: unknown) => (typeof value === "string" ? value : "");
-const countOf = (value: unknown) => (typeof value === "number" ? value : 0);
+const stringOrEmpty = (value: unknown) => (typeof value === "string" ? value : "");
+const numberOrZero = (value: unknown) => (typeof value === "number" ? value : 0);
 
 /** A rejected or failed request stores its error code in place of a target. */
 export function errorCode({ outcome, target }: AuditEntry): string | undefined {
@@ -32,10 +32,10 @@ export function recordedName({ action, detail }: AuditEntry): string | undefined
   if (/^(member|invitation)\./.test(action)) return undefined;
   const fields = { ...(isRecord(detail.after) && detail.after), ...detail };
   if (/^(alert|silence)\./.test(action) && "rule" in fields) {
-    const parts = [textOf(fields.rule), textOf(fields.subject)].filter(Boolean);
+    const parts = [stringOrEmpty(fields.rule), stringOrEmpty(fields.subject)].filter(Boolean);
     return parts.join(": ") || labels.allAlerts;
   }
-  const [vault, name] = [textOf(fields.vault), textOf(fields.name)];
+  const [vault, name] = [stringOrEmpty(fields.vault), stringOrEmpty(fields.name)];
   if (action.startsWith("file.") && vault && name) return `${vault}/${name}`;
   return name || undefined;
 }
@@ -50,7 +50,7 @@ export function recordedNames(entries: readonly AuditEntry[]): Map<string, strin
   return names;
 }
 
-export function targetOf(entry: AuditEntry): Target {
+export function describeTarget(entry: AuditEntry): AuditTarget {
   const { action, detail } = entry;
   const code = errorCode(entry);
   if (code) return { text: labels.reason(code) };
@@ -61,11 +61,11 @@ export function targetOf(entry: AuditEntry): Target {
   if ("trashedBeforeMs" in detail) return { text: labels.trash };
   // A purge by vault, prefix or tag records its selector.
   if (typeof detail.files === "string") return { text: detail.files };
-  const first = textOf(Array.isArray(detail.some) ? detail.some[0] : detail.vault);
-  const count = countOf(detail.ids) || countOf(detail.files);
-  if (!first && countOf(detail.ids) > 0) return { text: labels.blobs(count) };
+  const first = stringOrEmpty(Array.isArray(detail.some) ? detail.some[0] : detail.vault);
+  const count = numberOrZero(detail.ids) || numberOrZero(detail.files);
+  if (!first && numberOrZero(detail.ids) > 0) return { text: labels.blobs(count) };
   const id = first || entry.target || "";
-  const isId = ID.test(id) || BLOB_ID.test(id);
+  const isId = RESOURCE_ID_PATTERN.test(id) || BLOB_ID_PATTERN.test(id);
   return {
     text: id,
     ...(isId && { lookup: id }),

@@ -25,7 +25,7 @@ interface VerifyProgress {
 
 const { verify } = words;
 
-export function Verify({ close, onVerified }: Props) {
+export function VerifyChainDialog({ close, onVerified }: Props) {
   const [progress, setProgress] = useState<VerifyProgress>();
   const running = useRef<AbortController>(undefined);
   const client = useSession((session) => session.client);
@@ -66,13 +66,13 @@ export function Verify({ close, onVerified }: Props) {
     <Dialog isOpen close={close} title={verify.title} actions={actions}>
       <p>{verify.detail}</p>
       {isRunning && <p role="status">{verify.progress(progress.entriesRead)}</p>}
-      {progress?.problem && <Problem error={progress.problem} />}
-      {progress?.verifiedRange && <Result range={progress.verifiedRange} />}
+      {progress?.problem && <VerificationError error={progress.problem} />}
+      {progress?.verifiedRange && <VerificationResult range={progress.verifiedRange} />}
     </Dialog>
   );
 }
 
-function Problem({ error }: { error: Error }) {
+function VerificationError({ error }: { error: Error }) {
   return (
     <ErrorNotice
       error={error}
@@ -81,7 +81,7 @@ function Problem({ error }: { error: Error }) {
   );
 }
 
-function Result({ range: { first, last, signedAt } }: { range: VerifiedRange }) {
+function VerificationResult({ range: { first, last, signedAt } }: { range: VerifiedRange }) {
   const at = withZone(`${formatDate(signedAt)} ${formatClock(signedAt, { seconds: true })}`);
   return (
     <>

@@ -1,10 +1,10 @@
 /** Text of the Audit log page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const number = (seq: number) => `#${seq.toLocaleString("en")}`;
+const formatEntryNumber = (seq: number) => `#${seq.toLocaleString("en")}`;
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     list: "Entries",
     logNoun: "the audit log",
@@ -60,7 +60,7 @@ export const words = translated({
     formats: { jsonl: "JSON Lines (verifiable)", csv: "CSV (for spreadsheets)" },
     exportFailed: "Could not export the audit log",
     entry: {
-      title: (seq: number) => `Entry ${number(seq)}`,
+      title: (seq: number) => `Entry ${formatEntryNumber(seq)}`,
       at: "Time",
       actor: "Actor",
       keyId: "API key ID",
@@ -96,9 +96,9 @@ export const words = translated({
       stop: "Stop",
       close: "Close",
       progress: (entries: number) => `${plural(entries, "# entry", "# entries")} checked…`,
-      verified: (seq: number) => `Verified up to entry ${number(seq)}`,
+      verified: (seq: number) => `Verified up to entry ${formatEntryNumber(seq)}`,
       verifiedDetail: (first: number, at: string) =>
-        `From entry ${number(first)} onward, no entries were modified, removed or reordered. The audit log was signed on ${at}.`,
+        `From entry ${formatEntryNumber(first)} onward, no entries were modified, removed or reordered. The audit log was signed on ${at}.`,
       signature:
         "Your browser does not verify the audit log's signature. To verify the signature offline, export the log as JSON Lines and run:",
       broken: "Verification failed",
@@ -106,24 +106,25 @@ export const words = translated({
     },
     chainErrors: {
       modified: (seq: number) =>
-        `Entry ${number(seq)} was modified: its hash does not match its content`,
+        `Entry ${formatEntryNumber(seq)} was modified: its hash does not match its content`,
       gap: (after: number, seq: number) =>
-        `Entry ${number(seq)} comes directly after entry ${number(after)}: entries were removed or reordered`,
+        `Entry ${formatEntryNumber(seq)} comes directly after entry ${formatEntryNumber(after)}: entries were removed or reordered`,
       replaced: (seq: number) =>
-        `Entry ${number(seq)} does not link to the previous entry's hash: one of the two entries was replaced`,
+        `Entry ${formatEntryNumber(seq)} does not link to the previous entry's hash: one of the two entries was replaced`,
       missingStart: (seq: number) =>
-        `The log begins at entry ${number(seq)}: earlier entries were removed`,
+        `The log begins at entry ${formatEntryNumber(seq)}: earlier entries were removed`,
       headMismatch: (seq: number) =>
-        `The log ends at entry ${number(seq)}, but its signature was made for a different last entry`,
+        `The log ends at entry ${formatEntryNumber(seq)}, but its signature was made for a different last entry`,
       noHead: "The log was truncated: its final signature is missing",
       invalidLine: (line: number) => `Line ${line.toLocaleString("en")} is not a valid audit entry`,
     },
     statusText: {
       empty: "No entries yet",
-      latest: (seq: number, ago: string) => `Latest entry ${number(seq)}${ago && `, ${ago}`}`,
+      latest: (seq: number, ago: string) =>
+        `Latest entry ${formatEntryNumber(seq)}${ago && `, ${ago}`}`,
       linked: (first: number, last: number) =>
-        `Entries ${number(first)} to ${number(last)} are loaded, and their hash chain has no gaps.`,
-      verified: (seq: number) => `Verified up to entry ${number(seq)}.`,
+        `Entries ${formatEntryNumber(first)} to ${formatEntryNumber(last)} are loaded, and their hash chain has no gaps.`,
+      verified: (seq: number) => `Verified up to entry ${formatEntryNumber(seq)}.`,
       none: "No matching entries",
       found: (count: number) => plural(count, "1 matching entry", "# matching entries"),
       foundMore: (count: number) => `More than ${count.toLocaleString("en")} matching entries`,

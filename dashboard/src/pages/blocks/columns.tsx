@@ -3,16 +3,16 @@
 import { Link } from "@tanstack/react-router";
 import type { Block } from "@wcdn/client";
 import { Button } from "@/ui/button";
-import { Id } from "@/ui/copy";
+import { CopyableId } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { Time } from "@/ui/value";
 import { words } from "./words";
 
 /** Returns the columns, with an Unblock button in each row if `unblock` is given. */
-export function columnsWith(unblock?: (block: Block) => void): readonly Column<Block>[] {
+export function blockColumns(unblock?: (block: Block) => void): readonly Column<Block>[] {
   const columns: Column<Block>[] = [
-    { id: "id", header: words.id, width: "1%", cell: ({ id }) => <Id value={id} /> },
+    { id: "id", header: words.id, width: "1%", cell: ({ id }) => <CopyableId value={id} /> },
     {
       id: "reason",
       header: words.reason,

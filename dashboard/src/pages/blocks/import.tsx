@@ -4,7 +4,7 @@ import type { Imported } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { formatInteger } from "@/format/numbers";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
@@ -36,7 +36,7 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
   };
   const params = { body: list, ...(reason.trim() && { reason: reason.trim() }) };
   const buildCommand = (lenient: boolean) =>
-    wcdn("blocks import", ["FILE"], { reason: reason.trim() || undefined, lenient });
+    wcdnCommand("blocks import", ["FILE"], { reason: reason.trim() || undefined, lenient });
   const runDryRun = () =>
     // Lenient mode counts the invalid lines instead of failing on the first.
     importMutation.mutate({ ...params, dryRun: true, lenient: true }, { onSuccess: setPreview });

@@ -1,7 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 const ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
@@ -9,7 +9,7 @@ describe("the page of blocks", () => {
   it("tells of a list what it would do, and leaves out damaged lines only if told to", async () => {
     const dialog = vi.fn();
     const counts = { lines: 2, already: 0, allowed: 0, changes: [] };
-    await visit("/blocks", {
+    await visitPage("/blocks", {
       listBlocks: () => ({ items: [] }),
       importBlocks: ({ body, ...options }) => {
         dialog(options);

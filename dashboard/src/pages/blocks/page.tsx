@@ -10,21 +10,21 @@ import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { Id } from "@/ui/copy";
+import { CopyableId } from "@/ui/copy";
 import { DataTable } from "@/ui/data-table";
 import { SearchField } from "@/ui/field";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { columnsWith } from "./columns";
+import { blockColumns } from "./columns";
 import { ImportBlocks } from "./import";
 import { blocksStatus } from "./status";
 import { words } from "./words";
 
 const route = getRouteApi("/blocks");
 
-export function Blocks() {
+export function BlocksPage() {
   const { id } = route.useSearch();
   const [searchText, setSought] = useState(id ?? "");
   const [isBlocking, setBlocking] = useState(false);
@@ -32,9 +32,9 @@ export function Blocks() {
   const canUnblock = useCanCall("unblock");
   const canBlock = useCanCall("importBlocks");
   const blocks = useApiList("listBlocks", { limit: 1_000 });
-  const found = useMemo(() => find(blocks.items, searchText), [blocks.items, searchText]);
+  const found = useMemo(() => filterBlocks(blocks.items, searchText), [blocks.items, searchText]);
   const columns = useMemo(
-    () => columnsWith(canUnblock ? setPendingRemoval : undefined),
+    () => blockColumns(canUnblock ? setPendingRemoval : undefined),
     [canUnblock],
   );
   const showReceiptToast = useReceiptToast();
@@ -118,7 +118,7 @@ export function Blocks() {
           command={`wcdn unblock ${pendingRemoval.id} --wait`}
         >
           <p>
-            <Id value={pendingRemoval.id} />
+            <CopyableId value={pendingRemoval.id} />
             {pendingRemoval.reason && (
               <span className="block">
                 <UntrustedText text={pendingRemoval.reason} />
@@ -133,7 +133,7 @@ export function Blocks() {
 }
 
 /** Filters the loaded blocks by ID or reason. */
-function find(blocks: Block[] | undefined, searchText: string): Block[] | undefined {
+function filterBlocks(blocks: Block[] | undefined, searchText: string): Block[] | undefined {
   const text = searchText.trim().toLowerCase();
   if (text === "") return blocks;
   return blocks?.filter((block) =>

@@ -1,10 +1,10 @@
 /** Text of the Blocks page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const ids = (count: number) => plural(count, "# ID", "# IDs");
+const formatIdCount = (count: number) => plural(count, "# ID", "# IDs");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     blocksNoun: "blocked IDs",
     title: "Blocked IDs",
@@ -36,10 +36,10 @@ export const words = translated({
     cancel: "Cancel",
     back: "Back",
     failed: "Could not block the IDs",
-    confirmTitle: (count: number) => `Block ${ids(count)}?`,
+    confirmTitle: (count: number) => `Block ${formatIdCount(count)}?`,
     nothingNew: "No new IDs to block",
-    confirmAction: (count: number) => `Block ${ids(count)}`,
-    done: (count: number) => `${ids(count)} blocked`,
+    confirmAction: (count: number) => `Block ${formatIdCount(count)}`,
+    done: (count: number) => `${formatIdCount(count)} blocked`,
     impact: { new: "New IDs", alreadyBlocked: "Already blocked", invalid: "Invalid lines" },
     effect:
       "Every edge will return HTTP 451 for these IDs and abort downloads in progress. You can unblock the IDs later.",
@@ -54,7 +54,7 @@ export const words = translated({
       loading: "",
       none: "0 IDs blocked",
       count: (count: number, hasMore: boolean) =>
-        `${hasMore ? "More than " : ""}${ids(count)} blocked`,
+        `${hasMore ? "More than " : ""}${formatIdCount(count)} blocked`,
       latest: (by: string, when: string) =>
         `Edges return HTTP 451 for blocked IDs. The latest block was added by ${by} ${when}.`,
     },

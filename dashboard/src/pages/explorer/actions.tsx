@@ -10,7 +10,7 @@ import type { ActionProps } from "./actions/row";
 import { words } from "./words";
 
 /** Shows the actions that the key may perform. Renders nothing if there are none. */
-export function Actions(props: ActionProps) {
+export function BlobActions(props: ActionProps) {
   const { blocked, pinned } = props.explanation;
   const canPreload = useCanCall("preload");
   const canPin = useCanCall(pinned ? "unpin" : "pin");

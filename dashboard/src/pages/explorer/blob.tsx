@@ -4,17 +4,17 @@ import type { File } from "@wcdn/client";
 import { ExternalLink } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { isServing } from "@/format/nodes";
 import { words as shellWords } from "@/shell/words";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
-import { Columns, Panel } from "@/ui/panel";
+import { Panel, TwoColumnLayout } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
-import { Actions } from "./actions";
+import { BlobActions } from "./actions";
 import { useBlobFiles } from "./blob-files";
 import { CacheStatus } from "./cache-status";
-import { urlOf } from "./edges";
+import { edgeUrlForPath } from "./edges";
 import { BlobFacts } from "./facts";
 import { RequestPaths } from "./paths";
 import { explorerStatus } from "./status";
@@ -28,13 +28,13 @@ interface Props {
 }
 
 export function ExploredBlob({ id, isPatch, file }: Props) {
-  const { region } = useView();
+  const { region } = useViewFilter();
   const query = useApiQuery("explain", { id }, { pollSeconds: 10 });
   const nodes = useApiQuery("listNodes", {}, { pollSeconds: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   const nearest = serving.find((node) => !region || node.region === region) ?? serving[0];
   const path = `/cdn/${id}`;
-  const url = nearest && urlOf(nearest, path);
+  const url = nearest && edgeUrlForPath(nearest, path);
   const explanation = query.data;
   const stored = useBlobFiles(file ? undefined : id);
   const version = file ?? stored.version;
@@ -50,14 +50,14 @@ export function ExploredBlob({ id, isPatch, file }: Props) {
         actions={
           url &&
           !explanation?.blocked && (
-            <a href={url} target="_blank" rel="noreferrer" className={button()}>
+            <a href={url} target="_blank" rel="noreferrer" className={buttonVariants()}>
               <ExternalLink /> {words.open}
             </a>
           )
         }
       />
       {explanation ? (
-        <Columns
+        <TwoColumnLayout
           aside={
             <>
               <BlobFacts
@@ -66,13 +66,13 @@ export function ExploredBlob({ id, isPatch, file }: Props) {
                 files={file ? { files: [file], hasMore: false, version } : stored}
                 url={url}
               />
-              <Actions explanation={explanation} isPatch={isPatch} />
+              <BlobActions explanation={explanation} isPatch={isPatch} />
             </>
           }
         >
           {serving.length > 0 && <RequestPaths nodes={serving} path={path} />}
           <CacheStatus explanation={explanation} />
-        </Columns>
+        </TwoColumnLayout>
       ) : (
         <Panel>
           <StateView query={query} resourceName={words.blobNoun}>

@@ -3,7 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import type { Explanation, NodeHolding } from "@wcdn/client";
 import { CircleDashed } from "lucide-react";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
@@ -14,7 +14,7 @@ import { words } from "./words";
 const MAX_NODES_SHOWN = 8;
 
 export function CacheStatus({ explanation }: { explanation: Explanation }) {
-  const { region } = useView();
+  const { region } = useViewFilter();
   const nodes = explanation.nodes.filter((node) => !region || node.region === region);
   const regions = [...new Set(nodes.map((node) => node.region))].sort();
   const { inMemory } = summarizeCache({ nodes });
@@ -22,15 +22,21 @@ export function CacheStatus({ explanation }: { explanation: Explanation }) {
     <Panel title={words.cacheStatus} note={words.cacheStatusNote(inMemory, nodes.length)}>
       <div className="grid grid-cols-[repeat(auto-fit,minmax(150px,1fr))] gap-px overflow-hidden rounded-b-md bg-border">
         {regions.map((name) => (
-          <Region key={name} name={name} nodes={nodes.filter((node) => node.region === name)} />
+          <RegionCacheStatus
+            key={name}
+            name={name}
+            nodes={nodes.filter((node) => node.region === name)}
+          />
         ))}
       </div>
     </Panel>
   );
 }
 
-function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
-  const visible = [...nodes].sort((a, b) => rank(a) - rank(b)).slice(0, MAX_NODES_SHOWN);
+function RegionCacheStatus({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
+  const visible = [...nodes]
+    .sort((a, b) => nodeSortKey(a) - nodeSortKey(b))
+    .slice(0, MAX_NODES_SHOWN);
   const hasRedis = nodes.some(({ holding }) => holding?.tier === "redis");
   return (
     <section aria-label={name} className="bg-card px-4 py-2.5 max-sm:px-3">
@@ -53,7 +59,7 @@ function Region({ name, nodes }: { name: string; nodes: NodeHolding[] }) {
 }
 
 /** Returns a sort key: nodes with the blob in memory first, then nodes with a problem. */
-function rank(node: NodeHolding): number {
+function nodeSortKey(node: NodeHolding): number {
   if (node.holding?.tier === "memory") return 0;
   if (node.unanswered || pinProblem(node)) return 1;
   return node.holding?.tier ? 2 : 3;
@@ -77,12 +83,12 @@ function NodeItem({ node }: { node: NodeHolding }) {
       <Link to="/nodes" search={{ node: node.node }} className="block truncate hover:underline">
         {node.node}
       </Link>
-      <State node={node} />
+      <NodeCacheState node={node} />
     </li>
   );
 }
 
-function State({ node }: { node: NodeHolding }) {
+function NodeCacheState({ node }: { node: NodeHolding }) {
   const { cacheStates } = words;
   const { holding, unanswered, pin } = node;
   const small = "text-xs whitespace-normal";

@@ -19,7 +19,7 @@ export interface CacheSummary {
   fetchedAt: string | undefined;
 }
 
-const LEVELS = ["full", "attested", "origin"];
+const VERIFICATION_LEVELS = ["full", "attested", "origin"];
 
 export function summarizeCache({ nodes }: Pick<Explanation, "nodes">): CacheSummary {
   const all = [...new Set(nodes.map(({ region }) => region))].sort();
@@ -35,7 +35,7 @@ export function summarizeCache({ nodes }: Pick<Explanation, "nodes">): CacheSumm
     unanswered: nodes.filter(({ unanswered }) => unanswered).length,
     length: holdings[0]?.length,
     contentType: holdings.find(({ contentType }) => contentType)?.contentType ?? undefined,
-    level: LEVELS.find((level) => holdings.some(({ verified }) => verified === level)),
+    level: VERIFICATION_LEVELS.find((level) => holdings.some(({ verified }) => verified === level)),
     fetchedAt: times.at(-1),
   };
 }

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { NODES } from "@/demo/scenario";
-import { parseEdgeTime, setEdgeFetch, probeEdge as testEdge, urlOf } from "./edges";
-import { targetOf } from "./target";
+import { edgeUrlForPath, parseEdgeTime, setEdgeFetch, probeEdge as testEdge } from "./edges";
+import { parseLookupTarget } from "./target";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
@@ -41,23 +41,26 @@ describe("a test of an edge", () => {
   });
 
   it("goes only where a node can be on the web", () => {
-    expect(urlOf({ edgeUrl: "https://eu.example.com/x?y" }, "/cdn/a")).toBe(
+    expect(edgeUrlForPath({ edgeUrl: "https://eu.example.com/x?y" }, "/cdn/a")).toBe(
       "https://eu.example.com/cdn/a",
     );
     for (const edgeUrl of ["", "eu-west", "javascript:alert(1)", "file:///etc"]) {
-      expect(urlOf({ edgeUrl }, "/cdn/a"), edgeUrl).toBeUndefined();
+      expect(edgeUrlForPath({ edgeUrl }, "/cdn/a"), edgeUrl).toBeUndefined();
     }
   });
 });
 
 describe("what was pasted", () => {
   it("is looked up by what it is", () => {
-    expect(targetOf("  ")).toEqual({ kind: "nothing" });
-    expect(targetOf(`https://eu.example.com/cdn/${BLOB}`)).toEqual({ kind: "blob", id: BLOB });
-    expect(targetOf("https://eu.example.com/cdn/n/site/a%20b.jpg")).toEqual({
+    expect(parseLookupTarget("  ")).toEqual({ kind: "nothing" });
+    expect(parseLookupTarget(`https://eu.example.com/cdn/${BLOB}`)).toEqual({
+      kind: "blob",
+      id: BLOB,
+    });
+    expect(parseLookupTarget("https://eu.example.com/cdn/n/site/a%20b.jpg")).toEqual({
       kind: "file",
       id: "site/a b.jpg",
     });
-    expect(targetOf("cat.jpg")).toEqual({ kind: "words", text: "cat.jpg" });
+    expect(parseLookupTarget("cat.jpg")).toEqual({ kind: "words", text: "cat.jpg" });
   });
 });

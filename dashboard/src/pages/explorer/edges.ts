@@ -3,8 +3,8 @@
 import type { Node } from "@wcdn/client";
 import { words } from "./words";
 
-export const TIERS = ["memory", "redis", "peer", "origin"] as const;
-export type Tier = (typeof TIERS)[number];
+export const CACHE_TIERS = ["memory", "redis", "peer", "origin"] as const;
+export type CacheTier = (typeof CACHE_TIERS)[number];
 
 export interface ProbeResult {
   node: string;
@@ -15,7 +15,7 @@ export interface ProbeResult {
   /** Response headers that the browser exposes. */
   headers: readonly (readonly [name: string, value: string])[];
   /** Tier that served the body. Undefined if there was no body, or the edge did not report it. */
-  tier?: Tier | undefined;
+  tier?: CacheTier | undefined;
   /** Time that the edge took to respond. */
   edgeMs?: number | undefined;
   /** Reason why the probe failed or returned no content. */
@@ -23,7 +23,7 @@ export interface ProbeResult {
 }
 
 /** Cache tier for each value of the `x-source` header. */
-const SOURCES: Record<string, Tier> = {
+const TIER_BY_SOURCE_HEADER: Record<string, CacheTier> = {
   memory: "memory",
   redis: "redis",
   peer: "peer",
@@ -31,7 +31,7 @@ const SOURCES: Record<string, Tier> = {
   ipfs: "origin",
 };
 
-const TIMEOUT_MS = 10_000;
+const PROBE_TIMEOUT_MS = 10_000;
 
 /** Demos and tests have no edges, so probes fail without a request until a mock is installed. */
 const hasEdges = import.meta.env.MODE !== "test" && import.meta.env.MODE !== "demo";
@@ -47,7 +47,10 @@ export function setEdgeFetch(replacement: typeof fetch): typeof fetch {
 }
 
 /** Returns the URL of `path` on a node, or undefined if the node's edge URL is not an HTTP(S) URL. */
-export function urlOf({ edgeUrl }: Pick<Node, "edgeUrl">, path: string): string | undefined {
+export function edgeUrlForPath(
+  { edgeUrl }: Pick<Node, "edgeUrl">,
+  path: string,
+): string | undefined {
   if (!URL.canParse(edgeUrl)) return undefined;
   const { protocol, origin } = new URL(edgeUrl);
   return protocol === "https:" || protocol === "http:" ? origin + path : undefined;
@@ -56,7 +59,7 @@ export function urlOf({ edgeUrl }: Pick<Node, "edgeUrl">, path: string): string 
 /** Requests the first byte from an edge, which is enough to see which tier serves the content. */
 export async function probeEdge({ node, region }: Node, url: string): Promise<ProbeResult> {
   const baseResult = { node, region, url, headers: [] };
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
   try {
     const response = await edgeFetch(url, {
       headers: { range: "bytes=0-0" },
@@ -70,7 +73,7 @@ export async function probeEdge({ node, region }: Node, url: string): Promise<Pr
       ...baseResult,
       status,
       headers: [...headers],
-      tier: SOURCES[headers.get("x-source") ?? ""],
+      tier: TIER_BY_SOURCE_HEADER[headers.get("x-source") ?? ""],
       edgeMs: parseEdgeTime(headers.get("server-timing")),
       problem: response.ok ? await discardBody(response) : await readErrorCode(response),
     };

@@ -6,11 +6,11 @@ import { type ReactNode, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { shellQuote } from "@/format/shell";
-import { LinkDialog, targetOf } from "@/pages/files/link-dialog";
+import { SignedUrlDialog, toSigningTarget } from "@/pages/files/link-dialog";
 import { words as fileWords } from "@/pages/files/words";
 import { useIsPublic } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
-import { CopyButton, CopyLine, Id } from "@/ui/copy";
+import { CopyableId, CopyButton, CopyLine } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
@@ -42,13 +42,13 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
           items={[
-            [isPatch ? words.patch : words.id, <Id key="id" value={id} />],
-            [words.file, files.files && <Files key="files" blobFiles={files} id={id} />],
-            [words.cid, own?.cid ? <Id key="cid" value={own.cid} /> : undefined],
+            [isPatch ? words.patch : words.id, <CopyableId key="id" value={id} />],
+            [words.file, files.files && <BlobFileList key="files" blobFiles={files} id={id} />],
+            [words.cid, own?.cid ? <CopyableId key="cid" value={own.cid} /> : undefined],
             [
               words.size,
               length === undefined ? (
-                <Note key="size">{words.unknownSize}</Note>
+                <FactNote key="size">{words.unknownSize}</FactNote>
               ) : (
                 <span key="size">
                   <Bytes value={length} />
@@ -65,7 +65,7 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
               level && (
                 <>
                   {words.levels[level]}
-                  <Note>{words.levelNotes[level]}</Note>
+                  <FactNote>{words.levelNotes[level]}</FactNote>
                 </>
               ),
             ],
@@ -74,9 +74,9 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
             [words.blocked, blocked ? <BlockedBy key="blocked" id={id} /> : words.no],
             [
               words.storageExpiry,
-              version?.endsAt ? <Expiry key="ends" version={version} /> : undefined,
+              version?.endsAt ? <StorageExpiry key="ends" version={version} /> : undefined,
             ],
-            [words.url, url && <Urls key="urls" url={url} id={id} restricted={restricted} />],
+            [words.url, url && <BlobUrls key="urls" url={url} id={id} restricted={restricted} />],
           ]}
         />
         {url && <CopyLine>{`curl -sSo blob ${shellQuote(url)}`}</CopyLine>}
@@ -85,12 +85,18 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
   );
 }
 
-function Note({ children }: { children: ReactNode }) {
+function FactNote({ children }: { children: ReactNode }) {
   return <small className="block text-xs text-muted-foreground">{children}</small>;
 }
 
-function Files({ blobFiles: { files = [], hasMore }, id }: { blobFiles: BlobFiles; id: string }) {
-  if (files.length === 0) return <Note>{words.noFile}</Note>;
+function BlobFileList({
+  blobFiles: { files = [], hasMore },
+  id,
+}: {
+  blobFiles: BlobFiles;
+  id: string;
+}) {
+  if (files.length === 0) return <FactNote>{words.noFile}</FactNote>;
   return (
     <ul className="grid gap-1">
       {files.map((file) => (
@@ -98,19 +104,19 @@ function Files({ blobFiles: { files = [], hasMore }, id }: { blobFiles: BlobFile
           <Link to="/files" search={{ id: file.id }} className="link break-all">
             <UntrustedText text={`${file.vault}/${file.name}`} />
           </Link>
-          <Note>{versionOf(file, id)}</Note>
+          <FactNote>{describeFileVersion(file, id)}</FactNote>
         </li>
       ))}
       {hasMore && (
         <li>
-          <Note>{words.moreFiles}</Note>
+          <FactNote>{words.moreFiles}</FactNote>
         </li>
       )}
     </ul>
   );
 }
 
-function versionOf(file: File, id: string): string {
+function describeFileVersion(file: File, id: string): string {
   const { version, versions, trashedAt } = file;
   const description = isStoredIn(file, id) ? words.version(version, versions) : words.formerVersion;
   return trashedAt ? `${description}, ${words.inTrash}` : description;
@@ -126,9 +132,9 @@ function PinnedBy({ id }: { id: string }) {
       </Link>
       , <Time at={data.pinnedAt} />
       {data.note && (
-        <Note>
+        <FactNote>
           <UntrustedText text={data.note} />
-        </Note>
+        </FactNote>
       )}
     </>
   );
@@ -143,21 +149,29 @@ function BlockedBy({ id }: { id: string }) {
   );
 }
 
-function Expiry({ version: { endsAt, endEpoch } }: { version: Version }) {
+function StorageExpiry({ version: { endsAt, endEpoch } }: { version: Version }) {
   const epoch = typeof endEpoch === "number" ? `, ${words.epoch(endEpoch)}` : "";
   return (
     <>
       {words.expires} <Time at={endsAt} />
-      <Note>
+      <FactNote>
         <Time at={endsAt} relative />
         {epoch}
-      </Note>
+      </FactNote>
     </>
   );
 }
 
 /** Shows the blob ID URL. If a vault that is not public holds the blob, a signed URL is offered first. */
-function Urls({ url, id, restricted }: { url: string; id: string; restricted: readonly File[] }) {
+function BlobUrls({
+  url,
+  id,
+  restricted,
+}: {
+  url: string;
+  id: string;
+  restricted: readonly File[];
+}) {
   const [isSigning, setSigning] = useState(false);
   const canSign = useCanCall("createLink");
   const file = restricted.find((file) => file.blobId === id && !file.trashedAt);
@@ -168,16 +182,16 @@ function Urls({ url, id, restricted }: { url: string; id: string; restricted: re
           {fileWords.link}
         </Button>
       )}
-      <Address url={url} />
-      {restricted.length > 0 && <Note>{fileWords.byIdWarning}</Note>}
+      <CopyableUrl url={url} />
+      {restricted.length > 0 && <FactNote>{fileWords.byIdWarning}</FactNote>}
       {file && isSigning && (
-        <LinkDialog targets={[targetOf(file)]} close={() => setSigning(false)} />
+        <SignedUrlDialog targets={[toSigningTarget(file)]} close={() => setSigning(false)} />
       )}
     </>
   );
 }
 
-function Address({ url }: { url: string }) {
+function CopyableUrl({ url }: { url: string }) {
   return (
     <span className="flex min-w-0 items-center">
       <span className="truncate font-mono text-[0.92em]" title={url}>

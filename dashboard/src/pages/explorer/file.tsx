@@ -7,7 +7,7 @@ import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { ExploredBlob } from "./blob";
-import { targetOf } from "./target";
+import { parseLookupTarget } from "./target";
 import { words } from "./words";
 
 export function ExploredFile({ id }: { id: string }) {
@@ -15,7 +15,7 @@ export function ExploredFile({ id }: { id: string }) {
   const file = query.data;
   const { statusText } = words;
   if (file?.blobId) {
-    const isPatch = targetOf(file.blobId).kind === "patch";
+    const isPatch = parseLookupTarget(file.blobId).kind === "patch";
     return <ExploredBlob id={file.blobId} isPatch={isPatch} file={file} />;
   }
   if (file) {

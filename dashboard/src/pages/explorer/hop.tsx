@@ -3,7 +3,7 @@
 import { cn } from "@/ui/classes";
 import { words } from "./words";
 
-export function Hop({ state }: { state: "passed" | "hit" | "rest" }) {
+export function CacheHopCell({ state }: { state: "passed" | "hit" | "rest" }) {
   return (
     <td className="relative p-0">
       <span className="sr-only">{words.hops[state]}</span>

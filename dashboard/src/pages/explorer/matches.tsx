@@ -6,7 +6,7 @@ import { SearchX } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
 import { inlineName } from "@/format/escape";
 import { words as shellWords } from "@/shell/words";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
@@ -35,7 +35,7 @@ const COLUMNS: readonly Column<File>[] = [
   { id: "size", header: words.bytes, isNumeric: true, cell: ({ size }) => <Bytes value={size} /> },
 ];
 
-export function Matches({ text }: { text: string }) {
+export function MatchingFiles({ text }: { text: string }) {
   const query = useApiQuery("listFiles", { q: text, limit: 50 });
   const files = query.data?.items;
   const { statusText } = words;
@@ -52,7 +52,7 @@ export function Matches({ text }: { text: string }) {
         actions={
           files &&
           files.length > 0 && (
-            <Link to="/files" search={{ q: text }} className={button()}>
+            <Link to="/files" search={{ q: text }} className={buttonVariants()}>
               {words.allFiles}
             </Link>
           )

@@ -2,14 +2,14 @@ import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { DAY, mockFile } from "@/demo/fixtures";
-import { HOSTILE } from "@/demo/hostile";
-import { statusLine, visit } from "@/demo/visit";
+import { HOSTILE_STRINGS } from "@/demo/hostile";
+import { statusLine, visitPage } from "@/demo/visit";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
 describe("the explorer", () => {
   it("says who has a blob, and tests a way to it when told to", async () => {
-    await visit(`/explorer?id=${BLOB}`);
+    await visitPage(`/explorer?id=${BLOB}`);
     expect(await screen.findByText(/cached in 3 of 4 regions/)).toBeTruthy();
     const user = userEvent.setup();
     await user.click(await screen.findByRole("button", { name: "Test 4 regions" }));
@@ -22,7 +22,7 @@ describe("the explorer", () => {
     const endsAt = new Date(Date.now() + 83.5 * DAY).toISOString();
     const blobId = `other${BLOB.slice(5)}`;
     const file = mockFile(1, "talk.webm", 9, { vault: "talks", blobId, endsAt });
-    await visit(`/explorer?id=${BLOB}`, {
+    await visitPage(`/explorer?id=${BLOB}`, {
       listFiles: ({ blobId, trashed }) => {
         expect(blobId).toBe(BLOB);
         return { items: trashed ? [] : [file] };
@@ -38,14 +38,14 @@ describe("the explorer", () => {
   });
 
   it("labels a fully verified copy as verified, not as full memory", async () => {
-    await visit(`/explorer?id=${BLOB}`);
+    await visitPage(`/explorer?id=${BLOB}`);
     expect(await screen.findAllByText("in memory, verified")).not.toHaveLength(0);
     expect(screen.queryByText(/memory, full/)).toBeNull();
   });
 
   it("says what a purge removes before it does", async () => {
     const purged = vi.fn(() => ({ purge: { id: "chg_1", kind: "purge", ids: 1, by: "me" } }));
-    await visit(`/explorer?id=${BLOB}`, { purgeOne: purged });
+    await visitPage(`/explorer?id=${BLOB}`, { purgeOne: purged });
     const user = userEvent.setup();
     await user.click(await screen.findByRole("button", { name: "Purge…" }));
     const confirmation = await screen.findByRole("dialog");
@@ -56,15 +56,15 @@ describe("the explorer", () => {
   });
 
   it("finds files by a part of their names, whatever those are", async () => {
-    const items = Object.values(HOSTILE).map((name, index) => ({
+    const items = Object.values(HOSTILE_STRINGS).map((name, index) => ({
       id: `fil_${index}`,
       name,
       size: 1,
     }));
-    const { container } = await visit("/explorer?id=inv", {
+    const { container } = await visitPage("/explorer?id=inv", {
       listFiles: () => ({ items }) as never,
     });
-    expect(await screen.findByText(HOSTILE.markup)).toBeTruthy();
+    expect(await screen.findByText(HOSTILE_STRINGS.markup)).toBeTruthy();
     expect(statusLine()).toContain("4 files match");
     expect(container.querySelector("img")).toBeNull();
   });

@@ -3,33 +3,33 @@
 import { getRouteApi, Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
 import { words as shellWords } from "@/shell/words";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { ExploredBlob } from "./blob";
 import { ExploredCid } from "./cid";
 import { ExploredFile } from "./file";
 import { LookupForm } from "./find";
-import { Matches } from "./matches";
-import { type Target, targetOf } from "./target";
+import { MatchingFiles } from "./matches";
+import { type LookupTarget, parseLookupTarget } from "./target";
 import { words } from "./words";
 
 const route = getRouteApi("/explorer");
 
-export function Explorer() {
+export function ExplorerPage() {
   const { id: text = "" } = route.useSearch();
   return (
     // The result renders the page header, which is displayed above the search form.
     <div className="contents [&>header]:-order-1">
       <LookupForm key={`find ${text}`} text={text} />
       {/* Remount per search, so that the previous blob is not shown while this one loads. */}
-      <LookupResult key={text} target={targetOf(text)} />
+      <LookupResult key={text} target={parseLookupTarget(text)} />
     </div>
   );
 }
 
 const { statusText } = words;
 
-function LookupResult({ target }: { target: Target }): ReactNode {
+function LookupResult({ target }: { target: LookupTarget }): ReactNode {
   const name = shellWords.pages.explorer;
   switch (target.kind) {
     case "nothing":
@@ -42,10 +42,14 @@ function LookupResult({ target }: { target: Target }): ReactNode {
     case "file":
       return <ExploredFile id={target.id} />;
     case "words":
-      return <Matches text={target.text} />;
+      return <MatchingFiles text={target.text} />;
     case "change": {
       const open = (
-        <Link to="/purges" search={{ id: target.id }} className={button({ kind: "primary" })}>
+        <Link
+          to="/purges"
+          search={{ id: target.id }}
+          className={buttonVariants({ kind: "primary" })}
+        >
           {words.openReceipt}
         </Link>
       );
@@ -53,7 +57,11 @@ function LookupResult({ target }: { target: Target }): ReactNode {
     }
     case "request": {
       const open = (
-        <Link to="/audit" search={{ requestId: target.id }} className={button({ kind: "primary" })}>
+        <Link
+          to="/audit"
+          search={{ requestId: target.id }}
+          className={buttonVariants({ kind: "primary" })}
+        >
           {words.openAudit}
         </Link>
       );

@@ -3,16 +3,16 @@
 import type { Node } from "@wcdn/client";
 import { RotateCw, Route } from "lucide-react";
 import { useState } from "react";
-import { useView } from "@/api/view";
-import { micros } from "@/format/numbers";
+import { useViewFilter } from "@/api/view";
+import { microsQuantity } from "@/format/numbers";
 import { formatClock, withZone } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { Panel } from "@/ui/panel";
 import { EmptyState, Skeleton } from "@/ui/state-view";
-import { Value } from "@/ui/value";
-import { type ProbeResult, probeEdge, TIERS, urlOf } from "./edges";
-import { Hop } from "./hop";
+import { QuantityValue } from "@/ui/value";
+import { CACHE_TIERS, edgeUrlForPath, type ProbeResult, probeEdge } from "./edges";
+import { CacheHopCell } from "./hop";
 import { ProbeResponse } from "./probe-response";
 import { words } from "./words";
 
@@ -24,7 +24,7 @@ interface Props {
 }
 
 export function RequestPaths({ nodes, path }: Props) {
-  const { region } = useView();
+  const { region } = useViewFilter();
   const [results, setResults] = useState<Record<string, ProbeResult>>({});
   const [at, setAt] = useState<Date>();
   const probedNodes = firstNodePerRegion(nodes.filter((node) => !region || node.region === region));
@@ -32,7 +32,7 @@ export function RequestPaths({ nodes, path }: Props) {
     setAt(new Date());
     setResults({});
     for (const node of probedNodes) {
-      const url = urlOf(node, path);
+      const url = edgeUrlForPath(node, path);
       if (!url) continue;
       void probeEdge(node, url).then((result) =>
         setResults((all) => ({ ...all, [node.region]: result })),
@@ -56,7 +56,7 @@ export function RequestPaths({ nodes, path }: Props) {
         }
       >
         {at ? (
-          <Table probedNodes={probedNodes} results={results} />
+          <RequestPathTable probedNodes={probedNodes} results={results} />
         ) : (
           <EmptyState
             icon={Route}
@@ -82,16 +82,16 @@ interface TableProps {
   results: Record<string, ProbeResult>;
 }
 
-const CELL = "h-row px-3 py-1 @max-[480px]:px-1.5";
+const CELL_CLASS = "h-row px-3 py-1 @max-[480px]:px-1.5";
 
-function Table({ probedNodes, results }: TableProps) {
-  const head = `${CELL} h-7 text-xs font-medium text-muted-foreground`;
+function RequestPathTable({ probedNodes, results }: TableProps) {
+  const head = `${CELL_CLASS} h-7 text-xs font-medium text-muted-foreground`;
   return (
     <table className="w-full border-collapse" aria-label={words.path}>
       <thead>
         <tr>
           <th className={`${head} pl-4! text-left max-sm:pl-3!`}>{words.region}</th>
-          {TIERS.map((tier) => (
+          {CACHE_TIERS.map((tier) => (
             <th key={tier} className={`${head} w-[11%] px-0!`}>
               {words.tiers[tier]}
             </th>
@@ -103,12 +103,12 @@ function Table({ probedNodes, results }: TableProps) {
       <tbody>
         {probedNodes.map(({ node, region }) => (
           <tr key={region} className="border-t">
-            <th scope="row" className={`${CELL} pl-4! text-left font-medium max-sm:pl-3!`}>
+            <th scope="row" className={`${CELL_CLASS} pl-4! text-left font-medium max-sm:pl-3!`}>
               {region}
             </th>
-            <Row result={results[region]} />
-            <td className={`${CELL} @max-[560px]:hidden`}>{node}</td>
-            <td className={`${CELL} pr-4! text-right max-sm:pr-3!`}>
+            <ProbeResultCells result={results[region]} />
+            <td className={`${CELL_CLASS} @max-[560px]:hidden`}>{node}</td>
+            <td className={`${CELL_CLASS} pr-4! text-right max-sm:pr-3!`}>
               <EdgeTime result={results[region]} />
             </td>
           </tr>
@@ -118,15 +118,18 @@ function Table({ probedNodes, results }: TableProps) {
   );
 }
 
-function Row({ result }: { result: ProbeResult | undefined }) {
+function ProbeResultCells({ result }: { result: ProbeResult | undefined }) {
   if (result?.tier) {
-    const reached = TIERS.indexOf(result.tier);
-    return TIERS.map((tier, index) => (
-      <Hop key={tier} state={index < reached ? "passed" : index === reached ? "hit" : "rest"} />
+    const reached = CACHE_TIERS.indexOf(result.tier);
+    return CACHE_TIERS.map((tier, index) => (
+      <CacheHopCell
+        key={tier}
+        state={index < reached ? "passed" : index === reached ? "hit" : "rest"}
+      />
     ));
   }
   return (
-    <td colSpan={TIERS.length} className="px-3 text-center">
+    <td colSpan={CACHE_TIERS.length} className="px-3 text-center">
       {!result && <Skeleton className="w-3/4" />}
       {result?.problem && <Badge tone="warn">{result.problem}</Badge>}
     </td>
@@ -135,5 +138,9 @@ function Row({ result }: { result: ProbeResult | undefined }) {
 
 function EdgeTime({ result }: { result: ProbeResult | undefined }) {
   if (!result) return <span className="text-muted-foreground">{words.testing}</span>;
-  return result.edgeMs === undefined ? "–" : <Value value={micros(result.edgeMs * 1_000)} />;
+  return result.edgeMs === undefined ? (
+    "–"
+  ) : (
+    <QuantityValue value={microsQuantity(result.edgeMs * 1_000)} />
+  );
 }

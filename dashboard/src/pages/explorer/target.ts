@@ -1,8 +1,8 @@
 /** Classifies the search text in the Explorer's URL. */
 
-import { recognise } from "@/shell/recognise";
+import { recogniseInput } from "@/shell/recognise";
 
-export type Target =
+export type LookupTarget =
   | { kind: "nothing" }
   /** A blob or a quilt patch. */
   | { kind: "blob" | "patch"; id: string }
@@ -13,10 +13,10 @@ export type Target =
   | { kind: "change" | "request"; id: string }
   | { kind: "words"; text: string };
 
-export function targetOf(pasted: string): Target {
+export function parseLookupTarget(pasted: string): LookupTarget {
   const text = pasted.trim();
   if (text === "") return { kind: "nothing" };
-  const found = recognise(text);
+  const found = recogniseInput(text);
   if (!found) return { kind: "words", text };
   const { kind, id } = found;
   switch (kind) {

@@ -1,11 +1,11 @@
 /** Text of the Explorer page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const nodes = (count: number) => plural(count, "# node", "# nodes");
-const regions = (count: number) => plural(count, "# region", "# regions");
+const formatNodeCount = (count: number) => plural(count, "# node", "# nodes");
+const formatRegionCount = (count: number) => plural(count, "# region", "# regions");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     lookupLabel: "Look up content",
     lookupHint: "ID, URL, CID or file name",
@@ -54,7 +54,8 @@ export const words = translated({
     copyUrl: "Copy URL",
     copyCommand: "Copy command",
     cacheStatus: "Cache status",
-    cacheStatusNote: (holding: number, all: number) => `in memory on ${holding} of ${nodes(all)}`,
+    cacheStatusNote: (holding: number, all: number) =>
+      `in memory on ${holding} of ${formatNodeCount(all)}`,
     inRedis: "in Redis",
     cacheStates: {
       memory: "in memory",
@@ -79,7 +80,7 @@ export const words = translated({
     untested: "Not tested yet",
     untestedDetail:
       "The test requests this content from one edge in each region and shows which cache tier served it. An edge that has no cached copy fetches the content.",
-    test: (count: number) => `Test ${regions(count)}`,
+    test: (count: number) => `Test ${formatRegionCount(count)}`,
     testAgain: "Test again",
     region: "Region",
     tiers: { memory: "Memory", redis: "Redis", peer: "Peer", origin: "Origin" },
@@ -98,7 +99,7 @@ export const words = translated({
     preload: "Preload",
     preloadAll: "This blob is already cached in every region.",
     preloadSome: (names: string) => `Caches this blob in ${names} before viewers request it.`,
-    preloading: (done: number, all: number) => `Preloaded in ${done} of ${regions(all)}.`,
+    preloading: (done: number, all: number) => `Preloaded in ${done} of ${formatRegionCount(all)}.`,
     preloadFailed: (region: string, reason: string) => `${region}: ${reason}`,
     preloadError: "Could not preload the blob",
     pin: "Pin",
@@ -117,7 +118,7 @@ export const words = translated({
     purgeSome: (holding: number, bytes: string, regions: string) =>
       holding === 0
         ? `Removes this blob from Redis in ${regions}.`
-        : `Removes this blob from memory on ${nodes(holding)} (${bytes}) and from Redis in ${regions}.`,
+        : `Removes this blob from memory on ${formatNodeCount(holding)} (${bytes}) and from Redis in ${regions}.`,
     purgePinned: "The blob is pinned, so every region will fetch it again after the purge.",
     purgePatch: "This file is stored in a batch with other files, so the whole batch is purged.",
     purgeTitle: "Purge this blob from every edge?",
@@ -127,7 +128,7 @@ export const words = translated({
     purgeFailed: "Could not purge the blob",
     block: "Block",
     blockDetail: (all: number) =>
-      `Blocking this ID makes ${nodes(all)} return HTTP 451 and abort downloads in progress.`,
+      `Blocking this ID makes ${formatNodeCount(all)} return HTTP 451 and abort downloads in progress.`,
     blockTitle: "Block this ID for all viewers?",
     blockAction: "Block 1 ID",
     blockUndo: "You can unblock the ID later.",
@@ -150,7 +151,7 @@ export const words = translated({
     openAudit: "View in audit log",
     cidNote:
       "Edges fetch this content from IPFS gateways and verify it against its CID. To see whether the content is cached, run the test under “Request path”.",
-    regionCount: regions,
+    regionCount: formatRegionCount,
     statusText: {
       start: "Look up a blob or file",
       startDetail:
@@ -173,9 +174,9 @@ export const words = translated({
       notCachedDetail: "An edge will fetch the content from an origin on the next request.",
       filling: (name: string) => `${name} is being fetched by an edge`,
       cachedEverywhere: (name: string, all: number) =>
-        `${name} is cached in ${all} of ${regions(all)}`,
+        `${name} is cached in ${all} of ${formatRegionCount(all)}`,
       partlyCached: (name: string, subset: number, all: number) =>
-        `${name} is cached in ${subset} of ${regions(all)}`,
+        `${name} is cached in ${subset} of ${formatRegionCount(all)}`,
       levels: {
         full: ", fully verified",
         attested: ", verified by another node",
@@ -186,7 +187,7 @@ export const words = translated({
         `This blob's storage on Walrus expires on ${when} (${ago}).`,
       expired: (when: string) =>
         `This blob's storage on Walrus expired on ${when}, so origins no longer have it.`,
-      unresponsive: (count: number) => `${nodes(count)} did not respond.`,
+      unresponsive: (count: number) => `${formatNodeCount(count)} did not respond.`,
     },
   },
 });

@@ -6,16 +6,16 @@ import { ChevronRight, Files as FilesIcon, Search, Trash2, X } from "lucide-reac
 import { type ReactNode, useEffect, useMemo, useState } from "react";
 import type { useApiList } from "@/api/calls";
 import { escapeInvisible } from "@/format/escape";
-import { Button, button } from "@/ui/button";
+import { Button, buttonVariants } from "@/ui/button";
 import { SearchField, Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { Panel } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { canShowFolders, rowsOf, showsFolders } from "./folders";
+import { canShowFolders, rowsFromPages, showsFolders } from "./folders";
 import { type FilesSearch, useUpdateSearch } from "./search";
-import { Files } from "./table";
+import { FilesTable } from "./table";
 import { words } from "./words";
 
 interface Props {
@@ -24,11 +24,11 @@ interface Props {
   files: ReturnType<typeof useApiList<"listFiles">>;
 }
 
-export function Browser({ view, vaults, files }: Props) {
+export function FileBrowser({ view, vaults, files }: Props) {
   const updateSearch = useUpdateSearch();
   // The previous folder's rows must not appear under the new path while it loads.
   const pages = files.isPlaceholderData && showsFolders(view) ? undefined : files.data?.pages;
-  const rows = useMemo(() => pages && rowsOf(pages), [pages]);
+  const rows = useMemo(() => pages && rowsFromPages(pages), [pages]);
   const query = { data: rows, error: files.error, refetch: files.refetch };
   const vault = vaults.find(({ id, name }) => id === view.vault || name === view.vault);
   return (
@@ -50,7 +50,7 @@ export function Browser({ view, vaults, files }: Props) {
           ))}
         </Select>
         <Breadcrumbs view={view} vault={vault?.name ?? view.vault} />
-        <SearchNames
+        <FileNameSearch
           q={view.q}
           search={(q) => updateSearch({ q })}
           className="ml-auto w-48 max-sm:w-full"
@@ -82,7 +82,7 @@ export function Browser({ view, vaults, files }: Props) {
           empty={(items) => items.length === 0 && <NoFiles view={view} />}
         >
           {(items) => (
-            <Files
+            <FilesTable
               key={`${view.vault}/${view.prefix}`}
               rows={items}
               view={view}
@@ -142,7 +142,7 @@ interface SearchProps {
 }
 
 /** Search field for file names, debounced while the user types. */
-export function SearchNames({ q = "", search, className }: SearchProps) {
+export function FileNameSearch({ q = "", search, className }: SearchProps) {
   const [text, setText] = useState(q);
   useEffect(() => setText(q), [q]);
   useEffect(() => {
@@ -181,7 +181,11 @@ function NoFiles({ view: { vault, prefix, q, tag, trashed } }: { view: FilesSear
     );
   }
   const upload = (
-    <Link to="/uploads" search={vault ? { vault } : {}} className={button({ kind: "primary" })}>
+    <Link
+      to="/uploads"
+      search={vault ? { vault } : {}}
+      className={buttonVariants({ kind: "primary" })}
+    >
       {words.upload}
     </Link>
   );

@@ -5,7 +5,7 @@ import type { File } from "@wcdn/client";
 import { ArchiveRestore, FolderOutput, Trash2, X } from "lucide-react";
 import { useState } from "react";
 import { useCanCall } from "@/api/session";
-import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { shellQuote } from "@/format/shell";
 import { CopyLinks } from "@/pages/uploads/copy-links";
 import { Button } from "@/ui/button";
@@ -31,7 +31,7 @@ export function BulkActions({ files, clear, isTrash }: Props) {
     clear();
     void runBulkOperation(name, files, (id) => void navigate({ to: "/purges", search: { id } }));
   };
-  const size = formatQuantity(bytes(sum((file) => file.size)));
+  const size = formatQuantity(byteQuantity(sum((file) => file.size)));
   return (
     <>
       <span className="mr-2 text-muted-foreground">

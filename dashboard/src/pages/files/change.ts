@@ -1,8 +1,8 @@
 /** File updates and bulk operations, with result toasts and undo. */
 
 import type { File, FilePatch, FileResult } from "@wcdn/client";
-import { request } from "@/api/calls";
-import { invalidate } from "@/api/queries";
+import { callApi } from "@/api/calls";
+import { invalidateOperations } from "@/api/queries";
 import { type Operation, useSession } from "@/api/session";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
@@ -32,7 +32,7 @@ export async function runBulkOperation(
   let receipt: string | undefined;
   try {
     for (let offset = 0; offset < ids.length; offset += BATCH_SIZE) {
-      const response = await request(name, {
+      const response = await callApi(name, {
         body: { files: ids.slice(offset, offset + BATCH_SIZE) },
       });
       results.push(...response.results);
@@ -41,7 +41,7 @@ export async function runBulkOperation(
   } catch (error) {
     toast.error(words.partialFailure(ids.length - results.length), error);
   }
-  void invalidate(FILE_QUERIES);
+  void invalidateOperations(FILE_QUERIES);
   const rejected = results.filter(({ error }) => error);
   const done = results.filter(({ error }) => !error).map(({ file }) => ({ id: file }));
   if (rejected.length > 0) {
@@ -66,8 +66,8 @@ export async function updateFile(snapshot: File, body: FilePatch): Promise<void>
   const latest = (await response.json()) as File;
   if (latest.changedAt !== snapshot.changedAt) throw new Error(words.editConflict);
   const ifMatch = response.headers.get("etag") ?? "*";
-  await request("updateFile", { id: snapshot.id, ifMatch, body });
-  await invalidate(FILE_QUERIES);
+  await callApi("updateFile", { id: snapshot.id, ifMatch, body });
+  await invalidateOperations(FILE_QUERIES);
 }
 
 /** Moves files one at a time. Files that fail to move stay in place. */
@@ -77,11 +77,11 @@ export async function moveFiles(
 ): Promise<void> {
   const problems: unknown[] = [];
   for (const file of files) {
-    await request("updateFile", { id: file.id, ifMatch: "*", body: to(file) }).catch((error) =>
+    await callApi("updateFile", { id: file.id, ifMatch: "*", body: to(file) }).catch((error) =>
       problems.push(error),
     );
   }
-  void invalidate(FILE_QUERIES);
+  void invalidateOperations(FILE_QUERIES);
   if (problems.length > 0) toast.error(words.partialFailure(problems.length), problems[0]);
   if (problems.length < files.length) toast.success(words.moved(files.length - problems.length));
 }

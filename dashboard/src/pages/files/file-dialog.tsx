@@ -4,7 +4,7 @@ import { useMutation } from "@tanstack/react-query";
 import type { File } from "@wcdn/client";
 import { useState } from "react";
 import { escapeInvisible } from "@/format/escape";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { toast } from "@/ui/toast";
@@ -41,7 +41,7 @@ export function FileDialog({ file, close }: { file: File; close: () => void }) {
   const lines = [
     ...(isMoved ? [moveCommand(snapshot, to)] : []),
     ...(added.length + removed.length > 0
-      ? [wcdn("files tag", [to, ...added], { remove: removed })]
+      ? [wcdnCommand("files tag", [to, ...added], { remove: removed })]
       : []),
   ];
   return (

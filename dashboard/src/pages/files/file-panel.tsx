@@ -6,29 +6,29 @@ import { FileSearch, Link as LinkIcon, Pencil } from "lucide-react";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { escapeInvisible } from "@/format/escape";
-import { bytes, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate, formatRelative } from "@/format/times";
 import { describeStoreProblem } from "@/pages/uploads/describe-upload";
 import { urlForRegion, useIsPublic } from "@/pages/uploads/links";
-import { regionsOf } from "@/pages/uploads/upload";
+import { regionCoverage } from "@/pages/uploads/upload";
 import { Badge } from "@/ui/badge";
-import { Button, button, CloseButton } from "@/ui/button";
-import { CopyButton, Id } from "@/ui/copy";
+import { Button, buttonVariants, CloseButton } from "@/ui/button";
+import { CopyableId, CopyButton } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Notice } from "@/ui/notice";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { FileDialog } from "./file-dialog";
-import { LinkDialog, targetOf } from "./link-dialog";
+import { SignedUrlDialog, toSigningTarget } from "./link-dialog";
 import { RetryButton } from "./retry";
 import { useUpdateSearch } from "./search";
 import { splitPath } from "./split-path";
 import { expiresSoon } from "./status";
 import { ServingStatus } from "./table";
-import { Versions } from "./versions";
+import { FileVersions } from "./versions";
 import { words } from "./words";
 
 export function FilePanel({ id }: { id: string }) {
@@ -47,7 +47,7 @@ export function FilePanel({ id }: { id: string }) {
 
 function FileDetails({ file }: { file: File }) {
   const [dialog, setDialog] = useState<"change" | "link">();
-  const { region } = useView();
+  const { region } = useViewFilter();
   const [canExplore, canLink, canWrite] = [
     useCanCall("getBlob"),
     useCanCall("createLink"),
@@ -61,7 +61,7 @@ function FileDetails({ file }: { file: File }) {
       <LinkIcon /> {words.link}
     </Button>
   );
-  const { all, servedRegions } = regionsOf(file);
+  const { all, servedRegions } = regionCoverage(file);
   const expiresAt = file.endsAt ? new Date(file.endsAt) : undefined;
   const text = expiresAt && words.approximateDate(formatDate(expiresAt), formatRelative(expiresAt));
   return (
@@ -91,7 +91,7 @@ function FileDetails({ file }: { file: File }) {
                 <ServingStatus key="served" file={file} />
               ),
             ],
-            [words.size, formatQuantity(bytes(file.size))],
+            [words.size, formatQuantity(byteQuantity(file.size))],
             [words.contentType, escapeInvisible(file.contentType)],
             [
               words.expires,
@@ -105,12 +105,12 @@ function FileDetails({ file }: { file: File }) {
                 )),
             ],
             [words.tags, file.tags.length > 0 ? escapeInvisible(file.tags.join(", ")) : undefined],
-            [words.id, file.blobId ? <Id key="id" value={file.blobId} /> : undefined],
+            [words.id, file.blobId ? <CopyableId key="id" value={file.blobId} /> : undefined],
           ]}
         />
         <div className="flex flex-wrap gap-2">
           {canExplore && file.blobId && (
-            <Link to="/explorer" search={{ id: file.blobId }} className={button()}>
+            <Link to="/explorer" search={{ id: file.blobId }} className={buttonVariants()}>
               <FileSearch /> {words.open}
             </Link>
           )}
@@ -123,8 +123,8 @@ function FileDetails({ file }: { file: File }) {
           )}
         </div>
       </PanelBody>
-      <Versions file={file} />
-      {dialog === "link" && <LinkDialog targets={[targetOf(file)]} close={close} />}
+      <FileVersions file={file} />
+      {dialog === "link" && <SignedUrlDialog targets={[toSigningTarget(file)]} close={close} />}
       {dialog === "change" && <FileDialog file={file} close={close} />}
     </>
   );

@@ -2,7 +2,7 @@ import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { mockFile } from "@/demo/fixtures";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 const link = (name: string) => screen.findByRole("link", { name });
 
@@ -13,7 +13,7 @@ async function select(folder: string) {
 
 describe("the file list", () => {
   it("opens folders and returns through the breadcrumbs", async () => {
-    await visit("/files?vault=releases");
+    await visitPage("/files?vault=releases");
     const folder = await link("2026-12/");
     await screen.findByText(/1 file could not be stored/);
     expect(screen.queryByText("CHANGELOG.md")).toBeNull();
@@ -28,16 +28,16 @@ describe("the file list", () => {
   });
 
   it("shows nested files in the flat list and in search results", async () => {
-    const { unmount } = await visit("/files?vault=releases");
+    const { unmount } = await visitPage("/files?vault=releases");
     await userEvent.click(await screen.findByLabelText("Flat list"));
     await link("server-x64.tar.zst");
     unmount();
-    await visit("/files?vault=releases&q=server");
+    await visitPage("/files?vault=releases&q=server");
     await link("server-x64.tar.zst");
   });
 
   it("shows every page of a level, even if a page has only folders", async () => {
-    await visit("/files?vault=releases", {
+    await visitPage("/files?vault=releases", {
       listFiles: ({ cursor, delimiter }) => {
         if (delimiter !== "/") return { items: [] };
         return cursor
@@ -51,7 +51,7 @@ describe("the file list", () => {
   it("applies a bulk action to every file of a selected folder", async () => {
     const files = ["img/a.png", "img/icons/b.png"].map((name, index) => mockFile(index, name, 1));
     const trashFiles = vi.fn(() => ({ results: [] }));
-    await visit("/files?vault=releases", {
+    await visitPage("/files?vault=releases", {
       listFiles: ({ prefix, cursor }) => {
         if (prefix !== "img/") return { items: [], folders: ["img/"] };
         return cursor ? { items: files.slice(1) } : { items: files.slice(0, 1), next: "2" };
@@ -66,7 +66,7 @@ describe("the file list", () => {
 
   it("offers no action on a folder that is too large to load", async () => {
     const items = Array.from({ length: 1_000 }, (_, index) => mockFile(index, `img/${index}`, 1));
-    await visit("/files?vault=releases", {
+    await visitPage("/files?vault=releases", {
       listFiles: ({ prefix }) => (prefix ? { items, next: "2" } : { items: [], folders: ["img/"] }),
     });
     await select("img/");

@@ -8,9 +8,9 @@ export interface Folder {
   name: string;
 }
 
-export type Row = File | Folder;
+export type FileOrFolder = File | Folder;
 
-export const isFile = (row: Row): row is File => "id" in row;
+export const isFile = (row: FileOrFolder): row is File => "id" in row;
 
 /** Search results, tag filters and the trash are always flat lists. */
 export function canShowFolders({ vault, q, tag, trashed }: FilesSearch): boolean {
@@ -19,7 +19,7 @@ export function canShowFolders({ vault, q, tag, trashed }: FilesSearch): boolean
 
 export const showsFolders = (view: FilesSearch): boolean => canShowFolders(view) && !view.flat;
 
-export function rowsOf(pages: readonly Page<File>[]): Row[] {
+export function rowsFromPages(pages: readonly Page<File>[]): FileOrFolder[] {
   return pages.flatMap(({ folders = [], items }) => [
     ...folders.map((name) => ({ name })),
     ...items,

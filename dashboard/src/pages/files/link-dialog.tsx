@@ -3,10 +3,10 @@
 import { useMutation } from "@tanstack/react-query";
 import type { File } from "@wcdn/client";
 import { useState } from "react";
-import { type RequestError, type ResponseOf, request } from "@/api/calls";
-import { useView } from "@/api/view";
+import { callApi, type RequestError, type ResponseOf } from "@/api/calls";
+import { useViewFilter } from "@/api/view";
 import { escapeInvisible } from "@/format/escape";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { formatTimestamp, withZone } from "@/format/times";
 import { copyLinks, urlForRegion } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
@@ -17,26 +17,32 @@ import { Field, Input, Select } from "@/ui/field";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
 
-interface Target {
+interface SigningTarget {
   /** The vault's name. */
   vault: string;
   /** A file name, a folder ending in "/", or "" for the whole vault. */
   path: string;
 }
 
-export const targetOf = ({ vault, name }: File): Target => ({ vault, path: name });
+export const toSigningTarget = ({ vault, name }: File): SigningTarget => ({ vault, path: name });
 
 /** Signs one URL for each target. */
-export function LinkDialog({ targets, close }: { targets: readonly Target[]; close: () => void }) {
+export function SignedUrlDialog({
+  targets,
+  close,
+}: {
+  targets: readonly SigningTarget[];
+  close: () => void;
+}) {
   const [expiresIn, setExpiresIn] = useState("1h");
   const [network, setNetwork] = useState("");
-  const { region } = useView();
+  const { region } = useViewFilter();
   const create = useMutation<ResponseOf<"createLink">[], RequestError>({
     mutationFn: async () => {
       const links = [];
       for (const target of targets) {
         const body = { ...target, expiresIn, network: network.trim() || null };
-        links.push(await request("createLink", { body }));
+        links.push(await callApi("createLink", { body }));
       }
       return links;
     },
@@ -111,7 +117,7 @@ export function LinkDialog({ targets, close }: { targets: readonly Target[]; clo
           </Field>
           {single && (
             <CopyLine>
-              {wcdn("link", [single], {
+              {wcdnCommand("link", [single], {
                 expires: expiresIn,
                 network: network.trim() || undefined,
               })}

@@ -4,7 +4,7 @@ import type { File } from "@wcdn/client";
 import { useState } from "react";
 import { useApiList } from "@/api/calls";
 import { escapeInvisible } from "@/format/escape";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
@@ -73,7 +73,7 @@ export function MoveDialog({ files, close }: Props) {
 
 /** Builds the CLI command that moves or renames a file. If `to` has no file name, the file keeps its name. */
 export function moveCommand({ vault, name }: File, to: string): string {
-  return wcdn("files mv", [`${vault}/${name}`, to], { wait: true });
+  return wcdnCommand("files mv", [`${vault}/${name}`, to], { wait: true });
 }
 
 /** Returns a vault's name for CLI commands, or its ID until the name is loaded. */

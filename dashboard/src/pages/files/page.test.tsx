@@ -2,7 +2,7 @@ import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { mockFile } from "@/demo/fixtures";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 const hostile = `<img src=x onerror="alert(1)">\u202e${"x".repeat(200)}`;
 const files = [
@@ -13,14 +13,14 @@ const listFiles = () => ({ items: files, next: null });
 
 describe("the page of files", () => {
   it("begins with all vaults, and leads into them", async () => {
-    const { router } = await visit("/files");
+    const { router } = await visitPage("/files");
     await userEvent.click(await screen.findByRole("link", { name: /talks/ }));
     await waitFor(() => expect(router.state.location.search).toEqual({ vault: "talks" }));
     await screen.findByText("2026/");
   });
 
   it("begins with a new vault for whoever comes to make one", async () => {
-    const { router } = await visit("/uploads", { listVaults: () => ({ items: [] }) });
+    const { router } = await visitPage("/uploads", { listVaults: () => ({ items: [] }) });
     await userEvent.click(await screen.findByRole("link", { name: "Create vault" }));
     const dialog = within(await screen.findByRole("dialog", { name: "Create a vault" }));
     await userEvent.type(dialog.getByLabelText("Name"), "notes");
@@ -29,7 +29,7 @@ describe("the page of files", () => {
   });
 
   it("shows names as text, whatever is in them", async () => {
-    const { container } = await visit("/files?vault=releases&prefix=in/", { listFiles });
+    const { container } = await visitPage("/files?vault=releases&prefix=in/", { listFiles });
     await screen.findByText(hostile.replace("\u202e", "[U+202E]"));
     expect(container.querySelector("img")).toBeNull();
   });
@@ -42,7 +42,7 @@ describe("the page of files", () => {
         { file: "x", error: { code: "NO", message: "it is pinned" } },
       ],
     }));
-    const { router } = await visit("/files?vault=releases", { listFiles, deleteFiles });
+    const { router } = await visitPage("/files?vault=releases", { listFiles, deleteFiles });
     for (const box of await screen.findAllByRole("checkbox", { name: "Select" })) {
       await userEvent.click(box);
     }
@@ -57,7 +57,7 @@ describe("the page of files", () => {
 
   it("goes back to a version", async () => {
     const useVersion = vi.fn(() => files[0] as never);
-    await visit(`/files?vault=releases&id=${files[0]?.id}`, {
+    await visitPage(`/files?vault=releases&id=${files[0]?.id}`, {
       listFiles,
       getFile: () => files[0] as never,
       listVersions: () => ({
@@ -73,7 +73,7 @@ describe("the page of files", () => {
   });
 
   it("deletes a vault only once the words are typed", async () => {
-    const { router } = await visit("/files?vault=talks");
+    const { router } = await visitPage("/files?vault=talks");
     await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));
     await userEvent.click(await screen.findByRole("menuitem", { name: "Delete vault…" }));
     const confirmation = within(await screen.findByRole("dialog"));
@@ -87,7 +87,7 @@ describe("the page of files", () => {
   });
 
   it("reports a vault deletion that is still running", async () => {
-    await visit("/files?vault=talks", {
+    await visitPage("/files?vault=talks", {
       deleteVault: () => ({ files: 38, changes: [], running: true }),
     });
     await userEvent.click(await screen.findByRole("button", { name: "More vault actions" }));
@@ -99,7 +99,7 @@ describe("the page of files", () => {
   });
 
   it("makes a link that ends", async () => {
-    await visit("/files?vault=releases");
+    await visitPage("/files?vault=releases");
     await userEvent.click(await screen.findByRole("button", { name: "Create signed URL…" }));
     await userEvent.selectOptions(screen.getByLabelText("Expires after"), "1 day");
     await userEvent.click(screen.getByRole("button", { name: "Create URL" }));
@@ -112,7 +112,10 @@ describe("the page of files", () => {
   it.each([`/files?vault=talks&id=${talks[0]?.id}`, `/explorer?id=${talks[0]?.id}`])(
     "offers a signed URL before the labelled blob ID URL of a restricted file at %s",
     async (path) => {
-      await visit(path, { listFiles: () => ({ items: talks }), getFile: () => talks[0] as never });
+      await visitPage(path, {
+        listFiles: () => ({ items: talks }),
+        getFile: () => talks[0] as never,
+      });
       const warning = await screen.findByText(/public and permanent/);
       const sign = within(warning.closest("section") as HTMLElement).getByText(
         "Create signed URL…",
@@ -125,7 +128,7 @@ describe("the page of files", () => {
 
   it("copies signed URLs for a selection of restricted files", async () => {
     const user = userEvent.setup();
-    await visit("/files?vault=talks", { listFiles: () => ({ items: talks }) });
+    await visitPage("/files?vault=talks", { listFiles: () => ({ items: talks }) });
     for (const box of await screen.findAllByRole("checkbox", { name: "Select" })) {
       await user.click(box);
     }
@@ -142,7 +145,7 @@ describe("the page of files", () => {
   });
 
   it("retries a failed file", async () => {
-    await visit(`/files?vault=releases&id=${mockFile(8, "", 0).id}`);
+    await visitPage(`/files?vault=releases&id=${mockFile(8, "", 0).id}`);
     await userEvent.click(await screen.findByRole("button", { name: "Retry" }));
     await screen.findByText(/Retrying the upload of .+ to Walrus/);
     await waitFor(() => expect(screen.queryByRole("button", { name: "Retry" })).toBeNull());
@@ -150,7 +153,7 @@ describe("the page of files", () => {
   });
 
   it("shows the URL of a website, and the retention in days", async () => {
-    await visit("/files?vault=docs");
+    await visitPage("/files?vault=docs");
     const visitSite = await screen.findByRole("link", { name: "Visit site" });
     const url = "https://asia-pacific.cdn.example.com/cdn/n/docs/";
     expect(visitSite.getAttribute("href")).toBe(url);

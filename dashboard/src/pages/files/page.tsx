@@ -6,19 +6,19 @@ import { useState } from "react";
 import { useApiList, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { words as shellWords } from "@/shell/words";
-import { Button, button } from "@/ui/button";
+import { Button, buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
-import { Browser, SearchNames } from "./browser";
+import { FileBrowser, FileNameSearch } from "./browser";
 import { FilePanel } from "./file-panel";
 import { showsFolders } from "./folders";
 import { type FilesSearch, useUpdateSearch } from "./search";
 import { filesStatus } from "./status";
 import { VaultDialog } from "./vault-dialog";
 import { VaultPanel } from "./vault-panel";
-import { VaultList, Vaults } from "./vaults";
+import { VaultList, VaultsTable } from "./vaults";
 import { words } from "./words";
 
 /** Number of files in subfolders that are checked for failures and expiry. */
@@ -62,7 +62,7 @@ export function FilesPage(view: FilesSearch) {
         tone={pageStatus.tone}
         summary={pageStatus.summary}
         detail={pageStatus.detail}
-        actions={<Actions vault={vault?.name} />}
+        actions={<FilesPageActions vault={vault?.name} />}
       />
       {!isListing && <AllVaults vaults={vaults} />}
       {isListing && (
@@ -78,7 +78,7 @@ export function FilesPage(view: FilesSearch) {
           <VaultList vaults={vaults.items ?? []} selected={vault} />
           {/* On narrow screens, the open file replaces the list. */}
           <div className={cn("min-w-0", id && "max-xl:hidden")}>
-            <Browser view={view} vaults={vaults.items ?? []} files={files} />
+            <FileBrowser view={view} vaults={vaults.items ?? []} files={files} />
           </div>
           {(id || vault) && (
             <div className="grid min-w-0 grid-cols-[minmax(0,1fr)] gap-4">
@@ -95,7 +95,7 @@ export function FilesPage(view: FilesSearch) {
   );
 }
 
-function Actions({ vault }: { vault: string | undefined }) {
+function FilesPageActions({ vault }: { vault: string | undefined }) {
   // The Uploads page links to `/files#new-vault` when no vault exists.
   const [isCreating, setCreating] = useState(useLocation().hash === "new-vault");
   return (
@@ -106,7 +106,11 @@ function Actions({ vault }: { vault: string | undefined }) {
         </Button>
       )}
       {useCanCall("uploadFiles") && (
-        <Link to="/uploads" search={vault ? { vault } : {}} className={button({ kind: "primary" })}>
+        <Link
+          to="/uploads"
+          search={vault ? { vault } : {}}
+          className={buttonVariants({ kind: "primary" })}
+        >
           <Upload /> {words.upload}
         </Link>
       )}
@@ -119,7 +123,11 @@ function AllVaults({ vaults }: { vaults: ReturnType<typeof useApiList<"listVault
   const updateSearch = useUpdateSearch();
   const query = { data: vaults.items, error: vaults.error, refetch: vaults.refetch };
   const search = (
-    <SearchNames q={undefined} search={(q) => updateSearch({ q })} className="w-56 max-sm:w-40" />
+    <FileNameSearch
+      q={undefined}
+      search={(q) => updateSearch({ q })}
+      className="w-56 max-sm:w-40"
+    />
   );
   return (
     <Panel title={words.vaults} aside={search}>
@@ -134,7 +142,7 @@ function AllVaults({ vaults }: { vaults: ReturnType<typeof useApiList<"listVault
           )
         }
       >
-        {(items) => <Vaults vaults={items} />}
+        {(items) => <VaultsTable vaults={items} />}
       </StateView>
     </Panel>
   );

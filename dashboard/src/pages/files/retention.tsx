@@ -6,7 +6,7 @@ import { words } from "./words";
 const DAY_SECONDS = 86_400;
 
 /** Shows the server's default if `epochs` is not set, and no days if the epoch length is unknown. */
-export function Retention({ epochs }: { epochs: number | null | undefined }) {
+export function RetentionPeriod({ epochs }: { epochs: number | null | undefined }) {
   const { defaultEpochs, epochSeconds } = useApiQuery("getCaller").data ?? {};
   const count = epochs || defaultEpochs;
   if (!count) return words.unknownRetention;

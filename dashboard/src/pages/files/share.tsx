@@ -41,7 +41,7 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
             key={member.keyId}
             label={words.removeMember(escapeInvisible(member.key))}
             remove={() => remove.mutate({ id, key: member.keyId })}
-            detail={detailOf(member)}
+            detail={describeMembership(member)}
           >
             <UntrustedText truncate="line" text={member.key} />
           </MemberRow>
@@ -51,7 +51,7 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
             key={invitation.id}
             label={words.revokeInvitation}
             remove={() => revokeInvitation.mutate({ id, invitation: invitation.id })}
-            detail={detailOf({ role: invitation.role, until: invitation.expiresAt })}
+            detail={describeMembership({ role: invitation.role, until: invitation.expiresAt })}
           >
             {words.invitation(invitation.uses)}
           </MemberRow>
@@ -71,7 +71,7 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
   );
 }
 
-function detailOf({ role, until }: Pick<Member | Invitation, "role" | "until">): string {
+function describeMembership({ role, until }: Pick<Member | Invitation, "role" | "until">): string {
   const text = words.roles[role] ?? role;
   return until ? `${text}, ${words.until(formatDate(new Date(until)))}` : text;
 }

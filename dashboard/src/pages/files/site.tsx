@@ -3,9 +3,9 @@
 import type { File, Vault } from "@wcdn/client";
 import { ExternalLink } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { urlForRegion } from "@/pages/uploads/links";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { CopyButton } from "@/ui/copy";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { words } from "./words";
@@ -19,14 +19,14 @@ export function siteUrl(files: readonly File[], region?: string): string | undef
 
 export function VisitSite({ url }: { url: string }) {
   return (
-    <a href={url} target="_blank" rel="noreferrer" className={button()}>
+    <a href={url} target="_blank" rel="noreferrer" className={buttonVariants()}>
       <ExternalLink /> {words.visitSite}
     </a>
   );
 }
 
 export function SiteAddress({ vault }: { vault: Vault }) {
-  const { region } = useView();
+  const { region } = useViewFilter();
   const isPublic = vault.access === "public";
   const files = useApiQuery("listFiles", { vault: vault.id, limit: 10 }, { enabled: isPublic });
   if (!isPublic) return <span className="text-muted-foreground">{words.siteRestricted}</span>;

@@ -2,7 +2,7 @@
 
 import type { File, Vault } from "@wcdn/client";
 import { escapeInvisible } from "@/format/escape";
-import { bytes, formatQuantity, percent } from "@/format/numbers";
+import { byteQuantity, formatQuantity, percentQuantity } from "@/format/numbers";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
@@ -24,7 +24,7 @@ const QUOTA_WARNING_RATIO = 0.9;
 
 const { statusText } = words;
 
-const sentences = (lines: readonly string[]) => lines.map((line) => `${line}.`).join(" ");
+const joinSentences = (lines: readonly string[]) => lines.map((line) => `${line}.`).join(" ");
 
 export function filesStatus(
   { vaults, vault, files = [], isTrash }: FilesStatusInput,
@@ -42,8 +42,8 @@ export function filesStatus(
     vault && !vault.renew ? files.filter((file) => expiresSoon(file, now)).length : 0;
   if (expiringCount > 0) warnings.push(statusText.expiring(expiringCount, EXPIRY_WARNING_DAYS));
   if (full?.maxBytes) {
-    const ratio = formatQuantity(percent(Math.min(1, full.bytes / full.maxBytes)));
-    const detail = sentences(warnings) || statusText.nearQuotaDetail;
+    const ratio = formatQuantity(percentQuantity(Math.min(1, full.bytes / full.maxBytes)));
+    const detail = joinSentences(warnings) || statusText.nearQuotaDetail;
     return {
       tone: "warn",
       summary: statusText.nearQuota(escapeInvisible(full.name), ratio),
@@ -51,13 +51,13 @@ export function filesStatus(
     };
   }
   const [first, ...others] = warnings;
-  if (first) return { tone: "warn", summary: first, detail: sentences(others) };
+  if (first) return { tone: "warn", summary: first, detail: joinSentences(others) };
   if (vault) {
     const count = words.fileCount(vault.files);
     const summary = statusText.oneVault(
       escapeInvisible(vault.name),
       count,
-      formatQuantity(bytes(vault.bytes)),
+      formatQuantity(byteQuantity(vault.bytes)),
     );
     return {
       tone: "ok",
@@ -75,7 +75,7 @@ export function filesStatus(
     summary: statusText.allVaults(
       count,
       vaults.length,
-      formatQuantity(bytes(sum((vault) => vault.bytes))),
+      formatQuantity(byteQuantity(sum((vault) => vault.bytes))),
     ),
   };
 }

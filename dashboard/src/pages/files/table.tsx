@@ -4,37 +4,37 @@ import { Link } from "@tanstack/react-router";
 import type { File } from "@wcdn/client";
 import { CircleDashed, Folder as FolderIcon } from "lucide-react";
 import { useMemo } from "react";
-import { bytes, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate } from "@/format/times";
-import { isStalled, regionsOf } from "@/pages/uploads/upload";
+import { isStalled, regionCoverage } from "@/pages/uploads/upload";
 import { Badge, Tag } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { BulkActions } from "./bulk";
-import { FolderBulk } from "./folder-bulk";
-import { type Folder, isFile, type Row, showsFolders } from "./folders";
+import { FolderBulkActions } from "./folder-bulk";
+import { type FileOrFolder, type Folder, isFile, showsFolders } from "./folders";
 import { type FilesSearch, useUpdateSearch } from "./search";
 import { splitPath } from "./split-path";
 import { words } from "./words";
 
-const getId = (row: Row) => (isFile(row) ? row.id : row.name);
+const getId = (row: FileOrFolder) => (isFile(row) ? row.id : row.name);
 /** Folders and failed files stay at the top in every sort order. */
-const needsAttention = (row: Row) => !isFile(row) || row.status === "failed";
-const changedAt = (row: Row) => (isFile(row) && row.changedAt) || "";
+const needsAttention = (row: FileOrFolder) => !isFile(row) || row.status === "failed";
+const changedAt = (row: FileOrFolder) => (isFile(row) && row.changedAt) || "";
 
 interface Props {
-  rows: readonly Row[];
+  rows: readonly FileOrFolder[];
   view: FilesSearch;
   pagination: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
-export function Files({ rows, view, pagination }: Props) {
+export function FilesTable({ rows, view, pagination }: Props) {
   const updateSearch = useUpdateSearch();
   const showsAllVaults = !view.vault;
   const isTrash = view.trashed !== undefined;
   const isGrouped = showsFolders(view);
   const columns = useMemo(
-    (): Column<Row>[] => [
+    (): Column<FileOrFolder>[] => [
       {
         id: "name",
         header: words.name,
@@ -51,14 +51,14 @@ export function Files({ rows, view, pagination }: Props) {
         id: "tags",
         header: words.tags,
         hidePriority: 4,
-        cell: (row) => isFile(row) && <Tags file={row} />,
+        cell: (row) => isFile(row) && <FileTags file={row} />,
       },
       {
         id: "size",
         header: words.size,
         isNumeric: true,
         sortKey: (row) => (isFile(row) ? row.size : 0),
-        cell: (row) => (isFile(row) ? formatQuantity(bytes(row.size)) : "–"),
+        cell: (row) => (isFile(row) ? formatQuantity(byteQuantity(row.size)) : "–"),
       },
       {
         id: "regions",
@@ -90,7 +90,7 @@ export function Files({ rows, view, pagination }: Props) {
         selected.every(isFile) ? (
           <BulkActions files={selected} clear={clear} isTrash={isTrash} />
         ) : (
-          view.vault && <FolderBulk vault={view.vault} rows={selected} clear={clear} />
+          view.vault && <FolderBulkActions vault={view.vault} rows={selected} clear={clear} />
         )
       }
       pagination={pagination}
@@ -139,7 +139,7 @@ function FileName({ file, showsAllVaults, showsPath }: NameProps) {
   );
 }
 
-function Tags({ file: { tags } }: { file: File }) {
+function FileTags({ file: { tags } }: { file: File }) {
   return (
     <span className="flex gap-1">
       {tags.slice(0, 2).map((tag) => (
@@ -161,7 +161,7 @@ function Tags({ file: { tags } }: { file: File }) {
 
 /** Badge with the number of regions that serve a file, or its status if it is not served. */
 export function ServingStatus({ file }: { file: File }) {
-  const { all, servedRegions } = regionsOf(file);
+  const { all, servedRegions } = regionCoverage(file);
   if (file.status === "failed") return <Badge tone="bad">{words.notStored}</Badge>;
   if (file.status === "expired") return <Badge tone="warn">{words.expired}</Badge>;
   if (isStalled(file)) return <Badge tone="warn">{words.stalled}</Badge>;

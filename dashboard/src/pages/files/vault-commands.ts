@@ -1,7 +1,7 @@
 /** Builds the CLI commands that create or update a vault. */
 
 import type { Vault } from "@wcdn/client";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 
 /** Values of the vault form. Settings that a Tusky backend manages are omitted. */
 export interface VaultFormValues {
@@ -14,7 +14,7 @@ export interface VaultFormValues {
 }
 
 /** Default settings of a new vault. */
-const DEFAULTS: Omit<VaultFormValues, "name"> = {
+const VAULT_DEFAULTS: Omit<VaultFormValues, "name"> = {
   access: "public",
   site: false,
   maxBytes: null,
@@ -23,18 +23,22 @@ const DEFAULTS: Omit<VaultFormValues, "name"> = {
 };
 
 export function createVaultCommand({ name, ...values }: VaultFormValues): string {
-  return wcdn("vaults create", [name || "NAME"], optionsOf(changedFields(values, DEFAULTS)));
+  return wcdnCommand(
+    "vaults create",
+    [name || "NAME"],
+    vaultCliOptions(changedFields(values, VAULT_DEFAULTS)),
+  );
 }
 
 export function createEncryptedVaultCommand(name: string): string {
-  return wcdn("vaults create", [name || "NAME"], { encrypted: true });
+  return wcdnCommand("vaults create", [name || "NAME"], { encrypted: true });
 }
 
 /** Builds the update command with only the changed settings. Returns "" if nothing changed. */
 export function updateVaultCommand(vault: Vault, values: VaultFormValues): string {
   const change = changedFields(values, vault);
   if (Object.keys(change).length === 0) return "";
-  return wcdn("vaults update", [vault.name], optionsOf(change));
+  return wcdnCommand("vaults update", [vault.name], vaultCliOptions(change));
 }
 
 /** Returns the form values that differ from `current`. */
@@ -48,19 +52,26 @@ export function changedFields(
   );
 }
 
-function optionsOf({ name, access, site, maxBytes, renew, epochs }: Partial<VaultFormValues>) {
+function vaultCliOptions({
+  name,
+  access,
+  site,
+  maxBytes,
+  renew,
+  epochs,
+}: Partial<VaultFormValues>) {
   return {
     name,
     access,
-    ...flag("site", site),
-    ...flag("renew", renew),
+    ...booleanCliOption("site", site),
+    ...booleanCliOption("renew", renew),
     epochs: epochs === null ? 0 : epochs,
     "max-bytes": maxBytes === null ? 0 : maxBytes && `${maxBytes}B`,
   };
 }
 
 /** Builds a boolean option: `--name` for true, and an explicit `--name=false` for false. */
-function flag(name: string, value: boolean | undefined): Record<string, true> {
+function booleanCliOption(name: string, value: boolean | undefined): Record<string, true> {
   if (value === undefined) return {};
   return { [value ? name : `${name}=false`]: true };
 }

@@ -6,8 +6,8 @@ import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { inlineName } from "@/format/escape";
-import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
-import { wcdn } from "@/format/shell";
+import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
+import { wcdnCommand } from "@/format/shell";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
@@ -78,7 +78,7 @@ function RevokeSignedUrls({ vault: { id, name }, close }: Props) {
       onConfirm={run}
       isRunning={rotate.isPending}
       isDestructive
-      command={wcdn("links rotate", [name], { wait: true })}
+      command={wcdnCommand("links rotate", [name], { wait: true })}
     >
       {dangerText.linksDetail}
     </ConfirmDialog>
@@ -119,9 +119,9 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
       {...(files > 0 && { confirmationPhrase: dangerText.vaultPhrase })}
       impact={[
         [words.files, formatInteger(files)],
-        [words.size, formatQuantity(bytes(size))],
+        [words.size, formatQuantity(byteQuantity(size))],
       ]}
-      command={wcdn("vaults delete", [name], { files: true, wait: true })}
+      command={wcdnCommand("vaults delete", [name], { files: true, wait: true })}
     >
       {words.deleteDetail}
     </ConfirmDialog>

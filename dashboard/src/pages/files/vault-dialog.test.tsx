@@ -3,10 +3,10 @@ import userEvent from "@testing-library/user-event";
 import type { Me } from "@wcdn/client";
 import { expect, it } from "vitest";
 import { handlers as overview } from "@/demo/handlers/overview";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 it("the dialog of a new vault shows what makes the same one in a shell", async () => {
-  await visit("/files");
+  await visitPage("/files");
   await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
   const dialog = within(await screen.findByRole("dialog", { name: "Create a vault" }));
   await userEvent.type(dialog.getByLabelText("Name"), "my notes");
@@ -16,7 +16,7 @@ it("the dialog of a new vault shows what makes the same one in a shell", async (
 });
 
 it("the dialog of a vault shows what changes it so, once something is changed", async () => {
-  await visit("/files?vault=talks");
+  await visitPage("/files?vault=talks");
   await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
   const dialog = within(await screen.findByRole("dialog", { name: "Edit vault talks" }));
   expect(dialog.queryByText(/wcdn vaults/)).toBeNull();
@@ -25,7 +25,7 @@ it("the dialog of a vault shows what changes it so, once something is changed", 
 });
 
 it("converts the retention to days as it is typed", async () => {
-  await visit("/files");
+  await visitPage("/files");
   await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
   const dialog = within(await screen.findByRole("dialog"));
   await dialog.findByText("364 days (26 epochs), the server's default");
@@ -39,13 +39,13 @@ it.each([
 ])("shows the retention that the server reports: %o", async (defaults, expected) => {
   const { key = null } = (overview.getCaller?.({}) ?? {}) as Me;
   const getCaller = () => ({ key, ...defaults });
-  await visit("/files", { getCaller });
+  await visitPage("/files", { getCaller });
   await userEvent.click(screen.getByRole("button", { name: "Create vault…" }));
   await within(await screen.findByRole("dialog")).findByText(expected);
 });
 
 it("edits the quota in GiB, and keeps the exact value until it is changed", async () => {
-  await visit("/files?vault=releases");
+  await visitPage("/files?vault=releases");
   await userEvent.click(await screen.findByRole("button", { name: "Edit vault…" }));
   const dialog = within(await screen.findByRole("dialog"));
   const quota = dialog.getByLabelText<HTMLInputElement>("Storage quota (GiB)");

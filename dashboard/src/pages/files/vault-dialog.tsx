@@ -10,7 +10,7 @@ import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { toast } from "@/ui/toast";
 import { FILE_QUERIES } from "./change";
-import { Retention } from "./retention";
+import { RetentionPeriod } from "./retention";
 import { useUpdateSearch } from "./search";
 import {
   changedFields,
@@ -112,7 +112,7 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
           </LabeledCheckbox>
           <Field
             label={words.epochsLabel}
-            hint={<Retention epochs={Math.max(0, Math.trunc(Number(epochs)))} />}
+            hint={<RetentionPeriod epochs={Math.max(0, Math.trunc(Number(epochs)))} />}
           >
             {(control) => (
               <Input

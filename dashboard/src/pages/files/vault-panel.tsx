@@ -9,13 +9,13 @@ import { Button } from "@/ui/button";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { LinkDialog } from "./link-dialog";
-import { Retention } from "./retention";
+import { SignedUrlDialog } from "./link-dialog";
+import { RetentionPeriod } from "./retention";
 import { VaultMembers } from "./share";
 import { SiteAddress } from "./site";
 import { VaultDangerMenu } from "./vault-danger-menu";
 import { VaultDialog } from "./vault-dialog";
-import { renewal, VaultUsage } from "./vaults";
+import { describeRenewal, VaultUsage } from "./vaults";
 import { words } from "./words";
 
 export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: string | undefined }) {
@@ -35,9 +35,9 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
               [words.siteUrl, site ? <SiteAddress key="site" vault={vault} /> : undefined],
               [
                 words.retentionLabel,
-                vault.backend ? undefined : <Retention key="kept" epochs={epochs} />,
+                vault.backend ? undefined : <RetentionPeriod key="kept" epochs={epochs} />,
               ],
-              [words.renewal, renewal(vault)],
+              [words.renewal, describeRenewal(vault)],
               [words.owner, escapeInvisible(owner)],
               [words.tags, tags.length > 0 ? escapeInvisible(tags.join(", ")) : undefined],
             ]}
@@ -59,7 +59,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
       </Panel>
       {useCanCall("listMembers") && <VaultMembers vault={vault} />}
       {dialog === "link" && (
-        <LinkDialog targets={[{ vault: vault.name, path: prefix }]} close={close} />
+        <SignedUrlDialog targets={[{ vault: vault.name, path: prefix }]} close={close} />
       )}
       {dialog === "change" && <VaultDialog vault={vault} close={close} />}
     </>

@@ -3,7 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import type { Vault } from "@wcdn/client";
 import { Folder, Lock } from "lucide-react";
-import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Meter } from "@/ui/description-list";
@@ -35,7 +35,7 @@ const columns: Column<Vault>[] = [
     sortKey: ({ site }) => Number(site),
     cell: ({ site }) => (site ? words.yes : words.no),
   },
-  { id: "renewal", header: words.renewal, hidePriority: 3, cell: renewal },
+  { id: "renewal", header: words.renewal, hidePriority: 3, cell: describeRenewal },
   {
     id: "files",
     header: words.files,
@@ -53,12 +53,12 @@ const columns: Column<Vault>[] = [
   },
 ];
 
-export function renewal({ renew, backend }: Vault): string {
+export function describeRenewal({ renew, backend }: Vault): string {
   if (backend) return words.byBackend(backend);
   return renew ? words.renewed : words.notRenewed;
 }
 
-export function Vaults({ vaults }: { vaults: readonly Vault[] }) {
+export function VaultsTable({ vaults }: { vaults: readonly Vault[] }) {
   const updateSearch = useUpdateSearch();
   return (
     <DataTable
@@ -92,9 +92,12 @@ function VaultIcon({ vault: { encrypted } }: { vault: Vault }) {
 
 /** Shows a vault's size, with a meter if it has a quota. */
 export function VaultUsage({ vault: { bytes: size, maxBytes } }: { vault: Vault }) {
-  if (!maxBytes) return formatQuantity(bytes(size));
+  if (!maxBytes) return formatQuantity(byteQuantity(size));
   const ratio = size / maxBytes;
-  const usageText = words.sizeOf(formatQuantity(bytes(size)), formatQuantity(bytes(maxBytes)));
+  const usageText = words.sizeOf(
+    formatQuantity(byteQuantity(size)),
+    formatQuantity(byteQuantity(maxBytes)),
+  );
   return (
     <span className="inline-grid gap-1">
       <span>{usageText}</span>

@@ -5,16 +5,16 @@ import { History } from "lucide-react";
 import { useApiList, useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { escapeInvisible } from "@/format/escape";
-import { bytes, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
-import { Id } from "@/ui/copy";
+import { CopyableId } from "@/ui/copy";
 import { PanelFoot } from "@/ui/panel";
 import { Time } from "@/ui/value";
 import { FILE_QUERIES } from "./change";
 import { words } from "./words";
 
-export function Versions({ file }: { file: File }) {
+export function FileVersions({ file }: { file: File }) {
   const { items = [], hasNextPage, fetchNextPage } = useApiList("listVersions", { id: file.id });
   const rollback = useApiMutation("useVersion", {
     invalidates: FILE_QUERIES,
@@ -37,9 +37,9 @@ export function Versions({ file }: { file: File }) {
             <div className="min-w-0">
               <Time at={version.uploadedAt} />
               <small className="block text-xs break-words text-muted-foreground">
-                {escapeInvisible(version.uploadedBy)}, {formatQuantity(bytes(version.size))}
+                {escapeInvisible(version.uploadedBy)}, {formatQuantity(byteQuantity(version.size))}
               </small>
-              {version.blobId && <Id value={version.blobId} />}
+              {version.blobId && <CopyableId value={version.blobId} />}
             </div>
             {version.version === file.version && <Tag>{words.isCurrent}</Tag>}
             {version.version !== file.version && canRollBack && (

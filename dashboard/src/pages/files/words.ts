@@ -1,12 +1,12 @@
 /** Text of the Files page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const files = (count: number) => plural(count, "1 file", "# files");
-const days = (count: number) => plural(count, "1 day", "# days");
-const epochs = (count: number) => plural(count, "1 epoch", "# epochs");
+const formatFileCount = (count: number) => plural(count, "1 file", "# files");
+const formatDayCount = (count: number) => plural(count, "1 day", "# days");
+const formatEpochCount = (count: number) => plural(count, "1 epoch", "# epochs");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     vaults: "Vaults",
     vaultsNoun: "vaults",
@@ -31,9 +31,9 @@ export const words = translated({
     renewed: "On",
     notRenewed: "Off",
     retentionLabel: "Retention",
-    epochCount: epochs,
+    epochCount: formatEpochCount,
     retention: (dayCount: number, epochCount: number) =>
-      `${days(dayCount)} (${epochs(epochCount)})`,
+      `${formatDayCount(dayCount)} (${formatEpochCount(epochCount)})`,
     defaultRetention: (period: string) => `${period}, the server's default`,
     unknownRetention: "the server's default",
     byBackend: (name: string) => `Managed by ${name}`,
@@ -43,13 +43,13 @@ export const words = translated({
     filesNoun: "files",
     file: "File",
     fileNoun: "this file",
-    fileCount: files,
+    fileCount: formatFileCount,
     breadcrumbs: "Breadcrumbs",
     flat: "Flat list",
     selectionLoading: "Loading the files in the selected folders…",
     selectionFailed: (cause: string) => `Could not list the selected folders: ${cause}`,
     selectionTooLarge: (limit: number) =>
-      `The selected folders contain more than ${files(limit)}. Select fewer folders, or use the CLI.`,
+      `The selected folders contain more than ${formatFileCount(limit)}. Select fewer folders, or use the CLI.`,
     size: "Size",
     sizeOf: (size: string, max: string) => `${size} of ${max}`,
     yes: "Yes",
@@ -89,18 +89,18 @@ export const words = translated({
     delete: "Delete…",
     undo: "Undo",
     receipt: "View receipt",
-    trashed: (count: number) => `${files(count)} moved to the trash`,
-    restored: (count: number) => `${files(count)} restored`,
-    deleted: (count: number) => `${files(count)} deleted`,
-    partialFailure: (count: number) => `The operation failed for ${files(count)}`,
-    moved: (count: number) => `${files(count)} moved`,
-    deleteTitle: (count: number) => `Permanently delete ${files(count)}?`,
-    deleteAction: (count: number) => `Delete ${files(count)}`,
+    trashed: (count: number) => `${formatFileCount(count)} moved to the trash`,
+    restored: (count: number) => `${formatFileCount(count)} restored`,
+    deleted: (count: number) => `${formatFileCount(count)} deleted`,
+    partialFailure: (count: number) => `The operation failed for ${formatFileCount(count)}`,
+    moved: (count: number) => `${formatFileCount(count)} moved`,
+    deleteTitle: (count: number) => `Permanently delete ${formatFileCount(count)}?`,
+    deleteAction: (count: number) => `Delete ${formatFileCount(count)}`,
     deleteDetail:
       "This cannot be undone. Deleted content is purged from every cache, unless another file has the same content. Deleted data stays on Walrus until its storage period expires.",
     versions: "Versions",
     currentVersionsSize: "Size of current versions",
-    moveTitle: (count: number) => `Move ${files(count)}`,
+    moveTitle: (count: number) => `Move ${formatFileCount(count)}`,
     moveAction: "Move files",
     toVault: "Destination vault",
     toFolder: "Destination folder",
@@ -222,7 +222,7 @@ export const words = translated({
       nearQuota: (vault: string, ratio: string) => `Vault ${vault} is at ${ratio} of its quota`,
       nearQuotaDetail:
         "Uploads are rejected once the quota is reached. Delete files permanently or raise the quota.",
-      failed: (count: number) => `${files(count)} could not be stored on Walrus`,
+      failed: (count: number) => `${formatFileCount(count)} could not be stored on Walrus`,
       expiring: (count: number, days: number) =>
         `${plural(count, "1 file expires", "# files expire")} within ${days} days and auto-renew is off`,
       encrypted: "This vault is encrypted. Only vault members can decrypt the files.",

@@ -10,9 +10,10 @@ import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./status";
 import { words } from "./words";
 
 const { columns } = words;
-const time = (at: string | null | undefined, fallback: number) => (at ? Date.parse(at) : fallback);
+const parseTimeOr = (at: string | null | undefined, fallback: number) =>
+  at ? Date.parse(at) : fallback;
 
-export const columnsFor = (ownKeyId: string | undefined): readonly Column<Key>[] => [
+export const keyColumns = (ownKeyId: string | undefined): readonly Column<Key>[] => [
   {
     id: "name",
     header: columns.name,
@@ -46,25 +47,26 @@ export const columnsFor = (ownKeyId: string | undefined): readonly Column<Key>[]
   {
     id: "used",
     header: columns.used,
-    sortKey: ({ usedAt }) => -time(usedAt, 0),
-    cell: ({ usedAt }) => (usedAt ? <Time at={usedAt} relative /> : <Muted>{words.unused}</Muted>),
+    sortKey: ({ usedAt }) => -parseTimeOr(usedAt, 0),
+    cell: ({ usedAt }) =>
+      usedAt ? <Time at={usedAt} relative /> : <MutedText>{words.unused}</MutedText>,
   },
   {
     id: "rotate",
     header: columns.rotate,
     hidePriority: 4,
-    sortKey: ({ rotateAt }) => time(rotateAt, Number.MAX_SAFE_INTEGER),
-    cell: (key) => <Due at={key.rotateAt} needsAttention={isRotationOverdue(key)} />,
+    sortKey: ({ rotateAt }) => parseTimeOr(rotateAt, Number.MAX_SAFE_INTEGER),
+    cell: (key) => <DueDate at={key.rotateAt} needsAttention={isRotationOverdue(key)} />,
   },
   {
     id: "ends",
     header: columns.expires,
     hidePriority: 2,
-    sortKey: ({ expiresAt }) => time(expiresAt, Number.MAX_SAFE_INTEGER),
+    sortKey: ({ expiresAt }) => parseTimeOr(expiresAt, Number.MAX_SAFE_INTEGER),
     cell: (key) => {
-      if (key.revokedAt) return <Muted>{words.wasRevoked}</Muted>;
-      if (isRevokedOrExpired(key)) return <Muted>{words.hasExpired}</Muted>;
-      return <Due at={key.expiresAt} needsAttention={expiresSoon(key)} />;
+      if (key.revokedAt) return <MutedText>{words.wasRevoked}</MutedText>;
+      if (isRevokedOrExpired(key)) return <MutedText>{words.hasExpired}</MutedText>;
+      return <DueDate at={key.expiresAt} needsAttention={expiresSoon(key)} />;
     },
   },
 ];
@@ -78,13 +80,19 @@ function ScopeSummary({ values }: { values: readonly string[] }) {
   return (
     <span title={scopes.join("\n")}>
       <span className="font-mono text-xs">{scopes.slice(0, SCOPES_SHOWN).join(", ")}</span>
-      {hidden > 0 && <Muted> {words.more(hidden)}</Muted>}
+      {hidden > 0 && <MutedText> {words.more(hidden)}</MutedText>}
     </span>
   );
 }
 
-function Due({ at, needsAttention }: { at: string | null | undefined; needsAttention: boolean }) {
-  if (!at) return <Muted>{words.never}</Muted>;
+function DueDate({
+  at,
+  needsAttention,
+}: {
+  at: string | null | undefined;
+  needsAttention: boolean;
+}) {
+  if (!at) return <MutedText>{words.never}</MutedText>;
   if (!needsAttention) return <Time at={at} relative />;
   return (
     <Badge tone="warn">
@@ -93,6 +101,6 @@ function Due({ at, needsAttention }: { at: string | null | undefined; needsAtten
   );
 }
 
-function Muted({ children }: { children: React.ReactNode }) {
+function MutedText({ children }: { children: React.ReactNode }) {
   return <span className="text-muted-foreground">{children}</span>;
 }

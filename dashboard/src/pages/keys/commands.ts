@@ -1,13 +1,13 @@
 /** Builds the CLI commands that create or update an API key. */
 
 import type { Key } from "@wcdn/client";
-import { wcdn } from "@/format/shell";
-import { type Draft, keyFrom, patchFrom } from "./draft";
+import { wcdnCommand } from "@/format/shell";
+import { type KeyDraft, keyFromDraft, patchFromDraft } from "./draft";
 
-export function createKeyCommand(draft: Draft): string {
-  const { key } = keyFrom(draft);
+export function createKeyCommand(draft: KeyDraft): string {
+  const { key } = keyFromDraft(draft);
   const days = (value: string) => value && `${value}d`;
-  return wcdn("keys create", [key.name || "NAME"], {
+  return wcdnCommand("keys create", [key.name || "NAME"], {
     scope: key.scopes.length > 0 ? key.scopes : "SCOPE",
     vault: key.vaults,
     network: key.networks,
@@ -21,14 +21,18 @@ export function createKeyCommand(draft: Draft): string {
 }
 
 /** Builds the update command with only the changed settings. */
-export function updateKeyCommand({ id }: Pick<Key, "id">, draft: Draft, before: Draft): string {
-  const { patch, problems } = patchFrom(draft, before);
+export function updateKeyCommand(
+  { id }: Pick<Key, "id">,
+  draft: KeyDraft,
+  before: KeyDraft,
+): string {
+  const { patch, problems } = patchFromDraft(draft, before);
   const limit = (field: "perMinute" | "maxFile" | "maxBytes", unit: string) => {
     const value = patch[field];
     if (value === undefined || problems[field]) return undefined;
     return value === null ? "0" : `${value}${unit}`;
   };
-  return wcdn("keys update", [id], {
+  return wcdnCommand("keys update", [id], {
     scope: patch.scopes,
     vault: patch.vaults,
     "any-vault": patch.vaults?.length === 0,

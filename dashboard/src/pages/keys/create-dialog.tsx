@@ -7,9 +7,9 @@ import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { createKeyCommand } from "./commands";
-import { type Draft, EMPTY, type FieldErrors, fieldErrors, keyFrom } from "./draft";
+import { EMPTY_DRAFT, type FieldErrors, fieldErrors, type KeyDraft, keyFromDraft } from "./draft";
 import { DurationOptions } from "./duration-options";
-import { Limits } from "./limits";
+import { KeyLimitFields } from "./limits";
 import { PermissionFields, type PermissionFieldsProps } from "./permission-fields";
 import { words } from "./words";
 
@@ -21,13 +21,13 @@ interface Props {
 const { form } = words;
 
 export function CreateKeyDialog({ close, onCreated }: Props) {
-  const [draft, setDraft] = useState<Draft>(EMPTY);
+  const [draft, setDraft] = useState<KeyDraft>(EMPTY_DRAFT);
   const [validationErrors, setValidationErrors] = useState<FieldErrors>({});
   const create = useApiMutation("createKey", { invalidates: ["listKeys"] });
-  const onChange = (part: Partial<Draft>) => setDraft((previous) => ({ ...previous, ...part }));
+  const onChange = (part: Partial<KeyDraft>) => setDraft((previous) => ({ ...previous, ...part }));
   const problems = { ...fieldErrors(create.error), ...validationErrors };
   const submit = () => {
-    const { key, problems } = keyFrom(draft);
+    const { key, problems } = keyFromDraft(draft);
     setValidationErrors(problems);
     if (Object.keys(problems).length === 0) create.mutate({ body: key }, { onSuccess: onCreated });
   };
@@ -59,7 +59,7 @@ export function CreateKeyDialog({ close, onCreated }: Props) {
       </Field>
       <PermissionFields draft={draft} onChange={onChange} problems={problems} />
       <ExpiryFields draft={draft} onChange={onChange} />
-      <Limits draft={draft} onChange={onChange} problems={problems} />
+      <KeyLimitFields draft={draft} onChange={onChange} problems={problems} />
       {!isReady && (
         <p role="status" className="text-muted-foreground">
           {hasName ? form.missingScope : hasScopes ? form.missingName : form.missingBoth}

@@ -1,10 +1,10 @@
 /** Form state of an API key, and its conversion to API requests. */
 
 import { ApiError, type Key, type KeyPatch, type NewKey } from "@wcdn/client";
-import { bytes, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { words } from "./words";
 
-export interface Draft {
+export interface KeyDraft {
   name: string;
   isAll: boolean;
   scopes: string[];
@@ -19,7 +19,7 @@ export interface Draft {
   maxBytes: string;
 }
 
-export const EMPTY: Draft = {
+export const EMPTY_DRAFT: KeyDraft = {
   name: "",
   isAll: false,
   scopes: [],
@@ -49,9 +49,12 @@ export function daysFromNow(days: string, now = Date.now()): string {
 }
 
 /** Converts a draft to a create request. Reports validation errors by field, as the control plane does. */
-export function keyFrom(draft: Draft, now = Date.now()): { key: NewKey; problems: FieldErrors } {
+export function keyFromDraft(
+  draft: KeyDraft,
+  now = Date.now(),
+): { key: NewKey; problems: FieldErrors } {
   const problems: FieldErrors = {};
-  const read = <Value>(field: keyof Draft, value: Value | undefined, problem: string) => {
+  const read = <Value>(field: keyof KeyDraft, value: Value | undefined, problem: string) => {
     if (draft[field] === "") return null;
     if (value === undefined) problems[field] = problem;
     return value ?? null;
@@ -77,10 +80,11 @@ export function keyFrom(draft: Draft, now = Date.now()): { key: NewKey; problems
 }
 
 /** Converts an existing key to a draft. */
-export function draftOf(key: Key): Draft {
-  const size = (value: number | null | undefined) => (value ? formatQuantity(bytes(value)) : "");
+export function draftFromKey(key: Key): KeyDraft {
+  const size = (value: number | null | undefined) =>
+    value ? formatQuantity(byteQuantity(value)) : "";
   return {
-    ...EMPTY,
+    ...EMPTY_DRAFT,
     name: key.name,
     isAll: key.scopes.includes("*"),
     scopes: key.scopes.filter((scope) => scope !== "*"),
@@ -95,8 +99,11 @@ export function draftOf(key: Key): Draft {
 const EDITABLE_FIELDS = ["vaults", "networks", "perMinute", "maxFile", "maxBytes"] as const;
 
 /** Builds a patch of the edited fields. Unedited sizes are omitted, because the form holds only rounded values. */
-export function patchFrom(draft: Draft, before: Draft): { patch: KeyPatch; problems: FieldErrors } {
-  const { key, problems } = keyFrom(draft);
+export function patchFromDraft(
+  draft: KeyDraft,
+  before: KeyDraft,
+): { patch: KeyPatch; problems: FieldErrors } {
+  const { key, problems } = keyFromDraft(draft);
   const fields = EDITABLE_FIELDS.filter((field) => draft[field] !== before[field]);
   const scopesChanged = draft.isAll !== before.isAll || draft.scopes !== before.scopes;
   const patch: KeyPatch = Object.fromEntries(fields.map((field) => [field, key[field]]));

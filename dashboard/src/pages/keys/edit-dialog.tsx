@@ -7,26 +7,32 @@ import { signIn, storedKey, useSession } from "@/api/session";
 import { inlineName } from "@/format/escape";
 import { FormDialog } from "@/ui/form-dialog";
 import { updateKeyCommand } from "./commands";
-import { type Draft, draftOf, type FieldErrors, fieldErrors, patchFrom } from "./draft";
-import { Limits } from "./limits";
+import {
+  draftFromKey,
+  type FieldErrors,
+  fieldErrors,
+  type KeyDraft,
+  patchFromDraft,
+} from "./draft";
+import { KeyLimitFields } from "./limits";
 import { PermissionFields } from "./permission-fields";
 import { words } from "./words";
 
 const { edit: labels } = words;
 
 export function EditKeyDialog({ apiKey: key, close }: { apiKey: Key; close: () => void }) {
-  const [before] = useState(() => draftOf(key));
-  const [draft, setDraft] = useState<Draft>(before);
+  const [before] = useState(() => draftFromKey(key));
+  const [draft, setDraft] = useState<KeyDraft>(before);
   const [validationErrors, setValidationErrors] = useState<FieldErrors>({});
   const isOwn = useSession((session) => session.key?.id === key.id);
   const save = useApiMutation("updateKey", {
     invalidates: ["listKeys", "getKey"],
     successMessage: () => labels.done(inlineName(key.name)),
   });
-  const onChange = (part: Partial<Draft>) => setDraft((previous) => ({ ...previous, ...part }));
+  const onChange = (part: Partial<KeyDraft>) => setDraft((previous) => ({ ...previous, ...part }));
   const problems = { ...fieldErrors(save.error), ...validationErrors };
   const submit = () => {
-    const { patch, problems } = patchFrom(draft, before);
+    const { patch, problems } = patchFromDraft(draft, before);
     setValidationErrors(problems);
     if (Object.keys(problems).length > 0) return;
     const onSuccess = () => {
@@ -50,7 +56,7 @@ export function EditKeyDialog({ apiKey: key, close }: { apiKey: Key; close: () =
       command={updateKeyCommand(key, draft, before)}
     >
       <PermissionFields draft={draft} onChange={onChange} problems={problems} />
-      <Limits draft={draft} onChange={onChange} problems={problems} />
+      <KeyLimitFields draft={draft} onChange={onChange} problems={problems} />
     </FormDialog>
   );
 }

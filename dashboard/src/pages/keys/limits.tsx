@@ -2,18 +2,18 @@
 
 import { hasScope } from "@/api/scopes";
 import { Field, Input } from "@/ui/field";
-import type { Draft, FieldErrors } from "./draft";
+import type { FieldErrors, KeyDraft } from "./draft";
 import { words } from "./words";
 
 interface Props {
-  draft: Draft;
-  onChange: (part: Partial<Draft>) => void;
+  draft: KeyDraft;
+  onChange: (part: Partial<KeyDraft>) => void;
   problems: FieldErrors;
 }
 
 const { form } = words;
 
-export function Limits({ draft, onChange, problems }: Props) {
+export function KeyLimitFields({ draft, onChange, problems }: Props) {
   const uploads = draft.isAll || hasScope(draft.scopes, "files:upload");
   const limits = (
     [

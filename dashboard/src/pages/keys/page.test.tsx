@@ -1,14 +1,14 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 const press = async (name: string | RegExp) =>
   userEvent.click(await screen.findByRole("button", { name }));
 
 describe("the page of keys", () => {
   it("shows the text of a new key until somebody says that it is stored", async () => {
-    await visit("/keys");
+    await visitPage("/keys");
     await press("Create API key…");
     await userEvent.type(screen.getByLabelText("Name"), "nightly");
     await userEvent.click(screen.getByLabelText("pins:write Pin and unpin blobs"));
@@ -23,7 +23,7 @@ describe("the page of keys", () => {
   });
 
   it("says what ends with a key, and names those that go on", async () => {
-    await visit("/keys?id=80zvfasma4");
+    await visitPage("/keys?id=80zvfasma4");
     await press("Revoke key…");
     const question = await screen.findByRole("dialog", { name: "Revoke API key ci-deploy?" });
     const reach = await within(question).findByText("Purge hooks");
@@ -33,13 +33,13 @@ describe("the page of keys", () => {
   });
 
   it("takes names for names", async () => {
-    const { container } = await visit("/keys?id=q9r3k5t7vb");
+    const { container } = await visitPage("/keys?id=q9r3k5t7vb");
     expect((await screen.findAllByText(/<img src=x/)).length).toBeGreaterThan(1);
     expect(container.querySelector("img")).toBeNull();
   });
 
   it("shows scopes by name, with their descriptions in the details", async () => {
-    await visit("/keys?id=80zvfasma4");
+    await visitPage("/keys?id=80zvfasma4");
     await within(await screen.findByRole("table")).findByText("cache:purge, cache:preload");
     const scope = await screen.findByText("cache:purge");
     expect(scope.closest("li")?.textContent).toBe("cache:purge Purge blobs from every edge");

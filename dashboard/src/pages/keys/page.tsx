@@ -14,7 +14,7 @@ import { ListDetailLayout } from "@/ui/list-detail-layout";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
-import { columnsFor } from "./columns";
+import { keyColumns } from "./columns";
 import { CreateKeyDialog } from "./create-dialog";
 import { KeyPanel } from "./key-panel";
 import { KeySecretDialog } from "./secret-dialog";
@@ -24,14 +24,14 @@ import { words } from "./words";
 const getId = ({ id }: Key) => id;
 const needsAttention = (key: Key) => isRotationOverdue(key) || expiresSoon(key);
 
-export function Keys() {
+export function KeysPage() {
   const { id, ended } = useSearch({ from: "/keys" });
   const navigate = useNavigate({ from: "/keys" });
   const [isCreating, setCreating] = useState(false);
   const [newSecret, setNewSecret] = useState<MadeKey>();
   const ownKeyId = useSession(({ key }) => key?.id);
   const list = useApiList("listKeys", ended ? { ended: true } : {}, { pollSeconds: 30 });
-  const columns = useMemo(() => columnsFor(ownKeyId), [ownKeyId]);
+  const columns = useMemo(() => keyColumns(ownKeyId), [ownKeyId]);
   const pageStatus = list.items && !list.hasNextPage ? keysStatus(list.items) : undefined;
   const show = (onChange: { id?: string | undefined; ended?: string | undefined }) =>
     void navigate({ search: (search) => ({ ...search, ...onChange }), replace: true });

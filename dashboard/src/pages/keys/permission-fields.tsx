@@ -6,14 +6,14 @@ import { useCanCall, useSession } from "@/api/session";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { MultiValueInput } from "@/ui/multi-value-input";
 import { SegmentedControl } from "@/ui/segments";
-import type { Draft, FieldErrors } from "./draft";
+import type { FieldErrors, KeyDraft } from "./draft";
 import { ScopeLabel } from "./scope-label";
 import { SCOPES, type Scope } from "./scopes";
 import { words } from "./words";
 
 export interface PermissionFieldsProps {
-  draft: Draft;
-  onChange: (part: Partial<Draft>) => void;
+  draft: KeyDraft;
+  onChange: (part: Partial<KeyDraft>) => void;
   problems: FieldErrors;
 }
 

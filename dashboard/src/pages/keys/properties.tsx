@@ -4,7 +4,7 @@ import { Link } from "@tanstack/react-router";
 import type { Key } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { useSession } from "@/api/session";
-import { Id } from "@/ui/copy";
+import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { Bytes, Time } from "@/ui/value";
@@ -24,7 +24,7 @@ export function KeyProperties({ apiKey: key }: { apiKey: Key }) {
   return (
     <DescriptionList
       items={[
-        [propertiesText.id, <Id key="id" value={key.id} />],
+        [propertiesText.id, <CopyableId key="id" value={key.id} />],
         [propertiesText.scopes, scopeList(key.scopes)],
         [propertiesText.vaults, renderList(vaultRestrictions(key))],
         [
@@ -35,8 +35,8 @@ export function KeyProperties({ apiKey: key }: { apiKey: Key }) {
           propertiesText.perMinute,
           key.perMinute ? propertiesText.perMinuteOf(key.perMinute) : undefined,
         ],
-        [propertiesText.maxFile, size(key.maxFile)],
-        [propertiesText.uploaded, hasUploads ? uploaded(key) : undefined],
+        [propertiesText.maxFile, renderSize(key.maxFile)],
+        [propertiesText.uploaded, hasUploads ? renderUploadUsage(key) : undefined],
         [propertiesText.created, renderTime(key.createdAt, by)],
         [
           propertiesText.used,
@@ -111,14 +111,15 @@ function renderTime(at: string | null | undefined, suffix = "", ago = false): Re
   );
 }
 
-function size(value: number | null | undefined): ReactNode {
+function renderSize(value: number | null | undefined): ReactNode {
   return value ? <Bytes value={value} /> : undefined;
 }
 
-function uploaded({ uploadedBytes, maxBytes }: Key): ReactNode {
+function renderUploadUsage({ uploadedBytes, maxBytes }: Key): ReactNode {
   return (
     <>
-      <Bytes value={uploadedBytes} /> {maxBytes ? propertiesText.ofQuota : ""} {size(maxBytes)}
+      <Bytes value={uploadedBytes} /> {maxBytes ? propertiesText.ofQuota : ""}{" "}
+      {renderSize(maxBytes)}
     </>
   );
 }

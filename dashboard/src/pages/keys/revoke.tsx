@@ -6,7 +6,7 @@ import { useApiMutation, useApiQuery } from "@/api/calls";
 import { signOut, useCanCall, useSession } from "@/api/session";
 import { inlineName } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";
 import { Time } from "@/ui/value";
@@ -61,7 +61,10 @@ export function RevokeKey({ apiKey: key, keys, close, onRevoked }: Props) {
       onConfirm={run}
       isRunning={onChange.isPending}
       isDestructive
-      command={wcdn("keys revoke", [key.id], { reason: reason.trim() || undefined, wait: true })}
+      command={wcdnCommand("keys revoke", [key.id], {
+        reason: reason.trim() || undefined,
+        wait: true,
+      })}
       impact={canReadHooks ? [...affected, survivingKeys] : [survivingKeys]}
     >
       <div className="grid gap-3">

@@ -6,13 +6,13 @@ import { formatDuration } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
-const DAY = 86_400_000;
+const DAY_MS = 86_400_000;
 
 /** How long before a key expires the page starts to warn, in milliseconds. */
-const EXPIRY_WARNING_MS = 14 * DAY;
+const EXPIRY_WARNING_MS = 14 * DAY_MS;
 
 /** Time without use after which a key is reported as possibly unneeded, in milliseconds. */
-const IDLE_THRESHOLD_MS = 90 * DAY;
+const IDLE_THRESHOLD_MS = 90 * DAY_MS;
 
 export function isRevokedOrExpired({ revokedAt, expiresAt }: Key, now = Date.now()): boolean {
   return Boolean(revokedAt) || (Boolean(expiresAt) && Date.parse(expiresAt ?? "") <= now);

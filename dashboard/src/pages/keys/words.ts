@@ -1,10 +1,10 @@
 /** Text of the API keys page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const keys = (count: number) => plural(count, "# key", "# keys");
+const formatKeyCount = (count: number) => plural(count, "# key", "# keys");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     scopes: {
       "files:read": "View files and vaults",
@@ -171,7 +171,7 @@ export const words = translated({
       done: (name: string) => `API key ${name} revoked`,
       failed: "Could not revoke the key",
       stillActive: (count: number) =>
-        `${keys(count)} created by this key ${count === 1 ? "is" : "are"} still active:`,
+        `${formatKeyCount(count)} created by this key ${count === 1 ? "is" : "are"} still active:`,
     },
     statusText: {
       active: (count: number) => plural(count, "1 active key", "# active keys"),

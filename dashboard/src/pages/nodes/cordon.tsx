@@ -4,7 +4,7 @@ import type { Node } from "@wcdn/client";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
@@ -75,7 +75,9 @@ export function CordonDialog({ node, nodes, close }: DialogProps) {
       mutation={cordon}
       isDestructive={isLast}
       command={(fields) =>
-        wcdn("nodes cordon", [node.node], { reason: String(fields.get("reason")).trim() || "TEXT" })
+        wcdnCommand("nodes cordon", [node.node], {
+          reason: String(fields.get("reason")).trim() || "TEXT",
+        })
       }
     >
       {isLast && <Notice tone="bad">{confirmText.lastNodeWarning(node.region)}</Notice>}

@@ -5,7 +5,7 @@ import { Server } from "lucide-react";
 import { useCanCall } from "@/api/session";
 import { useTraffic } from "@/api/traffic";
 import { isUnreachable } from "@/format/nodes";
-import { bytes, formatInteger, formatQuantity, rate } from "@/format/numbers";
+import { byteQuantity, formatInteger, formatQuantity, rateQuantity } from "@/format/numbers";
 import { formatDuration } from "@/format/times";
 import { CloseButton } from "@/ui/button";
 import { Chart } from "@/ui/chart";
@@ -48,7 +48,7 @@ export function NodeDetails({ name, row, close, cordon }: Props) {
           items={[
             [words.state, <NodeState key="state" node={node} />],
             [words.region, node.region],
-            [detailsText.address, <Address key="address" value={node.edgeUrl} />],
+            [detailsText.address, <EdgeUrl key="address" value={node.edgeUrl} />],
             [
               detailsText.confirmed,
               <Time key="confirmed" relative at={new Date(Date.now() - node.confirmedAgoMs)} />,
@@ -73,7 +73,7 @@ export function NodeDetails({ name, row, close, cordon }: Props) {
 }
 
 /** Shows the edge's self-reported URL as copyable text, not as a link. */
-function Address({ value }: { value: string }) {
+function EdgeUrl({ value }: { value: string }) {
   return (
     <span className="break-all">
       {value.replace(/^https:\/\//, "")} <CopyButton text={value} />
@@ -121,8 +121,8 @@ function LoadMeters({ load }: { load: NodeLoad }) {
 
 const formatUsage = (value: number, max: number) =>
   max > 0
-    ? words.usage(formatQuantity(bytes(value)), formatQuantity(bytes(max)))
-    : formatQuantity(bytes(value));
+    ? words.usage(formatQuantity(byteQuantity(value)), formatQuantity(byteQuantity(max)))
+    : formatQuantity(byteQuantity(value));
 
 function RequestsChart({ node }: { node: string }) {
   const { data } = useTraffic({ node });
@@ -135,7 +135,7 @@ function RequestsChart({ node }: { node: string }) {
         label={words.requests}
         times={times}
         series={[{ name: words.requests, values }]}
-        format={rate}
+        format={rateQuantity}
         height={120}
       />
     </div>

@@ -1,6 +1,6 @@
 /** Coarse coastlines for the region map, as the longitude and latitude of each vertex. */
 
-const COASTS = [
+const COASTLINES = [
   // The Americas, and Greenland
   "-168 66 -156 71 -141 70 -125 70 -110 68 -95 69 -85 67 -94 59 -82 55 -79 52 -77 57 -77 62 -65 59 -56 52 -66 49 -65 44 -70 42 -76 36 -81 31 -80 26 -83 29 -90 30 -97 27 -97 21 -91 18 -87 21 -88 16 -83 14 -82 9 -77 8 -86 12 -95 16 -105 20 -109 26 -113 31 -110 23 -115 29 -120 34 -124 40 -124 48 -133 56 -146 61 -158 57 -165 61",
   "-77 8 -72 12 -62 10 -51 4 -44 -2 -35 -6 -39 -14 -41 -22 -48 -27 -54 -34 -58 -38 -65 -42 -69 -51 -67 -55 -74 -51 -73 -40 -71 -30 -70 -18 -76 -14 -81 -5 -78 2",
@@ -25,8 +25,8 @@ const COASTS = [
   "173 -35 178 -38 175 -41 167 -46 172 -41",
 ];
 
-export const WIDTH = 720;
-export const HEIGHT = 268;
+export const MAP_WIDTH = 720;
+export const MAP_HEIGHT = 268;
 
 /** Converts coordinates to a map position, at two units per degree from 76° north to 58° south. */
 export function toMapPoint(longitude: number, latitude: number): { x: number; y: number } {
@@ -34,7 +34,7 @@ export function toMapPoint(longitude: number, latitude: number): { x: number; y:
 }
 
 /** All coastlines as one SVG path. */
-export const LAND_PATH = COASTS.map((coast) => {
+export const LAND_PATH = COASTLINES.map((coast) => {
   const corners = coast.match(/\S+ \S+/g) ?? [];
   const points = corners.map((corner) => {
     const [longitude = 0, latitude = 0] = corner.split(" ").map(Number);

@@ -3,13 +3,13 @@
 import { cn } from "@/ui/classes";
 import { Panel, PanelFoot } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { HEIGHT, LAND_PATH, toMapPoint, WIDTH } from "./land";
-import { locateRegion, type Place } from "./places";
+import { LAND_PATH, MAP_HEIGHT, MAP_WIDTH, toMapPoint } from "./land";
+import { locateRegion, type MapLocation } from "./places";
 import { summarizeRegions } from "./regions";
 import type { NodeRow } from "./table";
 import { words } from "./words";
 
-type Region = ReturnType<typeof summarizeRegions>[number];
+type RegionSummary = ReturnType<typeof summarizeRegions>[number];
 
 /** Line height of region labels, in map units. */
 const LINE_HEIGHT = 13;
@@ -17,7 +17,7 @@ const LINE_HEIGHT = 13;
 /** Renders the map. It is omitted on narrow screens, and if no region name matches a known location. */
 export function RegionMap({ rows }: { rows: readonly NodeRow[] }) {
   const regions = summarizeRegions(rows);
-  const regionsByPlace = new Map<string, { place: Place; regions: Region[] }>();
+  const regionsByPlace = new Map<string, { place: MapLocation; regions: RegionSummary[] }>();
   for (const region of regions) {
     const containerRef = locateRegion(region.name);
     if (!containerRef) continue;
@@ -32,7 +32,7 @@ export function RegionMap({ rows }: { rows: readonly NodeRow[] }) {
   return (
     <Panel title={words.map} className="max-lg:hidden">
       <svg
-        viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
+        viewBox={`0 0 ${MAP_WIDTH} ${MAP_HEIGHT}`}
         role="img"
         aria-label={words.mapOf(regions.length)}
         className="mx-auto block w-full max-w-[820px]"
@@ -63,8 +63,8 @@ function RegionMarker({
   place: containerRef,
   regions,
 }: {
-  place: Place;
-  regions: readonly Region[];
+  place: MapLocation;
+  regions: readonly RegionSummary[];
 }) {
   const { x, y } = toMapPoint(containerRef.longitude, containerRef.latitude);
   const isDown = regions.some(({ serving }) => serving === 0);

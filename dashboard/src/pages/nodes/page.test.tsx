@@ -2,7 +2,7 @@ import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
 import { NODES } from "@/demo/scenario";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 const HOSTILE = `"><img src=x onerror=alert(1)> \u202egnp.exe 'a' ${"long".repeat(60)}`;
 const items = NODES.map((node, index) =>
@@ -11,7 +11,7 @@ const items = NODES.map((node, index) =>
 
 describe("the page of nodes", () => {
   it("shows a reason as the text that it is", async () => {
-    const { container } = await visit("/nodes?node=eu-west-1", {
+    const { container } = await visitPage("/nodes?node=eu-west-1", {
       listNodes: () => ({ head: "7:1", items }),
     });
     const panel = await screen.findByRole("region", { name: "eu-west-1" });
@@ -25,7 +25,7 @@ describe("the page of nodes", () => {
       dialog.push(params);
       return NODES[1] as (typeof NODES)[number];
     };
-    await visit("/nodes?node=eu-west-2", {
+    await visitPage("/nodes?node=eu-west-2", {
       listNodes: () => ({ head: "7:1", items }),
       cordonNode,
     });
@@ -39,7 +39,7 @@ describe("the page of nodes", () => {
   });
 
   it("says what hides the nodes", async () => {
-    await visit("/nodes?region=nowhere");
+    await visitPage("/nodes?region=nowhere");
     expect(await screen.findByText("No nodes in nowhere")).toBeTruthy();
   });
 });

@@ -6,24 +6,24 @@ import { Server } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useLiveTraffic } from "@/api/live-traffic";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
-import { Columns, Panel } from "@/ui/panel";
+import { Panel, TwoColumnLayout } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { CordonDialog } from "./cordon";
 import { NodeDetails } from "./details";
 import { RegionMap } from "./map";
 import { eventLag } from "./node-state";
-import { Regions } from "./regions";
+import { RegionSummaryPanel } from "./regions";
 import { nodesStatus } from "./status";
 import { type NodeRow, NodesTable } from "./table";
 import { words } from "./words";
 
-export function Nodes() {
+export function NodesPage() {
   const { node: selected } = useSearch({ from: "/nodes" });
-  const { region, setView } = useView();
+  const { region, setView } = useViewFilter();
   const navigate = useNavigate();
   const nodes = useApiQuery("listNodes", {}, { pollSeconds: 10 });
   const latestSample = useLiveTraffic().at(-1);
@@ -52,7 +52,7 @@ export function Nodes() {
         resourceName={words.nodesNoun}
         empty={() =>
           rows.length === 0 && (
-            <Empty region={region} showAll={() => setView({ region: undefined })} />
+            <NoNodes region={region} showAll={() => setView({ region: undefined })} />
           )
         }
       >
@@ -69,7 +69,7 @@ export function Nodes() {
         detail={rows.length > 0 && pageStatus?.detail}
       />
       {selected && nodes.data ? (
-        <Columns
+        <TwoColumnLayout
           aside={
             <NodeDetails
               name={selected}
@@ -81,13 +81,13 @@ export function Nodes() {
           }
         >
           {table}
-          <Regions rows={all} />
+          <RegionSummaryPanel rows={all} />
           <RegionMap rows={all} />
-        </Columns>
+        </TwoColumnLayout>
       ) : (
         <>
           {table}
-          <Regions rows={all} />
+          <RegionSummaryPanel rows={all} />
           <RegionMap rows={all} />
         </>
       )}
@@ -102,7 +102,7 @@ export function Nodes() {
   );
 }
 
-function Empty({ region, showAll }: { region: string | undefined; showAll: () => void }) {
+function NoNodes({ region, showAll }: { region: string | undefined; showAll: () => void }) {
   if (!region) {
     return (
       <EmptyState icon={Server} title={words.empty}>

@@ -1,13 +1,16 @@
 /** Geographic locations of regions, matched by name prefix. Clouds and operators use similar region names. */
 
-export interface Place {
+export interface MapLocation {
   longitude: number;
   latitude: number;
   /** The side of the marker that has space for the label. */
   side: "left" | "right";
 }
 
-const PLACES: Record<string, readonly [longitude: number, latitude: number, side?: "left"]> = {
+const REGION_LOCATIONS: Record<
+  string,
+  readonly [longitude: number, latitude: number, side?: "left"]
+> = {
   "us-west": [-121, 41, "left"],
   "us-central": [-95, 40],
   "us-south": [-97, 32],
@@ -47,12 +50,12 @@ const PREFIX_ALIASES: readonly [RegExp, string][] = [
 ];
 
 /** Returns the location for the longest matching prefix of a region name, or undefined if none matches. */
-export function locateRegion(region: string): Place | undefined {
+export function locateRegion(region: string): MapLocation | undefined {
   const name = PREFIX_ALIASES.reduce((name, [long, short]) => name.replace(long, short), region);
-  const [best] = Object.keys(PLACES)
+  const [best] = Object.keys(REGION_LOCATIONS)
     .filter((part) => name.startsWith(part))
     .sort((a, b) => b.length - a.length);
-  const [longitude, latitude, side = "right"] = PLACES[best ?? ""] ?? [];
+  const [longitude, latitude, side = "right"] = REGION_LOCATIONS[best ?? ""] ?? [];
   if (longitude === undefined || latitude === undefined) return undefined;
   return { longitude, latitude, side };
 }

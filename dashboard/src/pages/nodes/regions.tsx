@@ -2,15 +2,15 @@
 
 import { Link } from "@tanstack/react-router";
 import { isServing } from "@/format/nodes";
-import { percent, rate } from "@/format/numbers";
+import { percentQuantity, rateQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { Panel } from "@/ui/panel";
 import { type Column, Table } from "@/ui/table";
-import { Value } from "@/ui/value";
+import { QuantityValue } from "@/ui/value";
 import type { NodeRow } from "./table";
 import { words } from "./words";
 
-interface Region {
+interface RegionSummary {
   name: string;
   nodes: number;
   serving: number;
@@ -20,7 +20,7 @@ interface Region {
   cpu: number | undefined;
 }
 
-const COLUMNS: readonly Column<Region>[] = [
+const COLUMNS: readonly Column<RegionSummary>[] = [
   {
     id: "region",
     header: words.region,
@@ -43,25 +43,26 @@ const COLUMNS: readonly Column<Region>[] = [
     id: "requests",
     header: words.requests,
     isNumeric: true,
-    cell: ({ requests }) => (requests === undefined ? "–" : <Value value={rate(requests)} />),
+    cell: ({ requests }) =>
+      requests === undefined ? "–" : <QuantityValue value={rateQuantity(requests)} />,
   },
   {
     id: "hits",
     header: words.hits,
     isNumeric: true,
     hidePriority: 2,
-    cell: ({ hits }) => (hits === null ? "–" : <Value value={percent(hits)} />),
+    cell: ({ hits }) => (hits === null ? "–" : <QuantityValue value={percentQuantity(hits)} />),
   },
   {
     id: "cpu",
     header: words.cpu,
     isNumeric: true,
     hidePriority: 2,
-    cell: ({ cpu }) => (cpu === undefined ? "–" : <Value value={percent(cpu)} />),
+    cell: ({ cpu }) => (cpu === undefined ? "–" : <QuantityValue value={percentQuantity(cpu)} />),
   },
 ];
 
-export function Regions({ rows }: { rows: readonly NodeRow[] }) {
+export function RegionSummaryPanel({ rows }: { rows: readonly NodeRow[] }) {
   const regions = summarizeRegions(rows);
   if (regions.length < 2) return null;
   return (
@@ -72,7 +73,7 @@ export function Regions({ rows }: { rows: readonly NodeRow[] }) {
 }
 
 /** Aggregates node metrics by region, sorted by region name. */
-export function summarizeRegions(rows: readonly NodeRow[]): Region[] {
+export function summarizeRegions(rows: readonly NodeRow[]): RegionSummary[] {
   const names = [...new Set(rows.map(({ node }) => node.region))].sort();
   return names.map((name) => {
     const regionRows = rows.filter(({ node }) => node.region === name);

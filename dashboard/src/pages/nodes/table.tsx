@@ -4,13 +4,13 @@ import { Link } from "@tanstack/react-router";
 import type { LiveNode, Node } from "@wcdn/client";
 import { useMemo } from "react";
 import { isUnreachable } from "@/format/nodes";
-import { formatInteger, percent, rate } from "@/format/numbers";
+import { formatInteger, percentQuantity, rateQuantity } from "@/format/numbers";
 import { hitRate } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Value } from "@/ui/value";
+import { QuantityValue } from "@/ui/value";
 import { CordonButton } from "./cordon";
 import { describeNodeState, versionCounts } from "./node-state";
 import { words } from "./words";
@@ -32,7 +32,7 @@ interface Props {
 /** CPU utilization at which viewers notice a slowdown. */
 const CPU_WARNING_THRESHOLD = 0.85;
 
-const ratio = (part: number, all: number) => (all > 0 ? part / all : 0);
+const ratioOrZero = (part: number, all: number) => (all > 0 ? part / all : 0);
 
 export function NodesTable({ rows, openId, open, cordon }: Props) {
   const [common] = versionCounts(rows.map(({ node }) => node))[0] ?? [];
@@ -75,7 +75,8 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         isNumeric: true,
         hidePriority: 2,
         sortKey: ({ live }) => live?.figures.requests ?? -1,
-        cell: ({ live }) => (live ? <Value value={rate(live.figures.requests)} /> : "–"),
+        cell: ({ live }) =>
+          live ? <QuantityValue value={rateQuantity(live.figures.requests)} /> : "–",
       },
       {
         id: "hits",
@@ -100,9 +101,12 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         header: words.cache,
         isNumeric: true,
         hidePriority: 4,
-        sortKey: ({ live }) => (live ? ratio(live.load.cacheBytes, live.load.cacheLimitBytes) : -1),
+        sortKey: ({ live }) =>
+          live ? ratioOrZero(live.load.cacheBytes, live.load.cacheLimitBytes) : -1,
         cell: ({ live }) => (
-          <Percentage value={live && ratio(live.load.cacheBytes, live.load.cacheLimitBytes)} />
+          <Percentage
+            value={live && ratioOrZero(live.load.cacheBytes, live.load.cacheLimitBytes)}
+          />
         ),
       },
       {
@@ -164,7 +168,7 @@ function Percentage({
   if (value == null) return "–";
   return (
     <span className={cn(value >= warnFrom && "font-semibold text-warn")}>
-      <Value value={percent(value)} />
+      <QuantityValue value={percentQuantity(value)} />
     </span>
   );
 }

@@ -1,10 +1,10 @@
 /** Text of the Nodes page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const nodes = (count: number) => plural(count, "# node", "# nodes");
+const formatNodeCount = (count: number) => plural(count, "# node", "# nodes");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     nodes: "Nodes",
     nodesNoun: "nodes",
@@ -75,8 +75,9 @@ export const words = translated({
     statusText: {
       noNodes: "No nodes connected",
       allServing: (count: number, regions: number) =>
-        `${nodes(count)} serving traffic${regions > 1 ? ` in ${regions} regions` : ""}`,
-      someServing: (serving: number, all: number) => `${serving} of ${nodes(all)} serving traffic`,
+        `${formatNodeCount(count)} serving traffic${regions > 1 ? ` in ${regions} regions` : ""}`,
+      someServing: (serving: number, all: number) =>
+        `${serving} of ${formatNodeCount(all)} serving traffic`,
       regionsDown: (regions: string) => `No nodes are serving traffic in ${regions}`,
       regionsDownDetail: "Route traffic to another region until the affected nodes recover.",
       unreachable: (node: string, since: string) => `, ${node} unreachable for ${since}`,
@@ -87,7 +88,7 @@ export const words = translated({
         "Unreachable nodes may still serve content that was purged after they disconnected.",
       cordoned: (count: number) => `, ${count} cordoned`,
       versions: (versions: string) => `Nodes run different versions: ${versions}.`,
-      versionOf: (version: string, count: number) => `${version} on ${nodes(count)}`,
+      versionOf: (version: string, count: number) => `${version} on ${formatNodeCount(count)}`,
     },
   },
 });

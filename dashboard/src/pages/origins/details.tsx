@@ -2,7 +2,7 @@
 
 import type { Origin, OriginHealth, Probe, RegionTraffic } from "@wcdn/client";
 import { Minus, Waypoints } from "lucide-react";
-import { count, formatInteger, formatQuantity, micros } from "@/format/numbers";
+import { countQuantity, formatInteger, formatQuantity, microsQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { CloseButton } from "@/ui/button";
 import { CopyButton, CopyLine } from "@/ui/copy";
@@ -33,7 +33,7 @@ export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
   const isEjected = state === "ejected";
   const flag = kind === "publisher" ? " --publisher" : "";
   return (
-    <Panel title={name} aside={close && <Close run={close} />}>
+    <Panel title={name} aside={close && <CloseDetailsButton run={close} />}>
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
           items={[
@@ -101,7 +101,7 @@ export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
 /** Shows a "not found" panel for an unknown origin name. */
 export function OriginNotFound({ name, close }: { name: string; close: () => void }) {
   return (
-    <Panel title={words.origin} aside={<Close run={close} />}>
+    <Panel title={words.origin} aside={<CloseDetailsButton run={close} />}>
       <EmptyState icon={Waypoints} title={words.missing(name)}>
         {words.missingDetail}
       </EmptyState>
@@ -109,7 +109,7 @@ export function OriginNotFound({ name, close }: { name: string; close: () => voi
   );
 }
 
-function Close({ run }: { run: () => void }) {
+function CloseDetailsButton({ run }: { run: () => void }) {
   return <CloseButton close={run} />;
 }
 
@@ -131,7 +131,7 @@ const PROBE_COLUMNS: readonly Column<Probe>[] = [
     header: words.result,
     cell: ({ result, reason, tookUs }) =>
       result === "ok" ? (
-        <Badge>{formatQuantity(micros(tookUs))}</Badge>
+        <Badge>{formatQuantity(microsQuantity(tookUs))}</Badge>
       ) : (
         <>
           <Badge {...(INCONCLUSIVE_RESULTS.includes(result) ? { icon: Minus } : { tone: "bad" })}>
@@ -153,7 +153,7 @@ const REGION_COLUMNS: readonly Column<RegionTraffic>[] = [
     id: "requests",
     header: words.requests,
     isNumeric: true,
-    cell: ({ requests }) => formatQuantity(count(requests)),
+    cell: ({ requests }) => formatQuantity(countQuantity(requests)),
   },
   {
     id: "failures",
@@ -176,6 +176,7 @@ const REGION_COLUMNS: readonly Column<RegionTraffic>[] = [
     id: "p95",
     header: words.p95,
     isNumeric: true,
-    cell: ({ headP95Ms }) => (headP95Ms > 0 ? formatQuantity(micros(headP95Ms * 1_000)) : "–"),
+    cell: ({ headP95Ms }) =>
+      headP95Ms > 0 ? formatQuantity(microsQuantity(headP95Ms * 1_000)) : "–",
   },
 ];

@@ -2,8 +2,8 @@
 
 import { useMutation } from "@tanstack/react-query";
 import { ApiError, type NewPool, type Pool } from "@wcdn/client";
-import { type RequestError, request } from "@/api/calls";
-import { invalidate } from "@/api/queries";
+import { callApi, type RequestError } from "@/api/calls";
+import { invalidateOperations } from "@/api/queries";
 import { toast } from "@/ui/toast";
 import { words } from "./words";
 
@@ -40,18 +40,18 @@ export function useEditOrigin() {
     onError: (error, { reason }) => {
       if (reason === undefined) toast.error(words.toasts.restoreFailed, error);
     },
-    onSettled: () => invalidate(["getOrigins", "getOriginHealth"]),
+    onSettled: () => invalidateOperations(["getOrigins", "getOriginHealth"]),
   });
 }
 
 async function submitEdit(edit: OriginEdit): Promise<void> {
   for (let attemptsLeft = MAX_ATTEMPTS; ; attemptsLeft -= 1) {
-    const pool = await request("getOrigins");
+    const pool = await callApi("getOrigins");
     const body = applyEdit(pool, edit);
     if (!body) throw new Error(words.toasts.originRemoved);
     try {
       // Build the ETag from the revision, because compressing proxies alter the ETag header.
-      await request("setOrigins", { ifMatch: `"r${pool.revision}"`, body });
+      await callApi("setOrigins", { ifMatch: `"r${pool.revision}"`, body });
       return;
     } catch (error) {
       const hasChanged = error instanceof ApiError && error.status === 412;

@@ -2,7 +2,7 @@
 
 import type { OriginHealth } from "@wcdn/client";
 import { useCanCall } from "@/api/session";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
@@ -66,7 +66,7 @@ export function EjectDialog({ origin: { name, kind }, share: ratio, close }: Dia
       onSubmit={submit}
       mutation={edit}
       command={(fields) =>
-        wcdn("origins eject", [name], {
+        wcdnCommand("origins eject", [name], {
           publisher: kind === "publisher",
           reason: String(fields.get("reason")).trim() || "TEXT",
         })

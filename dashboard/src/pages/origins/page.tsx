@@ -6,10 +6,10 @@ import { Waypoints } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { formatQuantity, percent } from "@/format/numbers";
+import { formatQuantity, percentQuantity } from "@/format/numbers";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
-import { Columns, Panel } from "@/ui/panel";
+import { Panel, TwoColumnLayout } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { StatusHistory } from "./changes";
@@ -23,7 +23,7 @@ import { words } from "./words";
 
 const NO_ORIGINS: readonly OriginHealth[] = [];
 
-export function Origins() {
+export function OriginsPage() {
   const { name, kind } = useSearch({ from: "/origins" });
   const navigate = useNavigate();
   const health = useApiQuery("getOriginHealth", {}, { pollSeconds: 30 });
@@ -60,7 +60,7 @@ export function Origins() {
       <StateView
         query={health}
         resourceName={words.originsNoun}
-        empty={() => items.length === 0 && <Empty kind={shownKind} />}
+        empty={() => items.length === 0 && <NoOrigins kind={shownKind} />}
       >
         {() => (
           <OriginsTable
@@ -95,10 +95,10 @@ export function Origins() {
         actions={all.length > 0 && <ProbeButton />}
       />
       {aside ? (
-        <Columns aside={aside}>
+        <TwoColumnLayout aside={aside}>
           {table}
           {all.length > 0 && <StatusHistory origins={items} />}
-        </Columns>
+        </TwoColumnLayout>
       ) : (
         <>
           {table}
@@ -122,10 +122,12 @@ function formatFetchShare(
   origins: readonly OriginHealth[],
 ): string | undefined {
   const all = origins.reduce((sum, origin) => sum + fetchCount(origin), 0);
-  return fetchCount(origin) > 0 ? formatQuantity(percent(fetchCount(origin) / all)) : undefined;
+  return fetchCount(origin) > 0
+    ? formatQuantity(percentQuantity(fetchCount(origin) / all))
+    : undefined;
 }
 
-function Empty({ kind }: { kind: "aggregator" | "publisher" }) {
+function NoOrigins({ kind }: { kind: "aggregator" | "publisher" }) {
   if (kind === "publisher") {
     return (
       <EmptyState

@@ -1,11 +1,11 @@
 import type { OriginHealth } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { origins } from "@/demo/handlers/origins";
+import { allOriginHealth } from "@/demo/handlers/origins";
 import { applyEdit } from "./edit";
 import { originsStatus } from "./status";
-import { summary } from "./strip";
+import { summarizeProbes } from "./strip";
 
-const healthy = origins().map(
+const healthy = allOriginHealth().map(
   (origin): OriginHealth => ({ ...origin, state: "healthy", reason: null }),
 );
 const [first, ...others] = healthy;
@@ -82,10 +82,10 @@ describe("a strip in words", () => {
       { good: 1, bad: 2 },
       { good: 0, bad: 0 },
     ];
-    expect(summary([passed, failed, unknown])).toBe(
+    expect(summarizeProbes([passed, failed, unknown])).toBe(
       "health probes failed in 1 of 2 intervals of 15 minutes",
     );
-    expect(summary([passed])).toBe("all probes passed");
-    expect(summary([unknown])).toBe("no data");
+    expect(summarizeProbes([passed])).toBe("all probes passed");
+    expect(summarizeProbes([unknown])).toBe("no data");
   });
 });

@@ -6,18 +6,18 @@ import { cn } from "@/ui/classes";
 import { words } from "./words";
 
 const INTERVALS_PER_DAY = 96;
-const HEIGHT = 20;
+const STRIP_HEIGHT = 20;
 
-type Kind = keyof typeof BAR_STYLES;
+type IntervalStatus = keyof typeof BAR_STYLES;
 
 const BAR_STYLES = {
   unknown: { height: 1, color: "fill-border", key: "h-px bg-border" },
   good: { height: 5, color: "fill-chart-past", key: "h-1 bg-chart-past" },
   some: { height: 10, color: "fill-chart-2", key: "h-2 bg-chart-2" },
-  bad: { height: HEIGHT, color: "fill-destructive", key: "h-[13px] bg-destructive" },
+  bad: { height: STRIP_HEIGHT, color: "fill-destructive", key: "h-[13px] bg-destructive" },
 };
 
-export function kindOf({ good: passed, bad: failed }: Cell): Kind {
+export function intervalStatus({ good: passed, bad: failed }: Cell): IntervalStatus {
   if (passed + failed === 0) return "unknown";
   if (failed === 0) return "good";
   return passed === 0 ? "bad" : "some";
@@ -28,18 +28,18 @@ export function ProbeStrip({ cells }: { cells: readonly Cell[] }) {
   return (
     <svg
       role="img"
-      aria-label={`${words.probeHistory}: ${summary(cells)}`}
-      viewBox={`0 0 ${INTERVALS_PER_DAY} ${HEIGHT}`}
+      aria-label={`${words.probeHistory}: ${summarizeProbes(cells)}`}
+      viewBox={`0 0 ${INTERVALS_PER_DAY} ${STRIP_HEIGHT}`}
       preserveAspectRatio="none"
       className="block h-5 w-full min-w-16"
     >
       {cells.map((cell, index) => {
-        const { height, color } = BAR_STYLES[kindOf(cell)];
+        const { height, color } = BAR_STYLES[intervalStatus(cell)];
         return (
           <rect
             key={cell.from ?? index}
             x={first + index}
-            y={HEIGHT - height}
+            y={STRIP_HEIGHT - height}
             width={0.72}
             height={height}
             className={color}
@@ -54,12 +54,12 @@ export function ProbeStrip({ cells }: { cells: readonly Cell[] }) {
 
 function cellTooltip(cell: Cell): string {
   const time = cell.from ? formatClock(new Date(cell.from)) : "";
-  if (kindOf(cell) === "unknown") return words.cellUnknown(time);
+  if (intervalStatus(cell) === "unknown") return words.cellUnknown(time);
   return words.cell(time, cell.good, cell.bad);
 }
 
-export function summary(cells: readonly Cell[]): string {
-  const probed = cells.filter((cell) => kindOf(cell) !== "unknown");
+export function summarizeProbes(cells: readonly Cell[]): string {
+  const probed = cells.filter((cell) => intervalStatus(cell) !== "unknown");
   const failed = probed.filter((cell) => cell.bad > 0).length;
   if (probed.length === 0) return words.stripUnknown;
   return failed === 0 ? words.stripPassed : words.stripFailed(failed, probed.length);

@@ -3,12 +3,12 @@
 import { Link } from "@tanstack/react-router";
 import type { OriginHealth } from "@wcdn/client";
 import { useMemo } from "react";
-import { micros, percent } from "@/format/numbers";
+import { microsQuantity, percentQuantity } from "@/format/numbers";
 import { formatRelative } from "@/format/times";
 import { Badge, type Tone } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Value } from "@/ui/value";
+import { QuantityValue } from "@/ui/value";
 import { EjectOrRestoreButton } from "./eject";
 import { isUnavailable } from "./status";
 import { ProbeStrip } from "./strip";
@@ -21,7 +21,7 @@ interface Props {
   eject: (origin: OriginHealth) => void;
 }
 
-const TONES: Record<string, Tone> = { degraded: "warn", unhealthy: "bad", ejected: "bad" };
+const TONE_BY_STATE: Record<string, Tone> = { degraded: "warn", unhealthy: "bad", ejected: "bad" };
 
 export function OriginsTable({ items, openId, open, eject }: Props) {
   const columns = useMemo((): Column<OriginHealth>[] => {
@@ -77,7 +77,9 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
               isNumeric: true,
               hidePriority: 3 as const,
               sortKey: fetchCount,
-              cell: (origin: OriginHealth) => <Value value={percent(fetchCount(origin) / all)} />,
+              cell: (origin: OriginHealth) => (
+                <QuantityValue value={percentQuantity(fetchCount(origin) / all)} />
+              ),
             },
           ]
         : []),
@@ -87,7 +89,8 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
         isNumeric: true,
         hidePriority: 3,
         sortKey: ({ p50Us }) => p50Us ?? Number.MAX_SAFE_INTEGER,
-        cell: ({ p50Us }) => (p50Us == null ? "–" : <Value value={micros(p50Us)} />),
+        cell: ({ p50Us }) =>
+          p50Us == null ? "–" : <QuantityValue value={microsQuantity(p50Us)} />,
       },
       {
         id: "action",
@@ -130,7 +133,7 @@ export function OriginState({ origin: { state, reason, liedAt } }: { origin: Ori
   const cause = reason || (liedAt && words.corruptData(formatRelative(new Date(liedAt))));
   return (
     <>
-      <Badge tone={TONES[state] ?? "ok"}>{words.states[state] ?? state}</Badge>
+      <Badge tone={TONE_BY_STATE[state] ?? "ok"}>{words.states[state] ?? state}</Badge>
       {cause && (
         <small className="line-clamp-2 text-xs break-words text-muted-foreground">
           <UntrustedText text={cause} />

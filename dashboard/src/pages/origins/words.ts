@@ -1,10 +1,10 @@
 /** Text of the Origins page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const origins = (count: number) => plural(count, "# origin", "# origins");
+const formatOriginCount = (count: number) => plural(count, "# origin", "# origins");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     originsNoun: "origins",
     kind: "Origin type",
@@ -108,14 +108,15 @@ export const words = translated({
       restored: (name: string) => `${name} restored`,
       restoreFailed: "Could not restore the origin",
       probed: (passed: number, all: number) =>
-        `${passed} of ${origins(all)} passed the health probe`,
+        `${passed} of ${formatOriginCount(all)} passed the health probe`,
       probeFailed: "Could not probe the origins",
       originRemoved: "the origin has been removed from the pool",
     },
     statusText: {
       none: "No origins configured",
-      allAvailable: (count: number) => `${origins(count)} available`,
-      someAvailable: (serving: number, all: number) => `${serving} of ${origins(all)} available`,
+      allAvailable: (count: number) => `${formatOriginCount(count)} available`,
+      someAvailable: (serving: number, all: number) =>
+        `${serving} of ${formatOriginCount(all)} available`,
       noneAvailable: "No origins available",
       noneAvailableDetail:
         "Edges continue to serve cached content. On a cache miss, edges try every origin, even unhealthy ones.",

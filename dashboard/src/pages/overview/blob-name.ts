@@ -2,7 +2,7 @@
 
 import { useQuery } from "@tanstack/react-query";
 import type { File, Page } from "@wcdn/client";
-import { type RequestError, request } from "@/api/calls";
+import { callApi, type RequestError } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 
 /**
@@ -14,7 +14,7 @@ export function useBlobName(id: string | undefined): string | undefined {
   const canList = useCanCall("listFiles");
   const { data } = useQuery<Page<File>, RequestError>({
     queryKey: ["names of blobs", id],
-    queryFn: ({ signal }) => request("listFiles", { blobId: id ?? "", limit: 1 }, signal),
+    queryFn: ({ signal }) => callApi("listFiles", { blobId: id ?? "", limit: 1 }, signal),
     enabled: id !== undefined && canList,
     staleTime: Number.POSITIVE_INFINITY,
   });

@@ -3,11 +3,11 @@
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { useTraffic } from "@/api/traffic";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { overviewStatus } from "./status";
 
 export function useOverviewData() {
-  const { region } = useView();
+  const { region } = useViewFilter();
   const canReadNodes = useCanCall("listNodes");
   const canReadOrigins = useCanCall("getOriginHealth");
   const canReadTraffic = useCanCall("getTraffic");

@@ -1,6 +1,6 @@
 import type { AuditEntry } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
-import { blobOf, describeEvent, type EventContext } from "./describe-event";
+import { describeEvent, type EventContext, singleBlobId } from "./describe-event";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 const CHANGE = "chg_06h9wbtf809n7bcqhzwpc5fs";
@@ -83,10 +83,10 @@ describe("the latest events", () => {
   });
 
   it("are about one blob if that is all", () => {
-    expect(blobOf(entry("pin", { ids: 1, some: [BLOB] }))).toBe(BLOB);
-    expect(blobOf(entry("purge", { ids: 3, some: [BLOB] }))).toBeUndefined();
-    expect(blobOf(entry("file.fail", { blobs: 1 }, { target: BLOB }))).toBe(BLOB);
-    expect(blobOf(entry("key.create", { name: "ci" }))).toBeUndefined();
+    expect(singleBlobId(entry("pin", { ids: 1, some: [BLOB] }))).toBe(BLOB);
+    expect(singleBlobId(entry("purge", { ids: 3, some: [BLOB] }))).toBeUndefined();
+    expect(singleBlobId(entry("file.fail", { blobs: 1 }, { target: BLOB }))).toBe(BLOB);
+    expect(singleBlobId(entry("key.create", { name: "ci" }))).toBeUndefined();
   });
 
   it("show what hides in names", () => {

@@ -21,7 +21,7 @@ export interface EventContext {
   nodes?: { done: number; all: number } | undefined;
 }
 
-type Detail = Readonly<Record<string, unknown>>;
+type EventDetail = Readonly<Record<string, unknown>>;
 
 const { eventText } = words;
 
@@ -29,14 +29,14 @@ export function describeEvent(entry: AuditEntry, context: EventContext = {}): Ev
   const { action, outcome, target } = entry;
   if (outcome !== "done") {
     const subject = eventText.attempts[action] ?? eventText.request(eventText.fallback(action));
-    const reason = eventText.reasons[target || asString(detailOf(entry).reason)];
+    const reason = eventText.reasons[target || asString(eventDetail(entry).reason)];
     const summary =
       outcome === "failed" ? eventText.failed(subject) : eventText.rejected(subject, reason);
     return { summary, note: target || undefined, isWarning: true };
   }
-  const detail = detailOf(entry);
+  const detail = eventDetail(entry);
   const summary =
-    FORMATTERS[action]?.(detail, entry, context) ?? describeGenericEvent(entry, context);
+    FORMATTER_BY_ACTION[action]?.(detail, entry, context) ?? describeGenericEvent(entry, context);
   const { ejected } = findEjectionChanges(detail);
   const reason = [detail.reason, detail.problem, detail.why, ejected?.reason]
     .map(asString)
@@ -59,8 +59,8 @@ const WARNING_ACTIONS = [
 ];
 
 /** Returns the ID of the blob that an entry refers to, if there is exactly one. */
-export function blobOf(entry: AuditEntry): string | undefined {
-  const detail = detailOf(entry);
+export function singleBlobId(entry: AuditEntry): string | undefined {
+  const detail = eventDetail(entry);
   if (entry.action === "file.fail" || entry.action === "file.delay") {
     return detail.blobs === 1 ? (entry.target ?? undefined) : undefined;
   }
@@ -68,9 +68,9 @@ export function blobOf(entry: AuditEntry): string | undefined {
   return isOne && Array.isArray(detail.some) ? asString(detail.some[0]) || undefined : undefined;
 }
 
-type EventFormatter = (detail: Detail, entry: AuditEntry, context: EventContext) => string;
+type EventFormatter = (detail: EventDetail, entry: AuditEntry, context: EventContext) => string;
 
-const FORMATTERS: Readonly<Record<string, EventFormatter>> = {
+const FORMATTER_BY_ACTION: Readonly<Record<string, EventFormatter>> = {
   purge: (detail, _, context) =>
     eventText.purge(describePurgeTarget(detail, context), context.nodes),
   pin: (detail, _, context) => eventText.pin(describeBlobs(detail, context)),
@@ -129,7 +129,7 @@ function isId(target: string): boolean {
 
 /** Returns the name stored in the entry itself, or "". */
 export function recordedName(entry: AuditEntry): string {
-  const { name, after } = detailOf(entry);
+  const { name, after } = eventDetail(entry);
   return asString(name) || stringField(after, "name");
 }
 
@@ -143,17 +143,17 @@ function fileName(entry: AuditEntry, context: EventContext): string {
   return targetName(entry, context) || eventText.aFile;
 }
 
-function describePurgeTarget(detail: Detail, context: EventContext): string {
+function describePurgeTarget(detail: EventDetail, context: EventContext): string {
   if (detail.all === true) return eventText.everything;
   const files = asString(detail.files);
   return files ? inlineName(files) : describeBlobs(detail, context);
 }
 
-function describeBlobs({ ids }: Detail, { file }: EventContext): string {
+function describeBlobs({ ids }: EventDetail, { file }: EventContext): string {
   return file ? inlineName(file) : eventText.blobs(asNumber(ids));
 }
 
-function describePoolChange(detail: Detail): string {
+function describePoolChange(detail: EventDetail): string {
   const { ejected, restored } = findEjectionChanges(detail);
   if (ejected) return eventText.ejected(inlineName(asString(ejected.name)));
   return restored
@@ -162,8 +162,11 @@ function describePoolChange(detail: Detail): string {
 }
 
 /** Finds an origin that a pool update ejected, and one that it restored. */
-function findEjectionChanges({ before, after }: Detail): { ejected?: Detail; restored?: Detail } {
-  const all = (pool: unknown): Detail[] =>
+function findEjectionChanges({ before, after }: EventDetail): {
+  ejected?: EventDetail;
+  restored?: EventDetail;
+} {
+  const all = (pool: unknown): EventDetail[] =>
     ["origins", "publishers"].flatMap((list) => {
       const subset = isRecord(pool) ? pool[list] : undefined;
       return Array.isArray(subset) ? subset.filter(isRecord) : [];
@@ -178,11 +181,11 @@ function findEjectionChanges({ before, after }: Detail): { ejected?: Detail; res
   return { ...(ejected && { ejected }), ...(restored && { restored }) };
 }
 
-function detailOf({ detail }: AuditEntry): Detail {
+function eventDetail({ detail }: AuditEntry): EventDetail {
   return isRecord(detail) ? detail : {};
 }
 
-function isRecord(value: unknown): value is Detail {
+function isRecord(value: unknown): value is EventDetail {
   return typeof value === "object" && value !== null;
 }
 

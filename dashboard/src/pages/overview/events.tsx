@@ -17,14 +17,14 @@ import {
 import { memo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { formatClock, useZone } from "@/format/times";
+import { formatClock, useTimeZone } from "@/format/times";
 import { hasApplied, useReceipt } from "@/pages/purges/receipt";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { useBlobName } from "./blob-name";
-import { blobOf, describeEvent, type EventContext } from "./describe-event";
+import { describeEvent, type EventContext, singleBlobId } from "./describe-event";
 import { useTargetName } from "./target-name";
 import { words } from "./words";
 
@@ -52,7 +52,7 @@ const MAX_EVENTS = 8;
 
 export const RecentEvents = memo(function RecentEvents() {
   const entries = useApiQuery("listAudit", { limit: 5 * MAX_EVENTS }, { pollSeconds: 10 });
-  useZone();
+  useTimeZone();
   return (
     <Panel
       title={words.events}
@@ -69,7 +69,7 @@ export const RecentEvents = memo(function RecentEvents() {
               .filter(({ action }) => !HIDDEN_ACTIONS.includes(action))
               .slice(0, MAX_EVENTS)
               .map((entry) => (
-                <Entry key={entry.seq} entry={entry} />
+                <EventItem key={entry.seq} entry={entry} />
               ))}
           </ul>
         )}
@@ -86,10 +86,10 @@ function usePurgeProgress({ action, outcome, target, count }: AuditEntry): Event
   return data && { done: data.nodes.filter(hasApplied).length, all: data.nodes.length };
 }
 
-function Entry({ entry }: { entry: AuditEntry }) {
+function EventItem({ entry }: { entry: AuditEntry }) {
   const { action, at, keyId, keyName, requestId } = entry;
   const Icon = ICONS.find(([begin]) => action.startsWith(begin))?.[1] ?? ScrollText;
-  const file = useBlobName(blobOf(entry));
+  const file = useBlobName(singleBlobId(entry));
   const { summary, note, isWarning } = describeEvent(entry, {
     file,
     name: useTargetName(entry),

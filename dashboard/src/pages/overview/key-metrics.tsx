@@ -7,16 +7,16 @@ import type { RequestError } from "@/api/calls";
 import { useTraffic } from "@/api/traffic";
 import { formatChange, timeSeries } from "@/format/change";
 import {
-  bitrate,
-  bytes,
+  bitrateQuantity,
+  byteQuantity,
   formatQuantity,
-  micros,
-  percent,
+  microsQuantity,
+  percentQuantity,
   type Quantity,
-  rate,
+  rateQuantity,
 } from "@/format/numbers";
-import { errorRate, hitRate, p95 } from "@/format/traffic";
-import { Stat, Stats } from "@/ui/stat";
+import { errorRate, hitRate, p95LatencyUs } from "@/format/traffic";
+import { StatTile, StatTileRow } from "@/ui/stat";
 import { LoadError } from "@/ui/state-view";
 import { words } from "./words";
 
@@ -37,12 +37,12 @@ export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region 
   const perSecond = (value: number) => value / seconds;
   const shared = { data, past };
   return (
-    <Stats label={words.keyMetrics}>
+    <StatTileRow label={words.keyMetrics}>
       <MetricStat
         {...shared}
         name={words.hits}
         getValue={hitRate}
-        format={percent}
+        format={percentQuantity}
         kind="points"
         warnOnDecrease
       />
@@ -50,21 +50,21 @@ export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region 
         {...shared}
         name={words.requests}
         getValue={(figures) => perSecond(figures.requests)}
-        format={rate}
+        format={rateQuantity}
         kind="relative"
       />
       <MetricStat
         {...shared}
         name={words.bandwidth}
         getValue={(figures) => perSecond(figures.bytes * 8)}
-        format={bitrate}
+        format={bitrateQuantity}
         kind="relative"
       />
       <MetricStat
         {...shared}
         name={words.p95}
-        getValue={p95}
-        format={micros}
+        getValue={p95LatencyUs}
+        format={microsQuantity}
         kind="absolute"
         increaseThreshold={0.2}
       />
@@ -72,12 +72,12 @@ export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region 
         {...shared}
         name={words.errors}
         getValue={errorRate}
-        format={percent}
+        format={percentQuantity}
         kind="points"
         increaseThreshold={0.5}
       />
       <BandwidthSaved {...shared} />
-    </Stats>
+    </StatTileRow>
   );
 });
 
@@ -114,7 +114,7 @@ function MetricStat({
     ((warnOnDecrease === true && now < before - 0.005) ||
       (increaseThreshold !== undefined && now > before * (1 + increaseThreshold)));
   return (
-    <Stat
+    <StatTile
       name={name}
       value={data && (now == null ? { value: "–", unit: "" } : format(now))}
       change={changed}
@@ -132,11 +132,13 @@ function BandwidthSaved({ data, past }: Pick<MetricStatProps, "data" | "past">) 
   const savedBytes = (figures: Figures) => Math.max(0, figures.bytes - figures.originBytes);
   const total = data?.total;
   return (
-    <Stat
+    <StatTile
       name={words.bandwidthSaved}
-      value={total && bytes(savedBytes(total))}
-      change={total && total.bytes > 0 && formatQuantity(percent(savedBytes(total) / total.bytes))}
-      baseline={total && total.bytes > 0 && words.ofSent(formatQuantity(bytes(total.bytes)))}
+      value={total && byteQuantity(savedBytes(total))}
+      change={
+        total && total.bytes > 0 && formatQuantity(percentQuantity(savedBytes(total) / total.bytes))
+      }
+      baseline={total && total.bytes > 0 && words.ofSent(formatQuantity(byteQuantity(total.bytes)))}
       points={timeSeries(data, savedBytes)}
       past={timeSeries(past, savedBytes)}
       link={analyticsLink}

@@ -3,7 +3,7 @@
 import { Link } from "@tanstack/react-router";
 import { LiveState } from "@/shell/live-state";
 import { useLiveUpdates } from "@/shell/live-updates";
-import { Offline } from "@/shell/offline";
+import { OfflineNotice } from "@/shell/offline";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { useOverviewData } from "./data";
@@ -15,7 +15,7 @@ export function KioskView() {
   useLiveUpdates();
   return (
     <main className="[&_#page-status]:text-xl [&_#page-status_svg]:size-6 grid grid-cols-[minmax(0,1fr)] gap-4 p-6 lg:[zoom:1.3] 2xl:[zoom:1.8] min-[3800px]:[zoom:3.6] [&_h1]:text-2xl">
-      <Offline />
+      <OfflineNotice />
       <PageHeader
         name={shellWords.pages.overview}
         {...status}

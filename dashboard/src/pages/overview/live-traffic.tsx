@@ -1,15 +1,15 @@
 /** Live edge traffic, updated every second. */
 
 import { useLiveTraffic } from "@/api/live-traffic";
-import { useView } from "@/api/view";
-import { bitrate, percent, rate } from "@/format/numbers";
+import { useViewFilter } from "@/api/view";
+import { bitrateQuantity, percentQuantity, rateQuantity } from "@/format/numbers";
 import { PanelFoot } from "@/ui/panel";
 import { Sparkline } from "@/ui/spark";
-import { Value } from "@/ui/value";
+import { QuantityValue } from "@/ui/value";
 import { words } from "./words";
 
 export function LiveTraffic() {
-  const { region } = useView();
+  const { region } = useViewFilter();
   const seconds = useLiveTraffic().map(({ nodes }) => {
     const visible = nodes.filter((node) => !region || node.region === region);
     const sum = (getValue: (figures: (typeof visible)[number]["figures"]) => number) =>
@@ -30,12 +30,12 @@ export function LiveTraffic() {
       <span className="flex flex-1 flex-wrap items-center gap-x-4">
         {words.liveTraffic}
         <b className="text-foreground">
-          <Value value={rate(now.requests)} />
+          <QuantityValue value={rateQuantity(now.requests)} />
         </b>
-        <Value value={bitrate(now.bytes * 8)} />
+        <QuantityValue value={bitrateQuantity(now.bytes * 8)} />
         {lookups > 0 && (
           <span>
-            <Value value={percent(now.hits / lookups)} /> {words.hitShare}
+            <QuantityValue value={percentQuantity(now.hits / lookups)} /> {words.hitShare}
           </span>
         )}
         <span className="h-4 min-w-24 flex-1">

@@ -4,7 +4,7 @@ import type { Node, OriginHealth } from "@wcdn/client";
 import { isUnreachable } from "@/format/nodes";
 import { words } from "./words";
 
-export interface Mark {
+export interface IncidentMark {
   at: number;
   /** Position in the time range: 0 is the start and 1 is now. */
   position: number;
@@ -20,7 +20,7 @@ export function incidentMarks(
   origins: readonly OriginHealth[],
   from: number,
   until: number,
-): Mark[] {
+): IncidentMark[] {
   const unreachable = nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
     at: until - confirmedAgoMs,
     name: words.unreachable(node),

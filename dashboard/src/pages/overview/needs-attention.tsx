@@ -8,7 +8,7 @@ import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { isUnreachable } from "@/format/nodes";
 import { formatClock, formatRelative, withZone } from "@/format/times";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
@@ -44,7 +44,7 @@ export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: P
       title: words.isUnreachable(node),
       detail: words.unreachableDetail(withZone(formatClock(new Date(Date.now() - confirmedAgoMs)))),
       open: (
-        <Link to="/nodes" search={{ node }} className={button()}>
+        <Link to="/nodes" search={{ node }} className={buttonVariants()}>
           {words.open}
         </Link>
       ),
@@ -56,7 +56,7 @@ export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: P
         title: words.isEjected(name),
         detail: reason ?? "",
         open: (
-          <Link to="/origins" search={{ name }} className={button()}>
+          <Link to="/origins" search={{ name }} className={buttonVariants()}>
             {words.open}
           </Link>
         ),
@@ -67,7 +67,7 @@ export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: P
       detail: `${rule}, ${beganAt ? formatRelative(new Date(beganAt)) : ""}`,
       isCritical: severity === "critical",
       open: (
-        <Link to="/alerts" search={{ id }} className={button()}>
+        <Link to="/alerts" search={{ id }} className={buttonVariants()}>
           {words.open}
         </Link>
       ),

@@ -1,7 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import { describe, expect, it } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
-import { statusLine, visit } from "@/demo/visit";
+import { statusLine, visitPage } from "@/demo/visit";
 
 const [OLD, NEW] = ["A".repeat(43), "B".repeat(43)] as const;
 const listTop = () => ({
@@ -21,13 +21,13 @@ const listVersions = () =>
 
 describe("the Overview page", () => {
   it("has its name as the heading, and the status below", async () => {
-    await visit("/");
+    await visitPage("/");
     expect(screen.getByRole("heading", { level: 1 }).textContent).toBe("Overview");
     await expect.poll(statusLine, { timeout: 15_000 }).toContain("1 of 14 nodes unreachable");
   });
 
   it("shows request counts, and versions only for a repeated file name", async () => {
-    await visit("/", { listTop, listVersions });
+    await visitPage("/", { listTop, listVersions });
     await screen.findByText("version 2");
     await screen.findByText("version 1");
     const rows = within(screen.getByRole("table", { name: "Top files" })).getAllByRole("row");
@@ -45,7 +45,7 @@ describe("the Overview page", () => {
     const missing = () => {
       throw new MockApiError(404, "FILE_UNKNOWN", "file not found");
     };
-    await visit("/analytics", { listTop, listVersions: missing });
+    await visitPage("/analytics", { listTop, listVersions: missing });
     expect(await screen.findByText("AAAAAA…AAAAA")).toBeTruthy();
   });
 
@@ -57,7 +57,7 @@ describe("the Overview page", () => {
       target: "vlt_06h9",
       detail: {},
     };
-    await visit("/", {
+    await visitPage("/", {
       listAudit: () => ({ items: [entry] }) as never,
       getVault: () => ({ name: "photos" }) as never,
     });

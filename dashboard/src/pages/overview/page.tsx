@@ -5,9 +5,9 @@ import { Monitor } from "lucide-react";
 import { useDeferredValue } from "react";
 import { useCanCall } from "@/api/session";
 import { words as shellWords } from "@/shell/words";
-import { button } from "@/ui/button";
+import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
-import { Columns } from "@/ui/panel";
+import { TwoColumnLayout } from "@/ui/panel";
 import { useOverviewData } from "./data";
 import { RecentEvents } from "./events";
 import { KeyMetrics } from "./key-metrics";
@@ -18,9 +18,9 @@ import { TopFiles } from "./top";
 import { words } from "./words";
 
 /** A stable empty array, so that memoized components do not re-render. */
-const EMPTY: readonly never[] = [];
+const EMPTY_ARRAY: readonly never[] = [];
 
-export function Overview() {
+export function OverviewPage() {
   const { region, nodes, origins, traffic, status, canReadNodes, canReadTraffic } =
     useOverviewData();
   // Content below the fold on a phone renders, and fetches its data, after the visible content.
@@ -40,7 +40,7 @@ export function Overview() {
               to="/wall"
               aria-label={words.enterKiosk}
               title={words.enterKiosk}
-              className={button({ kind: "ghost", size: "icon" })}
+              className={buttonVariants({ kind: "ghost", size: "icon" })}
             >
               <Monitor />
             </Link>
@@ -55,19 +55,21 @@ export function Overview() {
           region={region}
         />
       )}
-      <Columns
+      <TwoColumnLayout
         aside={
           <>
-            {canReadNodes && <NeedsAttention nodes={nodes ?? EMPTY} origins={origins ?? EMPTY} />}
+            {canReadNodes && (
+              <NeedsAttention nodes={nodes ?? EMPTY_ARRAY} origins={origins ?? EMPTY_ARRAY} />
+            )}
             {isBelowFoldReady && canAudit && <RecentEvents />}
           </>
         }
       >
         {isBelowFoldReady && canReadTraffic && canReadNodes && (
-          <RegionTimeline nodes={nodes} origins={origins ?? EMPTY} />
+          <RegionTimeline nodes={nodes} origins={origins ?? EMPTY_ARRAY} />
         )}
         {isBelowFoldReady && canReadTraffic && <TopFiles />}
-      </Columns>
+      </TwoColumnLayout>
     </>
   );
 }
@@ -91,13 +93,13 @@ function StatusLink({
 }) {
   if (page === "origins") {
     return (
-      <Link to="/origins" className={button()}>
+      <Link to="/origins" className={buttonVariants()}>
         {words.openOrigins}
       </Link>
     );
   }
   return (
-    <Link to="/nodes" search={node ? { node } : {}} className={button()}>
+    <Link to="/nodes" search={node ? { node } : {}} className={buttonVariants()}>
       {node ? words.openNode : words.openNodes}
     </Link>
   );

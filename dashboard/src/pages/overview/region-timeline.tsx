@@ -3,7 +3,7 @@
 import type { Node, OriginHealth } from "@wcdn/client";
 import { memo, useDeferredValue, useMemo, useState } from "react";
 import { useTrafficData } from "@/api/traffic";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import type { MetricName } from "@/format/traffic";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
@@ -23,7 +23,7 @@ const NO_NODES: readonly Node[] = [];
 
 export const RegionTimeline = memo(function RegionTimeline({ nodes = NO_NODES, origins }: Props) {
   const [metricName, setMeasure] = useState<MetricName>("hits");
-  const { range } = useView();
+  const { range } = useViewFilter();
   const regions = useMemo(() => [...new Set(nodes.map((node) => node.region))].sort(), [nodes]);
   const filters = regions.map((region) => ({ region }));
   const current = useTrafficData(filters);

@@ -2,7 +2,7 @@
 
 import type { Figures, Node, OriginHealth } from "@wcdn/client";
 import { isServing, isUnreachable } from "@/format/nodes";
-import { formatQuantity, percent } from "@/format/numbers";
+import { formatQuantity, percentQuantity } from "@/format/numbers";
 import { formatClock, formatDuration, withZone } from "@/format/times";
 import { errorRate } from "@/format/traffic";
 import type { Tone } from "@/ui/badge";
@@ -36,7 +36,7 @@ export function overviewStatus(
   if (failureRatio !== null && failureRatio >= ERROR_RATE_THRESHOLD) {
     return {
       tone: "bad",
-      summary: statusText.failing(formatQuantity(percent(failureRatio))),
+      summary: statusText.failing(formatQuantity(percentQuantity(failureRatio))),
       detail: statusText.failingDetail,
     };
   }
@@ -97,5 +97,8 @@ export function overviewStatus(
 
 function statusFromErrorRate(failureRatio: number | null): OverviewStatus {
   if (failureRatio === null) return { tone: "ok", summary: statusText.unknown };
-  return { tone: "ok", summary: statusText.traffic(formatQuantity(percent(1 - failureRatio))) };
+  return {
+    tone: "ok",
+    summary: statusText.traffic(formatQuantity(percentQuantity(1 - failureRatio))),
+  };
 }

@@ -2,11 +2,11 @@
 
 import { useQuery } from "@tanstack/react-query";
 import type { AuditEntry } from "@wcdn/client";
-import { request } from "@/api/calls";
+import { callApi } from "@/api/calls";
 import { canCall } from "@/api/session";
 import { recordedName } from "./describe-event";
 
-function lookupFor({ action, outcome, target }: AuditEntry) {
+function targetNameLookup({ action, outcome, target }: AuditEntry) {
   if (outcome !== "done" || !target) return undefined;
   if (target.startsWith("vlt_")) return "getVault";
   if (target.startsWith("fil_")) return "getFile";
@@ -16,11 +16,11 @@ function lookupFor({ action, outcome, target }: AuditEntry) {
 
 /** Returns the target's name, or undefined if the entry records one, the target is gone or the key may not read it. */
 export function useTargetName(entry: AuditEntry): string | undefined {
-  const call = recordedName(entry) ? undefined : lookupFor(entry);
+  const call = recordedName(entry) ? undefined : targetNameLookup(entry);
   const id = entry.target ?? "";
   const { data } = useQuery({
     queryKey: ["target name", call, id],
-    queryFn: async ({ signal }) => (call ? (await request(call, { id }, signal)).name : ""),
+    queryFn: async ({ signal }) => (call ? (await callApi(call, { id }, signal)).name : ""),
     enabled: call !== undefined && canCall(call),
     staleTime: Number.POSITIVE_INFINITY,
   });

@@ -1,12 +1,12 @@
 /** The time axis that the region tracks share, with incident labels above and times below. */
 
-import { RANGES } from "@/api/view";
+import { TIME_RANGES_MS } from "@/api/view";
 import { formatClock, formatDate } from "@/format/times";
 import { cn } from "@/ui/classes";
-import type { Mark } from "./marks";
+import type { IncidentMark } from "./marks";
 
 /** Renders each label against its marker line, at alternating heights so that close labels do not overlap. */
-export function MarkLabels({ marks }: { marks: readonly Mark[] }) {
+export function MarkLabels({ marks }: { marks: readonly IncidentMark[] }) {
   return (
     <div className="relative h-9 @max-[680px]:hidden">
       {marks.map(({ name, position, at }, index) => (
@@ -26,8 +26,8 @@ export function MarkLabels({ marks }: { marks: readonly Mark[] }) {
   );
 }
 
-export function Ticks({ from, until }: { from: number; until: number }) {
-  const isLong = until - from > RANGES["24h"];
+export function TimeAxisTicks({ from, until }: { from: number; until: number }) {
+  const isLong = until - from > TIME_RANGES_MS["24h"];
   return (
     <div className="flex h-6 items-center justify-between">
       {[0, 0.25, 0.5, 0.75, 1].map((ratio) => {

@@ -4,22 +4,24 @@ import { Link } from "@tanstack/react-router";
 import type { Top as Item } from "@wcdn/client";
 import { memo, useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
-import { RANGES, useView } from "@/api/view";
-import { count } from "@/format/numbers";
+import { TIME_RANGES_MS, useViewFilter } from "@/api/view";
+import { countQuantity } from "@/format/numbers";
 import { Panel, PanelBody } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes, Value } from "@/ui/value";
+import { Bytes, QuantityValue } from "@/ui/value";
 import { TopVersion } from "./top-version";
 import { words } from "./words";
 
-const MINUTE = 60_000;
+const MINUTE_MS = 60_000;
 
 export const TopFiles = memo(function TopFiles() {
-  const { range, region } = useView();
+  const { range, region } = useViewFilter();
   // Round down to the minute, so that the query stays the same and its response is reused.
-  const from = new Date(Math.floor(Date.now() / MINUTE) * MINUTE - RANGES[range]).toISOString();
+  const from = new Date(
+    Math.floor(Date.now() / MINUTE_MS) * MINUTE_MS - TIME_RANGES_MS[range],
+  ).toISOString();
   const top = useApiQuery("listTop", { kind: "content", limit: 8, from, region });
   const columns = useMemo(
     (): Column<Item>[] => [
@@ -44,7 +46,7 @@ export const TopFiles = memo(function TopFiles() {
         id: "requests",
         header: words.requests,
         isNumeric: true,
-        cell: (item) => <Value value={count(item.requests)} />,
+        cell: (item) => <QuantityValue value={countQuantity(item.requests)} />,
       },
       {
         id: "bytes",

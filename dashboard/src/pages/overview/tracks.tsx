@@ -3,18 +3,18 @@
 import { Link } from "@tanstack/react-router";
 import type { Node, OriginHealth, Traffic } from "@wcdn/client";
 import { memo } from "react";
-import { RANGES, type Range } from "@/api/view";
+import { TIME_RANGES_MS, type TimeRange } from "@/api/view";
 import { timeSeries } from "@/format/change";
 import { isServing } from "@/format/nodes";
-import { formatQuantity, percent } from "@/format/numbers";
-import { degradedSince, METRICS, type MetricName } from "@/format/traffic";
+import { formatQuantity, percentQuantity } from "@/format/numbers";
+import { degradedSince, type MetricName, TRAFFIC_METRICS } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { paddedRange, Sparkline } from "@/ui/spark";
 import { Skeleton } from "@/ui/state-view";
-import { Value } from "@/ui/value";
+import { QuantityValue } from "@/ui/value";
 import { incidentMarks } from "./marks";
-import { MarkLabels, Ticks } from "./time-axis";
+import { MarkLabels, TimeAxisTicks } from "./time-axis";
 import { words } from "./words";
 
 interface Props {
@@ -22,7 +22,7 @@ interface Props {
   nodes: readonly Node[];
   origins: readonly OriginHealth[];
   metricName: MetricName;
-  range: Range;
+  range: TimeRange;
   /** Traffic for each region, undefined while loading. */
   current: readonly (Traffic | undefined)[];
   past: readonly (Traffic | undefined)[];
@@ -38,7 +38,7 @@ const COLUMNS: readonly (readonly [measure: MetricName, head: string, hideClass:
 
 export const RegionTracks = memo(function RegionTracks(props: Props) {
   const { regions, nodes, origins, metricName, range, current, past } = props;
-  const { getValue, format } = METRICS[metricName];
+  const { getValue, format } = TRAFFIC_METRICS[metricName];
   const lines = current.map((data) =>
     timeSeries(data, (figures) => getValue(figures, data?.stepS ?? 1)),
   );
@@ -47,9 +47,9 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
   );
   const [min, above] = paddedRange([...lines, ...previousSeries].flat());
   // A percentage axis stops at 100%.
-  const max = format === percent ? Math.min(1, above) : above;
+  const max = format === percentQuantity ? Math.min(1, above) : above;
   const until = Date.now();
-  const from = until - RANGES[range];
+  const from = until - TIME_RANGES_MS[range];
   const marks = incidentMarks(nodes, origins, from, until);
   return (
     <table className="w-full border-collapse">
@@ -92,7 +92,7 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
                   points={line}
                   past={previousSeries[index] ?? []}
                   range={[min, max]}
-                  warnFrom={degradedSince(line, baseline, METRICS[metricName])}
+                  warnFrom={degradedSince(line, baseline, TRAFFIC_METRICS[metricName])}
                   className="h-[46px]"
                 />
               </td>
@@ -115,7 +115,7 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
             {words.scale(formatQuantity(format(Math.max(0, min))), formatQuantity(format(max)))}
           </td>
           <td className="p-0">
-            <Ticks from={from} until={until} />
+            <TimeAxisTicks from={from} until={until} />
           </td>
           <td colSpan={COLUMNS.length} />
         </tr>
@@ -160,14 +160,14 @@ function MetricTotal({
   metricName: MetricName;
 }) {
   if (!traffic) return null;
-  const { getValue, format, ...rest } = METRICS[metricName];
+  const { getValue, format, ...rest } = TRAFFIC_METRICS[metricName];
   const seconds = Math.max(1, traffic.points.length * traffic.stepS);
   const [now, before] = [getValue(traffic.total, seconds), getValue(traffic.before, seconds)];
   if (now === null) return "–";
   const isDegraded = "isDegraded" in rest && before !== null && rest.isDegraded(now, before);
   return (
     <span className={cn(isDegraded && "font-semibold text-warn")}>
-      <Value value={format(now)} />
+      <QuantityValue value={format(now)} />
     </span>
   );
 }

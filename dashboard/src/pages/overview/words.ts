@@ -1,20 +1,20 @@
 /** Text of the Overview page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const files = (count: number) => plural(count, "1 file", "# files");
-const nodes = (count: number) => plural(count, "# node", "# nodes");
-const regions = (count: number) => plural(count, "# region", "# regions");
+const formatFileCount = (count: number) => plural(count, "1 file", "# files");
+const formatNodeCount = (count: number) => plural(count, "# node", "# nodes");
+const formatRegionCount = (count: number) => plural(count, "# region", "# regions");
 
-/** `event("Vault", "created")("photos")` is "Vault photos created". The name may be empty. */
-const event = (noun: string, verb: string) => (name: string) =>
+/** `eventFormatter("Vault", "created")("photos")` is "Vault photos created". The name may be empty. */
+const eventFormatter = (noun: string, verb: string) => (name: string) =>
   [noun, name, verb].filter(Boolean).join(" ");
 
 /** `inVault("Member removed from")("photos")` is "Member removed from vault photos". */
 const inVault = (start: string) => (name: string) =>
   `${start} ${name ? `vault ${name}` : "a vault"}`;
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     keyMetrics: "Key metrics, compared with the previous period",
     hits: "Hit rate",
@@ -32,7 +32,7 @@ export const words = translated({
     currentPeriod: "Current period",
     previousPeriod: "Previous period",
     firstByte: "TTFB",
-    nodesOf: (serving: number, all: number) => `${serving} of ${nodes(all)}`,
+    nodesOf: (serving: number, all: number) => `${serving} of ${formatNodeCount(all)}`,
     scale: (min: string, max: string) => `${min} to ${max}`,
     unreachable: (node: string) => `${node} unreachable`,
     ejected: (origin: string) => `${origin} ejected`,
@@ -90,12 +90,12 @@ export const words = translated({
       rejected: (subject: string, reason?: string) =>
         `${subject} rejected${reason ? `: ${reason}` : ""}`,
       failed: (subject: string) => `${subject} failed`,
-      files,
+      files: formatFileCount,
       aFile: "A file",
       blobs: (count: number) => plural(count, "1 blob", "# blobs"),
       everything: "everything",
       purge: (subject: string, applied?: { done: number; all: number }) =>
-        `Purged ${subject}${applied ? ` on ${applied.done} of ${nodes(applied.all)}` : ""}`,
+        `Purged ${subject}${applied ? ` on ${applied.done} of ${formatNodeCount(applied.all)}` : ""}`,
       pin: (subject: string) => `${subject} pinned`,
       unpin: (subject: string) => `${subject} unpinned`,
       block: (subject: string, isListed: boolean) =>
@@ -106,7 +106,8 @@ export const words = translated({
       upload: (name: string, version: number) =>
         `${name} uploaded${version > 1 ? ` as version ${version}` : ""}`,
       imported: (name: string) => `${name} imported`,
-      serve: (subject: string, count: number) => `${subject} available in ${regions(count)}`,
+      serve: (subject: string, count: number) =>
+        `${subject} available in ${formatRegionCount(count)}`,
       delay: (subject: string) => `Storing ${subject} on Walrus is delayed`,
       fail: (subject: string) => `${subject} could not be stored on Walrus`,
       update: (name: string) => `${name} updated`,
@@ -116,73 +117,73 @@ export const words = translated({
       restore: (name: string) => `${name} restored from the trash`,
       retry: (count: number) => `${plural(count, "1 upload", "# uploads")} queued for retry`,
       expiring: (count: number, vault: string, days: number) =>
-        `${inVault(`${files(count)} in`)(vault)} ${count === 1 ? "expires" : "expire"} in ${plural(days, "# day", "# days")}`,
+        `${inVault(`${formatFileCount(count)} in`)(vault)} ${count === 1 ? "expires" : "expire"} in ${plural(days, "# day", "# days")}`,
       scale: (region: string, wanted: number) =>
-        `Autoscaling target for ${region} set to ${nodes(wanted)}`,
-      ejected: event("Origin", "ejected"),
-      restored: event("Origin", "restored"),
+        `Autoscaling target for ${region} set to ${formatNodeCount(wanted)}`,
+      ejected: eventFormatter("Origin", "ejected"),
+      restored: eventFormatter("Origin", "restored"),
       originsChanged: "Origin pool updated",
-      started: event("Control plane", "started"),
+      started: eventFormatter("Control plane", "started"),
       alertEnded: (rule: string, subject: string) => `Alert resolved: ${rule} ${subject}`.trim(),
       /** By audit action, for events that need only the name of their target. */
       simple: {
-        "alert_channel.delete": event("Alert channel", "deleted"),
-        "alert_channel.fail": event("Alert channel", "failed to send a notification"),
-        "alert_channel.set": event("Alert channel", "saved"),
-        "alert_rule.delete": event("Alert rule", "deleted"),
-        "alert_rule.set": event("Alert rule", "saved"),
+        "alert_channel.delete": eventFormatter("Alert channel", "deleted"),
+        "alert_channel.fail": eventFormatter("Alert channel", "failed to send a notification"),
+        "alert_channel.set": eventFormatter("Alert channel", "saved"),
+        "alert_rule.delete": eventFormatter("Alert rule", "deleted"),
+        "alert_rule.set": eventFormatter("Alert rule", "saved"),
         "audit.export": () => "Audit log exported",
         "audit.lost": () => "Some audit log entries were dropped",
         "audit.pruned": () => "Old audit log entries deleted",
         barrier: () => "Test message sent to check that all edges respond",
         "control_plane.stop": () => "Control plane stopped",
         "doctor.run": () => "Diagnostic checks run",
-        "event.send": event("Custom event", "sent"),
+        "event.send": eventFormatter("Custom event", "sent"),
         "file.delete": () => "Files permanently deleted",
         "hook.call": () => "Purge hook called",
-        "hook.create": event("Purge hook", "created"),
-        "hook.delete": event("Purge hook", "deleted"),
+        "hook.create": eventFormatter("Purge hook", "created"),
+        "hook.delete": eventFormatter("Purge hook", "deleted"),
         "import.begin": () => "Import started",
         "import.end": () => "Import ended",
         "invitation.accept": inVault("Invitation accepted for"),
         "invitation.create": inVault("Invitation created for"),
         "invitation.delete": inVault("Invitation deleted for"),
-        "key.create": event("API key", "created"),
-        "key.expiring": event("API key", "expires or is due for rotation soon"),
-        "key.revoke": event("API key", "revoked"),
-        "key.rotate": event("API key", "rotated"),
+        "key.create": eventFormatter("API key", "created"),
+        "key.expiring": eventFormatter("API key", "expires or is due for rotation soon"),
+        "key.revoke": eventFormatter("API key", "revoked"),
+        "key.rotate": eventFormatter("API key", "rotated"),
         "key.sign_in": () => "Signed in to the dashboard",
-        "key.update": event("API key", "updated"),
+        "key.update": eventFormatter("API key", "updated"),
         "link.create": inVault("Signed URL created for"),
         "link.rotate": inVault("URL signing secret rotated for"),
         "link.secret": inVault("URL signing secret read for"),
         "log.begun_anew": () => "Event log restarted (new log epoch)",
         "member.remove": inVault("Member removed from"),
         "member.set": inVault("Member added or updated in"),
-        "node.cordon": event("Node", "cordoned"),
-        "node.forget": event("Node", "removed"),
-        "node.lost": event("Node", "became unreachable"),
-        "node.registered": event("Node", "registered"),
-        "node.stopped": event("Node", "shut down"),
-        "node.uncordon": event("Node", "uncordoned"),
-        "node.warm": event("Node", "started warming its cache"),
+        "node.cordon": eventFormatter("Node", "cordoned"),
+        "node.forget": eventFormatter("Node", "removed"),
+        "node.lost": eventFormatter("Node", "became unreachable"),
+        "node.registered": eventFormatter("Node", "registered"),
+        "node.stopped": eventFormatter("Node", "shut down"),
+        "node.uncordon": eventFormatter("Node", "uncordoned"),
+        "node.warm": eventFormatter("Node", "started warming its cache"),
         "origins.probe": () => "Origins probed",
-        "publisher.failing": event("Publisher", "is failing to store uploads"),
+        "publisher.failing": eventFormatter("Publisher", "is failing to store uploads"),
         "report.daily": () => "Daily report created",
         "silence.create": () => "Alert silence created",
         "silence.delete": () => "Alert silence deleted",
         "tusky.write": () => "Write request forwarded to Tusky",
-        "vault.create": event("Vault", "created"),
-        "vault.delete": event("Vault", "deleted"),
-        "vault.release_name": event("Vault name", "released for reuse"),
+        "vault.create": eventFormatter("Vault", "created"),
+        "vault.delete": eventFormatter("Vault", "deleted"),
+        "vault.release_name": eventFormatter("Vault name", "released for reuse"),
         "vault.rotate": inVault("Encryption key rotated for"),
         "vault.seal": inVault("Encryption key shared with members of"),
-        "vault.update": event("Vault", "updated"),
-        "webhook.create": event("Webhook", "created"),
-        "webhook.delete": event("Webhook", "deleted"),
-        "webhook.disable": event("Webhook", "disabled"),
-        "webhook.rotate": event("Webhook", "has a new signing secret"),
-        "webhook.update": event("Webhook", "updated"),
+        "vault.update": eventFormatter("Vault", "updated"),
+        "webhook.create": eventFormatter("Webhook", "created"),
+        "webhook.delete": eventFormatter("Webhook", "deleted"),
+        "webhook.disable": eventFormatter("Webhook", "disabled"),
+        "webhook.rotate": eventFormatter("Webhook", "has a new signing secret"),
+        "webhook.update": eventFormatter("Webhook", "updated"),
       } as Record<string, (name: string) => string>,
     },
     statusText: {
@@ -193,7 +194,8 @@ export const words = translated({
       failing: (ratio: string) => `${ratio} of requests are failing`,
       failingDetail: "To find out why requests fail, check the regions below and the Origins page.",
       served: "All regions serving",
-      fleetSize: (count: number, places: number) => `, ${nodes(count)} in ${regions(places)}`,
+      fleetSize: (count: number, places: number) =>
+        `, ${formatNodeCount(count)} in ${formatRegionCount(places)}`,
       oneUnreachable: (all: number, since: string) =>
         `, 1 of ${all} nodes unreachable for ${since}`,
       someUnreachable: (unreachable: number, all: number) =>
@@ -201,7 +203,7 @@ export const words = translated({
       staleWarning: (since: string) => `may still serve content that was purged after ${since}.`,
       manyStaleWarning:
         "Unreachable nodes may still serve content that was purged after they disconnected.",
-      cordoned: (count: number) => `, ${nodes(count)} cordoned`,
+      cordoned: (count: number) => `, ${formatNodeCount(count)} cordoned`,
       ejected: (ejected: number, all: number) => `, ${ejected} of ${all} origins out of rotation`,
       ejectedDetail: "Edges fetch content from the origins that are still available.",
       traffic: (ratio: string) => `${ratio} of requests served without a server error`,

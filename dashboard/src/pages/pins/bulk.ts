@@ -1,8 +1,8 @@
 /** Bulk pin and unpin, built on an API that changes one pin per request. */
 
 import { useState } from "react";
-import { type ParamsOf, request } from "@/api/calls";
-import { invalidate } from "@/api/queries";
+import { callApi, type ParamsOf } from "@/api/calls";
+import { invalidateOperations } from "@/api/queries";
 import { toast } from "@/ui/toast";
 
 /** Maximum IDs per batch. More would take a minute and use much of the key's rate limit. */
@@ -21,13 +21,13 @@ export function useBulkPinChange(name: "pin" | "unpin", resultMessages: ResultMe
     const errors: unknown[] = [];
     for (const params of all) {
       try {
-        await request(name, params);
+        await callApi(name, params);
       } catch (error) {
         errors.push(error);
       }
     }
     setRunning(false);
-    void invalidate(["listPins", "getPin", "explain"]);
+    void invalidateOperations(["listPins", "getPin", "explain"]);
     if (all.length > errors.length) toast.success(resultMessages.done(all.length - errors.length));
     if (errors.length > 0) toast.error(resultMessages.failed(errors.length), errors[0]);
   };

@@ -4,7 +4,7 @@ import { Link } from "@tanstack/react-router";
 import type { Pin } from "@wcdn/client";
 import { CircleDashed } from "lucide-react";
 import { Badge } from "@/ui/badge";
-import { Id } from "@/ui/copy";
+import { CopyableId } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { Time } from "@/ui/value";
@@ -16,7 +16,7 @@ export const COLUMNS: readonly Column<Pin>[] = [
     id: "id",
     header: words.id,
     width: "1%",
-    cell: ({ id }) => <Id value={id} />,
+    cell: ({ id }) => <CopyableId value={id} />,
   },
   {
     id: "note",
@@ -33,7 +33,7 @@ export const COLUMNS: readonly Column<Pin>[] = [
       </>
     ),
   },
-  { id: "state", header: words.state, sortKey: stateOf, cell: (pin) => <PinState pin={pin} /> },
+  { id: "state", header: words.state, sortKey: getPinState, cell: (pin) => <PinState pin={pin} /> },
   {
     id: "held",
     header: words.nodes,
@@ -63,13 +63,13 @@ export const COLUMNS: readonly Column<Pin>[] = [
 ];
 
 export function PinState({ pin }: { pin: Pin }) {
-  const state = stateOf(pin);
+  const state = getPinState(pin);
   const name = words.states[state] ?? state;
   if (needsAttention(pin)) return <Badge tone="warn">{name}</Badge>;
   return state === "held" ? <Badge>{name}</Badge> : <Badge icon={CircleDashed}>{name}</Badge>;
 }
 
 /** Returns a pin's state, which is "requested" until a node reports on it. */
-function stateOf({ standing }: Pin): string {
+function getPinState({ standing }: Pin): string {
   return standing?.state ?? "requested";
 }

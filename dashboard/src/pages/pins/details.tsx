@@ -5,8 +5,8 @@ import { ApiError } from "@wcdn/client";
 import { Pin as Icon } from "lucide-react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { Button, button, CloseButton } from "@/ui/button";
-import { Id } from "@/ui/copy";
+import { Button, buttonVariants, CloseButton } from "@/ui/button";
+import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
@@ -42,7 +42,7 @@ export function PinDetails({ id, close }: { id: string; close: () => void }) {
       },
     );
   const explore = (
-    <Link to="/explorer" search={{ id }} className={button()}>
+    <Link to="/explorer" search={{ id }} className={buttonVariants()}>
       {words.explore}
     </Link>
   );
@@ -58,7 +58,7 @@ export function PinDetails({ id, close }: { id: string; close: () => void }) {
             <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
               <DescriptionList
                 items={[
-                  [words.id, <Id key="id" value={pin.id} />],
+                  [words.id, <CopyableId key="id" value={pin.id} />],
                   [words.state, <PinState key="state" pin={pin} />],
                   [
                     words.nodes,

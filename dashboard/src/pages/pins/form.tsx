@@ -1,7 +1,7 @@
 /** Dialog that pins blobs by ID. */
 
 import { useState } from "react";
-import { wcdnWithIds } from "@/format/shell";
+import { wcdnCommandWithIds } from "@/format/shell";
 import { parseIds } from "@/pages/purges/form-state";
 import { Button } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
@@ -59,7 +59,7 @@ export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => voi
           <Input {...control} value={note} onChange={(event) => setNote(event.target.value)} />
         )}
       </Field>
-      <CopyLine>{wcdnWithIds("pin", ids, { note: note || undefined, wait: true })}</CopyLine>
+      <CopyLine>{wcdnCommandWithIds("pin", ids, { note: note || undefined, wait: true })}</CopyLine>
     </Dialog>
   );
 }

@@ -1,17 +1,17 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { HOSTILE } from "@/demo/hostile";
-import { visit } from "@/demo/visit";
+import { HOSTILE_STRINGS } from "@/demo/hostile";
+import { visitPage } from "@/demo/visit";
 import { escapeInvisible } from "@/format/escape";
 
 const pin = (id: string, note: string) => ({ id, note, by: "ops" });
 
 describe("the page of pins", () => {
   it("shows notes as they were written", async () => {
-    const notes = Object.values(HOSTILE);
+    const notes = Object.values(HOSTILE_STRINGS);
     const items = notes.map((note, index) => pin(`id-${index}`, note));
-    const { container } = await visit("/pins", { listPins: () => ({ items }) });
+    const { container } = await visitPage("/pins", { listPins: () => ({ items }) });
     for (const note of notes.map(escapeInvisible)) {
       expect((await screen.findByTitle(note)).textContent).toBe(note);
     }
@@ -20,7 +20,7 @@ describe("the page of pins", () => {
 
   it("goes on after one that cannot be pinned, and says so", async () => {
     const dialog = vi.fn();
-    await visit("/pins", {
+    await visitPage("/pins", {
       pin: ({ id }) => {
         dialog(id);
         if (id === "b") throw new TypeError("no answer");

@@ -6,14 +6,14 @@ import { Pin as Icon, Plus } from "lucide-react";
 import { useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { wcdnWithIds } from "@/format/shell";
+import { wcdnCommandWithIds } from "@/format/shell";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { DataTable } from "@/ui/data-table";
 import { Select } from "@/ui/field";
 import { PageHeader } from "@/ui/page-header";
-import { Columns, Panel } from "@/ui/panel";
+import { Panel, TwoColumnLayout } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
 import { useBulkPinChange } from "./bulk";
 import { COLUMNS } from "./columns";
@@ -24,13 +24,13 @@ import { words } from "./words";
 
 const route = getRouteApi("/pins");
 
-const STATES = ["requested", "filling", "held", "degraded", "over_budget"] as const;
-type State = (typeof STATES)[number];
+const PIN_STATES = ["requested", "filling", "held", "degraded", "over_budget"] as const;
+type PinStateName = (typeof PIN_STATES)[number];
 
-export function Pins() {
+export function PinsPage() {
   const { id } = route.useSearch();
   const navigate = useNavigate();
-  const [state, setState] = useState<State>();
+  const [state, setState] = useState<PinStateName>();
   const [isPinning, setPinning] = useState(false);
   const [pendingRemoval, setPendingRemoval] = useState<{ pins: Pin[]; clear: () => void }>();
   const canPin = useCanCall("pin");
@@ -52,11 +52,11 @@ export function Pins() {
         <Select
           aria-label={words.statusFilter}
           value={state ?? ""}
-          onChange={(event) => setState(STATES.find((value) => value === event.target.value))}
+          onChange={(event) => setState(PIN_STATES.find((value) => value === event.target.value))}
           className="h-control py-0"
         >
           <option value="">{words.all}</option>
-          {STATES.map((value) => (
+          {PIN_STATES.map((value) => (
             <option key={value} value={value}>
               {words.states[value]}
             </option>
@@ -105,7 +105,9 @@ export function Pins() {
         }
       />
       {id ? (
-        <Columns aside={<PinDetails key={id} id={id} close={() => open()} />}>{list}</Columns>
+        <TwoColumnLayout aside={<PinDetails key={id} id={id} close={() => open()} />}>
+          {list}
+        </TwoColumnLayout>
       ) : (
         list
       )}
@@ -117,7 +119,7 @@ export function Pins() {
           title={words.unpinTitle(pendingRemoval.pins.length)}
           confirmLabel={words.unpinMany(pendingRemoval.pins.length)}
           isRunning={unpin.isRunning}
-          command={wcdnWithIds(
+          command={wcdnCommandWithIds(
             "unpin",
             pendingRemoval.pins.map(({ id }) => id),
             { wait: true },

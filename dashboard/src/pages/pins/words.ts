@@ -1,12 +1,12 @@
 /** Text of the Pins page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const blobs = (count: number) => plural(count, "# blob", "# blobs");
-const pinned = (count: number, hasMore: boolean) =>
-  `${hasMore ? "More than " : ""}${blobs(count)} pinned`;
+const formatBlobCount = (count: number) => plural(count, "# blob", "# blobs");
+const formatPinnedCount = (count: number, hasMore: boolean) =>
+  `${hasMore ? "More than " : ""}${formatBlobCount(count)} pinned`;
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     title: "Pinned blobs",
     pinsNoun: "pins",
@@ -38,12 +38,12 @@ export const words = translated({
     notPinnedDetail: "Edges can evict this blob from their caches to free space.",
     explore: "Open in Explorer",
     unpin: "Unpin",
-    unpinMany: (count: number) => `Unpin ${blobs(count)}`,
-    unpinTitle: (count: number) => `Unpin ${blobs(count)}?`,
+    unpinMany: (count: number) => `Unpin ${formatBlobCount(count)}`,
+    unpinTitle: (count: number) => `Unpin ${formatBlobCount(count)}?`,
     unpinDetail: "Unpinned blobs stay cached until edges evict them to free space.",
-    unpinned: (count: number) => `${blobs(count)} unpinned`,
+    unpinned: (count: number) => `${formatBlobCount(count)} unpinned`,
     unpinFailed: "Could not unpin the blob",
-    pinned: (count: number) => `${blobs(count)} pinned`,
+    pinned: (count: number) => `${formatBlobCount(count)} pinned`,
     undo: "Undo",
     new: "Pin blobs",
     ids: "IDs (one per line)",
@@ -53,19 +53,19 @@ export const words = translated({
     action: "Pin blobs",
     cancel: "Cancel",
     close: "Close",
-    failed: (count: number) => `Could not pin ${blobs(count)}`,
-    bulkUnpinFailed: (count: number) => `Could not unpin ${blobs(count)}`,
+    failed: (count: number) => `Could not pin ${formatBlobCount(count)}`,
+    bulkUnpinFailed: (count: number) => `Could not unpin ${formatBlobCount(count)}`,
     tooManyIds: (count: number) =>
       `You can pin up to ${count} IDs at a time. To pin more IDs, use wcdn pin --from-file.`,
     statusText: {
       loading: "",
       none: "0 blobs pinned",
       cached: (count: number, hasMore: boolean) =>
-        `${pinned(count, hasMore)}, cached in every region`,
+        `${formatPinnedCount(count, hasMore)}, cached in every region`,
       filling: (count: number, filling: number, hasMore: boolean) =>
-        `${pinned(count, hasMore)}, ${filling} still being fetched`,
+        `${formatPinnedCount(count, hasMore)}, ${filling} still being fetched`,
       incomplete: (count: number, incomplete: number, hasMore: boolean) =>
-        `${pinned(count, hasMore)}, ${incomplete} missing from some nodes`,
+        `${formatPinnedCount(count, hasMore)}, ${incomplete} missing from some nodes`,
       overBudget:
         "Some nodes have reached their memory limit for pinned blobs. Unpin some blobs, or increase the cache.pinned_memory setting.",
       degraded: "Pinned blobs are still served by the nodes that have a copy.",

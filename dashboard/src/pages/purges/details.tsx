@@ -2,19 +2,19 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Change } from "@wcdn/client";
-import { CopyLine, Id } from "@/ui/copy";
+import { CopyableId, CopyLine } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { Time } from "@/ui/value";
-import type { Purge } from "./list";
+import type { PurgeAuditEntry } from "./list";
 import { words } from "./words";
 
 interface Props {
   id: string;
   change: Change | null | undefined;
   /** The change's audit entry, if it is a purge and is among the loaded entries. */
-  entry: Purge | undefined;
+  entry: PurgeAuditEntry | undefined;
 }
 
 export function ChangeDetails({ id, change, entry }: Props) {
@@ -27,7 +27,7 @@ export function ChangeDetails({ id, change, entry }: Props) {
         <PanelBody>
           <DescriptionList
             items={[
-              [words.change, <Id key="id" value={id} />],
+              [words.change, <CopyableId key="id" value={id} />],
               [words.kind, change?.kind],
               [
                 words.target,
@@ -47,7 +47,7 @@ export function ChangeDetails({ id, change, entry }: Props) {
           <ul className="border-t px-4 py-2 max-sm:px-3">
             {purge.sampleIds.map((blob) => (
               <li key={blob} className="flex min-h-6 items-center justify-between gap-2">
-                <Id value={blob} />
+                <CopyableId value={blob} />
                 <Link to="/explorer" search={{ id: blob }} className="link">
                   {words.explore}
                 </Link>

@@ -1,7 +1,7 @@
 /** State of the purge form, and its conversion to an API request. */
 
 import type { Invalidation } from "@wcdn/client";
-import { wcdn, wcdnWithIds } from "@/format/shell";
+import { wcdnCommand, wcdnCommandWithIds } from "@/format/shell";
 
 export interface PurgeForm {
   type: "ids" | "files" | "all";
@@ -51,8 +51,8 @@ export function hasSelection(values: PurgeForm): boolean {
 export function toCliCommand(values: PurgeForm): string {
   const { all, ids, vault, prefix, tag, force } = toInvalidation(values);
   const options = { force, wait: true };
-  if (ids) return wcdnWithIds("purge", ids, options);
-  if (all) return wcdn("purge", [], { all, ...options });
+  if (ids) return wcdnCommandWithIds("purge", ids, options);
+  if (all) return wcdnCommand("purge", [], { all, ...options });
   const files = hasSelection(values) ? { vault, prefix, tag } : { vault: "VAULT" };
-  return wcdn("purge", [], { ...files, ...options });
+  return wcdnCommand("purge", [], { ...files, ...options });
 }

@@ -101,7 +101,7 @@ export function PurgeDialog({ isOpen, close, onCreated }: Props) {
             ...(canPurgeAll ? ([["all", form.all]] as const) : []),
           ]}
         />
-        <Fields values={values} onChange={onChange} />
+        <PurgeFields values={values} onChange={onChange} />
         <LabeledCheckbox checked={values.force} onCheckedChange={(force) => onChange({ force })}>
           {form.force}
         </LabeledCheckbox>
@@ -121,7 +121,7 @@ export function PurgeDialog({ isOpen, close, onCreated }: Props) {
   );
 }
 
-function Fields({
+function PurgeFields({
   values,
   onChange,
 }: {

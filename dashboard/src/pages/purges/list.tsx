@@ -3,21 +3,21 @@
 import type { AuditEntry } from "@wcdn/client";
 import { Eraser } from "lucide-react";
 import type { RequestError } from "@/api/calls";
-import { formatInteger, micros } from "@/format/numbers";
+import { formatInteger, microsQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
-import { Id } from "@/ui/copy";
+import { CopyableId } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Panel } from "@/ui/panel";
 import { EmptyState, Skeleton, StateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time, Value } from "@/ui/value";
+import { QuantityValue, Time } from "@/ui/value";
 import type { PurgeSummary } from "./audit-entry";
 import { slowestUs, unappliedNodes, useReceipt } from "./receipt";
 import { words } from "./words";
 
-export type Purge = AuditEntry & { purge: PurgeSummary };
+export type PurgeAuditEntry = AuditEntry & { purge: PurgeSummary };
 
-const COLUMNS: readonly Column<Purge>[] = [
+const COLUMNS: readonly Column<PurgeAuditEntry>[] = [
   {
     id: "what",
     header: words.target,
@@ -29,7 +29,7 @@ const COLUMNS: readonly Column<Purge>[] = [
     id: "id",
     header: words.id,
     hidePriority: 3,
-    cell: ({ purge }) => purge.change && <Id value={purge.change} />,
+    cell: ({ purge }) => purge.change && <CopyableId value={purge.change} />,
   },
   {
     id: "by",
@@ -62,7 +62,7 @@ interface Props {
     isFetchingNextPage: boolean;
     fetchNextPage: () => unknown;
   };
-  purges: Purge[] | undefined;
+  purges: PurgeAuditEntry[] | undefined;
   open: (id: string) => void;
   openId: string | undefined;
 }
@@ -119,5 +119,5 @@ function PurgeDuration({ id }: { id: string | undefined }) {
   if (!data) return null;
   if (!data.complete) return <span className="text-muted-foreground">{words.incomplete}</span>;
   const slowest = slowestUs(data);
-  return slowest === null ? "–" : <Value value={micros(slowest)} />;
+  return slowest === null ? "–" : <QuantityValue value={microsQuantity(slowest)} />;
 }

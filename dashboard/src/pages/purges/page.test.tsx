@@ -1,11 +1,11 @@
 import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 describe("the page of purges", () => {
   it("names the node that has not answered the latest one", async () => {
-    await visit("/purges");
+    await visitPage("/purges");
     expect(
       await screen.findByText(/purged on 13 of 14 nodes, no response from asia-pacific-3/),
     ).toBeTruthy();
@@ -15,7 +15,7 @@ describe("the page of purges", () => {
   it("counts before it purges, and shows the receipt", async () => {
     const requests = vi.fn();
     const change = { id: "chg_new", kind: "purge", ids: 2, by: "me" };
-    const { router } = await visit("/purges", {
+    const { router } = await visitPage("/purges", {
       purge: ({ body }) => {
         requests(body);
         return body.dryRun ? { matched: 2 } : { matched: 2, purge: change };
@@ -35,7 +35,7 @@ describe("the page of purges", () => {
 
   it("purges everything only once the words are typed", async () => {
     const requests = vi.fn(() => ({ matched: 0 }));
-    await visit("/purges", { purge: requests });
+    await visitPage("/purges", { purge: requests });
     const user = userEvent.setup();
     await user.click(screen.getByRole("button", { name: "Purge cache…" }));
     await user.click(screen.getByRole("button", { name: "Everything" }));

@@ -10,7 +10,7 @@ import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { downloadFile } from "@/ui/download";
 import { PageHeader, type PageStatus } from "@/ui/page-header";
-import { Columns, Panel } from "@/ui/panel";
+import { Panel, TwoColumnLayout } from "@/ui/panel";
 import { StateView } from "@/ui/state-view";
 import { parsePurgeEntry } from "./audit-entry";
 import { ChangeDetails } from "./details";
@@ -23,7 +23,7 @@ import { words } from "./words";
 
 const route = getRouteApi("/purges");
 
-export function Purges() {
+export function PurgesPage() {
   const { id: selected } = route.useSearch();
   const navigate = useNavigate();
   const [isFormOpen, setFormOpen] = useState(false);
@@ -62,14 +62,14 @@ export function Purges() {
       {id === undefined ? (
         <PurgeList log={log} purges={purges} open={open} openId={undefined} />
       ) : (
-        <Columns aside={<ChangeDetails id={id} change={data?.change} entry={entry} />}>
+        <TwoColumnLayout aside={<ChangeDetails id={id} change={data?.change} entry={entry} />}>
           <Panel title={words.receipt} note={words.receiptNote} className="max-xl:order-first">
             <StateView query={receipt} resourceName={words.receiptNoun}>
               {(receipt) => <ReceiptTable receipt={receipt} />}
             </StateView>
           </Panel>
           <PurgeList log={log} purges={purges} open={open} openId={id} />
-        </Columns>
+        </TwoColumnLayout>
       )}
       {canPurge && (
         <PurgeDialog isOpen={isFormOpen} close={() => setFormOpen(false)} onCreated={open} />

@@ -2,8 +2,8 @@
 
 import { useQuery } from "@tanstack/react-query";
 import type { NodeReceipt, Receipt } from "@wcdn/client";
-import { type RequestError, request } from "@/api/calls";
-import { useLive } from "@/api/live";
+import { callApi, type RequestError } from "@/api/calls";
+import { useLiveStatus } from "@/api/live";
 
 /** Initial poll interval. Most changes reach every node within one interval. */
 const FAST_POLL_MS = 500;
@@ -15,10 +15,10 @@ const SLOW_POLL_MS = 10_000;
  * each purge, although a complete receipt never changes.
  */
 export function useReceipt(id: string | undefined) {
-  const isLive = useLive((live) => live.state !== "paused");
+  const isLive = useLiveStatus((live) => live.state !== "paused");
   return useQuery<Receipt, RequestError>({
     queryKey: ["receipts", id],
-    queryFn: ({ signal }) => request("getReceipt", { id: id ?? "" }, signal),
+    queryFn: ({ signal }) => callApi("getReceipt", { id: id ?? "" }, signal),
     enabled: id !== undefined,
     staleTime: ({ state }) => (state.data?.complete ? Number.POSITIVE_INFINITY : 0),
     refetchInterval: ({ state: { data, error } }) => {

@@ -1,7 +1,7 @@
 /** Status line for a receipt: what changed, on how many nodes, and which nodes have not responded. */
 
 import type { NodeReceipt, Receipt } from "@wcdn/client";
-import { formatQuantity, micros } from "@/format/numbers";
+import { formatQuantity, microsQuantity } from "@/format/numbers";
 import type { PageStatus } from "@/ui/page-header";
 import { slowestUs, unappliedNodes } from "./receipt";
 import { words } from "./words";
@@ -20,7 +20,8 @@ export function receiptStatus(receipt: Receipt): PageStatus {
   const prefix = `${statusText.subject(kind, change?.ids ?? 0)} ${statusText.done(kind)}`;
   if (unapplied.length === 0) {
     const slowest = slowestUs(receipt);
-    const within = slowest === null ? "" : statusText.within(formatQuantity(micros(slowest)));
+    const within =
+      slowest === null ? "" : statusText.within(formatQuantity(microsQuantity(slowest)));
     const detail = kind === "purge" ? { detail: statusText.detail.browsers } : {};
     return { tone: "ok", summary: `${prefix} ${statusText.allOf(done)}${within}`, ...detail };
   }
@@ -29,7 +30,7 @@ export function receiptStatus(receipt: Receipt): PageStatus {
   return {
     tone: "warn",
     summary: summary + statusText.unresponsive(formatNodeNames(unapplied)),
-    detail: consequence(kind, unapplied),
+    detail: describeUnappliedImpact(kind, unapplied),
   };
 }
 
@@ -40,7 +41,7 @@ function formatNodeNames(nodes: readonly NodeReceipt[]): string {
   return names.join(statusText.and);
 }
 
-function consequence(kind: string, unapplied: readonly NodeReceipt[]): string {
+function describeUnappliedImpact(kind: string, unapplied: readonly NodeReceipt[]): string {
   if (kind !== "purge" && kind !== "block") return statusText.detail.other;
   if (unapplied.every(({ state }) => state === "fenced")) return statusText.detail.fenced;
   return statusText.detail[kind];

@@ -4,18 +4,18 @@ import { Link } from "@tanstack/react-router";
 import type { NodeReceipt, Receipt } from "@wcdn/client";
 import { CircleDashed } from "lucide-react";
 import { useMemo } from "react";
-import { formatInteger, formatQuantity, micros } from "@/format/numbers";
+import { formatInteger, formatQuantity, microsQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { PanelFoot } from "@/ui/panel";
-import { Value } from "@/ui/value";
+import { QuantityValue } from "@/ui/value";
 import { hasApplied, slowestUs } from "./receipt";
 import { words } from "./words";
 
 export function ReceiptTable({ receipt }: { receipt: Receipt }) {
   const axisMax = axisMaximum(slowestUs(receipt) ?? 0);
   const hasOutcome = receipt.nodes.some(({ outcome }) => outcome);
-  const columns = useMemo(() => columnsFor(axisMax, hasOutcome), [axisMax, hasOutcome]);
+  const columns = useMemo(() => receiptColumns(axisMax, hasOutcome), [axisMax, hasOutcome]);
   return (
     <>
       <DataTable
@@ -41,7 +41,7 @@ function isUnresponsive(node: NodeReceipt): boolean {
   return !hasApplied(node) && node.state !== "pending";
 }
 
-function columnsFor(axisMax: number, hasOutcome: boolean): readonly Column<NodeReceipt>[] {
+function receiptColumns(axisMax: number, hasOutcome: boolean): readonly Column<NodeReceipt>[] {
   const columns: Column<NodeReceipt>[] = [
     {
       id: "node",
@@ -55,7 +55,7 @@ function columnsFor(axisMax: number, hasOutcome: boolean): readonly Column<NodeR
     },
     {
       id: "track",
-      header: words.axisRange(formatQuantity(micros(axisMax))),
+      header: words.axisRange(formatQuantity(microsQuantity(axisMax))),
       hidePriority: 2,
       width: "32%",
       cell: (node) => <LatencyTrack node={node} axisMax={axisMax} />,
@@ -120,7 +120,7 @@ function AppliedAfter({ node }: { node: NodeReceipt }) {
   if (isUnresponsive(node)) return <Badge tone="warn">{name}</Badge>;
   if (!hasApplied(node)) return <Badge icon={CircleDashed}>{name}</Badge>;
   if (typeof node.appliedAfterUs !== "number") return name;
-  return <Value value={micros(node.appliedAfterUs)} />;
+  return <QuantityValue value={microsQuantity(node.appliedAfterUs)} />;
 }
 
 function ReadBack({ outcome }: NodeReceipt) {

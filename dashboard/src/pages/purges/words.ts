@@ -1,9 +1,9 @@
 /** Text of the Purges page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
 /** Past participle for each kind of change. */
-const DONE: Record<string, string> = {
+const PAST_TENSE_BY_KIND: Record<string, string> = {
   purge: "purged",
   block: "blocked",
   unblock: "unblocked",
@@ -11,10 +11,10 @@ const DONE: Record<string, string> = {
   unpin: "unpinned",
 };
 
-const blobs = (count: number) => plural(count, "# blob", "# blobs");
-const nodes = (count: number) => plural(count, "# node", "# nodes");
+const formatBlobCount = (count: number) => plural(count, "# blob", "# blobs");
+const formatNodeCount = (count: number) => plural(count, "# node", "# nodes");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     purges: "Purge history",
     purgesNoun: "the purge history",
@@ -33,7 +33,7 @@ export const words = translated({
     incomplete: "incomplete",
     unknown: "no receipt",
     everything: "everything",
-    blobs,
+    blobs: formatBlobCount,
     filesOf: (selector: string) => `files matching ${selector}`,
     someFiles: "selected files",
     someBlobs: "selected blobs",
@@ -99,9 +99,9 @@ export const words = translated({
       close: "Cancel",
       confirmationPhrase: "purge everything",
       noMatches: "No content matches, so nothing was purged.",
-      confirmTitle: (count: number) => `Purge ${blobs(count)}?`,
+      confirmTitle: (count: number) => `Purge ${formatBlobCount(count)}?`,
       confirmAllTitle: "Purge everything?",
-      confirmAction: (count: number) => `Purge ${blobs(count)}`,
+      confirmAction: (count: number) => `Purge ${formatBlobCount(count)}`,
       confirmAllAction: "Purge everything",
       impactBlobs: "Blobs",
       impactNodes: "Nodes",
@@ -120,13 +120,13 @@ export const words = translated({
         "Purge receipts are kept for a limited time. After a receipt expires, you can find the change and who requested it in the audit log.",
       subject: (kind: string, ids: number) => {
         if (kind === "purge" && ids === 0) return "Everything";
-        return kind in DONE ? blobs(ids) : "Change";
+        return kind in PAST_TENSE_BY_KIND ? formatBlobCount(ids) : "Change";
       },
-      done: (kind: string) => `${DONE[kind] ?? "applied"} on`,
-      allOf: (all: number) => `${all} of ${nodes(all)}`,
-      progress: (done: number, all: number) => `${done} of ${nodes(all)}`,
+      done: (kind: string) => `${PAST_TENSE_BY_KIND[kind] ?? "applied"} on`,
+      allOf: (all: number) => `${all} of ${formatNodeCount(all)}`,
+      progress: (done: number, all: number) => `${done} of ${formatNodeCount(all)}`,
       within: (time: string) => ` in ${time}`,
-      waiting: (count: number) => `, waiting for ${nodes(count)}`,
+      waiting: (count: number) => `, waiting for ${formatNodeCount(count)}`,
       unresponsive: (names: string) => `, no response from ${names}`,
       others: (count: number) => plural(count, "# other", "# others"),
       and: " and ",

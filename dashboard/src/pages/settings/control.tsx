@@ -4,7 +4,7 @@ import type { Status } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { count, formatInteger, formatQuantity } from "@/format/numbers";
+import { countQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
@@ -13,7 +13,7 @@ import { words } from "./words";
 
 const { control } = words;
 
-export function ControlPlane() {
+export function ControlPlanePanel() {
   const health = useApiQuery("health", {}, { pollSeconds: 10 });
   const status = useApiQuery(
     "getStatus",
@@ -28,7 +28,7 @@ export function ControlPlane() {
             <DescriptionList
               items={[
                 [control.version, version],
-                [control.state, badge(state)],
+                [control.state, renderStateBadge(state)],
                 ...(status.data ? statusRows(status.data) : []),
               ]}
             />
@@ -44,7 +44,7 @@ export function ControlPlane() {
   );
 }
 
-function badge(state: string): ReactNode {
+function renderStateBadge(state: string): ReactNode {
   const text = control.states[state as keyof typeof control.states] ?? state;
   return <Badge tone={state === "serving" ? "ok" : "warn"}>{text}</Badge>;
 }
@@ -53,19 +53,19 @@ function badge(state: string): ReactNode {
 function statusRows(status: Status): [string, ReactNode][] {
   const { nodesLive, head, floorSeq, checksByProof, checksById } = status;
   const checks = control.checksSummary(
-    formatQuantity(count(checksByProof)),
-    formatQuantity(count(checksById)),
+    formatQuantity(countQuantity(checksByProof)),
+    formatQuantity(countQuantity(checksById)),
   );
   return [
     [control.nodes, formatInteger(nodesLive)],
     [control.head, head ?? undefined],
     [control.floor, formatInteger(floorSeq)],
-    [control.committee, committee(status)],
+    [control.committee, renderCommittee(status)],
     [control.checks, checks],
   ];
 }
 
-function committee({ committee }: Status): ReactNode {
+function renderCommittee({ committee }: Status): ReactNode {
   if (!committee) return control.noCommittee;
   const { epoch, nodes, leftOut, problem } = committee;
   return (

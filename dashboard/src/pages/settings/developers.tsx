@@ -6,26 +6,26 @@ import { Button } from "@/ui/button";
 import { CopyButton } from "@/ui/copy";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { example, LANGUAGES, type Language, type Task } from "./examples";
+import { buildApiExample, type ExampleLanguage, type ExampleTask, LANGUAGES } from "./examples";
 import { words } from "./words";
 
 const { examples: examplesText } = words;
 
 export function ApiExamples() {
-  const [language, setLanguage] = useState<Language>("curl");
-  const [selected, setTask] = useState<Task>();
+  const [language, setLanguage] = useState<ExampleLanguage>("curl");
+  const [selected, setTask] = useState<ExampleTask>();
   const [key, setKey] = useState<string>();
   const canCall = {
     nodes: useCanCall("listNodes"),
     purge: useCanCall("purgeOne"),
     upload: useCanCall("uploadFiles"),
   };
-  const tasks = (Object.entries(examplesText.tasks) as [Task, string][]).filter(
+  const tasks = (Object.entries(examplesText.tasks) as [ExampleTask, string][]).filter(
     ([it]) => canCall[it],
   );
   const task = selected ?? tasks[0]?.[0];
   if (!task) return null;
-  const text = example(language, task, location.origin, key);
+  const text = buildApiExample(language, task, location.origin, key);
   return (
     <Panel
       title={examplesText.title}

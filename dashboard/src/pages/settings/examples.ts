@@ -1,7 +1,7 @@
 /** Copyable code examples that call the API. */
 
-export type Language = "curl" | "typescript" | "python";
-export type Task = "nodes" | "purge" | "upload";
+export type ExampleLanguage = "curl" | "typescript" | "python";
+export type ExampleTask = "nodes" | "purge" | "upload";
 
 export const LANGUAGES = [
   ["curl", "curl"],
@@ -9,29 +9,38 @@ export const LANGUAGES = [
   ["python", "Python"],
 ] as const;
 
-const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
+const SAMPLE_BLOB_ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
 /** Returns an example that contains `key` if given, and otherwise reads the key from the environment. */
-export function example(language: Language, task: Task, url: string, key?: string): string {
-  return { curl, typescript, python }[language](task, url, key);
+export function buildApiExample(
+  language: ExampleLanguage,
+  task: ExampleTask,
+  url: string,
+  key?: string,
+): string {
+  return { curl: curlExample, typescript: typescriptExample, python: pythonExample }[language](
+    task,
+    url,
+    key,
+  );
 }
 
-function curl(task: Task, url: string, key?: string): string {
+function curlExample(task: ExampleTask, url: string, key?: string): string {
   const header = key ? `'X-API-Key: ${key}'` : '"X-API-Key: $WCDN_API_KEY"';
   const prefix = `curl -H ${header}`;
   const calls = {
     nodes: `${prefix} ${url}/api/v1/nodes`,
-    purge: `${prefix} -X DELETE ${url}/api/v1/cache/${BLOB}`,
+    purge: `${prefix} -X DELETE ${url}/api/v1/cache/${SAMPLE_BLOB_ID}`,
     upload: `${prefix} -F vault=photos -F file=@cat.jpg \\\n  ${url}/api/v1/files`,
   };
   return calls[task];
 }
 
-function typescript(task: Task, url: string, key?: string): string {
+function typescriptExample(task: ExampleTask, url: string, key?: string): string {
   const calls = {
     nodes: `const { items } = await wcdn.call("listNodes");
 for (const { node, region, state } of items) console.log(node, region, state);`,
-    purge: `await wcdn.call("purgeOne", { id: "${BLOB}" });`,
+    purge: `await wcdn.call("purgeOne", { id: "${SAMPLE_BLOB_ID}" });`,
     upload: `const body = new FormData();
 body.set("vault", "photos");
 body.set("file", new Blob([await readFile("cat.jpg")]), "cat.jpg");
@@ -45,11 +54,11 @@ const wcdn = new Client({ url: "${url}", key: ${text} });
 ${calls[task]}`;
 }
 
-function python(task: Task, url: string, key?: string): string {
+function pythonExample(task: ExampleTask, url: string, key?: string): string {
   const calls = {
     nodes: `for node in wcdn.list_nodes()["items"]:
     print(node["node"], node["region"], node["state"])`,
-    purge: `wcdn.purge_one("${BLOB}")`,
+    purge: `wcdn.purge_one("${SAMPLE_BLOB_ID}")`,
     upload: `wcdn.upload("photos", "cat.jpg")`,
   };
   const text = key ? JSON.stringify(key) : 'os.environ["WCDN_API_KEY"]';

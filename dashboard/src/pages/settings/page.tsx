@@ -6,14 +6,14 @@ import { KeyProperties } from "@/pages/keys/properties";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
-import { Columns, Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { ControlPlane } from "./control";
+import { Panel, PanelBody, PanelFoot, TwoColumnLayout } from "@/ui/panel";
+import { ControlPlanePanel } from "./control";
 import { ApiExamples } from "./developers";
 import { Preferences } from "./preferences";
 import { settingsStatus } from "./status";
 import { words } from "./words";
 
-export function Settings() {
+export function SettingsPage() {
   const key = useSession((session) => session.key);
   const canReadKeys = useCanCall("getKey");
   if (!key) return null;
@@ -27,11 +27,11 @@ export function Settings() {
         detail={detail}
         actions={<Button onClick={signOutAllTabs}>{words.key.signOut}</Button>}
       />
-      <Columns
+      <TwoColumnLayout
         aside={
           <>
             <Preferences />
-            <ControlPlane />
+            <ControlPlanePanel />
           </>
         }
       >
@@ -48,7 +48,7 @@ export function Settings() {
           )}
         </Panel>
         <ApiExamples />
-      </Columns>
+      </TwoColumnLayout>
     </>
   );
 }

@@ -1,7 +1,7 @@
 /** Theme and time zone preferences, stored in this browser. */
 
 import { useState } from "react";
-import { formatTimestamp, setTimeZone, useZone, zoneName } from "@/format/times";
+import { formatTimestamp, setTimeZone, useTimeZone, zoneName } from "@/format/times";
 import { chooseTheme, chosenTheme } from "@/shell/theme";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
@@ -14,7 +14,7 @@ type Theme = keyof typeof preferencesText.themes;
 
 export function Preferences() {
   const [theme, setTheme] = useState<Theme>(chosenTheme() ?? "system");
-  const { zone } = useZone();
+  const { zone } = useTimeZone();
   const choose = (next: Theme) => {
     chooseTheme(next === "system" ? undefined : next);
     setTheme(next);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { example, LANGUAGES, type Task } from "./examples";
+import { buildApiExample, type ExampleTask, LANGUAGES } from "./examples";
 import { settingsStatus } from "./status";
 
 const NOW = Date.parse("2026-12-22T03:12:00Z");
@@ -37,9 +37,11 @@ describe("the sentence of settings", () => {
 describe("examples", () => {
   it("have the key in them only if it is given", () => {
     for (const [language] of LANGUAGES) {
-      for (const task of ["nodes", "purge", "upload"] satisfies Task[]) {
-        expect(example(language, task, "https://control.example.com")).toContain("WCDN_API_KEY");
-        const filled = example(language, task, "https://control.example.com", "wcdn_x");
+      for (const task of ["nodes", "purge", "upload"] satisfies ExampleTask[]) {
+        expect(buildApiExample(language, task, "https://control.example.com")).toContain(
+          "WCDN_API_KEY",
+        );
+        const filled = buildApiExample(language, task, "https://control.example.com", "wcdn_x");
         expect(filled).toContain("wcdn_x");
         expect(filled).not.toContain("WCDN_API_KEY");
       }

@@ -1,8 +1,8 @@
 /** Text of the Settings page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     preferences: {
       title: "Preferences",

@@ -4,8 +4,8 @@ import type { File as Stored } from "@wcdn/client";
 import { Link as LinkIcon } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useCanCall } from "@/api/session";
-import { useView } from "@/api/view";
-import { LinkDialog, targetOf } from "@/pages/files/link-dialog";
+import { useViewFilter } from "@/api/view";
+import { SignedUrlDialog, toSigningTarget } from "@/pages/files/link-dialog";
 import { Button } from "@/ui/button";
 import { Menu, MenuItem } from "@/ui/menu";
 import { copyLinks, urlForRegion, useIsPublic } from "./links";
@@ -20,7 +20,7 @@ interface Props {
 
 export function CopyLinks({ files, isGhost = false, children }: Props) {
   const [isSigning, setSigning] = useState(false);
-  const { region } = useView();
+  const { region } = useViewFilter();
   const isPublic = files.every(useIsPublic());
   const named = files.filter(({ trashedAt }) => !trashedAt);
   const canSign = useCanCall("createLink") && named.length > 0;
@@ -49,7 +49,9 @@ export function CopyLinks({ files, isGhost = false, children }: Props) {
           </MenuItem>
         )}
       </Menu>
-      {isSigning && <LinkDialog targets={named.map(targetOf)} close={() => setSigning(false)} />}
+      {isSigning && (
+        <SignedUrlDialog targets={named.map(toSigningTarget)} close={() => setSigning(false)} />
+      )}
     </>
   );
 }

@@ -1,10 +1,10 @@
 /** Status text for one upload: a short title and a detail line. */
 
 import type { File as Stored } from "@wcdn/client";
-import { bytes, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDuration, formatRelative } from "@/format/times";
 import type { Tone } from "@/ui/badge";
-import { isStalled, regionsOf, secondsLeft, type Upload } from "./upload";
+import { isStalled, regionCoverage, secondsLeft, type Upload } from "./upload";
 import { words } from "./words";
 
 export interface UploadDescription {
@@ -31,7 +31,10 @@ export function describeUpload(upload: Upload): UploadDescription {
       const left = secondsLeft([upload]);
       const speedText =
         left &&
-        stateText.speed(formatQuantity(bytes(upload.perSecond)), formatDuration(left * 1_000));
+        stateText.speed(
+          formatQuantity(byteQuantity(upload.perSecond)),
+          formatDuration(left * 1_000),
+        );
       return {
         tone: "ok",
         title: stateText.sending(percentText),
@@ -95,7 +98,7 @@ function describeSentUpload({ file }: Upload): UploadDescription {
       stages: [1, 0, 0],
     };
   }
-  const { all, servedRegions } = regionsOf(file);
+  const { all, servedRegions } = regionCoverage(file);
   if (all.length === 0) return { tone: "warn", title: stateText.noRegions, stages: [1, 1, 0] };
   if (servedRegions.length === all.length) {
     return { tone: "ok", title: stateText.served(all.length), stages: [1, 1, 1] };

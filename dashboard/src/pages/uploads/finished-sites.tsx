@@ -1,11 +1,11 @@
 /** A "Visit site" link for each public website whose uploads have finished. */
 
 import type { Vault } from "@wcdn/client";
-import { useView } from "@/api/view";
+import { useViewFilter } from "@/api/view";
 import { inlineName } from "@/format/escape";
 import { siteUrl, VisitSite } from "@/pages/files/site";
 import { Notice } from "@/ui/notice";
-import { stageOf, type Upload } from "./upload";
+import { getUploadStage, type Upload } from "./upload";
 import { words } from "./words";
 
 interface Props {
@@ -14,12 +14,12 @@ interface Props {
 }
 
 export function FinishedSites({ vaults, uploads }: Props) {
-  const { region } = useView();
+  const { region } = useViewFilter();
   const sites = vaults.filter(({ site, access }) => site && access === "public");
   return sites.map(({ id, name }) => {
     const siteUploads = uploads.filter(({ vaultId }) => vaultId === id);
     const stored = siteUploads.flatMap(({ file }) => (file?.status === "certified" ? file : []));
-    const failed = siteUploads.filter((upload) => stageOf(upload) === "blocked").length;
+    const failed = siteUploads.filter((upload) => getUploadStage(upload) === "blocked").length;
     const url = siteUrl(stored, region);
     if (!url || stored.length + failed < siteUploads.length) return null;
     return (

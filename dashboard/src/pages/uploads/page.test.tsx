@@ -2,14 +2,14 @@ import { fireEvent, screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { mockFile } from "@/demo/fixtures";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 import { withoutTopFolder } from "./dropped";
-import { remove, useUploads } from "./queue";
-import { type Listener, setTransport, type Target } from "./send";
+import { removeUploads, useUploads } from "./queue";
+import { setTransport, type UploadListener, type UploadTarget } from "./send";
 import { loadUploads } from "./storage";
 
 /** What is being sent, for tests to decide how it ends. */
-const sending = new Map<string, Listener & { to: Target }>();
+const sending = new Map<string, UploadListener & { to: UploadTarget }>();
 const file = (name: string, text = "text") => new File([text], name, { lastModified: 7 });
 const inFolder = (path: string) =>
   Object.defineProperty(file(path.split("/").at(-1) ?? ""), "webkitRelativePath", { value: path });
@@ -18,7 +18,7 @@ const input = (pickerType: string) =>
 const states = () => useUploads.getState().uploads.map(({ state }) => state);
 
 beforeEach(() => {
-  remove(useUploads.getState().uploads.map(({ id }) => id));
+  removeUploads(useUploads.getState().uploads.map(({ id }) => id));
   sending.clear();
   setTransport({
     send(_, to, listener) {
@@ -32,7 +32,7 @@ beforeEach(() => {
 describe("the page of uploads", () => {
   it("sends four files at once, and follows each until every region has it", async () => {
     const hostile = '<b onclick="x">"\u202egnp.exe';
-    await visit("/uploads?vault=releases", {
+    await visitPage("/uploads?vault=releases", {
       getUpload: ({ id }) => ({ id, received: 4, file: mockFile(1, hostile, 4) }),
     });
     await waitFor(() => expect(input("files")).toBeTruthy());
@@ -51,7 +51,7 @@ describe("the page of uploads", () => {
   it("says what keeps a file from Walrus, offers no link to it, and asks on", async () => {
     const problem = "main takes no file as large as this";
     let isRaised = false;
-    await visit("/uploads?vault=releases", {
+    await visitPage("/uploads?vault=releases", {
       getUpload: ({ id }) => {
         const refused = { status: "received", served: [], problem, needsOperator: true };
         const more = isRaised ? {} : refused;
@@ -74,7 +74,7 @@ describe("the page of uploads", () => {
   it("retries a failed file, and then offers a signed URL first if its vault is not public", async () => {
     const talk = mockFile(1, "talk", 4, { vault: "talks" });
     let now = { ...talk, status: "failed" };
-    await visit("/uploads?vault=talks", {
+    await visitPage("/uploads?vault=talks", {
       getUpload: ({ id }) => ({ id, received: 4, file: now }),
       retryFile: () => {
         now = talk;
@@ -93,7 +93,7 @@ describe("the page of uploads", () => {
   });
 
   it("says why a file was refused, and tries again", async () => {
-    await visit("/uploads?vault=releases");
+    await visitPage("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), file("a.exe"));
     sending.get("a.exe")?.onError("refused", "files of this vault are no programs");
@@ -103,7 +103,7 @@ describe("the page of uploads", () => {
   });
 
   it("goes on after a pause, and with the same file after the page was loaded anew", async () => {
-    await visit("/uploads?vault=releases");
+    await visitPage("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());
     await userEvent.upload(input("files"), file("film"));
     sending.get("film")?.onUrl("/api/v1/uploads/upl_9");
@@ -125,7 +125,7 @@ describe("the page of uploads", () => {
   });
 
   it("takes what is dropped anywhere", async () => {
-    await visit("/uploads?vault=releases");
+    await visitPage("/uploads?vault=releases");
     await waitFor(() => expect(input("files")).toBeTruthy());
     const dataTransfer = { types: ["Files"], items: [], files: [file("dropped")] };
     fireEvent.dragOver(document.body, { dataTransfer });
@@ -135,7 +135,7 @@ describe("the page of uploads", () => {
   });
 
   it("leaves encrypted vaults to the terminal", async () => {
-    await visit("/uploads?vault=backups");
+    await visitPage("/uploads?vault=backups");
     await screen.findByText(/cannot encrypt files/);
     expect(screen.getByText(/wcdn upload --encrypt/).textContent).toContain("--vault=backups");
     const choose = screen.getByRole("button", { name: "Choose files" });
@@ -144,7 +144,7 @@ describe("the page of uploads", () => {
   });
 
   it("uploads a folder to the root of a website, then links to the site", async () => {
-    await visit("/uploads?vault=docs", {
+    await visitPage("/uploads?vault=docs", {
       getUpload: ({ id }) => ({ id, received: 4, file: mockFile(1, id, 4, { vault: "docs" }) }),
     });
     await screen.findByText(/Retention: 364 days \(26 epochs\)/);
@@ -164,7 +164,7 @@ describe("the page of uploads", () => {
   });
 
   it("keeps the folder's name in other vaults, unless the option is selected", async () => {
-    await visit("/uploads?vault=releases");
+    await visitPage("/uploads?vault=releases");
     const option = await screen.findByLabelText(/^Omit the uploaded folder's name/);
     await userEvent.upload(input("folder"), inFolder("dist/a"));
     await userEvent.click(option);
@@ -173,7 +173,7 @@ describe("the page of uploads", () => {
   });
 
   it("lists sensitive files before sending anything, and skips those not selected", async () => {
-    await visit("/uploads?vault=docs");
+    await visitPage("/uploads?vault=docs");
     await waitFor(() => expect(input("folder")).toBeTruthy());
     const paths = [".env", ".git/HEAD", ".git/refs/main", "ca.pem", "index.html"];
     await userEvent.upload(
@@ -191,7 +191,7 @@ describe("the page of uploads", () => {
   });
 
   it("checks a top folder whose name is not stored, and sends nothing on cancel", async () => {
-    await visit("/uploads?vault=docs");
+    await visitPage("/uploads?vault=docs");
     await waitFor(() => expect(input("folder")).toBeTruthy());
     await userEvent.upload(input("folder"), inFolder(".ssh/config"));
     const dialog = within(await screen.findByRole("dialog"));

@@ -5,7 +5,7 @@ import { Pause, Play, Upload as UploadIcon } from "lucide-react";
 import { useMemo, useState } from "react";
 import { useApiList } from "@/api/calls";
 import { useCanCall, useSession } from "@/api/session";
-import { bytes, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { Meter } from "@/ui/description-list";
@@ -16,11 +16,11 @@ import { EmptyState } from "@/ui/state-view";
 import { CopyLinks } from "./copy-links";
 import { FinishedSites } from "./finished-sites";
 import { useUploadPolling } from "./polling";
-import { pause, remove, resume, useUploads } from "./queue";
+import { pauseUploads, removeUploads, resumeUploads, useUploads } from "./queue";
 import { uploadsStatus } from "./status";
-import { Uploads } from "./table";
+import { UploadsTable } from "./table";
 import { UploadDestination } from "./target";
-import { type Stage, stageOf, type Upload } from "./upload";
+import { getUploadStage, type Upload, type UploadStage } from "./upload";
 import { words } from "./words";
 
 export function UploadsPage({ vault }: { vault?: string | undefined }) {
@@ -41,7 +41,7 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
         tone={tone}
         summary={summary}
         detail={detail}
-        actions={<Actions uploads={uploads} />}
+        actions={<QueueActions uploads={uploads} />}
       />
       {(!canList || vaults.items) && (
         <UploadDestination
@@ -51,12 +51,12 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
         />
       )}
       <FinishedSites vaults={vaults.items ?? []} uploads={uploads} />
-      <List uploads={uploads} />
+      <UploadQueuePanel uploads={uploads} />
     </>
   );
 }
 
-function Actions({ uploads }: { uploads: readonly Upload[] }) {
+function QueueActions({ uploads }: { uploads: readonly Upload[] }) {
   const idsOf = (...states: Upload["state"][]) =>
     uploads.filter(({ state }) => states.includes(state)).map(({ id }) => id);
   const active = idsOf("sending", "waiting");
@@ -65,12 +65,12 @@ function Actions({ uploads }: { uploads: readonly Upload[] }) {
   return (
     <>
       {active.length > 0 && (
-        <Button onClick={() => pause(active)}>
+        <Button onClick={() => pauseUploads(active)}>
           <Pause /> {words.pauseAll}
         </Button>
       )}
       {active.length === 0 && paused.length > 0 && (
-        <Button onClick={() => resume(paused)}>
+        <Button onClick={() => resumeUploads(paused)}>
           <Play /> {words.resumeAll}
         </Button>
       )}
@@ -79,12 +79,13 @@ function Actions({ uploads }: { uploads: readonly Upload[] }) {
   );
 }
 
-const STAGES: readonly Stage[] = ["active", "blocked", "served"];
+const STAGES: readonly UploadStage[] = ["active", "blocked", "served"];
 
-function List({ uploads }: { uploads: readonly Upload[] }) {
-  const [stage, setStage] = useState<Stage | "all">("all");
+function UploadQueuePanel({ uploads }: { uploads: readonly Upload[] }) {
+  const [stage, setStage] = useState<UploadStage | "all">("all");
   const visible = useMemo(
-    () => (stage === "all" ? uploads : uploads.filter((upload) => stageOf(upload) === stage)),
+    () =>
+      stage === "all" ? uploads : uploads.filter((upload) => getUploadStage(upload) === stage),
     [uploads, stage],
   );
   if (uploads.length === 0) {
@@ -100,9 +101,12 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
       </Panel>
     );
   }
-  const served = uploads.filter((upload) => stageOf(upload) === "served").map(({ id }) => id);
-  const countOf = (stage: Stage) => uploads.filter((upload) => stageOf(upload) === stage).length;
-  const name = (value: Stage | "all", count: number) => `${words.filters[value]} (${count})`;
+  const served = uploads
+    .filter((upload) => getUploadStage(upload) === "served")
+    .map(({ id }) => id);
+  const countOf = (stage: UploadStage) =>
+    uploads.filter((upload) => getUploadStage(upload) === stage).length;
+  const name = (value: UploadStage | "all", count: number) => `${words.filters[value]} (${count})`;
   return (
     <Panel
       title={words.fileCount(uploads.length)}
@@ -120,13 +124,13 @@ function List({ uploads }: { uploads: readonly Upload[] }) {
     >
       <TotalProgress uploads={uploads} />
       {visible.length > 0 ? (
-        <Uploads uploads={visible} />
+        <UploadsTable uploads={visible} />
       ) : (
         <PanelBody className="text-muted-foreground">{words.noMatches}</PanelBody>
       )}
       {served.length > 0 && (
         <footer className="border-t px-4 py-1.5 max-sm:px-3">
-          <Button kind="ghost" onClick={() => remove(served)}>
+          <Button kind="ghost" onClick={() => removeUploads(served)}>
             {words.removeServed}
           </Button>
         </footer>
@@ -144,8 +148,8 @@ function TotalProgress({ uploads }: { uploads: readonly Upload[] }) {
     sum((upload) => upload.perSecond),
   ];
   const [sentText, totalText] = words.sentOf(
-    formatQuantity(bytes(sent)),
-    formatQuantity(bytes(size)),
+    formatQuantity(byteQuantity(sent)),
+    formatQuantity(byteQuantity(size)),
   );
   return (
     <div className="border-b px-4 py-3 max-sm:px-3">
@@ -155,7 +159,7 @@ function TotalProgress({ uploads }: { uploads: readonly Upload[] }) {
           {totalText}
         </span>
         {perSecond > 0 && (
-          <span className="text-muted-foreground">{formatQuantity(bytes(perSecond))}/s</span>
+          <span className="text-muted-foreground">{formatQuantity(byteQuantity(perSecond))}/s</span>
         )}
       </p>
       <Meter label={words.progress} value={sent} max={size} />

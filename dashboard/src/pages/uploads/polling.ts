@@ -2,9 +2,9 @@
 
 import { ApiError } from "@wcdn/client";
 import { useEffect } from "react";
-import { request } from "@/api/calls";
-import { remove, updateUploads, useUploads } from "./queue";
-import { isDelayed, isFailedOrExpired, stageOf, type Upload } from "./upload";
+import { callApi } from "@/api/calls";
+import { removeUploads, updateUploads, useUploads } from "./queue";
+import { getUploadStage, isDelayed, isFailedOrExpired, type Upload } from "./upload";
 
 /** Maximum status requests per second, to stay within the key's per-minute rate limit. */
 const POLL_BATCH_SIZE = 4;
@@ -26,7 +26,7 @@ export function useUploadPolling(): void {
 function needsPolling(upload: Upload): boolean {
   const { state, url, file } = upload;
   if (state !== "sent" || url === undefined) return false;
-  return !file || (!isFailedOrExpired(file) && stageOf(upload) !== "served");
+  return !file || (!isFailedOrExpired(file) && getUploadStage(upload) !== "served");
 }
 
 /** Polls uploads in rotation, least recently polled first. */
@@ -54,11 +54,11 @@ async function fetchFileStatus(
 ): Promise<[string, Partial<Upload>][]> {
   const upload = url.split("/").at(-1) ?? "";
   try {
-    const { file } = await request("getUpload", { id: upload }, signal);
+    const { file } = await callApi("getUpload", { id: upload }, signal);
     return file ? [[id, { file }]] : [];
   } catch (error) {
     // The upload record has expired. Only the file remains, and the Files page shows it.
-    if (error instanceof ApiError && error.status === 404) remove([id]);
+    if (error instanceof ApiError && error.status === 404) removeUploads([id]);
     return [];
   }
 }

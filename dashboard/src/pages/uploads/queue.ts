@@ -4,7 +4,7 @@ import { create } from "zustand";
 import { useSession } from "@/api/session";
 import { transport } from "./send";
 import { loadUploads, type SavedUploads, saveUploads } from "./storage";
-import { addSample, type Sample, speed, type Upload } from "./upload";
+import { addSample, averageBytesPerSecond, type ProgressSample, type Upload } from "./upload";
 
 const MAX_CONCURRENT_UPLOADS = 4;
 
@@ -14,10 +14,10 @@ const PROGRESS_THROTTLE_MS = 250;
 export const useUploads = create<{ uploads: readonly Upload[] }>(() => ({ uploads: [] }));
 
 /** Files of unfinished uploads, by upload ID. They stay readable only until the page reloads. */
-const contents = new Map<string, File>();
+const filesByUploadId = new Map<string, File>();
 /** Abort functions of the active uploads, by upload ID. */
-const aborters = new Map<string, () => void>();
-const samples = new Map<string, Sample[]>();
+const abortByUploadId = new Map<string, () => void>();
+const progressSamples = new Map<string, ProgressSample[]>();
 /** The ID of the API key that owns the queue. */
 let owner: string | undefined;
 
@@ -28,18 +28,23 @@ export interface SelectedFile {
 }
 
 /** Adds files to the queue. A file that matches an upload interrupted by a reload resumes that upload. */
-export function add(selected: readonly SelectedFile[], vault: { id: string; name: string }): void {
+export function enqueueUploads(
+  selected: readonly SelectedFile[],
+  vault: { id: string; name: string },
+): void {
   const { uploads } = useUploads.getState();
   const lost = new Map(
-    uploads.filter(({ state }) => state === "lost").map((upload) => [fingerprint(upload), upload]),
+    uploads
+      .filter(({ state }) => state === "lost")
+      .map((upload) => [uploadFingerprint(upload), upload]),
   );
   const found = new Map<string, Partial<Upload>>();
   const started: Upload[] = [];
   for (const { file, name } of selected) {
     const { size, lastModified: modified } = file;
-    const existing = lost.get(fingerprint({ vaultId: vault.id, name, size, modified }));
+    const existing = lost.get(uploadFingerprint({ vaultId: vault.id, name, size, modified }));
     const id = existing?.id ?? crypto.randomUUID();
-    contents.set(id, file);
+    filesByUploadId.set(id, file);
     if (existing) found.set(id, { state: "waiting" });
     else {
       const target = { id, vaultId: vault.id, vault: vault.name, name, size, modified };
@@ -54,23 +59,23 @@ export function add(selected: readonly SelectedFile[], vault: { id: string; name
 /** Resumes an upload with a file that was chosen again. Returns false if it is a different file. */
 export function resumeWithFile({ id, size, modified }: Upload, file: File): boolean {
   if (file.size !== size || file.lastModified !== modified) return false;
-  contents.set(id, file);
-  resume([id]);
+  filesByUploadId.set(id, file);
+  resumeUploads([id]);
   return true;
 }
 
-export function pause(ids: readonly string[]): void {
-  for (const id of ids) stop(id);
+export function pauseUploads(ids: readonly string[]): void {
+  for (const id of ids) abortUpload(id);
   updateUploads(new Map(ids.map((id) => [id, { state: "paused", perSecond: 0 }])));
   startQueued();
 }
 
 /** Resumes paused uploads and retries failed ones. */
-export function resume(ids: readonly string[]): void {
+export function resumeUploads(ids: readonly string[]): void {
   const selected = new Set(ids);
   const parts = useUploads.getState().uploads.flatMap((upload): [string, Partial<Upload>][] => {
     if (!selected.has(upload.id)) return [];
-    const state = contents.has(upload.id) ? "waiting" : "lost";
+    const state = filesByUploadId.has(upload.id) ? "waiting" : "lost";
     // A file that was uploaded but never stored must be sent again from the start.
     const restart = upload.state === "sent" && { url: undefined, file: undefined, sent: 0 };
     return [[upload.id, { state, problem: undefined, ...restart }]];
@@ -80,13 +85,13 @@ export function resume(ids: readonly string[]): void {
 }
 
 /** Removes uploads from the list. Partial uploads are deleted on the server, and finished files are kept. */
-export function remove(ids: readonly string[]): void {
+export function removeUploads(ids: readonly string[]): void {
   const removedIds = new Set(ids);
   const { uploads } = useUploads.getState();
   for (const { id, state, url } of uploads) {
     if (!removedIds.has(id)) continue;
-    stop(id);
-    contents.delete(id);
+    abortUpload(id);
+    filesByUploadId.delete(id);
     // If this request fails, the partial upload expires after a day.
     if (url && state !== "sent") transport.terminate(url).catch(() => undefined);
   }
@@ -107,80 +112,80 @@ export function updateUploads(parts: ReadonlyMap<string, Partial<Upload>>): void
 /** Starts queued uploads, up to the concurrency limit. */
 function startQueued(): void {
   for (const upload of useUploads.getState().uploads) {
-    if (aborters.size >= MAX_CONCURRENT_UPLOADS) return;
+    if (abortByUploadId.size >= MAX_CONCURRENT_UPLOADS) return;
     if (upload.state === "waiting") startUpload(upload);
   }
 }
 
 function startUpload(upload: Upload): void {
   const { id, size } = upload;
-  const file = contents.get(id);
+  const file = filesByUploadId.get(id);
   if (!file) {
     updateUploads(new Map([[id, { state: "lost" }]]));
     return;
   }
   const finish = (part: Partial<Upload>) => {
-    stop(id);
+    abortUpload(id);
     updateUploads(new Map([[id, { perSecond: 0, ...part }]]));
     startQueued();
   };
   updateUploads(new Map([[id, { state: "sending" }]]));
   // Register a placeholder first, because `send` may report a rejection before it returns.
-  aborters.set(id, () => {});
+  abortByUploadId.set(id, () => {});
   const abort = transport.send(file, upload, {
     onUrl: (url) => updateUploads(new Map([[id, { url }]])),
     onProgress: (sent) => recordProgress(id, sent),
     onSuccess: () => {
-      contents.delete(id);
+      filesByUploadId.delete(id);
       finish({ state: "sent", sent: size });
     },
     onError: (state, problem) => finish({ state, problem }),
   });
-  if (aborters.has(id)) aborters.set(id, abort);
+  if (abortByUploadId.has(id)) abortByUploadId.set(id, abort);
 }
 
-function stop(id: string): void {
-  aborters.get(id)?.();
-  aborters.delete(id);
-  samples.delete(id);
+function abortUpload(id: string): void {
+  abortByUploadId.get(id)?.();
+  abortByUploadId.delete(id);
+  progressSamples.delete(id);
 }
 
 const pendingProgress = new Map<string, Partial<Upload>>();
 
 function recordProgress(id: string, sent: number): void {
-  const existing = addSample(samples.get(id) ?? [], { at: Date.now(), sent });
-  samples.set(id, existing);
+  const existing = addSample(progressSamples.get(id) ?? [], { at: Date.now(), sent });
+  progressSamples.set(id, existing);
   if (pendingProgress.size === 0) {
     setTimeout(() => {
       // Discard stale progress of uploads that have ended in the meantime.
-      const parts = [...pendingProgress].filter(([id]) => aborters.has(id));
+      const parts = [...pendingProgress].filter(([id]) => abortByUploadId.has(id));
       pendingProgress.clear();
       updateUploads(new Map(parts));
     }, PROGRESS_THROTTLE_MS);
   }
-  pendingProgress.set(id, { sent, perSecond: speed(existing) });
+  pendingProgress.set(id, { sent, perSecond: averageBytesPerSecond(existing) });
 }
 
-function fingerprint(value: Pick<Upload, "vaultId" | "name" | "size" | "modified">): string {
+function uploadFingerprint(value: Pick<Upload, "vaultId" | "name" | "size" | "modified">): string {
   return JSON.stringify([value.vaultId, value.size, value.modified, value.name]);
 }
 
 /** Switches the queue to another API key, which must neither see nor pay for the previous key's uploads. */
-function setOwner(key: string | undefined): void {
+function setQueueOwner(key: string | undefined): void {
   if (key === owner) return;
-  for (const id of aborters.keys()) stop(id);
-  contents.clear();
+  for (const id of abortByUploadId.keys()) abortUpload(id);
+  filesByUploadId.clear();
   owner = key;
   useUploads.setState({ uploads: key ? loadUploads(key) : [] });
 }
 
-setOwner(useSession.getState().key?.id);
-useSession.subscribe(({ key }) => setOwner(key?.id));
+setQueueOwner(useSession.getState().key?.id);
+useSession.subscribe(({ key }) => setQueueOwner(key?.id));
 
 useUploads.subscribe(({ uploads }) => {
   if (owner) saveUploads({ owner, uploads } satisfies SavedUploads);
 });
 
 window.addEventListener("beforeunload", (event) => {
-  if (aborters.size > 0) event.preventDefault();
+  if (abortByUploadId.size > 0) event.preventDefault();
 });

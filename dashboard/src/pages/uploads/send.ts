@@ -4,7 +4,7 @@ import { DetailedError, Upload as Tus } from "tus-js-client";
 import { storedKey } from "@/api/session";
 
 /** Callbacks for the events of one upload. */
-export interface Listener {
+export interface UploadListener {
   /** Called with the URL at which the upload can be resumed. */
   onUrl: (url: string) => void;
   onProgress: (sent: number) => void;
@@ -13,15 +13,15 @@ export interface Listener {
   onError: (state: "refused" | "broken", problem: string) => void;
 }
 
-export interface Target {
+export interface UploadTarget {
   vaultId: string;
   name: string;
   url?: string | undefined;
 }
 
-export interface Transport {
+export interface UploadTransport {
   /** Starts or resumes an upload, and returns a function that aborts it. */
-  send: (file: File, to: Target, listener: Listener) => () => void;
+  send: (file: File, to: UploadTarget, listener: UploadListener) => () => void;
   /** Deletes a partial upload from the control plane. */
   terminate: (url: string) => Promise<void>;
 }
@@ -32,13 +32,13 @@ const CHUNK_BYTES = 48 * 1024 * 1024;
 /** Retry delays. They total one minute, which is longer than a control plane restart. */
 const RETRY_DELAYS_MS = [500, 1_000, 3_000, 5_000, 10_000, 20_000, 20_000];
 
-const tus: Transport = {
+const tusTransport: UploadTransport = {
   send(file, { vaultId, name, url }, listener) {
     const upload: Tus = new Tus(file, {
       endpoint: `${location.origin}/api/v1/uploads`,
       uploadUrl: url ?? null,
       metadata: { vault: vaultId, filename: name },
-      headers: headers(),
+      headers: authHeaders(),
       chunkSize: CHUNK_BYTES,
       retryDelays: RETRY_DELAYS_MS,
       // The dashboard stores each file's resume URL itself.
@@ -56,17 +56,17 @@ const tus: Transport = {
     upload.start();
     return () => void upload.abort();
   },
-  terminate: (url) => Tus.terminate(url, { headers: headers(), retryDelays: null }),
+  terminate: (url) => Tus.terminate(url, { headers: authHeaders(), retryDelays: null }),
 };
 
 /** The active upload transport. Demos and tests replace it with a simulator. */
-export let transport = tus;
+export let transport = tusTransport;
 
-export function setTransport(replacement: Transport): void {
+export function setTransport(replacement: UploadTransport): void {
   transport = replacement;
 }
 
-function headers(): Record<string, string> {
+function authHeaders(): Record<string, string> {
   return { "X-API-Key": storedKey() ?? "" };
 }
 

@@ -5,18 +5,18 @@ import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { Dialog } from "@/ui/dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
-import { add, type SelectedFile } from "./queue";
-import type { Finding } from "./sensitive";
+import { enqueueUploads, type SelectedFile } from "./queue";
+import type { SensitivePath } from "./sensitive";
 import { words } from "./words";
 
-export interface Selection {
+export interface UploadSelection {
   id: string;
   vault: { id: string; name: string };
-  files: (SelectedFile & { finding: Finding | undefined })[];
+  files: (SelectedFile & { finding: SensitivePath | undefined })[];
 }
 
 interface Props {
-  selection: Selection;
+  selection: UploadSelection;
   close: () => void;
 }
 
@@ -28,7 +28,7 @@ export function SensitiveDialog({ selection: { vault, files }, close }: Props) {
   );
   const accepted = files.filter(({ finding }) => !finding || included.includes(finding.path));
   const upload = () => {
-    add(accepted, vault);
+    enqueueUploads(accepted, vault);
     close();
   };
   const actions = (

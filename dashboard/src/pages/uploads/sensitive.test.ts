@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import cli from "../../../../cli/src/commands/upload/sensitive.rs?raw";
-import { FILES, FOLDERS, findSensitive } from "./sensitive";
+import { findSensitive, SENSITIVE_FILES, SENSITIVE_FOLDERS } from "./sensitive";
 
 it.each([
   [".env", ".env", "environment"],
@@ -24,8 +24,9 @@ it("has the same patterns as the CLI", () => {
     const lists = table.slice(table.indexOf("=")).match(/&\[[^\]]*\]/g) ?? [];
     return lists.flatMap((list) => list.split('"').filter((_, at) => at % 2 === 1));
   };
-  const ours = (patterns: typeof FILES) => patterns.flatMap(([, names]) => names.split(" "));
-  expect(ours(FOLDERS)).toEqual(cliNames("FOLDERS"));
+  const ours = (patterns: typeof SENSITIVE_FILES) =>
+    patterns.flatMap(([, names]) => names.split(" "));
+  expect(ours(SENSITIVE_FOLDERS)).toEqual(cliNames("FOLDERS"));
   // The CLI checks for this extension outside its table.
-  expect(ours(FILES)).toEqual([...cliNames("FILES"), "*.pem"]);
+  expect(ours(SENSITIVE_FILES)).toEqual([...cliNames("FILES"), "*.pem"]);
 });

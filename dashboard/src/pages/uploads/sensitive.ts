@@ -1,18 +1,19 @@
 /** Recognizes files that were probably not meant to be published, by name. */
 
-export type Reason = "environment" | "versionControl" | "key" | "credentials" | "history";
+export type SensitiveCategory =
+  "environment" | "versionControl" | "key" | "credentials" | "history";
 
 /** Space-separated names. A leading or trailing `*` matches any text. */
-type Patterns = readonly (readonly [Reason, string])[];
+type NamePatterns = readonly (readonly [SensitiveCategory, string])[];
 
 // Both lists mirror cli/src/commands/upload/sensitive.rs. A test compares them.
-export const FOLDERS: Patterns = [
+export const SENSITIVE_FOLDERS: NamePatterns = [
   ["environment", ".env*"],
   ["versionControl", ".git .hg .svn .bzr .jj"],
   ["credentials", ".ssh .aws .azure .gnupg .kube .docker .sui .terraform"],
 ];
 
-export const FILES: Patterns = [
+export const SENSITIVE_FILES: NamePatterns = [
   ["environment", ".env* *.env .dev.vars"],
   ["versionControl", ".git"],
   ["key", "id_rsa* id_dsa* id_ecdsa* id_ed25519* *.key *.ppk *.p8 *.p12 *.pfx *.jks *.keystore"],
@@ -25,25 +26,28 @@ export const FILES: Patterns = [
   ["key", "*.pem"],
 ];
 
-export interface Finding {
+export interface SensitivePath {
   /** The sensitive folder, ending in "/", or else the file's whole path. */
   path: string;
-  reason: Reason;
+  reason: SensitiveCategory;
 }
 
-export function findSensitive(path: string): Finding | undefined {
+export function findSensitive(path: string): SensitivePath | undefined {
   const folders = path.split("/");
   const name = folders.pop()?.toLowerCase() ?? "";
   for (const [index, folder] of folders.entries()) {
-    const reason = reasonFor(FOLDERS, folder.toLowerCase());
+    const reason = matchSensitiveCategory(SENSITIVE_FOLDERS, folder.toLowerCase());
     if (reason) return { path: `${folders.slice(0, index + 1).join("/")}/`, reason };
   }
-  const reason = reasonFor(FILES, name);
+  const reason = matchSensitiveCategory(SENSITIVE_FILES, name);
   const isPublicKey = reason === "key" && name.endsWith(".pub");
   return reason && !isPublicKey ? { path, reason } : undefined;
 }
 
-function reasonFor(patterns: Patterns, name: string): Reason | undefined {
+function matchSensitiveCategory(
+  patterns: NamePatterns,
+  name: string,
+): SensitiveCategory | undefined {
   const matches = (pattern: string) => {
     if (pattern.startsWith("*")) return name.endsWith(pattern.slice(1));
     return pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : name === pattern;

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { mockFile } from "@/demo/fixtures";
 import { describeStoreProblem, describeUpload } from "./describe-upload";
 import { uploadsStatus } from "./status";
-import { addSample, speed, type Upload } from "./upload";
+import { addSample, averageBytesPerSecond, type Upload } from "./upload";
 
 const upload = (part: Partial<Upload>): Upload => ({
   id: crypto.randomUUID(),
@@ -100,7 +100,7 @@ describe("an upload", () => {
       at: 22_000,
       sent: 1_100,
     });
-    expect(speed(late)).toBe(500);
-    expect(speed(early)).toBe(0);
+    expect(averageBytesPerSecond(late)).toBe(500);
+    expect(averageBytesPerSecond(early)).toBe(0);
   });
 });

@@ -2,17 +2,19 @@
 
 import { formatDuration } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
-import { secondsLeft, stageOf, type Upload } from "./upload";
+import { getUploadStage, secondsLeft, type Upload } from "./upload";
 import { words } from "./words";
 
 const { statusText } = words;
 
 export function uploadsStatus(uploads: readonly Upload[]): PageStatus {
   const countOf = (is: (upload: Upload) => boolean) => uploads.filter(is).length;
-  const attentionCount = countOf((upload) => stageOf(upload) === "blocked");
+  const attentionCount = countOf((upload) => getUploadStage(upload) === "blocked");
   const sending = countOf(({ state }) => state === "sending" || state === "waiting");
   const paused = countOf(({ state }) => state === "paused");
-  const active = countOf((upload) => upload.state === "sent" && stageOf(upload) === "active");
+  const active = countOf(
+    (upload) => upload.state === "sent" && getUploadStage(upload) === "active",
+  );
   if (uploads.length === 0) return { tone: "ok", summary: statusText.idle };
   const left = secondsLeft(uploads);
   const parts = [

@@ -19,7 +19,7 @@ let waiting: SavedUploads | undefined;
 
 /** Saves the uploads after a short delay, batching any changes made in the meantime. */
 export function saveUploads(uploads: SavedUploads): void {
-  if (!waiting) setTimeout(write, SAVE_DELAY_MS);
+  if (!waiting) setTimeout(flushSavedUploads, SAVE_DELAY_MS);
   waiting = uploads;
 }
 
@@ -39,7 +39,7 @@ export function loadUploads(owner: string): Upload[] {
   }
 }
 
-function write(): void {
+function flushSavedUploads(): void {
   if (!waiting) return;
   const { owner, uploads } = waiting;
   waiting = undefined;
@@ -52,4 +52,4 @@ function write(): void {
   }
 }
 
-window.addEventListener("pagehide", write);
+window.addEventListener("pagehide", flushSavedUploads);

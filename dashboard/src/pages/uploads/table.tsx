@@ -3,7 +3,7 @@
 import { CircleDashed, FileUp, Pause, Play, RotateCw, X } from "lucide-react";
 import { useMemo } from "react";
 import { escapeInvisible } from "@/format/escape";
-import { bytes, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { RetryButton } from "@/pages/files/retry";
 import { splitPath } from "@/pages/files/split-path";
 import { Badge } from "@/ui/badge";
@@ -15,17 +15,17 @@ import { UntrustedText } from "@/ui/untrusted-text";
 import { ChooseButton } from "./choose";
 import { CopyLinks } from "./copy-links";
 import { describeUpload } from "./describe-upload";
-import { pause, remove, resume, resumeWithFile, updateUploads } from "./queue";
-import { isFailedOrExpired, stageOf, type Upload } from "./upload";
+import { pauseUploads, removeUploads, resumeUploads, resumeWithFile, updateUploads } from "./queue";
+import { getUploadStage, isFailedOrExpired, type Upload } from "./upload";
 import { words } from "./words";
 
 /** Class that hides a button's label in narrow panels, leaving only its icon. */
 const LABEL_CLASS = "@max-[480px]:sr-only";
 
 const getId = ({ id }: Upload) => id;
-const needsAttention = (upload: Upload) => stageOf(upload) === "blocked";
+const needsAttention = (upload: Upload) => getUploadStage(upload) === "blocked";
 
-export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
+export function UploadsTable({ uploads }: { uploads: readonly Upload[] }) {
   const columns = useMemo(
     (): Column<Upload>[] => [
       {
@@ -55,7 +55,7 @@ export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
         isNumeric: true,
         hidePriority: 2,
         sortKey: ({ size }) => size,
-        cell: ({ size }) => formatQuantity(bytes(size)),
+        cell: ({ size }) => formatQuantity(byteQuantity(size)),
       },
       {
         id: "way",
@@ -67,13 +67,13 @@ export function Uploads({ uploads }: { uploads: readonly Upload[] }) {
         id: "state",
         header: words.state,
         width: "34%",
-        cell: (upload) => <State upload={upload} />,
+        cell: (upload) => <UploadStateCell upload={upload} />,
       },
       {
         id: "actions",
         header: "",
         isNumeric: true,
-        cell: (upload) => <Actions upload={upload} />,
+        cell: (upload) => <UploadRowActions upload={upload} />,
       },
     ],
     [],
@@ -107,7 +107,7 @@ function StageProgress({ upload }: { upload: Upload }) {
   );
 }
 
-function State({ upload }: { upload: Upload }) {
+function UploadStateCell({ upload }: { upload: Upload }) {
   const { tone, title, detail, isBusy } = describeUpload(upload);
   const icon =
     upload.state === "paused"
@@ -129,7 +129,7 @@ function State({ upload }: { upload: Upload }) {
   );
 }
 
-function Actions({ upload }: { upload: Upload }) {
+function UploadRowActions({ upload }: { upload: Upload }) {
   const { id, state, file, name } = upload;
   const selected = (file: File | undefined) => {
     if (file && !resumeWithFile(upload, file))
@@ -139,12 +139,12 @@ function Actions({ upload }: { upload: Upload }) {
   return (
     <div className="flex items-center justify-end gap-1">
       {(state === "sending" || state === "waiting") && (
-        <Button kind="ghost" onClick={() => pause([id])}>
+        <Button kind="ghost" onClick={() => pauseUploads([id])}>
           <Pause /> <span className={LABEL_CLASS}>{words.pause}</span>
         </Button>
       )}
       {state === "paused" && (
-        <Button onClick={() => resume([id])}>
+        <Button onClick={() => resumeUploads([id])}>
           <Play /> <span className={LABEL_CLASS}>{words.resume}</span>
         </Button>
       )}
@@ -157,7 +157,7 @@ function Actions({ upload }: { upload: Upload }) {
         </ChooseButton>
       )}
       {(state === "refused" || state === "broken") && (
-        <Button onClick={() => resume([id])}>
+        <Button onClick={() => resumeUploads([id])}>
           <RotateCw /> <span className={LABEL_CLASS}>{words.tryAgain}</span>
         </Button>
       )}
@@ -167,7 +167,12 @@ function Actions({ upload }: { upload: Upload }) {
         </CopyLinks>
       )}
       {(needsAttention(upload) || state === "paused") && (
-        <Button kind="ghost" size="icon" aria-label={words.remove} onClick={() => remove([id])}>
+        <Button
+          kind="ghost"
+          size="icon"
+          aria-label={words.remove}
+          onClick={() => removeUploads([id])}
+        >
           <X />
         </Button>
       )}

@@ -6,8 +6,8 @@ import { FileUp } from "lucide-react";
 import { useState } from "react";
 import { escapeInvisible } from "@/format/escape";
 import { shellQuote } from "@/format/shell";
-import { Retention } from "@/pages/files/retention";
-import { button } from "@/ui/button";
+import { RetentionPeriod } from "@/pages/files/retention";
+import { buttonVariants } from "@/ui/button";
 import { CopyLine } from "@/ui/copy";
 import { Input, Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
@@ -15,9 +15,9 @@ import { Notice } from "@/ui/notice";
 import { ChooseButton } from "./choose";
 import { DropAnywhere } from "./drop";
 import { withoutTopFolder } from "./dropped";
-import { add, type SelectedFile } from "./queue";
+import { enqueueUploads, type SelectedFile } from "./queue";
 import { findSensitive } from "./sensitive";
-import { type Selection, SensitiveDialog } from "./sensitive-dialog";
+import { SensitiveDialog, type UploadSelection } from "./sensitive-dialog";
 import { words } from "./words";
 
 interface Props {
@@ -39,7 +39,7 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   const [choices, setChoices] = useState<ReadonlyMap<string | undefined, boolean>>(new Map());
   const isContentsOnly = choices.get(vault?.id) ?? listedVault?.site ?? false;
   const inFolder = (name: string) => (path ? `${path}/${name}` : name);
-  const [unconfirmed, setUnconfirmed] = useState<readonly Selection[]>([]);
+  const [unconfirmed, setUnconfirmed] = useState<readonly UploadSelection[]>([]);
   const onFiles = (picked: SelectedFile[]) => {
     if (!vault) return;
     // The local path is checked, because the top folder may itself be sensitive.
@@ -47,7 +47,7 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
     const files = (isContentsOnly ? withoutTopFolder(picked) : picked).map(
       ({ file, name }, index) => ({ file, name: inFolder(name), finding: findings[index] }),
     );
-    if (!findings.some(Boolean)) return add(files, vault);
+    if (!findings.some(Boolean)) return enqueueUploads(files, vault);
     const selection = { id: crypto.randomUUID(), vault, files };
     setUnconfirmed((earlier) => [...earlier, selection]);
   };
@@ -141,7 +141,7 @@ function StorageTerms({ vault: { epochs, renew, backend } }: { vault: Vault }) {
     <p className="basis-full text-xs text-muted-foreground">
       {!backend && (
         <>
-          {words.retention} <Retention epochs={epochs} />.{" "}
+          {words.retention} <RetentionPeriod epochs={epochs} />.{" "}
           {renew ? words.renewed : words.notRenewed}{" "}
         </>
       )}
@@ -154,7 +154,7 @@ function NoVaults() {
   return (
     <Notice
       action={
-        <Link to="/files" hash="new-vault" className={button()}>
+        <Link to="/files" hash="new-vault" className={buttonVariants()}>
           {words.createVault}
         </Link>
       }

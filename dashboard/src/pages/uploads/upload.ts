@@ -31,9 +31,9 @@ export interface Upload {
 }
 
 /** An upload's overall stage, which shows whether it will finish without the user's help. */
-export type Stage = "active" | "blocked" | "served";
+export type UploadStage = "active" | "blocked" | "served";
 
-export function stageOf({ state, file }: Upload): Stage {
+export function getUploadStage({ state, file }: Upload): UploadStage {
   if (state === "lost" || state === "refused" || state === "broken") return "blocked";
   if (file && (isStalled(file) || isFailedOrExpired(file))) return "blocked";
   return state === "sent" && file && isServed(file) ? "served" : "active";
@@ -55,13 +55,16 @@ export function isFailedOrExpired({ status }: Stored): boolean {
 }
 
 /** Returns the regions that should serve the file, and those that have fetched it. */
-export function regionsOf({ urls, served }: Stored): { all: string[]; servedRegions: string[] } {
+export function regionCoverage({ urls, served }: Stored): {
+  all: string[];
+  servedRegions: string[];
+} {
   const all = Object.keys(urls).sort();
   return { all, servedRegions: all.filter((region) => served.includes(region)) };
 }
 
 function isServed(file: Stored): boolean {
-  const { all, servedRegions } = regionsOf(file);
+  const { all, servedRegions } = regionCoverage(file);
   return file.status === "certified" && servedRegions.length === all.length;
 }
 
@@ -74,7 +77,7 @@ export function secondsLeft(uploads: readonly Upload[]): number | undefined {
 }
 
 /** The number of bytes sent at a point in time. */
-export interface Sample {
+export interface ProgressSample {
   at: number;
   sent: number;
 }
@@ -82,12 +85,15 @@ export interface Sample {
 const SPEED_WINDOW_MS = 8_000;
 
 /** Appends a sample, and drops those outside the averaging window. */
-export function addSample(samples: readonly Sample[], sample: Sample): Sample[] {
+export function addSample(
+  samples: readonly ProgressSample[],
+  sample: ProgressSample,
+): ProgressSample[] {
   return [...samples.filter(({ at }) => sample.at - at < SPEED_WINDOW_MS), sample];
 }
 
 /** Returns the average speed in bytes per second. */
-export function speed(samples: readonly Sample[]): number {
+export function averageBytesPerSecond(samples: readonly ProgressSample[]): number {
   const [first, last] = [samples[0], samples.at(-1)];
   if (!first || !last || last.at <= first.at) return 0;
   return Math.max(0, ((last.sent - first.sent) * 1_000) / (last.at - first.at));

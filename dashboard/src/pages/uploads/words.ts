@@ -1,10 +1,10 @@
 /** Text of the Uploads page. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const files = (count: number) => plural(count, "1 file", "# files");
+const formatFileCount = (count: number) => plural(count, "1 file", "# files");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     uploadTo: "Upload to",
     vault: "Vault",
@@ -43,13 +43,13 @@ export const words = translated({
       },
       cancel: "Cancel",
       upload: (count: number, skipped: number) =>
-        `Upload ${files(count)}${skipped > 0 ? `, skip ${files(skipped)}` : ""}`,
+        `Upload ${formatFileCount(count)}${skipped > 0 ? `, skip ${formatFileCount(skipped)}` : ""}`,
     },
     siteUploaded: (vault: string) => `The upload to website ${vault} has finished.`,
     siteIncomplete: (vault: string, count: number) =>
-      `Website ${vault} is incomplete: ${files(count)} could not be uploaded.`,
+      `Website ${vault} is incomplete: ${formatFileCount(count)} could not be uploaded.`,
     uploads: "Uploads",
-    fileCount: files,
+    fileCount: formatFileCount,
     sentOf: (sent: string, all: string) => [sent, ` of ${all} uploaded`] as const,
     progress: "Upload progress",
     filters: {
@@ -113,17 +113,17 @@ export const words = translated({
     },
     statusText: {
       idle: "No uploads in progress",
-      uploading: (count: number) => `${files(count)} uploading`,
+      uploading: (count: number) => `${formatFileCount(count)} uploading`,
       timeLeft: (duration: string) => `about ${duration} left`,
       keepOpen: "Keep this tab open until the uploads finish.",
-      paused: (count: number) => `${files(count)} paused`,
+      paused: (count: number) => `${formatFileCount(count)} paused`,
       pausedDetail: "Paused uploads resume where they stopped, even after a page reload.",
-      processing: (count: number) => `${files(count)} processing`,
+      processing: (count: number) => `${formatFileCount(count)} processing`,
       processingDetail:
         "You can close this tab. The server stores the files on Walrus and distributes them to every region.",
       needAttention: (count: number) =>
         plural(count, "1 file needs attention", "# files need attention"),
-      served: (count: number) => `${files(count)} uploaded and served in every region`,
+      served: (count: number) => `${formatFileCount(count)} uploaded and served in every region`,
     },
   },
 });

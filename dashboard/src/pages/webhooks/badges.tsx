@@ -2,10 +2,10 @@
 
 import { Send } from "lucide-react";
 import { Badge } from "@/ui/badge";
-import type { State } from "./status";
+import type { WebhookState } from "./status";
 import { words } from "./words";
 
-export function StateBadge({ state }: { state: State }) {
+export function StateBadge({ state }: { state: WebhookState }) {
   if (state === "off") return <span className="text-muted-foreground">{words.states.off}</span>;
   return <Badge tone={state === "on" ? "ok" : "warn"}>{words.states[state]}</Badge>;
 }

@@ -3,7 +3,7 @@
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { inlineName } from "@/format/escape";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { fieldErrors } from "@/pages/keys/draft";
 import { Field, Input } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
@@ -44,7 +44,7 @@ export function CreateHookDialog({ close }: { close: () => void }) {
       onSubmit={submit}
       mutation={create}
       isReady={name.trim() !== ""}
-      command={wcdn("hooks create", [name.trim() || "NAME"], { all, force })}
+      command={wcdnCommand("hooks create", [name.trim() || "NAME"], { all, force })}
     >
       <p>{hooks.explanation}</p>
       <Field label={form.name} hint={form.nameHint} problem={fieldErrors(create.error).name}>

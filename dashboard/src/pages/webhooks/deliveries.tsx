@@ -17,7 +17,7 @@ import { words } from "./words";
 const { deliveries } = words;
 const { columns } = deliveries;
 
-type Progress = Exclude<keyof typeof deliveries.filters, "all">;
+type DeliveryState = Exclude<keyof typeof deliveries.filters, "all">;
 
 const COLUMNS: readonly Column<Delivery>[] = [
   {
@@ -56,8 +56,8 @@ interface Props {
   open: (id: string | undefined) => void;
 }
 
-export function Deliveries({ webhook, openId, open }: Props) {
-  const [stateFilter, setStateFilter] = useState<Progress | "all">("all");
+export function DeliveriesPanel({ webhook, openId, open }: Props) {
+  const [stateFilter, setStateFilter] = useState<DeliveryState | "all">("all");
   const progress = stateFilter === "all" ? {} : { progress: stateFilter };
   const list = useApiList("listDeliveries", { id: webhook, ...progress }, { pollSeconds: 10 });
   const selected = list.items?.find(({ id }) => id === openId);
@@ -69,7 +69,7 @@ export function Deliveries({ webhook, openId, open }: Props) {
           label={deliveries.progress}
           value={stateFilter}
           onChange={setStateFilter}
-          options={Object.entries(deliveries.filters) as [Progress | "all", string][]}
+          options={Object.entries(deliveries.filters) as [DeliveryState | "all", string][]}
         />
       }
     >

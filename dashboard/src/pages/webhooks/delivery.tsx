@@ -5,7 +5,7 @@ import type { ReactNode } from "react";
 import { useApiMutation } from "@/api/calls";
 import { escapeInvisible, inlineName } from "@/format/escape";
 import { Button } from "@/ui/button";
-import { CopyButton, Id } from "@/ui/copy";
+import { CopyableId, CopyButton } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Dialog } from "@/ui/dialog";
 import { UntrustedText } from "@/ui/untrusted-text";
@@ -41,11 +41,11 @@ export function DeliveryDialog({ delivery, close }: { delivery: Delivery; close:
     <Dialog isOpen wide close={close} title={inlineName(event)} actions={actions}>
       <DescriptionList
         items={[
-          ["webhook-id", <Id key="id" value={id} showFull />],
-          [words.columns.state, badge(state)],
+          ["webhook-id", <CopyableId key="id" value={id} showFull />],
+          [words.columns.state, renderStateBadge(state)],
           [deliveries.attempts, delivery.tries],
-          [deliveries.columns.lastAttempt, time(delivery.triedAt)],
-          [deliveries.next, time(delivery.nextTryAt)],
+          [deliveries.columns.lastAttempt, renderTime(delivery.triedAt)],
+          [deliveries.next, renderTime(delivery.nextTryAt)],
         ]}
       />
       <BodySection title={deliveries.request} copyText={sent}>
@@ -63,11 +63,11 @@ export function DeliveryDialog({ delivery, close }: { delivery: Delivery; close:
   );
 }
 
-function badge(state: string): ReactNode {
+function renderStateBadge(state: string): ReactNode {
   return <ProgressBadge value={state} />;
 }
 
-function time(at: string | null | undefined): ReactNode {
+function renderTime(at: string | null | undefined): ReactNode {
   return at ? <Time at={at} /> : undefined;
 }
 

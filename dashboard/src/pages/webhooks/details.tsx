@@ -16,7 +16,7 @@ import { StateBadge } from "./badges";
 import { DeleteWebhook } from "./delete";
 import { WebhookForm } from "./form";
 import { RotateSecret } from "./rotate";
-import { stateOf } from "./status";
+import { getWebhookState } from "./status";
 import { words } from "./words";
 
 interface Props {
@@ -57,7 +57,7 @@ export function WebhookDetails({ webhook, close, openDelivery }: Props) {
   return (
     <Panel
       title={<UntrustedText truncate="lines" text={name} />}
-      note={<StateBadge state={stateOf(webhook)} />}
+      note={<StateBadge state={getWebhookState(webhook)} />}
       aside={<CloseButton close={close} />}
     >
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-4">
@@ -68,7 +68,7 @@ export function WebhookDetails({ webhook, close, openDelivery }: Props) {
             {test.action}
           </Button>
           <Button
-            kind={stateOf(webhook) === "disabled" ? "primary" : "default"}
+            kind={getWebhookState(webhook) === "disabled" ? "primary" : "default"}
             disabled={change.isPending}
             onClick={() => change.mutate({ id, body: { enabled: !webhook.enabled } })}
           >
@@ -96,7 +96,7 @@ function toggleLabel({ enabled, waiting }: Webhook): string {
 }
 
 function DisabledNotice({ webhook }: { webhook: Webhook }) {
-  const state = stateOf(webhook);
+  const state = getWebhookState(webhook);
   if (state === "off") return <Notice>{words.off}</Notice>;
   if (state !== "disabled") return null;
   return (
@@ -114,10 +114,10 @@ function AboutWebhook({ webhook }: { webhook: Webhook }) {
         [propertiesText.url, renderList([url])],
         [propertiesText.events, renderList(events, propertiesText.allEvents)],
         [propertiesText.vaults, renderList(vaults, propertiesText.allVaults)],
-        [propertiesText.success, time(webhook.lastSuccessAt) ?? words.never],
+        [propertiesText.success, renderTime(webhook.lastSuccessAt) ?? words.never],
         [propertiesText.failures, failures > 0 ? formatInteger(failures) : undefined],
         [propertiesText.waiting, formatInteger(waiting)],
-        [propertiesText.created, time(webhook.createdAt, propertiesText.by(createdBy))],
+        [propertiesText.created, renderTime(webhook.createdAt, propertiesText.by(createdBy))],
       ]}
     />
   );
@@ -128,7 +128,7 @@ function renderList(values: readonly string[], none = ""): ReactNode {
   return values.map((value) => <UntrustedText key={value} text={value} className="block" />);
 }
 
-function time(at: string | null | undefined, suffix = ""): ReactNode {
+function renderTime(at: string | null | undefined, suffix = ""): ReactNode {
   if (!at) return undefined;
   return (
     <>

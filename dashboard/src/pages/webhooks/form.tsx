@@ -5,7 +5,7 @@ import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { inlineName } from "@/format/escape";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { fieldErrors } from "@/pages/keys/draft";
 import { ScopeLabel } from "@/pages/keys/scope-label";
 import { Field, Input } from "@/ui/field";
@@ -45,14 +45,14 @@ export function WebhookForm({ webhook: existing, close, onCreated }: Props) {
   };
   const filterOptions = { event: isAll ? [] : events, vault: vaults };
   const command = existing
-    ? wcdn("webhooks update", [existing.id], {
+    ? wcdnCommand("webhooks update", [existing.id], {
         name: name.trim() === existing.name ? undefined : name.trim(),
         url: url.trim() === existing.url ? undefined : url.trim(),
         ...filterOptions,
         "any-event": isAll,
         "any-vault": vaults.length === 0,
       })
-    : wcdn("webhooks create", [name.trim() || "NAME", url.trim() || "URL"], filterOptions);
+    : wcdnCommand("webhooks create", [name.trim() || "NAME", url.trim() || "URL"], filterOptions);
   const isReady = name.trim() !== "" && url.trim() !== "" && (isAll || events.length > 0);
   return (
     <FormDialog

@@ -5,7 +5,7 @@ import { Plus, Trash2, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { inlineName } from "@/format/escape";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Panel, PanelFoot } from "@/ui/panel";
@@ -18,7 +18,7 @@ import { words } from "./words";
 
 const { hooks } = words;
 
-const columnsFor = (onDelete: (hook: Hook) => void): readonly Column<Hook>[] => [
+const purgeHookColumns = (onDelete: (hook: Hook) => void): readonly Column<Hook>[] => [
   {
     id: "name",
     header: hooks.columns.name,
@@ -90,7 +90,7 @@ export function PurgeHooks() {
           <Table
             label={hooks.title}
             items={items}
-            columns={columnsFor(setDeleting)}
+            columns={purgeHookColumns(setDeleting)}
             getId={({ id }) => id}
           />
         )}
@@ -117,7 +117,7 @@ function DeleteHook({ hook: { id, name }, close }: { hook: Hook; close: () => vo
       onConfirm={() => change.mutate({ id }, { onSuccess: close })}
       isRunning={change.isPending}
       isDestructive
-      command={wcdn("hooks delete", [id])}
+      command={wcdnCommand("hooks delete", [id])}
     >
       {hooks.detail}
     </ConfirmDialog>

@@ -5,7 +5,7 @@ import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { Time } from "@/ui/value";
 import { StateBadge } from "./badges";
-import { stateOf } from "./status";
+import { getWebhookState } from "./status";
 import { words } from "./words";
 
 const { columns } = words;
@@ -30,8 +30,8 @@ const COLUMNS: readonly Column<Webhook>[] = [
   {
     id: "state",
     header: columns.state,
-    sortKey: stateOf,
-    cell: (webhook) => <StateBadge state={stateOf(webhook)} />,
+    sortKey: getWebhookState,
+    cell: (webhook) => <StateBadge state={getWebhookState(webhook)} />,
   },
   {
     id: "events",
@@ -62,7 +62,8 @@ const COLUMNS: readonly Column<Webhook>[] = [
 ];
 
 const getId = ({ id }: Webhook) => id;
-const needsAttention = (webhook: Webhook) => ["disabled", "failing"].includes(stateOf(webhook));
+const needsAttention = (webhook: Webhook) =>
+  ["disabled", "failing"].includes(getWebhookState(webhook));
 
 interface Props {
   items: readonly Webhook[];

@@ -2,21 +2,21 @@ import { screen, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
-import { visit } from "@/demo/visit";
+import { visitPage } from "@/demo/visit";
 
 const press = async (name: string | RegExp) =>
   userEvent.click(await screen.findByRole("button", { name }));
 
 describe("the page of webhooks", () => {
   it("says why one was disabled, and what waits for it", async () => {
-    await visit("/webhooks?id=ledger");
+    await visitPage("/webhooks?id=ledger");
     expect(await screen.findByText(/timed out after 15 s/)).toBeTruthy();
     expect(screen.getByRole("button", { name: "Enable and send 1,204 events" })).toBeTruthy();
   });
 
   it("changes where events go, and which", async () => {
     const dialog = vi.fn();
-    await visit("/webhooks?id=pager", {
+    await visitPage("/webhooks?id=pager", {
       updateWebhook: ({ body }) => {
         dialog(body);
         throw new MockApiError(400, "INVALID_ARGUMENT", "url: nobody is there");
@@ -37,7 +37,7 @@ describe("the page of webhooks", () => {
   });
 
   it("shows what was sent and what came back as text", async () => {
-    await visit("/webhooks?id=whk_cms&delivery=msg_06h9rvqz6zf12zykve91z103");
+    await visitPage("/webhooks?id=whk_cms&delivery=msg_06h9rvqz6zf12zykve91z103");
     const one = await screen.findByRole("dialog");
     expect(within(one).getByText(/<html><script>/)).toBeTruthy();
     expect(within(one).getByText(/"type": "file.certified"/)).toBeTruthy();
@@ -45,7 +45,7 @@ describe("the page of webhooks", () => {
   });
 
   it("shows the path and the secret of a new hook once", async () => {
-    await visit("/webhooks");
+    await visitPage("/webhooks");
     const panel = within(await screen.findByRole("region", { name: "Purge hooks" }));
     expect(panel.getByText(/^A purge hook is a secret URL/)).toBeTruthy();
     await press("Create purge hook…");

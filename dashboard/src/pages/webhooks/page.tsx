@@ -13,7 +13,7 @@ import { OneTimeSecretDialog } from "@/ui/one-time-secret";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
 import { EmptyState, StateView } from "@/ui/state-view";
-import { Deliveries } from "./deliveries";
+import { DeliveriesPanel } from "./deliveries";
 import { WebhookDetails } from "./details";
 import { WebhookForm } from "./form";
 import { PurgeHooks } from "./hooks";
@@ -21,7 +21,7 @@ import { WebhookList } from "./list";
 import { webhooksStatus } from "./status";
 import { words } from "./words";
 
-export function Webhooks() {
+export function WebhooksPage() {
   const { id, delivery } = useSearch({ from: "/webhooks" });
   const navigate = useNavigate({ from: "/webhooks" });
   const [isCreating, setCreating] = useState(false);
@@ -85,7 +85,7 @@ export function Webhooks() {
           </StateView>
         </Panel>
         {selected && (
-          <Deliveries
+          <DeliveriesPanel
             key={selected.id}
             webhook={selected.id}
             openId={delivery}

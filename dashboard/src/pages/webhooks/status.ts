@@ -6,10 +6,10 @@ import { formatDuration } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
 
-export type State = "on" | "off" | "disabled" | "failing";
+export type WebhookState = "on" | "off" | "disabled" | "failing";
 
 /** Returns a webhook's state: "off" if a user disabled it, and "disabled" if it was disabled automatically. */
-export function stateOf({ enabled, disabledReason, failures }: Webhook): State {
+export function getWebhookState({ enabled, disabledReason, failures }: Webhook): WebhookState {
   if (!enabled) return disabledReason ? "disabled" : "off";
   return failures > 0 ? "failing" : "on";
 }
@@ -18,7 +18,8 @@ const { statusText } = words;
 
 export function webhooksStatus(webhooks: readonly Webhook[], now = Date.now()): PageStatus {
   if (webhooks.length === 0) return { tone: "ok", summary: statusText.none };
-  const getValue = (state: State) => webhooks.filter((webhook) => stateOf(webhook) === state);
+  const getValue = (state: WebhookState) =>
+    webhooks.filter((webhook) => getWebhookState(webhook) === state);
   const [disabled, failing] = [getValue("disabled"), getValue("failing")];
   const counts = (["on", "failing", "disabled", "off"] as const)
     .filter((state) => state === "on" || getValue(state).length > 0)

@@ -1,10 +1,10 @@
 /** Text of the Webhooks page, which also lists purge hooks. */
 
-import { plural, translated } from "@/format/words";
+import { plural, selectTranslation } from "@/format/words";
 
-const pending = (count: number) => plural(count, "1 delivery is", "# deliveries are");
+const formatPendingCount = (count: number) => plural(count, "1 delivery is", "# deliveries are");
 
-export const words = translated({
+export const words = selectTranslation({
   en: {
     list: "Webhooks",
     listNote: "Outbound: WCDN sends events to your URL",
@@ -190,9 +190,10 @@ export const words = translated({
         `Webhook ${name} was disabled automatically${since && `; its last successful delivery was ${since} ago`}.`,
       failing: (name: string, count: number) =>
         `Webhook ${name} has failed ${plural(count, "once", "# times in a row")}.`,
-      waiting: (count: number) => `${pending(count)} pending. Retries continue for 3 days.`,
+      waiting: (count: number) =>
+        `${formatPendingCount(count)} pending. Retries continue for 3 days.`,
       disabledWaiting: (count: number) =>
-        `${pending(count)} queued and will be sent when you enable the webhook.`,
+        `${formatPendingCount(count)} queued and will be sent when you enable the webhook.`,
     },
   },
 });

@@ -13,10 +13,10 @@ import {
 } from "lucide-react";
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
-import { pause, resume, useLive } from "@/api/live";
+import { pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "@/api/live";
 import { signOutAllTabs, useCanCall, useSession } from "@/api/session";
-import { recognise } from "../recognise";
-import { SECTIONS } from "../sections";
+import { recogniseInput } from "../recognise";
+import { NAV_SECTIONS } from "../sections";
 import { visibleSections } from "../sidebar";
 import { toggleTheme } from "../theme";
 import { words } from "../words";
@@ -30,7 +30,7 @@ export interface Command {
   run: () => void;
 }
 
-export interface Group {
+export interface CommandGroup {
   value: string;
   items: Command[];
 }
@@ -38,16 +38,16 @@ export interface Group {
 /** Maximum number of results of each kind. */
 const MAX_RESULTS_PER_GROUP = 5;
 
-export function useCommands(text: string): Group[] {
+export function useCommands(text: string): CommandGroup[] {
   const navigate = useNavigate();
-  const found = recognise(text);
+  const found = recogniseInput(text);
   const isName = text.length > 1 && !found;
   const query = { q: text, limit: MAX_RESULTS_PER_GROUP };
   const files = useApiQuery("listFiles", query, { enabled: useCanCall("listFiles") && isName });
   const vaults = useApiQuery("listVaults", query, { enabled: useCanCall("listVaults") && isName });
   const nodes = useApiQuery("listNodes", {}, { enabled: useCanCall("listNodes") && isName });
-  const pages = usePages();
-  const commands = useActions();
+  const pages = usePageCommands();
+  const commands = useActionCommands();
 
   return useMemo(() => {
     const matches = ({ name }: Command) => name.toLowerCase().includes(text.toLowerCase());
@@ -85,7 +85,7 @@ export function useCommands(text: string): Group[] {
           })),
         }
       : { nodes: [], vaults: [], files: [] };
-    const groups: Group[] = [
+    const groups: CommandGroup[] = [
       { value: words.palette.goTo, items: pasted },
       {
         value: words.palette.nodes,
@@ -100,12 +100,12 @@ export function useCommands(text: string): Group[] {
   }, [text, found, isName, files.data, vaults.data, nodes.data, pages, commands, navigate]);
 }
 
-function usePages(): Command[] {
+function usePageCommands(): Command[] {
   const navigate = useNavigate();
   const scopes = useSession(({ key }) => key?.scopes);
   return useMemo(
     () =>
-      visibleSections(SECTIONS, scopes ?? []).map(({ to, name, icon, letter }) => ({
+      visibleSections(NAV_SECTIONS, scopes ?? []).map(({ to, name, icon, letter }) => ({
         id: to,
         name,
         icon,
@@ -116,8 +116,8 @@ function usePages(): Command[] {
   );
 }
 
-function useActions(): Command[] {
-  const isPaused = useLive((live) => live.state === "paused");
+function useActionCommands(): Command[] {
+  const isPaused = useLiveStatus((live) => live.state === "paused");
   return useMemo(
     () => [
       { id: "theme", name: words.theme, icon: SunMoon, run: toggleTheme },
@@ -125,7 +125,7 @@ function useActions(): Command[] {
         id: "live",
         name: isPaused ? words.live.resume : words.live.pause,
         icon: CirclePlay,
-        run: isPaused ? resume : pause,
+        run: isPaused ? resumeLiveUpdates : pauseLiveUpdates,
       },
       { id: "sign-out", name: words.signOut, icon: LogOut, run: signOutAllTabs },
     ],

@@ -4,7 +4,7 @@ import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { useEffect, useRef } from "react";
 import { formatQuantity } from "@/format/numbers";
-import { formatClock, formatDate, useZone } from "@/format/times";
+import { formatClock, formatDate, useTimeZone } from "@/format/times";
 import type { ChartProps } from "./props";
 
 interface Props extends ChartProps {
@@ -20,7 +20,7 @@ export default function Plot(props: Props) {
   latest.current = props;
   const { times, series, height, marks } = props;
   const seriesKey = series.map(({ name, kind }) => `${name} ${kind}`).join();
-  const { zone } = useZone();
+  const { zone } = useTimeZone();
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: the effect below updates the data; only a layout change recreates the plot
   useEffect(() => {
@@ -29,7 +29,11 @@ export default function Plot(props: Props) {
     const draw = () => {
       plot.current?.destroy();
       const { clientWidth } = element;
-      plot.current = new uPlot(options(latest.current, clientWidth), data(latest.current), element);
+      plot.current = new uPlot(
+        buildPlotOptions(latest.current, clientWidth),
+        toPlotData(latest.current),
+        element,
+      );
     };
     draw();
     const resizeObserver = new ResizeObserver(() => {
@@ -49,29 +53,29 @@ export default function Plot(props: Props) {
   }, [seriesKey, height, marks, zone]);
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: the values are read through `latest`
-  useEffect(() => plot.current?.setData(data(latest.current)), [times, series]);
+  useEffect(() => plot.current?.setData(toPlotData(latest.current)), [times, series]);
   return <div ref={containerRef} />;
 }
 
-function data({ times, series }: ChartProps): uPlot.AlignedData {
+function toPlotData({ times, series }: ChartProps): uPlot.AlignedData {
   return [times.map((time) => time / 1_000), ...series.map(({ values }) => [...values])];
 }
 
-function options(
+function buildPlotOptions(
   { series, format, marks = [], group, height, onHover }: Props,
   width: number,
 ): uPlot.Options {
-  const textColour = colour("--muted-foreground");
+  const textColour = resolveCssColour("--muted-foreground");
   const axis: uPlot.Axis = {
     stroke: textColour,
     font: `11px ${getComputedStyle(document.body).fontFamily}`,
-    grid: { stroke: colour("--chart-grid"), width: 1 },
+    grid: { stroke: resolveCssColour("--chart-grid"), width: 1 },
     ticks: { show: false },
   };
   const strokes = {
-    main: { stroke: colour("--chart-1"), width: 1.5 },
-    other: { stroke: colour("--chart-2"), width: 1.5 },
-    past: { stroke: colour("--chart-past"), width: 1, dash: [3, 3] },
+    main: { stroke: resolveCssColour("--chart-1"), width: 1.5 },
+    other: { stroke: resolveCssColour("--chart-2"), width: 1.5 },
+    past: { stroke: resolveCssColour("--chart-past"), width: 1, dash: [3, 3] },
   };
   return {
     width,
@@ -110,7 +114,10 @@ function options(
     ],
     hooks: {
       setCursor: [({ cursor }) => onHover(cursor.idx ?? undefined)],
-      draw: [(plot) => drawMarks(plot, marks, colour("--warn-line"), colour("--warn"))],
+      draw: [
+        (plot) =>
+          drawMarks(plot, marks, resolveCssColour("--warn-line"), resolveCssColour("--warn")),
+      ],
     },
   };
 }
@@ -149,7 +156,7 @@ function drawMarks(
 }
 
 /** Resolves a CSS colour variable for the canvas, which does not support `light-dark()`. */
-function colour(token: string): string {
+function resolveCssColour(token: string): string {
   const probe = document.createElement("i");
   probe.style.color = `var(${token})`;
   document.body.append(probe);

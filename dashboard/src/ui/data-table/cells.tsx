@@ -1,15 +1,15 @@
 /** Sortable column headers and row selection checkboxes. */
 
 import { ArrowDown, ArrowUp } from "lucide-react";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { cn } from "../classes";
 import { Checkbox } from "../field";
 import { type Column, headClass } from "../table";
 
-const words = translated({ en: { select: "Select", selectAll: "Select all" } });
+const words = selectTranslation({ en: { select: "Select", selectAll: "Select all" } });
 
 /** The subset of a TanStack Table row that is used here. */
-export interface Row<Item> {
+export interface RowApi<Item> {
   id: string;
   original: Item;
   getIsSelected: () => boolean;
@@ -36,7 +36,7 @@ interface HeadProps<Item> {
   selectable: boolean;
 }
 
-export function Head<Item>({ table, columns, selectable }: HeadProps<Item>) {
+export function TableHead<Item>({ table, columns, selectable }: HeadProps<Item>) {
   return (
     <thead>
       <tr aria-rowindex={1}>
@@ -60,7 +60,7 @@ export function Head<Item>({ table, columns, selectable }: HeadProps<Item>) {
   );
 }
 
-const ORDERS = { asc: "ascending", desc: "descending" } as const;
+const ARIA_SORT_VALUES = { asc: "ascending", desc: "descending" } as const;
 
 function HeadCell<Item>({ column, table }: { column: Column<Item>; table: TableApi }) {
   const state = table.getColumn(column.id);
@@ -68,7 +68,7 @@ function HeadCell<Item>({ column, table }: { column: Column<Item>; table: TableA
   return (
     <th
       scope="col"
-      aria-sort={order && ORDERS[order]}
+      aria-sort={order && ARIA_SORT_VALUES[order]}
       style={{ width: column.width }}
       className={cn(headClass(column), order && "text-foreground")}
     >
@@ -89,7 +89,7 @@ function HeadCell<Item>({ column, table }: { column: Column<Item>; table: TableA
   );
 }
 
-export function SelectCell<Item>({ row }: { row: Row<Item> }) {
+export function SelectCell<Item>({ row }: { row: RowApi<Item> }) {
   return (
     <td className="w-px pl-4">
       <Checkbox

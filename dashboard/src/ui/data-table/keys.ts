@@ -2,9 +2,9 @@
 
 import { type KeyboardEvent, type RefObject, useEffect, useRef } from "react";
 import { isTyping } from "@/shell/shortcuts";
-import type { Row } from "./cells";
+import type { RowApi } from "./cells";
 
-interface Options<Item> {
+interface RowKeyOptions<Item> {
   body: RefObject<HTMLElement | null>;
   open: ((item: Item) => void) | undefined;
   /** Scrolls to a row, so that it is rendered even if it was off screen. */
@@ -13,8 +13,8 @@ interface Options<Item> {
 
 /** Listens for `j` and `k` on the whole page, and returns the key handler for the rows. */
 export function useRowKeys<Item>(
-  rows: readonly Row<Item>[],
-  { body, open, scrollToRow }: Options<Item>,
+  rows: readonly RowApi<Item>[],
+  { body, open, scrollToRow }: RowKeyOptions<Item>,
 ) {
   const focusedIndex = useRef(-1);
   const step = (offset: number) => {

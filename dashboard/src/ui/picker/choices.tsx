@@ -3,7 +3,7 @@
 import { Menu as Base } from "@base-ui/react/menu";
 import { Check } from "lucide-react";
 import type { ReactNode, RefObject } from "react";
-import { ITEM, POPUP } from "../menu";
+import { MENU_ITEM_CLASS, POPUP_CLASS } from "../menu";
 
 interface Props {
   label: string;
@@ -18,7 +18,7 @@ interface Props {
 }
 
 /** Focuses an item after the list has registered its items. Any earlier, the list would not track the focus. */
-const focus = (item: HTMLElement | null) => queueMicrotask(() => item?.focus());
+const focusAfterMount = (item: HTMLElement | null) => queueMicrotask(() => item?.focus());
 
 export default function Choices({
   label,
@@ -39,15 +39,15 @@ export default function Choices({
     >
       <Base.Portal>
         <Base.Positioner anchor={anchorRef} sideOffset={4} align="end" className="z-30">
-          <Base.Popup aria-label={label} finalFocus={anchorRef} className={POPUP}>
+          <Base.Popup aria-label={label} finalFocus={anchorRef} className={POPUP_CLASS}>
             <Base.RadioGroup value={value} onValueChange={onChange}>
               {options.map((item, index) => (
                 <Base.RadioItem
-                  ref={openedByKeyboard && index === 0 ? focus : null}
+                  ref={openedByKeyboard && index === 0 ? focusAfterMount : null}
                   key={item.value}
                   value={item.value}
                   closeOnClick
-                  className={ITEM}
+                  className={MENU_ITEM_CLASS}
                 >
                   {item.value === value ? <Check className="size-3.5" /> : <span />}
                   {item.name}

@@ -4,7 +4,7 @@ import type { ComponentType } from "react";
 import { create } from "zustand";
 
 /** A button in a toast, such as undo or a link to details. */
-export interface Action {
+export interface ToastAction {
   label: string;
   run: () => void;
 }
@@ -15,7 +15,7 @@ export interface ToastMessage {
   type: "done" | "failed";
   /** Display time in milliseconds. With 0, the toast stays until it is closed. */
   timeout: number;
-  action?: Action | undefined;
+  action?: ToastAction | undefined;
 }
 
 interface ToastStore {

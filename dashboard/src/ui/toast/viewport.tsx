@@ -3,14 +3,14 @@
 import { Toast } from "@base-ui/react/toast";
 import { Check, CircleX, X } from "lucide-react";
 import { useEffect } from "react";
-import { translated } from "@/format/words";
+import { selectTranslation } from "@/format/words";
 import { Button } from "../button";
 import { cn } from "../classes";
 import { useToastStore } from "./store";
 
-const words = translated({ en: { close: "Close" } });
+const words = selectTranslation({ en: { close: "Close" } });
 
-const manager = Toast.createToastManager();
+const toastManager = Toast.createToastManager();
 
 /** Moves queued messages to the toast manager. */
 function flushQueue() {
@@ -21,7 +21,7 @@ function flushQueue() {
     const actionOptions = action && {
       actionProps: { children: action.label, onClick: action.run },
     };
-    manager.add({ ...rest, ...actionOptions });
+    toastManager.add({ ...rest, ...actionOptions });
   }
 }
 
@@ -31,17 +31,17 @@ export default function ToastViewport() {
     return useToastStore.subscribe(flushQueue);
   }, []);
   return (
-    <Toast.Provider toastManager={manager} limit={3}>
+    <Toast.Provider toastManager={toastManager} limit={3}>
       <Toast.Portal>
         <Toast.Viewport className="fixed right-4 bottom-4 z-50 grid w-[min(400px,calc(100vw-2rem))] gap-2">
-          <Toasts />
+          <ToastList />
         </Toast.Viewport>
       </Toast.Portal>
     </Toast.Provider>
   );
 }
 
-function Toasts() {
+function ToastList() {
   const { toasts } = Toast.useToastManager();
   return toasts.map((item) => {
     const hasFailed = item.type === "failed";

@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { wcdn } from "@/format/shell";
+import { wcdnCommand } from "@/format/shell";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
@@ -74,7 +74,7 @@ export function BlockAction({ explanation: { id, blocked, nodes } }: ActionProps
         onConfirm={run}
         isRunning={block.isPending}
         isDestructive
-        command={wcdn("block", [id], { reason: reason || undefined, wait: true })}
+        command={wcdnCommand("block", [id], { reason: reason || undefined, wait: true })}
       >
         <div className="grid gap-3">
           <p>

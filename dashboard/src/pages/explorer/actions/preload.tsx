@@ -31,12 +31,12 @@ export function PreloadAction({ explanation }: ActionProps) {
       {uncachedRegions.length === 0
         ? words.preloadAll
         : words.preloadSome(uncachedRegions.join(", "))}
-      {job && <Progress job={job} />}
+      {job && <PreloadProgress job={job} />}
     </ActionRow>
   );
 }
 
-function Progress({ job }: { job: string }) {
+function PreloadProgress({ job }: { job: string }) {
   const [isSettled, setSettled] = useState(false);
   const { data } = useApiQuery("getPreload", { id: job }, isSettled ? {} : { pollSeconds: 1 });
   if (data?.settled && !isSettled) setSettled(true);

@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { bytes, formatInteger, formatQuantity } from "@/format/numbers";
+import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
@@ -19,7 +19,7 @@ export function PurgeAction({ explanation, isPatch }: ActionProps) {
     errorMessage: words.purgeFailed,
   });
   const { inMemory, length = 0, regions } = summarizeCache(explanation);
-  const size = formatQuantity(bytes(inMemory * length));
+  const size = formatQuantity(byteQuantity(inMemory * length));
   const command = `wcdn purge ${id}${pinned ? " --force" : ""} --wait`;
   const extraNotes = [pinned && words.purgePinned, isPatch && words.purgePatch]
     .filter(Boolean)
