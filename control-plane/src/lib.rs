@@ -13,14 +13,15 @@ pub mod bench;
 pub mod commands;
 mod control_plane;
 mod listeners;
+mod secrets;
 
 pub use control_plane::{ControlPlane, StartError, start};
 #[doc(hidden)]
 pub use listeners::Listeners as Doors;
 pub use listeners::Listeners;
+pub use secrets::Secrets;
 pub use wcdn_config as config;
 pub use wcdn_config::Config;
-pub use wcdn_core::secrets::Secrets;
 pub use wcdn_daemon::listen::BindError;
 pub use wcdn_store::{
     StoreError,

@@ -108,7 +108,7 @@ pub(crate) struct RuleArgs {
     #[arg(long, value_name = "DIMENSION")]
     pub(crate) by: Option<String>,
     /// Fire when the metric exceeds this value. With --kind anomaly, N is the number of standard deviations above the
-    /// metric's usual value. A rule with --kind pattern fires when more than N audit log entries match
+    /// metric's usual value. A rule with --kind pattern fires when at least N audit log entries match
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub(crate) above: Option<f64>,
     /// Fire when the metric falls below this value. With --kind anomaly, N is the number of standard deviations below

@@ -24,11 +24,14 @@ pub use self::{
     limits::Limits,
     outgoing::Outgoing,
     parts::{Audit, Cluster, Cors, Gossip, Keys, Listen, Log, Receipts, Tls},
-    store::{InvalidStoreUrl, Store, StoreUrl, encode as url_encode},
+    store::{InvalidStoreUrl, Store, StoreUrl},
     storing::{PublisherToken, Storing},
     uploads::{InvalidMediaRange, InvalidScanner, MediaRange, Scanner, Uploads},
-    walrus::{OriginConfig, PublisherDialect, Walrus, WalrusNetwork, listed},
+    walrus::{OriginConfig, PublisherDialect, Walrus, WalrusNetwork},
 };
+// Hidden items are for the other layers of the control plane, and are not a stable API.
+#[doc(hidden)]
+pub use self::{store::encode as url_encode, walrus::listed};
 
 /// The configuration of a control plane. `config.example.toml` shows every key with its default.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

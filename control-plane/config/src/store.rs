@@ -113,17 +113,20 @@ impl Store {
 
 impl StoreUrl {
     /// Returns whether the URL contains a password.
+    #[doc(hidden)]
     pub fn has_password(&self) -> bool {
         self.password.is_some()
     }
 
     /// Where it may be.
+    #[doc(hidden)]
     pub fn hosts(&self) -> impl Iterator<Item = &str> {
         self.host.split(',')
     }
 
     /// At this host, with this password if it has none, and these settings of each session: a text with
     /// secrets.
+    #[doc(hidden)]
     pub fn reveal(
         &self,
         host: &str,

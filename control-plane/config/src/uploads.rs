@@ -102,6 +102,7 @@ impl Uploads {
 
 impl MediaRange {
     /// Returns whether `media_type` is in this range, ignoring its parameters.
+    #[doc(hidden)]
     pub fn matches(&self, media_type: &str) -> bool {
         let essence = media_type.split(';').next().unwrap_or_default().trim();
         essence.split_once('/').is_some_and(|(kind, subtype)| {

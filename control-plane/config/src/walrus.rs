@@ -139,6 +139,7 @@ impl Walrus {
     }
 
     /// Whom to ask who stores blobs, and by which object; nobody in a network of one's own, unless it is given.
+    #[doc(hidden)]
     pub fn chain(&self) -> Option<(BaseUrl, ObjectId)> {
         let public = self.network.public();
         let full_node = self.full_node.clone().or_else(|| public.map(Network::full_node));

@@ -168,6 +168,7 @@ pub enum StoreError {
 
 impl StoreError {
     /// Whether the server is not there yet, or not ready: then it may come.
+    #[doc(hidden)]
     pub fn is_absence(&self) -> bool {
         /// What PostgreSQL says while it starts or stops.
         const STARTING: &str = "57P03";

@@ -139,7 +139,7 @@ impl Redis {
         command.args(["--save", "", "--appendonly", "no", "--port", "0", "--unixsocket"]);
         command.arg(folder.join("redis.sock")).arg("--dir").arg(folder);
         let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn();
-        Self(child.expect("redis-server is installed: scripts/install test"))
+        Self(child.expect("redis-server is installed: scripts/install fleet"))
     }
 
     fn signal(&self, signal: &str) {

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use wcdn_config::Config;
 use wcdn_proto::OriginName;
 use wcdn_store::{
-    audit::model::AuditDraft,
+    audit::model::{AuditAction, AuditDraft},
     origins::model::{
         record::State,
         standing::Level,
@@ -242,7 +242,11 @@ impl Publishers {
                 "publisher is failing repeatedly; its wallet may be empty"
             );
             let detail = json!({"failures": payment_failures});
-            records.audit.note(AuditDraft::system("publisher.failing", name.to_string(), detail));
+            records.audit.note(AuditDraft::system(
+                AuditAction::PUBLISHER_FAILING,
+                name.to_string(),
+                detail,
+            ));
         }
     }
 }

@@ -83,12 +83,8 @@ impl AuditDraft {
     }
 
     /// Creates an entry for an action of the control plane itself.
-    pub fn system(
-        action: impl Into<AuditAction>,
-        target: impl Into<String>,
-        detail: Value,
-    ) -> Self {
-        let done = Self::done(Class::System, action.into(), Author::internal("control-plane"));
+    pub fn system(action: AuditAction, target: impl Into<String>, detail: Value) -> Self {
+        let done = Self::done(Class::System, action, Author::internal("control-plane"));
         Self { target: target.into(), detail, ..done }
     }
 }

@@ -45,6 +45,7 @@ impl ApiKey {
     }
 
     /// Another one of the same id.
+    #[doc(hidden)]
     pub fn renew(id: &KeyId) -> Self {
         Self::of(id.to_string())
     }

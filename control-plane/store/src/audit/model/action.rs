@@ -11,13 +11,6 @@ impl AuditAction {
     }
 }
 
-/// Wraps a name without checking that it is listed. Prefer the constants.
-impl From<&'static str> for AuditAction {
-    fn from(name: &'static str) -> Self {
-        Self(name)
-    }
-}
-
 macro_rules! audit_actions {
     ($($constant:ident = $name:literal,)*) => {
         impl AuditAction {
