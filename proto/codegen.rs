@@ -15,7 +15,8 @@ pub(crate) fn generate(root: &str, files: &[&str]) {
     fs::write(out.join("descriptors.bin"), files.encode_to_vec()).expect("the folder is writable");
     let pool =
         DescriptorPool::from_file_descriptor_set(files.clone()).expect("the files are valid");
-    fs::write(out.join("requests.rs"), requests(&pool)).expect("the folder is writable");
+    fs::write(out.join("requests.rs"), generate_request_table(&pool))
+        .expect("the folder is writable");
     let mut config = tonic_prost_build::Config::new();
     config.enable_type_names();
     let builder = tonic_prost_build::configure().bytes(".").codec_path("crate::pb::Codec");
@@ -23,7 +24,7 @@ pub(crate) fn generate(root: &str, files: &[&str]) {
 }
 
 /// Generates the table `RequestTable::REQUESTS` of `types/src/codec.rs`.
-fn requests(pool: &DescriptorPool) -> String {
+fn generate_request_table(pool: &DescriptorPool) -> String {
     let mut rows = BTreeSet::new();
     for service in pool.services() {
         for request in service.methods().map(|method| method.input()) {

@@ -24,7 +24,7 @@ use wcdn_proto::pb::admin::v1::{
     webhook_service_client::WebhookServiceClient,
 };
 
-pub(crate) use self::throttle::Throttle;
+pub(crate) use self::throttle::RateLimitRetries;
 use crate::{
     config::{ApiKey, CONNECT_TIMEOUT, Connection, Way},
     failure::Failure,
@@ -217,7 +217,7 @@ impl Client {
         deadline: Option<Duration>,
         rpc: impl AsyncFn(&mut Admin, Request<Q>) -> Result<Response<A>, Status>,
     ) -> Result<A, Failure> {
-        let mut throttle = Throttle::default();
+        let mut throttle = RateLimitRetries::default();
         loop {
             let mut request = Request::new(question.clone());
             if let Some(deadline) = deadline {
@@ -228,7 +228,7 @@ impl Client {
                 Ok(Err(status)) => self.refused(what, status),
                 Err(_elapsed) => return Err(self.overdue(what)),
             };
-            let Some(delay) = throttle.delay(&failure) else { return Err(failure) };
+            let Some(delay) = throttle.next_delay(&failure) else { return Err(failure) };
             sleep(delay).await;
         }
     }

@@ -60,7 +60,7 @@ pub(crate) async fn run(
         Command::Login(args) => Box::pin(login::run(&connection, output, args)).await,
         // What can be wrong with the arguments is told before there is a connection.
         Command::Upload(args) => {
-            let asked = upload::Upload::read(*args)?;
+            let asked = upload::PreparedUpload::prepare(*args)?;
             asked.execute(&mut connect().await?, output).await
         }
         Command::Files(args) => files::run(&mut connect().await?, output, *args).await,
@@ -73,12 +73,12 @@ pub(crate) async fn run(
         Command::Link(args) => links::create(&mut connect().await?, output, args).await,
         Command::Links(args) => links::run(&mut connect().await?, output, args).await,
         Command::Import(args) => {
-            let asked = import::ImportAction::read(args)?;
+            let asked = import::ImportAction::from_args(args)?;
             asked.execute(&mut connect().await?, output).await
         }
         Command::Export(args) => export::run(&mut connect().await?, output, args).await,
         Command::Purge(args) => {
-            let asked = purge::Purge::read(*args)?;
+            let asked = purge::PurgeCommand::from_args(*args)?;
             asked.confirm()?;
             asked.execute(&mut connect().await?, output).await
         }

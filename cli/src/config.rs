@@ -203,7 +203,7 @@ fn file_path(variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
 
 /// What the file says in the profile and in its head; nothing if there is none.
 fn settings(path: &Path, profile: Option<String>) -> Result<(Settings, Settings), ConfigError> {
-    let mut file: ConfigFile = match files::text(path, MAX_FILE) {
+    let mut file: ConfigFile = match files::read_text(path, MAX_FILE) {
         Ok(text) => toml::from_str(&text).map_err(|cause| nonsense(path, &text, cause))?,
         Err(cause) if cause.kind() == io::ErrorKind::NotFound => ConfigFile::default(),
         Err(cause) => return Err(ConfigError::Unreadable { path: path.to_owned(), cause }),
@@ -215,7 +215,7 @@ fn settings(path: &Path, profile: Option<String>) -> Result<(Settings, Settings)
             .ok_or_else(|| ConfigError::NoProfile { name, path: path.to_owned() })?,
         // A handwritten profile applies only with --profile, even if it is named "default".
         None => {
-            let key_file = Some(profile::key_file(DEFAULT_PROFILE).into());
+            let key_file = Some(profile::key_file_path(DEFAULT_PROFILE).into());
             let login = file.profile.remove(DEFAULT_PROFILE);
             login.filter(|login| login.api_key_file == key_file).unwrap_or_default()
         }
@@ -331,7 +331,7 @@ impl ApiKey {
                 path.display()
             ));
         }
-        let text = files::text(path, MAX_FILE);
+        let text = files::read_text(path, MAX_FILE);
         let text =
             text.map_err(|cause| ConfigError::Unreadable { path: path.to_owned(), cause })?;
         Self::parse(&text, path.display().to_string())

@@ -14,6 +14,8 @@ mod vault;
 pub(crate) use self::{
     identity::Identity,
     keys::{PrivateKey, PublicKey},
-    sealing::{FileEncryptor, Recipients, Seed},
-    vault::{VaultKey, fetch_recipients, secrets, unlock_with_identity, unlock_with_key},
+    sealing::{EncryptionSeed, FileEncryptor, Recipients},
+    vault::{
+        VaultKey, fetch_recipients, fetch_vault_secrets, unlock_with_identity, unlock_with_key,
+    },
 };

@@ -16,10 +16,10 @@ use tonic_types::StatusExt as _;
 
 pub(crate) use self::{
     encryption::EncryptionError,
-    fetch::{FetchError, Restriction},
-    pool::PoolError,
+    fetch::{FetchError, SignedUrlObstacle},
+    pool::OriginPoolError,
     upload::UploadError,
-    verify::VerifyError,
+    verify::AuditVerifyError,
 };
 use crate::{config::ConfigError, ids::InvalidIds, list::InvalidList, text::plain};
 
@@ -33,7 +33,7 @@ pub(crate) enum Failure {
     #[error(transparent)]
     List(#[from] InvalidList),
     #[error(transparent)]
-    Pool(#[from] PoolError),
+    Pool(#[from] OriginPoolError),
     #[error(transparent)]
     Fetch(#[from] FetchError),
     #[error(transparent)]
@@ -41,7 +41,7 @@ pub(crate) enum Failure {
     #[error(transparent)]
     Upload(#[from] UploadError),
     #[error(transparent)]
-    Verify(#[from] VerifyError),
+    Verify(#[from] AuditVerifyError),
     #[error("cannot reach {address}")]
     Unreachable {
         address: String,
@@ -84,9 +84,9 @@ impl Failure {
                 return failure.exit_code();
             }
             Self::Config(_) | Self::Ids(_) | Self::List(_) => USAGE,
-            Self::Pool(error) if error.is_usage() => USAGE,
-            Self::Upload(error) if error.is_usage() => USAGE,
-            Self::Secrecy(error) if error.is_usage() => USAGE,
+            Self::Pool(error) if error.is_usage_error() => USAGE,
+            Self::Upload(error) if error.is_usage_error() => USAGE,
+            Self::Secrecy(error) if error.is_usage_error() => USAGE,
             Self::Output(_) if self.is_closed_pipe() => 0,
             Self::Pool(_)
             | Self::Upload(_)

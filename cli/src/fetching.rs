@@ -19,9 +19,9 @@ use wcdn_proto::pb::admin::v1::{File, VersionState};
 
 pub(crate) use self::signed::SigningScope;
 use self::{
-    remote::{EdgeReader, Http, is_restricted},
-    signed::Signer,
-    verify::Verifier,
+    remote::{EdgeHttpClient, EdgeReader, is_restricted},
+    signed::SignedUrlProvider,
+    verify::VerifyingDownloader,
 };
 use crate::{
     client::Client,
@@ -48,24 +48,24 @@ pub(crate) enum DownloadRange {
 
 /// A downloader that fetches files one at a time.
 #[derive(Debug)]
-pub(crate) struct Fetcher {
-    http: Http,
+pub(crate) struct FileDownloader {
+    http: EdgeHttpClient,
     /// Cached keys by vault ID; `None` for unencrypted vaults.
     keys: HashMap<String, Option<Vec<VaultKey>>>,
     /// The region whose edge accepted a connection first.
     nearest: Option<String>,
-    verifier: Verifier,
-    signer: Signer,
+    verifier: VerifyingDownloader,
+    signer: SignedUrlProvider,
     /// Whether a signed URL has delivered a file whose blob URL was rejected.
     needs_signing: bool,
 }
 
-impl Fetcher {
+impl FileDownloader {
     /// Creates a fetcher that keeps large downloads in the folder `scratch` until they are verified.
     pub(crate) fn new(scratch: PathBuf, signing: SigningScope) -> Self {
-        let http = remote::client();
-        let verifier = Verifier::new(http.clone(), scratch);
-        let signer = Signer::new(signing);
+        let http = remote::build_http_client();
+        let verifier = VerifyingDownloader::new(http.clone(), scratch);
+        let signer = SignedUrlProvider::new(signing);
         Self { http, keys: HashMap::new(), nearest: None, verifier, signer, needs_signing: false }
     }
 
@@ -90,7 +90,7 @@ impl Fetcher {
         }
         let keys = self.keys.get(&file.vault_id).cloned().flatten();
         if self.nearest.is_none() {
-            self.nearest = nearest(&current.urls).await;
+            self.nearest = probe_nearest_region(&current.urls).await;
         }
         let is_pending = matches!(current.state(), VersionState::Received | VersionState::Storing);
         let pending_message = || {
@@ -99,12 +99,12 @@ impl Fetcher {
         };
         let problem = Some(current.problem.clone()).filter(|it| !it.is_empty());
         let problem = problem.unwrap_or_else(pending_message);
-        let mut urls = self.nearest_first(&current.urls);
+        let mut urls = self.urls_nearest_first(&current.urls);
         let mut is_signed = self.needs_signing;
         let result = loop {
             if is_signed && !urls.is_empty() {
                 let signed = self.signer.urls(client, file).await?;
-                urls = self.nearest_first(&signed);
+                urls = self.urls_nearest_first(&signed);
             }
             if urls.is_empty() {
                 return Err(FetchError::NotServed { file: name, problem }.into());
@@ -133,7 +133,9 @@ impl Fetcher {
             let result;
             (result, writer) = attempt.await.expect("fetching does not panic, and is not aborted");
             match result {
-                Err(AttemptError::Transfer(cause)) if !is_signed && is_restricted(&cause) => {
+                Err(DownloadAttemptError::Transfer(cause))
+                    if !is_signed && is_restricted(&cause) =>
+                {
                     is_signed = true
                 }
                 result => break result,
@@ -141,27 +143,33 @@ impl Fetcher {
         };
         self.needs_signing |= is_signed && result.is_ok();
         result.map(|()| writer).map_err(|attempt_error| match attempt_error {
-            AttemptError::Unwritable(cause) => Failure::Output(cause),
+            DownloadAttemptError::Unwritable(cause) => Failure::Output(cause),
             // For a file that is not stored yet, edges report only that the blob does not exist.
-            AttemptError::Transfer(_) if is_pending => {
+            DownloadAttemptError::Transfer(_) if is_pending => {
                 FetchError::NotServed { file: name, problem }.into()
             }
             // The name still resolves to the previous version.
-            AttemptError::Mismatch if is_pending && is_signed => {
+            DownloadAttemptError::Mismatch if is_pending && is_signed => {
                 FetchError::NotServed { file: name, problem }.into()
             }
-            AttemptError::Transfer(cause) if is_signed => signed::explain(file, Some(cause)).into(),
-            AttemptError::Mismatch if is_signed => signed::explain(file, None).into(),
-            AttemptError::Transfer(cause) => FetchError::Transfer { file: name, cause }.into(),
-            AttemptError::Mismatch => FetchError::Mismatch { file: name }.into(),
-            AttemptError::Decrypt(error) => {
+            DownloadAttemptError::Transfer(cause) if is_signed => {
+                signed::explain_failure(file, Some(cause)).into()
+            }
+            DownloadAttemptError::Mismatch if is_signed => {
+                signed::explain_failure(file, None).into()
+            }
+            DownloadAttemptError::Transfer(cause) => {
+                FetchError::Transfer { file: name, cause }.into()
+            }
+            DownloadAttemptError::Mismatch => FetchError::Mismatch { file: name }.into(),
+            DownloadAttemptError::Decrypt(error) => {
                 FetchError::Decrypt { file: name, problem: error.to_string() }.into()
             }
         })
     }
 
     /// Returns the URLs of all regions, starting with the nearest.
-    fn nearest_first(&self, urls: &HashMap<String, String>) -> Vec<Uri> {
+    fn urls_nearest_first(&self, urls: &HashMap<String, String>) -> Vec<Uri> {
         let mut urls: Vec<(&String, &String)> = urls.iter().collect();
         urls.sort_by_key(|(region, _)| Some(*region) != self.nearest.as_ref());
         urls.into_iter().filter_map(|(_, url)| url.parse().ok()).collect()
@@ -169,7 +177,7 @@ impl Fetcher {
 }
 
 /// The failure of one download attempt.
-enum AttemptError {
+enum DownloadAttemptError {
     Transfer(io::Error),
     /// The bytes do not match the file's digest or blob ID.
     Mismatch,
@@ -183,13 +191,13 @@ fn decrypt_range<W: Write>(
     keys: &[VaultKey],
     range: DownloadRange,
     writer: W,
-) -> Result<W, AttemptError> {
+) -> Result<W, DownloadAttemptError> {
     let opened = Decryptor::new_buffered(BufReader::with_capacity(BUFFER_SIZE, sealed))
         .and_then(|file| file.decrypt(keys.iter().map(|opened| opened.key.as_identity())));
     match opened {
         Ok(plain) => copy_range(plain, range, writer),
-        Err(age::DecryptError::Io(cause)) => Err(AttemptError::Transfer(cause)),
-        Err(error) => Err(AttemptError::Decrypt(error)),
+        Err(age::DecryptError::Io(cause)) => Err(DownloadAttemptError::Transfer(cause)),
+        Err(error) => Err(DownloadAttemptError::Decrypt(error)),
     }
 }
 
@@ -197,13 +205,13 @@ fn copy_range<W: Write>(
     mut source: impl Read + Seek,
     range: DownloadRange,
     mut writer: W,
-) -> Result<W, AttemptError> {
+) -> Result<W, DownloadAttemptError> {
     let (from, to) = match range {
         DownloadRange::All => (0, None),
         DownloadRange::Part { from, to } => (from, to),
     };
     if from > 0 {
-        source.seek(SeekFrom::Start(from)).map_err(AttemptError::Transfer)?;
+        source.seek(SeekFrom::Start(from)).map_err(DownloadAttemptError::Transfer)?;
     }
     let mut source = source.take(to.map_or(u64::MAX, |to| to.saturating_sub(from)));
     let mut buffer = vec![0; BUFFER_SIZE];
@@ -212,16 +220,16 @@ fn copy_range<W: Write>(
             Ok(0) => break,
             Ok(read) => read,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(AttemptError::Transfer(error)),
+            Err(error) => return Err(DownloadAttemptError::Transfer(error)),
         };
-        writer.write_all(&buffer[..read]).map_err(AttemptError::Unwritable)?;
+        writer.write_all(&buffer[..read]).map_err(DownloadAttemptError::Unwritable)?;
     }
-    writer.flush().map_err(AttemptError::Unwritable)?;
+    writer.flush().map_err(DownloadAttemptError::Unwritable)?;
     Ok(writer)
 }
 
 /// Connects to every region's edge, and returns the region that accepts first.
-async fn nearest(urls: &HashMap<String, String>) -> Option<String> {
+async fn probe_nearest_region(urls: &HashMap<String, String>) -> Option<String> {
     let connect = |(region, url): (&String, &String)| {
         let (region, uri) = (region.clone(), url.parse::<Uri>());
         Box::pin(async move {
@@ -250,7 +258,7 @@ mod tests {
     fn what_cannot_be_written_is_not_taken_for_what_does_not_come() {
         let (source, mut room) = (Cursor::new("some bytes"), [0; 4]);
         let full = copy_range(source.clone(), DownloadRange::All, &mut room[..]);
-        assert!(matches!(full, Err(AttemptError::Unwritable(_))));
+        assert!(matches!(full, Err(DownloadAttemptError::Unwritable(_))));
         let part = copy_range(source, DownloadRange::Part { from: 5, to: Some(7) }, Vec::new());
         assert!(part.is_ok_and(|part| part == b"by"));
     }

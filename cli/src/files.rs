@@ -10,7 +10,7 @@ use std::{
 use wcdn_proto::written;
 
 /// Opens a file; `-` is standard input.
-pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read>> {
+pub(crate) fn open_file_or_stdin(path: &Path) -> io::Result<Box<dyn Read>> {
     if path.as_os_str() == "-" {
         return Ok(Box::new(io::stdin().lock()));
     }
@@ -18,9 +18,9 @@ pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read>> {
 }
 
 /// Reads at most `max_bytes` of a text file, detecting its encoding.
-pub(crate) fn text(path: &Path, max_bytes: u64) -> io::Result<String> {
+pub(crate) fn read_text(path: &Path, max_bytes: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
-    open(path)?.take(max_bytes).read_to_end(&mut bytes)?;
+    open_file_or_stdin(path)?.take(max_bytes).read_to_end(&mut bytes)?;
     let text = written::text(&bytes);
     text.map(|text| text.into_owned())
         .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
@@ -32,7 +32,7 @@ pub(crate) fn is_world_readable(path: &Path) -> bool {
 }
 
 /// Returns the path of a temporary file next to `path`: its name plus `suffix`. A name that would be too long becomes a hash.
-pub(crate) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+pub(crate) fn temp_path_with_suffix(path: &Path, suffix: &str) -> PathBuf {
     const MAX_NAME: usize = 255;
     let mut name = path.file_name().unwrap_or_default().to_owned();
     if name.len() + suffix.len() > MAX_NAME {

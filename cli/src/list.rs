@@ -58,7 +58,7 @@ pub(crate) fn whole(path: &Path, lenient: bool) -> Result<(Denylist, Vec<ListedU
 pub(crate) fn read(path: &Path) -> Result<(Denylist, Vec<ListedUrl>), InvalidList> {
     let unreadable = |cause| InvalidList::Unreadable { path: path.to_owned(), cause };
     let too_large = |cause| InvalidList::TooLarge { path: path.to_owned(), cause };
-    let mut source = files::open(path).map_err(unreadable)?;
+    let mut source = files::open_file_or_stdin(path).map_err(unreadable)?;
     let (mut reader, mut piece) = (DenylistReader::with_urls(), vec![0; PIECE]);
     loop {
         let read = match source.read(&mut piece) {

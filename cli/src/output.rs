@@ -25,7 +25,11 @@ pub(crate) fn complain(line: &str) {
 /// Returns standard output for data such as CSV. A terminal gets control characters escaped; a file or pipe gets the exact bytes.
 pub(crate) fn data() -> Box<dyn io::Write + Send> {
     let stdout = io::stdout();
-    if stdout.is_terminal() { Box::new(escape::Escaper::new(stdout)) } else { Box::new(stdout) }
+    if stdout.is_terminal() {
+        Box::new(escape::EscapingWriter::new(stdout))
+    } else {
+        Box::new(stdout)
+    }
 }
 
 /// Where results go, and how they are to look.

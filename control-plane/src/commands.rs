@@ -166,7 +166,7 @@ pub async fn migrate(
         password_file: password_file.or(store.password_file.as_deref()).map(Path::to_owned),
         ..store.clone()
     })?;
-    Box::pin(to_postgres::to_postgres(&store.path, &spool::directory_of(&store.path), &target))
+    Box::pin(to_postgres::to_postgres(&store.path, &spool::spool_directory(&store.path), &target))
         .await
 }
 

@@ -13,22 +13,23 @@ fn main() {
     println!("cargo:rerun-if-changed={}", dist_dir.display());
     let mut files = Vec::new();
     // Without the folder, nothing is embedded and the control plane reports that the dashboard is missing.
-    if list(&dist_dir, &mut files).is_err() {
+    if collect_files(&dist_dir, &mut files).is_err() {
         files.clear();
     }
     files.sort();
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo gives a folder"));
-    fs::write(out.join("dashboard.rs"), table(&dist_dir, &files)).expect("the folder is writable");
+    fs::write(out.join("dashboard.rs"), generate_asset_table(&dist_dir, &files))
+        .expect("the folder is writable");
 }
 
 /// Collects the files in a folder recursively, except for hidden files.
-fn list(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
+fn collect_files(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default();
         let is_hidden = name.as_encoded_bytes().starts_with(b".");
         if path.is_dir() {
-            list(&path, files)?;
+            collect_files(&path, files)?;
         } else if !is_hidden {
             files.push(path);
         }
@@ -37,7 +38,7 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
 }
 
 /// Generates a Rust array with each file's name, its bytes, and the bytes of its `.gz` sibling.
-fn table(dist_dir: &Path, files: &[PathBuf]) -> String {
+fn generate_asset_table(dist_dir: &Path, files: &[PathBuf]) -> String {
     let mut table = "[".to_owned();
     for file in files.iter().filter(|file| file.extension().is_none_or(|it| it != "gz")) {
         let name = file.strip_prefix(dist_dir).expect("it is in the folder").to_string_lossy();

@@ -155,7 +155,7 @@ impl ControlPlaneFiles {
                 .with_context(|| format!("cannot create {}", folder.display()))?;
         }
         let key_file = self.shared_dir.join("api.key");
-        let key = api_key(&key_file, self.key.as_deref())?;
+        let key = load_or_create_api_key(&key_file, self.key.as_deref())?;
         config.store.path = self.home.join("control-plane.db");
         config.cluster.key_file.clone_from(&self.cluster_key);
         config.cluster.signing_key_file = self.shared_dir.join("signing.key");
@@ -166,7 +166,7 @@ impl ControlPlaneFiles {
 }
 
 /// Returns the given key, else the saved key, else a new one.
-fn api_key(file: &Path, given: Option<&str>) -> anyhow::Result<String> {
+fn load_or_create_api_key(file: &Path, given: Option<&str>) -> anyhow::Result<String> {
     let key = match (given, std::fs::read_to_string(file)) {
         (Some(given), _) => given.to_owned(),
         (None, Ok(saved)) => return Ok(saved.trim().to_owned()),

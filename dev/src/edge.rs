@@ -8,7 +8,7 @@ use wcdn_node::{Doors, Node};
 use wcdn_proto::Region;
 
 use crate::{
-    gossip_socket::{GossipSocket, listen},
+    gossip_socket::{GossipSocket, listen_tcp},
     topology::{PEER_PORT, Ports, Topology},
 };
 
@@ -94,7 +94,7 @@ pub(crate) async fn start(
 }
 
 pub(crate) async fn bind(ports: Ports, documented: u16) -> anyhow::Result<TcpListener> {
-    listen(on(ports, documented)).await
+    listen_tcp(on(ports, documented)).await
 }
 
 pub(crate) fn on(ports: Ports, documented: u16) -> u16 {

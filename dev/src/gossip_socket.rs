@@ -37,7 +37,7 @@ impl GossipSocket {
         let mut tries = if port == 0 { MAX_BIND_ATTEMPTS } else { 1 };
         loop {
             tries -= 1;
-            let listener = listen(port).await?;
+            let listener = listen_tcp(port).await?;
             match Self::bind(listener.local_addr()?.port()).await {
                 Err(_) if tries > 0 => {}
                 bound => return Ok((listener, bound?)),
@@ -52,13 +52,13 @@ impl GossipSocket {
     }
 }
 
-pub(crate) async fn listen(port: u16) -> anyhow::Result<TcpListener> {
+pub(crate) async fn listen_tcp(port: u16) -> anyhow::Result<TcpListener> {
     let bound = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
     bound.with_context(|| port_in_use_message("TCP", port))
 }
 
 /// Reserves a port without accepting connections on it. Returns `None` if it is already in use.
-pub(crate) fn reserve(port: u16) -> Option<TcpSocket> {
+pub(crate) fn reserve_port(port: u16) -> Option<TcpSocket> {
     let socket = TcpSocket::new_v4().ok()?;
     socket.set_reuseaddr(true).ok()?;
     socket.bind((Ipv4Addr::LOCALHOST, port).into()).ok()?;

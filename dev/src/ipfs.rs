@@ -26,8 +26,8 @@ use wcdn_ipfs::Cid;
 use wcdn_walrus::BaseUrl;
 
 use self::{
-    blocks::Blocks,
-    faults::{Faults, Stats},
+    blocks::BlockStore,
+    faults::{Faults, RequestStats},
 };
 pub use self::{hostile::Hostile, sample::Sample};
 use crate::{
@@ -42,18 +42,18 @@ pub struct Gateways {
     pub urls: Vec<BaseUrl>,
     /// Sample content that is added at startup.
     pub sample: Sample,
-    blocks: Arc<Blocks>,
+    blocks: Arc<BlockStore>,
     tasks: TaskTracker,
 }
 
 /// One gateway: the shared block store, and its own faults and statistics.
 #[derive(Debug)]
 struct Gateway {
-    blocks: Arc<Blocks>,
+    blocks: Arc<BlockStore>,
     /// Files added with a path, grouped by top-level folder.
     folders: Arc<Mutex<Folders>>,
     faults: Mutex<Faults>,
-    stats: Mutex<Stats>,
+    stats: Mutex<RequestStats>,
 }
 
 type Folders = BTreeMap<String, BTreeMap<String, Bytes>>;
@@ -64,7 +64,7 @@ impl Gateways {
     /// # Errors
     /// Fails if a port is in use.
     pub async fn start(topology: &Topology, shutdown: CancellationToken) -> anyhow::Result<Self> {
-        let (blocks, folders) = (Arc::<Blocks>::default(), Arc::<Mutex<Folders>>::default());
+        let (blocks, folders) = (Arc::<BlockStore>::default(), Arc::<Mutex<Folders>>::default());
         let (tasks, mut urls) = (TaskTracker::new(), Vec::new());
         for n in 0..GATEWAYS {
             let port = if topology.ports == Ports::Documented { IPFS_PORT + n } else { 0 };
@@ -77,28 +77,28 @@ impl Gateways {
             let router = router(Arc::new(Gateway { blocks, folders, faults, stats }));
             tasks.spawn(standin::serve(listener, router, tasks.clone(), shutdown.clone()));
         }
-        let sample = sample::add(&blocks);
+        let sample = sample::add_samples(&blocks);
         Ok(Self { urls, sample, blocks, tasks })
     }
 
     /// Adds a file.
     pub fn add_file(&self, bytes: &[u8]) -> Cid {
-        self.blocks.file(bytes).cid
+        self.blocks.insert_file(bytes).cid
     }
 
     /// Adds a folder of files. A "/" in a name separates subfolders.
     pub fn add_folder(&self, files: &[(&str, Bytes)]) -> Cid {
-        self.blocks.folder(files).cid
+        self.blocks.insert_folder(files).cid
     }
 
     /// Adds a folder of files as a sharded directory (HAMT), which IPFS uses for very large folders.
     pub fn add_large_folder(&self, files: &[(&str, Bytes)]) -> Cid {
-        self.blocks.large_folder(files).cid
+        self.blocks.insert_sharded_folder(files).cid
     }
 
     /// Adds a malicious block graph.
     pub fn add_hostile(&self, graph: Hostile) -> Cid {
-        hostile::add(&self.blocks, graph)
+        hostile::add_hostile_dag(&self.blocks, graph)
     }
 
     /// Waits until all gateways have stopped.

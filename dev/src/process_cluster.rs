@@ -108,7 +108,7 @@ impl ProcessCluster {
         n: usize,
     ) -> anyhow::Result<ControlPlaneProcess> {
         let (ports, documented) =
-            (self.infrastructure.topology.ports, ControlPlanePorts::documented(n)?);
+            (self.infrastructure.topology.ports, ControlPlanePorts::documented_for_index(n)?);
         let grpc = local_address(ports, documented.grpc)?;
         let (http, admin) =
             (local_address(ports, documented.http)?, local_address(ports, documented.admin)?);

@@ -19,8 +19,8 @@ use crate::secret_file;
 /// # Errors
 /// Fails if the key cannot be created or the file cannot be written.
 pub(crate) async fn load_or_create(grpc: &str, key: &str, file: &Path) -> anyhow::Result<String> {
-    let mut keys = client(grpc).await?;
-    let scopes = scopes();
+    let mut keys = connect_key_client(grpc).await?;
+    let scopes = read_only_scopes();
     if let Ok(saved) = std::fs::read_to_string(file)
         // A truncated or overwritten key is also replaced.
         && let Ok(request) = authenticated_request(GetCallerRequest {}, saved.trim())
@@ -40,13 +40,13 @@ pub(crate) async fn load_or_create(grpc: &str, key: &str, file: &Path) -> anyhow
     Ok(text)
 }
 
-async fn client(grpc: &str) -> anyhow::Result<KeyServiceClient<Channel>> {
+async fn connect_key_client(grpc: &str) -> anyhow::Result<KeyServiceClient<Channel>> {
     let channel = Channel::from_shared(format!("http://{grpc}"))?.connect().await?;
     Ok(KeyServiceClient::new(channel))
 }
 
 /// Returns all read-only scopes.
-fn scopes() -> Vec<String> {
+fn read_only_scopes() -> Vec<String> {
     let names = Scope::ALL.into_iter().map(Scope::as_str);
     names.filter(|name| name.ends_with(":read")).map(str::to_owned).collect()
 }
@@ -83,7 +83,7 @@ mod tests {
         let elsewhere = file.with_extension("other");
         load_or_create(&grpc, &first, &elsewhere).await.expect_err("it makes no keys");
 
-        let mut keys = client(&grpc).await.unwrap();
+        let mut keys = connect_key_client(&grpc).await.unwrap();
         let told = keys
             .get_caller(authenticated_request(GetCallerRequest {}, &first).unwrap())
             .await

@@ -49,8 +49,8 @@ use self::{
     chain::{Chain, ChainNode},
     faults::{Faults, Stats},
     full_node::FullNode,
-    identity::Identity,
-    reading::SharedLink,
+    identity::TlsIdentity,
+    reading::SharedBandwidth,
     socket::{Cut, Socket},
     store::Store,
 };
@@ -123,7 +123,7 @@ struct Daemon {
     /// How often each blob was missing that is to be so at first.
     missed: Mutex<HashMap<BlobId, u64>>,
     stats: Mutex<Stats>,
-    line: SharedLink,
+    line: SharedBandwidth,
     max_body: usize,
     max_quilt_body: usize,
     /// What only a publisher knows.
@@ -163,7 +163,7 @@ impl Standin {
         let (mut identities, mut on_chain) = (Vec::new(), Vec::new());
         for (number, listener) in (1..).zip(&options.storage_nodes) {
             let address = listener.local_addr()?;
-            let identity = Identity::new(&address.ip().to_string())?;
+            let identity = TlsIdentity::new(&address.ip().to_string())?;
             on_chain.push(ChainNode {
                 name: format!("stand-in {number}"),
                 address: address.to_string(),
@@ -184,7 +184,7 @@ impl Standin {
                 faults: Mutex::default(),
                 missed: Mutex::default(),
                 stats: Mutex::default(),
-                line: SharedLink::default(),
+                line: SharedBandwidth::default(),
                 max_body: options.max_body,
                 max_quilt_body: options.max_quilt_body,
                 memory: publisher::Memory::default(),
@@ -264,7 +264,7 @@ pub(crate) async fn serve(
 /// close a connection without an answer.
 async fn accept(
     listener: TcpListener,
-    identity: Option<Identity>,
+    identity: Option<TlsIdentity>,
     rtt: RoundTrip,
     router: Router,
     tasks: TaskTracker,

@@ -31,7 +31,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_tusky::{Dialect, Endpoint, Key};
 use wcdn_walrus::BaseUrl;
 
-use self::account::{Account, Walrus};
+use self::account::{Account, WalrusBackend};
 use crate::{
     standin,
     topology::{Ports, TUSKY_PORT, Topology},
@@ -65,7 +65,7 @@ impl Tuskys {
         shutdown: CancellationToken,
     ) -> anyhow::Result<Self> {
         let tasks = TaskTracker::new();
-        let walrus = Walrus::new(topology.encoding, publisher.clone());
+        let walrus = WalrusBackend::new(topology.encoding, publisher.clone());
         let account = |key| {
             let (tasks, shutdown) = (tasks.clone(), shutdown.clone());
             Arc::new(Account::new(key, walrus.clone(), tasks, shutdown))
@@ -93,7 +93,7 @@ impl Tuskys {
     /// # Errors
     /// Fails if the publisher rejects them.
     pub async fn seed(&self, files: usize) -> anyhow::Result<()> {
-        seed::fill(&self.v1_account, files)
+        seed::seed_account(&self.v1_account, files)
             .await
             .context("cannot create sample files in the Tusky simulator")
     }

@@ -73,7 +73,7 @@ use crate::{
     clients::Clients,
     config::{self, Config},
     event_log::Log,
-    ipfs::Ipfs,
+    ipfs::IpfsClient,
     names::Names,
     object::Objects,
     peer::view::View,
@@ -91,7 +91,7 @@ pub struct Edge {
     pub(crate) quilts: Quilts,
     pub(crate) objects: Objects,
     /// Content of IPFS.
-    pub(crate) ipfs: Ipfs,
+    pub(crate) ipfs: IpfsClient,
     /// What names in vaults lead to.
     pub(crate) names: Arc<Names>,
     /// The rules of vaults that are websites.

@@ -37,9 +37,9 @@ pub(crate) use wcdn_types::ipfs::{block_id, blocking_ids, id};
 use wcdn_types::{OriginName, Position};
 use wcdn_walrus::HttpClient;
 
-pub(crate) use self::body::Body;
+pub(crate) use self::body::IpfsBody;
 use self::{
-    copies::Copies, error::IpfsError, failover::GatewayFailover, gateway::GatewayResponse,
+    copies::CopyResolver, error::IpfsError, failover::GatewayFailover, gateway::GatewayResponse,
     metrics::IpfsMetrics,
 };
 use crate::{
@@ -51,12 +51,12 @@ use crate::{
 
 /// Client for IPFS gateways. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(crate) struct Ipfs {
-    shared: Arc<Shared>,
+pub(crate) struct IpfsClient {
+    shared: Arc<IpfsClientInner>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct IpfsClientInner {
     pool: Pool,
     has_gateways: bool,
     http: HttpClient,
@@ -77,7 +77,7 @@ struct Shared {
     without_archives: Cache<OriginName, ()>,
     /// Rate limit for file blocks that are requested individually.
     block_rate_limit: Mutex<RateLimit>,
-    copies: Copies,
+    copies: CopyResolver,
     metrics: Arc<IpfsMetrics>,
 }
 
@@ -103,8 +103,8 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// TTL and capacity of the negative cache.
-const MISSING_TTL: Duration = Duration::from_secs(2);
-const MAX_MISSING: u64 = 16_384;
+const NEGATIVE_CACHE_TTL: Duration = Duration::from_secs(2);
+const NEGATIVE_CACHE_CAPACITY: u64 = 16_384;
 
 /// Time to remember that a gateway does not support CAR.
 const NO_ARCHIVES_TTL: Duration = Duration::from_secs(600);
@@ -118,7 +118,7 @@ const LINK_OVERHEAD: usize = 192;
 
 const KIB: usize = 1 << 10;
 
-impl Ipfs {
+impl IpfsClient {
     /// Creates a client for the configured gateways, all initially healthy.
     pub(crate) fn new(
         config: &Config,
@@ -126,17 +126,18 @@ impl Ipfs {
         log: Arc<Log>,
         metrics: &Arc<IpfsMetrics>,
     ) -> Self {
-        let (gateways, fetch) = (config.gateways(), config.ipfs.fetch(&config.fetch));
+        let (gateways, fetch) = (config.gateways(), config.ipfs.fetch_config(&config.fetch));
         // A quarter each for cached nodes, CAR streams, blocks in transit and prefetched blocks.
         let quarter = usize::try_from(config.ipfs.memory.bytes() / 4).unwrap_or(usize::MAX / 4);
         let new_budget = || Semaphore::new((quarter / KIB).min(Semaphore::MAX_PERMITS));
         let nodes = Cache::builder().max_capacity(quarter as u64);
-        let recent_failures = Cache::builder().max_capacity(MAX_MISSING).time_to_live(MISSING_TTL);
+        let recent_failures =
+            Cache::builder().max_capacity(NEGATIVE_CACHE_CAPACITY).time_to_live(NEGATIVE_CACHE_TTL);
         // Leave half of the gateways' request rate for new content.
         let count = u32::try_from(gateways.len()).unwrap_or(u32::MAX);
         let block_rate_limit =
             RateLimit::new(fetch.origin_rate.saturating_mul(count) / 2, Instant::now());
-        let shared = Shared {
+        let shared = IpfsClientInner {
             has_gateways: !gateways.is_empty(),
             pool: Pool::new(gateways, http, fetch, &metrics.gateways),
             http: http.clone(),
@@ -149,7 +150,7 @@ impl Ipfs {
             archives: Arc::new(Semaphore::new((quarter / MAX_BLOCK).min(Semaphore::MAX_PERMITS))),
             without_archives: Cache::builder().time_to_live(NO_ARCHIVES_TTL).build(),
             block_rate_limit: Mutex::new(block_rate_limit),
-            copies: Copies::new(config.control.is_given()),
+            copies: CopyResolver::new(config.control.is_given()),
             metrics: Arc::clone(metrics),
         };
         Self { shared: Arc::new(shared) }
@@ -161,7 +162,7 @@ impl Ipfs {
     }
 
     /// Returns the mapping between CIDs and their Walrus copies.
-    pub(crate) fn copies(&self) -> &Copies {
+    pub(crate) fn copies(&self) -> &CopyResolver {
         &self.shared.copies
     }
 
@@ -171,13 +172,13 @@ impl Ipfs {
     }
 
     /// Returns the CID's file as a body.
-    pub(crate) fn file(&self, cid: &Cid) -> Body {
-        Body::new(self.clone(), cid.clone(), false)
+    pub(crate) fn file_body(&self, cid: &Cid) -> IpfsBody {
+        IpfsBody::new(self.clone(), cid.clone(), false)
     }
 
     /// Returns the CID's raw block as a body.
-    pub(crate) fn single_block(&self, cid: &Cid) -> Body {
-        Body::new(self.clone(), cid.clone(), true)
+    pub(crate) fn block_body(&self, cid: &Cid) -> IpfsBody {
+        IpfsBody::new(self.clone(), cid.clone(), true)
     }
 
     /// Returns a node from the cache, unless it was purged.
@@ -191,12 +192,12 @@ impl Ipfs {
     ///
     /// # Errors
     /// [`IpfsError`].
-    pub(crate) async fn node(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
+    pub(crate) async fn load_node(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
         if let Some(node) = self.cached_node(cid) {
             return Ok(node);
         }
         let permit =
-            self.shared.single_flight.permit(cid.clone()).ok_or(IpfsError::TooManyLookups)?;
+            self.shared.single_flight.lock_for(cid.clone()).ok_or(IpfsError::TooManyLookups)?;
         let _guard = permit.lock().await;
         if let Some(node) = self.cached_node(cid) {
             return Ok(node);
@@ -213,7 +214,7 @@ impl Ipfs {
 
     async fn fetch_node(&self, cid: &Cid) -> Result<Arc<Node>, IpfsError> {
         let token = self.shared.log.positions.known();
-        let block = self.block(cid, MAX_BLOCK).await?;
+        let block = self.fetch_block(cid, MAX_BLOCK).await?;
         let bytes = block.len();
         let node = Node::read(cid, block).map_err(|error| IpfsError::unreadable(cid, error))?;
         let weight =
@@ -235,7 +236,7 @@ impl Ipfs {
         }
         let deadline = Instant::now() + BUSY_TIMEOUT;
         loop {
-            match self.block(cid, max_bytes).await {
+            match self.fetch_block(cid, max_bytes).await {
                 Err(IpfsError::Exhausted(failures))
                     if failures.is_busy && Instant::now() < deadline =>
                 {
@@ -248,12 +249,12 @@ impl Ipfs {
 
     /// Fetches a block of at most `max_bytes` bytes from the first gateway that returns it. A slow request stays open while
     /// the next gateway is tried.
-    async fn block(&self, cid: &Cid, max_bytes: usize) -> Result<Bytes, IpfsError> {
+    async fn fetch_block(&self, cid: &Cid, max_bytes: usize) -> Result<Bytes, IpfsError> {
         if let Some(bytes) = cid.inline() {
             return Ok(bytes);
         }
         cid.verifiable().map_err(|cause| IpfsError::unreadable(cid, cause))?;
-        let Shared { pool, receive_budget, metrics, .. } = &*self.shared;
+        let IpfsClientInner { pool, receive_budget, metrics, .. } = &*self.shared;
         let id = id(cid);
         let mut failover = GatewayFailover::new(id, pool.ranked(&id, None));
         let hedge_delay = pool
@@ -265,11 +266,11 @@ impl Ipfs {
         let mut should_try_next = true;
         loop {
             if should_try_next {
-                match failover.next() {
+                match failover.next_gateway() {
                     Some(permit) => {
                         in_flight.push(self.request_block(permit, cid, max_bytes, &bytes_received))
                     }
-                    None if in_flight.is_empty() => return Err(failover.exhausted()),
+                    None if in_flight.is_empty() => return Err(failover.exhausted_error()),
                     None => {}
                 }
             }
@@ -301,28 +302,29 @@ impl Ipfs {
         bytes_received: &AtomicUsize,
     ) -> (Arc<Origin>, Result<Bytes, AttemptError>) {
         let origin = Arc::clone(permit.origin());
-        (origin, self.receive(permit, cid, max_bytes, bytes_received).await)
+        (origin, self.receive_block(permit, cid, max_bytes, bytes_received).await)
     }
 
-    async fn receive(
+    async fn receive_block(
         &self,
         permit: Permit,
         cid: &Cid,
         max_bytes: usize,
         bytes_received: &AtomicUsize,
     ) -> Result<Bytes, AttemptError> {
-        let Shared { http, pool, receive_budget, .. } = &*self.shared;
+        let IpfsClientInner { http, pool, receive_budget, .. } = &*self.shared;
         let path = format!("/ipfs/{cid}?format=raw");
         let response =
-            GatewayResponse::open(http, permit, &path, gateway::RAW, pool.fetch()).await?;
+            GatewayResponse::open(http, permit, &path, gateway::RAW_MEDIA_TYPE, pool.fetch())
+                .await?;
         let max_bytes = response.checked_length(max_bytes)?;
         // Reserve memory only after the headers arrive, so that searches for missing content hold none.
-        let _reservation = receive_budget.acquire_many(kib(max_bytes)).await;
+        let _reservation = receive_budget.acquire_many(bytes_to_kib(max_bytes)).await;
         let block = response.read_to_end(max_bytes, bytes_received).await?;
         if cid.verifies(&block) { Ok(block) } else { Err(AttemptError::Lied) }
     }
 }
 
-fn kib(bytes: usize) -> u32 {
+fn bytes_to_kib(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(KIB)).unwrap_or(u32::MAX)
 }

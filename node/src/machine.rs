@@ -13,16 +13,16 @@ use tokio::time::Instant;
 
 /// A sampler of the host's resource usage.
 #[derive(Debug)]
-pub(crate) struct Machine {
+pub(crate) struct ResourceSampler {
     started_at: Instant,
     /// A directory on the file system to monitor.
     dir: Option<PathBuf>,
-    latest: Mutex<Sample>,
+    latest: Mutex<UsageSample>,
 }
 
 /// The latest sample and its time.
 #[derive(Debug)]
-struct Sample {
+struct UsageSample {
     at: Instant,
     /// CPU time since the process started.
     cpu_time: Duration,
@@ -41,11 +41,11 @@ pub(crate) struct ResourceUsage {
     pub(crate) disk_free_bytes: u64,
 }
 
-impl Machine {
+impl ResourceSampler {
     /// Creates a sampler for this process, whose data directory is `dir`.
     pub(crate) fn new(dir: Option<PathBuf>) -> Self {
         let started_at = Instant::now();
-        let latest = Sample {
+        let latest = UsageSample {
             at: started_at,
             cpu_time: process_cpu_time(),
             usage: ResourceUsage::default(),
@@ -59,7 +59,7 @@ impl Machine {
     }
 
     /// Returns the latest sample.
-    pub(crate) fn load(&self) -> ResourceUsage {
+    pub(crate) fn latest_usage(&self) -> ResourceUsage {
         self.latest.lock().usage
     }
 
@@ -80,7 +80,7 @@ impl Machine {
             disk_bytes,
             disk_free_bytes,
         };
-        *latest = Sample { at, cpu_time, usage };
+        *latest = UsageSample { at, cpu_time, usage };
     }
 }
 
@@ -145,10 +145,10 @@ mod tests {
     #[test]
     fn this_machine_says_what_it_has() {
         let home = tempfile::tempdir().unwrap();
-        let machine = Machine::new(Some(home.path().to_owned()));
-        assert_eq!(machine.load(), ResourceUsage::default());
+        let machine = ResourceSampler::new(Some(home.path().to_owned()));
+        assert_eq!(machine.latest_usage(), ResourceUsage::default());
         machine.sample();
-        let load = machine.load();
+        let load = machine.latest_usage();
         assert!(load.memory_bytes > 0 && load.memory_limit_bytes > load.memory_bytes, "{load:?}");
         assert!(load.disk_bytes >= load.disk_free_bytes && load.disk_bytes > 0, "{load:?}");
     }

@@ -44,14 +44,14 @@ use arc_swap::ArcSwap;
 use wcdn_types::{KeyId, LeadsTo, Name, NameKey, Position};
 
 use self::{
-    clock::Clock, files::Files, lookups::PendingLookups, metrics::NameMetrics,
+    clock::SyncedClock, files::FileNameCache, lookups::PendingLookups, metrics::NameMetrics,
     reachability::Reachability, recent::RecentCache,
 };
 pub(crate) use self::{
-    files::{File, NameEntry},
+    files::{FileVersion, NameEntry},
     lookups::{LOOKUP_TIMEOUT, LookupUnavailable},
     response::LookupResponse,
-    vault::Vault,
+    vault::VaultSettings,
     view::{NameView, Resolution},
 };
 use crate::{config, event_log::Log};
@@ -62,7 +62,7 @@ pub struct Names {
     log: Arc<Log>,
     /// Whether a control plane is configured.
     is_control_plane_configured: bool,
-    files: Files,
+    files: FileNameCache,
     /// Vaults by ID or name.
     vaults: RecentCache<Box<str>, CachedVault>,
     /// Read permissions, by a hash of the vault and the API key.
@@ -71,7 +71,7 @@ pub struct Names {
     min_fresh_position: ArcSwap<Position>,
     lookups: PendingLookups,
     reachability: Reachability,
-    clock: Clock,
+    clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
     is_dirty: AtomicBool,
     metrics: Arc<NameMetrics>,
@@ -82,7 +82,7 @@ struct CachedVault {
     at: Position,
     /// The keys under which events announce changes to the vault.
     keys: [NameKey; 2],
-    vault: Arc<Vault>,
+    vault: Arc<VaultSettings>,
 }
 
 /// An API key's read permission for a vault.
@@ -115,13 +115,13 @@ impl Names {
         Self {
             log,
             is_control_plane_configured,
-            files: Files::new(memory - memory / VAULT_MEMORY_DIVISOR),
+            files: FileNameCache::new(memory - memory / VAULT_MEMORY_DIVISOR),
             vaults: RecentCache::new(vaults),
             read_permissions: RecentCache::new(vaults),
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
             reachability: Reachability::default(),
-            clock: Clock::default(),
+            clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),
             metrics,
         }
@@ -133,7 +133,7 @@ impl Names {
         for Name { key, leads_to } in names {
             let leads_to = match leads_to {
                 None => None,
-                Some(LeadsTo::File(file)) => Some(Arc::new(File::from(file))),
+                Some(LeadsTo::File(file)) => Some(Arc::new(FileVersion::from(file))),
                 Some(LeadsTo::ChangedVault) => {
                     self.files.invalidate(key, at);
                     changed.insert(*key);
@@ -186,7 +186,7 @@ impl Names {
     }
 
     /// Returns the clock by which signed URLs expire.
-    pub(crate) fn clock(&self) -> &Clock {
+    pub(crate) fn clock(&self) -> &SyncedClock {
         &self.clock
     }
 
@@ -248,13 +248,13 @@ impl Names {
         let keys = vault_keys(&request.vault, vault);
         let cached = CachedVault { at: *at, keys, vault: Arc::clone(vault) };
         // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
-        self.vaults.put(request.vault.as_str().into(), cached, |existing| {
+        self.vaults.insert_if(request.vault.as_str().into(), cached, |existing| {
             existing.is_none_or(|existing| existing.at <= *at)
                 && keys.iter().all(|key| self.files.is_unchanged_since(key, *at))
         });
         if let Some(permission) = response.read_permission() {
-            let key = reader_key(vault, &request.key_id);
-            self.read_permissions.put(key, permission, |existing| {
+            let key = read_permission_key(vault, &request.key_id);
+            self.read_permissions.insert_if(key, permission, |existing| {
                 existing.is_none_or(|existing| existing.at <= *at)
             });
         }
@@ -262,11 +262,11 @@ impl Names {
 }
 
 /// Returns the cache key for an API key's read permission on a vault.
-fn reader_key(vault: &Vault, key: &str) -> NameKey {
+fn read_permission_key(vault: &VaultSettings, key: &str) -> NameKey {
     NameKey::of_file(vault.id(), key)
 }
 
 /// Returns the keys under which events announce changes to a vault: the requested name, and its ID.
-fn vault_keys(name: &str, vault: &Vault) -> [NameKey; 2] {
+fn vault_keys(name: &str, vault: &VaultSettings) -> [NameKey; 2] {
     [name, vault.id()].map(NameKey::of_vault)
 }

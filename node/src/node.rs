@@ -29,7 +29,7 @@ use crate::{
         self, Cors, Edge, OwnContent, ResponseHeaders, SiteRulesCache, Transport, Viewers, response,
     },
     event_log::{self, Log},
-    ipfs::Ipfs,
+    ipfs::IpfsClient,
     listeners::Listeners,
     metrics::{self, Metrics},
     names,
@@ -282,7 +282,7 @@ fn assemble(
     Ok(Edge {
         quilts: Quilts::new(quilts),
         objects: Objects::new(fills.clone()),
-        ipfs: Ipfs::new(config, &http, Arc::clone(log), &metrics.ipfs),
+        ipfs: IpfsClient::new(config, &http, Arc::clone(log), &metrics.ipfs),
         names: follow::names(config, log, metrics),
         sites: SiteRulesCache::new(&config.names),
         cache,

@@ -155,7 +155,7 @@ impl Objects {
         if let Answer::Fresh(held) = known {
             return held.ok_or_else(|| Arc::new(FillError::NotFound));
         }
-        let permit = self.single_flight.permit(object);
+        let permit = self.single_flight.lock_for(object);
         let permit = permit.ok_or_else(|| Arc::new(FillError::Shed(ShedReason::Fills)))?;
         let waiting = match (permit.try_lock(), known) {
             (Err(_), Answer::Stale(held)) => return Ok(held),

@@ -111,7 +111,9 @@ impl Quilts {
         quilt: BlobId,
         identifier: &str,
     ) -> Option<Result<QuiltPatchId, QuiltServeError>> {
-        Some(self.kept(&quilt)?.find(quilt, identifier).ok_or(QuiltServeError::NoSuchPatch))
+        Some(
+            self.kept(&quilt)?.find_patch_id(quilt, identifier).ok_or(QuiltServeError::NoSuchPatch),
+        )
     }
 
     /// The file of this name.
@@ -126,7 +128,7 @@ impl Quilts {
         patience: Duration,
     ) -> Result<QuiltPatchId, QuiltServeError> {
         let indexed = self.list(quilt, account, patience).await?;
-        indexed.find(quilt, identifier).ok_or(QuiltServeError::NoSuchPatch)
+        indexed.find_patch_id(quilt, identifier).ok_or(QuiltServeError::NoSuchPatch)
     }
 
     /// The list of files, as the aggregator gives it.
@@ -164,7 +166,7 @@ impl Quilts {
             let file = finding.await.map_err(|_| timeout_error(patience))??;
             let token = match &file {
                 File::Entry(entry) => entry.record().token,
-                File::Large(file) => file.token(),
+                File::Large(file) => file.log_position(),
             };
             if self.admits(&id.quilt(), token) {
                 return Ok(file);
@@ -185,7 +187,9 @@ impl Quilts {
     ) -> Result<File, QuiltServeError> {
         match self.strategy(id.quilt(), account, patience).await? {
             Strategy::Whole => self.cut_out(id, account, patience).await.map(File::Entry),
-            Strategy::Columns(indexed) => self.fetch(&indexed, id, account, patience).await,
+            Strategy::Columns(indexed) => {
+                self.fetch_file_by_columns(&indexed, id, account, patience).await
+            }
         }
     }
 
@@ -208,7 +212,7 @@ impl Quilts {
             return Ok(Strategy::Whole);
         };
         let fits = matrix.length <= self.fills().whole();
-        match self.index(matrix, account).await {
+        match self.load_index(matrix, account).await {
             Ok(indexed) => Ok(Strategy::Columns(indexed)),
             // The whole tells it better, or somebody else has it.
             Err(_) if fits => Ok(Strategy::Whole),
@@ -255,7 +259,7 @@ impl Quilts {
             let entry::Record { level, token, inserted, .. } = *quilt.record();
             let patch = quilt::read_patch(encoding, quilt.slices(), id.start(), id.end())
                 .map_err(QuiltServeError::NotAQuilt)?;
-            Ok(file_entry::entry(
+            Ok(file_entry::build_file_entry(
                 patch,
                 file_entry::Provenance { level, token, inserted },
                 etag,

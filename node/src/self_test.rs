@@ -76,13 +76,13 @@ impl SelfTest {
             now_ms: unix_ms(SystemTime::now()),
             serves_all: self.serves_all,
             has_public_url: self.has_public_url,
-            certificates: self.expiries(),
+            certificates: self.certificate_expiries(),
             redis_available: self.redis.as_ref().map(|redis| redis.available.get() >= 1.0),
             ..SelfTestResult::default()
         };
         if request.probe {
             let blob = <[u8; 32]>::try_from(&request.blob[..]).ok().map(BlobId::from_bytes);
-            let nodes = self.membership.sample(MAX_PROBES);
+            let nodes = self.membership.sample_nodes(MAX_PROBES);
             (result.aggregators, result.storage_nodes) = tokio::join!(
                 aggregators::probe_all(&self.pool, self.encoding, blob),
                 join_all(nodes.iter().map(|node| self.probe_storage_node(node, blob))),
@@ -91,7 +91,7 @@ impl SelfTest {
         result
     }
 
-    fn expiries(&self) -> Vec<CertificateExpiry> {
+    fn certificate_expiries(&self) -> Vec<CertificateExpiry> {
         let server = self.certificates.as_ref().map(|(setting, it)| (*setting, it.validity()));
         let client = self.client_certificate.map(|it| ("control.certificate", Some(it)));
         let expiry = |(setting, validity): (&str, Option<Validity>)| CertificateExpiry {
@@ -111,8 +111,8 @@ impl SelfTest {
         let (has_metadata, error) = match timeout(TIMEOUT, node.hashes(self.encoding, &id)).await {
             Ok(Ok(_)) => (true, String::new()),
             Ok(Err(error)) if error.is_about_blob() => (false, String::new()),
-            Ok(Err(error)) => (false, describe(&error)),
-            Err(_) => (false, timed_out()),
+            Ok(Err(error)) => (false, format_error(&error)),
+            Err(_) => (false, timeout_message()),
         };
         StorageNodeProbe { url: node.url().to_string(), has_metadata, error }
     }
@@ -123,12 +123,12 @@ fn unix_ms(time: SystemTime) -> u64 {
     u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn timed_out() -> String {
+fn timeout_message() -> String {
     format!("no complete response within {TIMEOUT:?}")
 }
 
 /// Formats an error with its causes. The length is limited because remote servers choose part of the text.
-fn describe(error: &dyn Error) -> String {
+fn format_error(error: &dyn Error) -> String {
     let text = with_causes(error);
     // rustls appends a link to its manual.
     text.split(": https://docs.rs/").next().unwrap_or_default().chars().take(300).collect()

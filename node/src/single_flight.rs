@@ -8,13 +8,13 @@ use tokio::{sync::OwnedMutexGuard, time::timeout};
 /// A lock per key of work.
 #[derive(Debug)]
 pub(crate) struct SingleFlight<K> {
-    permits: Mutex<HashMap<K, Permit>>,
+    permits: Mutex<HashMap<K, KeyLock>>,
     /// Maximum number of keys in progress.
     max_keys: usize,
 }
 
 /// The lock that serializes work on one key.
-pub(crate) type Permit = Arc<tokio::sync::Mutex<()>>;
+pub(crate) type KeyLock = Arc<tokio::sync::Mutex<()>>;
 
 impl<K: Eq + Hash> SingleFlight<K> {
     /// Creates a table for at most `max_keys` concurrent keys.
@@ -23,7 +23,7 @@ impl<K: Eq + Hash> SingleFlight<K> {
     }
 
     /// Returns the lock for `key`, which may be held, or `None` if too many keys are in progress.
-    pub(crate) fn permit(&self, key: K) -> Option<Permit> {
+    pub(crate) fn lock_for(&self, key: K) -> Option<KeyLock> {
         let mut permits = self.permits.lock();
         if let Some(permit) = permits.get(&key) {
             return Some(Arc::clone(permit));
@@ -36,7 +36,7 @@ impl<K: Eq + Hash> SingleFlight<K> {
 
     /// Locks `key`. Returns `None` after `max_wait`, or if too many keys are in progress.
     pub(crate) async fn acquire(&self, key: K, max_wait: Duration) -> Option<OwnedMutexGuard<()>> {
-        timeout(max_wait, self.permit(key)?.lock_owned()).await.ok()
+        timeout(max_wait, self.lock_for(key)?.lock_owned()).await.ok()
     }
 }
 
@@ -50,7 +50,7 @@ mod tests {
         let first = turns.acquire('a', second).await;
         assert!(first.is_some() && turns.acquire('a', second).await.is_none());
         let other = turns.acquire('b', second).await;
-        assert!(other.is_some() && turns.permit('c').is_none());
+        assert!(other.is_some() && turns.lock_for('c').is_none());
         drop(first);
         assert!(turns.acquire('c', second).await.is_some(), "what is done makes room");
         assert!(turns.acquire('a', second).await.is_some());

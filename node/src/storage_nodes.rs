@@ -113,7 +113,7 @@ impl StorageNodes {
         }));
         Some(PendingHashes {
             receiver,
-            overdue_at: Instant::now() + self.nodes.latency().overdue_after(0),
+            overdue_at: Instant::now() + self.nodes.average_latency().overdue_after(0),
         })
     }
 
@@ -135,7 +135,7 @@ impl StorageNodes {
                     Some(hashes) => return Some(hashes),
                     None => untried.next(),
                 },
-                () = sleep(self.nodes.latency().hedge_delay()), if untried.len() > 0 => untried.next(),
+                () = sleep(self.nodes.average_latency().hedge_delay()), if untried.len() > 0 => untried.next(),
             };
             in_flight.extend(next.map(|node| self.fetch_hashes_from(node, id)));
         }
@@ -143,7 +143,9 @@ impl StorageNodes {
 
     async fn fetch_hashes_from(&self, node: Arc<Node>, id: &BlobId) -> Option<SliverHashes> {
         let (started, bytes) = (Instant::now(), SliverHashes::bcs_len(self.encoding));
-        let hashes = self.request(&node, id, bytes, node.client.hashes(self.encoding, id)).await?;
+        let hashes = self
+            .run_tracked_request(&node, id, bytes, node.client.hashes(self.encoding, id))
+            .await?;
         self.nodes.record_latency(&node, started.elapsed());
         Some(hashes)
     }
@@ -151,7 +153,7 @@ impl StorageNodes {
     /// Runs a request for about `bytes` with the node's timeout, and updates the node's health.
     ///
     /// 400, 404 and 451 are not failures: they concern one blob or shard, and the node works.
-    async fn request<T>(
+    async fn run_tracked_request<T>(
         &self,
         node: &Node,
         id: &BlobId,
@@ -180,7 +182,7 @@ impl StorageNodes {
             }
         }
         node.failed();
-        self.metrics.node_failed();
+        self.metrics.record_node_failure();
         None
     }
 }

@@ -28,23 +28,26 @@ use wcdn_types::{
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, Traffic},
 };
 
-use self::{contents::ContentCounters, counts::Counts, samples::Samples, viewers::Viewers};
+use self::{
+    contents::ContentCounters, counts::ShardedCounts, samples::RequestSampler,
+    viewers::UniqueViewerCounter,
+};
 pub(crate) use self::{
-    contents::{CountTarget, Tally},
-    counts::Count,
-    spool::{Report, Spool},
-    totals::{STATUS_CLASSES, Totals, heads_to_wire},
+    contents::{CountTarget, EntryCounters},
+    counts::TrafficCount,
+    spool::{ReportBatch, Spool},
+    totals::{STATUS_CLASSES, TrafficTotals, heads_to_wire},
 };
 
 /// Request counters that are kept only for control planes.
 #[derive(Debug)]
-pub(crate) struct Counters {
+pub(crate) struct TrafficCounters {
     contents: ContentCounters<ContentId>,
     /// Requests whose URL names a vault. They are not in `contents`.
     names: ContentCounters<NamedKey>,
-    keys: Counts<KeyId>,
-    samples: Samples,
-    viewers: Viewers,
+    keys: ShardedCounts<KeyId>,
+    samples: RequestSampler,
+    viewers: UniqueViewerCounter,
 }
 
 /// The IDs under which requests by name are counted.
@@ -63,7 +66,7 @@ pub(crate) struct NamedTarget<'a> {
     pub(crate) file: &'a str,
     pub(crate) content: ContentId,
     /// The file's own counter.
-    pub(crate) tally: &'a Tally<NamedKey>,
+    pub(crate) tally: &'a EntryCounters<NamedKey>,
 }
 
 /// The viewer of a request, as identified by the connection and its proxy.
@@ -75,16 +78,16 @@ pub(crate) struct ViewerInfo<'a> {
     pub(crate) is_proxied: bool,
 }
 
-impl Counters {
+impl TrafficCounters {
     /// Creates empty counters. Proxies send the viewer's country in `country_header`, and `cluster_key` keys the viewer
     /// sketch.
     pub(crate) fn new(country_header: Option<HeaderName>, cluster_key: &[u8; 32]) -> Self {
         Self {
             contents: ContentCounters::default(),
             names: ContentCounters::default(),
-            keys: Counts::default(),
-            samples: Samples::new(country_header),
-            viewers: Viewers::new(cluster_key),
+            keys: ShardedCounts::default(),
+            samples: RequestSampler::new(country_header),
+            viewers: UniqueViewerCounter::new(cluster_key),
         }
     }
 
@@ -108,7 +111,7 @@ impl Counters {
         content: Option<CountTarget<'_, ContentId>>,
         named: Option<NamedTarget<'_>>,
         key: Option<&KeyId>,
-        count: Count,
+        count: TrafficCount,
     ) {
         if let Some(NamedTarget { vault, file, content, tally }) = named {
             let id = || NamedKey { vault: vault.into(), file: file.into(), content };
@@ -124,27 +127,25 @@ impl Counters {
 
     /// Moves everything counted since the last call into `traffic`, which already holds the totals from the metrics.
     pub(crate) fn drain_into(&self, traffic: &mut Traffic) {
-        let entry = |content: ContentId, vault, Count { requests, bytes }| ContentTraffic {
+        let entry = |content: ContentId, vault, TrafficCount { requests, bytes }| ContentTraffic {
             content: content.to_vec().into(),
             requests,
             bytes,
             vault,
         };
-        let by_id = self.contents.take().map(|(id, count)| entry(id, String::new(), count));
+        let by_id = self.contents.take_counts().map(|(id, count)| entry(id, String::new(), count));
         (traffic.contents, traffic.names) = (by_id.collect(), Vec::new());
-        for (NamedKey { vault, file, content }, count) in self.names.take() {
-            let Count { requests, bytes } = count;
+        for (NamedKey { vault, file, content }, count) in self.names.take_counts() {
+            let TrafficCount { requests, bytes } = count;
             traffic.contents.push(entry(content, vault.into(), count));
             traffic.names.push(NameTraffic { file: file.into(), requests, bytes });
         }
         traffic.has_vaults = !traffic.names.is_empty();
-        let keys = self.keys.take().map(|(key, Count { requests, bytes })| KeyTraffic {
-            id: key.to_string(),
-            requests,
-            bytes,
+        let keys = self.keys.take_counts().map(|(key, TrafficCount { requests, bytes })| {
+            KeyTraffic { id: key.to_string(), requests, bytes }
         });
         traffic.keys = keys.collect();
-        traffic.viewers = self.viewers.take().pack();
+        traffic.viewers = self.viewers.take_sketch().pack();
         self.samples.drain_into(traffic);
     }
 }
@@ -158,7 +159,7 @@ mod tests {
 
     #[test]
     fn nothing_that_is_told_names_a_viewer_a_path_or_a_query() {
-        let counters = Counters::new(Some(HeaderName::from_static("x-country")), &[7; 32]);
+        let counters = TrafficCounters::new(Some(HeaderName::from_static("x-country")), &[7; 32]);
         let referrer = "https://user:word@Shop.example:8443/cart?session=secret";
         let mut headers = HeaderMap::new();
         headers.insert(REFERER, referrer.parse().unwrap());
@@ -179,9 +180,9 @@ mod tests {
 
     #[test]
     fn a_request_by_name_counts_once_for_its_vault_and_its_file() {
-        let counters = Counters::new(None, &[7; 32]);
+        let counters = TrafficCounters::new(None, &[7; 32]);
         let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
-        let (tally, count) = (Tally::default(), Count { requests: 1, bytes: 5 });
+        let (tally, count) = (EntryCounters::default(), TrafficCount { requests: 1, bytes: 5 });
         // The file moves to another vault after two requests.
         for vault in ["vlt_1", "vlt_1", "vlt_2"] {
             let named = NamedTarget { vault, file: "fil_1", content, tally: &tally };

@@ -17,7 +17,7 @@ use wcdn_walrus::{Encoding, SliverHashes};
 
 pub use self::queue::Finding;
 use self::{
-    body::Body,
+    body::VerifiableBody,
     metrics::{Checked, VerifyMetrics},
     queue::Queue,
 };
@@ -132,7 +132,8 @@ impl Verifier {
         }
         // Hundreds of these are done within the time that others wait for a thread.
         let is_quick = hashes.is_some();
-        let Some((begins, finding)) = self.queue.push(id, Body::Whole(entry), hashes) else {
+        let Some((begins, finding)) = self.queue.push(id, VerifiableBody::Whole(entry), hashes)
+        else {
             self.count("skipped");
             return Verdict::Busy;
         };
@@ -162,7 +163,8 @@ impl Verifier {
         range: Range<u64>,
         slices: Vec<Bytes>,
     ) -> Option<bool> {
-        let (_, finding) = self.queue.push(id, Body::Rows(range, slices), Some(hashes))?;
+        let (_, finding) =
+            self.queue.push(id, VerifiableBody::Rows(range, slices), Some(hashes))?;
         finding.await.ok()
     }
 

@@ -3,7 +3,7 @@
 #[path = "../codegen.rs"]
 mod codegen;
 
-const FILES: &[&str] = &[
+const PROTO_FILES: &[&str] = &[
     "wcdn/event/v1/event.proto",
     "wcdn/gossip/v1/gossip.proto",
     "wcdn/edge/v1/edge.proto",
@@ -11,5 +11,5 @@ const FILES: &[&str] = &[
 ];
 
 fn main() {
-    codegen::generate("../proto", FILES);
+    codegen::generate("../proto", PROTO_FILES);
 }

@@ -5,7 +5,7 @@ use std::{sync::Once, time::Duration};
 use crate::{failure::Failure, output::complain};
 
 /// Total time that one request may spend waiting for the rate limit.
-const MAX_WAIT: Duration = Duration::from_secs(300);
+const MAX_TOTAL_WAIT: Duration = Duration::from_secs(300);
 
 /// Shortest delay, so that parallel uploads do not spin.
 const MIN_DELAY: Duration = Duration::from_millis(20);
@@ -15,20 +15,20 @@ const NOTICE_THRESHOLD: Duration = Duration::from_secs(5);
 
 /// The retries of one request. A rate-limited request has changed nothing, so any request can be retried.
 #[derive(Debug, Default)]
-pub(crate) struct Throttle {
+pub(crate) struct RateLimitRetries {
     waited: Duration,
 }
 
-impl Throttle {
-    /// Returns the delay before the retry; `None` for other failures, and once [`MAX_WAIT`] is used up.
-    pub(crate) fn delay(&mut self, failure: &Failure) -> Option<Duration> {
+impl RateLimitRetries {
+    /// Returns the delay before the retry; `None` for other failures, and once [`MAX_TOTAL_WAIT`] is used up.
+    pub(crate) fn next_delay(&mut self, failure: &Failure) -> Option<Duration> {
         static NOTICE: Once = Once::new();
         let retry_after =
             failure.retry_after().filter(|_| failure.is_refused_for("RATE_LIMITED"))?;
         // With jitter, parallel requests take turns instead of the same one losing every time.
         let delay = retry_after.saturating_add(MIN_DELAY.mul_f64(rand::random_range(1.0..3.0)));
         self.waited = self.waited.saturating_add(delay);
-        if self.waited > MAX_WAIT {
+        if self.waited > MAX_TOTAL_WAIT {
             return None;
         }
         if delay >= NOTICE_THRESHOLD {

@@ -22,15 +22,15 @@ use crate::{
     text::{self, Moment, NOTHING},
 };
 
-const SILENCE: &str = "the silence";
+const SILENCE_LABEL: &str = "the silence";
 
 #[derive(Debug, Serialize)]
-struct Document {
+struct AlertListJson {
     alerts: Vec<json::Alert>,
 }
 
 #[derive(Debug, Serialize)]
-struct SilencesDocument {
+struct SilenceListJson {
     silences: Vec<json::Silence>,
 }
 
@@ -44,19 +44,22 @@ pub(super) async fn run(
         None => list(client, output, args.ended, args.limit).await,
         Some(C::Rules) => rules::list(client, output).await,
         Some(C::Figures) => rules::list_metrics(client, output).await,
-        Some(C::Create(args)) => rules::set(client, output, *args, SaveMode::Create).await,
-        Some(C::Update(args)) => rules::set(client, output, *args, SaveMode::Update).await,
-        Some(C::Set(args)) => rules::set(client, output, *args, SaveMode::Either).await,
+        Some(C::Create(args)) => rules::save_rule(client, output, *args, SaveMode::Create).await,
+        Some(C::Update(args)) => rules::save_rule(client, output, *args, SaveMode::Update).await,
+        Some(C::Set(args)) => rules::save_rule(client, output, *args, SaveMode::Either).await,
         Some(C::Delete { rule }) => rules::delete(client, output, rule).await,
         Some(C::Channels(args)) => channels::run(client, output, args).await,
-        Some(C::Test { channel }) => channels::test(client, output, channel).await,
+        Some(C::Test { channel }) => channels::send_test_alert(client, output, channel).await,
         Some(C::Silence { rule, subject, time, reason }) => {
             let until_ms = Moment::now().unix_ms().saturating_add(text::millis(time.duration()));
             let (rule, subject) = (rule.unwrap_or_default(), subject.unwrap_or_default());
             let request = CreateSilenceRequest { rule, subject, until_ms, reason };
             let rpc = async |admin: &mut Admin, request| admin.alerts.create_silence(request).await;
-            let response = client.call(SILENCE, request, rpc).await?;
-            print_silences(output, vec![client.present(SILENCE, response.silence, "no silence")?])
+            let response = client.call(SILENCE_LABEL, request, rpc).await?;
+            print_silences(
+                output,
+                vec![client.present(SILENCE_LABEL, response.silence, "no silence")?],
+            )
         }
         Some(C::Silences) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.list_silences(request).await;
@@ -65,7 +68,7 @@ pub(super) async fn run(
         }
         Some(C::Unsilence { id }) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_silence(request).await;
-            client.call(SILENCE, DeleteSilenceRequest { id }, rpc).await?;
+            client.call(SILENCE_LABEL, DeleteSilenceRequest { id }, rpc).await?;
             output.remark("silence deleted")?;
             Ok(Outcome::Done)
         }
@@ -91,7 +94,7 @@ async fn list(
         }
     }
     if output.is_json() {
-        output.document(&Document { alerts: alerts.into_iter().map(Into::into).collect() })?;
+        output.document(&AlertListJson { alerts: alerts.into_iter().map(Into::into).collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["SEVERITY", "STARTED", "RESOLVED", "RULE", "NOTIFIED", "SUMMARY"]);
@@ -120,7 +123,7 @@ async fn list(
 fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<Outcome, Failure> {
     let silences: Vec<_> = silences.into_iter().map(json::Silence::from).collect();
     if output.is_json() {
-        output.document(&SilencesDocument { silences })?;
+        output.document(&SilenceListJson { silences })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["ID", "RULE", "SUBJECT", "EXPIRES", "CREATED BY", "REASON"]);

@@ -29,7 +29,7 @@ pub(super) async fn run(
     let rpc = async |admin: &mut Admin, request| admin.doctor.diagnose(request).await;
     let mut checks = client.call("the doctor request", request, rpc).await?.checks;
     if let Some(vault) = args.upload {
-        checks.push(upload::check(client, vault, args.timeout).await);
+        checks.push(upload::check_upload(client, vault, args.timeout).await);
     }
     let count_with_status = |status| checks.iter().filter(|check| check.status() == status).count();
     let (passed, warnings) =
@@ -40,7 +40,7 @@ pub(super) async fn run(
     if output.is_json() {
         output.document(&Diagnosis::from(checks))?;
     } else {
-        output.uncut_table(&table(&checks))?;
+        output.uncut_table(&checks_table(&checks))?;
         output.remark("")?;
         let warnings = count(warnings as u64, "warning");
         output.remark(&format!("{passed} passed, {warnings}, {failed} failed"))?;
@@ -51,7 +51,7 @@ pub(super) async fn run(
     }
 }
 
-fn label(status: CheckStatus) -> (&'static str, Tone) {
+fn status_label(status: CheckStatus) -> (&'static str, Tone) {
     match status {
         CheckStatus::Pass => ("pass", Tone::Good),
         CheckStatus::Warn => ("warn", Tone::Doubtful),
@@ -59,10 +59,10 @@ fn label(status: CheckStatus) -> (&'static str, Tone) {
     }
 }
 
-fn table(checks: &[Check]) -> Table<4> {
+fn checks_table(checks: &[Check]) -> Table<4> {
     let mut table = Table::new(["STATUS", "CHECK", "SUBJECT", "RESULT"]);
     for check in checks {
-        let (status, tone) = label(check.status());
+        let (status, tone) = status_label(check.status());
         let Check { name, subject, message, next_step, .. } = check;
         let result = if next_step.is_empty() {
             message.clone()

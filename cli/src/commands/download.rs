@@ -13,16 +13,16 @@ use crate::{
     args::DownloadArgs,
     client::{Admin, Client},
     failure::{Failure, FetchError},
-    fetching::{DownloadRange, Fetcher, SigningScope},
+    fetching::{DownloadRange, FileDownloader, SigningScope},
     files,
     outcome::Outcome,
     output::{self, Output},
 };
 
-const FILE: &str = "the file";
+const FILE_LABEL: &str = "the file";
 
 #[derive(Debug, Serialize)]
-struct Document {
+struct DownloadJson {
     id: String,
     path: PathBuf,
     bytes: u64,
@@ -35,20 +35,23 @@ pub(super) async fn run(
     args: DownloadArgs,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
-    let response = client.call(FILE, GetFileRequest { file: args.file }, rpc).await?;
-    let file = client.present(FILE, response.file, "no file")?;
+    let response = client.call(FILE_LABEL, GetFileRequest { file: args.file }, rpc).await?;
+    let file = client.present(FILE_LABEL, response.file, "no file")?;
     let range =
         args.range.map_or(DownloadRange::All, |(from, to)| DownloadRange::Part { from, to });
     if args.output.as_deref().is_some_and(|path| path.as_os_str() == "-") {
-        let mut fetcher = Fetcher::new(env::temp_dir(), SigningScope::File);
+        let mut fetcher = FileDownloader::new(env::temp_dir(), SigningScope::File);
         fetcher.fetch(client, &file, range, output::data()).await?;
         return Ok(Outcome::Done);
     }
-    let path = destination(args.output, &file.name)?;
-    let partial_path = files::with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
-    let mut fetcher =
-        Fetcher::new(Path::new(".").join(path.parent().unwrap_or(&path)), SigningScope::File);
-    let bytes = write(&mut fetcher, client, &file, range, &partial_path).await;
+    let path = destination_path(args.output, &file.name)?;
+    let partial_path =
+        files::temp_path_with_suffix(&path, &format!(".part-{:08x}", rand::random::<u32>()));
+    let mut fetcher = FileDownloader::new(
+        Path::new(".").join(path.parent().unwrap_or(&path)),
+        SigningScope::File,
+    );
+    let bytes = write_download(&mut fetcher, client, &file, range, &partial_path).await;
     let unwritable = |cause| FetchError::Unwritable { path: path.clone(), cause };
     let result = bytes.and_then(|bytes| {
         fs::rename(&partial_path, &path).map_err(unwritable)?;
@@ -63,7 +66,7 @@ pub(super) async fn run(
         }
     };
     if output.is_json() {
-        output.document(&Document { id: file.id, path, bytes })?;
+        output.document(&DownloadJson { id: file.id, path, bytes })?;
     } else {
         output.remark(&format!("downloaded {}/{} to {}", file.vault, file.name, path.display()))?;
     }
@@ -71,7 +74,7 @@ pub(super) async fn run(
 }
 
 /// Returns the path to save a file to. Without `output`, or if that is a folder, the file keeps the last part of its name.
-fn destination(output: Option<PathBuf>, name: &str) -> Result<PathBuf, FetchError> {
+fn destination_path(output: Option<PathBuf>, name: &str) -> Result<PathBuf, FetchError> {
     let folder = match output {
         Some(path) if !path.is_dir() => {
             let is_folder = path.as_os_str().as_encoded_bytes().ends_with(b"/");
@@ -88,8 +91,8 @@ fn destination(output: Option<PathBuf>, name: &str) -> Result<PathBuf, FetchErro
     if path.symlink_metadata().is_ok() { Err(FetchError::AlreadyExists { path }) } else { Ok(path) }
 }
 
-async fn write(
-    fetcher: &mut Fetcher,
+async fn write_download(
+    fetcher: &mut FileDownloader,
     client: &mut Client,
     file: &File,
     range: DownloadRange,

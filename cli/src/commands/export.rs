@@ -12,7 +12,7 @@ use std::path::Path;
 
 use wcdn_proto::pb::admin::v1::{File, GetVaultRequest, ListFilesRequest, Vault};
 
-use self::{folder::Folder, list::ManifestWriter};
+use self::{folder::ExportFolder, list::ManifestWriter};
 use super::files;
 use crate::{
     args::ExportArgs,
@@ -24,8 +24,8 @@ use crate::{
     text::count,
 };
 
-const VAULT: &str = "the vault";
-const FILES: &str = "the list of files";
+const VAULT_LABEL: &str = "the vault";
+const FILE_LIST_LABEL: &str = "the list of files";
 
 /// Files per page. This bounds memory use, whatever the size of the vault.
 const PAGE_SIZE: u32 = 200;
@@ -45,9 +45,9 @@ pub(super) async fn run(
     args: ExportArgs,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
-    let response = client.call(VAULT, GetVaultRequest { vault: args.vault }, rpc).await?;
-    let vault = client.present(VAULT, response.vault, "no vault")?;
-    let open = |path: &Path| Folder::open(path).map_err(|failure| failure.at(path));
+    let response = client.call(VAULT_LABEL, GetVaultRequest { vault: args.vault }, rpc).await?;
+    let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
+    let open = |path: &Path| ExportFolder::open(path).map_err(|failure| failure.at(path));
     let mut folder = args.to.as_deref().map(open).transpose()?;
     let mut manifest = match (&args.list, &folder) {
         (None, Some(_)) => None,
@@ -58,7 +58,7 @@ pub(super) async fn run(
         }
     };
     let progress = Progress::new(output.is_quiet());
-    let exporting = export(client, &vault, &mut manifest, &mut folder, &progress);
+    let exporting = export_vault(client, &vault, &mut manifest, &mut folder, &progress);
     let result = tokio::select! {
         result = exporting => Some(result),
         signal = tokio::signal::ctrl_c() => signal.map(|()| None)?,
@@ -82,11 +82,11 @@ pub(super) async fn run(
     Ok(Outcome::Done)
 }
 
-async fn export(
+async fn export_vault(
     client: &mut Client,
     vault: &Vault,
     manifest: &mut Option<ManifestWriter>,
-    folder: &mut Option<Folder>,
+    folder: &mut Option<ExportFolder>,
     progress: &Progress,
 ) -> Result<ExportCounts, Failure> {
     let (mut counts, mut page_token) = (ExportCounts::default(), String::new());
@@ -98,7 +98,7 @@ async fn export(
             ..ListFilesRequest::default()
         };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-        let page = client.call(FILES, req, rpc).await?;
+        let page = client.call(FILE_LIST_LABEL, req, rpc).await?;
         for file in page.files {
             if let Some(manifest) = manifest
                 && let Err(failure) = add_versions(client, manifest, &file).await
@@ -110,7 +110,7 @@ async fn export(
                 return Err(failure);
             }
             if let Some(folder) = folder
-                && let Err(failure) = Box::pin(folder.fetch(client, &file)).await
+                && let Err(failure) = Box::pin(folder.download_if_changed(client, &file)).await
             {
                 // A full disk affects every file, so stop.
                 if matches!(failure, Failure::Output(_)) {
@@ -143,7 +143,7 @@ async fn add_versions(
 ) -> Result<(), Failure> {
     let mut versions = match (&file.current, file.versions) {
         (Some(current), 1) => vec![current.clone()],
-        _ => files::versions(client, &file.id).await?,
+        _ => files::fetch_versions(client, &file.id).await?,
     };
     let current = file.current.as_ref().map(|current| current.number);
     versions.sort_by_key(|version| (Some(version.number) == current, version.number));

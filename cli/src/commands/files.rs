@@ -19,15 +19,15 @@ use crate::{
     output::Output,
 };
 
-const LIST: &str = "the list of files";
-const FILE: &str = "the file";
+const FILE_LIST_LABEL: &str = "the list of files";
+const FILE_LABEL: &str = "the file";
 
 /// Files per page, and the maximum number of pages.
 const PAGE_SIZE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
 /// Attempts at an update that conflicts with a concurrent one.
-const MAX_ATTEMPTS: usize = 5;
+const MAX_UPDATE_ATTEMPTS: usize = 5;
 
 pub(super) async fn run(
     client: &mut Client,
@@ -39,39 +39,39 @@ pub(super) async fn run(
     match command {
         C::List { list: args } => list(client, output, args).await,
         C::Show { file } => {
-            let file = get(client, file).await?;
-            let extras = extras(client, output, &file).await;
+            let file = fetch_file(client, file).await?;
+            let extras = fetch_display_details(client, output, &file).await;
             print::file_details(output, file, None, &extras)?;
             Ok(Outcome::Done)
         }
         C::Versions { file } => {
-            let file = get(client, file).await?;
-            let versions = versions(client, &file.id).await?;
-            Ok(print::versions(output, &file, versions)?)
+            let file = fetch_file(client, file).await?;
+            let versions = fetch_versions(client, &file.id).await?;
+            Ok(print::version_list(output, &file, versions)?)
         }
         C::Use { file, version, wait } => {
             let req = UseVersionRequest { file, number: version };
             let rpc = async |admin: &mut Admin, request| admin.files.use_version(request).await;
-            let response = client.call(FILE, req, rpc).await?;
+            let response = client.call(FILE_LABEL, req, rpc).await?;
             report_update(client, output, response.file, response.change, &wait).await
         }
         C::Mv { file, to: Destination { vault, name }, wait } => {
             let vault = Some(vault);
             let req = UpdateFileRequest { file, name, vault, ..UpdateFileRequest::default() };
-            let response = update(client, req).await?;
+            let response = send_update(client, req).await?;
             report_update(client, output, response.file, response.change, &wait).await
         }
         C::Tag { file, add, remove } => {
-            let response = tag(client, file, &add, &remove).await?;
-            let file = client.present(FILE, response.file, "no file")?;
-            let extras = extras(client, output, &file).await;
+            let response = update_tags(client, file, &add, &remove).await?;
+            let file = client.present(FILE_LABEL, response.file, "no file")?;
+            let extras = fetch_display_details(client, output, &file).await;
             print::file_details(output, file, None, &extras)?;
             Ok(Outcome::Done)
         }
-        C::Trash { files, wait } => batch::trash(client, output, files, &wait).await,
-        C::Restore { files, wait } => batch::restore(client, output, files, &wait).await,
+        C::Trash { files, wait } => batch::move_to_trash(client, output, files, &wait).await,
+        C::Restore { files, wait } => batch::restore_from_trash(client, output, files, &wait).await,
         C::Retry { files, vault } => retry::run(client, output, files, vault).await,
-        C::Rm { files, yes, wait } => batch::remove(client, output, files, yes, &wait).await,
+        C::Rm { files, yes, wait } => batch::remove_files(client, output, files, yes, &wait).await,
     }
 }
 
@@ -96,23 +96,26 @@ async fn list(
             ids: Vec::new(),
         };
         let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
-        let page = client.call(LIST, req, rpc).await?;
+        let page = client.call(FILE_LIST_LABEL, req, rpc).await?;
         files.extend(page.files);
         page_token = page.next_page_token;
         if page_token.is_empty() || files.len() >= max_files {
-            return Ok(print::list(output, files, !page_token.is_empty())?);
+            return Ok(print::file_list(output, files, !page_token.is_empty())?);
         }
     }
-    client.present(LIST, None, "no last page")
+    client.present(FILE_LIST_LABEL, None, "no last page")
 }
 
-async fn get(client: &mut Client, file: String) -> Result<File, Failure> {
+async fn fetch_file(client: &mut Client, file: String) -> Result<File, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
-    let response = client.call(FILE, GetFileRequest { file }, rpc).await?;
-    client.present(FILE, response.file, "no file")
+    let response = client.call(FILE_LABEL, GetFileRequest { file }, rpc).await?;
+    client.present(FILE_LABEL, response.file, "no file")
 }
 
-pub(super) async fn versions(client: &mut Client, file: &str) -> Result<Vec<Version>, Failure> {
+pub(super) async fn fetch_versions(
+    client: &mut Client,
+    file: &str,
+) -> Result<Vec<Version>, Failure> {
     const CALL_LABEL: &str = "the list of versions";
     let (mut versions, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
@@ -128,22 +131,26 @@ pub(super) async fn versions(client: &mut Client, file: &str) -> Result<Vec<Vers
     client.present(CALL_LABEL, None, "no last page")
 }
 
-async fn update(
+async fn send_update(
     client: &mut Client,
     req: UpdateFileRequest,
 ) -> Result<UpdateFileResponse, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.update_file(request).await;
-    client.call(FILE, req, rpc).await
+    client.call(FILE_LABEL, req, rpc).await
 }
 
 /// Signs a URL and checks for a block, but only if the output has a place for them.
-async fn extras(client: &mut Client, output: &Output, file: &File) -> print::Extras {
+async fn fetch_display_details(
+    client: &mut Client,
+    output: &Output,
+    file: &File,
+) -> print::FileDisplayDetails {
     if output.is_json() || output.is_quiet() {
-        return print::Extras::default();
+        return print::FileDisplayDetails::default();
     }
     let id = file.current.as_ref().map_or("", |version| version.content_id.as_str());
     let is_blocked = blocks::is_blocked(client, id).await;
-    print::Extras { signed: signed::for_file(client, file).await, is_blocked }
+    print::FileDisplayDetails { signed: signed::signed_url_offer(client, file).await, is_blocked }
 }
 
 /// Prints the updated file, and the change that propagates the update to edges.
@@ -154,22 +161,22 @@ async fn report_update(
     change: Option<Change>,
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
-    let file = client.present(FILE, file, "no file")?;
-    let extras = extras(client, output, &file).await;
+    let file = client.present(FILE_LABEL, file, "no file")?;
+    let extras = fetch_display_details(client, output, &file).await;
     let show = |change: Option<&Change>| print::file_details(output, file, change, &extras);
     propagation::report_change(client, output, change, wait, show).await
 }
 
 /// Adds and removes tags, retrying if the file is modified concurrently.
-async fn tag(
+async fn update_tags(
     client: &mut Client,
     file: String,
     add: &[String],
     remove: &[String],
 ) -> Result<UpdateFileResponse, Failure> {
-    let mut attempts_left = MAX_ATTEMPTS;
+    let mut attempts_left = MAX_UPDATE_ATTEMPTS;
     loop {
-        let File { id, revision, mut tags, .. } = get(client, file.clone()).await?;
+        let File { id, revision, mut tags, .. } = fetch_file(client, file.clone()).await?;
         tags.retain(|tag| !remove.contains(tag));
         for tag in add {
             if !tags.contains(tag) {
@@ -182,7 +189,7 @@ async fn tag(
             tags: Some(Tags { tags }),
             ..UpdateFileRequest::default()
         };
-        match update(client, request).await {
+        match send_update(client, request).await {
             Err(failure) if attempts_left > 1 && failure.is_conflict() => attempts_left -= 1,
             result => return result,
         }

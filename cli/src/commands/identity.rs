@@ -7,17 +7,17 @@ use serde::Serialize;
 use crate::{encryption::Identity, failure::Failure, outcome::Outcome, output::Output};
 
 #[derive(Debug, Serialize)]
-struct Document {
+struct IdentityJson {
     recipient: String,
     path: PathBuf,
 }
 
 /// Prints the public key and the path of the private key file.
 pub(super) fn show(output: &Output) -> Result<Outcome, Failure> {
-    let identity = Identity::open()?;
-    let recipient = identity.public().to_string();
+    let identity = Identity::load_or_create()?;
+    let recipient = identity.to_public_key().to_string();
     if output.is_json() {
-        output.document(&Document { recipient, path: identity.path })?;
+        output.document(&IdentityJson { recipient, path: identity.path })?;
         return Ok(Outcome::Done);
     }
     output.line(&recipient)?;

@@ -27,10 +27,10 @@ pub(super) enum ImportAction {
 
 impl ImportAction {
     /// Parses the arguments, and reads the file list if the command has one.
-    pub(super) fn read(args: ImportFilesArgs) -> Result<Self, InvalidList> {
+    pub(super) fn from_args(args: ImportFilesArgs) -> Result<Self, InvalidList> {
         Ok(match args.command {
             ImportCommand::Tusky(args) => Self::Account(args),
-            ImportCommand::List(args) => Self::List(ListImport::read(args)?),
+            ImportCommand::List(args) => Self::List(ListImport::from_args(args)?),
             ImportCommand::Stop { import } => Self::Stop(import),
         })
     }
@@ -41,7 +41,7 @@ impl ImportAction {
         output: &Output,
     ) -> Result<Outcome, Failure> {
         match self {
-            Self::Account(args) => account::import(client, output, args).await,
+            Self::Account(args) => account::import_account(client, output, args).await,
             Self::List(listed) => listed.execute(client, output).await,
             Self::Stop(import) => account::stop(client, output, import).await,
         }

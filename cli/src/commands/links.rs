@@ -24,11 +24,11 @@ use crate::{
     text::{self, Moment},
 };
 
-const LINK: &str = "the signed URL";
-const KEY: &str = "the URL signing key";
+const SIGNED_URL_LABEL: &str = "the signed URL";
+const SIGNING_KEY_LABEL: &str = "the URL signing key";
 
 #[derive(Debug, Serialize)]
-struct RotatedDocument {
+struct RotatedKeyJson {
     number: u32,
     change: Option<ChangeDocument>,
 }
@@ -50,7 +50,7 @@ pub(super) async fn create(
         head_only,
     };
     let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
-    let link = client.call(LINK, request, rpc).await?;
+    let link = client.call(SIGNED_URL_LABEL, request, rpc).await?;
     if is_target_missing(client, &target).await {
         let LinkTarget { vault, path } = &target;
         complain(&format!(
@@ -64,7 +64,7 @@ pub(super) async fn create(
              run `wcdn vaults update {vault} --access private`"
         ));
     }
-    print(output, link, region.as_ref())
+    print_signed_urls(output, link, region.as_ref())
 }
 
 /// Returns whether a vault is public; `false` if the API key cannot read its settings.
@@ -88,7 +88,7 @@ async fn is_target_missing(client: &mut Client, target: &LinkTarget) -> bool {
     client.call(CALL_LABEL, req, rpc).await.is_err_and(|failure| failure.is_unknown())
 }
 
-fn print(
+fn print_signed_urls(
     output: &Output,
     link: CreateLinkResponse,
     region: Option<&Region>,
@@ -135,13 +135,13 @@ pub(super) async fn run(
         LinksCommand::Rotate { vault, grace, wait } => {
             // Round up, so that no URL expires before the grace period ends.
             let grace_s = text::millis(grace.duration()).div_ceil(1_000);
-            rotate(client, output, RotateLinkKeyRequest { vault, grace_s }, &wait).await
+            rotate_signing_key(client, output, RotateLinkKeyRequest { vault, grace_s }, &wait).await
         }
-        LinksCommand::Secret { vault } => secret(client, output, vault).await,
+        LinksCommand::Secret { vault } => show_signing_secret(client, output, vault).await,
     }
 }
 
-async fn rotate(
+async fn rotate_signing_key(
     client: &mut Client,
     output: &Output,
     request: RotateLinkKeyRequest,
@@ -149,12 +149,12 @@ async fn rotate(
 ) -> Result<Outcome, Failure> {
     let (vault, grace_s) = (request.vault.clone(), request.grace_s);
     let rpc = async |admin: &mut Admin, request| admin.links.rotate_link_key(request).await;
-    let rotated = client.call(KEY, request, rpc).await?;
+    let rotated = client.call(SIGNING_KEY_LABEL, request, rpc).await?;
     let number = rotated.number;
     let show = |change: Option<&Change>| {
         if output.is_json() {
             let change = change.map(ChangeDocument::from);
-            return output.document(&RotatedDocument { number, change });
+            return output.document(&RotatedKeyJson { number, change });
         }
         if output.is_quiet() {
             return output.line(&number.to_string());
@@ -169,9 +169,13 @@ async fn rotate(
     propagation::report_change(client, output, rotated.change, wait, show).await
 }
 
-async fn secret(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {
+async fn show_signing_secret(
+    client: &mut Client,
+    output: &Output,
+    vault: String,
+) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.links.get_link_secret(request).await;
-    let response = client.call(KEY, GetLinkSecretRequest { vault }, rpc).await?;
+    let response = client.call(SIGNING_KEY_LABEL, GetLinkSecretRequest { vault }, rpc).await?;
     let LinkSecret { secret, number } = response.into();
     if output.is_json() {
         output.document(&LinkSecret { secret, number })?;

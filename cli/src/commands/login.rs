@@ -21,11 +21,11 @@ use crate::{
     output::{Output, complain},
 };
 
-const LOGIN: &str = "the login";
+const LOGIN_LABEL: &str = "the login";
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Document<'a> {
+struct LoginJson<'a> {
     profile: &'a str,
     endpoint: &'a str,
     key_name: &'a str,
@@ -41,7 +41,7 @@ pub(super) async fn run(
     let profile = Profile::locate(name, |name| env::var_os(name))?;
     let ca_file = flags.ca_file.clone().or_else(|| env_var("WCDN_CA_FILE").map(PathBuf::from));
     let ca_file = ca_file.map(|path| path::absolute(&path).unwrap_or(path));
-    let (endpoint, link_key) = split_link(&args.url);
+    let (endpoint, link_key) = split_login_url(&args.url);
     let saved_ca_file = profile.ca_file(&endpoint)?;
     let Some(key) = read_key(link_key, flags.api_key_file.as_deref()).await? else {
         return Ok(Outcome::Interrupted);
@@ -51,13 +51,13 @@ pub(super) async fn run(
     let connection = Connection::new(&endpoint, trusted_ca, key.clone(), timeout)?;
     let mut client = Client::connect(connection).await?;
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
-    let caller = client.call(LOGIN, GetCallerRequest {}, rpc).await?;
-    let key_name = &client.present(LOGIN, caller.key, "no key")?.name;
+    let caller = client.call(LOGIN_LABEL, GetCallerRequest {}, rpc).await?;
+    let key_name = &client.present(LOGIN_LABEL, caller.key, "no key")?.name;
     profile.save(&endpoint, &key, ca_file.as_deref())?;
 
     let path = &profile.path.to_string_lossy();
     if output.is_json() {
-        output.document(&Document {
+        output.document(&LoginJson {
             profile: &profile.name,
             endpoint: &endpoint,
             key_name,
@@ -85,7 +85,7 @@ fn warn_of_override(name: &str, saved: &[u8]) {
 }
 
 /// Splits a URL into its addresses, without path or query, and the API key in its `#key=` fragment.
-fn split_link(url: &str) -> (String, Option<String>) {
+fn split_login_url(url: &str) -> (String, Option<String>) {
     let (url, fragment) = url.trim().split_once('#').unwrap_or((url.trim(), ""));
     let key = fragment.split('&').find_map(|field| field.strip_prefix("key="));
     let url = url.split_once('?').map_or(url, |(before, _)| before);
@@ -107,8 +107,11 @@ async fn read_key(link: Option<String>, file: Option<&Path>) -> Result<Option<Ap
         (None, Some(path), _) => ApiKey::read(path),
         (None, None, Some(text)) => ApiKey::parse(&text, "WCDN_API_KEY".to_owned()),
         (None, None, None) => {
-            let line =
-                if io::stdin().is_terminal() { prompt().await } else { read_line().map(Some) };
+            let line = if io::stdin().is_terminal() {
+                prompt_without_echo().await
+            } else {
+                read_line().map(Some)
+            };
             let path = PathBuf::from("standard input");
             let line = line.map_err(|cause| ConfigError::Unreadable { path, cause })?;
             let Some(text) = line else { return Ok(None) };
@@ -119,7 +122,7 @@ async fn read_key(link: Option<String>, file: Option<&Path>) -> Result<Option<Ap
 }
 
 /// Reads a line from the terminal without echo, and restores the terminal, also after Ctrl-C.
-async fn prompt() -> io::Result<Option<String>> {
+async fn prompt_without_echo() -> io::Result<Option<String>> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let original = tcgetattr(io::stdin())?;
     let mut no_echo = original.clone();
@@ -158,7 +161,11 @@ mod tests {
             ("https://a/nodes?region=x,y#tab=1&key=50%25%2B%23", "https://a", Some("50%+#")),
             ("https://a#other", "https://a", None),
         ] {
-            assert_eq!(split_link(url), (addresses.to_owned(), key.map(str::to_owned)), "{url}");
+            assert_eq!(
+                split_login_url(url),
+                (addresses.to_owned(), key.map(str::to_owned)),
+                "{url}"
+            );
         }
     }
 }

@@ -9,7 +9,7 @@ use wcdn_proto::pb::admin::v1::{
 
 use super::{
     confirm::confirm,
-    secrets::{self, MEMBERS},
+    secrets::{self, MEMBERS_LABEL},
 };
 use crate::{
     args::{MembersArgs, MembersCommand, ShareArgs},
@@ -22,7 +22,7 @@ use crate::{
     text::{Moment, NOTHING},
 };
 
-const INVITATION: &str = "the invitation";
+const INVITATION_LABEL: &str = "the invitation";
 
 /// The separator between an invitation code, which is sent to the control plane, and the guest key of an encrypted
 /// vault, which is not; and the prefix of every private key.
@@ -30,12 +30,12 @@ const GUEST_KEY_SEPARATOR: char = '.';
 const PRIVATE_KEY_PREFIX: &str = "AGE-SECRET-KEY-1";
 
 #[derive(Debug, Serialize)]
-struct Document {
-    members: Vec<MemberDocument>,
+struct MemberListJson {
+    members: Vec<MemberJson>,
 }
 
 #[derive(Debug, Serialize)]
-struct MemberDocument {
+struct MemberJson {
     #[serde(flatten)]
     member: json::Member,
     /// Whether the vault's latest keys are sealed to this member; null if the vault has no keys.
@@ -43,12 +43,12 @@ struct MemberDocument {
 }
 
 #[derive(Debug, Serialize)]
-struct InvitationsDocument {
+struct InvitationListJson {
     invitations: Vec<json::Invitation>,
 }
 
 #[derive(Debug, Serialize)]
-struct JoinedDocument {
+struct JoinedVaultJson {
     id: String,
     vault: String,
     role: &'static str,
@@ -80,28 +80,28 @@ pub(super) async fn run(
             };
             invite(client, output, req).await
         }
-        Some(C::Invitations) => invitations(client, output, vault).await,
+        Some(C::Invitations) => show_invitations(client, output, vault).await,
         Some(C::Uninvite { id }) => {
             let delete_request = DeleteInvitationRequest { vault, invitation: id };
             let rpc =
                 async |admin: &mut Admin, request| admin.members.delete_invitation(request).await;
-            client.call(INVITATION, delete_request, rpc).await?;
+            client.call(INVITATION_LABEL, delete_request, rpc).await?;
             Ok(Outcome::Done)
         }
     }
 }
 
 async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outcome, Failure> {
-    let members = secrets::members(client, vault).await?;
-    let keys = encryption::secrets(client, vault, None).await?;
+    let members = secrets::fetch_members(client, vault).await?;
+    let keys = encryption::fetch_vault_secrets(client, vault, None).await?;
     let sealed_to = keys.secrets.first().map(|latest| &latest.sealed_to);
     let can_decrypt = |member: &Member| sealed_to.map(|all| all.contains(&member.recipient));
     if output.is_json() {
         let members = members.into_iter().map(|member| {
             let can_decrypt = can_decrypt(&member);
-            MemberDocument::new(member, can_decrypt)
+            MemberJson::new(member, can_decrypt)
         });
-        output.document(&Document { members: members.collect() })?;
+        output.document(&MemberListJson { members: members.collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["KEY", "ID", "ROLE", "EXPIRES", "CAN DECRYPT", "ADDED BY"]);
@@ -111,7 +111,7 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
         table.row([
             (&member.key).into(),
             (&member.key_id).into(),
-            role(member.role()).into(),
+            role_json_name(member.role()).into(),
             time(member.until_ms).unwrap_or_else(|| "never".to_owned()).into(),
             can_decrypt.into(),
             (&member.created_by).into(),
@@ -138,7 +138,7 @@ async fn add(
         ShareArgs { role: Some(_), until: Some(_) } => None,
         // Adding a member again, for example with a new public key, keeps the role and expiry unless they are given.
         _ => {
-            let members = secrets::members(client, &vault).await?;
+            let members = secrets::fetch_members(client, &vault).await?;
             members.into_iter().find(|member| member.key == key || member.key_id == key)
         }
     };
@@ -152,13 +152,17 @@ async fn add(
         recipient: recipient.as_ref().map(PublicKey::to_string).unwrap_or_default(),
     };
     let rpc = async |admin: &mut Admin, request| admin.members.set_member(request).await;
-    let result = client.call(MEMBERS, req, rpc).await?;
-    let member = client.present(MEMBERS, result.member, "no member")?;
+    let result = client.call(MEMBERS_LABEL, req, rpc).await?;
+    let member = client.present(MEMBERS_LABEL, result.member, "no member")?;
     // Prefer the key that the user typed and verified. The control plane could substitute its own and decrypt the
     // vault.
     let can_decrypt = match recipient.or_else(|| member.recipient.parse().ok()) {
-        Some(public_key) => secrets::share(client, &vault, &public_key).await?.then_some(true),
-        None => encryption::secrets(client, &vault, None).await?.encrypted.then_some(false),
+        Some(public_key) => {
+            secrets::share_vault_keys(client, &vault, &public_key).await?.then_some(true)
+        }
+        None => {
+            encryption::fetch_vault_secrets(client, &vault, None).await?.encrypted.then_some(false)
+        }
     };
     if can_decrypt == Some(false) {
         complain(&format!(
@@ -168,10 +172,13 @@ async fn add(
         ));
     }
     if output.is_json() {
-        output.document(&MemberDocument::new(member, can_decrypt))?;
+        output.document(&MemberJson::new(member, can_decrypt))?;
     } else {
-        let result =
-            format!("shared vault {vault:?} with {} as {}", member.key, role(member.role()));
+        let result = format!(
+            "shared vault {vault:?} with {} as {}",
+            member.key,
+            role_json_name(member.role())
+        );
         output.remark(&result)?;
     }
     Ok(Outcome::Done)
@@ -186,11 +193,11 @@ async fn remove(
 ) -> Result<Outcome, Failure> {
     let question = RemoveMemberRequest { vault: vault.clone(), key: key.clone() };
     let rpc = async |admin: &mut Admin, request| admin.members.remove_member(request).await;
-    client.call(MEMBERS, question, rpc).await?;
+    client.call(MEMBERS_LABEL, question, rpc).await?;
     if !output.is_json() {
         output.remark(&format!("removed {key} from vault {vault:?}"))?;
     }
-    if !encryption::secrets(client, &vault, None).await?.encrypted {
+    if !encryption::fetch_vault_secrets(client, &vault, None).await?.encrypted {
         return Ok(Outcome::Done);
     }
     let warning = format!(
@@ -204,7 +211,7 @@ async fn remove(
         "{key} still has the vault's encryption keys. This creates new keys for future uploads."
     );
     match confirm(&question, &warning) {
-        Ok(()) => return secrets::rotate(client, output, &vault, None).await,
+        Ok(()) => return secrets::rotate_vault_keys(client, output, &vault, None).await,
         Err(Failure::Declined { told: message }) => complain(&message),
         Err(failure) => return Err(failure),
     }
@@ -216,7 +223,7 @@ async fn leave(client: &mut Client, output: &Output, vault: String) -> Result<Ou
     let caller = client.call("the API key", GetCallerRequest {}, rpc).await?;
     let key = client.present("the API key", caller.key, "no key")?.id;
     let rpc = async |admin: &mut Admin, request| admin.members.remove_member(request).await;
-    client.call(MEMBERS, RemoveMemberRequest { vault: vault.clone(), key }, rpc).await?;
+    client.call(MEMBERS_LABEL, RemoveMemberRequest { vault: vault.clone(), key }, rpc).await?;
     if !output.is_json() {
         output.remark(&format!("you are no longer a member of vault {vault:?}"))?;
     }
@@ -232,22 +239,23 @@ async fn invite(
     // A temporary guest key lets the holder of the code decrypt the vault's keys and seal them to their own identity.
     let keys =
         unlock_with_identity(client, &vault).await?.map(|keys| (keys, PrivateKey::generate()));
-    let recipient = keys.as_ref().map(|(_, guest)| guest.public().to_string()).unwrap_or_default();
+    let recipient =
+        keys.as_ref().map(|(_, guest)| guest.to_public_key().to_string()).unwrap_or_default();
     let req = CreateInvitationRequest { recipient, ..req };
     let rpc = async |admin: &mut Admin, request| admin.members.create_invitation(request).await;
-    let response = client.call(INVITATION, req, rpc).await?;
-    let invitation = client.present(INVITATION, response.invitation, "no invitation")?;
+    let response = client.call(INVITATION_LABEL, req, rpc).await?;
+    let invitation = client.present(INVITATION_LABEL, response.invitation, "no invitation")?;
     let mut code = response.code;
     if let Some((keys, guest)) = keys {
-        secrets::seal(client, &vault, &keys, &guest.public()).await?;
-        let text = guest.expose();
+        secrets::upload_sealed_keys(client, &vault, &keys, &guest.to_public_key()).await?;
+        let text = guest.expose_secret_text();
         code.push(GUEST_KEY_SEPARATOR);
         code.push_str(&text.strip_prefix(PRIVATE_KEY_PREFIX).unwrap_or(&text).to_lowercase());
     }
     if output.is_json() {
         output.document(&json::CreatedInvitation {
             code,
-            invitation: invitation_document(invitation),
+            invitation: invitation_to_json(invitation),
         })?;
         return Ok(Outcome::Done);
     }
@@ -258,17 +266,17 @@ async fn invite(
     Ok(Outcome::Done)
 }
 
-async fn invitations(
+async fn show_invitations(
     client: &mut Client,
     output: &Output,
     vault: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.members.list_invitations(request).await;
-    let response = client.call(INVITATION, ListInvitationsRequest { vault }, rpc).await?;
+    let response = client.call(INVITATION_LABEL, ListInvitationsRequest { vault }, rpc).await?;
     let invitations: Vec<json::Invitation> =
-        response.invitations.into_iter().map(invitation_document).collect();
+        response.invitations.into_iter().map(invitation_to_json).collect();
     if output.is_json() {
-        output.document(&InvitationsDocument { invitations })?;
+        output.document(&InvitationListJson { invitations })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["ID", "ROLE", "USES", "EXPIRES", "CREATED BY"]);
@@ -298,23 +306,29 @@ pub(super) async fn join(
             let guest: Result<PrivateKey, _> = format!("{PRIVATE_KEY_PREFIX}{guest}").parse();
             (
                 code,
-                Some((guest.map_err(|_| EncryptionError::InvalidInvitation)?, Identity::open()?)),
+                Some((
+                    guest.map_err(|_| EncryptionError::InvalidInvitation)?,
+                    Identity::load_or_create()?,
+                )),
             )
         }
     };
-    let recipient =
-        guest.as_ref().map(|(_, identity)| identity.public().to_string()).unwrap_or_default();
+    let recipient = guest
+        .as_ref()
+        .map(|(_, identity)| identity.to_public_key().to_string())
+        .unwrap_or_default();
     let req = AcceptInvitationRequest { code: code.to_owned(), recipient };
     let rpc = async |admin: &mut Admin, request| admin.members.accept_invitation(request).await;
-    let joined = client.call(INVITATION, req, rpc).await?;
+    let joined = client.call(INVITATION_LABEL, req, rpc).await?;
     if let Some((guest, identity)) = guest
         && let Some(keys) = unlock_with_key(client, &joined.vault_id, &guest).await?
     {
-        secrets::seal(client, &joined.vault_id, &keys, &identity.public()).await?;
+        secrets::upload_sealed_keys(client, &joined.vault_id, &keys, &identity.to_public_key())
+            .await?;
     }
-    let role = role(client.present(INVITATION, joined.member, "no member")?.role());
+    let role = role_json_name(client.present(INVITATION_LABEL, joined.member, "no member")?.role());
     if output.is_json() {
-        output.document(&JoinedDocument { id: joined.vault_id, vault: joined.vault, role })?;
+        output.document(&JoinedVaultJson { id: joined.vault_id, vault: joined.vault, role })?;
     } else {
         output.remark(&format!("joined vault {:?} as {role}", joined.vault))?;
     }
@@ -322,16 +336,19 @@ pub(super) async fn join(
 }
 
 /// Differs from REST: an unrecognized role is not reported as "viewer".
-fn role(role: MemberRole) -> &'static str {
+fn role_json_name(role: MemberRole) -> &'static str {
     if role == MemberRole::Unspecified { NOTHING } else { json::role_name(role) }
 }
 
-impl MemberDocument {
+impl MemberJson {
     fn new(member: Member, opens: Option<bool>) -> Self {
-        Self { member: json::Member { role: role(member.role()), ..member.into() }, opens }
+        Self {
+            member: json::Member { role: role_json_name(member.role()), ..member.into() },
+            opens,
+        }
     }
 }
 
-fn invitation_document(invitation: Invitation) -> json::Invitation {
-    json::Invitation { role: role(invitation.role()), ..invitation.into() }
+fn invitation_to_json(invitation: Invitation) -> json::Invitation {
+    json::Invitation { role: role_json_name(invitation.role()), ..invitation.into() }
 }

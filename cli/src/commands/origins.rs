@@ -9,7 +9,7 @@ use self::pool::{Edit, Pool, Subject};
 use crate::{
     args::{ListArgs, OriginsArgs, OriginsCommand, WaitArgs},
     client::Client,
-    failure::{Failure, PoolError},
+    failure::{Failure, OriginPoolError},
     outcome::Outcome,
     output::Output,
 };
@@ -33,7 +33,7 @@ pub(super) enum Asked {
 }
 
 impl Asked {
-    pub(super) fn read(args: OriginsArgs) -> Result<Self, PoolError> {
+    pub(super) fn read(args: OriginsArgs) -> Result<Self, OriginPoolError> {
         use OriginsCommand as C;
         let Some(command) = args.command else { return Ok(Self::List(args.list)) };
         let one = |one: crate::args::OneArgs, edit| Self::Edit {

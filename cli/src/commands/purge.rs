@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// A validated purge command.
-pub(super) struct Purge {
+pub(super) struct PurgeCommand {
     change: Asked,
     args: PurgeArgs,
 }
@@ -25,7 +25,7 @@ pub(super) struct Purge {
 /// The result of a dry run, as JSON.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Document {
+struct PurgePreviewJson {
     dry_run: bool,
     all: bool,
     ids: u64,
@@ -33,12 +33,12 @@ struct Document {
     pinned: Option<usize>,
 }
 
-impl Purge {
+impl PurgeCommand {
     /// Validates the arguments.
     ///
     /// # Errors
     /// If the IDs are invalid.
-    pub(super) fn read(args: PurgeArgs) -> Result<Self, InvalidIds> {
+    pub(super) fn from_args(args: PurgeArgs) -> Result<Self, InvalidIds> {
         Ok(Self { change: Asked::purge(&args)?, args })
     }
 
@@ -73,7 +73,7 @@ impl Purge {
             && (request.files.is_some()
                 || request.ids.iter().any(|id| VaultUrl::parse(id).is_some()))
         {
-            return count_files(client, output, request.clone()).await;
+            return preview_file_purge(client, output, request.clone()).await;
         }
         let ids = self.change.ids();
         let blob_ids: HashSet<_> =
@@ -100,7 +100,7 @@ impl Purge {
         }
         if output.is_json() {
             let (dry_run, all) = (true, self.args.all);
-            output.document(&Document { dry_run, all, ids: ids.len() as u64, pinned })?;
+            output.document(&PurgePreviewJson { dry_run, all, ids: ids.len() as u64, pinned })?;
         } else {
             let caveat = if pinned.is_none() { ", unless pinned content is included" } else { "" };
             output.remark(&format!("{scope} would be purged from every edge{caveat}"))?;
@@ -110,7 +110,7 @@ impl Purge {
 }
 
 /// Prints how many blobs a purge of files or URLs would remove, as counted by the control plane.
-async fn count_files(
+async fn preview_file_purge(
     client: &mut Client,
     output: &Output,
     request: PurgeRequest,
@@ -119,7 +119,7 @@ async fn count_files(
     let rpc = async |admin: &mut Admin, request| admin.purge(request).await;
     let ids = client.call("purge", request, rpc).await?.matched;
     if output.is_json() {
-        output.document(&Document { dry_run: true, all: false, ids, pinned: None })?;
+        output.document(&PurgePreviewJson { dry_run: true, all: false, ids, pinned: None })?;
     } else {
         let caveat = if force { "" } else { ", unless pinned content is included" };
         output

@@ -13,7 +13,8 @@ use wcdn_proto::pb::admin::v1::{
 use crate::{
     client::{Admin, Client},
     encryption::{
-        Identity, PrivateKey, PublicKey, VaultKey, secrets, unlock_with_identity, unlock_with_key,
+        Identity, PrivateKey, PublicKey, VaultKey, fetch_vault_secrets, unlock_with_identity,
+        unlock_with_key,
     },
     failure::{EncryptionError, Failure},
     outcome::Outcome,
@@ -21,53 +22,53 @@ use crate::{
     text::count,
 };
 
-const KEYS: &str = "the vault's encryption keys";
-const VAULT: &str = "the vault";
-pub(super) const MEMBERS: &str = "the vault's members";
+const VAULT_KEYS_LABEL: &str = "the vault's encryption keys";
+const VAULT_LABEL: &str = "the vault";
+pub(super) const MEMBERS_LABEL: &str = "the vault's members";
 
 /// The holders of a vault's new keys after a rotation, as JSON.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct RotatedDocument<'a> {
+struct RotatedKeysJson<'a> {
     vault: &'a str,
     recovery: &'a str,
-    sealed_to: Vec<HolderDocument<'a>>,
+    sealed_to: Vec<KeyHolderJson<'a>>,
 }
 
 #[derive(Debug, Serialize)]
-struct HolderDocument<'a> {
+struct KeyHolderJson<'a> {
     key: &'a str,
     recipient: &'a str,
 }
 
 /// Creates an encrypted vault. The recovery code is handed over first, so that no vault exists without it.
-pub(super) async fn create(
+pub(super) async fn create_encrypted_vault(
     client: &mut Client,
     request: CreateVaultRequest,
     recovery_file: Option<&Path>,
 ) -> Result<Vault, Failure> {
-    let (identity, recovery) = (Identity::open()?, PrivateKey::generate());
+    let (identity, recovery) = (Identity::load_or_create()?, PrivateKey::generate());
     recovery::deliver_code(&recovery, recovery_file)?;
     let request = CreateVaultRequest { encrypted: true, ..request };
     let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
-    let response = client.call(VAULT, request, rpc).await?;
-    let vault = client.present(VAULT, response.vault, "no vault")?;
+    let response = client.call(VAULT_LABEL, request, rpc).await?;
+    let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
     register_identity(client, &vault.id, &identity).await?;
-    let recipients = BTreeSet::from([identity.public()]);
-    add_key_pair(client, &vault.id, 0, &recovery.public(), recipients).await?;
+    let recipients = BTreeSet::from([identity.to_public_key()]);
+    add_key_pair(client, &vault.id, 0, &recovery.to_public_key(), recipients).await?;
     Ok(vault)
 }
 
 /// Creates new vault keys, sealed to the current members. The member list comes from the control plane, so it is
 /// printed for review.
-pub(super) async fn rotate(
+pub(super) async fn rotate_vault_keys(
     client: &mut Client,
     output: &Output,
     vault: &str,
     recovery_file: Option<&Path>,
 ) -> Result<Outcome, Failure> {
-    let identity = Identity::open()?;
-    let response = secrets(client, vault, None).await?;
+    let identity = Identity::load_or_create()?;
+    let response = fetch_vault_secrets(client, vault, None).await?;
     if !response.encrypted {
         return Err(EncryptionError::NotEncrypted { vault: vault.to_owned() }.into());
     }
@@ -80,13 +81,13 @@ pub(super) async fn rotate(
         None => {
             let new = PrivateKey::generate();
             recovery::deliver_code(&new, recovery_file)?;
-            (0, new.public())
+            (0, new.to_public_key())
         }
     };
     let members = register_identity(client, vault, &identity).await?;
     let mut recipients: BTreeSet<PublicKey> =
         members.iter().filter_map(|member| member.recipient.parse().ok()).collect();
-    recipients.insert(identity.public());
+    recipients.insert(identity.to_public_key());
     add_key_pair(client, vault, previous_number, &recovery, recipients).await?;
     let (with_key, without_key): (Vec<&Member>, Vec<&Member>) =
         members.iter().partition(|member| !member.recipient.is_empty());
@@ -101,9 +102,9 @@ pub(super) async fn rotate(
     if output.is_json() {
         let holders = with_key
             .into_iter()
-            .map(|member| HolderDocument { key: &member.key, recipient: &member.recipient });
+            .map(|member| KeyHolderJson { key: &member.key, recipient: &member.recipient });
         let (recovery, sealed_to) = (recovery.as_str(), holders.collect());
-        output.document(&RotatedDocument { vault, recovery, sealed_to })?;
+        output.document(&RotatedKeysJson { vault, recovery, sealed_to })?;
         return Ok(Outcome::Done);
     }
     let sealed = count(with_key.len() as u64, "member");
@@ -118,12 +119,12 @@ pub(super) async fn rotate(
 }
 
 /// Restores the user's access to a vault's keys from its recovery code.
-pub(super) async fn recover(
+pub(super) async fn recover_vault_keys(
     client: &mut Client,
     output: &Output,
     vault: &str,
 ) -> Result<Outcome, Failure> {
-    let (identity, code) = (Identity::open()?, recovery::read_code()?);
+    let (identity, code) = (Identity::load_or_create()?, recovery::read_code()?);
     let keys = match unlock_with_key(client, vault, &code).await {
         Err(Failure::Secrecy(EncryptionError::Locked { vault, .. })) => {
             return Err(EncryptionError::RecoveryCodeMismatch { vault }.into());
@@ -135,9 +136,9 @@ pub(super) async fn recover(
         Err(failure) if failure.is_forbidden() => {}
         registered => drop(registered?),
     }
-    match seal(client, vault, &keys, &identity.public()).await {
+    match upload_sealed_keys(client, vault, &keys, &identity.to_public_key()).await {
         Err(failure) if failure.is_forbidden() => {
-            let (vault, recipient) = (vault.to_owned(), identity.public().to_string());
+            let (vault, recipient) = (vault.to_owned(), identity.to_public_key().to_string());
             return Err(EncryptionError::UnregisteredIdentity { vault, recipient }.into());
         }
         sealed => sealed?,
@@ -148,18 +149,18 @@ pub(super) async fn recover(
 }
 
 /// Seals a vault's keys to another recipient. Returns `false` if the vault is not encrypted.
-pub(super) async fn share(
+pub(super) async fn share_vault_keys(
     client: &mut Client,
     vault: &str,
     recipient: &PublicKey,
 ) -> Result<bool, Failure> {
     let Some(keys) = unlock_with_identity(client, vault).await? else { return Ok(false) };
-    seal(client, vault, &keys, recipient).await?;
+    upload_sealed_keys(client, vault, &keys, recipient).await?;
     Ok(true)
 }
 
 /// Seals `keys` to a recipient and uploads the sealed copies.
-pub(super) async fn seal(
+pub(super) async fn upload_sealed_keys(
     client: &mut Client,
     vault: &str,
     keys: &[VaultKey],
@@ -169,14 +170,17 @@ pub(super) async fn seal(
     let copies = keys.iter().map(copy).collect();
     let req = SealVaultSecretsRequest { vault: vault.to_owned(), copies };
     let rpc = async |admin: &mut Admin, request| admin.members.seal_vault_secrets(request).await;
-    client.call(KEYS, req, rpc).await.map(drop)
+    client.call(VAULT_KEYS_LABEL, req, rpc).await.map(drop)
 }
 
 /// Lists a vault's members.
-pub(super) async fn members(client: &mut Client, vault: &str) -> Result<Vec<Member>, Failure> {
+pub(super) async fn fetch_members(
+    client: &mut Client,
+    vault: &str,
+) -> Result<Vec<Member>, Failure> {
     let req = ListMembersRequest { vault: vault.to_owned() };
     let rpc = async |admin: &mut Admin, request| admin.members.list_members(request).await;
-    Ok(client.call(MEMBERS, req, rpc).await?.members)
+    Ok(client.call(MEMBERS_LABEL, req, rpc).await?.members)
 }
 
 /// Registers the user's public key as a member, so that future keys are sealed to it. Returns the updated members.
@@ -185,8 +189,8 @@ async fn register_identity(
     vault: &str,
     identity: &Identity,
 ) -> Result<Vec<Member>, Failure> {
-    let mut members = members(client, vault).await?;
-    let recipient = identity.public().to_string();
+    let mut members = fetch_members(client, vault).await?;
+    let recipient = identity.to_public_key().to_string();
     if members.iter().any(|member| member.recipient == recipient) {
         return Ok(members);
     }
@@ -201,8 +205,8 @@ async fn register_identity(
     let vault = vault.to_owned();
     let req = SetMemberRequest { vault, key: key.id, role, until_ms, recipient };
     let rpc = async |admin: &mut Admin, request| admin.members.set_member(request).await;
-    let response = client.call(MEMBERS, req, rpc).await?;
-    let own_member = client.present(MEMBERS, response.member, "no member")?;
+    let response = client.call(MEMBERS_LABEL, req, rpc).await?;
+    let own_member = client.present(MEMBERS_LABEL, response.member, "no member")?;
     // Replace the old entry: its public key may be compromised.
     members.retain(|member| member.key_id != own_member.key_id);
     members.push(own_member);
@@ -222,7 +226,7 @@ async fn add_key_pair(
     let req = AddVaultSecretRequest {
         vault: vault.to_owned(),
         after: previous_number,
-        recipient: pair.public().to_string(),
+        recipient: pair.to_public_key().to_string(),
         recovery: recovery.to_string(),
         copies: recipients
             .iter()
@@ -230,7 +234,7 @@ async fn add_key_pair(
             .collect(),
     };
     let rpc = async |admin: &mut Admin, request| admin.members.add_vault_secret(request).await;
-    client.call(KEYS, req, rpc).await.map(drop)
+    client.call(VAULT_KEYS_LABEL, req, rpc).await.map(drop)
 }
 
 fn sealed_copy(number: u32, key: &PrivateKey, recipient: &PublicKey) -> SealedCopy {

@@ -13,7 +13,7 @@ use wcdn_proto::pb::admin::v1::{
     TrafficFilter,
 };
 
-use self::amounts::{describe_change, format_count, hit_rate, percentage, sparkline};
+use self::amounts::{describe_change, format_count, format_hit_rate, format_percentage, sparkline};
 use crate::{
     args::{StatsArgs, StatsFilterArgs, TopKindArg},
     client::{Admin, Client},
@@ -23,9 +23,9 @@ use crate::{
     text::{self, Moment, NOTHING, bytes},
 };
 
-const TRAFFIC: &str = "traffic statistics";
-const TOP: &str = "the top list";
-const USAGE: &str = "monthly usage";
+const TRAFFIC_LABEL: &str = "traffic statistics";
+const TOP_LIST_LABEL: &str = "the top list";
+const USAGE_LABEL: &str = "monthly usage";
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -40,14 +40,14 @@ pub(super) async fn run(
     args: StatsArgs,
 ) -> Result<Outcome, Failure> {
     if args.live {
-        return live::watch(client, output, &args.of).await;
+        return live::show_live_traffic(client, output, &args.of).await;
     }
     let format = tables::ReportFormat::new(output, args.csv);
     if let Some(month) = args.usage {
         let req = GetUsageRequest { month, owner: String::new() };
         let rpc = async |admin: &mut Admin, request| admin.analytics.get_usage(request).await;
-        let usage = client.call(USAGE, req, rpc).await?;
-        tables::usage(output, format, usage)?;
+        let usage = client.call(USAGE_LABEL, req, rpc).await?;
+        tables::print_usage(output, format, usage)?;
         return Ok(Outcome::Done);
     }
     let (from_ms, until_ms) = match args.day {
@@ -58,22 +58,22 @@ pub(super) async fn run(
     if let Some(arg) = args.top {
         let (kind, limit) = (top_kind(arg), args.limit);
         let top = fetch_top(client, kind, time_range, &args.of, args.by_bytes, limit).await?;
-        tables::top(output, format, &top)?;
+        tables::print_top_list(output, format, &top)?;
         return Ok(Outcome::Done);
     }
     let filter = Some(traffic_filter(&args.of));
     let req = GetTrafficRequest { from_ms, until_ms, step_ms: 0, filter };
     let rpc = async |admin: &mut Admin, request| admin.analytics.get_traffic(request).await;
-    let traffic = client.call(TRAFFIC, req, rpc).await?;
+    let traffic = client.call(TRAFFIC_LABEL, req, rpc).await?;
     if format != tables::ReportFormat::Table {
-        tables::traffic(output, format, traffic)?;
+        tables::print_traffic(output, format, traffic)?;
         return Ok(Outcome::Done);
     }
     print_summary(output, &traffic)?;
     if args.day.is_some() {
         for kind in daily_top_kinds(&args.of).iter().copied() {
             let top = fetch_top(client, kind, time_range, &args.of, false, DAILY_TOP_LIMIT).await?;
-            tables::top(output, format, &top)?;
+            tables::print_top_list(output, format, &top)?;
         }
     }
     Ok(Outcome::Done)
@@ -90,7 +90,7 @@ async fn fetch_top(
     let (kind, filter) = (kind.into(), Some(traffic_filter(filter_args)));
     let req = ListTopRequest { kind, from_ms, until_ms, filter, by_bytes, limit };
     let rpc = async |admin: &mut Admin, request| admin.analytics.list_top(request).await;
-    Ok(client.call(TOP, req, rpc).await?.top)
+    Ok(client.call(TOP_LIST_LABEL, req, rpc).await?.top)
 }
 
 /// Returns the top lists that a daily report can show under the given filter.
@@ -145,12 +145,12 @@ fn print_summary(output: &Output, traffic: &GetTrafficResponse) -> Result<(), Fa
 /// Summarizes the success rate and the cache hit rate in one sentence.
 fn health_summary(output: &Output, total: &Figures) -> String {
     let successes = total.requests.saturating_sub(total.server_errors);
-    let Some(successes) = percentage(successes, total.requests) else {
+    let Some(successes) = format_percentage(successes, total.requests) else {
         return output
             .wording("No requests in this period.", "Nobody asked for anything.")
             .to_owned();
     };
-    let hits = hit_rate(total).map(|hits| {
+    let hits = format_hit_rate(total).map(|hits| {
         output.wording(
             format!("; cache hit rate {hits}"),
             format!("; {hits} of what was looked up was there"),

@@ -26,11 +26,11 @@ use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
 use self::{
     inspect::Inspection,
-    pool::Pool,
+    pool::UploadPool,
     prune::StaleFile,
-    scan::{LocalFile, Selection},
+    scan::{FileSelection, LocalFile},
     source::EncryptionKeys,
-    waiting::Wait,
+    waiting::UploadWaiter,
 };
 use super::{
     confirm::confirm,
@@ -47,15 +47,15 @@ use crate::{
 };
 
 /// Time after which pages stop waiting for assets that report a problem, unless the user asked to wait.
-const STALL_TIMEOUT: Duration = Duration::from_secs(20);
+const ASSET_STALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sensitive files that a warning lists.
-const MAX_LISTED: usize = 50;
+const MAX_LISTED_SENSITIVE_FILES: usize = 50;
 
 /// A prepared upload: the selected and inspected files.
-pub(super) struct Upload {
+pub(super) struct PreparedUpload {
     args: UploadArgs,
-    selection: Selection,
+    selection: FileSelection,
     inspection: Inspection,
 }
 
@@ -82,13 +82,13 @@ struct UploadResults {
     all_attempted: bool,
 }
 
-impl Upload {
+impl PreparedUpload {
     /// Finds and inspects the files.
-    pub(super) fn read(mut args: UploadArgs) -> Result<Self, UploadError> {
+    pub(super) fn prepare(mut args: UploadArgs) -> Result<Self, UploadError> {
         // The old pages need the old files until the new pages are live.
         args.wait |= args.delete;
-        let selection = scan::find(&args)?;
-        let inspection = inspect::inspect(selection.files.values());
+        let selection = scan::collect_files(&args)?;
+        let inspection = inspect::inspect_files(selection.files.values());
         Ok(Self { args, selection, inspection })
     }
 
@@ -106,21 +106,22 @@ impl Upload {
         let can_read = !vault.as_ref().is_err_and(Failure::is_forbidden);
         // Only `--delete` requires the vault. Otherwise the upload itself reports the error.
         let vault = if self.args.delete { Some(vault?) } else { vault.ok() };
-        if self.warn(keys.is_some(), vault.as_ref()) && !self.args.yes {
+        if self.print_warnings(keys.is_some(), vault.as_ref()) && !self.args.yes {
             confirm(
                 "These files will be public, and cannot be removed from Walrus.",
                 "cancelled; nothing was uploaded",
             )?;
         }
         let (progress, files) = (Progress::new(output.is_quiet()), &self.selection.files);
-        let pool = Pool {
+        let pool = UploadPool {
             args: &self.args,
             keys: keys.as_ref(),
             needs_tokens: !can_read && !self.inspection.pages.is_empty(),
             progress: &progress,
             total: (files.len(), files.values().map(LocalFile::size).sum()),
         };
-        let (terms, trashed) = (vault.as_ref().map(terms), self.args.delete.then(Vec::new));
+        let (terms, trashed) =
+            (vault.as_ref().map(default_upload_terms), self.args.delete.then(Vec::new));
         let mut results = UploadResults { terms, trashed, ..UploadResults::default() };
         let work = Box::pin(async {
             let outcome = self.run(client, pool, &mut results).await;
@@ -136,14 +137,17 @@ impl Upload {
             _signal = tokio::signal::ctrl_c() => Ok(Outcome::Interrupted),
         };
         progress.clear();
-        self.report(output, results, outcome)
+        self.report_results(output, results, outcome)
     }
 
     async fn preview(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
-        let is_encrypted = EncryptionKeys::recipients(client, &self.args).await?.is_some();
-        self.warn(is_encrypted, signed::vault(client, &self.args.vault).await.ok().as_ref());
+        let is_encrypted = EncryptionKeys::load_recipients(client, &self.args).await?.is_some();
+        self.print_warnings(
+            is_encrypted,
+            signed::vault(client, &self.args.vault).await.ok().as_ref(),
+        );
         let stale = match self.args.delete {
-            true => prune::stale(client, &self.args.vault, &self.selection).await?,
+            true => prune::find_stale_files(client, &self.args.vault, &self.selection).await?,
             false => Vec::new(),
         };
         dry_run::print(output, self, &stale)?;
@@ -151,7 +155,7 @@ impl Upload {
     }
 
     /// Warns of ignored rules and sensitive files. Returns whether sensitive files would be published.
-    fn warn(&self, is_encrypted: bool, vault: Option<&Vault>) -> bool {
+    fn print_warnings(&self, is_encrypted: bool, vault: Option<&Vault>) -> bool {
         let Inspection { sensitive, ignored_rules, .. } = &self.inspection;
         if is_encrypted {
             return false;
@@ -160,11 +164,14 @@ impl Upload {
         for warning in ignored_rules.iter().filter(|_| vault.is_none_or(|vault| vault.site)) {
             complain(&format!("warning: {warning}"));
         }
-        for file in sensitive.iter().take(MAX_LISTED) {
+        for file in sensitive.iter().take(MAX_LISTED_SENSITIVE_FILES) {
             complain(&format!("warning: sensitive: {file}"));
         }
-        if sensitive.len() > MAX_LISTED {
-            complain(&format!("warning: and {} more", sensitive.len() - MAX_LISTED));
+        if sensitive.len() > MAX_LISTED_SENSITIVE_FILES {
+            complain(&format!(
+                "warning: and {} more",
+                sensitive.len() - MAX_LISTED_SENSITIVE_FILES
+            ));
         }
         if !sensitive.is_empty() {
             complain(&format!(
@@ -179,23 +186,23 @@ impl Upload {
     async fn run(
         &self,
         client: &mut Client,
-        pool: Pool<'_>,
+        pool: UploadPool<'_>,
         results: &mut UploadResults,
     ) -> Result<Outcome, Failure> {
         let Inspection { assets, pages, .. } = &self.inspection;
         let (progress, mut timeout) = (pool.progress, self.args.timeout.duration());
-        pool.send(client, assets, results).await?;
+        pool.upload_files(client, assets, results).await?;
         // No browser loads the files of an encrypted vault.
         if !pages.is_empty() && !assets.is_empty() && pool.keys.is_none() {
             let started = Instant::now();
-            let may_send = self.hold_pages(client, pool, results).await?;
+            let may_send = self.wait_for_assets(client, pool, results).await?;
             timeout = timeout.saturating_sub(started.elapsed());
             if !may_send {
                 results.held_pages = pages.iter().map(|page| page.name.clone()).collect();
             }
         }
         if results.held_pages.is_empty() {
-            Pool { needs_tokens: false, ..pool }.send(client, pages, results).await?;
+            UploadPool { needs_tokens: false, ..pool }.upload_files(client, pages, results).await?;
         }
         results.all_attempted = true;
         if !self.args.wait {
@@ -205,7 +212,7 @@ impl Upload {
                 Outcome::Incomplete
             });
         }
-        let wait = Wait { tokens: None, progress, timeout, stall_timeout: Duration::MAX };
+        let wait = UploadWaiter { tokens: None, progress, timeout, stall_timeout: Duration::MAX };
         let finished_in_time = wait.run(client, &mut results.files).await?;
         if !finished_in_time
             || !results.files.iter().all(is_stored)
@@ -214,8 +221,8 @@ impl Upload {
             return Ok(Outcome::Incomplete);
         }
         if let Some(trashed) = results.trashed.as_mut().filter(|_| results.failed.is_empty()) {
-            let stale = prune::stale(client, &self.args.vault, &self.selection).await?;
-            prune::trash(client, &stale, trashed).await?;
+            let stale = prune::find_stale_files(client, &self.args.vault, &self.selection).await?;
+            prune::move_to_trash(client, &stale, trashed).await?;
         }
         Ok(Outcome::Done)
     }
@@ -223,21 +230,21 @@ impl Upload {
     /// Waits until the assets are served, and returns whether the pages may be sent.
     ///
     /// A website keeps its old pages only if the command fails anyway.
-    async fn hold_pages(
+    async fn wait_for_assets(
         &self,
         client: &mut Client,
-        pool: Pool<'_>,
+        pool: UploadPool<'_>,
         results: &mut UploadResults,
     ) -> Result<bool, Failure> {
         let is_site = results.terms.is_some_and(|terms| terms.site);
         if is_site && !results.failed.is_empty() {
             return Ok(false);
         }
-        let wait = Wait {
+        let wait = UploadWaiter {
             tokens: pool.needs_tokens.then_some(&results.tokens),
             progress: pool.progress,
             timeout: self.args.timeout.duration(),
-            stall_timeout: if self.args.wait { Duration::MAX } else { STALL_TIMEOUT },
+            stall_timeout: if self.args.wait { Duration::MAX } else { ASSET_STALL_TIMEOUT },
         };
         let is_settled = match wait.run(client, &mut results.files).await {
             Err(failure) if self.args.wait => return Err(failure),
@@ -263,7 +270,7 @@ impl Upload {
     }
 
     /// Prints the results so far, even after a failure, and returns the command's result.
-    fn report(
+    fn report_results(
         &self,
         output: &Output,
         mut results: UploadResults,
@@ -273,7 +280,7 @@ impl Upload {
         results.failed.sort_by(|one, other| one.0.cmp(&other.0));
         let is_interrupted = matches!(outcome, Ok(Outcome::Interrupted));
         summary::print_signed_url(output, &results);
-        print::results(output, &results)?;
+        print::upload_results(output, &results)?;
         if is_interrupted && !results.all_attempted {
             complain("interrupted; run the same command again to resume");
         } else if outcome.is_ok() && (self.args.wait || results.files.iter().any(is_failed)) {
@@ -311,7 +318,7 @@ impl Upload {
 fn report_unstored(files: &[File]) {
     for file in files.iter().filter(|file| !is_stored(file) && !waiting::is_in_progress(file)) {
         let problem = file.current.as_ref().map_or("", |current| &current.problem);
-        let retry = match waiting::state(file) {
+        let retry = match waiting::version_state(file) {
             VersionState::Failed => {
                 format!("; to try again, run: wcdn files retry {}", quoted(&path(file)))
             }
@@ -329,15 +336,15 @@ fn report_unstored(files: &[File]) {
 }
 
 fn is_stored(file: &File) -> bool {
-    waiting::state(file) == VersionState::Certified
+    waiting::version_state(file) == VersionState::Certified
 }
 
 fn is_failed(file: &File) -> bool {
-    matches!(waiting::state(file), VersionState::Failed | VersionState::Expired)
+    matches!(waiting::version_state(file), VersionState::Failed | VersionState::Expired)
 }
 
 /// Returns the terms that follow from the vault alone. The response to an upload replaces them.
-fn terms(vault: &Vault) -> UploadTerms {
+fn default_upload_terms(vault: &Vault) -> UploadTerms {
     let Vault { access, site, batch, renew, .. } = *vault;
     UploadTerms { access, site, batch, renew, ..UploadTerms::default() }
 }

@@ -26,22 +26,22 @@ use crate::{
     text::{self, NOTHING, count},
 };
 
-const LIST: &str = "the list of vaults";
-const VAULT: &str = "the vault";
+const VAULT_LIST_LABEL: &str = "the list of vaults";
+const VAULT_LABEL: &str = "the vault";
 
 /// The API's largest page size, and the maximum number of pages.
 const PAGE_SIZE: u32 = 1_000;
 const MAX_PAGES: usize = 10_000;
 
 #[derive(Debug, Serialize)]
-struct Document {
+struct VaultListJson {
     vaults: Vec<json::Vault>,
 }
 
 /// A vault, and the change that propagates its update to edges.
 /// Differs from REST: a missing `change` is omitted, not null.
 #[derive(Debug, Serialize)]
-struct ChangedDocument {
+struct UpdatedVaultJson {
     #[serde(flatten)]
     vault: json::Vault,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -50,7 +50,7 @@ struct ChangedDocument {
 
 /// The result of deleting a vault's files, as JSON.
 #[derive(Debug, Serialize)]
-struct EmptiedDocument {
+struct EmptiedVaultJson {
     files: u64,
     changes: Vec<ChangeDocument>,
 }
@@ -69,12 +69,12 @@ pub(super) async fn run(
             create(client, output, name, owner, encryption, change).await
         }
         Some(C::Rotate { vault, recovery_file }) => {
-            secrets::rotate(client, output, &vault, recovery_file.as_deref()).await
+            secrets::rotate_vault_keys(client, output, &vault, recovery_file.as_deref()).await
         }
-        Some(C::Recover { vault }) => secrets::recover(client, output, &vault).await,
+        Some(C::Recover { vault }) => secrets::recover_vault_keys(client, output, &vault).await,
         Some(C::Show { vault }) => {
-            let vault = get(client, vault).await?;
-            show(output, vault, None)?;
+            let vault = fetch_vault(client, vault).await?;
+            print_vault(output, vault, None)?;
             Ok(Outcome::Done)
         }
         Some(C::Update { vault, name, owner, no_tags, change, wait }) => {
@@ -91,20 +91,22 @@ pub(super) async fn run(
                 owner,
                 backend: change.backend,
                 access: change.access.map(|arg| VaultAccess::from(arg).into()),
-                max_age_s: change.max_age.map(seconds),
+                max_age_s: change.max_age.map(ceil_seconds),
                 site: change.site,
             };
             let rpc = async |admin: &mut Admin, request| admin.vaults.update_vault(request).await;
-            let response = client.call(VAULT, request, rpc).await?;
-            let vault = client.present(VAULT, response.vault, "no vault")?;
-            let show = |change: Option<&Change>| show(output, vault, change);
+            let response = client.call(VAULT_LABEL, request, rpc).await?;
+            let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
+            let show = |change: Option<&Change>| print_vault(output, vault, change);
             propagation::report_change(client, output, response.change, &wait, show).await
         }
         Some(C::Reserved { owner }) => {
             reserved_names::list(client, output, owner.unwrap_or_default()).await
         }
         Some(C::Release { names }) => reserved_names::release(client, output, names).await,
-        Some(C::Empty { vault, yes, wait }) => empty(client, output, vault, yes, &wait).await,
+        Some(C::Empty { vault, yes, wait }) => {
+            delete_all_files(client, output, vault, yes, &wait).await
+        }
         Some(C::Rm { vault, files, yes, wait }) => {
             remove(client, output, vault, files, yes, &wait).await
         }
@@ -118,8 +120,8 @@ async fn list(
 ) -> Result<Outcome, Failure> {
     let vaults = fetch_all(client, args).await?;
     if output.is_json() {
-        let vaults = vaults.into_iter().map(vault_document).collect();
-        output.document(&Document { vaults })?;
+        let vaults = vaults.into_iter().map(vault_to_json).collect();
+        output.document(&VaultListJson { vaults })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "OWNER", "FILES", "SIZE", "ID", "ACCESS", "TAGS"]);
@@ -153,14 +155,14 @@ async fn fetch_all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vaul
             tag: tag.clone().unwrap_or_default(),
         };
         let rpc = async |admin: &mut Admin, request| admin.vaults.list_vaults(request).await;
-        let page = client.call(LIST, req, rpc).await?;
+        let page = client.call(VAULT_LIST_LABEL, req, rpc).await?;
         vaults.extend(page.vaults);
         if page.next_page_token.is_empty() {
             return Ok(vaults);
         }
         page_token = page.next_page_token;
     }
-    client.present(LIST, None, "no last page")
+    client.present(VAULT_LIST_LABEL, None, "no last page")
 }
 
 /// Creates a vault. It is encrypted if `encryption` is set, whose inner value is the file for the recovery code.
@@ -183,40 +185,42 @@ async fn create(
         backend: args.backend.unwrap_or_default(),
         encrypted: false,
         access: args.access.map_or(VaultAccess::Unspecified, VaultAccess::from).into(),
-        max_age_s: args.max_age.map_or(0, seconds),
+        max_age_s: args.max_age.map_or(0, ceil_seconds),
         site: args.site.unwrap_or(false),
     };
     let vault = match encryption {
-        Some(recovery_file) => secrets::create(client, request, recovery_file.as_deref()).await?,
+        Some(recovery_file) => {
+            secrets::create_encrypted_vault(client, request, recovery_file.as_deref()).await?
+        }
         None => {
             let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
-            let response = client.call(VAULT, request, rpc).await?;
-            client.present(VAULT, response.vault, "no vault")?
+            let response = client.call(VAULT_LABEL, request, rpc).await?;
+            client.present(VAULT_LABEL, response.vault, "no vault")?
         }
     };
-    show(output, vault, None)?;
+    print_vault(output, vault, None)?;
     Ok(Outcome::Done)
 }
 
 /// Converts a duration to whole seconds, rounding up. Overflow saturates, and the control plane rejects that value.
-fn seconds(span: Span) -> u32 {
+fn ceil_seconds(span: Span) -> u32 {
     u32::try_from(span.duration().as_millis().div_ceil(1_000)).unwrap_or(u32::MAX)
 }
 
-async fn get(client: &mut Client, vault: String) -> Result<Vault, Failure> {
+async fn fetch_vault(client: &mut Client, vault: String) -> Result<Vault, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
-    let response = client.call(VAULT, GetVaultRequest { vault }, rpc).await?;
-    client.present(VAULT, response.vault, "no vault")
+    let response = client.call(VAULT_LABEL, GetVaultRequest { vault }, rpc).await?;
+    client.present(VAULT_LABEL, response.vault, "no vault")
 }
 
-async fn empty(
+async fn delete_all_files(
     client: &mut Client,
     output: &Output,
     vault: String,
     yes: bool,
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
-    let Vault { id, name, files, .. } = get(client, vault).await?;
+    let Vault { id, name, files, .. } = fetch_vault(client, vault).await?;
     if files > 0 && !yes {
         let file_count = count(files, "file");
         confirm(
@@ -225,9 +229,9 @@ async fn empty(
         )?;
     }
     let rpc = async |admin: &mut Admin, request| admin.vaults.empty_vault(request).await;
-    let response = client.call(VAULT, EmptyVaultRequest { vault: id }, rpc).await?;
+    let response = client.call(VAULT_LABEL, EmptyVaultRequest { vault: id }, rpc).await?;
     let files = count(response.files, "file");
-    let message = match is_running(&response.changes) {
+    let message = match is_deletion_running(&response.changes) {
         true => format!("emptying vault {name:?} in the background: {files} to delete"),
         false => format!("emptied vault {name:?}: {files} deleted"),
     };
@@ -242,7 +246,7 @@ async fn remove(
     yes: bool,
     wait: &WaitArgs,
 ) -> Result<Outcome, Failure> {
-    let Vault { id, name, files, .. } = get(client, vault).await?;
+    let Vault { id, name, files, .. } = fetch_vault(client, vault).await?;
     // The control plane rejects deleting a non-empty vault, unless its files are deleted too.
     if !yes && (files == 0 || with_files) {
         let file_count = count(files, "file");
@@ -251,14 +255,14 @@ async fn remove(
     }
     let request = DeleteVaultRequest { vault: id, files: with_files };
     let rpc = async |admin: &mut Admin, request| admin.vaults.delete_vault(request).await;
-    let response = client.call(VAULT, request, rpc).await?;
-    let state = if is_running(&response.changes) { "started deleting" } else { "deleted" };
+    let response = client.call(VAULT_LABEL, request, rpc).await?;
+    let state = if is_deletion_running(&response.changes) { "started deleting" } else { "deleted" };
     let message = format!("{state} vault {name:?} and its {}", count(response.files, "file"));
     report_deletion(client, output, &message, response.files, response.changes, wait).await
 }
 
 /// Whether the deletion continues in the background.
-fn is_running(changes: &[Change]) -> bool {
+fn is_deletion_running(changes: &[Change]) -> bool {
     changes.iter().any(|change| change.committed_at_ms == 0)
 }
 
@@ -275,7 +279,7 @@ async fn report_deletion(
     let last = changes.last().cloned();
     if output.is_json() && (last.is_none() || !wait.wait) {
         let changes = changes.iter().map(ChangeDocument::from).collect();
-        output.document(&EmptiedDocument { files, changes })?;
+        output.document(&EmptiedVaultJson { files, changes })?;
         return Ok(Outcome::Done);
     }
     if !output.is_json() {
@@ -288,10 +292,10 @@ async fn report_deletion(
 }
 
 /// Prints one vault, or only its ID in quiet mode.
-fn show(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()> {
-    let vault = vault_document(vault);
+fn print_vault(output: &Output, vault: Vault, change: Option<&Change>) -> io::Result<()> {
+    let vault = vault_to_json(vault);
     if output.is_json() {
-        output.document(&ChangedDocument { vault, change: change.map(ChangeDocument::from) })
+        output.document(&UpdatedVaultJson { vault, change: change.map(ChangeDocument::from) })
     } else if output.is_quiet() {
         output.line(&text::plain(&vault.id))
     } else {
@@ -345,7 +349,7 @@ fn access_label(access: VaultAccess) -> Option<&'static str> {
 }
 
 /// Differs from REST: an unset `access` is null, and an unset `createdAt` is the Unix epoch.
-fn vault_document(vault: Vault) -> json::Vault {
+fn vault_to_json(vault: Vault) -> json::Vault {
     let access = access_label(vault.access()).map(str::to_owned);
     json::Vault { access, created_at: text::time(vault.created_at_ms), ..vault.into() }
 }

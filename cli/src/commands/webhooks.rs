@@ -19,16 +19,16 @@ use crate::{
     text::{self, NOTHING},
 };
 
-const WEBHOOK: &str = "the webhook";
-const MESSAGE: &str = "the delivery";
+const WEBHOOK_LABEL: &str = "the webhook";
+const DELIVERY_LABEL: &str = "the delivery";
 
 #[derive(Debug, Serialize)]
-struct Document {
+struct WebhookListJson {
     webhooks: Vec<json::Webhook>,
 }
 
 #[derive(Debug, Serialize)]
-struct DeliveriesDocument {
+struct DeliveryListJson {
     deliveries: Vec<json::Delivery>,
 }
 
@@ -46,8 +46,8 @@ pub(super) async fn run(
         }
         Some(C::Show { webhook }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.get_webhook(request).await;
-            let response = client.call(WEBHOOK, GetWebhookRequest { webhook }, rpc).await?;
-            show(output, client.present(WEBHOOK, response.webhook, "no webhook")?)
+            let response = client.call(WEBHOOK_LABEL, GetWebhookRequest { webhook }, rpc).await?;
+            show(output, client.present(WEBHOOK_LABEL, response.webhook, "no webhook")?)
         }
         Some(C::Set {
             webhook,
@@ -72,30 +72,32 @@ pub(super) async fn run(
             };
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.update_webhook(request).await;
-            let response = client.call(WEBHOOK, request, rpc).await?;
-            show(output, client.present(WEBHOOK, response.webhook, "no webhook")?)
+            let response = client.call(WEBHOOK_LABEL, request, rpc).await?;
+            show(output, client.present(WEBHOOK_LABEL, response.webhook, "no webhook")?)
         }
         Some(C::Delete { webhook }) => {
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.delete_webhook(request).await;
-            client.call(WEBHOOK, DeleteWebhookRequest { webhook }, rpc).await?;
+            client.call(WEBHOOK_LABEL, DeleteWebhookRequest { webhook }, rpc).await?;
             output.remark("webhook deleted")?;
             Ok(Outcome::Done)
         }
         Some(C::Rotate { webhook, grace }) => {
             let grace_ms = grace.map(|grace| text::millis(grace.duration()));
-            rotate(client, output, RotateWebhookSecretRequest { webhook, grace_ms }).await
+            rotate_secret(client, output, RotateWebhookSecretRequest { webhook, grace_ms }).await
         }
-        Some(C::Test { webhook }) => test(client, output, TestWebhookRequest { webhook }).await,
+        Some(C::Test { webhook }) => {
+            send_test_event(client, output, TestWebhookRequest { webhook }).await
+        }
         Some(C::Deliveries { webhook, state, limit }) => {
             let state = state.map_or(DeliveryState::Unspecified, DeliveryState::from).into();
-            print(output, deliveries(client, &webhook, state, limit).await?)
+            print(output, fetch_deliveries(client, &webhook, state, limit).await?)
         }
         Some(C::Resend { id }) => {
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.resend_delivery(request).await;
-            let response = client.call(MESSAGE, ResendDeliveryRequest { id }, rpc).await?;
-            print(output, vec![client.present(MESSAGE, response.delivery, "no delivery")?])
+            let response = client.call(DELIVERY_LABEL, ResendDeliveryRequest { id }, rpc).await?;
+            print(output, vec![client.present(DELIVERY_LABEL, response.delivery, "no delivery")?])
         }
         Some(C::Send { name, data, vault }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.send_event(request).await;
@@ -115,7 +117,7 @@ pub(super) async fn run(
 }
 
 /// Returns the latest deliveries. A page is also limited in bytes, so this can take several requests.
-async fn deliveries(
+async fn fetch_deliveries(
     client: &mut Client,
     webhook: &str,
     state: i32,
@@ -141,7 +143,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
     let response = client.call("the list of webhooks", ListWebhooksRequest {}, rpc).await?;
     let webhooks: Vec<_> = response.webhooks.into_iter().map(json::Webhook::from).collect();
     if output.is_json() {
-        output.document(&Document { webhooks })?;
+        output.document(&WebhookListJson { webhooks })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "STATE", "PENDING", "LAST SUCCESS", "EVENTS", "URL"]);
@@ -171,7 +173,7 @@ async fn create(
     req: CreateWebhookRequest,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.create_webhook(request).await;
-    let response = client.call(WEBHOOK, req, rpc).await?;
+    let response = client.call(WEBHOOK_LABEL, req, rpc).await?;
     if output.is_json() {
         output.document(&json::CreatedWebhook::from(response))?;
         return Ok(Outcome::Done);
@@ -179,7 +181,7 @@ async fn create(
     print_secret(output, &response.secret)
 }
 
-async fn rotate(
+async fn rotate_secret(
     client: &mut Client,
     output: &Output,
     req: RotateWebhookSecretRequest,
@@ -201,14 +203,14 @@ fn print_secret(output: &Output, secret: &str) -> Result<Outcome, Failure> {
     Ok(Outcome::Done)
 }
 
-async fn test(
+async fn send_test_event(
     client: &mut Client,
     output: &Output,
     req: TestWebhookRequest,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.test_webhook(request).await;
-    let response = client.call(WEBHOOK, req, rpc).await?;
-    let delivery = client.present(WEBHOOK, response.delivery, "no delivery")?;
+    let response = client.call(WEBHOOK_LABEL, req, rpc).await?;
+    let delivery = client.present(WEBHOOK_LABEL, response.delivery, "no delivery")?;
     let is_delivered = delivery.state() == DeliveryState::Delivered;
     print(output, vec![delivery])?;
     Ok(if is_delivered { Outcome::Done } else { Outcome::Incomplete })
@@ -246,9 +248,9 @@ fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
 }
 
 fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure> {
-    let deliveries: Vec<_> = deliveries.into_iter().map(delivery_document).collect();
+    let deliveries: Vec<_> = deliveries.into_iter().map(delivery_to_json).collect();
     if output.is_json() {
-        output.document(&DeliveriesDocument { deliveries })?;
+        output.document(&DeliveryListJson { deliveries })?;
         return Ok(Outcome::Done);
     }
     let mut table =
@@ -295,7 +297,7 @@ impl From<DeliveryStateArg> for DeliveryState {
 }
 
 /// Differs from REST: the body is compacted to fit on one line, and an unrecognized state is "unknown".
-fn delivery_document(delivery: Delivery) -> json::Delivery {
+fn delivery_to_json(delivery: Delivery) -> json::Delivery {
     let body = serde_json::from_str(&delivery.body).and_then(|body: Value| to_raw_value(&body));
     let mut document = json::Delivery { body: body.ok(), ..delivery.into() };
     text::rename_unspecified(&mut document.state);

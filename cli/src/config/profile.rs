@@ -39,7 +39,7 @@ impl Profile {
 
     /// Returns the CA file that the configuration file already sets for this profile at `endpoint`, or at its top level.
     pub(crate) fn ca_file(&self, endpoint: &str) -> Result<Option<PathBuf>, ConfigError> {
-        let (_, mut file) = self.read()?;
+        let (_, mut file) = self.read_config_file()?;
         let saved = file.profile.remove(&self.name);
         let saved = saved.filter(|profile| profile.endpoint.as_deref() == Some(endpoint));
         let path = saved.and_then(|profile| profile.ca_file).or(file.ca_file);
@@ -53,11 +53,11 @@ impl Profile {
         key: &ApiKey,
         ca_file: Option<&Path>,
     ) -> Result<(), ConfigError> {
-        let key_file = key_file(&self.name);
+        let key_file = key_file_path(&self.name);
         let ca_file = ca_file.map(Path::to_string_lossy);
         let mut settings = vec![("endpoint", endpoint), ("api_key_file", &key_file)];
         settings.extend(ca_file.as_deref().map(|path| ("ca_file", path)));
-        let (mut text, file) = self.read()?;
+        let (mut text, file) = self.read_config_file()?;
         if file.profile.get(&self.name).is_some_and(|old| old.endpoint.as_deref() != Some(endpoint))
         {
             remove_setting(&mut text, &self.name, "ca_file");
@@ -70,16 +70,16 @@ impl Profile {
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         // Stage both files first, so that a failed write cannot pair the new key with the old endpoint.
         let staged_key =
-            stage(&key_path, key.header().as_bytes()).map_err(unwritable(&key_path))?;
-        let staged_text = stage(&path, text.as_bytes()).map_err(unwritable(&path))?;
+            write_temp_file(&key_path, key.header().as_bytes()).map_err(write_error(&key_path))?;
+        let staged_text = write_temp_file(&path, text.as_bytes()).map_err(write_error(&path))?;
         for (staged, path) in [(staged_key, key_path), (staged_text, path)] {
-            staged.persist(&path).map_err(|failed| failed.error).map_err(unwritable(&path))?;
+            staged.persist(&path).map_err(|failed| failed.error).map_err(write_error(&path))?;
         }
         Ok(())
     }
 
-    fn read(&self) -> Result<(String, ConfigFile), ConfigError> {
-        let text = match files::text(&self.path, u64::MAX) {
+    fn read_config_file(&self) -> Result<(String, ConfigFile), ConfigError> {
+        let text = match files::read_text(&self.path, u64::MAX) {
             Ok(text) => text,
             Err(cause) if cause.kind() == io::ErrorKind::NotFound => String::new(),
             Err(cause) => return Err(ConfigError::Unreadable { path: self.path.clone(), cause }),
@@ -90,16 +90,16 @@ impl Profile {
 }
 
 /// Returns the file in which a login stores its key, relative to the configuration file.
-pub(super) fn key_file(profile: &str) -> String {
+pub(super) fn key_file_path(profile: &str) -> String {
     format!("credentials/{profile}")
 }
 
-fn unwritable(path: &Path) -> impl FnOnce(io::Error) -> ConfigError {
+fn write_error(path: &Path) -> impl FnOnce(io::Error) -> ConfigError {
     move |cause| ConfigError::Unwritable { path: path.to_owned(), cause }
 }
 
 /// Writes `content` to a private temporary file next to `path`.
-fn stage(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+fn write_temp_file(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
     let folder = path.parent().unwrap_or(path);
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     let mut file = NamedTempFile::new_in(folder)?;

@@ -15,7 +15,7 @@ use crate::{failure::EncryptionError, files, output::complain};
 const UPLOAD_SEED_CONTEXT: &str = "wcdn 2026 encrypted uploads";
 
 /// Maximum number of bytes to read from an identity file.
-const MAX_FILE: u64 = 1 << 16;
+const MAX_IDENTITY_FILE_BYTES: u64 = 1 << 16;
 
 /// The user's private key and the path of its file.
 #[derive(Debug)]
@@ -29,10 +29,10 @@ impl Identity {
     ///
     /// # Errors
     /// If the file cannot be located, created or read, or contains no key.
-    pub(crate) fn open() -> Result<Self, EncryptionError> {
-        let path = path().ok_or(EncryptionError::NoHome)?;
+    pub(crate) fn load_or_create() -> Result<Self, EncryptionError> {
+        let path = identity_path().ok_or(EncryptionError::NoHome)?;
         if !path.exists() {
-            create(&path)
+            create_identity_file(&path)
                 .map_err(|cause| EncryptionError::Identity { path: path.clone(), cause })?;
         }
         if files::is_world_readable(&path) {
@@ -41,32 +41,32 @@ impl Identity {
                 path.display()
             ));
         }
-        let text = files::text(&path, MAX_FILE);
+        let text = files::read_text(&path, MAX_IDENTITY_FILE_BYTES);
         let text = text.map_err(|cause| EncryptionError::Identity { path: path.clone(), cause })?;
         let key = text.lines().find_map(|line| line.parse().ok());
         let key = key.ok_or_else(|| EncryptionError::InvalidIdentity { path: path.clone() })?;
         Ok(Self { key, path })
     }
 
-    pub(crate) fn public(&self) -> PublicKey {
-        self.key.public()
+    pub(crate) fn to_public_key(&self) -> PublicKey {
+        self.key.to_public_key()
     }
 
     /// Derives this identity's root secret for upload seeds.
     pub(crate) fn upload_seed_root(&self) -> [u8; 32] {
-        blake3::derive_key(UPLOAD_SEED_CONTEXT, self.key.expose().as_bytes())
+        blake3::derive_key(UPLOAD_SEED_CONTEXT, self.key.expose_secret_text().as_bytes())
     }
 }
 
 /// Returns the identity file's path, next to the configuration file.
-fn path() -> Option<PathBuf> {
+fn identity_path() -> Option<PathBuf> {
     let env_path = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let folder = env_path("XDG_CONFIG_HOME").or_else(|| Some(env_path("HOME")?.join(".config")))?;
     Some(folder.join("wcdn/identity"))
 }
 
 /// Creates an identity file atomically. If two processes race, both use the one that was created first.
-fn create(path: &Path) -> io::Result<()> {
+fn create_identity_file(path: &Path) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     let key = PrivateKey::generate();
@@ -75,8 +75,8 @@ fn create(path: &Path) -> io::Result<()> {
     let text = format!(
         "# This private key decrypts the vaults that are shared with you. Back it up in a safe place.\n# \
          public key: {}\n{}\n",
-        key.public(),
-        key.expose()
+        key.to_public_key(),
+        key.expose_secret_text()
     );
     let result = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
     let result = result.and_then(|()| match fs::hard_link(&temp_path, path) {

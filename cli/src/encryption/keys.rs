@@ -28,16 +28,16 @@ impl PrivateKey {
     }
 
     /// Returns the secret key in the `age` program's text format.
-    pub(crate) fn expose(&self) -> String {
+    pub(crate) fn expose_secret_text(&self) -> String {
         self.0.to_string().expose_secret().to_owned()
     }
 
-    pub(crate) fn public(&self) -> PublicKey {
+    pub(crate) fn to_public_key(&self) -> PublicKey {
         PublicKey(self.0.to_public().to_string())
     }
 
     /// Decrypts a key that was sealed to this one; `None` on failure.
-    pub(crate) fn open(&self, sealed: &[u8]) -> Option<Self> {
+    pub(crate) fn unseal(&self, sealed: &[u8]) -> Option<Self> {
         let text = age::decrypt(&self.0, sealed).ok()?;
         std::str::from_utf8(&text).ok()?.parse().ok()
     }
@@ -52,7 +52,7 @@ impl PublicKey {
     /// Encrypts a private key to this recipient.
     pub(crate) fn seal(&self, key: &PrivateKey) -> Vec<u8> {
         let recipient: x25519::Recipient = self.0.parse().expect("it was read as one");
-        let text = format!("{}\n", key.expose());
+        let text = format!("{}\n", key.expose_secret_text());
         age::encrypt(&recipient, text.as_bytes()).expect("memory can be written")
     }
 
@@ -61,7 +61,7 @@ impl PublicKey {
     }
 
     /// Returns the raw X25519 public key.
-    pub(crate) fn bytes(&self) -> [u8; 32] {
+    pub(crate) fn raw_key_bytes(&self) -> [u8; 32] {
         let (_, bytes) = bech32::decode(&self.0).expect("it was read as one");
         bytes.try_into().expect("the library has looked at its length")
     }
@@ -110,10 +110,13 @@ mod tests {
     #[test]
     fn a_key_is_the_one_that_other_programs_take_it_for() {
         let key: PrivateKey = PRIVATE.parse().unwrap();
-        assert_eq!((key.public().as_str(), key.expose().as_str()), (PUBLIC, PRIVATE));
+        assert_eq!(
+            (key.to_public_key().as_str(), key.expose_secret_text().as_str()),
+            (PUBLIC, PRIVATE)
+        );
         let (begin, end) = PRIVATE.split_at(30);
         let written = format!(" {}\n{end} ", begin.to_lowercase());
-        assert_eq!(written.parse::<PrivateKey>().unwrap().public(), key.public());
+        assert_eq!(written.parse::<PrivateKey>().unwrap().to_public_key(), key.to_public_key());
         assert!(PUBLIC.parse::<PrivateKey>().is_err() && PRIVATE.parse::<PublicKey>().is_err());
         assert!(PRIVATE.replace("778", "787").parse::<PrivateKey>().is_err(), "a slip is noticed");
         assert!(!format!("{key:?}").contains("GQ97"));
@@ -122,8 +125,8 @@ mod tests {
     #[test]
     fn what_is_sealed_to_one_opens_for_that_one_alone() {
         let [vault, ann, bob] = [(); 3].map(|()| PrivateKey::generate());
-        let sealed = ann.public().seal(&vault);
-        assert_eq!(ann.open(&sealed).map(|key| key.public()), Some(vault.public()));
-        assert!(bob.open(&sealed).is_none() && ann.open(&sealed[1..]).is_none());
+        let sealed = ann.to_public_key().seal(&vault);
+        assert_eq!(ann.unseal(&sealed).map(|key| key.to_public_key()), Some(vault.to_public_key()));
+        assert!(bob.unseal(&sealed).is_none() && ann.unseal(&sealed[1..]).is_none());
     }
 }

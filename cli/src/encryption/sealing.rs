@@ -12,7 +12,7 @@
 //! ```
 //!
 //! The `age` library generates the header randomly and does not expose its secrets, so it could not reproduce a file.
-//! Here the header is derived from a [`Seed`]. Decryption uses the library.
+//! Here the header is derived from a [`EncryptionSeed`]. Decryption uses the library.
 
 use std::{
     fmt,
@@ -50,7 +50,7 @@ pub(crate) struct Recipients {
 /// Encrypting two different contents with one seed would leak both, so a seed is either random or derived from the
 /// content.
 #[derive(Clone, Copy)]
-pub(crate) struct Seed([u8; 32]);
+pub(crate) struct EncryptionSeed([u8; 32]);
 
 /// The age header and payload key for encrypting one file.
 pub(crate) struct FileEncryptor {
@@ -74,7 +74,7 @@ pub(crate) struct EncryptingReader<R> {
     is_finished: bool,
 }
 
-impl Seed {
+impl EncryptionSeed {
     /// Returns a random seed, for input that can be read only once.
     pub(crate) fn random() -> Self {
         Self(rand::random())
@@ -89,7 +89,7 @@ impl Seed {
         content: &blake3::Hash,
     ) -> Self {
         let mut hash = blake3::Hasher::new_keyed(root);
-        hash.update(&recipients.vault.bytes()).update(&recipients.recovery.bytes());
+        hash.update(&recipients.vault.raw_key_bytes()).update(&recipients.recovery.raw_key_bytes());
         hash.update(content.as_bytes()).update(name.as_bytes());
         Self(*hash.finalize().as_bytes())
     }
@@ -107,19 +107,19 @@ impl Seed {
 impl FileEncryptor {
     /// Builds the header and payload key. Returns `None` if a recipient key is a low-order point, which would expose
     /// the file key.
-    pub(crate) fn new(recipients: &Recipients, seed: Seed) -> Option<Self> {
+    pub(crate) fn new(recipients: &Recipients, seed: EncryptionSeed) -> Option<Self> {
         let file_key = seed.derive_subkey("wcdn 2026 encrypted upload: file key");
         let nonce = seed.derive_subkey("wcdn 2026 encrypted upload: nonce");
         let (file_key, nonce) = (&file_key[..16], &nonce[..16]);
         let ephemeral_key = seed.derive_subkey("wcdn 2026 encrypted upload: share");
-        let vault = stanza(&recipients.vault, &ephemeral_key, file_key)?;
+        let vault = recipient_stanza(&recipients.vault, &ephemeral_key, file_key)?;
         let ephemeral_key = seed.derive_subkey("wcdn 2026 encrypted upload: recovery share");
-        let recovery = stanza(&recipients.recovery, &ephemeral_key, file_key)?;
+        let recovery = recipient_stanza(&recipients.recovery, &ephemeral_key, file_key)?;
         let mut header = format!("age-encryption.org/v1\n{vault}{recovery}---");
         let mac = hmac::Key::new(hmac::HMAC_SHA256, &hkdf_sha256(&[], b"header", file_key));
         let mac = hmac::sign(&mac, header.as_bytes());
         header = format!("{header} {}\n", STANDARD_NO_PAD.encode(mac.as_ref()));
-        let key = cipher(&hkdf_sha256(nonce, b"payload", file_key));
+        let key = aead_key(&hkdf_sha256(nonce, b"payload", file_key));
         Some(Self { header: [header.as_bytes(), nonce].concat(), key })
     }
 
@@ -131,7 +131,7 @@ impl FileEncryptor {
     }
 
     /// Returns a reader of the ciphertext from offset `from`. `open` opens the plaintext at a given offset.
-    pub(crate) fn read<R: Read, E>(
+    pub(crate) fn ciphertext_reader<R: Read, E>(
         self: Arc<Self>,
         from: u64,
         open: impl FnOnce(u64) -> Result<R, E>,
@@ -169,7 +169,7 @@ impl<R: Read> EncryptingReader<R> {
         let mut nonce = [0; 12];
         nonce[3..11].copy_from_slice(&self.chunk_index.to_be_bytes());
         nonce[11] = self.is_finished.into();
-        seal(&self.encryptor.key, nonce, &mut self.ciphertext);
+        encrypt_in_place(&self.encryptor.key, nonce, &mut self.ciphertext);
         self.chunk_index += 1;
         self.position = mem::take(&mut self.skip).min(self.ciphertext.len());
         Ok(())
@@ -190,7 +190,7 @@ impl<R: Read> Read for EncryptingReader<R> {
     }
 }
 
-impl fmt::Debug for Seed {
+impl fmt::Debug for EncryptionSeed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Seed(…)")
     }
@@ -209,16 +209,20 @@ impl<R> fmt::Debug for EncryptingReader<R> {
 }
 
 /// Builds a header stanza: the file key, wrapped for one recipient with a single-use private key.
-fn stanza(recipient: &PublicKey, ephemeral_key: &[u8; 32], file_key: &[u8]) -> Option<String> {
+fn recipient_stanza(
+    recipient: &PublicKey,
+    ephemeral_key: &[u8; 32],
+    file_key: &[u8],
+) -> Option<String> {
     let ephemeral_key = PrivateKey::from_private_key(&X25519, ephemeral_key).ok()?;
-    let (share, recipient) = (ephemeral_key.compute_public_key().ok()?, recipient.bytes());
+    let (share, recipient) = (ephemeral_key.compute_public_key().ok()?, recipient.raw_key_bytes());
     let salt = [share.as_ref(), &recipient[..]].concat();
     let peer = UnparsedPublicKey::new(&X25519, &recipient);
     let wrapping = agree(&ephemeral_key, peer, (), |shared| {
         Ok(hkdf_sha256(&salt, b"age-encryption.org/v1/X25519", shared))
     });
     let mut sealed = file_key.to_vec();
-    seal(&cipher(&wrapping.ok()?), [0; 12], &mut sealed);
+    encrypt_in_place(&aead_key(&wrapping.ok()?), [0; 12], &mut sealed);
     let (share, sealed) = (STANDARD_NO_PAD.encode(share.as_ref()), STANDARD_NO_PAD.encode(&sealed));
     Some(format!("-> X25519 {share}\n{sealed}\n"))
 }
@@ -231,11 +235,11 @@ fn hkdf_sha256(salt: &[u8], info: &[u8], secret: &[u8]) -> [u8; 32] {
     key
 }
 
-fn cipher(key: &[u8; 32]) -> LessSafeKey {
+fn aead_key(key: &[u8; 32]) -> LessSafeKey {
     LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).expect("it has 32 bytes"))
 }
 
-fn seal(key: &LessSafeKey, nonce: [u8; 12], bytes: &mut Vec<u8>) {
+fn encrypt_in_place(key: &LessSafeKey, nonce: [u8; 12], bytes: &mut Vec<u8>) {
     let nonce = Nonce::assume_unique_for_key(nonce);
     key.seal_in_place_append_tag(nonce, Aad::empty(), bytes).expect("a chunk is not too long");
 }
@@ -254,7 +258,7 @@ mod tests {
     use super::*;
     use crate::encryption::PrivateKey as Key;
 
-    const SEED: Seed = Seed([7; 32]);
+    const SEED: EncryptionSeed = EncryptionSeed([7; 32]);
 
     /// Files that the `age` program (1.1.1) opens with either of these keys, by their plain lengths and what they hash to.
     const KEYS: [&str; 2] = [
@@ -277,7 +281,7 @@ mod tests {
     }
 
     fn public([vault, recovery]: &Keys) -> Recipients {
-        Recipients { vault: vault.public(), recovery: recovery.public() }
+        Recipients { vault: vault.to_public_key(), recovery: recovery.to_public_key() }
     }
 
     fn plain(length: usize) -> Vec<u8> {
@@ -288,7 +292,7 @@ mod tests {
         let sealer = Arc::new(FileEncryptor::new(&public(to), SEED).unwrap());
         let open = |at| Ok::<_, io::Error>(&plain[to_usize(at)..]);
         let mut sealed = Vec::new();
-        sealer.read(from, open).unwrap().read_to_end(&mut sealed).unwrap();
+        sealer.ciphertext_reader(from, open).unwrap().read_to_end(&mut sealed).unwrap();
         sealed
     }
 
@@ -328,7 +332,7 @@ mod tests {
     fn other_contents_and_other_vaults_have_other_seeds() {
         let (one, other) = (public(&keys()), public(&keys()));
         let seed = |to: &Recipients, name, content: &[u8]| {
-            Seed::from_content(&[1; 32], to, name, &blake3::hash(content)).public_id()
+            EncryptionSeed::from_content(&[1; 32], to, name, &blake3::hash(content)).public_id()
         };
         let first = seed(&one, "a", b"x");
         assert_eq!(first, seed(&one, "a", b"x"));

@@ -20,7 +20,7 @@ pub(crate) struct VaultKey {
 
 /// Lists a vault's keys, with the copies sealed to `sealed_to`. A control plane that predates encryption yields an
 /// empty list.
-pub(crate) async fn secrets(
+pub(crate) async fn fetch_vault_secrets(
     client: &mut Client,
     vault: &str,
     sealed_to: Option<&PublicKey>,
@@ -41,7 +41,7 @@ pub(crate) async fn fetch_recipients(
     client: &mut Client,
     vault: &str,
 ) -> Result<Option<Recipients>, Failure> {
-    let response = secrets(client, vault, None).await?;
+    let response = fetch_vault_secrets(client, vault, None).await?;
     match response.secrets.first() {
         _ if !response.encrypted => Ok(None),
         Some(latest) => {
@@ -62,8 +62,8 @@ pub(crate) async fn unlock_with_identity(
     client: &mut Client,
     vault: &str,
 ) -> Result<Option<Vec<VaultKey>>, Failure> {
-    match secrets(client, vault, None).await?.encrypted {
-        true => unlock_with_key(client, vault, &Identity::open()?.key).await,
+    match fetch_vault_secrets(client, vault, None).await?.encrypted {
+        true => unlock_with_key(client, vault, &Identity::load_or_create()?.key).await,
         false => Ok(None),
     }
 }
@@ -77,14 +77,14 @@ pub(crate) async fn unlock_with_key(
     vault: &str,
     private_key: &PrivateKey,
 ) -> Result<Option<Vec<VaultKey>>, Failure> {
-    let public = private_key.public();
-    let response = secrets(client, vault, Some(&public)).await?;
+    let public = private_key.to_public_key();
+    let response = fetch_vault_secrets(client, vault, Some(&public)).await?;
     if !response.encrypted {
         return Ok(None);
     }
     let open = |secret: &VaultSecret| {
-        let key = private_key.open(&secret.sealed)?;
-        (key.public().as_str() == secret.recipient)
+        let key = private_key.unseal(&secret.sealed)?;
+        (key.to_public_key().as_str() == secret.recipient)
             .then_some(VaultKey { number: secret.number, key })
     };
     let opened: Vec<VaultKey> = response.secrets.iter().filter_map(open).collect();

@@ -62,7 +62,7 @@ pub(crate) enum EncryptionError {
 
 impl EncryptionError {
     /// Returns whether this is a usage error: an invalid argument or input.
-    pub(crate) fn is_usage(&self) -> bool {
+    pub(crate) fn is_usage_error(&self) -> bool {
         matches!(
             self,
             Self::NoHome

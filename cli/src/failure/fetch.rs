@@ -24,7 +24,7 @@ pub(crate) enum FetchError {
     Restricted {
         file: String,
         #[source]
-        reason: Restriction,
+        reason: SignedUrlObstacle,
     },
     #[error("cannot decrypt {file}: {problem}")]
     Decrypt { file: String, problem: String },
@@ -42,7 +42,7 @@ pub(crate) enum FetchError {
 
 /// Why a signed URL cannot replace a blob URL that the edges reject.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Restriction {
+pub(crate) enum SignedUrlObstacle {
     #[error(
         "the file is in the trash and cannot get a signed URL; restore the file with `wcdn files restore`"
     )]

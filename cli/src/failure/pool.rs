@@ -6,7 +6,7 @@ use wcdn_proto::OriginName;
 
 /// An error that leaves the origin pool unchanged.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum PoolError {
+pub(crate) enum OriginPoolError {
     #[error("cannot read origins from {}", path.display())]
     Unreadable {
         path: PathBuf,
@@ -29,9 +29,9 @@ pub(crate) enum PoolError {
     LastOrigin { name: OriginName },
 }
 
-impl PoolError {
+impl OriginPoolError {
     /// Returns whether the arguments or the input file are invalid, regardless of the current origins.
-    pub(crate) fn is_usage(&self) -> bool {
+    pub(crate) fn is_usage_error(&self) -> bool {
         matches!(
             self,
             Self::Unreadable { .. } | Self::InvalidFormat { .. } | Self::InvalidUrl { .. }

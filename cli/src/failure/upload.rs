@@ -50,7 +50,7 @@ pub(crate) enum UploadError {
 
 impl UploadError {
     /// Returns whether this is a usage error: an invalid argument or input.
-    pub(crate) fn is_usage(&self) -> bool {
+    pub(crate) fn is_usage_error(&self) -> bool {
         !matches!(self, Self::Changed { .. })
     }
 }

@@ -6,7 +6,7 @@ use wcdn_proto::{Span, audit::BrokenChain};
 
 /// The reason that an audit log export failed verification.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum VerifyError {
+pub(crate) enum AuditVerifyError {
     #[error("cannot read {file}")]
     Read {
         file: String,

@@ -19,7 +19,7 @@ use tokio::{runtime::Handle, time::timeout};
 use wcdn_proto::VaultUrl;
 
 /// The HTTP client for edges. Clones share its connection pool.
-pub(super) type Http = Client<HttpsConnector<HttpConnector>, Empty<Bytes>>;
+pub(super) type EdgeHttpClient = Client<HttpsConnector<HttpConnector>, Empty<Bytes>>;
 
 /// Timeout for the next bytes from an edge. It allows for a cache miss that is fetched from Walrus.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
@@ -33,11 +33,11 @@ const MAX_ERROR_BYTES: usize = 4 << 10;
 /// An edge's rejection of a request for the start of a file, because of `content.only`.
 #[derive(Debug, thiserror::Error)]
 #[error("the edge does not serve this content (NOT_SERVED_HERE)")]
-struct Restricted;
+struct ContentRestrictedError;
 
 /// A blocking reader for a file that several edges serve.
 pub(super) struct EdgeReader {
-    http: Http,
+    http: EdgeHttpClient,
     runtime: Handle,
     /// Never empty.
     urls: Vec<Uri>,
@@ -51,7 +51,7 @@ pub(super) struct EdgeReader {
 }
 
 /// Creates an HTTP client.
-pub(super) fn client() -> Http {
+pub(super) fn build_http_client() -> EdgeHttpClient {
     let provider = rustls::crypto::aws_lc_rs::default_provider();
     let connector = HttpsConnectorBuilder::new()
         .with_provider_and_webpki_roots(provider)
@@ -64,7 +64,7 @@ pub(super) fn client() -> Http {
 
 /// Whether an edge rejected the download because of `content.only`, before any byte was read.
 pub(super) fn is_restricted(error: &io::Error) -> bool {
-    error.get_ref().is_some_and(|inner| inner.is::<Restricted>())
+    error.get_ref().is_some_and(|inner| inner.is::<ContentRestrictedError>())
 }
 
 /// Picks the error to report. A rejection takes priority, because that edge is up and may accept a signed URL.
@@ -73,7 +73,7 @@ fn preferred_error(earlier: io::Error, later: io::Error) -> io::Error {
 }
 
 /// Returns a URL without its signature, for messages.
-fn redacted(url: &Uri) -> String {
+fn redact_signature(url: &Uri) -> String {
     VaultUrl::redact(&url.to_string()).into_owned()
 }
 
@@ -85,14 +85,14 @@ async fn error_code(body: Incoming) -> Option<String> {
 
 impl EdgeReader {
     /// Creates a reader bound to the current runtime. It must be read on a thread that may block.
-    pub(super) fn new(http: Http, urls: Vec<Uri>, length: u64) -> Self {
+    pub(super) fn new(http: EdgeHttpClient, urls: Vec<Uri>, length: u64) -> Self {
         let (runtime, edge, position, body, buffered) =
             (Handle::current(), 0, 0, None, Bytes::new());
         Self { http, runtime, urls, edge, length, position, body, buffered }
     }
 
     /// Opens a blob of unknown length, and takes the length from the first edge that serves it. Blocks.
-    pub(super) fn open_unknown_length(http: Http, urls: Vec<Uri>) -> io::Result<Self> {
+    pub(super) fn open_unknown_length(http: EdgeHttpClient, urls: Vec<Uri>) -> io::Result<Self> {
         let mut remote = Self::new(http, urls, 0);
         let mut last_error = io::Error::other("no edge is known");
         for edge in 0..remote.urls.len() {
@@ -130,7 +130,7 @@ impl EdgeReader {
         if self.body.is_none() {
             let (body, length) = self.send_request().await?;
             if length != self.length - self.position {
-                let url = redacted(&self.urls[self.edge]);
+                let url = redact_signature(&self.urls[self.edge]);
                 return Err(io::Error::other(format!(
                     "the length of the response from {url} does not match the file's size"
                 )));
@@ -160,10 +160,10 @@ impl EdgeReader {
         }
         let request = request.body(Empty::new()).map_err(io::Error::other)?;
         let response = self.http.request(request).await.map_err(io::Error::other)?;
-        let (url, status) = (redacted(url), response.status());
+        let (url, status) = (redact_signature(url), response.status());
         if status == StatusCode::FORBIDDEN && self.position == 0 {
             return Err(match error_code(response.into_body()).await.as_deref() {
-                Some("NOT_SERVED_HERE") => io::Error::other(Restricted),
+                Some("NOT_SERVED_HERE") => io::Error::other(ContentRestrictedError),
                 _ => io::Error::other(format!("{url} returned {status}")),
             });
         }
@@ -217,7 +217,7 @@ impl Seek for EdgeReader {
 impl fmt::Debug for EdgeReader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Remote")
-            .field("urls", &self.urls.iter().map(redacted).collect::<Vec<_>>())
+            .field("urls", &self.urls.iter().map(redact_signature).collect::<Vec<_>>())
             .field("at", &self.position)
             .finish_non_exhaustive()
     }

@@ -15,14 +15,15 @@ use wcdn_proto::{
 use super::remote::is_restricted;
 use crate::{
     client::{Admin, Client},
-    failure::{Failure, FetchError, Restriction},
+    failure::{Failure, FetchError, SignedUrlObstacle},
 };
 
 /// How long a signed URL is reused. The control plane's default lifetime is one hour, which leaves time to resume a download.
-const REUSE_FOR: Duration = Duration::from_secs(15 * 60);
+const SIGNED_URL_REUSE_TIME: Duration = Duration::from_secs(15 * 60);
 
 /// Characters of a file name that are percent-encoded in a URL.
-const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+const FILE_NAME_ENCODE_SET: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
 
 /// What one signed URL grants access to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,19 +34,19 @@ pub(crate) enum SigningScope {
 }
 
 /// Requests signed URLs from the control plane, and reuses the latest one.
-pub(super) struct Signer {
+pub(super) struct SignedUrlProvider {
     scope: SigningScope,
-    latest: Option<Link>,
+    latest: Option<CachedSignedUrl>,
 }
 
-struct Link {
+struct CachedSignedUrl {
     request: CreateLinkRequest,
     /// Wall-clock time, because a signed URL also ages while this host is suspended.
     created: SystemTime,
     urls: HashMap<String, String>,
 }
 
-impl Signer {
+impl SignedUrlProvider {
     pub(super) fn new(scope: SigningScope) -> Self {
         Self { scope, latest: None }
     }
@@ -61,17 +62,21 @@ impl Signer {
     ) -> Result<HashMap<String, String>, Failure> {
         let version = file.current.clone().unwrap_or_default();
         if file.trashed_at_ms > 0 {
-            return Err(restricted(file, Restriction::Trashed).into());
+            return Err(restricted_error(file, SignedUrlObstacle::Trashed).into());
         }
         if version.digest.is_empty()
             && matches!(version.content_id.parse(), Ok(ContentId::Patch(_)))
         {
-            return Err(restricted(file, Restriction::Quilt { id: version.content_id }).into());
+            return Err(restricted_error(
+                file,
+                SignedUrlObstacle::Quilt { id: version.content_id },
+            )
+            .into());
         }
         let (path, suffix) = match self.scope {
             SigningScope::File => (file.name.clone(), String::new()),
             SigningScope::Vault => {
-                (String::new(), utf8_percent_encode(&file.name, ENCODED).to_string())
+                (String::new(), utf8_percent_encode(&file.name, FILE_NAME_ENCODE_SET).to_string())
             }
         };
         let request = CreateLinkRequest {
@@ -79,8 +84,9 @@ impl Signer {
             path,
             ..CreateLinkRequest::default()
         };
-        let is_reusable = |link: &Link| {
-            link.request == request && link.created.elapsed().is_ok_and(|age| age < REUSE_FOR)
+        let is_reusable = |link: &CachedSignedUrl| {
+            link.request == request
+                && link.created.elapsed().is_ok_and(|age| age < SIGNED_URL_REUSE_TIME)
         };
         let link = match self.latest.take().filter(is_reusable) {
             Some(link) => link,
@@ -88,7 +94,7 @@ impl Signer {
                 let rpc = async |admin: &mut Admin, request| admin.links.create_link(request).await;
                 let urls = client.call("the signed URL", request.clone(), rpc).await?.urls;
                 client.present("the signed URL", urls.values().next(), "no edge URL")?;
-                Link { request, created: SystemTime::now(), urls }
+                CachedSignedUrl { request, created: SystemTime::now(), urls }
             }
         };
         let urls = self.latest.insert(link).urls.iter();
@@ -96,26 +102,26 @@ impl Signer {
     }
 }
 
-impl fmt::Debug for Signer {
+impl fmt::Debug for SignedUrlProvider {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Signer").field("signing", &self.scope).finish_non_exhaustive()
     }
 }
 
 /// Explains why a download by signed URL failed. `cause` is `None` if the bytes failed verification.
-pub(super) fn explain(file: &File, cause: Option<io::Error>) -> FetchError {
+pub(super) fn explain_failure(file: &File, cause: Option<io::Error>) -> FetchError {
     let id = file.current.as_ref().map(|version| version.content_id.clone()).unwrap_or_default();
     let reason = match cause {
-        Some(cause) if is_restricted(&cause) => Restriction::Unpinned { id },
+        Some(cause) if is_restricted(&cause) => SignedUrlObstacle::Unpinned { id },
         _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => {
-            Restriction::SiteRuleFile { id }
+            SignedUrlObstacle::SiteRuleFile { id }
         }
-        Some(cause) => Restriction::Failed(cause),
-        None => Restriction::Mismatch,
+        Some(cause) => SignedUrlObstacle::Failed(cause),
+        None => SignedUrlObstacle::Mismatch,
     };
-    restricted(file, reason)
+    restricted_error(file, reason)
 }
 
-fn restricted(file: &File, reason: Restriction) -> FetchError {
+fn restricted_error(file: &File, reason: SignedUrlObstacle) -> FetchError {
     FetchError::Restricted { file: format!("{}/{}", file.vault, file.name), reason }
 }

@@ -19,8 +19,8 @@ use wcdn_walrus::{
 };
 
 use super::{
-    AttemptError, DownloadRange, copy_range,
-    remote::{EdgeReader, Http, is_restricted},
+    DownloadAttemptError, DownloadRange, copy_range,
+    remote::{EdgeHttpClient, EdgeReader, is_restricted},
 };
 
 /// Size above which a download moves from memory to an unnamed temporary file.
@@ -31,15 +31,15 @@ const MAX_CACHED_QUILTS: usize = 8;
 
 /// Downloads and verifies files. Its methods block, and clones share the kept quilts.
 #[derive(Debug, Clone)]
-pub(super) struct Verifier {
-    http: Http,
+pub(super) struct VerifyingDownloader {
+    http: EdgeHttpClient,
     scratch: PathBuf,
     quilts: Arc<Mutex<VecDeque<(BlobId, SpooledTempFile)>>>,
 }
 
 /// A downloaded blob and working space for computing its ID.
 #[derive(Debug)]
-struct Workspace {
+struct BlobWorkspace {
     blob: SpooledTempFile,
     scratch: SpooledTempFile,
     /// The first I/O error, after which the computed ID means nothing.
@@ -47,10 +47,10 @@ struct Workspace {
 }
 
 #[derive(Debug)]
-struct SharedWorkspace(Arc<Mutex<Workspace>>);
+struct SharedWorkspace(Arc<Mutex<BlobWorkspace>>);
 
-impl Verifier {
-    pub(super) fn new(http: Http, scratch: PathBuf) -> Self {
+impl VerifyingDownloader {
+    pub(super) fn new(http: EdgeHttpClient, scratch: PathBuf) -> Self {
         Self { http, scratch, quilts: Arc::default() }
     }
 
@@ -59,28 +59,34 @@ impl Verifier {
         &self,
         mut urls: Vec<Uri>,
         version: &Version,
-    ) -> Result<SpooledTempFile, AttemptError> {
-        let mut result = self.attempt(&urls, version);
-        while matches!(result, Err(AttemptError::Mismatch)) && urls.len() > 1 {
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
+        let mut result = self.try_download(&urls, version);
+        while matches!(result, Err(DownloadAttemptError::Mismatch)) && urls.len() > 1 {
             urls.remove(0);
-            result = match self.attempt(&urls, version) {
-                Err(AttemptError::Transfer(_)) => return Err(AttemptError::Mismatch),
+            result = match self.try_download(&urls, version) {
+                Err(DownloadAttemptError::Transfer(_)) => {
+                    return Err(DownloadAttemptError::Mismatch);
+                }
                 result => result,
             };
         }
         let mut bytes = result?;
-        bytes.rewind().map_err(AttemptError::Unwritable)?;
+        bytes.rewind().map_err(DownloadAttemptError::Unwritable)?;
         Ok(bytes)
     }
 
-    fn attempt(&self, urls: &[Uri], version: &Version) -> Result<SpooledTempFile, AttemptError> {
+    fn try_download(
+        &self,
+        urls: &[Uri],
+        version: &Version,
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
         let remote = EdgeReader::new(self.http.clone(), urls.to_vec(), version.size);
         if !version.digest.is_empty() {
-            let mut bytes = self.spool(remote)?;
+            let mut bytes = self.download_to_temp_file(remote)?;
             let mut hasher = blake3::Hasher::new();
-            hasher.update_reader(&mut bytes).map_err(AttemptError::Unwritable)?;
+            hasher.update_reader(&mut bytes).map_err(DownloadAttemptError::Unwritable)?;
             let is_valid = hasher.finalize().as_bytes()[..] == version.digest[..];
-            return if is_valid { Ok(bytes) } else { Err(AttemptError::Mismatch) };
+            return if is_valid { Ok(bytes) } else { Err(DownloadAttemptError::Mismatch) };
         }
         // An older control plane does not report the number of shards.
         let shards = u16::try_from(version.n_shards).unwrap_or(0);
@@ -88,36 +94,39 @@ impl Verifier {
         match version
             .content_id
             .parse()
-            .map_err(|error| AttemptError::Transfer(io::Error::other(error)))?
+            .map_err(|error| DownloadAttemptError::Transfer(io::Error::other(error)))?
         {
-            ContentId::Blob(id) => self.blob(remote, encoding, id),
-            ContentId::Patch(id) => self.patch(urls, encoding, id),
+            ContentId::Blob(id) => self.download_blob(remote, encoding, id),
+            ContentId::Patch(id) => self.download_quilt_patch(urls, encoding, id),
         }
     }
 
-    fn spool(&self, remote: EdgeReader) -> Result<SpooledTempFile, AttemptError> {
-        let mut bytes = copy_range(remote, DownloadRange::All, self.temporary())?;
-        bytes.rewind().map_err(AttemptError::Unwritable)?;
+    fn download_to_temp_file(
+        &self,
+        remote: EdgeReader,
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
+        let mut bytes = copy_range(remote, DownloadRange::All, self.new_temp_file())?;
+        bytes.rewind().map_err(DownloadAttemptError::Unwritable)?;
         Ok(bytes)
     }
 
-    fn temporary(&self) -> SpooledTempFile {
+    fn new_temp_file(&self) -> SpooledTempFile {
         SpooledTempFile::new_in(MAX_IN_MEMORY_BYTES, &self.scratch)
     }
 
-    fn blob(
+    fn download_blob(
         &self,
         remote: EdgeReader,
         encoding: Encoding,
         id: BlobId,
-    ) -> Result<SpooledTempFile, AttemptError> {
-        let mut blob = self.spool(remote)?;
-        let length = blob.seek(SeekFrom::End(0)).map_err(AttemptError::Unwritable)?;
-        let workspace = Workspace { blob, scratch: self.temporary(), error: None };
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
+        let mut blob = self.download_to_temp_file(remote)?;
+        let length = blob.seek(SeekFrom::End(0)).map_err(DownloadAttemptError::Unwritable)?;
+        let workspace = BlobWorkspace { blob, scratch: self.new_temp_file(), error: None };
         let workspace = Arc::new(Mutex::new(workspace));
         let storage = Box::new(SharedWorkspace(Arc::clone(&workspace)));
-        let hashing =
-            Hashing::elsewhere(encoding, storage, length).map_err(|_| AttemptError::Mismatch)?;
+        let hashing = Hashing::elsewhere(encoding, storage, length)
+            .map_err(|_| DownloadAttemptError::Mismatch)?;
         let computed = loop {
             if let Turn::Done(hashes) = hashing.turn(&mut || {}) {
                 break hashes.blob_id();
@@ -125,50 +134,57 @@ impl Verifier {
         };
         let mut workspace = lock(&workspace);
         match workspace.error.take() {
-            Some(error) => Err(AttemptError::Unwritable(error)),
-            None if computed == id => Ok(std::mem::replace(&mut workspace.blob, self.temporary())),
-            None => Err(AttemptError::Mismatch),
+            Some(error) => Err(DownloadAttemptError::Unwritable(error)),
+            None if computed == id => {
+                Ok(std::mem::replace(&mut workspace.blob, self.new_temp_file()))
+            }
+            None => Err(DownloadAttemptError::Mismatch),
         }
     }
 
-    fn patch(
+    fn download_quilt_patch(
         &self,
         urls: &[Uri],
         encoding: Encoding,
         id: QuiltPatchId,
-    ) -> Result<SpooledTempFile, AttemptError> {
+    ) -> Result<SpooledTempFile, DownloadAttemptError> {
         let mut quilts = lock(&self.quilts);
         let cached_index = quilts.iter().position(|(quilt, _)| *quilt == id.quilt());
         let mut quilt = match cached_index.and_then(|at| quilts.remove(at)) {
             Some((_, quilt)) => quilt,
-            None => self.blob(self.open_quilt(urls, id)?, encoding, id.quilt())?,
+            None => self.download_blob(self.open_quilt(urls, id)?, encoding, id.quilt())?,
         };
-        let data = extract(&mut quilt, encoding, id).map_err(AttemptError::Transfer);
+        let data =
+            extract_quilt_patch(&mut quilt, encoding, id).map_err(DownloadAttemptError::Transfer);
         quilts.push_front((id.quilt(), quilt));
         quilts.truncate(MAX_CACHED_QUILTS);
-        let mut bytes = self.temporary();
-        bytes.write_all(&data?).map_err(AttemptError::Unwritable)?;
+        let mut bytes = self.new_temp_file();
+        bytes.write_all(&data?).map_err(DownloadAttemptError::Unwritable)?;
         Ok(bytes)
     }
 
-    fn open_quilt(&self, urls: &[Uri], id: QuiltPatchId) -> Result<EdgeReader, AttemptError> {
+    fn open_quilt(
+        &self,
+        urls: &[Uri],
+        id: QuiltPatchId,
+    ) -> Result<EdgeReader, DownloadAttemptError> {
         let (patch, quilt) = (id.to_string(), id.quilt().to_string());
         let urls =
             urls.iter().filter_map(|url| url.to_string().replace(&patch, &quilt).parse().ok());
         EdgeReader::open_unknown_length(self.http.clone(), urls.collect()).map_err(|error| {
             if is_restricted(&error) {
-                return AttemptError::Transfer(error);
+                return DownloadAttemptError::Transfer(error);
             }
             let problem = format!(
                 "verifying this file requires downloading its whole quilt, which failed: {error}"
             );
-            AttemptError::Transfer(io::Error::other(problem))
+            DownloadAttemptError::Transfer(io::Error::other(problem))
         })
     }
 }
 
 /// Reads one file out of a quilt, which stores it column by column.
-fn extract(
+fn extract_quilt_patch(
     quilt: &mut SpooledTempFile,
     encoding: Encoding,
     id: QuiltPatchId,
@@ -193,7 +209,7 @@ fn extract(
 }
 
 impl SharedWorkspace {
-    fn with(&self, work: impl FnOnce(&mut Workspace) -> io::Result<()>) {
+    fn with(&self, work: impl FnOnce(&mut BlobWorkspace) -> io::Result<()>) {
         let mut workspace = lock(&self.0);
         if let Err(error) = work(&mut workspace) {
             workspace.error.get_or_insert(error);
@@ -203,7 +219,7 @@ impl SharedWorkspace {
 
 impl Place for SharedWorkspace {
     fn read(&self, offset: u64, buf: &mut [u8]) {
-        self.with(|workspace| fill(&mut workspace.blob, offset, buf));
+        self.with(|workspace| read_zero_padded(&mut workspace.blob, offset, buf));
     }
 
     fn keep(&self, offset: u64, bytes: &[u8]) {
@@ -214,12 +230,12 @@ impl Place for SharedWorkspace {
     }
 
     fn kept(&self, offset: u64, buf: &mut [u8]) {
-        self.with(|workspace| fill(&mut workspace.scratch, offset, buf));
+        self.with(|workspace| read_zero_padded(&mut workspace.scratch, offset, buf));
     }
 }
 
 /// Fills `buf` from `offset` on, with zeros after the end of the file.
-fn fill(file: &mut SpooledTempFile, offset: u64, mut buf: &mut [u8]) -> io::Result<()> {
+fn read_zero_padded(file: &mut SpooledTempFile, offset: u64, mut buf: &mut [u8]) -> io::Result<()> {
     file.seek(SeekFrom::Start(offset))?;
     while let read @ 1.. = file.read(buf)? {
         buf = &mut buf[read..];

@@ -10,13 +10,13 @@ use wcdn_proto::written::is_invisible;
 
 /// A writer that replaces control, bidirectional and invisible characters with JSON's `\uXXXX`. Line ends and tabs pass.
 #[derive(Debug)]
-pub(super) struct Escaper<W: Write> {
+pub(super) struct EscapingWriter<W: Write> {
     inner: W,
     /// The start of a character or line end that the next write may complete.
     pending: Vec<u8>,
 }
 
-impl<W: Write> Escaper<W> {
+impl<W: Write> EscapingWriter<W> {
     pub(super) fn new(inner: W) -> Self {
         Self { inner, pending: Vec::new() }
     }
@@ -36,7 +36,7 @@ impl<W: Write> Escaper<W> {
     }
 }
 
-impl<W: Write> Write for Escaper<W> {
+impl<W: Write> Write for EscapingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut ready = mem::take(&mut self.pending);
         ready.extend_from_slice(bytes);
@@ -53,7 +53,7 @@ impl<W: Write> Write for Escaper<W> {
     }
 }
 
-impl<W: Write> Drop for Escaper<W> {
+impl<W: Write> Drop for EscapingWriter<W> {
     fn drop(&mut self) {
         let pending = mem::take(&mut self.pending);
         drop(self.emit(&pending).and_then(|()| self.inner.flush()));
@@ -69,7 +69,7 @@ mod tests {
         let text = "é\u{1b}[2J\u{9b}\u{202e}\u{e0041}\ta\rb\r\n日本\r";
         for size in 1..=text.len() {
             let mut written = Vec::new();
-            let mut escaper = Escaper::new(&mut written);
+            let mut escaper = EscapingWriter::new(&mut written);
             for part in text.as_bytes().chunks(size) {
                 escaper.write_all(part).unwrap();
             }

@@ -31,31 +31,31 @@ use wcdn_proto::{
 };
 use wcdn_store::{
     StoreError,
-    alerts::{Channel, model::AlertTimes},
+    alerts::{StoredAlertChannel, model::AlertWriteTimestamps},
     audit::model::{AuditAction, AuditDraft},
     now_ms,
     sealing::Sealer,
 };
 
-pub use self::sources::Sources;
+pub use self::sources::MetricSources;
 use self::{
-    channels::{Notifier, Relay, Settings},
+    channels::{ChannelSettings, Notifier, SmtpResolver},
     job::AlertJob,
-    message::{Item, Message},
+    message::{AlertNotification, NotificationItem},
     rule::Rule,
 };
 use crate::{jobs::Jobs, records::Records, refusal::Violation, webhooks::OutboundClient};
 
 /// A handle to the alerting service, used by its job and by API calls. Clones share state.
 #[derive(Debug, Clone)]
-pub struct Alerting(Arc<Shared>);
+pub struct Alerting(Arc<AlertingInner>);
 
 #[derive(Debug)]
-struct Shared {
+struct AlertingInner {
     records: Records,
     sealer: Sealer,
     client: OutboundClient,
-    relay: Relay,
+    relay: SmtpResolver,
     /// Interval between rule evaluations.
     interval: Duration,
     /// Delay before notifying, so that alerts can be grouped.
@@ -68,7 +68,7 @@ struct Shared {
 #[derive(Debug)]
 pub struct AlertingDeps {
     pub records: Records,
-    pub sources: Sources,
+    pub sources: MetricSources,
     pub sealer: Sealer,
     pub client: OutboundClient,
 }
@@ -80,10 +80,11 @@ impl Alerting {
     /// Starts the alerting job, which runs on one control plane at a time.
     pub fn start(config: &config::Alerts, deps: AlertingDeps, jobs: &Jobs) -> Self {
         let AlertingDeps { records, sources, sealer, client } = deps;
-        let relay = Relay::new(config.private_relay);
+        let relay = SmtpResolver::new(config.private_relay);
         let [interval, group_wait, retention] =
             [config.interval, config.gather, config.retention].map(Span::duration);
-        let shared = Shared { records, sealer, client, relay, interval, group_wait, retention };
+        let shared =
+            AlertingInner { records, sealer, client, relay, interval, group_wait, retention };
         let (alerting, sources) = (Self(Arc::new(shared)), Arc::new(sources));
         let job_alerting = alerting.clone();
         jobs.run_as_singleton("alerts", move |fence| {
@@ -94,9 +95,10 @@ impl Alerting {
     }
 
     /// Returns all rules by name, each with whether it is an unmodified built-in rule.
-    pub(crate) async fn rules(&self) -> Result<BTreeMap<String, (Rule, bool)>, StoreError> {
+    pub(crate) async fn load_rules(&self) -> Result<BTreeMap<String, (Rule, bool)>, StoreError> {
         let store = &self.0.records.store;
-        let built_in = defaults::rules().into_iter().map(|rule| (rule.name.clone(), (rule, true)));
+        let built_in =
+            defaults::built_in_rules().into_iter().map(|rule| (rule.name.clone(), (rule, true)));
         let mut rules: BTreeMap<String, (Rule, bool)> = built_in.collect();
         for stored in store.in_time(store.alert_rules()).await? {
             let name = stored.name.clone();
@@ -114,33 +116,33 @@ impl Alerting {
 
     /// Returns whether a built-in rule has this name.
     pub(crate) fn is_built_in(name: &str) -> bool {
-        defaults::rules().iter().any(|rule| rule.name == name)
+        defaults::built_in_rules().iter().any(|rule| rule.name == name)
     }
 
     /// Decrypts a channel's settings; `None` if their encryption key is no longer available.
-    pub fn settings(&self, channel: &Channel) -> Option<Settings> {
+    pub fn decrypt_settings(&self, channel: &StoredAlertChannel) -> Option<ChannelSettings> {
         let opened = self.0.sealer.open(&channel.name, &channel.settings)?;
-        Settings::from_bytes(&opened.bytes)
+        ChannelSettings::from_bytes(&opened.bytes)
     }
 
     /// Validates and encrypts the settings of the channel `name`.
     ///
     /// # Errors
     /// All validation failures.
-    pub(crate) fn seal(
+    pub(crate) fn seal_settings(
         &self,
         name: &str,
         kind: ChannelKind,
-        settings: &Settings,
+        settings: &ChannelSettings,
     ) -> Result<Vec<u8>, Vec<Violation>> {
         Notifier::parse(kind, settings)?;
         Ok(self.0.sealer.seal(name, &settings.to_bytes()))
     }
 
     /// Sends a test notification now, and records the channel's status. Returns the provider's response or the failure.
-    pub async fn test(
+    pub async fn send_test_notification(
         &self,
-        channel: &Channel,
+        channel: &StoredAlertChannel,
         sender: &str,
     ) -> Result<ChannelTestResult, StoreError> {
         let now = now_ms();
@@ -158,9 +160,9 @@ impl Alerting {
             ChannelKind::Pagerduty => vec![alert(0), alert(now)],
             _ => vec![alert(0)],
         };
-        let item = |alert| Item { alert, note: String::new() };
-        let message = Message { items: alerts.into_iter().map(item).collect() };
-        let result = match self.notifier(channel) {
+        let item = |alert| NotificationItem { alert, note: String::new() };
+        let message = AlertNotification { items: alerts.into_iter().map(item).collect() };
+        let result = match self.build_notifier(channel) {
             Ok(notifier) => notifier.send(&message, &self.0.client, &self.0.relay).await,
             Err(problem) => Err(problem),
         };
@@ -176,18 +178,21 @@ impl Alerting {
     }
 
     /// Decrypts and parses a channel's settings.
-    fn notifier(&self, channel: &Channel) -> Result<Notifier, String> {
+    fn build_notifier(&self, channel: &StoredAlertChannel) -> Result<Notifier, String> {
         const LOST: &str = "the channel's settings cannot be decrypted because the cluster key changed; enter the settings again";
-        let settings = self.settings(channel).ok_or_else(|| LOST.to_owned())?;
+        let settings = self.decrypt_settings(channel).ok_or_else(|| LOST.to_owned())?;
         let notifier = Notifier::parse(channel.kind, &settings);
         notifier.map_err(|_| {
             "the channel's stored settings are invalid; enter the settings again".to_owned()
         })
     }
 
-    fn timestamps(&self) -> AlertTimes {
+    fn timestamps(&self) -> AlertWriteTimestamps {
         let (now_ms, group_wait) = (now_ms(), u64::try_from(self.0.group_wait.as_millis()));
-        AlertTimes { now_ms, notify_at_ms: now_ms.saturating_add(group_wait.unwrap_or(u64::MAX)) }
+        AlertWriteTimestamps {
+            now_ms,
+            notify_at_ms: now_ms.saturating_add(group_wait.unwrap_or(u64::MAX)),
+        }
     }
 
     /// Records a channel's permanent failure in the audit log.

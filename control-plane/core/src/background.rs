@@ -15,7 +15,7 @@ use wcdn_store::{
 };
 
 use crate::{
-    auth::Access,
+    auth::AccessControl,
     fleet::{
         Nodes,
         tracker::{NodeStatus, State, Unsaved},
@@ -26,50 +26,51 @@ use crate::{
 };
 
 /// Interval between sweeps of nodes and receipts. A receipt settles up to this long after a lease expires.
-const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
+const NODE_SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Interval between pruning passes.
-const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
+const LOG_PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 
 const DAY_MS: u64 = 86_400_000;
 
 /// Maximum receipts per transaction. A batch blocks changes for a few milliseconds.
-const RECEIPT_BATCH: usize = 1_000;
+const RECEIPT_BATCH_SIZE: usize = 1_000;
 
 /// Interval between flushes of buffered audit entries.
 const AUDIT_FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Interval between writes of the keys' last-used times.
-const KEY_USAGE_INTERVAL: Duration = Duration::from_secs(5);
+const KEY_USAGE_SAVE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Interval between reads of the nodes that registered with other control planes.
 const NODE_SYNC_INTERVAL: Duration = Duration::from_secs(5);
 
 /// State shared by the background tasks.
 #[derive(Debug, Clone)]
-pub struct Background {
+pub struct BackgroundTasks {
     pub records: Records,
-    pub access: Arc<Access>,
+    pub access: Arc<AccessControl>,
     pub nodes: Arc<Nodes>,
     pub metrics: Arc<Metrics>,
 }
 
-impl Background {
+impl BackgroundTasks {
     /// Detects unresponsive nodes until `shutdown`. Database writes run concurrently, so a stalled database does not
     /// delay receipts.
-    pub async fn sweep(&self, shutdown: CancellationToken) {
-        tokio::join!(self.sweep_nodes(&shutdown), self.save_regularly(&shutdown));
+    pub async fn sweep_loop(&self, shutdown: CancellationToken) {
+        tokio::join!(self.sweep_nodes(&shutdown), self.save_loop(&shutdown));
     }
 
     async fn sweep_nodes(&self, shutdown: &CancellationToken) {
-        let (mut ticker, mut epoch) = (every(SWEEP_INTERVAL), self.records.log.head().epoch);
+        let (mut ticker, mut epoch) =
+            (new_interval(NODE_SWEEP_INTERVAL), self.records.log.head().epoch);
         while shutdown.run_until_cancelled(ticker.tick()).await.is_some() {
             if let Some(gossip) = &self.nodes.gossip {
                 gossip.confirm(&self.nodes.tracker);
             }
             let (lost, vacated, nodes) = {
                 let (mut tracker, now) = (self.nodes.tracker.lock(), Instant::now());
-                (tracker.sweep(now), tracker.take_vacated(), tracker.nodes(now))
+                (tracker.sweep(now), tracker.take_departed_nodes(), tracker.nodes(now))
             };
             self.update_pin_status(&[&lost[..], &vacated[..]].concat(), &nodes);
             for (node, _) in &lost {
@@ -91,10 +92,13 @@ impl Background {
         }
     }
 
-    async fn save_regularly(&self, shutdown: &CancellationToken) {
-        let (mut ticker, mut node_sync, mut key_usage) =
-            (every(SWEEP_INTERVAL), every(NODE_SYNC_INTERVAL), every(KEY_USAGE_INTERVAL));
-        let mut audit = every(AUDIT_FLUSH_INTERVAL);
+    async fn save_loop(&self, shutdown: &CancellationToken) {
+        let (mut ticker, mut node_sync, mut key_usage) = (
+            new_interval(NODE_SWEEP_INTERVAL),
+            new_interval(NODE_SYNC_INTERVAL),
+            new_interval(KEY_USAGE_SAVE_INTERVAL),
+        );
+        let mut audit = new_interval(AUDIT_FLUSH_INTERVAL);
         loop {
             tokio::select! {
                 _ = ticker.tick() => self.save_tracker().await,
@@ -119,7 +123,7 @@ impl Background {
         let unsaved = self.nodes.tracker.lock().unsaved(Instant::now());
         self.save_nodes(&unsaved).await;
         self.find_lost_changes(&unsaved.doubtful).await;
-        for receipts in unsaved.done.chunks(RECEIPT_BATCH) {
+        for receipts in unsaved.done.chunks(RECEIPT_BATCH_SIZE) {
             self.save_receipts(receipts).await;
         }
     }
@@ -146,7 +150,7 @@ impl Background {
     /// Determines which changes were lost when a new log epoch began.
     async fn find_lost_changes(&self, uncertain_ids: &[String]) {
         let epoch = self.nodes.tracker.lock().epoch();
-        for ids in uncertain_ids.chunks(RECEIPT_BATCH) {
+        for ids in uncertain_ids.chunks(RECEIPT_BATCH_SIZE) {
             match self.records.store.in_time(self.records.store.those_there(ids)).await {
                 Ok(existing) => {
                     self.nodes.tracker.lock().found(ids, &existing, epoch, Instant::now())
@@ -218,8 +222,8 @@ impl Background {
     }
 
     /// Periodically deletes old log frames, changes and audit entries.
-    pub async fn prune(&self, log: config::Log, audit: config::Audit, fence: Fence) {
-        let mut ticker = every(PRUNE_INTERVAL);
+    pub async fn prune_loop(&self, log: config::Log, audit: config::Audit, fence: Fence) {
+        let mut ticker = new_interval(LOG_PRUNE_INTERVAL);
         loop {
             ticker.tick().await;
             let now_ms = match self.records.store.in_time(self.records.store.head_and_time()).await
@@ -230,7 +234,7 @@ impl Background {
                     continue;
                 }
             };
-            let cutoff = |age: Span| now_ms.saturating_sub(millis(age.duration()));
+            let cutoff = |age: Span| now_ms.saturating_sub(duration_to_ms(age.duration()));
             let before_ms = cutoff(log.retention);
             match self.records.store.in_time(self.records.store.beyond(log.max_frames)).await {
                 Ok(up_to) => {
@@ -270,7 +274,7 @@ impl Background {
     }
 }
 
-fn every(period: Duration) -> Interval {
+fn new_interval(period: Duration) -> Interval {
     let mut ticker = interval(period);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticker
@@ -287,7 +291,7 @@ async fn prune_old_changes(
     Ok(())
 }
 
-fn millis(time: Duration) -> u64 {
+fn duration_to_ms(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 

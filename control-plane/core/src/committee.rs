@@ -23,20 +23,20 @@ use wcdn_store::now_ms;
 use wcdn_walrus::{Headers, Member, Network};
 
 use self::{
-    blob_status::StatusClient,
-    schedule::Schedule,
-    source::{Chain, Source},
+    blob_status::BlobStatusClient,
+    schedule::RefreshSchedule,
+    source::{ChainSource, CommitteeSource},
 };
 use crate::jobs::Jobs;
 
 /// Handle to the latest committee and epoch. Clones share the same state.
 #[derive(Debug, Clone)]
-pub struct Committees {
-    shared: Arc<Shared>,
+pub struct CommitteeTracker {
+    shared: Arc<CommitteeTrackerInner>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct CommitteeTrackerInner {
     state: watch::Sender<CommitteeState>,
     /// Error of the last refresh; empty if it succeeded.
     last_error: Mutex<String>,
@@ -44,9 +44,9 @@ struct Shared {
     network: Option<Network>,
     /// Whether a committee source is configured.
     has_source: bool,
-    /// Settings for [`Committees::test_source`].
+    /// Settings for [`CommitteeTracker::test_source`].
     source: (config::Walrus, Headers),
-    status_client: StatusClient,
+    status_client: BlobStatusClient,
     metrics: CommitteeMetrics,
 }
 
@@ -80,14 +80,17 @@ struct CommitteeMetrics {
 const MAINNET_EPOCH_MS: u64 = 14 * 86_400_000;
 const TESTNET_EPOCH_MS: u64 = 86_400_000;
 
-impl Committees {
+impl CommitteeTracker {
     /// Starts the refresh tasks on `jobs`: for the epoch if a full node is available, and for the committee if edges
     /// need it.
     pub fn start(config: &Config, headers: Headers, registry: &mut Registry, jobs: &Jobs) -> Self {
-        let source = Source::from_config(&config.walrus, headers.clone());
-        let has_chain = matches!(source, Some(Source::Chain(_)));
-        let chain =
-            if has_chain { None } else { Chain::from_config(&config.walrus, headers.clone()) };
+        let source = CommitteeSource::from_config(&config.walrus, headers.clone());
+        let has_chain = matches!(source, Some(CommitteeSource::Chain(_)));
+        let chain = if has_chain {
+            None
+        } else {
+            ChainSource::from_config(&config.walrus, headers.clone())
+        };
         let metrics = CommitteeMetrics::default();
         if source.is_some() {
             metrics.register(registry);
@@ -97,14 +100,14 @@ impl Committees {
             // An empty committee makes edges stop querying storage nodes.
             state.committee.read_at_ms = now_ms();
         }
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(CommitteeTrackerInner {
             state: watch::Sender::new(state),
             last_error: Mutex::default(),
             allow_private: config.health.allow_private,
             network: config.walrus.network.public(),
             has_source: source.is_some(),
             source: (config.walrus.clone(), headers),
-            status_client: StatusClient::new(config.health.allow_private),
+            status_client: BlobStatusClient::new(config.health.allow_private),
             metrics,
         });
         let this = Self { shared };
@@ -123,7 +126,7 @@ impl Committees {
     }
 
     /// Subscribes to the committee that is sent to edges.
-    pub fn watch(&self) -> watch::Receiver<CommitteeState> {
+    pub fn watch_committee(&self) -> watch::Receiver<CommitteeState> {
         self.shared.state.subscribe()
     }
 
@@ -147,8 +150,9 @@ impl Committees {
     /// Reads the committee from its source without applying it. Returns the error, if any.
     pub(crate) async fn test_source(&self) -> Option<String> {
         let (walrus, headers) = &self.shared.source;
-        let snapshot =
-            Source::from_config(walrus, headers.clone())?.read(self.shared.allow_private).await;
+        let snapshot = CommitteeSource::from_config(walrus, headers.clone())?
+            .read(self.shared.allow_private)
+            .await;
         snapshot.err().map(|error| wcdn_daemon::with_causes(&error))
     }
 
@@ -161,23 +165,24 @@ impl Committees {
     pub(crate) fn begins_at_ms(&self, epoch: u32) -> Option<u64> {
         let current = self.epoch().filter(|_| epoch > 0)?;
         let ends_at_ms = self.shared.state.borrow().epoch.ends_at_ms;
-        Some(begins_at_ms(epoch, current, ends_at_ms, self.shared.epoch_ms()))
+        Some(begins_at_ms(epoch, current, ends_at_ms, self.shared.epoch_duration_ms()))
     }
 
     /// Returns the length of an epoch in seconds. On a local network with a full node, this is the one day that
     /// expiry dates assume.
     pub fn epoch_seconds(&self) -> Option<u64> {
-        epoch_seconds(self.shared.network).or(self.epoch().map(|_| self.shared.epoch_ms() / 1_000))
+        epoch_seconds(self.shared.network)
+            .or(self.epoch().map(|_| self.shared.epoch_duration_ms() / 1_000))
     }
 
-    async fn poll_committee(self, mut source: Source) {
-        let mut schedule = Schedule::default();
+    async fn poll_committee(self, mut source: CommitteeSource) {
+        let mut schedule = RefreshSchedule::default();
         loop {
             let snapshot = source.read(self.shared.allow_private).await;
             let delay = match snapshot {
                 Ok(snapshot) => {
                     let delay = schedule.after_success(snapshot.ends_at_ms, now_ms());
-                    self.apply(&snapshot);
+                    self.apply_snapshot(&snapshot);
                     delay
                 }
                 Err(error) => {
@@ -190,8 +195,8 @@ impl Committees {
     }
 
     /// Polls the chain for the epoch only. Used when the committee comes from a file or is not read.
-    async fn poll_epochs(self, mut chain: Chain) {
-        let mut schedule = Schedule::default();
+    async fn poll_epochs(self, mut chain: ChainSource) {
+        let mut schedule = RefreshSchedule::default();
         loop {
             let delay = match chain.read().await {
                 Ok(snapshot) => {
@@ -212,8 +217,9 @@ impl Committees {
         }
     }
 
-    fn apply(&self, snapshot: &source::CommitteeSnapshot) {
-        let Shared { state, last_error, allow_private, network, metrics, .. } = &*self.shared;
+    fn apply_snapshot(&self, snapshot: &source::CommitteeSnapshot) {
+        let CommitteeTrackerInner { state, last_error, allow_private, network, metrics, .. } =
+            &*self.shared;
         last_error.lock().clear();
         self.shared.status_client.set_members(snapshot.committee.members());
         let committee = edge::Committee {
@@ -245,7 +251,7 @@ impl Committees {
         }
     }
 
-    fn record_failure(&self, error: &source::SourceError) {
+    fn record_failure(&self, error: &source::CommitteeSourceError) {
         let error: &(dyn Error + 'static) = error;
         let causes = std::iter::successors(Some(error), |error| (*error).source());
         let messages: Vec<_> = causes.map(ToString::to_string).collect();
@@ -269,14 +275,15 @@ impl CommitteeState {
     }
 }
 
-impl Shared {
+impl CommitteeTrackerInner {
     fn epoch_of(&self, snapshot: &source::CommitteeSnapshot) -> Epoch {
         // During an epoch change the end is unknown, but the epoch has only just begun.
-        let ends_at_ms = snapshot.ends_at_ms.unwrap_or(snapshot.read_at_ms + self.epoch_ms());
+        let ends_at_ms =
+            snapshot.ends_at_ms.unwrap_or(snapshot.read_at_ms + self.epoch_duration_ms());
         Epoch { number: snapshot.epoch, ends_at_ms }
     }
 
-    fn epoch_ms(&self) -> u64 {
+    fn epoch_duration_ms(&self) -> u64 {
         epoch_seconds(self.network).map_or(TESTNET_EPOCH_MS, |seconds| seconds * 1_000)
     }
 }

@@ -22,11 +22,12 @@ use wcdn_store::Store;
 use wcdn_walrus::{HttpClient, HttpOptions};
 
 use crate::{
-    committee::Committees, fleet::Nodes, origins::Monitor, refusal::Refusal, secrets::ServerTls,
+    committee::CommitteeTracker, fleet::Nodes, origins::Monitor, refusal::Refusal,
+    secrets::ServerTls,
 };
 
 /// Concurrent runs. Each one sends requests to every aggregator and storage node from every region.
-const MAX_RUNS: usize = 2;
+const MAX_CONCURRENT_RUNS: usize = 2;
 
 /// Settings and clients that only the checks need.
 #[derive(Debug)]
@@ -44,14 +45,14 @@ pub struct Deployment<'a> {
     pub store: &'a Store,
     pub nodes: &'a Nodes,
     pub health: &'a Monitor,
-    pub committees: &'a Committees,
+    pub committees: &'a CommitteeTracker,
 }
 
 impl Doctor {
     pub fn new(config: &Config, tls: Option<&ServerTls>) -> Self {
         let connect_timeout = public_urls::TIMEOUT;
         Self {
-            runs: Semaphore::new(MAX_RUNS),
+            runs: Semaphore::new(MAX_CONCURRENT_RUNS),
             http: HttpClient::new(HttpOptions { connect_timeout, ..HttpOptions::default() }),
             certificates: tls.map(|tls| tls.certificates.clone()),
             is_public_network: config.walrus.network.public().is_some(),
@@ -72,33 +73,35 @@ impl Doctor {
         let blob = blob.or(health.prober.known_blob());
         let statuses = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
-        let edges = self_tests::describe(nodes, &statuses).await;
+        let edges = self_tests::describe_edges(nodes, &statuses).await;
         let (regions, urls, publishers, database, committee, quilts) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
             publishers::check(health, store),
-            fleet::database_clock(store),
+            fleet::measure_database_skew(store),
             storage_nodes::read_committee(committees),
             Box::pin(quilts::check(store)),
         );
-        let mut checks = fleet::nodes(&statuses, &stopped);
+        let mut checks = fleet::check_nodes(&statuses, &stopped);
         checks.extend(edges.skipped);
-        checks.extend(fleet::versions(&statuses));
+        checks.extend(fleet::check_versions(&statuses));
         checks.extend(regions.skipped);
-        checks.extend(regions.tested.iter().map(|edge| aggregators::read(edge, blob)));
-        checks.extend(aggregators::check_each(&regions.tested));
-        checks.push(storage_nodes::committee(committee));
-        checks.extend(regions.tested.iter().map(|edge| storage_nodes::metadata(edge, blob)));
+        checks.extend(regions.tested.iter().map(|edge| aggregators::check_blob_read(edge, blob)));
+        checks.extend(aggregators::check_each_aggregator(&regions.tested));
+        checks.push(storage_nodes::check_committee(committee));
+        checks.extend(
+            regions.tested.iter().map(|edge| storage_nodes::check_blob_metadata(edge, blob)),
+        );
         checks.extend(publishers);
-        checks.extend(fleet::redis(&edges.tested));
+        checks.extend(fleet::check_redis(&edges.tested));
         checks.extend(urls.checks);
-        checks.extend(fleet::clocks(&edges.tested, database));
+        checks.extend(fleet::check_clocks(&edges.tested, database));
         checks.extend(certificates::check(
             self.certificates.as_ref(),
             &edges.tested,
             urls.expiries,
         ));
-        checks.extend(fleet::exposure(&edges.tested));
+        checks.extend(fleet::check_open_proxy(&edges.tested));
         checks.extend(quilts);
         Ok(checks)
     }

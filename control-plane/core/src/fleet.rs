@@ -19,7 +19,7 @@ use wcdn_store::fleet::model::NodeRegistration;
 
 use self::{
     gossip::Gossip, pins::Pins, preloads::Preloads, rollback::RollbackCheck, sessions::Sessions,
-    tracker::Tracker, verification::Verification,
+    tracker::Tracker, verification::VerificationCounters,
 };
 
 /// State of all edges in the cluster.
@@ -31,7 +31,7 @@ pub struct Nodes {
     pub pins: Mutex<Pins>,
     pub preloads: Mutex<Preloads>,
     pub sessions: Sessions,
-    pub verification: Verification,
+    pub verification: VerificationCounters,
     pub rollback: RollbackCheck,
     /// `None` if there is no cluster key or no socket.
     pub gossip: Option<Gossip>,
@@ -52,7 +52,7 @@ impl Nodes {
             pins: Mutex::new(Pins::new(MAX_PINS)),
             preloads: Mutex::default(),
             sessions: Sessions::new(max_sessions),
-            verification: Verification::default(),
+            verification: VerificationCounters::default(),
             rollback: RollbackCheck::new(issuers),
             gossip,
         }

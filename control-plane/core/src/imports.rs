@@ -27,10 +27,10 @@ use wcdn_store::{Store, StoreError, imports::model::Import, jobs::Fence};
 use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
 
-pub(crate) use self::linking::Linkable;
-use self::presence::Sources;
+pub(crate) use self::linking::LinkableContent;
+use self::presence::PresenceProber;
 use crate::{
-    committee::Committees,
+    committee::CommitteeTracker,
     fleet::Nodes,
     jobs::Jobs,
     origins::Monitor,
@@ -40,40 +40,40 @@ use crate::{
 
 /// Handle to the import service. Clones share the same state.
 #[derive(Debug, Clone)]
-pub struct Importer(Arc<Shared>);
+pub struct Importer(Arc<ImporterInner>);
 
 /// Dependencies of the import service.
 pub struct ImporterDeps {
     pub accounts: TuskyEndpoints,
     pub store: Store,
     pub intake: Intake,
-    pub committees: Committees,
+    pub committees: CommitteeTracker,
     pub nodes: Arc<Nodes>,
     pub health: Monitor,
 }
 
-struct Shared {
+struct ImporterInner {
     accounts: TuskyEndpoints,
     store: Store,
     intake: Intake,
     end_epochs: EndEpochResolver,
-    committees: Committees,
+    committees: CommitteeTracker,
     encoding: Encoding,
     /// The value of `storing.epochs`.
     default_epochs: u32,
-    sources: Sources,
+    sources: PresenceProber,
     wake: Notify,
 }
 
 /// Worker that runs imports while this control plane holds the job.
 struct ImportWorker {
-    shared: Arc<Shared>,
+    shared: Arc<ImporterInner>,
     fence: Fence,
 }
 
 /// Reason for ending an import early.
 #[derive(Debug)]
-enum Halt {
+enum ImportStopReason {
     /// Tusky rejected the account, or has been unavailable for too long.
     Account(TuskyError),
     /// A user stopped the import.
@@ -101,10 +101,10 @@ impl Importer {
     pub fn start(config: &Config, deps: ImporterDeps, jobs: &Jobs) -> Self {
         let ImporterDeps { accounts, store, intake, committees, nodes, health } = deps;
         let (end_epochs, sources) =
-            (EndEpochResolver::new(committees.clone()), Sources::new(nodes, health));
+            (EndEpochResolver::new(committees.clone()), PresenceProber::new(nodes, health));
         let wake = Notify::new();
         let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(ImporterInner {
             accounts,
             store,
             intake,
@@ -154,8 +154,8 @@ impl ImportWorker {
             ),
             Some(TuskyAccount { tusky, .. }) => match self.run_phases(tusky, import).await {
                 Ok(()) => (ImportState::Done, String::new()),
-                Err(Halt::Stopped) => return,
-                Err(Halt::Account(error)) => (ImportState::Failed, error_chain(&error)),
+                Err(ImportStopReason::Stopped) => return,
+                Err(ImportStopReason::Account(error)) => (ImportState::Failed, error_chain(&error)),
             },
         };
         tracing::info!(import = %import.id, publisher = import.publisher, problem, "import finished");
@@ -165,7 +165,7 @@ impl ImportWorker {
         .await;
     }
 
-    async fn run_phases(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
+    async fn run_phases(&self, account: &Tusky, import: &Import) -> Result<(), ImportStopReason> {
         if import.state == ImportState::Reading {
             self.list_account(account, import).await?;
         }
@@ -186,7 +186,7 @@ impl ImportWorker {
         import: &Import,
         state: ImportState,
         send_request: impl Fn() -> W,
-    ) -> Result<Result<T, TuskyError>, Halt>
+    ) -> Result<Result<T, TuskyError>, ImportStopReason>
     where
         W: Future<Output = Result<T, TuskyError>>,
     {
@@ -200,14 +200,14 @@ impl ImportWorker {
                     }
                     return match result {
                         Err(error @ (TuskyError::Key { .. } | TuskyError::Quota { .. })) => {
-                            Err(Halt::Account(error))
+                            Err(ImportStopReason::Account(error))
                         }
                         result => Ok(result),
                     };
                 }
             };
             if started.elapsed() > MAX_RETRY_TIME {
-                return Err(Halt::Account(error));
+                return Err(ImportStopReason::Account(error));
             }
             self.record_state(import, state, &error_chain(&error)).await?;
             sleep(error.retry_after().unwrap_or(backoff).min(MAX_BACKOFF)).await;
@@ -221,9 +221,9 @@ impl ImportWorker {
         import: &Import,
         state: ImportState,
         problem: &str,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), ImportStopReason> {
         let update = || self.store().set_import_state(self.fence, &import.id, state, problem);
-        if self.retry_forever(update).await { Ok(()) } else { Err(Halt::Stopped) }
+        if self.retry_forever(update).await { Ok(()) } else { Err(ImportStopReason::Stopped) }
     }
 
     /// Retries a database operation until it succeeds. If another control plane has taken over the job, waits here to
@@ -259,7 +259,7 @@ fn error_chain(error: &TuskyError) -> String {
     text
 }
 
-impl fmt::Debug for Shared {
+impl fmt::Debug for ImporterInner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Shared").field("accounts", &self.accounts).finish_non_exhaustive()
     }

@@ -35,7 +35,7 @@ use wcdn_store::{
     Store, StoreError,
     jobs::Fence,
     log::{
-        Most, Refused,
+        LogRequestRefused, Most,
         model::{CommittedChange, Request},
         prune::Retention,
         state::LogState,
@@ -75,7 +75,7 @@ pub struct Log {
     key_changes: Arc<AtomicU64>,
     most: Most,
     pacer: Arc<Pacer>,
-    queue: Arc<bulk::Queue>,
+    queue: Arc<bulk::BulkJobQueue>,
 }
 
 /// Why the log did not do what it was asked for.
@@ -92,7 +92,7 @@ pub enum LogError {
     Store(#[source] Arc<StoreError>),
     /// It makes no sense any more.
     #[error("refused")]
-    Refused(Refused),
+    Refused(LogRequestRefused),
 }
 
 #[derive(Debug)]
@@ -147,7 +147,7 @@ impl Log {
         };
         let pacer = Arc::clone(&log.pacer);
         let on_commit: OnCommit = Box::new(move |commit| {
-            pacer.observe(commit.changes);
+            pacer.observe_changes(commit.changes);
             on_commit(commit);
         });
         metrics.head(state.read().position());
@@ -182,7 +182,7 @@ impl Log {
         &'a self,
         batch: impl Future<Output = T> + Send + 'a,
     ) -> BoxFuture<'a, T> {
-        Box::pin(self.pacer.run(batch))
+        Box::pin(self.pacer.run_batch(batch))
     }
 
     /// Runs bulk jobs and publishes moved names, until the future is dropped.

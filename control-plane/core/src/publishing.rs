@@ -44,16 +44,16 @@ use wcdn_walrus::Encoding;
 pub use self::{
     end_epoch::EndEpochResolver,
     endpoints::{TuskyAccount, TuskyEndpoints},
-    price::Price,
+    price::PriceModel,
     publishers::PublisherSecrets,
     renewals::renewal_epochs,
 };
 use self::{
-    metrics::PublishingMetrics, plan::Batching, preload::PreloadQueues, publishers::Publishers,
-    tusky::TuskyState, worker::JobQueue,
+    metrics::PublishingMetrics, plan::BatchingLimits, preload::PreloadQueues,
+    publishers::Publishers, tusky::TuskyState, worker::JobQueue,
 };
 use crate::{
-    committee::Committees,
+    committee::CommitteeTracker,
     fleet::Nodes,
     jobs::Jobs,
     origins::Monitor,
@@ -62,13 +62,13 @@ use crate::{
 };
 
 /// The author name that this job uses in changes and in the audit log.
-const AUTHOR: &str = "storing";
+const AUDIT_AUTHOR: &str = "storing";
 
 /// Maximum number of files per quilt. The index has capacity for a few more.
 const MAX_QUILT_FILES: usize = 600;
 
 /// Maximum size in bytes of a symbol: one row of one quilt column.
-const MAX_SYMBOL: u64 = 65_534;
+const MAX_SYMBOL_BYTES: u64 = 65_534;
 
 /// Delay between retries of a database operation that must succeed.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -79,11 +79,11 @@ const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 /// A handle to the publishing job. Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Publishing {
-    wake: Wake,
+    wake: WorkerNotifiers,
 }
 
 /// Wakes the idle workers, with one notifier per [`BackendKind`].
-type Wake = Arc<[Notify; 2]>;
+type WorkerNotifiers = Arc<[Notify; 2]>;
 
 /// The dependencies of the publishing job.
 #[derive(Debug)]
@@ -93,34 +93,34 @@ pub struct PublishingDeps {
     pub hasher: ContentHasher,
     pub health: Monitor,
     pub nodes: Arc<Nodes>,
-    pub committees: Committees,
+    pub committees: CommitteeTracker,
     pub secrets: PublisherSecrets,
     pub tusky: TuskyEndpoints,
 }
 
 /// State that persists across leadership terms.
 #[derive(Debug)]
-struct Shared {
+struct PublishingContext {
     config: config::Storing,
     encoding: Encoding,
-    batching: Batching,
+    batching: BatchingLimits,
     records: Records,
     spool: Spool,
     hasher: ContentHasher,
     nodes: Arc<Nodes>,
-    committees: Committees,
+    committees: CommitteeTracker,
     end_epochs: EndEpochResolver,
     publishers: Publishers,
     tusky: TuskyEndpoints,
-    price: Mutex<Price>,
+    price: Mutex<PriceModel>,
     metrics: PublishingMetrics,
-    wake: Wake,
+    wake: WorkerNotifiers,
 }
 
 /// The state of the publishing job while this control plane is its leader.
 #[derive(Debug)]
 struct PublishingLeader {
-    shared: Arc<Shared>,
+    shared: Arc<PublishingContext>,
     fence: Fence,
     /// One queue per [`BackendKind`], each with its own workers.
     queues: [AsyncMutex<JobQueue>; 2],
@@ -142,12 +142,12 @@ impl Publishing {
     ) -> Self {
         let PublishingDeps { records, spool, hasher, health, nodes, committees, secrets, tusky } =
             deps;
-        let (metrics, wake) = (PublishingMetrics::default(), Wake::default());
+        let (metrics, wake) = (PublishingMetrics::default(), WorkerNotifiers::default());
         metrics.register(registry);
         let encoding = config.walrus.encoding();
         let storing = config.storing.clone();
-        let batching = batching(&storing, encoding);
-        let shared = Arc::new(Shared {
+        let batching = batching_limits(&storing, encoding);
+        let shared = Arc::new(PublishingContext {
             config: storing,
             encoding,
             batching,
@@ -178,10 +178,10 @@ impl Publishing {
 
 /// Returns limits under which files always fit into a quilt on this network. Each file takes whole columns, and so does
 /// the index.
-fn batching(config: &config::Storing, encoding: Encoding) -> Batching {
-    let column = u64::from(encoding.rows()) * MAX_SYMBOL;
+fn batching_limits(config: &config::Storing, encoding: Encoding) -> BatchingLimits {
+    let column = u64::from(encoding.rows()) * MAX_SYMBOL_BYTES;
     let delay_ms = u64::try_from(config.quilt_delay.duration().as_millis());
-    Batching {
+    BatchingLimits {
         delay_ms: delay_ms.unwrap_or(u64::MAX),
         max_bytes: config.quilt_bytes.bytes().min(u64::from(encoding.columns() / 20) * column),
         max_files: MAX_QUILT_FILES.min(usize::from(encoding.columns()) * 9 / 10),
@@ -191,7 +191,7 @@ fn batching(config: &config::Storing, encoding: Encoding) -> Batching {
 }
 
 impl PublishingLeader {
-    fn new(shared: Arc<Shared>, fence: Fence) -> Self {
+    fn new(shared: Arc<PublishingContext>, fence: Fence) -> Self {
         let (queues, in_flight, unpack_lock, preloads, tusky_state) = Default::default();
         Self { shared, fence, queues, in_flight, unpack_lock, preloads, tusky_state }
     }
@@ -208,7 +208,7 @@ impl PublishingLeader {
             self.run_preloads(),
             self.run_expiry_loop(),
             self.check_expiry(),
-            self.renew(),
+            self.run_renewal_loop(),
             self.update_pending_gauge(),
         );
     }

@@ -8,15 +8,15 @@ use wcdn_gossip::frame::IssuerKey;
 use crate::{
     alerts::Alerting,
     analytics::LiveTrafficStats,
-    auth::Access,
-    committee::Committees,
+    auth::AccessControl,
+    committee::CommitteeTracker,
     doctor::Doctor,
     files::ops::FileView,
     fleet::{Nodes, healing::Cordons},
     imports::Importer,
     lifecycle::Lifecycle,
     metrics::Metrics,
-    ops::streams::Streams,
+    ops::streams::StreamFactory,
     origins::Monitor,
     publishing::TuskyEndpoints,
     records::Records,
@@ -35,7 +35,7 @@ pub struct Services {
     pub metrics: Arc<Metrics>,
     pub lifecycle: Lifecycle,
     pub records: Records,
-    pub access: Arc<Access>,
+    pub access: Arc<AccessControl>,
     pub nodes: Arc<Nodes>,
     /// Origin health monitor.
     pub health: Monitor,
@@ -44,9 +44,9 @@ pub struct Services {
     /// Alert evaluation and notification.
     pub alerting: Alerting,
     /// Committees of Walrus storage nodes.
-    pub committees: Committees,
+    pub committees: CommitteeTracker,
     pub doctor: Doctor,
-    pub streams: Streams,
+    pub streams: StreamFactory,
     /// Renders files for API responses.
     pub file_view: Arc<FileView>,
     pub intake: Intake,

@@ -74,7 +74,7 @@ const FORWARDED_RESPONSE_HEADERS: [&str; 28] = [
 ];
 
 /// Allowed first path segments.
-const PATHS_V1: [&str; 11] = [
+const ALLOWED_PATHS_V1: [&str; 11] = [
     "blobs",
     "collections",
     "files",
@@ -87,7 +87,7 @@ const PATHS_V1: [&str; 11] = [
     "uploads",
     "vaults",
 ];
-const PATHS_V2: [&str; 4] = ["files", "folders", "uploads", "volumes"];
+const ALLOWED_PATHS_V2: [&str; 4] = ["files", "folders", "uploads", "volumes"];
 
 /// Path segments that are always rejected, whichever content URL the operator has configured.
 const BLOCKED_SEGMENTS: [&str; 3] = ["api-keys", "auth", "secrets"];
@@ -105,8 +105,8 @@ pub fn upstream_uri(endpoint: &Endpoint, path: &str, query: Option<&str>) -> Opt
         (Dialect::V2, Some(id)) => {
             return Some(endpoint.api.join(&format!("/files/{id}/download{query}")));
         }
-        (Dialect::V1, None) => &PATHS_V1,
-        (Dialect::V2, None) => &PATHS_V2,
+        (Dialect::V1, None) => &ALLOWED_PATHS_V1,
+        (Dialect::V2, None) => &ALLOWED_PATHS_V2,
     };
     let is_allowed = path.split('/').next().is_some_and(|first| allowed.contains(&first));
     is_allowed.then(|| endpoint.api.join(&format!("/{path}{query}")))

@@ -39,23 +39,23 @@ use wcdn_store::{
 pub use self::{
     checksum::Checksum,
     identity::ContentHasher,
-    resumable::{NewUpload, Part, UploadWriter},
+    resumable::{NewUpload, PartParams, UploadWriter},
     spool_writer::UploadStream,
 };
 use self::{
     early_hashing::{EarlyHashing, PausedHashers},
     identity::UploadProgress,
     media::{DetectedType, MediaRules},
-    scanner::{MAX_SCANNABLE, Scanner},
+    scanner::{MAX_SCANNABLE_BYTES, VirusScanner},
     spool::{Spool, SpoolError},
     spool_writer::{SpoolWriter, next_chunk},
-    writers::Writers,
+    writers::ActiveWriters,
 };
 use crate::{jobs::Jobs, lifecycle::Lifecycle, refusal::Refusal};
 
 /// Handle to the upload pipeline. Clones share the same state.
 #[derive(Debug, Clone)]
-pub struct Intake(Arc<Shared>);
+pub struct Intake(Arc<IntakeInner>);
 
 /// Callback invoked when new bytes are ready to be published.
 pub(crate) type OnIngested = Box<dyn Fn() + Send + Sync>;
@@ -71,7 +71,7 @@ pub struct IntakeDeps {
     pub on_ingested: OnIngested,
 }
 
-struct Shared {
+struct IntakeInner {
     store: Store,
     spool: Spool,
     lifecycle: Lifecycle,
@@ -80,10 +80,10 @@ struct Shared {
     config: Uploads,
     upload_slots: Arc<Semaphore>,
     media: MediaRules,
-    scanner: Option<Scanner>,
+    scanner: Option<VirusScanner>,
     hasher: ContentHasher,
     paused_hashers: PausedHashers,
-    writers: Arc<Writers>,
+    writers: Arc<ActiveWriters>,
 }
 
 /// The validated description of an upload, known before its bytes arrive.
@@ -127,7 +127,7 @@ impl Intake {
     /// Starts the pipeline, and the cleanup of abandoned uploads.
     pub fn start(config: &Uploads, deps: IntakeDeps, jobs: &Jobs) -> Self {
         let IntakeDeps { store, spool, lifecycle, hasher, stall_timeout, on_ingested } = deps;
-        let intake = Self(Arc::new(Shared {
+        let intake = Self(Arc::new(IntakeInner {
             store,
             spool,
             lifecycle,
@@ -136,17 +136,17 @@ impl Intake {
             config: config.clone(),
             upload_slots: Arc::new(Semaphore::new(config.max_at_once.min(Semaphore::MAX_PERMITS))),
             media: MediaRules::new(config),
-            scanner: Scanner::new(config),
+            scanner: VirusScanner::new(config),
             hasher,
             paused_hashers: PausedHashers::default(),
             writers: Arc::default(),
         }));
-        jobs.spawn(intake.clone().sweep());
+        jobs.spawn(intake.clone().run_sweep_loop());
         intake
     }
 
     /// Returns the default maximum file size in bytes.
-    pub fn max_file(&self) -> u64 {
+    pub fn max_file_bytes(&self) -> u64 {
         self.size_limit(0)
     }
 
@@ -181,28 +181,30 @@ impl Intake {
         spec: &UploadSpec,
         mut bytes: UploadStream<'_>,
     ) -> Result<File, Refusal> {
-        let _permit = self.acquire_slot()?;
+        let _permit = self.acquire_upload_permit()?;
         let size = spec.size.unwrap_or(0);
         self.check_size_limits(&spec.vault, spec.max_file, size)?;
-        self.check_share(&spec.vault, size).await?;
+        self.check_spool_share(&spec.vault, size).await?;
         if self.0.spool.free_bytes().await? < size {
             return Err(Refusal::SpoolFull);
         }
         let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashing::Possible);
-        let result = match self.receive(spec, &name, &mut bytes, &mut early_hashing).await {
-            Ok(length) => self.admit(spec, &name, length, early_hashing.take(), None).await,
+        let result = match self.spool_stream(spec, &name, &mut bytes, &mut early_hashing).await {
+            Ok(length) => {
+                self.admit_spooled_file(spec, &name, length, early_hashing.take(), None).await
+            }
             Err(refusal) => Err(refusal),
         };
         match &result {
             // After a database failure the version may still have been committed. Orphaned data is swept later.
             Ok(_) | Err(Refusal::StoreFailed) => {}
-            Err(_) => self.remove(&name).await,
+            Err(_) => self.remove_spooled(&name).await,
         }
         result
     }
 
     /// Writes the stream to the spool, and returns its length once it is durable.
-    async fn receive(
+    async fn spool_stream(
         &self,
         spec: &UploadSpec,
         name: &str,
@@ -227,15 +229,15 @@ impl Intake {
                 self.check_media_type(spec, prefix)?;
                 type_checked = true;
             }
-            writer.write().await?;
+            writer.flush_if_full().await?;
             early_hashing.on_progress(
                 self,
                 name,
-                UploadProgress { written: writer.written(), length: spec.size, max_length },
+                UploadProgress { written: writer.written_bytes(), length: spec.size, max_length },
             );
         }
         writer.flush().await?;
-        let length = writer.written();
+        let length = writer.written_bytes();
         if spec.size.is_some_and(|size| size != length) {
             return Err(Refusal::UploadBroken);
         }
@@ -244,7 +246,7 @@ impl Intake {
     }
 
     /// Acquires a permit for one more concurrent upload.
-    fn acquire_slot(&self) -> Result<OwnedSemaphorePermit, Refusal> {
+    fn acquire_upload_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let permit = Arc::clone(&self.0.upload_slots).try_acquire_owned();
         permit.map_err(|_| Refusal::Full { what: "uploads" })
     }
@@ -254,7 +256,7 @@ impl Intake {
         let max_bytes = self.size_limit(max_file);
         if length <= max_bytes {
             Ok(())
-        } else if self.0.scanner.is_some() && max_bytes == MAX_SCANNABLE {
+        } else if self.0.scanner.is_some() && max_bytes == MAX_SCANNABLE_BYTES {
             Err(Refusal::TooLargeToScan { most: max_bytes })
         } else {
             Err(Refusal::FileTooLarge { most: max_bytes })
@@ -279,8 +281,8 @@ impl Intake {
         }
         match spec.vault.settings.is_encrypted {
             // The name and the declared type describe the plaintext, not these bytes.
-            true => self.0.media.admit(prefix, "", ""),
-            false => self.0.media.admit(prefix, &spec.media_type, spec.name.as_str()),
+            true => self.0.media.choose_type(prefix, "", ""),
+            false => self.0.media.choose_type(prefix, &spec.media_type, spec.name.as_str()),
         }
     }
 
@@ -298,18 +300,18 @@ impl Intake {
         match vault.settings.is_encrypted {
             // Ciphertext is served as is, and its real type is unknown here.
             true => Ok(()),
-            false => self.0.media.admit_rename(media, old_name.as_str(), name.as_str()),
+            false => self.0.media.check_renamed_type(media, old_name.as_str(), name.as_str()),
         }
     }
 
     /// Returns the effective size limit for an uploader whose own limit is `max_file`; 0 means it has none.
     fn size_limit(&self, max_file: u64) -> u64 {
         let configured = if max_file > 0 { max_file } else { self.0.config.max_file.bytes() };
-        if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE) } else { configured }
+        if self.0.scanner.is_some() { configured.min(MAX_SCANNABLE_BYTES) } else { configured }
     }
 
     /// Deletes spooled data that is no longer needed. If that fails, the sweep deletes it later.
-    async fn remove(&self, name: &str) {
+    async fn remove_spooled(&self, name: &str) {
         self.0.paused_hashers.forget(name);
         if let Err(error) = self.0.spool.remove(name).await {
             tracing::warn!(
@@ -320,7 +322,7 @@ impl Intake {
     }
 }
 
-impl fmt::Debug for Shared {
+impl fmt::Debug for IntakeInner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Shared").field("config", &self.config).finish_non_exhaustive()
     }

@@ -77,8 +77,8 @@ impl WebhookSender {
     }
 
     /// Returns a webhook's signing secret, to show to its owner.
-    pub fn secret(&self, webhook: &Webhook) -> String {
-        signing::secret(&self.root_key, &webhook.id, webhook.secret_version).expose()
+    pub fn signing_secret(&self, webhook: &Webhook) -> String {
+        signing::derive_secret(&self.root_key, &webhook.id, webhook.secret_version).expose()
     }
 
     /// Makes one delivery attempt and returns its result.
@@ -89,7 +89,7 @@ impl WebhookSender {
         timeout: Duration,
     ) -> (AttemptRecord, Option<OutboundResponse>) {
         let at_ms = now_ms();
-        let headers = signing::headers(&self.root_key, webhook, delivery, at_ms);
+        let headers = signing::signed_headers(&self.root_key, webhook, delivery, at_ms);
         let body = delivery.body.clone().into();
         let response = self.client.post(&webhook.url, headers, body, timeout).await;
         let attempt = retry::attempt_record(at_ms, &response);

@@ -12,12 +12,12 @@ use wcdn_core::{
 use wcdn_proto::pb::admin::v1::{self as admin, admin_service_server::AdminService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, ResponseStream, answer},
 };
 
 #[tonic::async_trait]
-impl AdminService for Handlers {
+impl AdminService for GrpcHandlers {
     type WatchReceiptStream = ResponseStream<admin::WatchReceiptResponse>;
     type ProbeOriginsStream = ResponseStream<admin::ProbeOriginsResponse>;
     type TailEventsStream = ResponseStream<admin::TailEventsResponse>;

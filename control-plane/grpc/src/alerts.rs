@@ -5,12 +5,12 @@ use wcdn_core::alerts::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, alert_service_server::AlertService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl AlertService for Handlers {
+impl AlertService for GrpcHandlers {
     async fn list_alerts(
         &self,
         request: Request<admin::ListAlertsRequest>,

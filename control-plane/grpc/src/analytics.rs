@@ -5,12 +5,12 @@ use wcdn_core::analytics::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, analytics_service_server::AnalyticsService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, ResponseStream, answer},
 };
 
 #[tonic::async_trait]
-impl AnalyticsService for Handlers {
+impl AnalyticsService for GrpcHandlers {
     type WatchTrafficStream = ResponseStream<admin::WatchTrafficResponse>;
 
     async fn get_traffic(
@@ -31,13 +31,13 @@ impl AnalyticsService for Handlers {
         &self,
         request: Request<admin::GetUsageRequest>,
     ) -> GrpcResult<admin::GetUsageResponse> {
-        answer!(self, request, ops::usage, records, nodes)
+        answer!(self, request, ops::query_usage, records, nodes)
     }
 
     async fn watch_traffic(
         &self,
         request: Request<admin::WatchTrafficRequest>,
     ) -> GrpcResult<Self::WatchTrafficStream> {
-        answer!(self, request, stream now ops::watch, live_traffic, streams)
+        answer!(self, request, stream now ops::stream_live_traffic, live_traffic, streams)
     }
 }

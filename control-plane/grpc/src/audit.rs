@@ -5,12 +5,12 @@ use wcdn_core::audit::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, audit_service_server::AuditService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, ResponseStream, answer},
 };
 
 #[tonic::async_trait]
-impl AuditService for Handlers {
+impl AuditService for GrpcHandlers {
     type ExportAuditStream = ResponseStream<admin::ExportAuditResponse>;
 
     async fn list_audit(

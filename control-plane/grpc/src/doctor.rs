@@ -5,12 +5,12 @@ use wcdn_core::doctor::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, doctor_service_server::DoctorService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl DoctorService for Handlers {
+impl DoctorService for GrpcHandlers {
     async fn diagnose(
         &self,
         request: Request<admin::DiagnoseRequest>,

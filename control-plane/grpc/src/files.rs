@@ -5,19 +5,19 @@ use wcdn_core::{files::ops, uploads};
 use wcdn_proto::pb::admin::v1::{self as admin, file_service_server::FileService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, ResponseStream, answer},
 };
 
 #[tonic::async_trait]
-impl FileService for Handlers {
+impl FileService for GrpcHandlers {
     type WatchFileStream = ResponseStream<admin::WatchFileResponse>;
 
     async fn upload_file(
         &self,
         request: Request<Streaming<admin::UploadFileRequest>>,
     ) -> GrpcResult<admin::UploadFileResponse> {
-        answer!(self, request, uploads::ops::stream, records, intake, file_view)
+        answer!(self, request, uploads::ops::upload_stream, records, intake, file_view)
     }
 
     async fn get_upload(
@@ -52,14 +52,14 @@ impl FileService for Handlers {
         &self,
         request: Request<admin::ListVersionsRequest>,
     ) -> GrpcResult<admin::ListVersionsResponse> {
-        answer!(self, request, ops::versions, records, file_view)
+        answer!(self, request, ops::list_file_versions, records, file_view)
     }
 
     async fn use_version(
         &self,
         request: Request<admin::UseVersionRequest>,
     ) -> GrpcResult<admin::UseVersionResponse> {
-        answer!(self, request, ops::use_version, records, file_view)
+        answer!(self, request, ops::set_current_version, records, file_view)
     }
 
     async fn trash_files(
@@ -80,7 +80,7 @@ impl FileService for Handlers {
         &self,
         request: Request<admin::RetryUploadsRequest>,
     ) -> GrpcResult<admin::RetryUploadsResponse> {
-        answer!(self, request, wcdn_core::publishing::ops::uploads, records)
+        answer!(self, request, wcdn_core::publishing::ops::requeue_retained_uploads, records)
     }
 
     async fn delete_files(
@@ -94,6 +94,6 @@ impl FileService for Handlers {
         &self,
         request: Request<admin::WatchFileRequest>,
     ) -> GrpcResult<Self::WatchFileStream> {
-        answer!(self, request, stream ops::watch, records, file_view, streams)
+        answer!(self, request, stream ops::watch_file_status, records, file_view, streams)
     }
 }

@@ -10,7 +10,7 @@ use wcdn_core::{
     analytics,
     files::ops::{ipfs_aliases, names},
     log,
-    ops::streams::{Responses, Sender},
+    ops::streams::{ResponseReceiver, ResponseSender},
     records::Records,
     refusal::Refusal,
     services::Services,
@@ -22,15 +22,15 @@ use wcdn_proto::{
 
 use crate::server::{
     admit,
-    handlers::Handlers,
-    response::{GrpcResult, ResponseStream, respond, to_stream},
+    handlers::GrpcHandlers,
+    response::{GrpcResult, ResponseStream, to_grpc_response, to_grpc_stream},
 };
 
 /// Bytes of frames in one message.
 const CHUNK: usize = 256 << 10;
 
 #[tonic::async_trait]
-impl EdgeService for Handlers {
+impl EdgeService for GrpcHandlers {
     type SessionStream = ResponseStream<edge::SessionResponse>;
     type ReplayStream = ResponseStream<edge::ReplayResponse>;
     type GetSnapshotStream = ResponseStream<edge::GetSnapshotResponse>;
@@ -39,21 +39,21 @@ impl EdgeService for Handlers {
         &self,
         request: Request<Streaming<edge::SessionRequest>>,
     ) -> GrpcResult<Self::SessionStream> {
-        respond(&self.0.metrics, session::open(&self.0, request).await.map(to_stream))
+        to_grpc_response(&self.0.metrics, session::open(&self.0, request).await.map(to_grpc_stream))
     }
 
     async fn replay(
         &self,
         request: Request<edge::ReplayRequest>,
     ) -> GrpcResult<Self::ReplayStream> {
-        respond(&self.0.metrics, replay(&self.0, request).await.map(to_stream))
+        to_grpc_response(&self.0.metrics, replay(&self.0, request).await.map(to_grpc_stream))
     }
 
     async fn get_snapshot(
         &self,
         request: Request<edge::GetSnapshotRequest>,
     ) -> GrpcResult<Self::GetSnapshotStream> {
-        respond(&self.0.metrics, snapshot::get(&self.0, request).map(to_stream))
+        to_grpc_response(&self.0.metrics, snapshot::get(&self.0, request).map(to_grpc_stream))
     }
 
     async fn find_names(
@@ -61,8 +61,8 @@ impl EdgeService for Handlers {
         request: Request<edge::FindNamesRequest>,
     ) -> GrpcResult<edge::FindNamesResponse> {
         admit::edge(&request)?;
-        let found = names::find(&self.0.records, request.into_inner()).await;
-        respond(&self.0.metrics, found)
+        let found = names::lookup_names(&self.0.records, request.into_inner()).await;
+        to_grpc_response(&self.0.metrics, found)
     }
 
     async fn report_traffic(
@@ -71,7 +71,7 @@ impl EdgeService for Handlers {
     ) -> GrpcResult<edge::ReportTrafficResponse> {
         admit::edge(&request)?;
         let taken = analytics::ops::ingest_report(&self.0.records, request.into_inner()).await;
-        respond(&self.0.metrics, taken)
+        to_grpc_response(&self.0.metrics, taken)
     }
 
     async fn find_copy(
@@ -79,17 +79,17 @@ impl EdgeService for Handlers {
         request: Request<edge::FindCopyRequest>,
     ) -> GrpcResult<edge::FindCopyResponse> {
         admit::edge(&request)?;
-        let found = ipfs_aliases::find(&self.0.records, request.into_inner()).await;
-        respond(&self.0.metrics, found)
+        let found = ipfs_aliases::find_alias(&self.0.records, request.into_inner()).await;
+        to_grpc_response(&self.0.metrics, found)
     }
 }
 
 async fn replay(
     services: &Services,
     request: Request<edge::ReplayRequest>,
-) -> Result<Responses<edge::ReplayResponse>, Refusal> {
+) -> Result<ResponseReceiver<edge::ReplayResponse>, Refusal> {
     admit::edge(&request)?;
-    let room = services.streams.read_permit()?;
+    let room = services.streams.acquire_read_permit()?;
     let deadline = admit::deadline(request.metadata());
     let after = Position::from(request.into_inner().after);
     // Nothing of an earlier log can be replayed, not even the beginning of all.
@@ -100,14 +100,14 @@ async fn replay(
     }
     log::ops::reachable(&services.records, after).await?;
     let records = services.records.clone();
-    Ok(services.streams.begin_until(room, deadline, pending(), move |sender| async move {
+    Ok(services.streams.spawn_with_deadline(room, deadline, pending(), move |sender| async move {
         send_frames(&records, &sender, after).await
     }))
 }
 
 async fn send_frames(
     records: &Records,
-    sender: &Sender<edge::ReplayResponse>,
+    sender: &ResponseSender<edge::ReplayResponse>,
     mut after: Position,
 ) -> Result<(), Refusal> {
     // Of the store, since its end is a confirmation: memory may know of less.

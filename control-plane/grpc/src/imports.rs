@@ -5,12 +5,12 @@ use wcdn_core::imports::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, import_service_server::ImportService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl ImportService for Handlers {
+impl ImportService for GrpcHandlers {
     async fn begin_import(
         &self,
         request: Request<admin::BeginImportRequest>,

@@ -5,12 +5,12 @@ use wcdn_core::keys::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, key_service_server::KeyService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl KeyService for Handlers {
+impl KeyService for GrpcHandlers {
     async fn create_key(
         &self,
         request: Request<admin::CreateKeyRequest>,

@@ -5,12 +5,12 @@ use wcdn_core::members::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, member_service_server::MemberService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl MemberService for Handlers {
+impl MemberService for GrpcHandlers {
     async fn list_members(
         &self,
         request: Request<admin::ListMembersRequest>,
@@ -43,7 +43,7 @@ impl MemberService for Handlers {
         &self,
         request: Request<admin::ListInvitationsRequest>,
     ) -> GrpcResult<admin::ListInvitationsResponse> {
-        answer!(self, request, ops::invitations, records)
+        answer!(self, request, ops::list_vault_invitations, records)
     }
 
     async fn delete_invitation(
@@ -57,14 +57,14 @@ impl MemberService for Handlers {
         &self,
         request: Request<admin::AcceptInvitationRequest>,
     ) -> GrpcResult<admin::AcceptInvitationResponse> {
-        answer!(self, request, ops::accept, records)
+        answer!(self, request, ops::redeem_invitation, records)
     }
 
     async fn list_vault_secrets(
         &self,
         request: Request<admin::ListVaultSecretsRequest>,
     ) -> GrpcResult<admin::ListVaultSecretsResponse> {
-        answer!(self, request, ops::secrets, records)
+        answer!(self, request, ops::list_secrets, records)
     }
 
     async fn add_vault_secret(

@@ -5,12 +5,12 @@ use wcdn_core::purge::ops::hooks;
 use wcdn_proto::pb::admin::v1::{self as admin, hook_service_server::HookService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl HookService for Handlers {
+impl HookService for GrpcHandlers {
     async fn create_hook(
         &self,
         request: Request<admin::CreateHookRequest>,

@@ -31,7 +31,9 @@ use wcdn_proto::pb::{
 };
 
 pub use self::operator_api::OperatorApi;
-use self::{call_timeout::CallTimeout, connections::Incoming, gate::Gate, handlers::Handlers};
+use self::{
+    call_timeout::CallTimeoutMiddleware, connections::Incoming, gate::Gate, handlers::GrpcHandlers,
+};
 
 /// After how much silence a peer is pinged, and how long it may take to answer.
 ///
@@ -65,14 +67,14 @@ pub async fn serve(
 ) -> Result<(), tonic::transport::Error> {
     let limits = &services.limits;
     let most = usize::try_from(limits.max_message.bytes()).unwrap_or(usize::MAX);
-    let edge = EdgeServiceServer::new(Handlers(Arc::clone(&services)));
+    let edge = EdgeServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
     let v1 = reflection().build_v1().expect("the descriptors are those of this build");
     let v1alpha = reflection().build_v1alpha().expect("they are the same");
     let (gated, patience) = (Arc::clone(&services), limits.call_timeout.duration());
     let mut server = Server::builder()
         .layer(layer_fn(move |service| {
-            CallTimeout::new(patience, Gate::new(Arc::clone(&gated), service))
+            CallTimeoutMiddleware::new(patience, Gate::new(Arc::clone(&gated), service))
         }))
         .http2_keepalive_interval(Some(KEEP_ALIVE))
         .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))
@@ -107,20 +109,20 @@ fn operator_routes(services: &Arc<Services>) -> Routes {
     let most = usize::try_from(services.limits.max_message.bytes()).unwrap_or(usize::MAX);
     // What some clients pack unless they are told not to; a message has its bound unpacked. Nothing is packed for those who
     // do not ask for it.
-    let admin = AdminServiceServer::new(Handlers(Arc::clone(services)));
+    let admin = AdminServiceServer::new(GrpcHandlers(Arc::clone(services)));
     let admin = admin.accept_compressed(Gzip).send_compressed(Gzip);
-    let keys = KeyServiceServer::new(Handlers(Arc::clone(services)));
-    let links = LinkServiceServer::new(Handlers(Arc::clone(services)));
-    let alerts = AlertServiceServer::new(Handlers(Arc::clone(services)));
-    let audit = AuditServiceServer::new(Handlers(Arc::clone(services)));
-    let analytics = AnalyticsServiceServer::new(Handlers(Arc::clone(services)));
-    let doctor = DoctorServiceServer::new(Handlers(Arc::clone(services)));
-    let hooks = HookServiceServer::new(Handlers(Arc::clone(services)));
-    let webhooks = WebhookServiceServer::new(Handlers(Arc::clone(services)));
-    let imports = ImportServiceServer::new(Handlers(Arc::clone(services)));
-    let vaults = VaultServiceServer::new(Handlers(Arc::clone(services)));
-    let members = MemberServiceServer::new(Handlers(Arc::clone(services)));
-    let files = FileServiceServer::new(Handlers(Arc::clone(services)));
+    let keys = KeyServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let links = LinkServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let alerts = AlertServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let audit = AuditServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let analytics = AnalyticsServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let doctor = DoctorServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let hooks = HookServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let webhooks = WebhookServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let imports = ImportServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let vaults = VaultServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let members = MemberServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let files = FileServiceServer::new(GrpcHandlers(Arc::clone(services)));
     let files = files.accept_compressed(Gzip).send_compressed(Gzip);
     Routes::default()
         .add_service(admin.max_decoding_message_size(most).max_encoding_message_size(most))
@@ -146,10 +148,10 @@ fn reflection<'a>() -> tonic_reflection::server::Builder<'a> {
 
 /// Whoever asks for health hears that the process leaves before it refuses.
 async fn tell_health(health: HealthReporter, leaving: CancellationToken) {
-    health.set_serving::<AdminServiceServer<Handlers>>().await;
-    health.set_serving::<EdgeServiceServer<Handlers>>().await;
+    health.set_serving::<AdminServiceServer<GrpcHandlers>>().await;
+    health.set_serving::<EdgeServiceServer<GrpcHandlers>>().await;
     leaving.cancelled().await;
-    health.set_not_serving::<AdminServiceServer<Handlers>>().await;
-    health.set_not_serving::<EdgeServiceServer<Handlers>>().await;
+    health.set_not_serving::<AdminServiceServer<GrpcHandlers>>().await;
+    health.set_not_serving::<EdgeServiceServer<GrpcHandlers>>().await;
     health.set_service_status("", tonic_health::ServingStatus::NotServing).await;
 }

@@ -5,12 +5,12 @@ use wcdn_core::signed_urls::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, link_service_server::LinkService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl LinkService for Handlers {
+impl LinkService for GrpcHandlers {
     async fn create_link(
         &self,
         request: Request<admin::CreateLinkRequest>,
@@ -22,13 +22,13 @@ impl LinkService for Handlers {
         &self,
         request: Request<admin::GetLinkSecretRequest>,
     ) -> GrpcResult<admin::GetLinkSecretResponse> {
-        answer!(self, request, ops::secret, records, access)
+        answer!(self, request, ops::get_signing_secret, records, access)
     }
 
     async fn rotate_link_key(
         &self,
         request: Request<admin::RotateLinkKeyRequest>,
     ) -> GrpcResult<admin::RotateLinkKeyResponse> {
-        answer!(self, request, ops::rotate, records)
+        answer!(self, request, ops::rotate_signing_key, records)
     }
 }

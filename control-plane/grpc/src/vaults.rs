@@ -5,12 +5,12 @@ use wcdn_core::vaults::{ops, ops::reserved_names};
 use wcdn_proto::pb::admin::v1::{self as admin, vault_service_server::VaultService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl VaultService for Handlers {
+impl VaultService for GrpcHandlers {
     async fn create_vault(
         &self,
         request: Request<admin::CreateVaultRequest>,
@@ -43,7 +43,7 @@ impl VaultService for Handlers {
         &self,
         request: Request<admin::EmptyVaultRequest>,
     ) -> GrpcResult<admin::EmptyVaultResponse> {
-        answer!(self, request, ops::empty, records)
+        answer!(self, request, ops::empty_vault_contents, records)
     }
 
     async fn delete_vault(

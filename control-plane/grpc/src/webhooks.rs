@@ -5,12 +5,12 @@ use wcdn_core::webhooks::ops;
 use wcdn_proto::pb::admin::v1::{self as admin, webhook_service_server::WebhookService};
 
 use crate::server::{
-    handlers::Handlers,
+    handlers::GrpcHandlers,
     response::{GrpcResult, answer},
 };
 
 #[tonic::async_trait]
-impl WebhookService for Handlers {
+impl WebhookService for GrpcHandlers {
     async fn create_webhook(
         &self,
         request: Request<admin::CreateWebhookRequest>,
@@ -50,14 +50,14 @@ impl WebhookService for Handlers {
         &self,
         request: Request<admin::RotateWebhookSecretRequest>,
     ) -> GrpcResult<admin::RotateWebhookSecretResponse> {
-        answer!(self, request, ops::rotate, records, webhook_sender)
+        answer!(self, request, ops::rotate_secret, records, webhook_sender)
     }
 
     async fn test_webhook(
         &self,
         request: Request<admin::TestWebhookRequest>,
     ) -> GrpcResult<admin::TestWebhookResponse> {
-        answer!(self, request, ops::test, records, webhook_sender)
+        answer!(self, request, ops::send_test, records, webhook_sender)
     }
 
     async fn list_deliveries(

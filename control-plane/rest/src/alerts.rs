@@ -57,7 +57,7 @@ pub(crate) async fn list_rules(call: ApiCall) -> Result<Json<AlertRules>, Proble
 pub(crate) async fn set_rule(call: ApiCall, body: Body) -> Result<Json<AlertRule>, Problem> {
     let caller = call.admit(Operation::SetRule).await?;
     let input: AlertRule = read::json(&call.head, body, read::BODY).await?;
-    let response = ops::set_rule(&call.services.records, &caller, input.request()?).await?;
+    let response = ops::set_rule(&call.services.records, &caller, input.into_request()?).await?;
     Ok(Json(response.rule.unwrap_or_default().into()))
 }
 
@@ -144,7 +144,7 @@ pub(crate) async fn create_silence(call: ApiCall, body: Body) -> Result<Json<Sil
     let caller = call.admit(Operation::CreateSilence).await?;
     let input: NewSilence = read::json(&call.head, body, read::BODY).await?;
     let Services { records, alerting, .. } = &*call.services;
-    let response = ops::create_silence(records, alerting, &caller, input.request()?).await?;
+    let response = ops::create_silence(records, alerting, &caller, input.into_request()?).await?;
     Ok(Json(response.silence.unwrap_or_default().into()))
 }
 

@@ -13,7 +13,7 @@ use utoipa::IntoParams;
 use wcdn_core::{
     analytics::ops,
     auth::{Caller, Operation},
-    ops::streams::Responses,
+    ops::streams::ResponseReceiver,
     refusal::Refusal,
     services::Services,
 };
@@ -223,7 +223,7 @@ pub(crate) async fn usage(call: ApiCall) -> Result<Response, Problem> {
     let UsageQuery { month, owner, format } = query;
     let (is_csv, request) = (is_csv(&format)?, admin::GetUsageRequest { month, owner });
     let Services { records, nodes, .. } = &*call.services;
-    let usage = MonthlyUsage::from(ops::usage(records, nodes, &caller, request).await?);
+    let usage = MonthlyUsage::from(ops::query_usage(records, nodes, &caller, request).await?);
     let name = format!("usage-{}", usage.month);
     Ok(json_or_csv(is_csv, &name, usage, MonthlyUsage::to_csv))
 }
@@ -276,12 +276,12 @@ async fn top_of_day(
 pub(crate) async fn live(call: ApiCall) -> Result<Response, Problem> {
     let caller = call.admit(Operation::WatchTraffic).await?;
     let Services { live_traffic: live, streams, .. } = &*call.services;
-    let updates = ops::watch(live, streams, &caller, admin::WatchTrafficRequest {})?;
-    Ok(streamed(events(updates)))
+    let updates = ops::stream_live_traffic(live, streams, &caller, admin::WatchTrafficRequest {})?;
+    Ok(streamed(live_traffic_events(updates)))
 }
 
-fn events(
-    updates: Responses<admin::WatchTrafficResponse>,
+fn live_traffic_events(
+    updates: ResponseReceiver<admin::WatchTrafficResponse>,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
     updates.map(|next| {
         let event = match next {

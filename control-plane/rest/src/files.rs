@@ -29,10 +29,10 @@ use wcdn_json::{
     purge::Purged,
 };
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::revision::Replaces;
+use wcdn_store::revision::RevisionPrecondition;
 
 use crate::{
-    purge::{Wait, patience, purged},
+    purge::{Wait, purged},
     server::{
         error::Problem,
         etags,
@@ -41,6 +41,7 @@ use crate::{
         read,
         read::{Cursor, list_query},
         request::ApiCall,
+        wait::capped_wait,
     },
 };
 
@@ -106,7 +107,7 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
     Ok(Json(match query.delimiter.as_str() {
         "" => FilePage::new(ops::list(records, view, &caller, request).await?, None),
         "/" => {
-            let (list, folders) = ops::list_level(records, view, &caller, request).await?;
+            let (list, folders) = ops::list_folder(records, view, &caller, request).await?;
             FilePage::new(list, Some(folders))
         }
         _ => return Err(Refusal::invalid("delimiter", "must be \"/\"").into()),
@@ -121,8 +122,8 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
     responses((status = 200, body = File, headers(("etag" = String)))))]
 pub(crate) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let (caller, Wait { wait }) = call.admit_asking(Operation::GetFile).await?;
-    let mut file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
-    let wait = patience(wait, call.services.limits.call_timeout);
+    let mut file = load_if_match(&call, &caller, file.read()?, &RevisionPrecondition::Any).await?;
+    let wait = capped_wait(wait, call.services.limits.call_timeout);
     if !wait.is_zero() {
         file = wait_until_served(&call, &caller, file, wait).await?;
     }
@@ -130,7 +131,7 @@ pub(crate) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
 }
 
 /// How long a request waits for edges to learn the name of a stored file. An edge that is down must not delay every request.
-const NAME_WAIT: Duration = Duration::from_secs(2);
+const NAME_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Waits until every region has the file, storing fails or `wait` elapses, and returns the file's latest state.
 async fn wait_until_served(
@@ -142,8 +143,13 @@ async fn wait_until_served(
     let deadline = Instant::now() + wait;
     let request = admin::WatchFileRequest { file: file.id.clone() };
     let services = &call.services;
-    let watch =
-        ops::watch(&services.records, &services.file_view, &services.streams, caller, request);
+    let watch = ops::watch_file_status(
+        &services.records,
+        &services.file_view,
+        &services.streams,
+        caller,
+        request,
+    );
     let mut responses = watch.await?;
     while let Ok(Some(next)) = timeout_at(deadline, responses.next()).await {
         file = next?.file.unwrap_or(file);
@@ -165,7 +171,13 @@ async fn wait_until_served(
         )
         .await
     };
-    drop(timeout_at(deadline.min(Instant::now() + NAME_WAIT), Box::pin(name_published)).await);
+    drop(
+        timeout_at(
+            deadline.min(Instant::now() + NAME_PROPAGATION_TIMEOUT),
+            Box::pin(name_published),
+        )
+        .await,
+    );
     Ok(file)
 }
 
@@ -204,9 +216,10 @@ async fn apply_patch(
     caller: &Caller,
     file: &str,
     patch: FilePatch,
-    if_match: &Replaces,
+    if_match: &RevisionPrecondition,
 ) -> Result<admin::UpdateFileResponse, Problem> {
-    let request = patch.request(&load_if_match(call, caller, file.to_owned(), if_match).await?);
+    let request =
+        patch.into_request(&load_if_match(call, caller, file.to_owned(), if_match).await?);
     let Services { records, intake, file_view: view, .. } = &*call.services;
     Ok(ops::update(records, intake, view, caller, request).await?)
 }
@@ -241,7 +254,8 @@ pub(crate) async fn versions(call: ApiCall, file: Id) -> Result<Json<Page<Versio
     let (caller, Cursor { cursor, limit }) = call.admit_asking(Operation::ListVersions).await?;
     let file = file.read()?;
     let request = admin::ListVersionsRequest { file, page_size: limit.0, page_token: cursor };
-    let listing = ops::versions(&call.services.records, &call.services.file_view, &caller, request);
+    let listing =
+        ops::list_file_versions(&call.services.records, &call.services.file_view, &caller, request);
     let list = listing.await?;
     Ok(Json(Page::new(list.versions, list.next_page_token)))
 }
@@ -258,8 +272,12 @@ pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     let file = file.read()?;
     let VersionChoice { version } = read::json(&call.head, body, read::BODY).await?;
     let request = admin::UseVersionRequest { file, number: version };
-    let update =
-        ops::use_version(&call.services.records, &call.services.file_view, &caller, request);
+    let update = ops::set_current_version(
+        &call.services.records,
+        &call.services.file_view,
+        &caller,
+        request,
+    );
     let admin::UseVersionResponse { file, change } = update.await?;
     Ok(changed_file_response(file.unwrap_or_default(), change))
 }
@@ -272,7 +290,7 @@ pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(crate) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::TrashFiles).await?;
-    let file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
+    let file = load_if_match(&call, &caller, file.read()?, &RevisionPrecondition::Any).await?;
     let request = admin::TrashFilesRequest { files: vec![file.id.clone()] };
     let response = ops::trash(&call.services.records, &caller, request).await?;
     trash_response(&call, &caller, file, response.results, response.change).await
@@ -284,7 +302,7 @@ pub(crate) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> 
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(crate) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::RestoreFiles).await?;
-    let file = load_if_match(&call, &caller, file.read()?, &Replaces::Any).await?;
+    let file = load_if_match(&call, &caller, file.read()?, &RevisionPrecondition::Any).await?;
     let request = admin::RestoreFilesRequest { files: vec![file.id.clone()] };
     let response = ops::restore(&call.services.records, &caller, request).await?;
     trash_response(&call, &caller, file, response.results, response.change).await
@@ -339,13 +357,13 @@ async fn load_if_match(
     call: &ApiCall,
     caller: &Caller,
     file: String,
-    if_match: &Replaces,
+    if_match: &RevisionPrecondition,
 ) -> Result<admin::File, Problem> {
     let request = admin::GetFileRequest { file };
     let lookup = ops::get(&call.services.records, &call.services.file_view, caller, request);
     let file = lookup.await?.file.unwrap_or_default();
     let revision = file.revision;
-    match if_match.admits(revision) {
+    match if_match.allows_revision(revision) {
         true => Ok(file),
         false => Err(Refusal::FileChanged { revision }.into()),
     }
@@ -361,7 +379,7 @@ async fn trash_response(
 ) -> Result<Response, Problem> {
     match results.first().map(|result| result.reason.as_str()) {
         Some("") => Ok(changed_file_response(
-            load_if_match(call, caller, before.id, &Replaces::Any).await?,
+            load_if_match(call, caller, before.id, &RevisionPrecondition::Any).await?,
             change,
         )),
         Some("FILE_NAME_TAKEN") => Err(Refusal::FileNameTaken { name: before.name }.into()),

@@ -22,7 +22,7 @@ use wcdn_json::{
     purge::Revoked,
 };
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::revision::Replaces;
+use wcdn_store::revision::RevisionPrecondition;
 
 use crate::server::{
     error::Problem, etags, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
@@ -121,7 +121,7 @@ async fn patched(
     caller: &Caller,
     key: &str,
     patch: KeyPatch,
-    replaces: &Replaces,
+    replaces: &RevisionPrecondition,
 ) -> Result<admin::ApiKey, Problem> {
     let request = admin::GetKeyRequest { key: key.to_owned() };
     let before = ops::get(&call.services.records, &call.services.access, caller, request)
@@ -129,12 +129,12 @@ async fn patched(
         .key
         .unwrap_or_default();
     let revision = before.revision;
-    if !replaces.admits(revision) {
+    if !replaces.allows_revision(revision) {
         return Err(Refusal::KeyChanged { revision }.into());
     }
     let settings = Some(patch.settings(before.settings.unwrap_or_default())?);
     let request = admin::UpdateKeyRequest { key: key.to_owned(), revision, settings };
-    let of_this = Replaces::OneOf(vec![revision]);
+    let of_this = RevisionPrecondition::OneOf(vec![revision]);
     let response =
         ops::update_if(&call.services.records, &call.services.access, caller, request, of_this)
             .await?;

@@ -22,7 +22,7 @@ use utoipa::{IntoParams, ToSchema};
 use wcdn_core::{
     auth::{Caller, Operation},
     log::ops,
-    ops::streams::Responses,
+    ops::streams::ResponseReceiver,
     refusal::Refusal,
 };
 use wcdn_json::{Page, position, time};
@@ -169,7 +169,7 @@ pub(crate) fn ended(refusal: &Refusal) -> Result<Event, axum::Error> {
 
 fn events(
     begin: LogEvent,
-    responses: Responses<admin::TailEventsResponse>,
+    responses: ResponseReceiver<admin::TailEventsResponse>,
 ) -> impl Stream<Item = Result<Event, Infallible>> {
     let responses = responses.map(|next| next.map(LogEvent::from));
     stream::once(ready(Ok(begin))).chain(responses).map(|next| {
@@ -212,7 +212,7 @@ pub(crate) async fn socket(call: ApiCall) -> Result<Response, Problem> {
 async fn send(
     mut socket: WebSocket,
     begin: LogEvent,
-    mut responses: Responses<admin::TailEventsResponse>,
+    mut responses: ResponseReceiver<admin::TailEventsResponse>,
 ) {
     let text = |event: LogEvent| Message::text(serde_json::to_string(&event).unwrap_or_default());
     let mut heartbeat = interval(HEARTBEAT);
@@ -273,7 +273,7 @@ async fn follow(
     call: &ApiCall,
     caller: &Caller,
     After { after }: After,
-) -> Result<(LogEvent, Responses<admin::TailEventsResponse>), Problem> {
+) -> Result<(LogEvent, ResponseReceiver<admin::TailEventsResponse>), Problem> {
     let last = call.head.headers.get("last-event-id").map(|value| value.to_str().unwrap_or(""));
     let after = match (last, after.as_str()) {
         (Some(last), _) => parse("Last-Event-ID", last)?,

@@ -42,7 +42,7 @@ pub(crate) async fn set(call: ApiCall, vault: Id, body: Body) -> Result<Json<Mem
     let caller = call.admit(Operation::SetMember).await?;
     let vault = vault.read()?;
     let params: NewMember = read::json(&call.head, body, read::BODY).await?;
-    let response = ops::set(&call.services.records, &caller, params.request(vault)?).await?;
+    let response = ops::set(&call.services.records, &caller, params.into_request(vault)?).await?;
     Ok(Json(response.member.unwrap_or_default().into()))
 }
 
@@ -84,7 +84,7 @@ pub(crate) async fn invitations(
 ) -> Result<Json<Page<Invitation>>, Problem> {
     let caller = call.admit(Operation::ListInvitations).await?;
     let request = admin::ListInvitationsRequest { vault: vault.read()? };
-    let list = ops::invitations(&call.services.records, &caller, request).await?;
+    let list = ops::list_vault_invitations(&call.services.records, &caller, request).await?;
     Ok(Json(Page::new(list.invitations, String::new())))
 }
 
@@ -100,7 +100,7 @@ pub(crate) async fn invite(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     let caller = call.admit(Operation::CreateInvitation).await?;
     let vault = vault.read()?;
     let params: NewInvitation = read::json(&call.head, body, read::BODY).await?;
-    let created = ops::invite(&call.services.records, &caller, params.request(vault)?).await?;
+    let created = ops::invite(&call.services.records, &caller, params.into_request(vault)?).await?;
     Ok((StatusCode::CREATED, Json(CreatedInvitation::from(created))).into_response())
 }
 
@@ -141,7 +141,8 @@ pub(crate) async fn accept(
     let caller = call.admit(Operation::AcceptInvitation).await?;
     let code = code.read()?;
     let params: AcceptInvitationOptions = read::json_or_nothing(&call.head, body).await?;
-    let joined = ops::accept(&call.services.records, &caller, params.request(code)).await?;
+    let joined =
+        ops::redeem_invitation(&call.services.records, &caller, params.into_request(code)).await?;
     Ok(Json(joined.into()))
 }
 
@@ -169,7 +170,7 @@ pub(crate) async fn secrets(call: ApiCall, vault: Id) -> Result<Json<Page<Secret
     let (caller, SecretsQuery { recipient }) =
         call.admit_asking(Operation::ListVaultSecrets).await?;
     let request = admin::ListVaultSecretsRequest { vault: vault.read()?, recipient };
-    let list = ops::secrets(&call.services.records, &caller, request).await?;
+    let list = ops::list_secrets(&call.services.records, &caller, request).await?;
     Ok(Json(Page::new(list.secrets, String::new())))
 }
 
@@ -184,7 +185,8 @@ pub(crate) async fn add_secret(call: ApiCall, vault: Id, body: Body) -> Result<R
     let caller = call.admit(Operation::AddVaultSecret).await?;
     let vault = vault.read()?;
     let params: NewSecret = read::json(&call.head, body, read::LARGE_BODY).await?;
-    let added = ops::add_secret(&call.services.records, &caller, params.request(vault)?).await?;
+    let added =
+        ops::add_secret(&call.services.records, &caller, params.into_request(vault)?).await?;
     let secret = Secret::from(added.secret.unwrap_or_default());
     Ok((StatusCode::CREATED, Json(secret)).into_response())
 }
@@ -206,6 +208,6 @@ pub(crate) async fn seal_secrets(
     let caller = call.admit(Operation::SealVaultSecrets).await?;
     let vault = vault.read()?;
     let params: SealedCopies = read::json(&call.head, body, read::LARGE_BODY).await?;
-    ops::seal_secrets(&call.services.records, &caller, params.request(vault)?).await?;
+    ops::seal_secrets(&call.services.records, &caller, params.into_request(vault)?).await?;
     Ok(StatusCode::NO_CONTENT)
 }

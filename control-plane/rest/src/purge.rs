@@ -4,8 +4,6 @@ pub(crate) mod blocks;
 pub(crate) mod hook_calls;
 pub(crate) mod hooks;
 
-use std::time::Duration;
-
 use axum::{
     Json,
     body::Body,
@@ -29,13 +27,8 @@ use wcdn_proto::{Span, pb::admin::v1 as admin};
 
 use crate::server::{
     error::Problem, id::Id, paths::HOME, read, read::LARGE_BODY, request::ApiCall,
+    wait::capped_wait,
 };
-
-/// The longest that a request waits for a receipt.
-const WAIT: Duration = Duration::from_secs(25);
-
-/// What is left to answer within `limits.call_timeout`, if nothing settles.
-const ANSWER: Duration = Duration::from_secs(1);
 
 /// Content to purge from every edge. Select the content with `ids`, with `all`, or with file filters such as `vault`
 /// and `prefix`. If you set several file filters, a file must match all of them. File filters purge every version of
@@ -177,7 +170,7 @@ pub(crate) async fn change(call: ApiCall, id: Id) -> Result<Json<Receipt>, Probl
 async fn receipt(call: ApiCall, id: Id) -> Result<Json<Receipt>, Problem> {
     let (caller, Wait { wait }) = call.admit_asking(Operation::GetReceipt).await?;
     let change_id = id.read()?;
-    let wait = patience(wait, call.services.limits.call_timeout);
+    let wait = capped_wait(wait, call.services.limits.call_timeout);
     let until = Instant::now() + wait;
     let now = admin::GetReceiptRequest { change_id: change_id.clone() };
     let now = receipts::get(&call.services.records, &call.services.nodes, &caller, now).await?;
@@ -201,12 +194,6 @@ async fn receipt(call: ApiCall, id: Id) -> Result<Json<Receipt>, Problem> {
         }
     }
     Ok(Json(receipt.into()))
-}
-
-/// How long to wait so that it is answered in time.
-pub(crate) fn patience(asked: Option<Span>, call_timeout: Span) -> Duration {
-    let most = call_timeout.duration().saturating_sub(ANSWER).min(WAIT);
-    asked.map_or(Duration::ZERO, Span::duration).min(most)
 }
 
 /// Get the cache status of a blob
@@ -239,19 +226,4 @@ async fn explained(call: ApiCall, id: Id) -> Result<admin::ExplainResponse, Prob
         admin::ExplainRequest { id },
     )
     .await?)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn whoever_waits_is_answered_before_the_call_takes_too_long() {
-        let of = |wait, call_timeout| patience(Some(Span::secs(wait)), Span::secs(call_timeout));
-        assert_eq!(of(2, 30), Duration::from_secs(2));
-        assert_eq!(of(60, 30), Duration::from_secs(25));
-        assert_eq!(of(60, 10), Duration::from_secs(9));
-        assert_eq!(of(60, 1), Duration::ZERO);
-        assert_eq!(patience(None, Span::secs(30)), Duration::ZERO);
-    }
 }

@@ -24,6 +24,7 @@ pub(crate) mod read;
 pub(crate) mod request;
 mod serve;
 mod stalls;
+pub(crate) mod wait;
 
 use std::sync::Arc;
 
@@ -53,7 +54,7 @@ use self::{
 use crate::{fleet, purge::hook_calls, tusky_proxy, uploads, uploads::tus, vaults};
 
 /// What can be asked for under [`HOME`], and how it is described.
-fn api() -> OpenApiRouter<Arc<Services>> {
+fn api_routes() -> OpenApiRouter<Arc<Services>> {
     OpenApiRouter::with_openapi(openapi::about())
         .routes(route!(purge, invalidate))
         .routes(route!(purge, forget))
@@ -180,7 +181,7 @@ fn upload_routes() -> MethodRouter<Arc<Services>> {
 
 /// Everything on the port.
 fn router(services: &Arc<Services>, cors: Cors, assets: Assets) -> Router {
-    let (api, described) = api().split_for_parts();
+    let (api, described) = api_routes().split_for_parts();
     let most = usize::try_from(services.limits.max_bodies.bytes()).unwrap_or(usize::MAX);
     let body_budget = BodyBudget::new(most, read::LARGE_BODY);
     let state = AppState { services: Arc::clone(services), body_budget, cors: Arc::new(cors) };
@@ -189,12 +190,12 @@ fn router(services: &Arc<Services>, cors: Cors, assets: Assets) -> Router {
     Router::new()
         .nest(HOME, api.layer(compression::layer()))
         .merge(docs::pages(assets.guides))
-        .merge(dashboard::pages(assets.dashboard))
+        .merge(dashboard::static_routes(assets.dashboard))
         .route("/hooks/{token}", post(erased!(hook_calls::call)))
         .route("/health", get(erased!(fleet::health)))
         .route("/tusky/{endpoint}/{*path}", any(erased!(tusky_proxy::proxy)))
-        .route("/preload", any(home))
-        .route("/cache/{id}", any(home))
+        .route("/preload", any(redirect_to_api_prefix))
+        .route("/cache/{id}", any(redirect_to_api_prefix))
         .route("/upload/file", post(erased!(uploads::create)))
         .route("/upload/vaults", post(erased!(vaults::create)))
         .method_not_allowed_fallback(|| async { Problem::Method })
@@ -203,7 +204,7 @@ fn router(services: &Arc<Services>, cors: Cors, assets: Assets) -> Router {
 }
 
 /// Short paths lead to their home, with the same method and body.
-async fn home(uri: Uri) -> Redirect {
+async fn redirect_to_api_prefix(uri: Uri) -> Redirect {
     Redirect::permanent(&format!("{HOME}{}", uri.path_and_query().map_or("", |it| it.as_str())))
 }
 

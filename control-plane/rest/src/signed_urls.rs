@@ -26,7 +26,7 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Json<Link>, Prob
     let caller = call.admit(Operation::CreateLink).await?;
     let params: NewLink = read::json(&call.head, body, read::BODY).await?;
     let Services { records, access, file_view: view, .. } = &*call.services;
-    let created = ops::create(records, access, view, &caller, params.request()?).await?;
+    let created = ops::create(records, access, view, &caller, params.into_request()?).await?;
     Ok(Json(created.into()))
 }
 
@@ -41,7 +41,7 @@ pub(crate) async fn secret(call: ApiCall, vault: Id) -> Result<Json<LinkSecret>,
     let caller = call.admit(Operation::GetLinkSecret).await?;
     let request = admin::GetLinkSecretRequest { vault: vault.read()? };
     let Services { records, access, .. } = &*call.services;
-    Ok(Json(ops::secret(records, access, &caller, request).await?.into()))
+    Ok(Json(ops::get_signing_secret(records, access, &caller, request).await?.into()))
 }
 
 /// Revoke a vault's signed URLs
@@ -56,8 +56,8 @@ pub(crate) async fn rotate(call: ApiCall, vault: Id, body: Body) -> Result<Respo
     let caller = call.admit(Operation::RotateLinkKey).await?;
     let vault = vault.read()?;
     let params: LinkRotation = read::json_or_nothing(&call.head, body).await?;
-    let request = params.request(vault)?;
-    let rotated = ops::rotate(&call.services.records, &caller, request).await?;
+    let request = params.into_request(vault)?;
+    let rotated = ops::rotate_signing_key(&call.services.records, &caller, request).await?;
     let receipt = rotated.change.as_ref().map(|change| format!("{HOME}/changes/{}", change.id));
     let location = receipt.map(|receipt| [(LOCATION, receipt)]);
     Ok((StatusCode::ACCEPTED, location, Json(RotatedLinks::from(rotated))).into_response())

@@ -21,13 +21,13 @@ use wcdn_core::{
     tusky_proxy,
 };
 use wcdn_daemon::api_key;
-use wcdn_store::audit::model::{AuditAction, AuditDraft, Class, Outcome};
+use wcdn_store::audit::model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome};
 use wcdn_walrus::{HttpClient, Payload, Pieces};
 
 use crate::server::{error::Problem, paths::TUSKY_PREFIX, read, request::ApiCall};
 
 /// The header in which Tusky clients send their API key.
-const API_KEY: &str = "api-key";
+const API_KEY_HEADER: &str = "api-key";
 
 /// Timeout for the response, counted from the end of the request body.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -69,7 +69,9 @@ pub(crate) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Pro
             Body::from(buffered.map_err(|_| Problem::Overdue)??)
         }
     };
-    let response = send(tusky.http(), request, body, call.services.intake.stall_timeout()).await?;
+    let response =
+        send_upstream(tusky.http_client(), request, body, call.services.intake.stall_timeout())
+            .await?;
     let (head, body) = response.into_parts();
     if !is_read_only {
         audit_write(&call, &caller, name, head.status);
@@ -87,21 +89,22 @@ pub(crate) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Pro
 
 /// Moves the API key from Tusky's header to WCDN's.
 fn move_api_key_header(headers: &mut HeaderMap) {
-    if let Some(key) = headers.remove(API_KEY) {
+    if let Some(key) = headers.remove(API_KEY_HEADER) {
         headers.entry(HeaderName::from_static(api_key::HEADER)).or_insert(key);
     }
 }
 
 /// Records a write in the audit log, because Tusky sees only the operator's account.
 fn audit_write(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
-    let draft = AuditDraft::done(Class::Operation, AuditAction::TUSKY_WRITE, caller.author());
-    let outcome = if status.is_success() { Outcome::Done } else { Outcome::Failed };
+    let draft =
+        AuditDraft::done(AuditCategory::Operation, AuditAction::TUSKY_WRITE, caller.author());
+    let outcome = if status.is_success() { AuditOutcome::Done } else { AuditOutcome::Failed };
     let draft = AuditDraft { outcome, target: endpoint.to_owned(), ..draft };
     call.services.records.audit.note_often(draft, Instant::now());
 }
 
 /// Sends a request and streams its body, whose length is known. `chunk_timeout` applies to each chunk.
-async fn send(
+async fn send_upstream(
     http: &HttpClient,
     request: Request<()>,
     body: Body,

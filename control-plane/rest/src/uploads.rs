@@ -23,13 +23,10 @@ use wcdn_json::{files::File, time};
 use wcdn_proto::{Scope, Span, pb::admin::v1 as admin};
 
 use self::{
-    multipart::{Form, FormPart},
+    multipart::{FormPart, MultipartReader},
     response::UploadedFiles,
 };
-use crate::{
-    purge::patience,
-    server::{error::Problem, id::Id, request::ApiCall},
-};
+use crate::server::{error::Problem, id::Id, request::ApiCall, wait::capped_wait};
 
 /// A multipart form with the files to upload. Send the `vault`, `tag` and `epochs` fields before the first `file`
 /// field.
@@ -89,25 +86,26 @@ pub(crate) struct Upload {
     responses((status = 201, body = UploadedFiles)))]
 pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Problem> {
     let (caller, UploadWait { wait }) = call.admit_asking(Operation::UploadFile).await?;
-    let form = Form::new(&call.head.headers, body, call.services.intake.stall_timeout())?;
+    let form =
+        MultipartReader::new(&call.head.headers, body, call.services.intake.stall_timeout())?;
     let (services, uploader) = (Arc::clone(&call.services), caller.clone());
     let work = async move { receive_form(&services, &uploader, form).await };
     let files = call.services.intake.run_detached(work).await?;
     let Services { records, nodes, file_view: view, limits, lifecycle, .. } = &*call.services;
-    let wait = patience(wait, limits.call_timeout);
+    let wait = capped_wait(wait, limits.call_timeout);
     if !wait.is_zero() {
         let served = Box::pin(ops::until_served(records, nodes, view, &caller, &files));
         // The files are stored, so a timeout, a shutdown or a store error only ends the wait.
         drop(lifecycle.end_streams.run_until_cancelled(timeout(wait, served)).await);
     }
     let files = files.into_stream(records.clone(), Arc::clone(view), caller, !wait.is_zero());
-    response::created(files).await
+    response::created_response(files).await
 }
 
 async fn receive_form(
     services: &Services,
     caller: &Caller,
-    mut form: Form,
+    mut form: MultipartReader,
 ) -> Result<AcceptedFiles, Refusal> {
     let Services { records, intake, file_view: view, .. } = services;
     let (mut fields, mut files) = (admin::UploadHead::default(), AcceptedFiles::default());
@@ -119,7 +117,7 @@ async fn receive_form(
             let name = file_name.ok_or_else(|| Refusal::invalid("file", "has no file name"))?;
             let fields = admin::UploadHead { name, media_type, ..fields.clone() };
             let head = ops::read_head(records, caller, fields).await?;
-            let bytes = pin!(form.bytes());
+            let bytes = pin!(form.stream_part());
             let file = ops::ingest(records, intake, &head, bytes).await?;
             files.push(view, caller, &file);
             continue;
@@ -130,7 +128,7 @@ async fn receive_form(
                 "was sent after a file; send all other fields before the first file",
             ));
         }
-        let text = form.text(&name).await?;
+        let text = form.read_part_text(&name).await?;
         match name.as_str() {
             "vault" if !fields.vault.is_empty() => {
                 return Err(Refusal::invalid(
@@ -141,7 +139,7 @@ async fn receive_form(
             "vault" => fields.vault = text,
             "tag" => {
                 fields.tags.push(text);
-                parse::tag_count(fields.tags.len(), 0)?;
+                parse::check_tag_count(fields.tags.len(), 0)?;
             }
             "epochs" => {
                 let invalid = |_| Refusal::invalid("epochs", "must be a whole number");
@@ -166,7 +164,7 @@ async fn receive_form(
 pub(crate) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Problem> {
     let caller = call.admit(Operation::GetUpload).await?;
     let Services { records, intake, file_view: view, .. } = &*call.services;
-    let upload = ops::find(records, intake, &caller, &upload.read()?).await?;
+    let upload = ops::get_upload(records, intake, &caller, &upload.read()?).await?;
     let file = match &upload.version {
         None => None,
         Some(result) => match files::ops::find(records, &caller, result.file.as_str()).await {

@@ -24,7 +24,7 @@ use wcdn_json::{
     vaults::{ChangedVault, EmptyVaultResult, NewVault, Vault, VaultPatch},
 };
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::revision::Replaces;
+use wcdn_store::revision::RevisionPrecondition;
 
 use crate::server::{
     error::Problem, etags, id::Id, paths::HOME, read, read::list_query, request::ApiCall,
@@ -87,7 +87,9 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
     responses((status = 200, body = Vault, headers(("etag" = String)))))]
 pub(crate) async fn get(call: ApiCall, vault: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetVault).await?;
-    Ok(vault_response(load_if_match(&call, &caller, vault.read()?, &Replaces::Any).await?))
+    Ok(vault_response(
+        load_if_match(&call, &caller, vault.read()?, &RevisionPrecondition::Any).await?,
+    ))
 }
 
 /// Update a vault
@@ -126,10 +128,10 @@ async fn apply_patch(
     caller: &Caller,
     vault: &str,
     patch: VaultPatch,
-    if_match: &Replaces,
+    if_match: &RevisionPrecondition,
 ) -> Result<admin::UpdateVaultResponse, Problem> {
     let before = load_if_match(call, caller, vault.to_owned(), if_match).await?;
-    let request = patch.request(before.id, before.revision);
+    let request = patch.into_request(before.id, before.revision);
     let Services { records, tusky, .. } = &*call.services;
     Ok(ops::update_with_backend(records, tusky, caller, request).await?)
 }
@@ -173,7 +175,7 @@ pub(crate) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
 pub(crate) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::EmptyVault).await?;
     let request = admin::EmptyVaultRequest { vault: vault.read()? };
-    let response = ops::empty(&call.services.records, &caller, request).await?;
+    let response = ops::empty_vault_contents(&call.services.records, &caller, request).await?;
     Ok(deletion_response(response.files, response.changes))
 }
 
@@ -182,13 +184,13 @@ async fn load_if_match(
     call: &ApiCall,
     caller: &Caller,
     vault: String,
-    if_match: &Replaces,
+    if_match: &RevisionPrecondition,
 ) -> Result<admin::Vault, Problem> {
     let request = admin::GetVaultRequest { vault };
     let response = ops::get(&call.services.records, caller, request).await?;
     let vault = response.vault.unwrap_or_default();
     let revision = vault.revision;
-    match if_match.admits(revision) {
+    match if_match.allows_revision(revision) {
         true => Ok(vault),
         false => Err(Refusal::VaultChanged { revision }.into()),
     }

@@ -75,7 +75,7 @@ pub(crate) async fn update(
     let webhook = webhook.read()?;
     let patch: WebhookPatch = read::json(&call.head, body, read::BODY).await?;
     let Services { records, webhook_sender: sending, .. } = &*call.services;
-    let changed = ops::update(records, sending, &caller, patch.request(webhook)).await?;
+    let changed = ops::update(records, sending, &caller, patch.into_request(webhook)).await?;
     Ok(Json(changed.webhook.unwrap_or_default().into()))
 }
 
@@ -108,8 +108,8 @@ pub(crate) async fn rotate(
     let webhook = webhook.read()?;
     let params: SecretRotation = read::json_or_nothing(&call.head, body).await?;
     let Services { records, webhook_sender: sending, .. } = &*call.services;
-    let request = params.request(webhook)?;
-    Ok(Json(ops::rotate(records, sending, &caller, request).await?.into()))
+    let request = params.into_request(webhook)?;
+    Ok(Json(ops::rotate_secret(records, sending, &caller, request).await?.into()))
 }
 
 /// Test a webhook
@@ -122,7 +122,7 @@ pub(crate) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, P
     let caller = call.admit(Operation::TestWebhook).await?;
     let request = admin::TestWebhookRequest { webhook: webhook.read()? };
     let Services { records, webhook_sender: sending, .. } = &*call.services;
-    let response = ops::test(records, sending, &caller, request).await?;
+    let response = ops::send_test(records, sending, &caller, request).await?;
     Ok(Json(response.delivery.unwrap_or_default().into()))
 }
 

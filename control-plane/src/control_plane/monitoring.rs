@@ -6,7 +6,7 @@ use prometheus_client::registry::Registry;
 use wcdn_config::Config;
 use wcdn_core::{
     alerts,
-    alerts::{Alerting, Sources},
+    alerts::{Alerting, MetricSources},
     analytics::LiveTrafficStats,
     fleet::{Nodes, healing, healing::Cordons},
     jobs::Jobs,
@@ -51,7 +51,7 @@ pub(super) async fn start(
     };
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
     healing::start(&config.healing, healing_deps, sub_registry, jobs);
-    let sources = Sources {
+    let sources = MetricSources {
         store: records.store.clone(),
         nodes: Arc::clone(nodes),
         cordons: cordons.clone(),

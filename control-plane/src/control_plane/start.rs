@@ -16,9 +16,9 @@ use wcdn_core::{
     analytics,
     analytics::LiveTrafficStats,
     audit::AuditLog,
-    auth::{Access, Keyring, MAX_KEYS},
-    background::Background,
-    committee::Committees,
+    auth::{AccessControl, Keyring, MAX_KEYS},
+    background::BackgroundTasks,
+    committee::CommitteeTracker,
     doctor::Doctor,
     files::ops::FileView,
     fleet::{
@@ -34,7 +34,7 @@ use wcdn_core::{
     limits::{Limiter, connections::ConnectionLimits},
     log::{Log, LogLimits, OnCommit},
     metrics::Metrics,
-    ops::streams::Streams,
+    ops::streams::StreamFactory,
     origins::Monitor,
     publishing,
     publishing::{Publishing, TuskyEndpoints},
@@ -91,8 +91,8 @@ pub enum StartError {
 }
 
 /// Maximum age and number of changes whose unsettled receipts are reopened after a restart.
-const MAX_REOPEN_AGE_MS: u64 = 10 * 60 * 1_000;
-const MAX_REOPENED: u32 = 16_384;
+const MAX_REOPENED_RECEIPT_AGE_MS: u64 = 10 * 60 * 1_000;
+const MAX_REOPENED_RECEIPTS: u32 = 16_384;
 
 /// Interval between checks of the certificate files for changes.
 const CERTIFICATE_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
@@ -125,13 +125,13 @@ async fn start_components(
 ) -> Result<ControlPlane, StartError> {
     config.check().map_err(StartError::Config)?;
     let secrets = Secrets::open(&config).map_err(StartError::Config)?;
-    let addresses = Addresses::of(&listeners)?;
+    let addresses = Addresses::from_listeners(&listeners)?;
     let location = Location::of(&config.store)?;
     let lock = location.lock().await?;
     let store = open_with_retry(&location, &shutdown).await?;
     let open_spool = Box::pin(Spool::open(&config.uploads, &location, &store));
     let spool = open_spool.await.map_err(system_error("the spool"))?;
-    let first_key = bootstrap::ensure_exists(&store, &secrets).await?;
+    let first_key = bootstrap::ensure_api_key_exists(&store, &secrets).await?;
     let (metrics, mut registry) = Metrics::new();
     let (background, writer_tasks) = (TaskTracker::new(), TaskTracker::new());
     let close = CancellationToken::new();
@@ -156,13 +156,13 @@ async fn start_components(
         store.clone(),
         Arc::clone(&secrets.signing),
         LogLimits { max_waiting: config.log.max_waiting, most: max_counts },
-        on_commit(&tracker, gossip.clone()),
+        commit_callback(&tracker, gossip.clone()),
         Arc::clone(&metrics),
         close.clone(),
         &writer_tasks,
     )
     .await?;
-    bootstrap::revoke_removed(&store, &log, secrets.fixed_keys.as_deref()).await?;
+    bootstrap::revoke_removed_fixed_keys(&store, &log, secrets.fixed_keys.as_deref()).await?;
 
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
     let jobs =
@@ -171,14 +171,14 @@ async fn start_components(
     jobs.spawn(store.clone().build_indexes());
     let health = Monitor::start(&config, store.clone(), log.clone(), sub_registry, &jobs);
     let sub_registry = registry.sub_registry_with_prefix("wcdn_control");
-    let committees = Committees::start(&config, secrets.full_node, sub_registry, &jobs);
+    let committees = CommitteeTracker::start(&config, secrets.full_node, sub_registry, &jobs);
 
     let limiter = Limiter::new(&config.limits, &secrets.limits);
     let limiter = Arc::new(limiter.map_err(|cause| StartError::Limits { cause })?);
     limiter.register(registry.sub_registry_with_prefix("wcdn_control"));
     let (task_limiter, stop_limiter) = (Arc::clone(&limiter), stop_background.clone());
     background.spawn(async move { task_limiter.keep_connected(stop_limiter).await });
-    let access = Access {
+    let access = AccessControl {
         keyring: Keyring::new(store.pepper().await?),
         limiter,
         proxies: Proxies::new(&config.proxy),
@@ -192,7 +192,7 @@ async fn start_components(
     let audit = AuditLog::new(store.clone(), Arc::clone(&metrics), secrets.signing, instance);
     let records = Records { store, log, audit: Arc::new(audit) };
     let (access, lifecycle) = (Arc::new(access), Lifecycle::new(shutdown.clone()));
-    let streams = Streams::new(
+    let streams = StreamFactory::new(
         records.clone(),
         Arc::clone(&access),
         Arc::clone(&metrics),
@@ -294,7 +294,8 @@ async fn start_components(
         _claim: lock,
     };
     cancel_guard.disarm();
-    let sockets = Sockets { grpc: listeners.grpc, http: listeners.http, admin: listeners.admin };
+    let sockets =
+        ClientListeners { grpc: listeners.grpc, http: listeners.http, admin: listeners.admin };
     plane.serve(&config, sockets, secrets.tls, registry, &jobs, shutdown);
     Ok(plane)
 }
@@ -305,7 +306,7 @@ fn system_error(what: &'static str) -> impl Fn(io::Error) -> StartError {
 }
 
 impl Addresses {
-    fn of(listeners: &Listeners) -> Result<Self, StartError> {
+    fn from_listeners(listeners: &Listeners) -> Result<Self, StartError> {
         let gossip = listeners.gossip.as_ref().map(UdpSocket::local_addr).transpose();
         Ok(Self {
             grpc: listeners.grpc.local_addr().map_err(system_error("the gRPC port"))?,
@@ -321,7 +322,10 @@ async fn restore_tracker(config: &Config, store: &Store) -> Result<Tracker, Stor
     let now = Instant::now();
     let (head, now_ms) = store.head_and_time().await?;
     let mut tracker = Tracker::new(Windows::of(&config.receipts), head, store.nodes().await?, now);
-    for change in store.unsettled(now_ms.saturating_sub(MAX_REOPEN_AGE_MS), MAX_REOPENED).await? {
+    for change in store
+        .unsettled(now_ms.saturating_sub(MAX_REOPENED_RECEIPT_AGE_MS), MAX_REOPENED_RECEIPTS)
+        .await?
+    {
         let age = Duration::from_millis(now_ms.saturating_sub(change.committed_at_ms));
         let since = now.checked_sub(age).unwrap_or(now);
         tracker.committed([change], head, since, now);
@@ -330,7 +334,7 @@ async fn restore_tracker(config: &Config, store: &Store) -> Result<Tracker, Stor
 }
 
 /// Builds the callback that notifies the tracker and gossip of a commit before the caller gets its response.
-fn on_commit(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossip>) -> OnCommit {
+fn commit_callback(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossip>) -> OnCommit {
     let tracker = Arc::clone(tracker);
     Box::new(move |commit| {
         // Open the receipts before the frames are sent, so that confirmations find them.
@@ -346,7 +350,7 @@ fn on_commit(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossip>) -> OnCommit 
 }
 
 /// The TCP listeners that clients connect to.
-struct Sockets {
+struct ClientListeners {
     grpc: TcpListener,
     http: TcpListener,
     admin: TcpListener,
@@ -356,7 +360,7 @@ impl ControlPlane {
     fn serve(
         &self,
         config: &Config,
-        sockets: Sockets,
+        sockets: ClientListeners,
         tls: Option<ServerTls>,
         registry: Registry,
         jobs: &Jobs,
@@ -365,7 +369,7 @@ impl ControlPlane {
         let health = self.health.clone();
         let admin_pages = admin::Admin::new(registry, health.clone());
         self.background.spawn(admin::serve(sockets.admin, admin_pages, self.close.clone()));
-        self.run_background(config, jobs);
+        self.spawn_background_tasks(config, jobs);
         if let Some(ServerTls { certificates, .. }) = tls.clone() {
             self.background
                 .spawn(certificates.keep_fresh(CERTIFICATE_RELOAD_INTERVAL, self.close.clone()));
@@ -409,25 +413,25 @@ impl ControlPlane {
         );
     }
 
-    fn run_background(&self, config: &Config, jobs: &Jobs) {
+    fn spawn_background_tasks(&self, config: &Config, jobs: &Jobs) {
         let Services { records, access, nodes, metrics, .. } = &*self.services;
         if let Some(gossip) = &nodes.gossip {
             let follow_task = gossip.follow(Arc::clone(&nodes.tracker));
             self.background.spawn(self.rest.clone().run_until_cancelled_owned(follow_task));
         }
-        let background = Background {
+        let background = BackgroundTasks {
             records: records.clone(),
             access: Arc::clone(access),
             nodes: Arc::clone(nodes),
             metrics: Arc::clone(metrics),
         };
         let (sweeper, stop_background) = (background.clone(), self.rest.clone());
-        self.background.spawn(async move { sweeper.sweep(stop_background).await });
+        self.background.spawn(async move { sweeper.sweep_loop(stop_background).await });
         let (log, audit) = (config.log.clone(), config.audit.clone());
         analytics::start(jobs, records.store.clone(), Arc::clone(metrics), &config.analytics);
         jobs.run_as_singleton("prune", move |fence| {
             let (background, log, audit) = (background.clone(), log.clone(), audit.clone());
-            async move { background.prune(log, audit, fence).await }
+            async move { background.prune_loop(log, audit, fence).await }
         });
     }
 }

@@ -10,12 +10,12 @@ use prost::Message as _;
 use serde_json::json;
 use wcdn_proto::pb::admin::v1 as admin;
 
-pub use self::channels::Channel;
+pub use self::channels::StoredAlertChannel;
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
     now_ms, number, sql,
@@ -38,7 +38,7 @@ from_row! {
 }
 
 impl AlertRow {
-    fn alert(self) -> Result<admin::Alert, StoreError> {
+    fn into_alert(self) -> Result<admin::Alert, StoreError> {
         let damaged = |_| StoreError::Damaged { what: "alert" };
         Ok(admin::Alert {
             ended_at_ms: number(self.ended_at_ms),
@@ -108,7 +108,7 @@ impl Store {
 
     /// Deletes a stored rule. Returns false if there is none.
     pub async fn remove_alert_rule(&self, name: &str, author: &Author) -> Result<bool, StoreError> {
-        self.remove(
+        self.delete_with_audit(
             "DELETE FROM alert_rules WHERE name = $1",
             AuditAction::ALERT_RULE_DELETE,
             name,
@@ -118,7 +118,7 @@ impl Store {
     }
 
     /// Lists alerts with IDs below `before`, newest first. Includes resolved alerts only if `include_resolved` is set.
-    pub async fn alerts(
+    pub async fn query_alerts(
         &self,
         include_resolved: bool,
         before: &str,
@@ -133,11 +133,11 @@ impl Store {
         .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(AlertRow::alert).collect()
+        rows.into_iter().map(AlertRow::into_alert).collect()
     }
 
     /// Lists active silences in order of expiry.
-    pub async fn silences(&self) -> Result<Vec<admin::Silence>, StoreError> {
+    pub async fn list_active_silences(&self) -> Result<Vec<admin::Silence>, StoreError> {
         let rows: Vec<SilenceRow> = sqlx::query_as(
             "SELECT id, rule, subject, until_ms, reason, created_by FROM alert_silences \
              WHERE until_ms > $1 ORDER BY until_ms, id",
@@ -187,7 +187,7 @@ impl Store {
 
     /// Deletes a silence. Returns false if the ID is unknown.
     pub async fn remove_silence(&self, id: &str, author: &Author) -> Result<bool, StoreError> {
-        self.remove(
+        self.delete_with_audit(
             "DELETE FROM alert_silences WHERE id = $1",
             AuditAction::SILENCE_DELETE,
             id,
@@ -196,7 +196,7 @@ impl Store {
         .await
     }
 
-    async fn remove(
+    async fn delete_with_audit(
         &self,
         statement: &'static str,
         action: AuditAction,
@@ -221,7 +221,7 @@ async fn append_audit(
     detail: serde_json::Value,
     author: &Author,
 ) -> Result<(), StoreError> {
-    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
     audit::append(tx, &[AuditDraft { target: target.to_owned(), detail, ..draft }]).await
 }
 

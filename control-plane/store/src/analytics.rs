@@ -37,12 +37,12 @@ pub mod viewers;
 
 pub(crate) use self::activity::{record_api_calls, record_cost, record_purchase, record_upload};
 pub use self::{
-    buckets::{Step, Subject},
+    buckets::{BucketSize, TrafficDimension},
     days::retention_ms,
-    ingest::{NodeTrafficReport, Record},
-    owners::Attribution,
+    ingest::{IntervalTraffic, NodeTrafficReport},
+    owners::ContentAttribution,
     rows::{TrafficFilter, TrafficRow, sum_by_time},
-    tally::{Sample, Tally},
+    tally::{BucketCounters, SampledCount},
     top_lists::ContentTraffic,
     viewers::is_sketch,
 };

@@ -17,11 +17,11 @@ use sqlx::AnyConnection;
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
-use self::model::{File, FileId, FileName, StoredState, Version};
+use self::model::{BlobStorageStatus, File, FileId, FileName, Version};
 pub use self::{
     add::AddedVersion,
     change::FileChange,
-    list::{Entry, FileQuery, ListPosition},
+    list::{FileQuery, FolderEntry, ListPosition},
 };
 use crate::{Store, StoreError, Tx, db::row::from_row, number, publishing::blob_key::BlobKey, sql};
 
@@ -110,26 +110,26 @@ macro_rules! select {
 }
 use select;
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "file" };
+const CORRUPT_FILE_ERROR: StoreError = StoreError::Damaged { what: "file" };
 
 impl Row {
-    fn version(&self) -> Result<Version, StoreError> {
+    fn to_version(&self) -> Result<Version, StoreError> {
         let state = i32::try_from(self.state).ok().and_then(|it| VersionState::try_from(it).ok());
         let content = match self.content.is_empty() {
             true => None,
-            false => Some(ContentId::try_from(&self.content[..]).map_err(|_| DAMAGED)?),
+            false => Some(ContentId::try_from(&self.content[..]).map_err(|_| CORRUPT_FILE_ERROR)?),
         };
         Ok(Version {
-            number: u32::try_from(self.number).map_err(|_| DAMAGED)?,
-            blob: blob(&self.blob)?,
+            number: u32::try_from(self.number).map_err(|_| CORRUPT_FILE_ERROR)?,
+            blob: parse_blob_id(&self.blob)?,
             size: number(self.length),
             digest: self.digest[..].try_into().ok(),
-            cid: cid(&self.cid)?,
-            media_type: media_type::served(&self.media_type, &self.name, self.encrypted != 0),
+            cid: parse_cid(&self.cid)?,
+            media_type: media_type::served_type(&self.media_type, &self.name, self.encrypted != 0),
             created_at_ms: number(self.version_at_ms),
             created_by: self.version_by.clone(),
-            stored: StoredState {
-                state: state.ok_or(DAMAGED)?,
+            stored: BlobStorageStatus {
+                state: state.ok_or(CORRUPT_FILE_ERROR)?,
                 content,
                 problem: self.problem.clone(),
                 next_try_at_ms: number(self.next_try_at_ms),
@@ -143,20 +143,20 @@ impl Row {
         })
     }
 
-    fn file(self) -> Result<File, StoreError> {
+    fn into_file(self) -> Result<File, StoreError> {
         let name = std::str::from_utf8(&self.name).ok().and_then(|it| FileName::parse(it).ok());
         let metadata: BTreeMap<String, String> =
-            serde_json::from_str(&self.metadata).map_err(|_| DAMAGED)?;
-        let current = self.version()?;
+            serde_json::from_str(&self.metadata).map_err(|_| CORRUPT_FILE_ERROR)?;
+        let current = self.to_version()?;
         Ok(File {
-            id: self.id.parse().map_err(|()| DAMAGED)?,
-            vault: self.vault.parse().map_err(|()| DAMAGED)?,
+            id: self.id.parse().map_err(|()| CORRUPT_FILE_ERROR)?,
+            vault: self.vault.parse().map_err(|()| CORRUPT_FILE_ERROR)?,
             vault_name: self.vault_name,
-            name: name.ok_or(DAMAGED)?,
+            name: name.ok_or(CORRUPT_FILE_ERROR)?,
             tags: tags::decode(&self.tags),
             metadata,
             current,
-            versions: u32::try_from(self.latest).map_err(|_| DAMAGED)?,
+            versions: u32::try_from(self.latest).map_err(|_| CORRUPT_FILE_ERROR)?,
             created_at_ms: number(self.created_at_ms),
             changed_at_ms: number(self.changed_at_ms),
             trashed_at_ms: number(self.trashed_at_ms),
@@ -165,39 +165,42 @@ impl Row {
     }
 }
 
-fn blob(bytes: &[u8]) -> Result<BlobId, StoreError> {
-    BlobKey::parse(bytes).map(BlobKey::blob).ok_or(DAMAGED)
+fn parse_blob_id(bytes: &[u8]) -> Result<BlobId, StoreError> {
+    BlobKey::parse(bytes).map(BlobKey::blob).ok_or(CORRUPT_FILE_ERROR)
 }
 
 /// Parses a stored IPFS CID, which is empty if unknown.
-fn cid(text: &str) -> Result<Option<Cid>, StoreError> {
+fn parse_cid(text: &str) -> Result<Option<Cid>, StoreError> {
     let cid = (!text.is_empty()).then(|| text.parse::<Cid>());
-    cid.transpose().map_err(|_| DAMAGED)
+    cid.transpose().map_err(|_| CORRUPT_FILE_ERROR)
 }
 
-async fn by_id(connection: &mut AnyConnection, id: &str) -> Result<Option<File>, StoreError> {
+async fn find_file_by_id(
+    connection: &mut AnyConnection,
+    id: &str,
+) -> Result<Option<File>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!(
         "AND r.number = f.current JOIN blobs b ON b.id = r.blob WHERE f.id = $1"
     ))
     .bind(id)
     .fetch_optional(connection)
     .await?;
-    row.map(Row::file).transpose()
+    row.map(Row::into_file).transpose()
 }
 
 /// Loads a file that must exist, within a transaction.
 async fn load_existing(tx: &mut Tx, id: &FileId) -> Result<File, StoreError> {
-    by_id(&mut *tx, id.as_str()).await?.ok_or(DAMAGED)
+    find_file_by_id(&mut *tx, id.as_str()).await?.ok_or(CORRUPT_FILE_ERROR)
 }
 
 impl Store {
     /// Looks up a file by ID, including in the trash.
     pub async fn file(&self, id: &FileId) -> Result<Option<File>, StoreError> {
-        by_id(&mut *self.readers.acquire().await?, id.as_str()).await
+        find_file_by_id(&mut *self.readers.acquire().await?, id.as_str()).await
     }
 
     /// Looks up a file by name in the vault with this ID or name. Ignores the trash.
-    pub async fn file_named(
+    pub async fn find_file_by_name(
         &self,
         vault: &str,
         name: &FileName,
@@ -212,7 +215,7 @@ impl Store {
         .bind(name.as_str().as_bytes())
         .fetch_optional(&self.readers)
         .await?;
-        row.map(Row::file).transpose()
+        row.map(Row::into_file).transpose()
     }
 
     /// Returns the distinct stored media types of a file's versions.
@@ -222,7 +225,7 @@ impl Store {
     }
 
     /// Lists a file's versions below the number `before`, newest first. 0 starts at the latest.
-    pub async fn versions(
+    pub async fn list_file_versions(
         &self,
         file: &FileId,
         before: u32,
@@ -240,12 +243,12 @@ impl Store {
         .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
-        rows.iter().map(Row::version).collect()
+        rows.iter().map(Row::to_version).collect()
     }
 }
 
 /// Increments a file's revision and updates its modification time.
-async fn touch(tx: &mut Tx, file: &FileId, now_ms: u64) -> Result<(), StoreError> {
+async fn bump_revision(tx: &mut Tx, file: &FileId, now_ms: u64) -> Result<(), StoreError> {
     sqlx::query("UPDATE files SET revision = revision + 1, changed_at_ms = $1 WHERE id = $2")
         .bind(sql(now_ms))
         .bind(file.as_str())

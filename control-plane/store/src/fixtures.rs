@@ -7,11 +7,11 @@ use wcdn_proto::{latency, pb::admin::v1 as admin};
 use wcdn_store::{
     Store,
     analytics::{
-        ContentTraffic, NodeTrafficReport, Record, Sample, Tally,
-        viewers::{REGISTERS, encode},
+        BucketCounters, ContentTraffic, IntervalTraffic, NodeTrafficReport, SampledCount,
+        viewers::{SKETCH_REGISTERS, encode_sketch},
     },
     jobs::Fence,
-    uploads::{CreateUploadOutcome, Kind, Upload, UploadLease},
+    uploads::{CreateUploadOutcome, Upload, UploadConcatRole, UploadLease},
     vaults::model::VaultId,
 };
 
@@ -61,7 +61,7 @@ pub(crate) fn upload(id: &str) -> Upload {
         metadata: "filename YQ==".to_owned(),
         length: None,
         received: 0,
-        kind: Kind::Concatenated(vec!["x".to_owned(), "y".to_owned()]),
+        kind: UploadConcatRole::Concatenated(vec!["x".to_owned(), "y".to_owned()]),
         spool: format!("place-{id}"),
         expires_at_ms: 7,
         version: None,
@@ -76,13 +76,13 @@ pub(crate) async fn begin(store: &Store, upload: &Upload) -> UploadLease {
     }
 }
 
-pub(crate) fn told(node: &str, series: u64, records: Vec<Record>) -> NodeTrafficReport {
+pub(crate) fn told(node: &str, series: u64, records: Vec<IntervalTraffic>) -> NodeTrafficReport {
     let (node, region) = (node.parse().unwrap(), "eu".parse().unwrap());
     NodeTrafficReport { node, region, series, records }
 }
 
 /// So many requests for contents, of each 10 bytes, which took as many microseconds.
-pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record {
+pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> IntervalTraffic {
     let requests = contents.iter().map(|(_, requests)| requests).sum();
     let taken = |(n, requests): &(u8, u64)| ContentTraffic {
         content: vec![*n; 32],
@@ -90,19 +90,19 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Record 
         bytes: 10 * requests,
         vault: String::new(),
     };
-    let tally = Tally {
+    let tally = BucketCounters {
         requests,
         bytes: 10 * requests,
         latency_classes: vec![u32::try_from(latency::class(requests)).unwrap()],
         latency_counts: vec![requests],
         viewers: sketch(0..number),
-        samples: vec![Sample { kind: 5, name: "DE".to_owned(), requests }],
-        ..Tally::default()
+        samples: vec![SampledCount { kind: 5, name: "DE".to_owned(), requests }],
+        ..BucketCounters::default()
     };
     let contents = contents.iter().map(taken).collect();
     let until_ms = at_ms + 60_000;
     let (names, keys) = (Vec::new(), Vec::new());
-    Record {
+    IntervalTraffic {
         number,
         at_ms,
         until_ms,
@@ -121,7 +121,7 @@ pub(crate) async fn turn(store: &Store) -> Fence {
 
 /// Builds a sketch of these networks, as a node does.
 pub(crate) fn sketch(networks: impl IntoIterator<Item = u64>) -> Vec<u8> {
-    let mut registers = [0; REGISTERS];
+    let mut registers = [0; SKETCH_REGISTERS];
     for network in networks {
         let hash = blake3::hash(&network.to_le_bytes());
         let hash = u64::from_le_bytes(hash.as_bytes()[..8].try_into().unwrap());
@@ -129,5 +129,5 @@ pub(crate) fn sketch(networks: impl IntoIterator<Item = u64>) -> Vec<u8> {
         let register = &mut registers[usize::try_from(hash >> 52).unwrap()];
         *register = rank.max(*register);
     }
-    encode(&registers)
+    encode_sketch(&registers)
 }

@@ -14,7 +14,7 @@ use crate::{
     ROWS, Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::{row::from_row, statement::Statement},
     number, sql,
@@ -128,7 +128,7 @@ impl Store {
     pub async fn forget_node(&self, who: &NodeRegistration, by: &Author) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         depart(&mut tx, who, Departure::Forgotten).await?;
-        let done = AuditDraft::done(Class::Operation, AuditAction::NODE_FORGET, by.clone());
+        let done = AuditDraft::done(AuditCategory::Operation, AuditAction::NODE_FORGET, by.clone());
         let detail = json!({"region": who.region.as_str()});
         audit::append(&mut tx, &[AuditDraft { target: who.node.to_string(), detail, ..done }])
             .await?;

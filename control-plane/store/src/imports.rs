@@ -9,23 +9,23 @@ use serde_json::json;
 use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 
-use self::model::{Counts, Import, ImportId};
-pub(crate) use self::{link::link, plan::record_imported};
+use self::model::{Import, ImportCounts, ImportId};
+pub(crate) use self::{link::mark_linked_blob_certified, plan::record_imported};
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
     jobs::Fence,
     now_ms, number, sql,
 };
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "import" };
+const CORRUPT_IMPORT_ERROR: StoreError = StoreError::Damaged { what: "import" };
 
 /// Maximum number of imports in a list. Each account has one, apart from old ones that are being pruned.
-const MAX_LISTED: i64 = 1_000;
+const MAX_LISTED_IMPORTS: i64 = 1_000;
 
 /// Number of file rows deleted per transaction. Other writers wait during it.
 const PRUNE_BATCH_SIZE: i64 = 1_000;
@@ -57,7 +57,7 @@ macro_rules! select {
 
 impl Row {
     /// Converts the row and loads the import's progress counts.
-    async fn import(self, connection: &mut AnyConnection) -> Result<Import, StoreError> {
+    async fn into_import(self, connection: &mut AnyConnection) -> Result<Import, StoreError> {
         let rows: Vec<(i64, i64, i64)> = sqlx::query_as(
             "SELECT outcome, COUNT(*), CAST(SUM(bytes) AS BIGINT) FROM import_files \
              WHERE import = $1 GROUP BY outcome",
@@ -65,17 +65,17 @@ impl Row {
         .bind(&self.id)
         .fetch_all(connection)
         .await?;
-        let mut counts = Counts::default();
+        let mut counts = ImportCounts::default();
         for (outcome, files, bytes) in rows {
             counts.add(plan::decode_outcome(outcome)?, number(files), number(bytes));
         }
         let state = i32::try_from(self.state).ok().and_then(|it| ImportState::try_from(it).ok());
         Ok(Import {
-            id: self.id.parse().map_err(|()| DAMAGED)?,
+            id: self.id.parse().map_err(|()| CORRUPT_IMPORT_ERROR)?,
             publisher: self.publisher,
             prefix: self.prefix,
             is_dry_run: self.is_dry != 0,
-            state: state.ok_or(DAMAGED)?,
+            state: state.ok_or(CORRUPT_IMPORT_ERROR)?,
             problem: self.problem,
             started_at_ms: number(self.begun_at_ms),
             ended_at_ms: number(self.ended_at_ms),
@@ -86,7 +86,7 @@ impl Row {
 }
 
 fn audit_entry(action: AuditAction, import: &Import, author: Author) -> AuditDraft {
-    let files = |outcome| import.counts.of(outcome).files;
+    let files = |outcome| import.counts.for_outcome(outcome).files;
     let detail = json!({
         "publisher": import.publisher,
         "dryRun": import.is_dry_run,
@@ -95,11 +95,11 @@ fn audit_entry(action: AuditAction, import: &Import, author: Author) -> AuditDra
         "known": files(ImportOutcome::Known),
         "failed": files(ImportOutcome::Failed),
     });
-    let draft = AuditDraft::done(Class::Operation, action, author);
+    let draft = AuditDraft::done(AuditCategory::Operation, action, author);
     AuditDraft { target: import.id.to_string(), detail, ..draft }
 }
 
-async fn by_id(
+async fn find_import_by_id(
     connection: &mut AnyConnection,
     id: &ImportId,
 ) -> Result<Option<Import>, StoreError> {
@@ -108,13 +108,13 @@ async fn by_id(
         .fetch_optional(&mut *connection)
         .await?;
     match row {
-        Some(row) => row.import(connection).await.map(Some),
+        Some(row) => row.into_import(connection).await.map(Some),
         None => Ok(None),
     }
 }
 
 /// Ends an import. Returns false if it was not running.
-async fn end(
+async fn end_import(
     tx: &mut Tx,
     id: &ImportId,
     state: ImportState,
@@ -133,7 +133,7 @@ async fn end(
     if ended.rows_affected() == 0 {
         return Ok(false);
     }
-    let import = by_id(&mut *tx, id).await?.ok_or(DAMAGED)?;
+    let import = find_import_by_id(&mut *tx, id).await?.ok_or(CORRUPT_IMPORT_ERROR)?;
     let author = author.unwrap_or(&import.author).clone();
     audit::append(tx, &[audit_entry(AuditAction::IMPORT_END, &import, author)]).await?;
     Ok(true)
@@ -160,7 +160,7 @@ impl Store {
                 .fetch_optional(&mut *tx)
                 .await?;
         if let Some(running) = running {
-            let running = running.import(&mut tx).await?;
+            let running = running.into_import(&mut tx).await?;
             tx.commit().await?;
             return Ok(running);
         }
@@ -184,20 +184,20 @@ impl Store {
     }
 
     /// Returns the import with this ID.
-    pub async fn import(&self, id: &ImportId) -> Result<Option<Import>, StoreError> {
-        by_id(&mut *self.readers.acquire().await?, id).await
+    pub async fn find_import(&self, id: &ImportId) -> Result<Option<Import>, StoreError> {
+        find_import_by_id(&mut *self.readers.acquire().await?, id).await
     }
 
     /// Lists the imports, newest first.
-    pub async fn imports(&self) -> Result<Vec<Import>, StoreError> {
+    pub async fn list_recent_imports(&self) -> Result<Vec<Import>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let rows: Vec<Row> = sqlx::query_as(select!("ORDER BY begun_at_ms DESC, id LIMIT $1"))
-            .bind(MAX_LISTED)
+            .bind(MAX_LISTED_IMPORTS)
             .fetch_all(&mut *readers)
             .await?;
         let mut imports = Vec::with_capacity(rows.len());
         for row in rows {
-            imports.push(row.import(&mut readers).await?);
+            imports.push(row.into_import(&mut readers).await?);
         }
         Ok(imports)
     }
@@ -210,7 +210,7 @@ impl Store {
                 .fetch_optional(&mut *readers)
                 .await?;
         match row {
-            Some(row) => row.import(&mut readers).await.map(Some),
+            Some(row) => row.into_import(&mut readers).await.map(Some),
             None => Ok(None),
         }
     }
@@ -222,8 +222,8 @@ impl Store {
         author: &Author,
     ) -> Result<Option<Import>, StoreError> {
         let mut tx = self.write().await?;
-        end(&mut tx, id, ImportState::Stopped, "", Some(author)).await?;
-        let import = by_id(&mut tx, id).await?;
+        end_import(&mut tx, id, ImportState::Stopped, "", Some(author)).await?;
+        let import = find_import_by_id(&mut tx, id).await?;
         tx.commit().await?;
         Ok(import)
     }
@@ -246,7 +246,7 @@ impl Store {
                 let update = update.bind(i64::from(state as i32)).bind(problem).bind(id.as_str());
                 update.execute(&mut *tx).await?.rows_affected() == 1
             }
-            _ => end(&mut tx, id, state, problem, None).await?,
+            _ => end_import(&mut tx, id, state, problem, None).await?,
         };
         tx.commit().await?;
         Ok(updated)

@@ -24,7 +24,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::statement::Statement,
     now_ms, number, sql,
@@ -43,7 +43,7 @@ pub(crate) async fn good(
     );
     select.bind(sql(now_ms())).push(") AND k.name IN ").list(names);
     let rows: Vec<Row> = select.build_as().fetch_all(&mut **tx).await?;
-    rows.into_iter().map(Row::key).collect()
+    rows.into_iter().map(Row::into_key).collect()
 }
 
 /// A new store gets what its keys are hashed with.
@@ -81,7 +81,7 @@ impl Store {
             .bind(&id)
             .fetch_optional(&self.readers)
             .await?;
-        let Some(key) = row.map(Row::key).transpose()? else { return Ok(None) };
+        let Some(key) = row.map(Row::into_key).transpose()? else { return Ok(None) };
         let until_ms = (until_ms >= 0).then(|| number(until_ms));
         Ok(Some(Presented { key: key.into(), hash: stored(hash)?, until_ms }))
     }
@@ -106,7 +106,7 @@ impl Store {
         .bind(id_or_name)
         .fetch_optional(&self.readers)
         .await?;
-        row.map(Row::key).transpose()
+        row.map(Row::into_key).transpose()
     }
 
     /// Keys in the order of their ids, after this one; also those that have ended before `ended_ms`, which
@@ -126,7 +126,7 @@ impl Store {
         .bind(i64::from(most))
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(Row::key).collect()
+        rows.into_iter().map(Row::into_key).collect()
     }
 
     /// Keys that somebody of this name made, also those that have ended: what they made may be good yet.
@@ -135,7 +135,7 @@ impl Store {
             .bind(name)
             .fetch_all(&self.readers)
             .await?;
-        rows.into_iter().map(Row::key).collect()
+        rows.into_iter().map(Row::into_key).collect()
     }
 
     /// Whether there is any key.
@@ -161,7 +161,8 @@ impl Store {
         let mut tx = self.write().await?;
         let is_new = change::insert(&mut tx, &new, by, sql(now_ms())).await?;
         if is_new {
-            let draft = AuditDraft::done(Class::Operation, AuditAction::KEY_CREATE, by.clone());
+            let draft =
+                AuditDraft::done(AuditCategory::Operation, AuditAction::KEY_CREATE, by.clone());
             let detail = json!({"name": name, "after": {"scopes": scopes.names()}});
             let draft = AuditDraft { target: new.id.to_string(), detail, ..draft };
             audit::append(&mut tx, &[draft]).await?;

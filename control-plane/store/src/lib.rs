@@ -261,13 +261,15 @@ impl Store {
     /// The same, whichever history this is.
     pub async fn lock_log(&self) -> Result<(Tx, End), StoreError> {
         let mut tx = self.write().await?;
-        let end = sqlx::query_as(self.head_queries.lock()).fetch_one(&mut *tx).await?;
+        let end = sqlx::query_as(self.head_queries.locking_query()).fetch_one(&mut *tx).await?;
         Ok((tx, End::of(end)))
     }
 
     /// Where the log ends.
     async fn look_at_end(&self, connection: &mut AnyConnection) -> Result<End, StoreError> {
-        let end = End::of(sqlx::query_as(self.head_queries.read()).fetch_one(connection).await?);
+        let end = End::of(
+            sqlx::query_as(self.head_queries.non_locking_query()).fetch_one(connection).await?,
+        );
         end.check()?;
         Ok(end)
     }

@@ -17,9 +17,9 @@ use prost::Message as _;
 use wcdn_gossip::frame::{Frame, SigningKey};
 use wcdn_proto::{Change, Position, pb::edge::v1::OriginPool};
 
-pub use self::refused::Refused;
+pub use self::refused::LogRequestRefused;
 use self::{
-    effect::Effect,
+    effect::ChangeEffect,
     model::{Action, CommittedChange, Request, new_id},
 };
 use crate::{
@@ -41,7 +41,7 @@ pub struct Committed {
     /// New frames, in order.
     pub frames: Vec<Frame>,
     /// What became of each request, in their order.
-    pub outcomes: Vec<Result<CommittedChange, Refused>>,
+    pub outcomes: Vec<Result<CommittedChange, LogRequestRefused>>,
     /// Changes that are new, in order: an outcome may be one of an earlier request, or of one that nobody asks about.
     pub new: Vec<CommittedChange>,
     /// The origin pool, if it is another one.
@@ -87,7 +87,7 @@ impl Store {
     /// Commits requests, in order, all at once.
     ///
     /// After an error nothing is known to be committed, and nothing known not to be, unless it is
-    /// [`StoreError::Replaced`] or [a deadlock](StoreError::is_deadlock): then nothing is.
+    /// [`StoreError::Replaced`] or a deadlock: then nothing is.
     pub async fn append(
         &self,
         key: &Arc<SigningKey>,
@@ -152,7 +152,7 @@ impl Batch {
     async fn take(
         &mut self,
         request: &Request,
-    ) -> Result<Result<CommittedChange, Refused>, StoreError> {
+    ) -> Result<Result<CommittedChange, LogRequestRefused>, StoreError> {
         if let Some(token) = &request.token
             && let Some(found) = self.known(&request.by.name, token).await?
         {
@@ -160,7 +160,7 @@ impl Batch {
             return Ok(if request.action.is_that_of(&digest) {
                 Ok(change)
             } else {
-                Err(Refused::TokenReused { change: change.id })
+                Err(LogRequestRefused::TokenReused { change: change.id })
             });
         }
         // Of what was asked for, whatever that comes to now.
@@ -196,9 +196,9 @@ impl Batch {
         }
     }
 
-    fn record(&mut self, request: &Request, effect: Effect) -> CommittedChange {
-        let ids = effect.ids(&request.action) as u64;
-        let changes = effect.changes(&request.action);
+    fn record(&mut self, request: &Request, effect: ChangeEffect) -> CommittedChange {
+        let ids = effect.id_count(&request.action) as u64;
+        let changes = effect.into_events(&request.action);
         let job = match &request.action {
             Action::Batch(batch) => batch.completes.as_ref().map(|lease| lease.job.clone()),
             _ => None,
@@ -220,7 +220,7 @@ impl Batch {
     async fn commit(
         mut self,
         key: &Arc<SigningKey>,
-        outcomes: Vec<Result<CommittedChange, Refused>>,
+        outcomes: Vec<Result<CommittedChange, LogRequestRefused>>,
     ) -> Result<Committed, StoreError> {
         let changes = std::mem::take(&mut self.changes);
         let frames = pack(key, self.first, self.now_ms, changes).await;

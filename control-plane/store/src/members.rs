@@ -16,11 +16,11 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
     now_ms, number, sql, vaults,
-    vaults::{locked, model::VaultId},
+    vaults::{load_and_lock, model::VaultId},
 };
 
 /// Maximum number of members per vault. Member lists are not paginated.
@@ -51,14 +51,14 @@ from_row! {
     }
 }
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "member" };
+const CORRUPT_MEMBER_ERROR: StoreError = StoreError::Damaged { what: "member" };
 
 impl Row {
-    fn member(self) -> Result<Member, StoreError> {
+    fn into_member(self) -> Result<Member, StoreError> {
         Ok(Member {
-            key: self.member.parse().map_err(|_| DAMAGED)?,
+            key: self.member.parse().map_err(|_| CORRUPT_MEMBER_ERROR)?,
             name: self.name,
-            role: Role::of(self.role).ok_or(DAMAGED)?,
+            role: Role::from_number(self.role).ok_or(CORRUPT_MEMBER_ERROR)?,
             until_ms: number(self.until_ms),
             recipient: self.recipient,
             created_at_ms: number(self.created_at_ms),
@@ -89,7 +89,7 @@ async fn find_member(
         .bind(key.as_str())
         .fetch_optional(&mut **tx)
         .await?;
-    row.map(Row::member).transpose()
+    row.map(Row::into_member).transpose()
 }
 
 /// Adds or updates a member of a locked vault. Returns false if the vault has too many members. Earlier consent is
@@ -125,7 +125,7 @@ async fn upsert_member(
     )
     .bind(vault.as_str())
     .bind(member.key.as_str())
-    .bind(i64::from(i32::from(member.role.wire())))
+    .bind(i64::from(i32::from(member.role.to_proto())))
     .bind(sql(member.until_ms))
     .bind(&member.recipient)
     .bind(sql(member.created_at_ms))
@@ -152,7 +152,7 @@ pub(crate) async fn delete_for_vault(tx: &mut Tx, vault: &VaultId) -> Result<(),
 
 impl Store {
     /// Returns the current memberships of a key.
-    pub async fn memberships(&self, key: &KeyId) -> Result<Vec<Membership>, StoreError> {
+    pub async fn list_memberships(&self, key: &KeyId) -> Result<Vec<Membership>, StoreError> {
         let rows: Vec<(String, i64, i64, String)> = sqlx::query_as(
             "SELECT vault, role, until_ms, recipient FROM members \
              WHERE member = $1 AND (until_ms = 0 OR until_ms > $2)",
@@ -163,8 +163,8 @@ impl Store {
         .await?;
         let membership = |(vault, role, until_ms, recipient): (String, _, _, _)| {
             Ok(Membership {
-                vault: vault.parse().map_err(|()| DAMAGED)?,
-                role: Role::of(role).ok_or(DAMAGED)?,
+                vault: vault.parse().map_err(|()| CORRUPT_MEMBER_ERROR)?,
+                role: Role::from_number(role).ok_or(CORRUPT_MEMBER_ERROR)?,
                 until_ms: number(until_ms),
                 recipient,
             })
@@ -173,7 +173,7 @@ impl Store {
     }
 
     /// Returns a vault's current members, ordered by key name.
-    pub async fn members(&self, vault: &VaultId) -> Result<Vec<Member>, StoreError> {
+    pub async fn list_vault_members(&self, vault: &VaultId) -> Result<Vec<Member>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(select!(
             "WHERE m.vault = $1 AND (m.until_ms = 0 OR m.until_ms > $2) ORDER BY k.name"
         ))
@@ -181,7 +181,7 @@ impl Store {
         .bind(sql(now_ms()))
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(Row::member).collect()
+        rows.into_iter().map(Row::into_member).collect()
     }
 
     /// Adds a member to a vault, or updates its membership.
@@ -192,7 +192,7 @@ impl Store {
         author: &Author,
     ) -> Result<Result<Member, MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
-        if locked(&mut tx, vault).await?.is_none() {
+        if load_and_lock(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
         let consents = consent::is_implied(&mut tx, &author.key_id, member.key.as_str()).await?;
@@ -202,7 +202,7 @@ impl Store {
                 limit: MAX_MEMBERS,
             }));
         }
-        let saved = find_member(&mut tx, vault, &member.key).await?.ok_or(DAMAGED)?;
+        let saved = find_member(&mut tx, vault, &member.key).await?.ok_or(CORRUPT_MEMBER_ERROR)?;
         audit::append(
             &mut tx,
             &[audit_entry(AuditAction::MEMBER_SET, vault, audit_detail(&saved), author)],
@@ -222,7 +222,7 @@ impl Store {
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         // A concurrent attempt to accept an invitation waits for this lock, and then finds none.
-        if locked(&mut tx, vault).await?.is_none() {
+        if load_and_lock(&mut tx, vault).await?.is_none() {
             return Ok(false);
         }
         let removed: Option<String> = sqlx::query_scalar(
@@ -259,7 +259,7 @@ fn audit_entry(
     detail: Value,
     author: &Author,
 ) -> AuditDraft {
-    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: vault.to_string(), detail, ..draft }
 }
 

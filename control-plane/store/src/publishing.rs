@@ -22,21 +22,21 @@ use self::blob_key::BlobKey;
 pub(crate) use self::served::content_upper_bound;
 use crate::{StoreError, Tx, files::model::NewVersion, now_ms, sql, vaults::model::Vault};
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "uploaded blob" };
+const CORRUPT_BLOB_ERROR: StoreError = StoreError::Damaged { what: "uploaded blob" };
 
 /// The storage term in epochs that all uploaders of a blob requested. A value below 1 means that one of them uses the
 /// configured default, and its magnitude is the minimum term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Epochs(i64);
+pub struct RequestedEpochs(i64);
 
-impl Epochs {
+impl RequestedEpochs {
     /// Creates an explicitly requested term.
     pub fn exactly(count: u32) -> Self {
         Self(i64::from(count))
     }
 
     /// Returns the longest requested term, using `configured` for uploaders that did not specify one.
-    pub fn or(self, configured: u32) -> u32 {
+    pub fn longest_with_default(self, configured: u32) -> u32 {
         let requested = u32::try_from(self.0.unsigned_abs()).unwrap_or(u32::MAX);
         if self.0 > 0 { requested } else { requested.max(configured) }
     }
@@ -49,7 +49,7 @@ fn state_code(state: VersionState) -> i64 {
 
 /// Queues uploaded bytes for storage. Returns whether their spool entry is needed, which it is not if the same bytes
 /// are already pending. Bytes that are already on Walrus are queued too, because their term may be too short.
-pub(crate) async fn receive(
+pub(crate) async fn enqueue_received_blob(
     tx: &mut Tx,
     key: BlobKey,
     vault: &Vault,

@@ -2,21 +2,21 @@
 
 /// Which revision of something may be replaced.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Replaces {
+pub enum RevisionPrecondition {
     /// Whichever is there.
     Any,
     /// One of these.
     OneOf(Vec<u64>),
 }
 
-impl Replaces {
+impl RevisionPrecondition {
     /// This one alone.
     pub fn only(revision: u64) -> Self {
         Self::OneOf(vec![revision])
     }
 
     /// Whether something of this revision may be replaced.
-    pub fn admits(&self, revision: u64) -> bool {
+    pub fn allows_revision(&self, revision: u64) -> bool {
         match self {
             Self::Any => true,
             Self::OneOf(revisions) => revisions.contains(&revision),

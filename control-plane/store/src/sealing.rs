@@ -7,7 +7,7 @@ use std::{fmt, sync::Arc};
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 
-const CONTEXT: &str = "wcdn 2026 secrets in the store";
+const KEY_DERIVATION_CONTEXT: &str = "wcdn 2026 secrets in the store";
 
 /// Encrypts and decrypts stored secrets. Clones share the keys.
 #[derive(Clone)]
@@ -15,7 +15,7 @@ pub struct Sealer(Arc<[LessSafeKey]>);
 
 /// A decrypted secret.
 #[derive(PartialEq, Eq)]
-pub struct Unsealed {
+pub struct UnsealedSecret {
     pub bytes: Vec<u8>,
     /// Whether an older key decrypted the secret, so that it should be re-encrypted.
     pub needs_reseal: bool,
@@ -25,7 +25,7 @@ impl Sealer {
     /// Derives the keys from the cluster keys. The first one encrypts, and any of them can decrypt.
     pub fn new<'a>(keys: impl IntoIterator<Item = &'a [u8; 32]>) -> Self {
         let key = |key: &[u8; 32]| {
-            let derived = blake3::derive_key(CONTEXT, key);
+            let derived = blake3::derive_key(KEY_DERIVATION_CONTEXT, key);
             let unbound = UnboundKey::new(&AES_256_GCM, &derived);
             LessSafeKey::new(unbound.expect("a key of this cipher has 32 bytes"))
         };
@@ -47,14 +47,14 @@ impl Sealer {
     }
 
     /// Decrypts a secret bound to `name`. Returns `None` if no key matches or the data is corrupt.
-    pub fn open(&self, name: &str, sealed: &[u8]) -> Option<Unsealed> {
+    pub fn open(&self, name: &str, sealed: &[u8]) -> Option<UnsealedSecret> {
         let (nonce, sealed) = sealed.split_first_chunk::<NONCE_LEN>()?;
         self.0.iter().enumerate().find_map(|(n, key)| {
             let (mut bytes, aad) = (sealed.to_vec(), Aad::from(name.as_bytes()));
             let nonce = Nonce::assume_unique_for_key(*nonce);
             let length = key.open_in_place(nonce, aad, &mut bytes).ok()?.len();
             bytes.truncate(length);
-            Some(Unsealed { bytes, needs_reseal: n > 0 })
+            Some(UnsealedSecret { bytes, needs_reseal: n > 0 })
         })
     }
 }
@@ -65,7 +65,7 @@ impl fmt::Debug for Sealer {
     }
 }
 
-impl fmt::Debug for Unsealed {
+impl fmt::Debug for UnsealedSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Unsealed(…)")
     }
@@ -83,7 +83,7 @@ mod tests {
             let sealer = Sealer::new([&[7; 32]]);
             let sealed = sealer.seal(&name, &secret);
             let opened = sealer.open(&name, &sealed);
-            prop_assert_eq!(opened, Some(Unsealed { bytes: secret, needs_reseal: false }));
+            prop_assert_eq!(opened, Some(UnsealedSecret { bytes: secret, needs_reseal: false }));
             prop_assert!(sealer.open("A", &sealed).is_none());
         }
 

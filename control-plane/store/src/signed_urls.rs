@@ -4,62 +4,65 @@ pub mod model;
 
 use serde_json::json;
 
-use self::model::{LinkKey, LinkKeys};
+use self::model::{UrlSigningKey, UrlSigningKeys};
 use crate::{
     Store, StoreError, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     files::names,
     now_ms,
-    vaults::{locked, model::VaultId},
+    vaults::{load_and_lock, model::VaultId},
 };
 
 /// The reason why a vault's URL signing key cannot be rotated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LinkKeyRefused {
+pub enum SigningKeyRefused {
     /// The vault no longer exists.
     NoVault,
     /// The vault already has the maximum number of valid keys.
     Full,
 }
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "URL signing key" };
+const CORRUPT_SIGNING_KEY_ERROR: StoreError = StoreError::Damaged { what: "URL signing key" };
 
 impl Store {
     /// Returns a vault's signing keys, newest last, or none if the vault does not exist. Older keys may have expired.
-    pub async fn link_keys(&self, vault: &VaultId) -> Result<Vec<LinkKey>, StoreError> {
+    pub async fn url_signing_keys(
+        &self,
+        vault: &VaultId,
+    ) -> Result<Vec<UrlSigningKey>, StoreError> {
         let stored: Option<String> =
             sqlx::query_scalar("SELECT link_keys FROM vaults WHERE id = $1")
                 .bind(vault.as_str())
                 .fetch_optional(&self.readers)
                 .await?;
         let Some(stored) = stored else { return Ok(Vec::new()) };
-        let keys: LinkKeys = stored.parse().map_err(|()| DAMAGED)?;
+        let keys: UrlSigningKeys = stored.parse().map_err(|()| CORRUPT_SIGNING_KEY_ERROR)?;
         Ok(keys.into_vec())
     }
 
     /// Creates a new signing key and returns its number. URLs signed with older keys expire after the grace period. The
     /// next log write notifies the edges.
-    pub async fn rotate_link_key(
+    pub async fn rotate_url_signing_key(
         &self,
         vault: &VaultId,
         grace_ms: u64,
         author: &Author,
-    ) -> Result<Result<u32, LinkKeyRefused>, StoreError> {
+    ) -> Result<Result<u32, SigningKeyRefused>, StoreError> {
         let mut tx = self.write().await?;
-        let Some(vault) = locked(&mut tx, vault).await? else {
-            return Ok(Err(LinkKeyRefused::NoVault));
+        let Some(vault) = load_and_lock(&mut tx, vault).await? else {
+            return Ok(Err(SigningKeyRefused::NoVault));
         };
         let id = vault.id.as_str();
         let stored: String = sqlx::query_scalar("SELECT link_keys FROM vaults WHERE id = $1")
             .bind(id)
             .fetch_one(&mut *tx)
             .await?;
-        let before: LinkKeys = stored.parse().map_err(|()| DAMAGED)?;
+        let before: UrlSigningKeys = stored.parse().map_err(|()| CORRUPT_SIGNING_KEY_ERROR)?;
         let Some(keys) = before.rotated(now_ms(), grace_ms) else {
-            return Ok(Err(LinkKeyRefused::Full));
+            return Ok(Err(SigningKeyRefused::Full));
         };
         sqlx::query("UPDATE vaults SET link_keys = $1 WHERE id = $2")
             .bind(keys.to_string())
@@ -69,7 +72,8 @@ impl Store {
         names::enqueue_vault(&mut tx, &[id, &vault.name]).await?;
         let number = keys.into_vec().last().map_or(0, |latest| latest.number);
         let detail = json!({"name": vault.name, "key": number, "graceMs": grace_ms});
-        let draft = AuditDraft::done(Class::Operation, AuditAction::LINK_ROTATE, author.clone());
+        let draft =
+            AuditDraft::done(AuditCategory::Operation, AuditAction::LINK_ROTATE, author.clone());
         audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..draft }]).await?;
         tx.commit().await?;
         Ok(Ok(number))
@@ -91,18 +95,22 @@ mod tests {
         let (_fresh, store) = on.store().await;
         let vault = whole(&store, &upload("one")).await.vault;
         let by = Author::internal("test");
-        let first = LinkKey { number: 1, until_ms: 0 };
-        assert_eq!(store.link_keys(&vault).await.unwrap(), [first]);
-        let rotate = async |grace_ms| store.rotate_link_key(&vault, grace_ms, &by).await.unwrap();
+        let first = UrlSigningKey { number: 1, until_ms: 0 };
+        assert_eq!(store.url_signing_keys(&vault).await.unwrap(), [first]);
+        let rotate =
+            async |grace_ms| store.rotate_url_signing_key(&vault, grace_ms, &by).await.unwrap();
         assert_eq!(rotate(3_600_000).await, Ok(2));
-        let keys = store.link_keys(&vault).await.unwrap();
+        let keys = store.url_signing_keys(&vault).await.unwrap();
         assert!(keys[0].number == 1 && keys[0].until_ms > now_ms(), "{keys:?}");
-        assert_eq!(keys[1], LinkKey { number: 2, until_ms: 0 });
+        assert_eq!(keys[1], UrlSigningKey { number: 2, until_ms: 0 });
         assert_eq!(rotate(0).await, Ok(3));
-        assert_eq!(store.link_keys(&vault).await.unwrap(), [LinkKey { number: 3, until_ms: 0 }]);
+        assert_eq!(
+            store.url_signing_keys(&vault).await.unwrap(),
+            [UrlSigningKey { number: 3, until_ms: 0 }]
+        );
         let none = VaultId::new(1);
-        assert!(store.link_keys(&none).await.unwrap().is_empty());
-        let refused = store.rotate_link_key(&none, 0, &by).await.unwrap();
-        assert_eq!(refused, Err(LinkKeyRefused::NoVault));
+        assert!(store.url_signing_keys(&none).await.unwrap().is_empty());
+        let refused = store.rotate_url_signing_key(&none, 0, &by).await.unwrap();
+        assert_eq!(refused, Err(SigningKeyRefused::NoVault));
     }
 }

@@ -30,7 +30,7 @@ pub struct Upload {
     pub length: Option<u64>,
     /// The number of bytes stored durably.
     pub received: u64,
-    pub kind: Kind,
+    pub kind: UploadConcatRole,
     /// The name of the spool entry; empty once the upload is a file.
     pub spool: String,
     /// Unix time in milliseconds.
@@ -48,7 +48,7 @@ pub struct UploadedVersion {
 
 /// The role of an upload in concatenation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Kind {
+pub enum UploadConcatRole {
     /// A complete file.
     Whole,
     /// A part that is later concatenated with others.
@@ -82,7 +82,7 @@ pub(crate) const LEASE_MS: i64 = 5_000;
 /// Number of expired uploads deleted per transaction.
 const EXPIRE_BATCH_SIZE: i64 = 100;
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "upload" };
+const CORRUPT_UPLOAD_ERROR: StoreError = StoreError::Damaged { what: "upload" };
 
 from_row! {
     struct Row {
@@ -111,27 +111,29 @@ macro_rules! select {
 }
 
 impl Row {
-    fn upload(self) -> Result<Upload, StoreError> {
+    fn into_upload(self) -> Result<Upload, StoreError> {
         Ok(Upload {
             id: self.id,
             key: self.key,
-            head: admin::UploadHead::decode(&self.head[..]).map_err(|_| DAMAGED)?,
+            head: admin::UploadHead::decode(&self.head[..]).map_err(|_| CORRUPT_UPLOAD_ERROR)?,
             metadata: self.metadata,
             length: u64::try_from(self.length).ok(),
             received: number(self.received),
             kind: match self.kind {
-                0 => Kind::Whole,
-                1 => Kind::Part,
-                2 => Kind::Concatenated(self.parts.lines().map(str::to_owned).collect()),
-                _ => return Err(DAMAGED),
+                0 => UploadConcatRole::Whole,
+                1 => UploadConcatRole::Part,
+                2 => {
+                    UploadConcatRole::Concatenated(self.parts.lines().map(str::to_owned).collect())
+                }
+                _ => return Err(CORRUPT_UPLOAD_ERROR),
             },
             spool: self.spool,
             expires_at_ms: number(self.expires_at_ms),
             version: match self.file.split_once(' ') {
                 None => None,
                 Some((file, version)) => Some(UploadedVersion {
-                    file: file.parse().map_err(|()| DAMAGED)?,
-                    version: version.parse().map_err(|_| DAMAGED)?,
+                    file: file.parse().map_err(|()| CORRUPT_UPLOAD_ERROR)?,
+                    version: version.parse().map_err(|_| CORRUPT_UPLOAD_ERROR)?,
                 }),
             },
         })
@@ -166,7 +168,7 @@ impl UploadLease {
              writer_until_ms = 0 WHERE id = $3 AND writer = $4",
         )
         .bind(sql(file.current.size))
-        .bind(UploadedVersion::of(file).to_string())
+        .bind(UploadedVersion::from_file(file).to_string())
         .bind(&self.upload)
         .bind(&self.writer)
         .execute(&mut **tx)
@@ -177,7 +179,7 @@ impl UploadLease {
 
 impl UploadedVersion {
     /// Refers to the current version of a file.
-    pub fn of(file: &File) -> Self {
+    pub fn from_file(file: &File) -> Self {
         Self { file: file.id.clone(), version: file.current.number }
     }
 }
@@ -188,7 +190,7 @@ impl fmt::Display for UploadedVersion {
     }
 }
 
-fn length(upload: &Upload) -> i64 {
+fn encode_length(upload: &Upload) -> i64 {
     upload.length.map_or(-1, sql)
 }
 
@@ -201,9 +203,9 @@ impl Store {
     ) -> Result<CreateUploadOutcome, StoreError> {
         let lease = UploadLease::new(&upload.id);
         let (kind, parts) = match &upload.kind {
-            Kind::Whole => (0_i64, String::new()),
-            Kind::Part => (1, String::new()),
-            Kind::Concatenated(parts) => (2, parts.join("\n")),
+            UploadConcatRole::Whole => (0_i64, String::new()),
+            UploadConcatRole::Part => (1, String::new()),
+            UploadConcatRole::Concatenated(parts) => (2, parts.join("\n")),
         };
         let mut tx = self.write().await?;
         if let Some(capacity) = capacity
@@ -221,7 +223,7 @@ impl Store {
         .bind(&upload.key)
         .bind(upload.head.encode_to_vec())
         .bind(&upload.metadata)
-        .bind(length(upload))
+        .bind(encode_length(upload))
         .bind(sql(upload.received))
         .bind(kind)
         .bind(parts)
@@ -241,13 +243,13 @@ impl Store {
     }
 
     /// Returns the upload with this ID, if this key created it.
-    pub async fn upload(&self, id: &str, key: &str) -> Result<Option<Upload>, StoreError> {
+    pub async fn find_upload(&self, id: &str, key: &str) -> Result<Option<Upload>, StoreError> {
         let row: Option<Row> = sqlx::query_as(select!("WHERE id = $1 AND key = $2"))
             .bind(id)
             .bind(key)
             .fetch_optional(&self.readers)
             .await?;
-        row.map(Row::upload).transpose()
+        row.map(Row::into_upload).transpose()
     }
 
     /// Acquires an upload's write lease, extends its expiry and returns its current state. Returns `None` if another
@@ -275,7 +277,7 @@ impl Store {
         }
         let row: Row =
             sqlx::query_as(select!("WHERE id = $1")).bind(id).fetch_one(&mut *tx).await?;
-        let upload = row.upload()?;
+        let upload = row.into_upload()?;
         tx.commit().await?;
         Ok(Some((lease, upload)))
     }
@@ -295,7 +297,7 @@ impl Store {
              ELSE CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
              WHERE id = $6 AND writer = $7",
         )
-        .bind(length(upload))
+        .bind(encode_length(upload))
         .bind(sql(upload.received))
         .bind(sql(upload.expires_at_ms))
         .bind(i64::from(keep_lease))

@@ -9,12 +9,12 @@ use serde_json::{Value, json};
 use sqlx::AnyConnection;
 use unicode_normalization::UnicodeNormalization as _;
 
-use self::model::{Access, Vault, VaultId, VaultScope, VaultSettings};
+use self::model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings};
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::{row::from_row, statement::Statement},
     files::{names, tags},
@@ -46,7 +46,7 @@ pub enum VaultRefused {
 #[derive(Debug, Clone)]
 pub struct VaultQuery {
     pub scope: VaultScope,
-    /// A substring of the name, normalized with [`folded`].
+    /// A substring of the name, normalized with [`fold_for_search`].
     pub text: String,
     pub owner: String,
     pub tag: String,
@@ -87,7 +87,7 @@ macro_rules! select {
 }
 
 impl Row {
-    fn vault(self) -> Result<Vault, StoreError> {
+    fn into_vault(self) -> Result<Vault, StoreError> {
         Ok(Vault {
             id: self.id.parse().map_err(|()| StoreError::Damaged { what: "vault" })?,
             name: self.name,
@@ -101,7 +101,8 @@ impl Row {
                 backend: self.backend,
                 is_encrypted: self.encrypted != 0,
                 // An access mode from a newer version is treated as private.
-                access: Access::of(self.access).unwrap_or(Access::Private),
+                access: VaultAccessPolicy::from_number(self.access)
+                    .unwrap_or(VaultAccessPolicy::Private),
                 max_age_s: u32::try_from(self.max_age_s).unwrap_or(0),
                 is_site: self.site != 0,
             },
@@ -120,12 +121,12 @@ pub fn normalize_nfc(text: &str) -> String {
 }
 
 /// Normalizes and lowercases text for name search. SQLite itself only folds the case of ASCII.
-pub fn folded(text: &str) -> String {
+pub fn fold_for_search(text: &str) -> String {
     normalize_nfc(text).to_lowercase()
 }
 
 /// Returns the `LIKE` pattern that matches any string containing `text`.
-pub(crate) fn contains_pattern(text: &str) -> String {
+pub(crate) fn like_contains_pattern(text: &str) -> String {
     format!("%{}%", escape_like(text))
 }
 
@@ -148,7 +149,7 @@ pub(crate) fn restrict_to_scope(statement: &mut Statement, scope: &VaultScope) {
 }
 
 /// Reads a vault and locks its row until the transaction ends.
-pub(crate) async fn locked(tx: &mut Tx, id: &VaultId) -> Result<Option<Vault>, StoreError> {
+pub(crate) async fn load_and_lock(tx: &mut Tx, id: &VaultId) -> Result<Option<Vault>, StoreError> {
     sqlx::query("UPDATE vaults SET files = files WHERE id = $1")
         .bind(id.as_str())
         .execute(&mut **tx)
@@ -157,7 +158,7 @@ pub(crate) async fn locked(tx: &mut Tx, id: &VaultId) -> Result<Option<Vault>, S
         .bind(id.as_str())
         .fetch_optional(&mut **tx)
         .await?;
-    row.map(Row::vault).transpose()
+    row.map(Row::into_vault).transpose()
 }
 
 /// Adjusts a vault's file and byte counters. The deltas may be negative.
@@ -183,12 +184,12 @@ async fn find_by_normalized_name(
     except_id: &str,
 ) -> Result<Option<Vault>, StoreError> {
     let rows: Vec<Row> = sqlx::query_as(select!("WHERE v.folded = $1 AND v.id <> $2"))
-        .bind(folded(name))
+        .bind(fold_for_search(name))
         .bind(except_id)
         .fetch_all(conn)
         .await?;
     let name = normalize_nfc(name);
-    rows.into_iter().find(|row| normalize_nfc(&row.name) == name).map(Row::vault).transpose()
+    rows.into_iter().find(|row| normalize_nfc(&row.name) == name).map(Row::into_vault).transpose()
 }
 
 /// Makes edges refetch who may read a vault, after its members changed.
@@ -201,7 +202,7 @@ pub(crate) async fn invalidate_access(tx: &mut Tx, id: &VaultId) -> Result<(), S
 }
 
 /// Adds a vault and returns it as stored. After a refusal the transaction must be rolled back.
-pub(crate) async fn add(
+pub(crate) async fn insert_vault(
     tx: &mut Tx,
     vault: &Vault,
     author: &Author,
@@ -232,7 +233,7 @@ pub(crate) async fn add(
     )
     .bind(vault.id.as_str())
     .bind(&vault.name)
-    .bind(folded(&vault.name))
+    .bind(fold_for_search(&vault.name))
     .bind(owner)
     .bind(tags::encode(tags))
     .bind(i64::from(*epochs))
@@ -243,7 +244,7 @@ pub(crate) async fn add(
     .bind(&vault.created_by)
     .bind(backend)
     .bind(i64::from(*is_encrypted))
-    .bind(access.number())
+    .bind(access.to_number())
     .bind(i64::from(*max_age_s))
     .bind(i64::from(*is_site))
     .execute(&mut **tx)
@@ -252,15 +253,19 @@ pub(crate) async fn add(
         return taken();
     }
     let caller = size_limit::scope_of_key(tx, &author.key_id).await?;
-    let inherited = match reserved::claim(tx, vault, &caller).await? {
+    let inherited = match reserved::claim_name(tx, vault, &caller).await? {
         Ok(limit) => limit,
         Err(refused) => return Ok(Err(refused)),
     };
     let mut vault = vault.clone();
-    vault.settings.max_bytes = size_limit::stricter(*max_bytes, inherited);
-    size_limit::save(tx, &vault, if caller == VaultScope::All { *max_bytes } else { inherited })
-        .await?;
-    tags::set(tx, vault.id.as_str(), tags).await?;
+    vault.settings.max_bytes = size_limit::stricter_limit(*max_bytes, inherited);
+    size_limit::save_limits(
+        tx,
+        &vault,
+        if caller == VaultScope::All { *max_bytes } else { inherited },
+    )
+    .await?;
+    tags::replace_tags(tx, vault.id.as_str(), tags).await?;
     // An edge may have looked up this name before the vault existed.
     names::enqueue_vault(tx, &[vault.id.as_str(), &vault.name]).await?;
     let detail = json!({"name": vault.name, "after": audit_detail(&vault.settings)});
@@ -278,7 +283,7 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         match row {
-            Some(row) => row.vault().map(Some),
+            Some(row) => row.into_vault().map(Some),
             None if id_or_name.is_ascii() => Ok(None),
             None => {
                 find_by_normalized_name(&mut *self.readers.acquire().await?, id_or_name, "").await
@@ -299,7 +304,7 @@ impl Store {
         restrict_to_scope(&mut list, &query.scope);
         if !query.text.is_empty() {
             list.push(" AND v.folded LIKE ")
-                .bind(contains_pattern(&query.text))
+                .bind(like_contains_pattern(&query.text))
                 .push(" ESCAPE '\\'");
         }
         if !query.owner.is_empty() {
@@ -311,7 +316,7 @@ impl Store {
         }
         list.push(" ORDER BY v.name LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;
-        rows.into_iter().map(Row::vault).collect()
+        rows.into_iter().map(Row::into_vault).collect()
     }
 
     /// Adds a vault, unless its name is taken or reserved, and returns it as stored.
@@ -322,7 +327,7 @@ impl Store {
     ) -> Result<Result<Vault, VaultRefused>, StoreError> {
         self.reserve_freed_names().await?;
         let mut tx = self.write().await?;
-        let added = add(&mut tx, vault, author).await?;
+        let added = insert_vault(&mut tx, vault, author).await?;
         if added.is_ok() {
             tx.commit().await?;
         }
@@ -360,7 +365,7 @@ fn audit_detail(settings: &VaultSettings) -> Value {
 }
 
 fn audit_entry(action: AuditAction, id: &VaultId, detail: Value, author: &Author) -> AuditDraft {
-    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }
 

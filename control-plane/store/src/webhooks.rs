@@ -14,12 +14,12 @@ use sqlx::AnyConnection;
 
 pub use self::change::WebhookChange;
 pub(crate) use self::change::disable_for_key;
-use self::model::{Webhook, WebhookId, events::Pattern};
+use self::model::{Webhook, WebhookId, events::EventPattern};
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
     number, sql,
@@ -27,9 +27,9 @@ use crate::{
 
 /// Maximum number of webhooks in total, and per API key.
 const MAX_WEBHOOKS: i64 = 1_000;
-const MAX_PER_KEY: i64 = 50;
+const MAX_WEBHOOKS_PER_KEY: i64 = 50;
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "webhook" };
+const CORRUPT_WEBHOOK_ERROR: StoreError = StoreError::Damaged { what: "webhook" };
 
 /// The reason why creating or updating a webhook is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,14 +86,14 @@ macro_rules! select {
 use select;
 
 impl Row {
-    fn webhook(self) -> Result<Webhook, StoreError> {
+    fn into_webhook(self) -> Result<Webhook, StoreError> {
         let vaults: Result<_, ()> = self.vaults.lines().map(str::parse).collect();
         Ok(Webhook {
-            id: self.id.parse().map_err(|()| DAMAGED)?,
+            id: self.id.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)?,
             name: self.name,
-            url: self.url.parse().map_err(|_| DAMAGED)?,
-            events: patterns(&self.events),
-            vaults: vaults.map_err(|()| DAMAGED)?,
+            url: self.url.parse().map_err(|_| CORRUPT_WEBHOOK_ERROR)?,
+            events: parse_event_patterns(&self.events),
+            vaults: vaults.map_err(|()| CORRUPT_WEBHOOK_ERROR)?,
             enabled: self.enabled != 0,
             disabled_reason: self.disabled_reason,
             created_at_ms: number(self.created_at_ms),
@@ -102,19 +102,19 @@ impl Row {
             failures: u32::try_from(self.failures).unwrap_or(u32::MAX),
             failing_since_ms: number(self.failing_since_ms),
             pending_deliveries: number(self.waiting),
-            secret_version: u32::try_from(self.secret).map_err(|_| DAMAGED)?,
+            secret_version: u32::try_from(self.secret).map_err(|_| CORRUPT_WEBHOOK_ERROR)?,
             previous_secret_until_ms: number(self.former_until_ms),
         })
     }
 }
 
 /// Parses stored event patterns. Unknown patterns from a newer version are ignored.
-fn patterns(text: &str) -> Vec<Pattern> {
+fn parse_event_patterns(text: &str) -> Vec<EventPattern> {
     text.lines().filter_map(|line| line.parse().ok()).collect()
 }
 
 /// Encodes a list for storage, one item per line.
-fn lines<T: ToString>(items: &[T]) -> String {
+fn encode_lines<T: ToString>(items: &[T]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
@@ -127,30 +127,38 @@ async fn update_subscriptions(tx: &mut Tx) -> Result<(), StoreError> {
     let mut all = BTreeSet::new();
     for events in subscriptions {
         match events.as_str() {
-            "" => all.extend([Pattern::all()]),
-            events => all.extend(patterns(events).into_iter().map(Pattern::widened)),
+            "" => all.extend([EventPattern::all()]),
+            events => all.extend(
+                parse_event_patterns(events).into_iter().map(EventPattern::widen_custom_name),
+            ),
         }
     }
-    let all: Vec<Pattern> = all.into_iter().collect();
-    sqlx::query("UPDATE audit_head SET wanted = $1").bind(lines(&all)).execute(&mut **tx).await?;
+    let all: Vec<EventPattern> = all.into_iter().collect();
+    sqlx::query("UPDATE audit_head SET wanted = $1")
+        .bind(encode_lines(&all))
+        .execute(&mut **tx)
+        .await?;
     Ok(())
 }
 
 /// Finds a webhook by ID, or else by name.
-async fn find(conn: &mut AnyConnection, id_or_name: &str) -> Result<Option<Webhook>, StoreError> {
+async fn find_by_id_or_name(
+    conn: &mut AnyConnection,
+    id_or_name: &str,
+) -> Result<Option<Webhook>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!(
         counted "WHERE w.id = $1 OR w.name = $1 ORDER BY CASE WHEN w.id = $1 THEN 0 ELSE 1 END LIMIT 1"
     ))
     .bind(id_or_name)
     .fetch_optional(conn)
     .await?;
-    row.map(Row::webhook).transpose()
+    row.map(Row::into_webhook).transpose()
 }
 
 impl Store {
     /// Finds a webhook by ID, or else by name.
     pub async fn webhook(&self, id_or_name: &str) -> Result<Option<Webhook>, StoreError> {
-        find(&mut *self.readers.acquire().await?, id_or_name).await
+        find_by_id_or_name(&mut *self.readers.acquire().await?, id_or_name).await
     }
 
     /// Lists webhooks in name order, optionally only those created by the key named `created_by`.
@@ -161,7 +169,7 @@ impl Store {
         .bind(created_by.unwrap_or_default())
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(Row::webhook).collect()
+        rows.into_iter().map(Row::into_webhook).collect()
     }
 
     /// Adds a webhook, unless its name is taken, or there are too many.
@@ -178,7 +186,7 @@ impl Store {
         .fetch_one(&mut *tx)
         .await?;
         for (count, resource, limit) in [
-            (key_total, "webhooks per key", MAX_PER_KEY),
+            (key_total, "webhooks per key", MAX_WEBHOOKS_PER_KEY),
             (total, "webhooks in total", MAX_WEBHOOKS),
         ] {
             if count >= limit {
@@ -192,8 +200,8 @@ impl Store {
         .bind(webhook.id.as_str())
         .bind(&webhook.name)
         .bind(webhook.url.to_string())
-        .bind(lines(&webhook.events))
-        .bind(lines(&webhook.vaults))
+        .bind(encode_lines(&webhook.events))
+        .bind(encode_lines(&webhook.vaults))
         .bind(sql(webhook.created_at_ms))
         .bind(&webhook.created_by)
         .execute(&mut *tx)
@@ -226,7 +234,7 @@ fn audit_detail(webhook: &Webhook) -> Value {
 }
 
 fn audit_entry(action: AuditAction, id: &WebhookId, detail: Value, author: &Author) -> AuditDraft {
-    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }
 

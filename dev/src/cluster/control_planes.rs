@@ -7,17 +7,17 @@ use wcdn_postgres::Postgres;
 use super::{Cluster, Home};
 use crate::{
     control_plane::{ConnectionInfo, ControlPlane, ControlPlaneFiles, Sockets},
-    gossip_socket::{self, GossipSocket, listen},
+    gossip_socket::{self, GossipSocket, listen_tcp},
     topology::{CONTROL_ADMIN_PORT, CONTROL_PORT, Ports, Topology},
 };
 
 /// Name of the shared database.
-const DATABASE: &str = "wcdn";
+const DATABASE_NAME: &str = "wcdn";
 
 /// The cluster's control planes, in index order.
 #[derive(Debug, Default)]
 pub(super) struct ControlPlanes {
-    slots: Vec<Slot>,
+    slots: Vec<ControlPlaneSlot>,
     /// The shared database, if there are several control planes.
     postgres: Option<Postgres>,
 }
@@ -32,7 +32,7 @@ pub(crate) struct ControlPlanePorts {
 
 /// The state of one control plane, kept across restarts.
 #[derive(Debug, Default)]
-struct Slot {
+struct ControlPlaneSlot {
     /// The control plane, if it is running.
     control_plane: Option<ControlPlane>,
     /// The ports that it used, if it has ever run.
@@ -43,7 +43,7 @@ struct Slot {
 
 impl ControlPlanePorts {
     /// Returns the documented ports of control plane `n`, counting from 0.
-    pub(crate) fn documented(n: usize) -> anyhow::Result<Self> {
+    pub(crate) fn documented_for_index(n: usize) -> anyhow::Result<Self> {
         let n = u16::try_from(n)?;
         let http = CONTROL_PORT + 2 * n;
         Ok(Self { grpc: http + 1, http, admin: CONTROL_ADMIN_PORT + n })
@@ -65,7 +65,7 @@ impl ControlPlanes {
             "cannot set up PostgreSQL, which is required for more than one control plane",
         )?;
         postgres.start(&[]).await?;
-        postgres.create_database(DATABASE).await?;
+        postgres.create_database(DATABASE_NAME).await?;
         Ok(Self { postgres: Some(postgres), ..Self::default() })
     }
 
@@ -112,10 +112,10 @@ impl Cluster {
             slot.reserved.clear();
         }
         let (grpc, bound_socket) = match bound_socket {
-            Some(bound_socket) => (listen(ports.grpc).await?, bound_socket),
+            Some(bound_socket) => (listen_tcp(ports.grpc).await?, bound_socket),
             None => GossipSocket::bind_with_tcp(ports.grpc).await?,
         };
-        let (http, admin) = (listen(ports.http).await?, listen(ports.admin).await?);
+        let (http, admin) = (listen_tcp(ports.http).await?, listen_tcp(ports.admin).await?);
         let ports = ControlPlanePorts {
             grpc: grpc.local_addr()?.port(),
             http: http.local_addr()?.port(),
@@ -133,8 +133,11 @@ impl Cluster {
         self.control_planes
             .slots
             .resize_with(self.control_planes.slots.len().max(n + 1), Default::default);
-        self.control_planes.slots[n] =
-            Slot { control_plane: Some(control_plane), ports: Some(ports), reserved: Vec::new() };
+        self.control_planes.slots[n] = ControlPlaneSlot {
+            control_plane: Some(control_plane),
+            ports: Some(ports),
+            reserved: Vec::new(),
+        };
         Ok(())
     }
 
@@ -146,7 +149,7 @@ impl Cluster {
             return Ok(ControlPlanePorts { grpc, admin, http: 0 });
         }
         Ok(match self.topology.ports {
-            Ports::Documented => ControlPlanePorts::documented(n)?,
+            Ports::Documented => ControlPlanePorts::documented_for_index(n)?,
             Ports::Any => ControlPlanePorts::default(),
         })
     }
@@ -163,7 +166,7 @@ impl Cluster {
             .seeds
             .extend(self.control_planes().map(|control_plane| control_plane.gossip.to_string()));
         if let Some(postgres) = &self.control_planes.postgres {
-            config.store.url = Some(postgres.url(DATABASE).parse()?);
+            config.store.url = Some(postgres.url(DATABASE_NAME).parse()?);
         }
         let shared_dir = self.home.path.join("control-plane");
         let home = match n {
@@ -197,7 +200,7 @@ impl Cluster {
             control_plane.stop().await;
             let ports = slot.ports.map(|ports| [ports.grpc, ports.http, ports.admin]);
             slot.reserved =
-                ports.into_iter().flatten().filter_map(gossip_socket::reserve).collect();
+                ports.into_iter().flatten().filter_map(gossip_socket::reserve_port).collect();
         }
     }
 

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Gateway, hostile, hostile::Hostile};
 
 /// Maximum file size in bytes.
-const MAX_FILE: usize = 1 << 30;
+const MAX_FILE_BYTES: usize = 1 << 30;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -33,26 +33,26 @@ struct AddResponse {
 }
 
 pub(super) fn routes() -> Router<Arc<Gateway>> {
-    Router::new().route("/_add", put(add).layer(DefaultBodyLimit::max(MAX_FILE)))
+    Router::new().route("/_add", put(handle_add).layer(DefaultBodyLimit::max(MAX_FILE_BYTES)))
 }
 
-async fn add(
+async fn handle_add(
     State(gateway): State<Arc<Gateway>>,
     Query(AddQuery { name, hostile }): Query<AddQuery>,
     body: Bytes,
 ) -> Json<AddResponse> {
     if let Some(graph) = hostile {
-        let cid = hostile::add(&gateway.blocks, graph).to_string();
+        let cid = hostile::add_hostile_dag(&gateway.blocks, graph).to_string();
         return Json(AddResponse { cid, folder: None });
     }
-    let cid = gateway.blocks.file(&body).cid.to_string();
+    let cid = gateway.blocks.insert_file(&body).cid.to_string();
     let folder = name.trim_matches('/').split_once('/').map(|(folder, name)| {
         let mut folders = gateway.folders.lock();
         let files = folders.entry(folder.to_owned()).or_default();
         files.insert(name.to_owned(), body);
         let files: Vec<_> =
             files.iter().map(|(name, body)| (name.as_str(), body.clone())).collect();
-        gateway.blocks.folder(&files).cid.to_string()
+        gateway.blocks.insert_folder(&files).cid.to_string()
     });
     Json(AddResponse { cid, folder })
 }

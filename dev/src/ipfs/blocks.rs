@@ -8,7 +8,7 @@ use wcdn_ipfs::{Cid, import};
 
 /// Blocks by their CIDs.
 #[derive(Debug, Default)]
-pub(super) struct Blocks(RwLock<HashMap<Cid, Bytes>>);
+pub(super) struct BlockStore(RwLock<HashMap<Cid, Bytes>>);
 
 /// An added file or folder, with the total size of its blocks in bytes.
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub(super) struct AddedDag {
     size: u64,
 }
 
-impl Blocks {
+impl BlockStore {
     /// Returns a stored block, or the block inlined in the CID.
     pub(super) fn get(&self, cid: &Cid) -> Option<Bytes> {
         cid.inline().or_else(|| self.0.read().get(cid).cloned())
@@ -28,36 +28,38 @@ impl Blocks {
         self.0.write().insert(cid, block);
     }
 
-    pub(super) fn file(&self, bytes: &[u8]) -> AddedDag {
-        self.add(0, |store_block| import::file(bytes, store_block))
+    pub(super) fn insert_file(&self, bytes: &[u8]) -> AddedDag {
+        self.add_dag(0, |store_block| import::file(bytes, store_block))
     }
 
-    pub(super) fn folder(&self, files: &[(&str, Bytes)]) -> AddedDag {
+    pub(super) fn insert_folder(&self, files: &[(&str, Bytes)]) -> AddedDag {
         let (mut entries, mut folders) = (Vec::new(), BTreeMap::<&str, Vec<_>>::new());
         for (name, bytes) in files {
             match name.split_once('/') {
                 Some((folder, rest)) => {
                     folders.entry(folder).or_default().push((rest, bytes.clone()))
                 }
-                None => entries.push(entry(name, self.file(bytes))),
+                None => entries.push(folder_entry(name, self.insert_file(bytes))),
             }
         }
-        entries.extend(folders.iter().map(|(name, files)| entry(name, self.folder(files))));
+        entries.extend(
+            folders.iter().map(|(name, files)| folder_entry(name, self.insert_folder(files))),
+        );
         // dag-pb nodes keep their links sorted by name.
         entries.sort();
-        self.add(total_size(&entries), |store_block| import::folder(&entries, store_block))
+        self.add_dag(total_size(&entries), |store_block| import::folder(&entries, store_block))
     }
 
     /// Adds a sharded folder without subfolders, however few files it has.
-    pub(super) fn large_folder(&self, files: &[(&str, Bytes)]) -> AddedDag {
-        let entries = files.iter().map(|(name, bytes)| entry(name, self.file(bytes)));
+    pub(super) fn insert_sharded_folder(&self, files: &[(&str, Bytes)]) -> AddedDag {
+        let entries = files.iter().map(|(name, bytes)| folder_entry(name, self.insert_file(bytes)));
         let mut entries: Vec<_> = entries.collect();
         entries.sort();
-        self.add(total_size(&entries), |store_block| import::sharded(&entries, store_block))
+        self.add_dag(total_size(&entries), |store_block| import::sharded(&entries, store_block))
     }
 
     /// Stores the blocks that `build` produces. `linked_size` is the size in bytes of the existing blocks that they link to.
-    fn add(
+    fn add_dag(
         &self,
         linked_size: u64,
         build: impl FnOnce(&mut dyn FnMut(Cid, Bytes)) -> Cid,
@@ -71,7 +73,7 @@ impl Blocks {
     }
 }
 
-fn entry(name: &str, AddedDag { cid, size }: AddedDag) -> (String, Cid, u64) {
+fn folder_entry(name: &str, AddedDag { cid, size }: AddedDag) -> (String, Cid, u64) {
     (name.to_owned(), cid, size)
 }
 

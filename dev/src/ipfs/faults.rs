@@ -16,7 +16,7 @@ use http::{StatusCode, header};
 use serde::{Deserialize, Serialize};
 use wcdn_ipfs::Cid;
 
-use super::{Gateway, blocks::Blocks, request::Format, walk::Walk};
+use super::{Gateway, blocks::BlockStore, request::ResponseFormat, walk::DagWalk};
 use crate::standin::{
     faults::Refused,
     socket::{Cut, Ending},
@@ -65,7 +65,7 @@ pub struct Faults {
 
 /// Counts of content requests. Paths that start with `/_` are not counted.
 #[derive(Debug, Clone, Default, Serialize)]
-pub(super) struct Stats {
+pub(super) struct RequestStats {
     requests: u64,
     by_cid: BTreeMap<String, u64>,
     /// Successful requests for blocks, and for CAR archives.
@@ -75,7 +75,7 @@ pub(super) struct Stats {
 
 pub(super) fn routes() -> Router<Arc<Gateway>> {
     let faults = get(get_faults).put(set_faults).delete(clear_faults);
-    Router::new().route("/_faults", faults).route("/_stats", get(stats))
+    Router::new().route("/_faults", faults).route("/_stats", get(get_stats))
 }
 
 async fn get_faults(State(gateway): State<Arc<Gateway>>) -> Json<Faults> {
@@ -99,7 +99,7 @@ async fn clear_faults(State(gateway): State<Arc<Gateway>>) -> Json<Faults> {
     Json(Faults::default())
 }
 
-async fn stats(State(gateway): State<Arc<Gateway>>) -> Json<Stats> {
+async fn get_stats(State(gateway): State<Arc<Gateway>>) -> Json<RequestStats> {
     Json(gateway.stats.lock().clone())
 }
 
@@ -109,7 +109,7 @@ pub(super) async fn inject_faults(
     request: Request,
     next: Next,
 ) -> Response {
-    gateway.stats.lock().count(request.uri().path());
+    gateway.stats.lock().count_request(request.uri().path());
     let faults = gateway.faults.lock().clone();
     tokio::time::sleep(Duration::from_millis(faults.latency_ms)).await;
     if faults.refuse {
@@ -117,7 +117,7 @@ pub(super) async fn inject_faults(
         response.extensions_mut().insert(Refused);
         return response;
     }
-    if let Some(error) = faults.error() {
+    if let Some(error) = faults.injected_error() {
         return error;
     }
     if faults.html {
@@ -138,7 +138,7 @@ impl Faults {
         Ok(self)
     }
 
-    fn error(&self) -> Option<Response> {
+    fn injected_error(&self) -> Option<Response> {
         let rate = self.error_rate.unwrap_or(if self.status.is_some() { 1.0 } else { 0.0 });
         if rand::random::<f64>() >= rate {
             return None;
@@ -173,14 +173,14 @@ impl Faults {
     /// Applies the ordering, truncation and extra-block faults to an archive's blocks.
     pub(super) fn apply_to_blocks(
         &self,
-        walk: Walk,
+        walk: DagWalk,
     ) -> Box<dyn Iterator<Item = (Cid, Bytes)> + Send> {
         /// Limit on the blocks buffered for reordering, since an archive may be endless.
         const MAX_REORDERED_BLOCKS: usize = 100_000;
         let limit = self.car_blocks.unwrap_or(usize::MAX);
         let extra = (0..self.extra_blocks).map(|n| {
             let block = Bytes::from(format!("nobody asked for this: {n}"));
-            (Blocks::default().file(&block).cid, block)
+            (BlockStore::default().insert_file(&block).cid, block)
         });
         if !self.unordered {
             return Box::new(extra.chain(walk).take(limit));
@@ -190,7 +190,7 @@ impl Faults {
     }
 
     /// Streams a body with the delay, stall and truncation faults applied.
-    pub(super) fn send(&self, pieces: BoxStream<'static, Bytes>, cut: Cut) -> Body {
+    pub(super) fn stream_body(&self, pieces: BoxStream<'static, Bytes>, cut: Cut) -> Body {
         let delay = Duration::from_millis(self.block_ms);
         let mut pieces = match delay.is_zero() {
             true => pieces,
@@ -220,8 +220,8 @@ impl Faults {
     }
 }
 
-impl Stats {
-    fn count(&mut self, path: &str) {
+impl RequestStats {
+    fn count_request(&mut self, path: &str) {
         self.requests += 1;
         let cid = path.split('/').find_map(|segment| segment.parse::<Cid>().ok());
         if let Some(cid) = cid {
@@ -230,10 +230,10 @@ impl Stats {
     }
 
     /// Counts a response that is about to be sent.
-    pub(super) fn record_response(&mut self, format: &Format) {
+    pub(super) fn record_response(&mut self, format: &ResponseFormat) {
         match format {
-            Format::Raw => self.blocks += 1,
-            Format::Car(_) => self.cars += 1,
+            ResponseFormat::Raw => self.blocks += 1,
+            ResponseFormat::Car(_) => self.cars += 1,
         }
     }
 }

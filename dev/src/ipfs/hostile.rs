@@ -5,7 +5,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use wcdn_ipfs::Cid;
 
-use super::blocks::Blocks;
+use super::blocks::BlockStore;
 
 /// A kind of malicious graph.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,33 +30,38 @@ pub enum Hostile {
 }
 
 /// Returns the content of a file part, distinct for each `n`.
-fn part(n: u8) -> Bytes {
+fn part_content(n: u8) -> Bytes {
     vec![n; 100_000].into()
 }
 
 /// Adds a graph and returns its root CID.
-pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
-    let leaf = |n: u8| store_block(blocks, RAW, part(n));
-    let length = part(0).len() as u64;
+pub(super) fn add_hostile_dag(blocks: &BlockStore, graph: Hostile) -> Cid {
+    let leaf = |n: u8| store_block(blocks, RAW_CODEC, part_content(n));
+    let length = part_content(0).len() as u64;
     match graph {
-        Hostile::LargeBlock => store_block(blocks, RAW, vec![7_u8; (2 << 20) + 1].into()),
+        Hostile::LargeBlock => store_block(blocks, RAW_CODEC, vec![7_u8; (2 << 20) + 1].into()),
         Hostile::OtherBytes => {
-            let (first, second) = (leaf(1), cid(RAW, &part(2)));
-            blocks.insert(second.clone(), part(3));
-            store_block(blocks, DAG_PB, file(&[(first, length), (second, length)]))
+            let (first, second) = (leaf(1), compute_cid(RAW_CODEC, &part_content(2)));
+            blocks.insert(second.clone(), part_content(3));
+            store_block(blocks, DAG_PB, encode_file_node(&[(first, length), (second, length)]))
         }
-        Hostile::LongerPart => {
-            store_block(blocks, DAG_PB, file(&[(leaf(1), length), (leaf(4), length + 1)]))
-        }
-        Hostile::ShorterPart => {
-            store_block(blocks, DAG_PB, file(&[(leaf(1), length), (leaf(5), length - 1)]))
-        }
-        Hostile::Deep => (0..1_000)
-            .fold(leaf(6), |child, _| store_block(blocks, DAG_PB, file(&[(child, length)]))),
+        Hostile::LongerPart => store_block(
+            blocks,
+            DAG_PB,
+            encode_file_node(&[(leaf(1), length), (leaf(4), length + 1)]),
+        ),
+        Hostile::ShorterPart => store_block(
+            blocks,
+            DAG_PB,
+            encode_file_node(&[(leaf(1), length), (leaf(5), length - 1)]),
+        ),
+        Hostile::Deep => (0..1_000).fold(leaf(6), |child, _| {
+            store_block(blocks, DAG_PB, encode_file_node(&[(child, length)]))
+        }),
         Hostile::Endless => {
-            let end = (store_block(blocks, RAW, vec![0_u8; 1 << 18].into()), 1 << 18);
+            let end = (store_block(blocks, RAW_CODEC, vec![0_u8; 1 << 18].into()), 1 << 18);
             let twice = |(cid, size): (Cid, u64), _| {
-                let node = file(&[(cid.clone(), size), (cid, size)]);
+                let node = encode_file_node(&[(cid.clone(), size), (cid, size)]);
                 (store_block(blocks, DAG_PB, node), 2 * size)
             };
             (0..43).fold(end, twice).0
@@ -64,34 +69,34 @@ pub(super) fn add(blocks: &Blocks, graph: Hostile) -> Cid {
         Hostile::Names => {
             let links = [("../out", 7), ("twice", 8), ("twice", 9)];
             let links = links.map(|(name, n)| (name, leaf(n), length));
-            store_block(blocks, DAG_PB, node(&links, &[0x08, 1]))
+            store_block(blocks, DAG_PB, encode_dag_pb_node(&links, &[0x08, 1]))
         }
         Hostile::WideShard => {
             let mut unixfs = vec![0x08, 5, 0x28, 0x22, 0x30];
             put_varint(&mut unixfs, 1 << 30);
-            store_block(blocks, DAG_PB, node(&[], &unixfs))
+            store_block(blocks, DAG_PB, encode_dag_pb_node(&[], &unixfs))
         }
     }
 }
 
 /// Block codecs.
-const RAW: u8 = 0x55;
+const RAW_CODEC: u8 = 0x55;
 const DAG_PB: u8 = 0x70;
 
-fn store_block(blocks: &Blocks, codec: u8, block: Bytes) -> Cid {
-    let cid = cid(codec, &block);
+fn store_block(blocks: &BlockStore, codec: u8, block: Bytes) -> Cid {
+    let cid = compute_cid(codec, &block);
     blocks.insert(cid.clone(), block);
     cid
 }
 
 /// Computes the SHA-256 CID of a block.
-fn cid(codec: u8, block: &[u8]) -> Cid {
+fn compute_cid(codec: u8, block: &[u8]) -> Cid {
     let cid = [&[1, codec, 0x12, 32][..], digest(&SHA256, block).as_ref()].concat();
     Cid::try_from(&cid[..]).expect("a codec and a digest make a CID")
 }
 
 /// Encodes a file node with the given declared part sizes.
-fn file(parts: &[(Cid, u64)]) -> Bytes {
+fn encode_file_node(parts: &[(Cid, u64)]) -> Bytes {
     let size = parts.iter().map(|(_, size)| size).sum();
     let mut unixfs = vec![0x08, 2, 0x18];
     put_varint(&mut unixfs, size);
@@ -100,25 +105,25 @@ fn file(parts: &[(Cid, u64)]) -> Bytes {
         put_varint(&mut unixfs, *size);
     }
     let links: Vec<_> = parts.iter().map(|(cid, size)| ("", cid.clone(), *size)).collect();
-    node(&links, &unixfs)
+    encode_dag_pb_node(&links, &unixfs)
 }
 
 /// Encodes a dag-pb node: its links, then its UnixFS data.
-fn node(links: &[(&str, Cid, u64)], unixfs: &[u8]) -> Bytes {
+fn encode_dag_pb_node(links: &[(&str, Cid, u64)], unixfs: &[u8]) -> Bytes {
     let mut node = Vec::new();
     for (name, cid, size) in links {
         let mut link = Vec::new();
-        field(&mut link, 0x0a, &cid.to_bytes());
-        field(&mut link, 0x12, name.as_bytes());
+        put_bytes_field(&mut link, 0x0a, &cid.to_bytes());
+        put_bytes_field(&mut link, 0x12, name.as_bytes());
         link.push(0x18);
         put_varint(&mut link, *size);
-        field(&mut node, 0x12, &link);
+        put_bytes_field(&mut node, 0x12, &link);
     }
-    field(&mut node, 0x0a, unixfs);
+    put_bytes_field(&mut node, 0x0a, unixfs);
     node.into()
 }
 
-fn field(buffer: &mut Vec<u8>, key: u8, bytes: &[u8]) {
+fn put_bytes_field(buffer: &mut Vec<u8>, key: u8, bytes: &[u8]) {
     buffer.push(key);
     put_varint(buffer, bytes.len() as u64);
     buffer.extend_from_slice(bytes);

@@ -7,7 +7,7 @@ use wcdn_ipfs::{Cid, Codec};
 /// A parsed block.
 #[derive(Debug, Default)]
 pub(super) struct Node {
-    pub(super) kind: Kind,
+    pub(super) kind: NodeKind,
     pub(super) links: Vec<Link>,
     /// Number of file bytes stored in the node itself.
     pub(super) inline_len: u64,
@@ -15,7 +15,7 @@ pub(super) struct Node {
 
 /// The type of a block.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum NodeKind {
     /// A file, or a part of one.
     #[default]
     File,
@@ -37,20 +37,20 @@ pub(super) struct Link {
 }
 
 impl Node {
-    pub(super) fn read(cid: &Cid, block: &[u8]) -> Self {
+    pub(super) fn from_block(cid: &Cid, block: &[u8]) -> Self {
         match cid.codec() {
             Codec::Raw => Self { inline_len: block.len() as u64, ..Self::default() },
             Codec::DagPb => Self::parse_dag_pb(block),
-            Codec::Other(_) => Self { kind: Kind::Other, ..Self::default() },
+            Codec::Other(_) => Self { kind: NodeKind::Other, ..Self::default() },
         }
     }
 
     fn parse_dag_pb(block: &[u8]) -> Self {
-        let (mut node, mut sizes) = (Self { kind: Kind::Other, ..Self::default() }, Vec::new());
-        for field in Fields(block) {
+        let (mut node, mut sizes) = (Self { kind: NodeKind::Other, ..Self::default() }, Vec::new());
+        for field in ProtobufFields(block) {
             match field {
-                (1, Value::Bytes(data)) => sizes = node.parse_unixfs(data),
-                (2, Value::Bytes(link)) => node.links.extend(Link::read(link)),
+                (1, FieldValue::Bytes(data)) => sizes = node.parse_unixfs(data),
+                (2, FieldValue::Bytes(link)) => node.links.extend(Link::decode(link)),
                 _ => {}
             }
         }
@@ -63,23 +63,23 @@ impl Node {
     /// Parses the node's UnixFS data. Returns the number of file bytes under each link.
     fn parse_unixfs(&mut self, data: &[u8]) -> Vec<u64> {
         let (mut kind, mut fanout, mut sizes) = (0, 0, Vec::new());
-        for field in Fields(data) {
+        for field in ProtobufFields(data) {
             match field {
-                (1, Value::Number(number)) => kind = number,
-                (2, Value::Bytes(inline)) => self.inline_len = inline.len() as u64,
-                (4, Value::Number(size)) => sizes.push(size),
-                (4, Value::Bytes(mut packed)) => {
+                (1, FieldValue::Number(number)) => kind = number,
+                (2, FieldValue::Bytes(inline)) => self.inline_len = inline.len() as u64,
+                (4, FieldValue::Number(size)) => sizes.push(size),
+                (4, FieldValue::Bytes(mut packed)) => {
                     sizes.extend(std::iter::from_fn(|| take_varint(&mut packed)));
                 }
-                (6, Value::Number(number)) => fanout = number,
+                (6, FieldValue::Number(number)) => fanout = number,
                 _ => {}
             }
         }
         self.kind = match kind {
-            0 | 2 => Kind::File,
-            1 => Kind::Folder,
-            5 => Kind::Shard { digits: format!("{:x}", fanout.saturating_sub(1)).len() },
-            _ => Kind::Other,
+            0 | 2 => NodeKind::File,
+            1 => NodeKind::Folder,
+            5 => NodeKind::Shard { digits: format!("{:x}", fanout.saturating_sub(1)).len() },
+            _ => NodeKind::Other,
         };
         sizes
     }
@@ -91,12 +91,12 @@ impl Node {
 }
 
 impl Link {
-    fn read(bytes: &[u8]) -> Option<Self> {
+    fn decode(bytes: &[u8]) -> Option<Self> {
         let (mut name, mut cid) = (String::new(), None);
-        for field in Fields(bytes) {
+        for field in ProtobufFields(bytes) {
             match field {
-                (1, Value::Bytes(hash)) => cid = Cid::try_from(hash).ok(),
-                (2, Value::Bytes(text)) => name = String::from_utf8_lossy(text).into_owned(),
+                (1, FieldValue::Bytes(hash)) => cid = Cid::try_from(hash).ok(),
+                (2, FieldValue::Bytes(text)) => name = String::from_utf8_lossy(text).into_owned(),
                 _ => {}
             }
         }
@@ -105,25 +105,25 @@ impl Link {
 }
 
 /// An iterator over the fields of a protobuf message. It stops at malformed data.
-struct Fields<'a>(&'a [u8]);
+struct ProtobufFields<'a>(&'a [u8]);
 
-enum Value<'a> {
+enum FieldValue<'a> {
     Number(u64),
     Bytes(&'a [u8]),
 }
 
-impl<'a> Iterator for Fields<'a> {
-    type Item = (u64, Value<'a>);
+impl<'a> Iterator for ProtobufFields<'a> {
+    type Item = (u64, FieldValue<'a>);
 
     fn next(&mut self) -> Option<Self::Item> {
         let key = take_varint(&mut self.0)?;
         let value = match key & 7 {
-            0 => Value::Number(take_varint(&mut self.0)?),
+            0 => FieldValue::Number(take_varint(&mut self.0)?),
             2 => {
                 let length = usize::try_from(take_varint(&mut self.0)?).ok()?;
                 let (bytes, rest) = self.0.split_at_checked(length)?;
                 self.0 = rest;
-                Value::Bytes(bytes)
+                FieldValue::Bytes(bytes)
             }
             _ => return None,
         };

@@ -8,13 +8,13 @@ use serde::Deserialize;
 use super::response::GatewayError;
 
 /// Media types of raw blocks and CAR archives.
-pub(super) const RAW: &str = "application/vnd.ipld.raw";
+pub(super) const RAW_MEDIA_TYPE: &str = "application/vnd.ipld.raw";
 pub(super) const CAR: &str = "application/vnd.ipld.car";
 
 /// The supported query parameters. Others are ignored.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-pub(super) struct Parameters {
+pub(super) struct GatewayQuery {
     format: Option<String>,
     dag_scope: Option<String>,
     entity_bytes: Option<String>,
@@ -25,17 +25,17 @@ pub(super) struct Parameters {
 
 /// The response format.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) enum Format {
+pub(super) enum ResponseFormat {
     /// A single block.
     Raw,
     /// A CAR archive of blocks.
-    Car(Archive),
+    Car(CarOptions),
 }
 
 /// Options that select the blocks of an archive.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct Archive {
-    pub(super) scope: Scope,
+pub(super) struct CarOptions {
+    pub(super) scope: DagScope,
     pub(super) bytes: Option<EntityBytes>,
     /// Whether a block is repeated each time it is referenced.
     pub(super) has_duplicates: bool,
@@ -43,7 +43,7 @@ pub(super) struct Archive {
 
 /// The `dag-scope` parameter: how much of the graph at the end of the path to send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum Scope {
+pub(super) enum DagScope {
     Block,
     /// A whole file, or a folder without the contents of its entries.
     Entity,
@@ -58,7 +58,7 @@ pub(super) struct EntityBytes {
     to: Option<i64>,
 }
 
-impl Parameters {
+impl GatewayQuery {
     /// Whether the query names the format.
     pub(super) fn has_format(&self) -> bool {
         self.format.is_some()
@@ -68,17 +68,20 @@ impl Parameters {
     ///
     /// # Errors
     /// 400 if the parameters are invalid or name no format; 406 for a format that this gateway does not support.
-    pub(super) fn requested_format(&self, headers: &HeaderMap) -> Result<Format, GatewayError> {
+    pub(super) fn requested_format(
+        &self,
+        headers: &HeaderMap,
+    ) -> Result<ResponseFormat, GatewayError> {
         let values = headers.get_all(header::ACCEPT).into_iter();
         let accepted = values.filter_map(|value| value.to_str().ok());
         let accepted: Vec<&str> =
             accepted.flat_map(|value| value.split(',')).map(str::trim).collect();
         let kind = |media: &str| media.split(';').next().unwrap_or_default().trim().to_owned();
-        let offered = |media: &&&str| [RAW, CAR].contains(&kind(media).as_str());
+        let offered = |media: &&&str| [RAW_MEDIA_TYPE, CAR].contains(&kind(media).as_str());
         let media = accepted.iter().find(offered).copied().unwrap_or_default();
         match (self.format.as_deref(), kind(media).as_str()) {
-            (Some("raw"), _) | (None, RAW) => Ok(Format::Raw),
-            (Some("car"), _) | (None, CAR) => self.archive(media).map(Format::Car),
+            (Some("raw"), _) | (None, RAW_MEDIA_TYPE) => Ok(ResponseFormat::Raw),
+            (Some("car"), _) | (None, CAR) => self.car_options(media).map(ResponseFormat::Car),
             (None, _) if accepted.iter().all(|media| kind(media) == "*/*") => {
                 Err(bad_request("say what you want: ?format=raw or ?format=car"))
             }
@@ -89,7 +92,7 @@ impl Parameters {
         }
     }
 
-    fn archive(&self, media: &str) -> Result<Archive, GatewayError> {
+    fn car_options(&self, media: &str) -> Result<CarOptions, GatewayError> {
         let media_parameter = |name: &str| {
             let mut parameters = media.split(';').filter_map(|it| it.trim().split_once('='));
             parameters.find(|(it, _)| *it == name).map(|(_, value)| value.trim_matches('"'))
@@ -110,20 +113,20 @@ impl Parameters {
             Some("y") => true,
             Some(_) => return Err(bad_request("car-dups is y or n")),
         };
-        let bytes = self.entity_bytes.as_deref().map(EntityBytes::read).transpose()?;
+        let bytes = self.entity_bytes.as_deref().map(EntityBytes::parse_range).transpose()?;
         let scope = match self.dag_scope.as_deref() {
-            Some("block") => Scope::Block,
-            Some("entity") => Scope::Entity,
-            None | Some("all") if bytes.is_some() => Scope::Entity,
-            None | Some("all") => Scope::All,
+            Some("block") => DagScope::Block,
+            Some("entity") => DagScope::Entity,
+            None | Some("all") if bytes.is_some() => DagScope::Entity,
+            None | Some("all") => DagScope::All,
             Some(_) => return Err(bad_request("dag-scope is block, entity or all")),
         };
-        Ok(Archive { scope, bytes, has_duplicates })
+        Ok(CarOptions { scope, bytes, has_duplicates })
     }
 }
 
 impl EntityBytes {
-    fn read(text: &str) -> Result<Self, GatewayError> {
+    fn parse_range(text: &str) -> Result<Self, GatewayError> {
         let read = || {
             let (from, to) = text.split_once(':')?;
             let to = if to == "*" { None } else { Some(to.parse().ok()?) };

@@ -21,8 +21,8 @@ use wcdn_ipfs::{Cid, car};
 use super::{
     Gateway,
     faults::Faults,
-    request::{Archive, CAR, Format, Parameters, RAW},
-    walk::{BlockView, ResolvedPath, Walk},
+    request::{CAR, CarOptions, GatewayQuery, RAW_MEDIA_TYPE, ResponseFormat},
+    walk::{BlockView, DagWalk, ResolvedPath},
 };
 use crate::standin::socket::Cut;
 
@@ -45,7 +45,7 @@ const IMMUTABLE_CACHE_CONTROL: &str = "public, max-age=29030400, immutable";
 async fn serve_content(
     State(gateway): State<Arc<Gateway>>,
     Path(path): Path<String>,
-    Query(parameters): Query<Parameters>,
+    Query(parameters): Query<GatewayQuery>,
     request: Parts,
 ) -> Result<Response, GatewayError> {
     let mut path = path.split('/').filter(|segment| !segment.is_empty());
@@ -56,20 +56,22 @@ async fn serve_content(
     let faults = gateway.faults.lock().clone();
     let path: Vec<&str> = path.collect();
     let view = BlockView { blocks: Arc::clone(&gateway.blocks), missing: faults.missing_block() };
-    let resolved = view.find(root, &path).ok_or_else(|| missing_content_error(&request))?;
+    let resolved = view.resolve_path(root, &path).ok_or_else(|| missing_content_error(&request))?;
     gateway.stats.lock().record_response(&requested);
-    let (etag, roots) = (etag(&resolved, &path, &requested), roots(&resolved));
+    let (etag, roots) = (etag(&resolved, &path, &requested), roots_header(&resolved));
     let mut response = match &requested {
         _ if etag_matches(&request, &etag) => StatusCode::NOT_MODIFIED.into_response(),
-        Format::Raw if !path.is_empty() => {
+        ResponseFormat::Raw if !path.is_empty() => {
             let message = "a block has no path: ask for its CID, or for a CAR";
             return Err(GatewayError(StatusCode::BAD_REQUEST, message.into()));
         }
-        Format::Raw => block(&view, &resolved.target, &faults, &request)?,
-        Format::Car(_) if faults.without_car => {
+        ResponseFormat::Raw => serve_block(&view, &resolved.target, &faults, &request)?,
+        ResponseFormat::Car(_) if faults.without_car => {
             return Err(GatewayError(StatusCode::NOT_ACCEPTABLE, "no CARs are here".into()));
         }
-        Format::Car(archive) => self::archive(view, resolved, archive, &faults, &request)?,
+        ResponseFormat::Car(archive) => {
+            self::serve_car(view, resolved, archive, &faults, &request)?
+        }
     };
     set_header(&mut response, header::ETAG, &etag);
     set_header(&mut response, header::CACHE_CONTROL, IMMUTABLE_CACHE_CONTROL);
@@ -77,7 +79,7 @@ async fn serve_content(
     set_header(&mut response, HeaderName::from_static("x-ipfs-roots"), &roots);
     set_header(&mut response, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     if !parameters.has_format() {
-        let format = if requested == Format::Raw { "raw" } else { "car" };
+        let format = if requested == ResponseFormat::Raw { "raw" } else { "car" };
         let location = format!("{}?format={format}", request.uri.path());
         set_header(&mut response, header::CONTENT_LOCATION, &location);
     }
@@ -88,7 +90,7 @@ async fn serve_content(
 }
 
 /// Serves a block, or a range of it.
-fn block(
+fn serve_block(
     view: &BlockView,
     cid: &Cid,
     faults: &Faults,
@@ -97,14 +99,14 @@ fn block(
     let block = view.get(cid).ok_or_else(|| missing_content_error(request))?;
     let block = faults.maybe_corrupt(cid, block);
     let length = block.len();
-    let (part, status) = match range(request, length)? {
+    let (part, status) = match parse_range_header(request, length)? {
         Some(part) => (part, StatusCode::PARTIAL_CONTENT),
         None => (0..length, StatusCode::OK),
     };
     let body = stream::iter([block.slice(part.clone())]).boxed();
-    let mut response = Response::new(faults.send(body, connection_cutter(request)));
+    let mut response = Response::new(faults.stream_body(body, connection_cutter(request)));
     *response.status_mut() = status;
-    set_header(&mut response, header::CONTENT_TYPE, RAW);
+    set_header(&mut response, header::CONTENT_TYPE, RAW_MEDIA_TYPE);
     set_header(&mut response, header::CONTENT_LENGTH, &part.len().to_string());
     set_header(&mut response, header::ACCEPT_RANGES, "bytes");
     if status == StatusCode::PARTIAL_CONTENT {
@@ -117,18 +119,18 @@ fn block(
 }
 
 /// Serves a CAR archive, looking up blocks as they are sent.
-fn archive(
+fn serve_car(
     view: BlockView,
     resolved: ResolvedPath,
-    options: &Archive,
+    options: &CarOptions,
     faults: &Faults,
     request: &Parts,
 ) -> Result<Response, GatewayError> {
-    let Archive { scope, bytes, has_duplicates } = options;
+    let CarOptions { scope, bytes, has_duplicates } = options;
     let bytes = match bytes {
         None => None,
         Some(bytes) => {
-            let range = bytes.resolve(view.size(&resolved.target).unwrap_or(0));
+            let range = bytes.resolve(view.file_size(&resolved.target).unwrap_or(0));
             let outside =
                 || GatewayError(StatusCode::BAD_REQUEST, "the file has no such bytes".into());
             Some(range.ok_or_else(outside)?)
@@ -136,14 +138,14 @@ fn archive(
     };
     let (root, end) =
         (resolved.roots.first().unwrap_or(&resolved.target).clone(), resolved.target.clone());
-    let walk = Walk::new(view, resolved, *scope, bytes, *has_duplicates);
+    let walk = DagWalk::new(view, resolved, *scope, bytes, *has_duplicates);
     let head = Bytes::from(car::header(&root));
     let stream_faults = faults.clone();
     let sections = faults.apply_to_blocks(walk).map(move |(cid, block)| {
         Bytes::from(car::section(&cid, &stream_faults.maybe_corrupt(&cid, block)))
     });
     let body = stream::iter([head].into_iter().chain(sections)).boxed();
-    let mut response = Response::new(faults.send(body, connection_cutter(request)));
+    let mut response = Response::new(faults.stream_body(body, connection_cutter(request)));
     let order = if faults.unordered { "unk" } else { "dfs" };
     let duplicates = if *has_duplicates { "y" } else { "n" };
     let kind = format!("{CAR}; version=1; order={order}; dups={duplicates}");
@@ -166,14 +168,16 @@ fn missing_content_error(request: &Parts) -> GatewayError {
 }
 
 /// Returns the `ETag` of a response. It is weak for archives, because their block order may vary.
-fn etag(resolved: &ResolvedPath, path: &[&str], format: &Format) -> String {
-    let Format::Car(archive) = format else { return format!("\"{}.raw\"", resolved.target) };
+fn etag(resolved: &ResolvedPath, path: &[&str], format: &ResponseFormat) -> String {
+    let ResponseFormat::Car(archive) = format else {
+        return format!("\"{}.raw\"", resolved.target);
+    };
     let mut hasher = DefaultHasher::new();
     (path, archive).hash(&mut hasher);
     format!("W/\"{}.car.{:x}\"", resolved.target, hasher.finish())
 }
 
-fn roots(resolved: &ResolvedPath) -> String {
+fn roots_header(resolved: &ResolvedPath) -> String {
     let roots: Vec<String> = resolved.roots.iter().map(ToString::to_string).collect();
     roots.join(",")
 }
@@ -191,7 +195,10 @@ fn etag_matches(request: &Parts, etag: &str) -> bool {
 }
 
 /// Parses the single range in a `Range` header, if there is one.
-fn range(request: &Parts, length: usize) -> Result<Option<Range<usize>>, GatewayError> {
+fn parse_range_header(
+    request: &Parts,
+    length: usize,
+) -> Result<Option<Range<usize>>, GatewayError> {
     let Some(value) = request.headers.get(header::RANGE) else { return Ok(None) };
     let read = || {
         let (first, last) = value.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;

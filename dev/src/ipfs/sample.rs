@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use wcdn_ipfs::Cid;
 
-use super::blocks::Blocks;
+use super::blocks::BlockStore;
 
 /// The CIDs of the content that is added at startup.
 #[derive(Debug, Clone)]
@@ -14,10 +14,10 @@ pub struct Sample {
     pub folder: Cid,
 }
 
-const TEXT: &str =
+const SAMPLE_TEXT: &str =
     "Hello from IPFS.\nAn edge fetched this file from a gateway and verified it against its CID.\n";
 
-const SITE: [(&str, &str); 4] = [
+const SAMPLE_SITE_FILES: [(&str, &str); 4] = [
     (
         "index.html",
         "<!doctype html><title>Hello from IPFS</title><link rel=\"stylesheet\" href=\"look/page.css\">\n\
@@ -33,7 +33,10 @@ const SITE: [(&str, &str); 4] = [
     ("notes/first.txt", "Nobody can change this without changing its CID.\n"),
 ];
 
-pub(super) fn add(blocks: &Blocks) -> Sample {
-    let site = SITE.map(|(name, text)| (name, Bytes::from_static(text.as_bytes())));
-    Sample { file: blocks.file(TEXT.as_bytes()).cid, folder: blocks.folder(&site).cid }
+pub(super) fn add_samples(blocks: &BlockStore) -> Sample {
+    let site = SAMPLE_SITE_FILES.map(|(name, text)| (name, Bytes::from_static(text.as_bytes())));
+    Sample {
+        file: blocks.insert_file(SAMPLE_TEXT.as_bytes()).cid,
+        folder: blocks.insert_folder(&site).cid,
+    }
 }

@@ -23,7 +23,7 @@ impl Reply {
 
 #[derive(Default)]
 struct Scene {
-    blocks: Arc<Blocks>,
+    blocks: Arc<BlockStore>,
     folders: Arc<Mutex<Folders>>,
     faults: Faults,
 }
@@ -71,7 +71,7 @@ fn large(n: u8) -> Bytes {
 #[tokio::test]
 async fn a_block_comes_with_the_headers_of_a_trustless_gateway() {
     let scene = Scene::default();
-    let cid = scene.blocks.file(b"some words").cid;
+    let cid = scene.blocks.insert_file(b"some words").cid;
     let reply = scene.get(&format!("/ipfs/{cid}?format=raw")).await;
     assert_eq!((reply.status, &reply.body[..]), (StatusCode::OK, &b"some words"[..]));
     for (name, value) in [
@@ -103,8 +103,8 @@ async fn a_block_comes_with_the_headers_of_a_trustless_gateway() {
 #[tokio::test]
 async fn what_cannot_be_answered_has_the_status_that_says_why() {
     let scene = Scene::default();
-    let here = scene.blocks.file(b"here").cid;
-    let other = Blocks::default().file(b"elsewhere").cid;
+    let here = scene.blocks.insert_file(b"here").cid;
+    let other = BlockStore::default().insert_file(b"elsewhere").cid;
     let none: &[(&str, &str)] = &[];
     for (path, headers, status) in [
         (format!("/ipfs/{other}?format=raw"), none, 404),
@@ -128,10 +128,10 @@ async fn what_cannot_be_answered_has_the_status_that_says_why() {
 async fn an_archive_has_the_way_to_a_file_and_as_much_of_it_as_is_asked_for() {
     let scene = Scene::default();
     let (file, other) = (large(0), large(7));
-    let folder = scene.blocks.folder(&[("a/b.bin", file.clone()), ("c", other)]).cid;
+    let folder = scene.blocks.insert_folder(&[("a/b.bin", file.clone()), ("c", other)]).cid;
     let leaf = |n: usize| {
         let end = file.len().min((n + 1) << 18);
-        scene.blocks.file(&file[n << 18..end]).cid
+        scene.blocks.insert_file(&file[n << 18..end]).cid
     };
     let path = format!("/ipfs/{folder}/a/b.bin?format=car");
     let whole = scene.archive(&path).await;
@@ -150,7 +150,7 @@ async fn an_archive_has_the_way_to_a_file_and_as_much_of_it_as_is_asked_for() {
 #[tokio::test]
 async fn a_block_that_is_needed_twice_comes_as_often_as_is_asked_for() {
     let scene = Scene::default();
-    let same = scene.blocks.file(&vec![0_u8; 3 << 18]).cid;
+    let same = scene.blocks.insert_file(&vec![0_u8; 3 << 18]).cid;
     for (duplicates, blocks) in [("n", 2), ("y", 4)] {
         let kind = format!("application/vnd.ipld.car; version=1; order=dfs; dups={duplicates}");
         let path = format!("/ipfs/{same}?format=car&car-dups={duplicates}");
@@ -165,16 +165,16 @@ async fn a_file_is_found_in_a_folder_of_thousands() {
     let scene = Scene::default();
     let names: Vec<String> = (0..3_000).map(|n| format!("{n}.txt")).collect();
     let files = names.iter().map(|name| (name.as_str(), Bytes::from(name.clone())));
-    let folder = scene.blocks.large_folder(&files.collect::<Vec<_>>()).cid;
+    let folder = scene.blocks.insert_sharded_folder(&files.collect::<Vec<_>>()).cid;
     let found = scene.archive(&format!("/ipfs/{folder}/2999.txt?format=car")).await;
     assert_eq!(found.first(), Some(&folder));
-    assert_eq!(found.last(), Some(&scene.blocks.file(b"2999.txt").cid));
+    assert_eq!(found.last(), Some(&scene.blocks.insert_file(b"2999.txt").cid));
 }
 
 #[tokio::test]
 async fn an_archive_without_one_of_its_blocks_ends_there_as_if_it_were_whole() {
     let mut scene = Scene::default();
-    let file = scene.blocks.file(&large(0)).cid;
+    let file = scene.blocks.insert_file(&large(0)).cid;
     let whole = scene.archive(&format!("/ipfs/{file}?format=car")).await;
     scene.faults.lacks = Some(whole[2].to_string());
     assert_eq!(scene.archive(&format!("/ipfs/{file}?format=car")).await, whole[..2]);
@@ -204,7 +204,7 @@ async fn what_people_add_under_one_folder_is_one_folder() {
     add("site/index.html", "one").await;
     let last = add("site/a/b.css", "two").await;
     let both = [("index.html", Bytes::from("one")), ("a/b.css", Bytes::from("two"))];
-    assert_eq!(last["folder"], scene.blocks.folder(&both).cid.to_string());
+    assert_eq!(last["folder"], scene.blocks.insert_folder(&both).cid.to_string());
     assert_eq!(add("alone.txt", "three").await["folder"], serde_json::Value::Null);
 }
 
@@ -222,7 +222,7 @@ async fn every_hostile_graph_has_a_root() {
         "wide-shard",
     ] {
         let graph = serde_json::from_value::<Hostile>(name.into()).unwrap();
-        let cid = hostile::add(&scene.blocks, graph);
+        let cid = hostile::add_hostile_dag(&scene.blocks, graph);
         let root = scene.get(&format!("/ipfs/{cid}?format=raw")).await;
         assert!(root.status == StatusCode::OK && cid.verifies(&root.body), "{name}");
     }

@@ -8,15 +8,15 @@ use bytes::Bytes;
 use wcdn_ipfs::Cid;
 
 use super::{
-    blocks::Blocks,
-    node::{Kind, Link, Node},
-    request::Scope,
+    blocks::BlockStore,
+    node::{Link, Node, NodeKind},
+    request::DagScope,
 };
 
 /// One gateway's view of the block store.
 #[derive(Debug, Clone)]
 pub(super) struct BlockView {
-    pub(super) blocks: Arc<Blocks>,
+    pub(super) blocks: Arc<BlockStore>,
     /// A block to treat as missing.
     pub(super) missing: Option<Cid>,
 }
@@ -33,16 +33,16 @@ pub(super) struct ResolvedPath {
 
 /// An iterator over the blocks of an archive.
 #[derive(Debug)]
-pub(super) struct Walk {
+pub(super) struct DagWalk {
     view: BlockView,
     /// Stack of blocks still to visit.
-    stack: Vec<Step>,
+    stack: Vec<PendingBlock>,
     /// Blocks already sent, and whether their descendants were included. `None` if duplicates are sent.
     sent: Option<HashMap<Cid, bool>>,
 }
 
 #[derive(Debug)]
-struct Step {
+struct PendingBlock {
     cid: Cid,
     descendants: Descendants,
 }
@@ -64,16 +64,16 @@ impl BlockView {
     }
 
     fn node(&self, cid: &Cid) -> Option<Node> {
-        Some(Node::read(cid, &self.get(cid)?))
+        Some(Node::from_block(cid, &self.get(cid)?))
     }
 
     /// Returns the size of a file in bytes.
-    pub(super) fn size(&self, cid: &Cid) -> Option<u64> {
+    pub(super) fn file_size(&self, cid: &Cid) -> Option<u64> {
         Some(self.node(cid)?.size())
     }
 
     /// Resolves a path from `root`. Returns `None` if a name or a block is missing.
-    pub(super) fn find(&self, root: Cid, path: &[&str]) -> Option<ResolvedPath> {
+    pub(super) fn resolve_path(&self, root: Cid, path: &[&str]) -> Option<ResolvedPath> {
         self.get(&root)?;
         let mut resolved =
             ResolvedPath { roots: vec![root.clone()], traversed: Vec::new(), target: root };
@@ -92,9 +92,9 @@ impl BlockView {
     fn path_to_entry(&self, folder: &Cid, name: &str) -> Option<Vec<Cid>> {
         let node = self.node(folder)?;
         let digits = match node.kind {
-            Kind::Folder => 0,
-            Kind::Shard { digits } => digits,
-            Kind::File | Kind::Other => return None,
+            NodeKind::Folder => 0,
+            NodeKind::Shard { digits } => digits,
+            NodeKind::File | NodeKind::Other => return None,
         };
         for Link { name: link, cid, .. } in node.links {
             match link.split_at_checked(digits) {
@@ -112,33 +112,33 @@ impl BlockView {
     }
 }
 
-impl Walk {
+impl DagWalk {
     /// Creates a traversal of the path's blocks, followed by the requested scope at its end.
     pub(super) fn new(
         view: BlockView,
         resolved: ResolvedPath,
-        scope: Scope,
+        scope: DagScope,
         bytes: Option<Range<u64>>,
         has_duplicates: bool,
     ) -> Self {
         let descendants = match (scope, bytes) {
-            (Scope::Block, _) => Descendants::Nothing,
+            (DagScope::Block, _) => Descendants::Nothing,
             (_, Some(bytes)) => Descendants::Bytes(bytes),
-            (Scope::Entity, None) => Descendants::Entity,
-            (Scope::All, None) => Descendants::All,
+            (DagScope::Entity, None) => Descendants::Entity,
+            (DagScope::All, None) => Descendants::All,
         };
         let traversed = resolved
             .traversed
             .into_iter()
-            .map(|cid| Step { cid, descendants: Descendants::Nothing });
+            .map(|cid| PendingBlock { cid, descendants: Descendants::Nothing });
         let mut stack: Vec<_> =
-            traversed.chain([Step { cid: resolved.target, descendants }]).collect();
+            traversed.chain([PendingBlock { cid: resolved.target, descendants }]).collect();
         stack.reverse();
         Self { view, stack, sent: (!has_duplicates).then(HashMap::new) }
     }
 
     /// Marks a block as sent. Returns whether it had been sent before, and whether its descendants had.
-    fn mark_sent(&mut self, Step { cid, descendants }: &Step) -> (bool, bool) {
+    fn mark_sent(&mut self, PendingBlock { cid, descendants }: &PendingBlock) -> (bool, bool) {
         let Some(sent) = &mut self.sent else { return (false, false) };
         let is_all = matches!(descendants, Descendants::Entity | Descendants::All);
         let before = sent.get(cid).copied();
@@ -147,7 +147,7 @@ impl Walk {
     }
 }
 
-impl Iterator for Walk {
+impl Iterator for DagWalk {
     type Item = (Cid, Bytes);
 
     /// Returns the next block. A missing block ends the archive without an error.
@@ -162,8 +162,8 @@ impl Iterator for Walk {
                 self.stack.clear();
                 return None;
             };
-            let Step { cid, descendants } = step;
-            let steps = steps(Node::read(&cid, &block), &descendants);
+            let PendingBlock { cid, descendants } = step;
+            let steps = select_children(Node::from_block(&cid, &block), &descendants);
             self.stack.extend(steps.into_iter().rev());
             // Blocks inlined in their CID are omitted from archives.
             if !was_sent && cid.inline().is_none() {
@@ -174,7 +174,7 @@ impl Iterator for Walk {
 }
 
 /// Selects the children of a node to send.
-fn steps(node: Node, descendants: &Descendants) -> Vec<Step> {
+fn select_children(node: Node, descendants: &Descendants) -> Vec<PendingBlock> {
     let (kind, mut offset) = (node.kind, node.inline_len);
     let step = |link: Link| {
         let begin = offset;
@@ -182,16 +182,16 @@ fn steps(node: Node, descendants: &Descendants) -> Vec<Step> {
         let descendants = match (descendants, kind) {
             (Descendants::Nothing, _) => return None,
             (Descendants::All, _) => Descendants::All,
-            (Descendants::Entity | Descendants::Bytes(_), Kind::Folder | Kind::Other) => {
+            (Descendants::Entity | Descendants::Bytes(_), NodeKind::Folder | NodeKind::Other) => {
                 return None;
             }
-            (Descendants::Entity | Descendants::Bytes(_), Kind::Shard { digits }) => {
+            (Descendants::Entity | Descendants::Bytes(_), NodeKind::Shard { digits }) => {
                 // Longer names belong to entries rather than child shards.
                 return (link.name.len() == digits)
-                    .then_some(Step { cid: link.cid, descendants: Descendants::Entity });
+                    .then_some(PendingBlock { cid: link.cid, descendants: Descendants::Entity });
             }
-            (Descendants::Entity, Kind::File) => Descendants::Entity,
-            (Descendants::Bytes(range), Kind::File) => {
+            (Descendants::Entity, NodeKind::File) => Descendants::Entity,
+            (Descendants::Bytes(range), NodeKind::File) => {
                 let part = range.start.max(begin)..range.end.min(offset);
                 if part.is_empty() {
                     return None;
@@ -202,7 +202,7 @@ fn steps(node: Node, descendants: &Descendants) -> Vec<Step> {
                 }
             }
         };
-        Some(Step { cid: link.cid, descendants })
+        Some(PendingBlock { cid: link.cid, descendants })
     };
     node.links.into_iter().filter_map(step).collect()
 }

@@ -65,7 +65,7 @@ pub(super) struct ChainObject {
 pub const STAKING_OBJECT: ObjectId = ObjectId::from_bytes([0x57; 32]);
 
 /// The version of the contract in August 2026.
-const CONTRACT: u64 = 3;
+const CONTRACT_VERSION: u64 = 3;
 
 impl Chain {
     /// Creates a chain at the start of an epoch, with all `nodes` in the committee.
@@ -79,7 +79,7 @@ impl Chain {
             is_changing: false,
             epoch_duration,
             n_shards,
-            contract: CONTRACT,
+            contract: CONTRACT_VERSION,
             started_ms: now_ms(),
             started: Instant::now(),
             version: 1,
@@ -105,7 +105,7 @@ impl Chain {
 
     /// Whether a shard is assigned to a node in the current epoch.
     pub(super) fn is_owner(&self, node: usize, shard: u16) -> bool {
-        owner(&self.state.lock().committee, shard) == Some(node)
+        shard_owner(&self.state.lock().committee, shard) == Some(node)
     }
 
     /// Whether a node has a shard's slivers of a blob that was stored at `stored_at`. `None` if it does not have the shard.
@@ -113,8 +113,9 @@ impl Chain {
     /// During an epoch change, older blobs are still at the previous owner, and newer blobs only at the new one.
     pub(super) fn has_slivers(&self, node: usize, shard: u16, stored_at: Instant) -> Option<bool> {
         let state = self.state.lock();
-        let current = owner(&state.committee, shard);
-        let previous = if state.is_changing { owner(&state.previous, shard) } else { current };
+        let current = shard_owner(&state.committee, shard);
+        let previous =
+            if state.is_changing { shard_owner(&state.previous, shard) } else { current };
         let holder = if stored_at < state.started { previous } else { current };
         [current, previous].contains(&Some(node)).then_some(holder == Some(node))
     }
@@ -123,19 +124,19 @@ impl Chain {
     pub(super) fn object(&self, id: &ObjectId) -> Option<ChainObject> {
         let state = self.state.lock();
         let contents = if *id == STAKING_OBJECT {
-            layout::staking(&state)
+            layout::encode_staking(&state)
         } else if *id == field_id(&STAKING_OBJECT, state.contract) {
-            layout::field(&state, id)
+            layout::encode_staking_field(&state, id)
         } else {
             let number = (0..state.nodes.len()).find(|number| node_id(*number) == *id)?;
-            layout::node(id, &state.nodes[number])
+            layout::encode_staking_pool(id, &state.nodes[number])
         };
         Some(ChainObject { version: state.version, contents })
     }
 }
 
 /// Returns the member of a committee that a shard is assigned to.
-fn owner(committee: &[usize], shard: u16) -> Option<usize> {
+fn shard_owner(committee: &[usize], shard: u16) -> Option<usize> {
     Some(committee[usize::from(shard).checked_rem(committee.len())?])
 }
 

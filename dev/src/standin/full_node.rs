@@ -58,7 +58,7 @@ const RATE_LIMIT_WINDOW: Duration = Duration::from_secs(30);
 const MAX_BATCH_SIZE: usize = 1_000;
 
 /// Fields returned if a call has no read mask.
-const DEFAULT_MASK: [&str; 3] = ["object_id", "version", "digest"];
+const DEFAULT_READ_MASK: [&str; 3] = ["object_id", "version", "digest"];
 
 impl FullNode {
     pub(super) fn new(chain: Arc<Chain>) -> Arc<Self> {
@@ -77,7 +77,7 @@ impl FullNode {
     }
 
     /// Returns the error response if the rate limit or a fault rejects the call.
-    fn refusal(&self, client: IpAddr, request: &Request) -> Option<Response> {
+    fn injected_rejection(&self, client: IpAddr, request: &Request) -> Option<Response> {
         let faults = self.faults.lock().clone();
         let mut calls = self.calls.lock();
         let client_calls = calls.entry(client).or_default();
@@ -95,7 +95,11 @@ impl FullNode {
         }
     }
 
-    fn get(&self, request: &GetObjectRequest, mask: Option<&FieldMask>) -> Result<Object, Status> {
+    fn read_object(
+        &self,
+        request: &GetObjectRequest,
+        mask: Option<&FieldMask>,
+    ) -> Result<Object, Status> {
         let text = request.object_id.as_deref().unwrap_or_default();
         let id: ObjectId = text
             .parse()
@@ -105,7 +109,7 @@ impl FullNode {
         let stored = stored.ok_or_else(|| Status::not_found(format!("Object {id} not found")))?;
         let is_wanted = |field: &str| match mask {
             Some(mask) => mask.paths.iter().any(|path| path == field || path == "*"),
-            None => DEFAULT_MASK.contains(&field),
+            None => DEFAULT_READ_MASK.contains(&field),
         };
         let contents = Bcs { name: None, value: Some(stored.contents.into()) };
         Ok(Object {
@@ -115,7 +119,7 @@ impl FullNode {
         })
     }
 
-    fn get_batch(
+    fn read_objects(
         &self,
         request: &BatchGetObjectsRequest,
     ) -> Result<BatchGetObjectsResponse, Status> {
@@ -124,7 +128,7 @@ impl FullNode {
             return Err(Status::invalid_argument(reason));
         }
         let found = request.requests.iter().map(|item| {
-            let result = match self.get(item, request.read_mask.as_ref()) {
+            let result = match self.read_object(item, request.read_mask.as_ref()) {
                 Ok(object) => Found::Object(object),
                 Err(status) => Found::Error(Failure {
                     code: status.code().into(),
@@ -171,12 +175,12 @@ async fn get_object(
     Extension(client): Extension<IpAddr>,
     request: Request,
 ) -> Response {
-    if let Some(refusal) = node.refusal(client, &request) {
+    if let Some(refusal) = node.injected_rejection(client, &request) {
         return refusal;
     }
     let response = tower::service_fn(move |call: tonic::Request<GetObjectRequest>| {
         let call = call.into_inner();
-        let found = node.get(&call, call.read_mask.as_ref());
+        let found = node.read_object(&call, call.read_mask.as_ref());
         let response = found.map(|it| tonic::Response::new(GetObjectResponse { object: Some(it) }));
         std::future::ready(response)
     });
@@ -188,11 +192,11 @@ async fn batch_get_objects(
     Extension(client): Extension<IpAddr>,
     request: Request,
 ) -> Response {
-    if let Some(refusal) = node.refusal(client, &request) {
+    if let Some(refusal) = node.injected_rejection(client, &request) {
         return refusal;
     }
     let service = tower::service_fn(move |call: tonic::Request<BatchGetObjectsRequest>| {
-        std::future::ready(node.get_batch(&call.into_inner()).map(tonic::Response::new))
+        std::future::ready(node.read_objects(&call.into_inner()).map(tonic::Response::new))
     });
     Grpc::new(ProstCodec::default()).unary(service, request).await.map(Body::new)
 }

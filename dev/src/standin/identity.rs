@@ -14,18 +14,18 @@ use tokio_rustls::{
 
 /// A node's network key and the TLS acceptor that presents it.
 #[derive(Clone)]
-pub(super) struct Identity {
+pub(super) struct TlsIdentity {
     /// The public key in its on-chain form.
     pub(super) network_key: Vec<u8>,
     pub(super) tls: TlsAcceptor,
 }
 
-impl Identity {
+impl TlsIdentity {
     /// Generates a key and a self-signed certificate with two names, as a real node does if no certificate is
     /// configured.
     pub(super) fn new(host: &str) -> io::Result<Self> {
         let pair = KeyPair::generate().map_err(io::Error::other)?;
-        let network_key = compressed(pair.public_key_raw())?;
+        let network_key = compress_point(pair.public_key_raw())?;
         // Each byte is written without a leading zero.
         let digits: String = network_key.iter().take(4).map(|byte| format!("{byte:x}")).collect();
         let names = [host.to_owned(), format!("{digits}.network.walrus.alt")];
@@ -43,14 +43,14 @@ impl Identity {
     }
 }
 
-impl std::fmt::Debug for Identity {
+impl std::fmt::Debug for TlsIdentity {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Identity(…)")
     }
 }
 
 /// Compresses a P-256 point to X and the parity of Y.
-fn compressed(point: &[u8]) -> io::Result<Vec<u8>> {
+fn compress_point(point: &[u8]) -> io::Result<Vec<u8>> {
     match point {
         [4, rest @ .., last] if rest.len() == 63 => Ok([&[2 + (last & 1)], &rest[..32]].concat()),
         _ => Err(io::Error::other("the key is not a P-256 key")),

@@ -32,7 +32,7 @@ use super::{
     answer::{Aip, Refusal, event, internal, json_response, malformed},
     faults::Faults,
     form,
-    path_id::Id,
+    path_id::PathId,
     store::{Encoded, KeepError},
 };
 
@@ -66,7 +66,7 @@ pub(super) fn own_routes() -> Router<Arc<Daemon>> {
 /// Takes JSON whatever its `Content-Type`, as the faults do.
 async fn set_attributes(
     State(daemon): State<Arc<Daemon>>,
-    Path(Id(object)): Path<Id<ObjectId>>,
+    Path(PathId(object)): Path<PathId<ObjectId>>,
     body: Bytes,
 ) -> Response {
     let Some(id) = daemon.store.of_object(&object) else {
@@ -153,7 +153,7 @@ async fn store(
     let limit = daemon.faults.lock().max_body.unwrap_or(daemon.max_body);
     DefaultBodyLimit::max(limit).apply(&mut request);
     let body = Bytes::from_request(request, &()).await.map_err(IntoResponse::into_response)?;
-    claims.permit(&parameters, body.len())?;
+    claims.check_request(&parameters, body.len())?;
     let blob = daemon.encode(body).await?;
     Ok(json_response(StatusCode::OK, &daemon.certify(blob, &parameters).await?))
 }
@@ -170,7 +170,7 @@ async fn store_quilt(
     let files = form::read(request, limit).await?;
     let built = quilt::build(daemon.store.encoding(), files)
         .map_err(|error| malformed("MALFORMED_REQUEST", &error.to_string()))?;
-    claims.permit(&parameters, built.blob.len())?;
+    claims.check_request(&parameters, built.blob.len())?;
     let blob = daemon.encode(built.blob).await?;
     let files: BTreeMap<&str, Value> = built
         .index
@@ -228,7 +228,7 @@ impl Daemon {
                 "alreadyCertified": {"blobId": id, "event": event(), "endEpoch": until},
             }));
         }
-        let purchase = self.buy(&id, length, parameters)?;
+        let purchase = self.buy_storage(&id, length, parameters)?;
         self.store.register(id, parameters.permanent_until());
         sleep(faults.time_to_store(length)).await;
         if faults.unconfirmed {
@@ -239,7 +239,7 @@ impl Daemon {
         }
         let storing = self.store.put(blob, parameters.permanent_until()).await;
         let object = storing.map_err(|error| failed(&error))?.to_string();
-        self.memory.wallets.certified(&id, &purchase);
+        self.memory.wallets.consume_registration(&id, &purchase);
         if faults.silent {
             pending::<()>().await;
         }

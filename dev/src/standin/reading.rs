@@ -26,7 +26,7 @@ const UNAVAILABLE_MS: u64 = 17_000;
 
 /// The part of a blob that a request needs.
 #[derive(Debug)]
-pub(super) enum Part {
+pub(super) enum RequestedPart {
     /// The whole blob, with or without a consistency check.
     Whole { is_checked: bool },
     /// A byte range, which requires every row that overlaps it.
@@ -37,21 +37,21 @@ pub(super) enum Part {
 
 /// The network link that all reads of an aggregator share.
 #[derive(Debug)]
-pub(super) struct SharedLink(Semaphore);
+pub(super) struct SharedBandwidth(Semaphore);
 
-impl Default for SharedLink {
+impl Default for SharedBandwidth {
     fn default() -> Self {
         Self(Semaphore::new(1))
     }
 }
 
-impl SharedLink {
+impl SharedBandwidth {
     /// Time for which one request holds the link before yielding it.
     const TIME_SLICE: Duration = Duration::from_millis(50);
 
     /// Occupies the link for `time`, in slices shared with other requests: N concurrent reads take N times as long.
     /// Dropping the future releases the link.
-    async fn hold(&self, time: Duration) {
+    async fn occupy_for(&self, time: Duration) {
         let mut remaining = time;
         while !remaining.is_zero() {
             let _permit = self.0.acquire().await.expect("nobody closes the line");
@@ -72,7 +72,7 @@ impl Daemon {
         &self,
         id: &BlobId,
         length: usize,
-        part: &Part,
+        part: &RequestedPart,
     ) -> Result<(), Refusal> {
         let faults = self.faults.lock().clone();
         if faults.unavailable {
@@ -83,8 +83,8 @@ impl Daemon {
         let encoding = self.store.encoding();
         let symbol = encoding.symbol_size(length as u64).map_err(|_| internal())?;
         let bytes = match part {
-            Part::Whole { .. } => length,
-            Part::Bytes(range) => {
+            RequestedPart::Whole { .. } => length,
+            RequestedPart::Bytes(range) => {
                 let row = usize::from(encoding.columns()) * symbol;
                 let rows = range.start / row..range.end.div_ceil(row);
                 if rows.clone().any(|row| faults.is_row_lost(id, row)) {
@@ -93,10 +93,12 @@ impl Daemon {
                 }
                 rows.len() * row
             }
-            Part::Columns(count) => usize::from(*count) * usize::from(encoding.rows()) * symbol,
+            RequestedPart::Columns(count) => {
+                usize::from(*count) * usize::from(encoding.rows()) * symbol
+            }
         };
-        self.line.hold(faults.time_to_read(bytes)).await;
-        if faults.inconsistent && matches!(part, Part::Whole { is_checked: true }) {
+        self.line.occupy_for(faults.time_to_read(bytes)).await;
+        if faults.inconsistent && matches!(part, RequestedPart::Whole { is_checked: true }) {
             return Err(internal().into());
         }
         Ok(())

@@ -9,28 +9,33 @@
 use wcdn_walrus::{Encoding, symbols::Symbols};
 
 /// Encodes a source row as a primary sliver.
-pub(super) fn row(encoding: Encoding, blob: &[u8], row: u16) -> Option<Vec<u8>> {
+pub(super) fn encode_source_row(encoding: Encoding, blob: &[u8], row: u16) -> Option<Vec<u8>> {
     let symbol = encoding.symbol_size(blob.len() as u64).ok()?;
     let length = usize::from(encoding.columns()) * symbol;
     (row < encoding.rows()).then(|| {
-        let symbols = padded(blob, usize::from(row) * length, length);
-        sliver(&symbols, symbol, row)
+        let symbols = zero_padded_bytes(blob, usize::from(row) * length, length);
+        encode_sliver(&symbols, symbol, row)
     })
 }
 
 /// Encodes a source column as a secondary sliver.
-pub(super) fn column(encoding: Encoding, blob: &[u8], column: u16) -> Option<Vec<u8>> {
+pub(super) fn encode_source_column(
+    encoding: Encoding,
+    blob: &[u8],
+    column: u16,
+) -> Option<Vec<u8>> {
     let symbol = encoding.symbol_size(blob.len() as u64).ok()?;
     let offset = |row| (row * usize::from(encoding.columns()) + usize::from(column)) * symbol;
     (column < encoding.columns()).then(|| {
         let rows = 0..usize::from(encoding.rows());
-        let symbols: Vec<u8> = rows.flat_map(|row| padded(blob, offset(row), symbol)).collect();
-        sliver(&symbols, symbol, column)
+        let symbols: Vec<u8> =
+            rows.flat_map(|row| zero_padded_bytes(blob, offset(row), symbol)).collect();
+        encode_sliver(&symbols, symbol, column)
     })
 }
 
 /// Returns bytes of the source matrix, zero-padded past the end of the blob.
-fn padded(blob: &[u8], offset: usize, length: usize) -> Vec<u8> {
+fn zero_padded_bytes(blob: &[u8], offset: usize, length: usize) -> Vec<u8> {
     let rest = blob.get(offset..).unwrap_or_default();
     let mut bytes = rest[..rest.len().min(length)].to_vec();
     bytes.resize(length, 0);
@@ -38,13 +43,17 @@ fn padded(blob: &[u8], offset: usize, length: usize) -> Vec<u8> {
 }
 
 /// Encodes a recovery row as a primary sliver.
-pub(super) fn extended(encoding: Encoding, matrix: &Symbols, row: u16) -> Option<Vec<u8>> {
+pub(super) fn encode_recovery_row(
+    encoding: Encoding,
+    matrix: &Symbols,
+    row: u16,
+) -> Option<Vec<u8>> {
     let symbols = (0..encoding.columns()).map(|column| Some(matrix.get(row, column)?.bytes));
     let symbols = symbols.collect::<Option<Vec<_>>>()?.concat();
-    Some(sliver(&symbols, symbols.len() / usize::from(encoding.columns()), row))
+    Some(encode_sliver(&symbols, symbols.len() / usize::from(encoding.columns()), row))
 }
 
-fn sliver(symbols: &[u8], symbol: usize, number: u16) -> Vec<u8> {
+fn encode_sliver(symbols: &[u8], symbol: usize, number: u16) -> Vec<u8> {
     let mut out = Vec::with_capacity(symbols.len() + 8);
     put_length(&mut out, symbols.len());
     out.extend_from_slice(symbols);

@@ -16,7 +16,7 @@ use tokio::{
 };
 use tokio_rustls::server::TlsStream;
 
-use super::identity::Identity;
+use super::identity::TlsIdentity;
 
 /// The connection of a request, for whoever answers it.
 #[derive(Debug, Clone, Default)]
@@ -73,7 +73,7 @@ impl Socket {
     /// With TLS, if the client begins so and there is a key to answer with.
     pub(super) async fn open(
         stream: TcpStream,
-        identity: Option<&Identity>,
+        identity: Option<&TlsIdentity>,
         cut: Cut,
     ) -> io::Result<Self> {
         let mut first = [0];

@@ -17,29 +17,29 @@ use wcdn_walrus::{BlobId, shard_of};
 use super::{
     Daemon, EPOCH, Kind,
     answer::{Aip, Refusal, event, internal, json_response},
-    path_id::Id,
+    path_id::PathId,
     reading::DEAD_ROW_TIMEOUT,
     slivers,
 };
 
 pub(super) fn routes() -> Router<Arc<Daemon>> {
     Router::new()
-        .route("/v1/blobs/{blob_id}/metadata", get(metadata))
-        .route("/v1/blobs/{blob_id}/status", get(status))
-        .route("/v1/blobs/{blob_id}/slivers/{sliver_pair_index}/{sliver_type}", get(sliver))
+        .route("/v1/blobs/{blob_id}/metadata", get(serve_metadata))
+        .route("/v1/blobs/{blob_id}/status", get(serve_blob_status))
+        .route("/v1/blobs/{blob_id}/slivers/{sliver_pair_index}/{sliver_type}", get(serve_sliver))
 }
 
 pub(super) fn health_route() -> Router<Arc<Daemon>> {
-    Router::new().route("/v1/health", get(health))
+    Router::new().route("/v1/health", get(serve_health))
 }
 
-const DOMAIN: &str = "storage.walrus.space";
+const ERROR_DOMAIN: &str = "storage.walrus.space";
 
 pub(super) const METADATA_NOT_FOUND: Aip = Aip {
     status: StatusCode::NOT_FOUND,
     word: "NOT_FOUND",
     reason: "METADATA_NOT_FOUND",
-    domain: DOMAIN,
+    domain: ERROR_DOMAIN,
     message: "the requested metadata is unavailable",
 };
 
@@ -47,7 +47,7 @@ pub(super) const FORBIDDEN: Aip = Aip {
     status: StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS,
     word: "UNAVAILABLE_FOR_LEGAL_REASONS",
     reason: "FORBIDDEN_BLOB",
-    domain: DOMAIN,
+    domain: ERROR_DOMAIN,
     message: "the requested metadata is blocked",
 };
 
@@ -61,7 +61,7 @@ pub(super) const SHARD_NOT_ASSIGNED: Aip = Aip {
     status: StatusCode::BAD_REQUEST,
     word: "FAILED_PRECONDITION",
     reason: "SHARD_NOT_ASSIGNED",
-    domain: DOMAIN,
+    domain: ERROR_DOMAIN,
     message: "the shard is not assigned to this node",
 };
 
@@ -69,15 +69,15 @@ pub(super) const INDEX_OUT_OF_RANGE: Aip = Aip {
     status: StatusCode::BAD_REQUEST,
     word: "INVALID_ARGUMENT",
     reason: "INDEX_OUT_OF_RANGE",
-    domain: DOMAIN,
+    domain: ERROR_DOMAIN,
     message: "the requested sliver index is out of range",
 };
 
-async fn metadata(
+async fn serve_metadata(
     State(daemon): State<Arc<Daemon>>,
-    Path(Id(id)): Path<Id<BlobId>>,
+    Path(PathId(id)): Path<PathId<BlobId>>,
 ) -> Result<Response, Refusal> {
-    if !daemon.serves(&id) {
+    if !daemon.serves_blob(&id) {
         return Err(METADATA_NOT_FOUND.into());
     }
     let faults = daemon.faults.lock().clone();
@@ -95,10 +95,13 @@ async fn metadata(
     if let Some(byte) = faults.flip_bit_at.and_then(|at| metadata.get_mut(at)) {
         *byte ^= 1;
     }
-    Ok(bcs(metadata))
+    Ok(bcs_response(metadata))
 }
 
-async fn status(State(daemon): State<Arc<Daemon>>, Path(Id(id)): Path<Id<BlobId>>) -> Response {
+async fn serve_blob_status(
+    State(daemon): State<Arc<Daemon>>,
+    Path(PathId(id)): Path<PathId<BlobId>>,
+) -> Response {
     let deletable =
         |count: u8| json!({"count_deletable_total": count, "count_deletable_certified": count});
     let is_invalid = daemon.faults.lock().inconsistent;
@@ -120,20 +123,20 @@ async fn status(State(daemon): State<Arc<Daemon>>, Path(Id(id)): Path<Id<BlobId>
     } else {
         json!({"deletable": {"initialCertifiedEpoch": EPOCH, "deletableCounts": deletable(1)}})
     };
-    success(&status)
+    success_response(&status)
 }
 
 /// The type of a sliver within a pair.
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Sliver {
+enum SliverType {
     Primary,
     Secondary,
 }
 
-async fn sliver(
+async fn serve_sliver(
     State(daemon): State<Arc<Daemon>>,
-    Path((Id(id), pair, sliver)): Path<(Id<BlobId>, u16, Sliver)>,
+    Path((PathId(id), pair, sliver)): Path<(PathId<BlobId>, u16, SliverType)>,
 ) -> Result<Response, Refusal> {
     let encoding = daemon.store.encoding();
     let n = encoding.n_shards();
@@ -141,7 +144,7 @@ async fn sliver(
         let message = format!("{}: requires 0 <= index ({pair}) < {n}", INDEX_OUT_OF_RANGE.message);
         return Err(INDEX_OUT_OF_RANGE.saying(&message).into());
     }
-    if !daemon.serves(&id) || daemon.faults.lock().without_slivers {
+    if !daemon.serves_blob(&id) || daemon.faults.lock().without_slivers {
         return Err(SLIVER_NOT_FOUND.into());
     }
     let blob = daemon.store.registered(&id).ok_or(SLIVER_NOT_FOUND)?;
@@ -160,20 +163,20 @@ async fn sliver(
         return Err(internal().into());
     }
     let sliver = match sliver {
-        Sliver::Primary if pair >= encoding.rows() => {
+        SliverType::Primary if pair >= encoding.rows() => {
             let symbols = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
-            slivers::extended(encoding, &symbols, pair)
+            slivers::encode_recovery_row(encoding, &symbols, pair)
         }
-        Sliver::Primary => slivers::row(encoding, &blob, pair),
-        Sliver::Secondary => slivers::column(encoding, &blob, n - 1 - pair),
+        SliverType::Primary => slivers::encode_source_row(encoding, &blob, pair),
+        SliverType::Secondary => slivers::encode_source_column(encoding, &blob, n - 1 - pair),
     };
-    Ok(bcs(sliver.ok_or(SLIVER_NOT_FOUND)?))
+    Ok(bcs_response(sliver.ok_or(SLIVER_NOT_FOUND)?))
 }
 
-async fn health(State(daemon): State<Arc<Daemon>>) -> Response {
+async fn serve_health(State(daemon): State<Arc<Daemon>>) -> Response {
     let all = 0..daemon.store.encoding().n_shards();
-    let owned = all.filter(|shard| daemon.owns(*shard)).count();
-    success(&json!({
+    let owned = all.filter(|shard| daemon.owns_shard(*shard)).count();
+    success_response(&json!({
         "epoch": daemon.chain.epoch(),
         "nodeStatus": "Active",
         "eventProgress": {"persisted": 0, "pending": 0, "highestFinishedEventIndex": null},
@@ -185,17 +188,17 @@ async fn health(State(daemon): State<Arc<Daemon>>) -> Response {
     }))
 }
 
-fn success(data: &Value) -> Response {
+fn success_response(data: &Value) -> Response {
     json_response(StatusCode::OK, &json!({"success": {"code": 200, "data": data}}))
 }
 
-pub(super) fn bcs(bytes: Vec<u8>) -> Response {
+pub(super) fn bcs_response(bytes: Vec<u8>) -> Response {
     ([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response()
 }
 
 impl Daemon {
     /// Whether a shard is assigned to this node in the current epoch.
-    pub(super) fn owns(&self, shard: u16) -> bool {
+    pub(super) fn owns_shard(&self, shard: u16) -> bool {
         matches!(self.kind, Kind::StorageNode(node) if self.chain.is_owner(node, shard))
     }
 
@@ -206,7 +209,7 @@ impl Daemon {
     }
 
     /// Returns whether this node serves a blob. No node serves a blob marked invalid.
-    pub(super) fn serves(&self, id: &BlobId) -> bool {
+    pub(super) fn serves_blob(&self, id: &BlobId) -> bool {
         let is_invalid = self.faults.lock().inconsistent;
         !self.is_missing(id) && !is_invalid
     }

@@ -18,10 +18,10 @@ use wcdn_walrus::{BlobId, shard_of, symbols::Symbol};
 use super::{
     Daemon,
     answer::{Aip, Refusal},
-    path_id::Id,
+    path_id::PathId,
     reading::DEAD_ROW_TIMEOUT,
     slivers::put_length,
-    storage_node::{INDEX_OUT_OF_RANGE, SHARD_NOT_ASSIGNED, SLIVER_NOT_FOUND, bcs},
+    storage_node::{INDEX_OUT_OF_RANGE, SHARD_NOT_ASSIGNED, SLIVER_NOT_FOUND, bcs_response},
 };
 
 pub(super) fn routes() -> Router<Arc<Daemon>> {
@@ -36,7 +36,7 @@ const NOT_AT_SHARDS: Aip = Aip {
     ..SHARD_NOT_ASSIGNED
 };
 
-const BUSY: Aip = Aip {
+const NODE_BUSY_ERROR: Aip = Aip {
     status: StatusCode::SERVICE_UNAVAILABLE,
     word: "UNAVAILABLE",
     reason: "UNAVAILABLE",
@@ -44,11 +44,11 @@ const BUSY: Aip = Aip {
     message: "all symbol workers are busy",
 };
 
-type Parameters = Vec<(String, String)>;
+type QueryPairs = Vec<(String, String)>;
 
 /// The sliver that a symbol is cut from and proved by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Axis {
+enum SliverAxis {
     Row,
     Column,
 }
@@ -56,22 +56,22 @@ enum Axis {
 /// Returns the requested symbols that this node has. Without `proofAxis`, it prefers row proofs.
 async fn recovery_symbols(
     State(daemon): State<Arc<Daemon>>,
-    Path(Id(id)): Path<Id<BlobId>>,
-    Query(query): Query<Parameters>,
+    Path(PathId(id)): Path<PathId<BlobId>>,
+    Query(query): Query<QueryPairs>,
 ) -> Result<Response, Refusal> {
-    let positions: Vec<(u16, u16)> = required(&query, "id", |text| {
+    let positions: Vec<(u16, u16)> = parse_required_values(&query, "id", |text| {
         let (row, column) = text.split_once('-')?;
         Some((row.parse().ok()?, column.parse().ok()?))
     })?;
-    let axes: &[Axis] = match values(&query, "proofAxis").next() {
-        None => &[Axis::Row, Axis::Column],
-        Some("primary") => &[Axis::Row],
-        Some("secondary") => &[Axis::Column],
+    let axes: &[SliverAxis] = match query_values(&query, "proofAxis").next() {
+        None => &[SliverAxis::Row, SliverAxis::Column],
+        Some("primary") => &[SliverAxis::Row],
+        Some("secondary") => &[SliverAxis::Column],
         Some(_) => return Err(bad_query()),
     };
-    let _worker = daemon.symbol_workers.try_acquire().map_err(|_| BUSY)?;
+    let _worker = daemon.symbol_workers.try_acquire().map_err(|_| NODE_BUSY_ERROR)?;
     let blob =
-        daemon.store.registered(&id).filter(|_| daemon.serves(&id)).ok_or(SLIVER_NOT_FOUND)?;
+        daemon.store.registered(&id).filter(|_| daemon.serves_blob(&id)).ok_or(SLIVER_NOT_FOUND)?;
     let n = daemon.store.encoding().n_shards();
     let (mut available, mut error) = (Vec::new(), NOT_AT_SHARDS);
     for (row, column) in positions {
@@ -80,16 +80,16 @@ async fn recovery_symbols(
             continue;
         }
         for axis in axes {
-            let pair = if *axis == Axis::Row { row } else { n - 1 - column };
+            let pair = if *axis == SliverAxis::Row { row } else { n - 1 - column };
             if daemon.serves_symbols(&id, pair) {
                 available.push((pair, (*axis, row, column)));
                 break;
-            } else if daemon.owns(shard_of(&id, pair, n)) {
+            } else if daemon.owns_shard(shard_of(&id, pair, n)) {
                 error = SLIVER_NOT_FOUND;
             }
         }
     }
-    let available = without_dead(&daemon, &id, available).await;
+    let available = filter_dead_rows(&daemon, &id, available).await;
     if available.is_empty() {
         return Err(error.into());
     }
@@ -98,27 +98,28 @@ async fn recovery_symbols(
     put_length(&mut out, available.len());
     for (axis, row, column) in available {
         let (symbol, target) = match axis {
-            Axis::Row => (matrix.get_with_row_proof(row, column), column),
-            Axis::Column => (matrix.get(row, column), row),
+            SliverAxis::Row => (matrix.get_with_row_proof(row, column), column),
+            SliverAxis::Column => (matrix.get(row, column), row),
         };
         let symbol = symbol.ok_or(SLIVER_NOT_FOUND)?;
         put_symbol(&mut out, axis, &symbol);
         out.extend(target.to_le_bytes());
         put_proof(&mut out, &symbol.path);
     }
-    Ok(bcs(out))
+    Ok(bcs_response(out))
 }
 
 /// Returns the symbols of the requested source rows in all columns that this node has. Column targets are not simulated.
 async fn decoding_symbols(
     State(daemon): State<Arc<Daemon>>,
-    Path(Id(id)): Path<Id<BlobId>>,
-    Query(query): Query<Parameters>,
+    Path(PathId(id)): Path<PathId<BlobId>>,
+    Query(query): Query<QueryPairs>,
 ) -> Result<Response, Refusal> {
-    let mut rows: Vec<u16> = required(&query, "targetSlivers", |text| text.parse().ok())?;
-    required(&query, "targetType", |text| (text == "primary").then_some(()))?;
+    let mut rows: Vec<u16> =
+        parse_required_values(&query, "targetSlivers", |text| text.parse().ok())?;
+    parse_required_values(&query, "targetType", |text| (text == "primary").then_some(()))?;
     let blob =
-        daemon.store.registered(&id).filter(|_| daemon.serves(&id)).ok_or(SLIVER_NOT_FOUND)?;
+        daemon.store.registered(&id).filter(|_| daemon.serves_blob(&id)).ok_or(SLIVER_NOT_FOUND)?;
     let encoding = daemon.store.encoding();
     if rows.iter().any(|row| *row >= encoding.rows()) {
         return Err(INDEX_OUT_OF_RANGE.into());
@@ -126,7 +127,7 @@ async fn decoding_symbols(
     let n = encoding.n_shards();
     let available = (0..n).filter(|pair| daemon.serves_symbols(&id, *pair));
     let available = available.map(|pair| (pair, n - 1 - pair)).collect();
-    let columns = without_dead(&daemon, &id, available).await;
+    let columns = filter_dead_rows(&daemon, &id, available).await;
     if columns.is_empty() {
         rows.clear();
     }
@@ -140,22 +141,26 @@ async fn decoding_symbols(
         out.extend(row.to_le_bytes());
         put_length(&mut out, columns.len());
         for column in &columns {
-            put_symbol(&mut out, Axis::Column, &matrix.get(row, *column).ok_or(SLIVER_NOT_FOUND)?);
+            put_symbol(
+                &mut out,
+                SliverAxis::Column,
+                &matrix.get(row, *column).ok_or(SLIVER_NOT_FOUND)?,
+            );
         }
     }
-    Ok(bcs(out))
+    Ok(bcs_response(out))
 }
 
 impl Daemon {
     /// Whether this node owns the shard of a sliver pair in the current epoch and has the slivers.
     fn serves_symbols(&self, id: &BlobId, pair: u16) -> bool {
         let shard = shard_of(id, pair, self.store.encoding().n_shards());
-        self.owns(shard) && self.has_slivers(id, shard) == Some(true)
+        self.owns_shard(shard) && self.has_slivers(id, shard) == Some(true)
     }
 }
 
 /// Drops the items whose sliver pair is lost to the `dead_rows` fault. If all are, it hangs as a dead node would.
-async fn without_dead<T>(daemon: &Daemon, id: &BlobId, items: Vec<(u16, T)>) -> Vec<T> {
+async fn filter_dead_rows<T>(daemon: &Daemon, id: &BlobId, items: Vec<(u16, T)>) -> Vec<T> {
     let (faults, count) = (daemon.faults.lock().clone(), items.len());
     let alive = items.into_iter().filter(|(pair, _)| !faults.is_row_lost(id, (*pair).into()));
     let alive: Vec<_> = alive.map(|(_, item)| item).collect();
@@ -165,17 +170,17 @@ async fn without_dead<T>(daemon: &Daemon, id: &BlobId, items: Vec<(u16, T)>) -> 
     alive
 }
 
-fn values<'a>(query: &'a Parameters, name: &'a str) -> impl Iterator<Item = &'a str> {
+fn query_values<'a>(query: &'a QueryPairs, name: &'a str) -> impl Iterator<Item = &'a str> {
     query.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
 /// Parses all values of a parameter that must occur at least once.
-fn required<T>(
-    query: &Parameters,
+fn parse_required_values<T>(
+    query: &QueryPairs,
     name: &str,
     parse: impl Fn(&str) -> Option<T>,
 ) -> Result<Vec<T>, Refusal> {
-    let parsed: Option<Vec<T>> = values(query, name).map(parse).collect();
+    let parsed: Option<Vec<T>> = query_values(query, name).map(parse).collect();
     parsed.filter(|values| !values.is_empty()).ok_or_else(bad_query)
 }
 
@@ -184,10 +189,10 @@ fn bad_query() -> Refusal {
 }
 
 /// Writes a symbol with the index of the sliver that it is cut from.
-fn put_symbol(out: &mut Vec<u8>, axis: Axis, symbol: &Symbol) {
+fn put_symbol(out: &mut Vec<u8>, axis: SliverAxis, symbol: &Symbol) {
     let (tag, source) = match axis {
-        Axis::Column => (0, symbol.column),
-        Axis::Row => (1, symbol.row),
+        SliverAxis::Column => (0, symbol.column),
+        SliverAxis::Row => (1, symbol.row),
     };
     out.push(tag);
     out.extend(source.to_le_bytes());

@@ -10,7 +10,7 @@ use wcdn_walrus::{BaseUrl, Encoding, HttpClient, HttpOptions, Publisher};
 
 use super::{
     faults::Faults,
-    resources::{Kind, Resource, Resources, text},
+    resources::{Resource, ResourceKind, Resources, string_field},
     uploads::PendingUpload,
 };
 
@@ -27,7 +27,7 @@ pub(super) struct Account {
     /// Session tokens issued to wallets.
     pub(super) sessions: Mutex<HashSet<String>>,
     pub(super) faults: Mutex<Faults>,
-    pub(super) walrus: Walrus,
+    pub(super) walrus: WalrusBackend,
     /// Tasks that store files on Walrus. They run until `shutdown`.
     pub(super) tasks: TaskTracker,
     pub(super) shutdown: CancellationToken,
@@ -35,15 +35,16 @@ pub(super) struct Account {
 
 /// The Walrus network on which files are stored.
 #[derive(Debug, Clone)]
-pub(super) struct Walrus {
+pub(super) struct WalrusBackend {
     pub(super) encoding: Encoding,
     pub(super) publisher: Publisher,
 }
 
 /// Wallet address of the account's owner.
-pub(super) const OWNER: &str = "0x7a05c1d1a3e2f00000000000000000000000000000000000000000000000beef";
+pub(super) const OWNER_ADDRESS: &str =
+    "0x7a05c1d1a3e2f00000000000000000000000000000000000000000000000beef";
 
-impl Walrus {
+impl WalrusBackend {
     pub(super) fn new(encoding: Encoding, publisher: BaseUrl) -> Self {
         let publisher = Publisher::new(HttpClient::new(HttpOptions::default()), publisher);
         Self { encoding, publisher }
@@ -53,11 +54,12 @@ impl Walrus {
 impl Account {
     pub(super) fn new(
         key: &'static str,
-        walrus: Walrus,
+        walrus: WalrusBackend,
         tasks: TaskTracker,
         shutdown: CancellationToken,
     ) -> Self {
-        let user = to_resource(json!({"address": OWNER, "name": "Stand-in", "guest": false}));
+        let user =
+            to_resource(json!({"address": OWNER_ADDRESS, "name": "Stand-in", "guest": false}));
         Self {
             key,
             resources: Mutex::default(),
@@ -74,8 +76,10 @@ impl Account {
 
     /// Returns whether `key` is an active API key of the account.
     pub(super) fn has_key(&self, key: &str) -> bool {
-        let is_valid = |it: &Resource| text(it, "key") == key && text(it, "status") == "active";
-        key == self.key || self.resources.lock().all(Kind::ApiKey).any(is_valid)
+        let is_valid = |it: &Resource| {
+            string_field(it, "key") == key && string_field(it, "status") == "active"
+        };
+        key == self.key || self.resources.lock().all_of_kind(ResourceKind::ApiKey).any(is_valid)
     }
 }
 

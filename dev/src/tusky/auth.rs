@@ -14,7 +14,7 @@ use http::{HeaderMap, StatusCode, header};
 use serde_json::{Value, json};
 
 use super::{
-    account::{Account, OWNER},
+    account::{Account, OWNER_ADDRESS},
     error::{ApiError, JsonResult},
     resources::new_id,
 };
@@ -23,12 +23,12 @@ use super::{
 /// owner.
 pub(super) fn routes() -> Router<Arc<Account>> {
     Router::new()
-        .route("/auth/create-challenge", post(challenge))
+        .route("/auth/create-challenge", post(create_challenge))
         .route("/auth/verify-challenge", post(verify_challenge))
-        .route("/auth/token", post(token))
+        .route("/auth/token", post(issue_token))
 }
 
-async fn challenge() -> Json<Value> {
+async fn create_challenge() -> Json<Value> {
     Json(json!({"nonce": new_id()}))
 }
 
@@ -37,24 +37,29 @@ async fn verify_challenge(
     Json(signed): Json<Value>,
 ) -> JsonResult {
     match signed["signature"].as_str() {
-        Some(signature) if !signature.is_empty() => Ok(Json(json!({"idToken": session(&account)}))),
+        Some(signature) if !signature.is_empty() => {
+            Ok(Json(json!({"idToken": create_session_token(&account)})))
+        }
         _ => Err(ApiError(StatusCode::UNAUTHORIZED, "invalid signature")),
     }
 }
 
-async fn token(State(account): State<Arc<Account>>, Json(request): Json<Value>) -> JsonResult {
+async fn issue_token(
+    State(account): State<Arc<Account>>,
+    Json(request): Json<Value>,
+) -> JsonResult {
     if !["code", "refreshToken"].iter().any(|grant| request["grantType"] == *grant) {
         return Err(ApiError::bad_request("unknown grant type"));
     }
-    let (id, access, refresh) = (session(&account), new_id(), new_id());
+    let (id, access, refresh) = (create_session_token(&account), new_id(), new_id());
     Ok(Json(json!({"idToken": id, "accessToken": access, "refreshToken": refresh})))
 }
 
 /// Creates a session token in JWT form, because clients read the expiry from its claims.
-fn session(account: &Account) -> String {
+fn create_session_token(account: &Account) -> String {
     let expires_at = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 3_600;
     let part = |json: Value| URL_SAFE_NO_PAD.encode(json.to_string());
-    let (head, claims) = (json!({"alg": "none"}), json!({"sub": OWNER, "exp": expires_at}));
+    let (head, claims) = (json!({"alg": "none"}), json!({"sub": OWNER_ADDRESS, "exp": expires_at}));
     let token = format!("{}.{}.{}", part(head), part(claims), new_id());
     account.sessions.lock().insert(token.clone());
     token

@@ -17,7 +17,7 @@ use super::{
     auth::is_owner,
     error::{ApiError, render_cdn_error},
     faults,
-    resources::{Kind, text},
+    resources::{ResourceKind, string_field},
 };
 
 /// Builds the router of the v1 CDN.
@@ -34,7 +34,7 @@ pub(super) async fn download(
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let file = account.resources.lock().get(Kind::File, &id)?.clone();
+    let file = account.resources.lock().get(ResourceKind::File, &id)?.clone();
     let is_encrypted = file.contains_key("__encrypted__");
     if is_encrypted && !is_owner(&account, &headers) {
         return Err(ApiError(StatusCode::FORBIDDEN, "you have no access to this file"));
@@ -46,10 +46,13 @@ pub(super) async fn download(
             response.headers_mut().insert(name, value);
         }
     };
-    set_header(header::CONTENT_TYPE, text(&file, "mimeType"));
+    set_header(header::CONTENT_TYPE, string_field(&file, "mimeType"));
     if is_encrypted {
         let json = |key: &str| file.get(key).map(Value::to_string).unwrap_or_default();
-        set_header(HeaderName::from_static("encrypted-aes-key"), text(&file, "encryptedAesKey"));
+        set_header(
+            HeaderName::from_static("encrypted-aes-key"),
+            string_field(&file, "encryptedAesKey"),
+        );
         set_header(HeaderName::from_static("encrypted-vault-keys"), &json("__keys__"));
         set_header(HeaderName::from_static("chunk-size"), &json("chunkSize"));
     }

@@ -16,7 +16,8 @@ pub(super) type JsonResult = Result<Json<Value>, ApiError>;
 
 impl ApiError {
     pub(super) const NOT_FOUND: Self = Self(StatusCode::NOT_FOUND, "not found");
-    pub(super) const QUOTA: Self = Self(StatusCode::PAYMENT_REQUIRED, "not enough storage");
+    pub(super) const QUOTA_EXCEEDED: Self =
+        Self(StatusCode::PAYMENT_REQUIRED, "not enough storage");
 
     pub(super) fn bad_request(message: &'static str) -> Self {
         Self(StatusCode::BAD_REQUEST, message)

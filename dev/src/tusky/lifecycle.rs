@@ -11,7 +11,7 @@ use wcdn_walrus::{QuiltPart, StoreOptions, Stored, blob_id};
 use super::{
     account::{Account, to_resource},
     error::ApiError,
-    resources::{Kind, Resource, in_days, new_id, now},
+    resources::{Resource, ResourceKind, new_id, now_ms_string, timestamp_in_days},
     unzip::unzip,
     uploads::{PendingUpload, UploadMetadata, destination_fields},
 };
@@ -20,7 +20,7 @@ use super::{
 const BATCH_THRESHOLD: usize = 1 << 20;
 
 /// Number of epochs that Tusky buys. An epoch lasts one day in the Walrus simulator.
-const EPOCHS: u32 = 26;
+const STORAGE_EPOCHS: u32 = 26;
 
 /// How a group of files is stored on Walrus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,7 +84,7 @@ impl Account {
             "encryptedAesKey": metadata.get("encryptedAesKey"), "network": "testnet",
             "numberOfChunks": number("numberOfChunks"), "chunkSize": number("chunkSize"),
         })));
-        resources.add(Kind::File, file);
+        resources.add(ResourceKind::File, file);
         self.contents.lock().insert(id.to_owned(), content);
         Ok(())
     }
@@ -95,19 +95,22 @@ impl Account {
         files: Vec<(String, Bytes)>,
         mode: StorageMode,
     ) -> anyhow::Result<()> {
-        self.step().await;
+        self.wait_one_step().await;
         for (id, content) in &files {
             let (encoding, content) = (self.walrus.encoding, content.clone());
             let blob = spawn_blocking(move || blob_id(encoding, &[content])).await??.to_string();
-            self.update_file(id, to_resource(json!({"encodedAt": now(), "blobId": blob})));
+            self.update_file(
+                id,
+                to_resource(json!({"encodedAt": now_ms_string(), "blobId": blob})),
+            );
         }
-        self.step().await;
+        self.wait_one_step().await;
         if self.faults.lock().uncertified {
             return Ok(());
         }
         let ids: Vec<_> = files.iter().map(|(id, _)| id.clone()).collect();
-        self.store(files, mode).await?;
-        self.step().await;
+        self.store_on_walrus(files, mode).await?;
+        self.wait_one_step().await;
         for id in ids {
             self.update_file(&id, to_resource(json!({"certifiedEpoch": 34})));
         }
@@ -115,13 +118,13 @@ impl Account {
     }
 
     /// Stores files through the publisher.
-    pub(super) async fn store(
+    pub(super) async fn store_on_walrus(
         &self,
         files: Vec<(String, Bytes)>,
         mode: StorageMode,
     ) -> anyhow::Result<()> {
         let publisher = &self.walrus.publisher;
-        let options = StoreOptions { epochs: Some(EPOCHS), ..StoreOptions::default() };
+        let options = StoreOptions { epochs: Some(STORAGE_EPOCHS), ..StoreOptions::default() };
         if mode == StorageMode::Single {
             for (id, content) in files {
                 let stored = publisher.store(content, options.clone()).await?;
@@ -152,7 +155,7 @@ impl Account {
 
     fn mark_stored(&self, id: &str, extra: Resource) {
         let mut fields = to_resource(json!({
-            "storedAt": now(), "storedEpoch": 34, "endEpoch": 34 + EPOCHS, "expiresAt": in_days(EPOCHS.into()),
+            "storedAt": now_ms_string(), "storedEpoch": 34, "endEpoch": 34 + STORAGE_EPOCHS, "expiresAt": timestamp_in_days(STORAGE_EPOCHS.into()),
         }));
         fields.extend(extra);
         self.update_file(id, fields);
@@ -160,11 +163,11 @@ impl Account {
 
     fn update_file(&self, id: &str, fields: Resource) {
         // The file may have been deleted in the meantime.
-        let _updated = self.resources.lock().change(Kind::File, id, fields).is_ok();
+        let _updated = self.resources.lock().apply_patch(ResourceKind::File, id, fields).is_ok();
     }
 
-    async fn step(&self) {
-        let step = self.faults.lock().step();
+    async fn wait_one_step(&self) {
+        let step = self.faults.lock().step_duration();
         sleep(step).await;
     }
 }

@@ -4,8 +4,8 @@ use serde::Deserialize;
 
 use super::{
     account::Account,
-    resources::{Kind, Resource, is_trashed, text},
-    rules::TRASH,
+    resources::{Resource, ResourceKind, is_trashed, string_field},
+    rules::TRASH_FOLDER_ID,
 };
 
 /// Filters and pagination parameters of a list request.
@@ -27,10 +27,10 @@ pub(super) type Page = (Vec<Resource>, Option<String>);
 
 impl Account {
     /// Returns a page of at most `limit` items.
-    pub(super) fn page(&self, kind: Kind, query: &ListQuery, limit: usize) -> Page {
+    pub(super) fn list_page(&self, kind: ResourceKind, query: &ListQuery, limit: usize) -> Page {
         let resources = self.resources.lock();
         let mut found: Vec<&Resource> =
-            resources.all(kind).filter(|resource| query.matches(resource)).collect();
+            resources.all_of_kind(kind).filter(|resource| query.matches(resource)).collect();
         found.sort_by(|one, other| sort_key(other).cmp(&sort_key(one)));
         if let Some(after) = query.next_token.as_deref().and_then(parse_cursor) {
             found.retain(|resource| sort_key(resource) < after);
@@ -53,10 +53,10 @@ impl ListQuery {
 
     fn matches(&self, resource: &Resource) -> bool {
         let field_matches = |filter: &Option<String>, key| {
-            filter.as_deref().is_none_or(|filter| text(resource, key) == filter)
+            filter.as_deref().is_none_or(|filter| string_field(resource, key) == filter)
         };
         let is_inside = match self.parent_id.as_deref() {
-            Some(TRASH) => is_trashed(resource),
+            Some(TRASH_FOLDER_ID) => is_trashed(resource),
             _ => field_matches(&self.parent_id, "parentId"),
         };
         is_inside
@@ -69,7 +69,7 @@ impl ListQuery {
 
 /// Returns a resource's unique sort key: its update time and ID.
 fn sort_key(resource: &Resource) -> (u64, &str) {
-    (text(resource, "updatedAt").parse().unwrap_or_default(), text(resource, "id"))
+    (string_field(resource, "updatedAt").parse().unwrap_or_default(), string_field(resource, "id"))
 }
 
 fn parse_cursor(token: &str) -> Option<(u64, &str)> {

@@ -10,29 +10,29 @@ use super::{
     account::{Account, to_resource},
     error::ApiError,
     lifecycle::StorageMode,
-    resources::{new_id, text},
+    resources::{new_id, string_field},
     uploads::UploadMetadata,
 };
 
 /// One in this many files gets its own blob. Each blob takes the Walrus simulator up to 250 ms.
 const UNBATCHED_INTERVAL: usize = 100;
 
-const VAULTS: [&str; 2] = ["photos", "papers"];
-const FOLDERS: [&str; 2] = ["2024", "2025"];
+const VAULT_NAMES: [&str; 2] = ["photos", "papers"];
+const FOLDER_NAMES: [&str; 2] = ["2024", "2025"];
 
 /// Distributes `files` files round-robin over vaults and folders. Batched files get no blob ID of their own, because
 /// computing one takes as long as storing a blob.
-pub(super) async fn fill(account: &Arc<Account>, files: usize) -> anyhow::Result<()> {
+pub(super) async fn seed_account(account: &Arc<Account>, files: usize) -> anyhow::Result<()> {
     let to_error = |ApiError(_, message)| anyhow!(message);
     let mut destinations = Vec::new();
-    for name in VAULTS {
+    for name in VAULT_NAMES {
         let vault = account.add_vault(&to_resource(json!({"name": name}))).map_err(to_error)?;
-        let vault = text(&vault, "id");
+        let vault = string_field(&vault, "id");
         destinations.push((vault.to_owned(), vault.to_owned()));
-        for name in FOLDERS {
+        for name in FOLDER_NAMES {
             let folder = to_resource(json!({"vaultId": vault, "name": name}));
             let folder = account.add_folder(&folder).map_err(to_error)?;
-            destinations.push((vault.to_owned(), text(&folder, "id").to_owned()));
+            destinations.push((vault.to_owned(), string_field(&folder, "id").to_owned()));
         }
     }
     let (mut single, mut batched) = (Vec::new(), Vec::new());
@@ -52,7 +52,7 @@ pub(super) async fn fill(account: &Arc<Account>, files: usize) -> anyhow::Result
     }
     // A quilt holds two files for every three shards, minus the space for its index.
     for batch in batched.chunks(usize::from(account.walrus.encoding.n_shards() / 2)) {
-        account.store(batch.to_vec(), StorageMode::Batched).await?;
+        account.store_on_walrus(batch.to_vec(), StorageMode::Batched).await?;
     }
-    account.store(single, StorageMode::Single).await
+    account.store_on_walrus(single, StorageMode::Single).await
 }

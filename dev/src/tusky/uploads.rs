@@ -38,18 +38,19 @@ pub(super) type UploadMetadata = BTreeMap<String, String>;
 
 type AccountState = State<Arc<Account>>;
 
-const TUS: (&str, &str) = ("tus-resumable", "1.0.0");
+const TUS_RESUMABLE_HEADER: (&str, &str) = ("tus-resumable", "1.0.0");
 
-const TOO_LARGE: ApiError = ApiError(StatusCode::PAYLOAD_TOO_LARGE, "the file is too large");
+const FILE_TOO_LARGE_ERROR: ApiError =
+    ApiError(StatusCode::PAYLOAD_TOO_LARGE, "the file is too large");
 
 /// Returns the upload routes under `prefix`.
 pub(super) fn routes(prefix: &str) -> Router<Arc<Account>> {
     Router::new()
-        .route(&format!("{prefix}/uploads"), post(create))
-        .route(&format!("{prefix}/uploads/{{id}}"), patch(append).head(offset))
+        .route(&format!("{prefix}/uploads"), post(create_upload))
+        .route(&format!("{prefix}/uploads/{{id}}"), patch(append_to_upload).head(get_upload_offset))
 }
 
-async fn create(
+async fn create_upload(
     State(account): AccountState,
     Query(query): Query<UploadMetadata>,
     request: Request,
@@ -57,26 +58,27 @@ async fn create(
     let (head, body) = request.into_parts();
     let mut about = parse_metadata(&head.headers);
     about.extend(query);
-    admit(&account, &about)?;
-    let tus_length = number(&head.headers, "upload-length");
-    let length = tus_length.or_else(|| number(&head.headers, header::CONTENT_LENGTH.as_str()));
+    check_quota_and_destination(&account, &about)?;
+    let tus_length = parse_u64_header(&head.headers, "upload-length");
+    let length =
+        tus_length.or_else(|| parse_u64_header(&head.headers, header::CONTENT_LENGTH.as_str()));
     match length {
         None | Some(0) => return Err(ApiError::bad_request("the file is empty")),
-        Some(length) if length > MAX_FILE => return Err(TOO_LARGE),
+        Some(length) if length > MAX_FILE => return Err(FILE_TOO_LARGE_ERROR),
         Some(_) => {}
     }
     let (id, length) = (new_id(), length.unwrap_or_default());
     let upload = PendingUpload { metadata: about, length, bytes: Vec::new() };
     account.uploads.lock().insert(id.clone(), upload);
-    let received = receive(&account, &id, body).await?;
+    let received = receive_body(&account, &id, body).await?;
     let host = head.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let location = format!("http://{}{}/{id}", host.unwrap_or_default(), head.uri.path());
     let headers = [("location", location), ("upload-offset", received.to_string())];
     let file = if received == length { json!({"uploadId": id}) } else { json!({}) };
-    Ok((StatusCode::CREATED, [TUS], headers, Json(file)).into_response())
+    Ok((StatusCode::CREATED, [TUS_RESUMABLE_HEADER], headers, Json(file)).into_response())
 }
 
-async fn append(
+async fn append_to_upload(
     State(account): AccountState,
     Path(id): Path<String>,
     request: Request,
@@ -86,21 +88,21 @@ async fn append(
         return Err(ApiError(StatusCode::NOT_FOUND, "this server has no such upload"));
     }
     if account.faults.lock().full {
-        return Err(ApiError::QUOTA);
+        return Err(ApiError::QUOTA_EXCEEDED);
     }
     let received = account.uploads.lock().get(&id).map(|upload| upload.bytes.len() as u64);
     if received.ok_or(ApiError::NOT_FOUND)?
-        != number(&head.headers, "upload-offset").unwrap_or(u64::MAX)
+        != parse_u64_header(&head.headers, "upload-offset").unwrap_or(u64::MAX)
     {
         return Err(ApiError(StatusCode::CONFLICT, "the offset is another one"));
     }
-    let received = receive(&account, &id, body).await?;
+    let received = receive_body(&account, &id, body).await?;
     let headers = [("upload-offset", received.to_string())];
-    Ok((StatusCode::NO_CONTENT, [TUS], headers).into_response())
+    Ok((StatusCode::NO_CONTENT, [TUS_RESUMABLE_HEADER], headers).into_response())
 }
 
 /// Reports an upload's offset. A completed upload is no longer found.
-async fn offset(
+async fn get_upload_offset(
     State(account): AccountState,
     Path(id): Path<String>,
 ) -> Result<Response, ApiError> {
@@ -113,7 +115,7 @@ async fn offset(
         ("upload-metadata", metadata.collect::<Vec<_>>().join(",")),
         ("cache-control", "no-store".to_owned()),
     ];
-    Ok(([TUS], headers).into_response())
+    Ok(([TUS_RESUMABLE_HEADER], headers).into_response())
 }
 
 fn has_session_cookie(headers: &HeaderMap, id: &str) -> bool {
@@ -123,9 +125,12 @@ fn has_session_cookie(headers: &HeaderMap, id: &str) -> bool {
 }
 
 /// Checks the quota and that the destination exists.
-fn admit(account: &Account, metadata: &UploadMetadata) -> Result<(), ApiError> {
+fn check_quota_and_destination(
+    account: &Account,
+    metadata: &UploadMetadata,
+) -> Result<(), ApiError> {
     if account.faults.lock().full {
-        return Err(ApiError::QUOTA);
+        return Err(ApiError::QUOTA_EXCEEDED);
     }
     destination_fields(&account.resources.lock(), metadata).map(drop)
 }
@@ -140,14 +145,14 @@ pub(super) fn destination_fields(
 }
 
 /// Appends the request body, keeping partial data if the connection drops. Returns the new offset.
-async fn receive(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64, ApiError> {
+async fn receive_body(account: &Arc<Account>, id: &str, mut body: Body) -> Result<u64, ApiError> {
     while let Some(Ok(frame)) = body.frame().await {
         let mut uploads = account.uploads.lock();
         let PendingUpload { length, bytes, .. } = uploads.get_mut(id).ok_or(ApiError::NOT_FOUND)?;
         bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
         if bytes.len() as u64 > *length {
             uploads.remove(id);
-            return Err(TOO_LARGE);
+            return Err(FILE_TOO_LARGE_ERROR);
         }
     }
     let mut uploads = account.uploads.lock();
@@ -175,6 +180,6 @@ fn parse_metadata(headers: &HeaderMap) -> UploadMetadata {
     name.into_iter().chain(pairs).collect()
 }
 
-fn number(headers: &HeaderMap, name: &str) -> Option<u64> {
+fn parse_u64_header(headers: &HeaderMap, name: &str) -> Option<u64> {
     headers.get(name)?.to_str().ok()?.parse().ok()
 }

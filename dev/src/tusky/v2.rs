@@ -18,23 +18,23 @@ use super::{
     error::{ApiError, JsonResult, render_v2_error},
     faults,
     listing::ListQuery,
-    resources::{Kind, Resource, text},
+    resources::{Resource, ResourceKind, string_field},
     uploads,
 };
 
 type AccountState = State<Arc<Account>>;
 
 /// Maximum and default page sizes.
-const MAX_PAGE: usize = 100;
+const MAX_PAGE_SIZE: usize = 100;
 const DEFAULT_PAGE_SIZE: usize = 20;
 
 pub(super) fn router(account: Arc<Account>) -> Router {
     Router::new()
-        .route("/v2/volumes", get(volumes).post(add_volume))
-        .route("/v2/volumes/{id}", get(volume).delete(remove_volume))
-        .route("/v2/volumes/{id}/folders", get(folders).post(add_folder))
-        .route("/v2/volumes/{id}/files", get(files))
-        .route("/v2/files/{id}", get(file).delete(remove_file))
+        .route("/v2/volumes", get(list_volumes).post(add_volume))
+        .route("/v2/volumes/{id}", get(get_volume).delete(remove_volume))
+        .route("/v2/volumes/{id}/folders", get(list_folders).post(add_folder))
+        .route("/v2/volumes/{id}/files", get(list_files))
+        .route("/v2/files/{id}", get(get_file).delete(remove_file))
         .route("/v2/files/{id}/download", get(content::download))
         .merge(uploads::routes("/v2"))
         .route_layer(from_fn_with_state(Arc::clone(&account), auth::require_auth))
@@ -45,33 +45,36 @@ pub(super) fn router(account: Arc<Account>) -> Router {
         .with_state(account)
 }
 
-async fn volumes(State(account): AccountState, Query(query): Query<ListQuery>) -> JsonResult {
-    list_resources(&account, Kind::Vault, &query)
+async fn list_volumes(State(account): AccountState, Query(query): Query<ListQuery>) -> JsonResult {
+    list_resources(&account, ResourceKind::Vault, &query)
 }
 
 async fn add_volume(State(account): AccountState, Json(request): Json<Value>) -> JsonResult {
     let request = json!({"name": request["name"], "encrypted": request["encrypted"]});
-    Ok(Json(to_v2_json(Kind::Vault, &account.add_vault(&to_resource(request))?)))
+    Ok(Json(to_v2_json(ResourceKind::Vault, &account.add_vault(&to_resource(request))?)))
 }
 
-async fn volume(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
-    Ok(Json(to_v2_json(Kind::Vault, account.resources.lock().get(Kind::Vault, &id)?)))
+async fn get_volume(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
+    Ok(Json(to_v2_json(
+        ResourceKind::Vault,
+        account.resources.lock().get(ResourceKind::Vault, &id)?,
+    )))
 }
 
 async fn remove_volume(
     State(account): AccountState,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    account.remove(Kind::Vault, &id)?;
+    account.delete_permanently(ResourceKind::Vault, &id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn folders(
+async fn list_folders(
     State(account): AccountState,
     Path(volume): Path<String>,
     Query(query): Query<ListQuery>,
 ) -> JsonResult {
-    list_resources(&account, Kind::Folder, &query.in_vault(volume))
+    list_resources(&account, ResourceKind::Folder, &query.in_vault(volume))
 }
 
 async fn add_folder(
@@ -81,19 +84,19 @@ async fn add_folder(
 ) -> JsonResult {
     let request =
         json!({"vaultId": volume, "name": request["name"], "parentId": request["parentId"]});
-    Ok(Json(to_v2_json(Kind::Folder, &account.add_folder(&to_resource(request))?)))
+    Ok(Json(to_v2_json(ResourceKind::Folder, &account.add_folder(&to_resource(request))?)))
 }
 
-async fn files(
+async fn list_files(
     State(account): AccountState,
     Path(volume): Path<String>,
     Query(query): Query<ListQuery>,
 ) -> JsonResult {
-    list_resources(&account, Kind::File, &query.in_vault(volume))
+    list_resources(&account, ResourceKind::File, &query.in_vault(volume))
 }
 
-async fn file(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
-    Ok(Json(to_v2_json(Kind::File, account.resources.lock().get(Kind::File, &id)?)))
+async fn get_file(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
+    Ok(Json(to_v2_json(ResourceKind::File, account.resources.lock().get(ResourceKind::File, &id)?)))
 }
 
 /// Deletes a file permanently. API v2 has no trash for files.
@@ -101,31 +104,35 @@ async fn remove_file(
     State(account): AccountState,
     Path(id): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    account.change(Kind::File, &id, to_resource(json!({"status": "deleted"})))?;
-    account.remove(Kind::File, &id)?;
+    account.apply_update(ResourceKind::File, &id, to_resource(json!({"status": "deleted"})))?;
+    account.delete_permanently(ResourceKind::File, &id)?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn list_resources(account: &Account, kind: Kind, query: &ListQuery) -> JsonResult {
+fn list_resources(account: &Account, kind: ResourceKind, query: &ListQuery) -> JsonResult {
     let limit = query.limit.unwrap_or(DEFAULT_PAGE_SIZE);
-    if !(1..=MAX_PAGE).contains(&limit) {
+    if !(1..=MAX_PAGE_SIZE).contains(&limit) {
         let message = "the limit lies between 1 and 100";
         return Err(ApiError(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
-    let (resources, next) = account.page(kind, query, limit);
+    let (resources, next) = account.list_page(kind, query, limit);
     let data: Vec<_> = resources.iter().map(|resource| to_v2_json(kind, resource)).collect();
     Ok(Json(json!({"data": data, "hasMore": next.is_some(), "nextCursor": next})))
 }
 
 /// Converts a resource to its v2 form. There is no status field: a file gets its Walrus IDs once it is stored.
-fn to_v2_json(kind: Kind, resource: &Resource) -> Value {
+fn to_v2_json(kind: ResourceKind, resource: &Resource) -> Value {
     let (id, name, volume) = (resource.get("id"), resource.get("name"), resource.get("vaultId"));
     let time = |key: &str| -> Option<String> {
-        Some(Timestamp::from_millisecond(text(resource, key).parse().ok()?).ok()?.to_string())
+        Some(
+            Timestamp::from_millisecond(string_field(resource, key).parse().ok()?)
+                .ok()?
+                .to_string(),
+        )
     };
     let (created, updated) = (time("createdAt"), time("updatedAt"));
     match kind {
-        Kind::File => {
+        ResourceKind::File => {
             let stored =
                 |key: &str| resource.get(key).filter(|_| resource.contains_key("storedAt"));
             let patch = stored("quiltPatchId");
@@ -136,7 +143,7 @@ fn to_v2_json(kind: Kind, resource: &Resource) -> Value {
                 "createdAt": created, "expiresAt": time("expiresAt"),
             })
         }
-        Kind::Folder => json!({
+        ResourceKind::Folder => json!({
             "id": id, "name": name, "volumeId": volume, "parentId": resource.get("parentId"),
             "createdAt": created, "updatedAt": updated,
         }),

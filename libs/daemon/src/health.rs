@@ -6,13 +6,13 @@ use parking_lot::Mutex;
 use tokio::{runtime::Handle, sync::watch, time::Instant};
 
 pub use crate::liveness::Hang;
-use crate::liveness::{Liveness, Progress};
+use crate::liveness::{HangDetector, WorkerProgress};
 
 /// The readiness of a process, and its liveness. Clones share it. Readiness goes one way: starting, ready, draining.
 #[derive(Debug, Clone, Default)]
 pub struct Health {
     readiness: Arc<watch::Sender<Readiness>>,
-    liveness: Arc<Mutex<Liveness>>,
+    liveness: Arc<Mutex<HangDetector>>,
 }
 
 /// Readiness as operators see it.
@@ -89,7 +89,7 @@ impl Health {
     /// Outside the runtime whose threads it looks at.
     pub fn hang(&self) -> Option<Hang> {
         let runtime = Handle::current().metrics();
-        self.liveness.lock().detect_hang(Instant::now(), Progress::of(&runtime))
+        self.liveness.lock().detect_hang(Instant::now(), WorkerProgress::sample_workers(&runtime))
     }
 }
 

@@ -24,17 +24,17 @@ pub enum Hang {
 
 /// State of the hang detector.
 #[derive(Debug, Default)]
-pub(crate) struct Liveness {
+pub(crate) struct HangDetector {
     /// The first essential component that stopped unexpectedly.
     pub(crate) stopped_component: Option<&'static str>,
     /// Each thread's last observed progress, and how long it has been unchanged.
-    threads: Vec<(Progress, Duration)>,
+    threads: Vec<(WorkerProgress, Duration)>,
     checked_at: Option<Instant>,
 }
 
 /// Progress counters of a runtime thread. A busy thread updates its busy time every few dozen tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Progress {
+pub(crate) struct WorkerProgress {
     /// Number of parks and unparks. Odd while the thread is parked.
     park_unpark_count: u64,
     /// Total busy time.
@@ -47,17 +47,17 @@ const STUCK_THRESHOLD: Duration = Duration::from_secs(30);
 /// Maximum time counted between two checks. A suspended process or paused host is not evidence of a hang.
 const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
-impl Liveness {
+impl HangDetector {
     /// Returns the current hang, if any. Call it periodically: it compares progress between calls.
     pub(crate) fn detect_hang(
         &mut self,
         now: Instant,
-        threads: impl Iterator<Item = Progress>,
+        threads: impl Iterator<Item = WorkerProgress>,
     ) -> Option<Hang> {
         let last = self.checked_at.replace(now);
         let elapsed = last.map_or(Duration::ZERO, |last| now.saturating_duration_since(last));
         let before = mem::take(&mut self.threads);
-        let stalled_for = |n: usize, progress: Progress| match before.get(n) {
+        let stalled_for = |n: usize, progress: WorkerProgress| match before.get(n) {
             Some((previous, stalled)) if progress == *previous && !progress.is_parked() => {
                 *stalled + elapsed.min(MAX_CHECK_INTERVAL)
             }
@@ -70,9 +70,9 @@ impl Liveness {
     }
 }
 
-impl Progress {
+impl WorkerProgress {
     /// Samples the progress of each worker thread.
-    pub(crate) fn of(runtime: &RuntimeMetrics) -> impl Iterator<Item = Self> {
+    pub(crate) fn sample_workers(runtime: &RuntimeMetrics) -> impl Iterator<Item = Self> {
         (0..runtime.num_workers()).map(move |worker| Self {
             park_unpark_count: runtime.worker_park_unpark_count(worker),
             busy: runtime.worker_total_busy_duration(worker),
@@ -89,15 +89,16 @@ mod tests {
     use super::*;
 
     /// What is found at the last of some looks, each so long after the one before, at threads of which one gets no further.
-    fn found(looks: u32, apart: Duration, stuck: Progress) -> Option<Hang> {
-        let (mut liveness, start) = (Liveness::default(), Instant::now());
+    fn found(looks: u32, apart: Duration, stuck: WorkerProgress) -> Option<Hang> {
+        let (mut liveness, start) = (HangDetector::default(), Instant::now());
         (0..looks).fold(None, |_, n| {
-            let busy = Progress { park_unpark_count: 4, busy: apart * n };
+            let busy = WorkerProgress { park_unpark_count: 4, busy: apart * n };
             liveness.detect_hang(start + apart * n, [busy, stuck].into_iter())
         })
     }
 
-    const STUCK_THREAD: Progress = Progress { park_unpark_count: 2, busy: Duration::from_secs(1) };
+    const STUCK_THREAD: WorkerProgress =
+        WorkerProgress { park_unpark_count: 2, busy: Duration::from_secs(1) };
 
     #[test]
     fn a_thread_that_stays_in_a_task_hangs_and_one_with_much_to_do_does_not() {
@@ -109,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_thread_without_work_does_not_hang() {
-        let sleeps = Progress { park_unpark_count: 3, ..STUCK_THREAD };
+        let sleeps = WorkerProgress { park_unpark_count: 3, ..STUCK_THREAD };
         assert_eq!(found(1_000, Duration::from_secs(1), sleeps), None);
     }
 

@@ -8,7 +8,7 @@ use tracing_subscriber::{
     EnvFilter, Layer, Registry, fmt, layer::SubscriberExt, util::SubscriberInitExt,
 };
 
-use self::json::Json;
+use self::json::JsonFormatter;
 use crate::args::LogFormat;
 
 /// Starts logging for the whole process. What the log leaves out `beside` may still see.
@@ -28,7 +28,7 @@ pub(crate) fn start(
     let lines = if text {
         lines.with_ansi(is_terminal).with_target(false).boxed()
     } else {
-        lines.json().flatten_event(true).map_event_format(Json).boxed()
+        lines.json().flatten_event(true).map_event_format(JsonFormatter).boxed()
     };
     tracing_subscriber::registry().with(beside).with(lines.with_filter(filter)).try_init()?;
     Ok(())

@@ -31,7 +31,7 @@ pub struct Supervisor {
 
 /// The supervisor's notification socket.
 #[derive(Debug, Clone)]
-struct Socket {
+struct NotifySocket {
     address: SocketAddr,
 }
 
@@ -60,10 +60,10 @@ impl Supervisor {
     ) -> Self {
         let tasks = TaskTracker::new();
         let socket = variable("NOTIFY_SOCKET").filter(|name| !name.is_empty());
-        match socket.as_deref().map(address).transpose() {
+        match socket.as_deref().map(parse_socket_address).transpose() {
             Ok(None) => {}
             Ok(Some(address)) => {
-                let socket = Socket { address };
+                let socket = NotifySocket { address };
                 if let Some(timeout) = watchdog_timeout(variable) {
                     // This task is detached: it sends heartbeats until the runtime stops or hangs.
                     TaskTracker::new().spawn(
@@ -93,7 +93,7 @@ impl Supervisor {
     }
 }
 
-impl Socket {
+impl NotifySocket {
     async fn notify_lifecycle(self, health: Health, shutdown: CancellationToken) {
         if shutdown.run_until_cancelled(health.started()).await == Some(Readiness::Ready) {
             self.notify("READY=1").await;
@@ -137,7 +137,7 @@ impl Socket {
 }
 
 /// Parses a socket path or, on Linux, an abstract name that starts with `@`.
-fn address(socket: &OsStr) -> io::Result<SocketAddr> {
+fn parse_socket_address(socket: &OsStr) -> io::Result<SocketAddr> {
     #[cfg(target_os = "linux")]
     {
         use std::os::{linux::net::SocketAddrExt as _, unix::ffi::OsStrExt as _};
@@ -244,9 +244,9 @@ mod tests {
     #[test]
     fn a_socket_may_be_in_no_folder() {
         use std::os::linux::net::SocketAddrExt as _;
-        let named = address(OsStr::new("@org/wcdn")).unwrap();
+        let named = parse_socket_address(OsStr::new("@org/wcdn")).unwrap();
         assert_eq!(named.as_abstract_name(), Some(&b"org/wcdn"[..]));
-        let in_folder = address(OsStr::new("/run/systemd/notify")).unwrap();
+        let in_folder = parse_socket_address(OsStr::new("/run/systemd/notify")).unwrap();
         assert_eq!(in_folder.as_pathname(), Some(Path::new("/run/systemd/notify")));
     }
 

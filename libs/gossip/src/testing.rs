@@ -14,7 +14,7 @@ use tokio_util::{
 };
 
 use crate::{
-    driver::inbound::{Inbound, Received},
+    driver::inbound::{DatagramReceiver, ReceivedMessage},
     metrics::{GossipMetrics, Rejected},
     seal::{ClusterKey, ClusterKeys, Opener, Rejection, Sealer},
     socket::SealedSocket,
@@ -30,7 +30,7 @@ pub(crate) struct Door {
     pub(crate) metrics: Arc<GossipMetrics>,
     pub(crate) tasks: TaskTracker,
     pub(crate) shutdown: CancellationToken,
-    pub(crate) _events: mpsc::Receiver<Received>,
+    pub(crate) _events: mpsc::Receiver<ReceivedMessage>,
     pub(crate) _stop: DropGuard,
 }
 
@@ -48,7 +48,7 @@ impl Door {
         let (tasks, shutdown) = (TaskTracker::new(), CancellationToken::new());
         let transport = SealedTransport::new(socket.clone(), tasks.clone());
         let (sender, events) = mpsc::channel(64);
-        let inbound = Inbound {
+        let inbound = DatagramReceiver {
             socket: socket.clone(),
             opener: Opener::new(&keys(1), CLUSTER),
             membership: transport.deliverer(),

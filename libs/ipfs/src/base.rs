@@ -9,15 +9,15 @@ use data_encoding::{
     Specification,
 };
 
-static BASE32_LOWER: LazyLock<Encoding> = LazyLock::new(|| lowercase(&BASE32_NOPAD));
-static BASE32HEX_LOWER: LazyLock<Encoding> = LazyLock::new(|| lowercase(&BASE32HEX_NOPAD));
+static BASE32_LOWER: LazyLock<Encoding> = LazyLock::new(|| lowercase_encoding(&BASE32_NOPAD));
+static BASE32HEX_LOWER: LazyLock<Encoding> = LazyLock::new(|| lowercase_encoding(&BASE32HEX_NOPAD));
 
-const BASE58: &[u8] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
+const BASE58_ALPHABET: &[u8] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
 const BASE36_LOWER: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
 const BASE36_UPPER: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
 /// Decodes `digits` in the base that `prefix` selects. Takes time quadratic in the length.
-pub(crate) fn decode(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn decode_multibase(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
     match prefix {
         b'b' => BASE32_LOWER.decode(digits).ok(),
         b'B' => BASE32_NOPAD.decode(digits).ok(),
@@ -27,7 +27,7 @@ pub(crate) fn decode(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
         b'F' => HEXUPPER.decode(digits).ok(),
         b'u' => BASE64URL_NOPAD.decode(digits).ok(),
         b'm' => BASE64_NOPAD.decode(digits).ok(),
-        b'z' => decode_radix(BASE58, digits),
+        b'z' => decode_radix(BASE58_ALPHABET, digits),
         b'k' => decode_radix(BASE36_LOWER, digits),
         b'K' => decode_radix(BASE36_UPPER, digits),
         _ => None,
@@ -35,12 +35,12 @@ pub(crate) fn decode(prefix: u8, digits: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Encodes bytes as base32, without the multibase prefix.
-pub(crate) fn base32(bytes: &[u8]) -> String {
+pub(crate) fn encode_base32(bytes: &[u8]) -> String {
     BASE32_LOWER.encode(bytes)
 }
 
 /// Returns the unpadded encoding that uses and accepts only the lowercase form of an alphabet.
-fn lowercase(upper: &Encoding) -> Encoding {
+fn lowercase_encoding(upper: &Encoding) -> Encoding {
     let symbols = upper.specification().symbols.to_ascii_lowercase();
     Specification { symbols, ..Specification::new() }.encoding().expect("the alphabet is valid")
 }
@@ -87,10 +87,11 @@ mod tests {
     #[test]
     fn what_could_be_left_out_is_refused() {
         let cases = [("b", "a"), ("b", "ab"), ("f", "012"), ("z", "12"), ("k", "01"), ("u", "AAA")];
-        let bytes = |(prefix, text): (&str, &str)| decode(prefix.as_bytes()[0], text.as_bytes());
+        let bytes =
+            |(prefix, text): (&str, &str)| decode_multibase(prefix.as_bytes()[0], text.as_bytes());
         assert_eq!(cases.map(bytes), [None, None, None, None, None, Some(vec![0, 0])]);
-        assert_eq!(decode(b'u', b"AAB"), None, "the last two bits are of no byte");
-        assert_eq!(decode(b'Z', b"A"), None, "no CID is written so");
+        assert_eq!(decode_multibase(b'u', b"AAB"), None, "the last two bits are of no byte");
+        assert_eq!(decode_multibase(b'Z', b"A"), None, "no CID is written so");
     }
 
     #[test]
@@ -106,8 +107,8 @@ mod tests {
             (b'u', "-_8", "+/8"),
             (b'm', "+/8", "+/8="),
         ] {
-            assert_eq!(decode(prefix, valid.as_bytes()), bytes, "{valid}");
-            assert_eq!(decode(prefix, invalid.as_bytes()), None, "{invalid}");
+            assert_eq!(decode_multibase(prefix, valid.as_bytes()), bytes, "{valid}");
+            assert_eq!(decode_multibase(prefix, invalid.as_bytes()), None, "{invalid}");
         }
     }
 
@@ -120,19 +121,19 @@ mod tests {
             let base58 = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
             for (prefix, alphabet) in [(b'k', base36), (b'z', base58)] {
                 let text = digits(number, alphabet);
-                prop_assert_eq!(decode(prefix, text.as_bytes()), Some(expected.clone()));
+                prop_assert_eq!(decode_multibase(prefix, text.as_bytes()), Some(expected.clone()));
             }
         }
 
         #[test]
         fn base32_is_read_as_it_was_written(bytes: Vec<u8>) {
-            prop_assert_eq!(decode(b'b', base32(&bytes).as_bytes()), Some(bytes));
+            prop_assert_eq!(decode_multibase(b'b', encode_base32(&bytes).as_bytes()), Some(bytes));
         }
 
         #[test]
         fn a_text_of_base32_is_the_only_one_of_its_bytes(text in "[a-d2-7]{0,24}") {
-            if let Some(bytes) = decode(b'b', text.as_bytes()) {
-                prop_assert_eq!(base32(&bytes), text);
+            if let Some(bytes) = decode_multibase(b'b', text.as_bytes()) {
+                prop_assert_eq!(encode_base32(&bytes), text);
             }
         }
     }

@@ -23,13 +23,13 @@ pub struct Reader {
     input: VecDeque<Bytes>,
     /// The bytes of a length prefix received so far.
     length_prefix: Vec<u8>,
-    section: Option<Section>,
+    section: Option<PartialSection>,
     has_header: bool,
 }
 
 /// A partly received, length-prefixed section.
 #[derive(Debug)]
-struct Section {
+struct PartialSection {
     length: usize,
     bytes: Vec<u8>,
 }
@@ -55,16 +55,16 @@ pub enum InvalidCar {
 }
 
 /// Maximum header size in bytes. Enough for hundreds of roots; gateways send one.
-const MAX_HEADER: usize = 16 << 10;
+const MAX_HEADER_BYTES: usize = 16 << 10;
 
 /// Maximum size in bytes of a CID and its block.
-const MAX_SECTION: usize = 256 + MAX_BLOCK;
+const MAX_SECTION_BYTES: usize = 256 + MAX_BLOCK;
 
 /// DAG-CBOR prefix of a two-entry map whose first entry is a list of one link.
-const ROOT: &[u8] = b"\xa2\x65roots\x81\xd8\x2a";
+const HEADER_ROOTS_PREFIX: &[u8] = b"\xa2\x65roots\x81\xd8\x2a";
 
 /// DAG-CBOR of the version entry, which follows the roots.
-const VERSION: &[u8] = b"\x67version\x01";
+const HEADER_VERSION_ENTRY: &[u8] = b"\x67version\x01";
 
 impl Reader {
     /// Creates a reader at the start of a stream.
@@ -84,11 +84,12 @@ impl Reader {
     /// [`InvalidCar`] if the sender is faulty or malicious.
     #[allow(clippy::should_implement_trait, reason = "None is not the end, so this is no iterator")]
     pub fn next(&mut self) -> Result<Option<(Cid, Bytes)>, InvalidCar> {
-        while let Some(section) = self.section()? {
+        while let Some(section) = self.next_section()? {
             if self.has_header {
-                return block(&section).map(Some);
+                return parse_block(&section).map(Some);
             }
-            if !section.windows(VERSION.len()).any(|part| part == VERSION) {
+            if !section.windows(HEADER_VERSION_ENTRY.len()).any(|part| part == HEADER_VERSION_ENTRY)
+            {
                 return Err(InvalidCar::Header);
             }
             self.has_header = true;
@@ -103,13 +104,13 @@ impl Reader {
     }
 
     /// Returns the next section once it is complete.
-    fn section(&mut self) -> Result<Option<Bytes>, InvalidCar> {
+    fn next_section(&mut self) -> Result<Option<Bytes>, InvalidCar> {
         while let Some(piece) = self.input.front_mut() {
             if piece.is_empty() {
                 self.input.pop_front();
                 continue;
             }
-            let Some(Section { length, bytes }) = &mut self.section else {
+            let Some(PartialSection { length, bytes }) = &mut self.section else {
                 self.length_prefix.push(piece.get_u8());
                 self.section = self.begin_section()?;
                 continue;
@@ -124,27 +125,27 @@ impl Reader {
     }
 
     /// Allocates a section once its length prefix is complete. Rejects an invalid length before buffering any data.
-    fn begin_section(&mut self) -> Result<Option<Section>, InvalidCar> {
+    fn begin_section(&mut self) -> Result<Option<PartialSection>, InvalidCar> {
         let is_complete = self.length_prefix.last().is_some_and(|byte| *byte < 0x80);
         if !is_complete && self.length_prefix.len() < varint::MAX_BYTES {
             return Ok(None);
         }
         let (error, max_length) = if self.has_header {
-            (InvalidCar::Length, MAX_SECTION)
+            (InvalidCar::Length, MAX_SECTION_BYTES)
         } else {
-            (InvalidCar::Header, MAX_HEADER)
+            (InvalidCar::Header, MAX_HEADER_BYTES)
         };
-        let length = varint::take(&mut &self.length_prefix[..]);
+        let length = varint::read_varint(&mut &self.length_prefix[..]);
         let length = length.and_then(|length| usize::try_from(length).ok());
         let length = length.filter(|length| (1..=max_length).contains(length)).ok_or(error)?;
         self.length_prefix.clear();
-        Ok(Some(Section { length, bytes: Vec::with_capacity(length) }))
+        Ok(Some(PartialSection { length, bytes: Vec::with_capacity(length) }))
     }
 }
 
-fn block(section: &Bytes) -> Result<(Cid, Bytes), InvalidCar> {
+fn parse_block(section: &Bytes) -> Result<(Cid, Bytes), InvalidCar> {
     let mut rest = &section[..];
-    let cid = Cid::take(&mut rest)?;
+    let cid = Cid::read_prefix(&mut rest)?;
     if rest.len() > MAX_BLOCK {
         return Err(InvalidCar::Length);
     }
@@ -156,24 +157,24 @@ fn block(section: &Bytes) -> Result<(Cid, Bytes), InvalidCar> {
 
 /// Encodes a CAR header with one root.
 pub fn header(root: &Cid) -> Vec<u8> {
-    let cid = root.as_written();
+    let cid = root.to_original_bytes();
     // A link is a byte string: a zero byte, then the CID.
     let length = u8::try_from(cid.len() + 1).expect("a CID is shorter than 256 bytes");
     let (short, long) = ([0x40 | length], [0x58, length]);
     let string = if length < 24 { &short[..] } else { &long[..] };
-    length_prefixed(&[ROOT, string, &[0], &cid, VERSION])
+    length_prefixed(&[HEADER_ROOTS_PREFIX, string, &[0], &cid, HEADER_VERSION_ENTRY])
 }
 
 /// Encodes one block of a stream. Pass the CID from the link to the block, because readers expect exactly that CID. It
 /// is written in the version in which it was parsed.
 pub fn section(cid: &Cid, block: &[u8]) -> Vec<u8> {
-    length_prefixed(&[&cid.as_written(), block])
+    length_prefixed(&[&cid.to_original_bytes(), block])
 }
 
 fn length_prefixed(parts: &[&[u8]]) -> Vec<u8> {
     let length: usize = parts.iter().map(|part| part.len()).sum();
     let mut bytes = Vec::with_capacity(varint::MAX_BYTES + length);
-    varint::put(&mut bytes, length as u64);
+    varint::write_varint(&mut bytes, length as u64);
     parts.iter().for_each(|part| bytes.extend_from_slice(part));
     bytes
 }

@@ -72,7 +72,7 @@ pub enum InvalidCid {
     /// The digest is truncated, or the inline content is too long.
     #[error(
         "the CID's digest is {bytes} bytes long; it must be 32 bytes, or at most {} bytes for inline content",
-        MAX_INLINE
+        MAX_INLINE_BYTES
     )]
     Digest {
         /// Digest length in bytes.
@@ -81,10 +81,10 @@ pub enum InvalidCid {
 }
 
 /// Maximum size in bytes of content inlined in a CID.
-const MAX_INLINE: usize = 128;
+const MAX_INLINE_BYTES: usize = 128;
 
 /// Maximum length of a CID's text, in the least compact base.
-const MAX_TEXT: usize = 1 + 2 * (4 * varint::MAX_BYTES + MAX_INLINE);
+const MAX_TEXT_LEN: usize = 1 + 2 * (4 * varint::MAX_BYTES + MAX_INLINE_BYTES);
 
 /// Text lengths of a blob ID and a quilt patch ID.
 const WALRUS_ID_LENGTHS: [usize; 2] = [43, 50];
@@ -103,17 +103,17 @@ impl Cid {
 
     /// Returns the binary encoding as version 1.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let (function, digest) = self.hash.parts();
+        let (function, digest) = self.hash.code_and_digest();
         let mut bytes = Vec::with_capacity(8 + digest.len());
         for number in [1, u64::from(self.codec), function, digest.len() as u64] {
-            varint::put(&mut bytes, number);
+            varint::write_varint(&mut bytes, number);
         }
         bytes.extend_from_slice(digest);
         bytes
     }
 
     /// Returns the binary encoding in the version in which the CID was parsed.
-    pub(crate) fn as_written(&self) -> Vec<u8> {
+    pub(crate) fn to_original_bytes(&self) -> Vec<u8> {
         let mut bytes = self.to_bytes();
         // Version 0 is the hash alone, without version and codec.
         if self.is_version_0 { bytes.split_off(2) } else { bytes }
@@ -160,29 +160,29 @@ impl Cid {
     }
 
     /// Computes the SHA2-256 CID of a block.
-    pub(crate) fn of(codec: Codec, block: &[u8]) -> Self {
-        Self::with_sha2(codec, digest(&SHA256, block).as_ref())
+    pub(crate) fn from_block(codec: Codec, block: &[u8]) -> Self {
+        Self::from_sha2_digest(codec, digest(&SHA256, block).as_ref())
     }
 
     /// Creates a CID from a SHA2-256 digest.
-    pub(crate) fn with_sha2(codec: Codec, digest: &[u8]) -> Self {
+    pub(crate) fn from_sha2_digest(codec: Codec, digest: &[u8]) -> Self {
         let hash = Multihash::Sha2(digest.try_into().expect("SHA2-256 has 32 bytes"));
         Self { codec, hash, is_version_0: false }
     }
 
     /// Consumes a CID from the front of `bytes`.
-    pub(crate) fn take(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
-        let cid = Self::take_any(bytes)?;
+    pub(crate) fn read_prefix(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
+        let cid = Self::read_any_prefix(bytes)?;
         cid.verifiable().map(|()| cid)
     }
 
     /// Reads the CID of a link. An unsupported hash is an error only when the link is followed.
     pub(crate) fn from_link(mut bytes: &[u8]) -> Result<Self, InvalidCid> {
-        let cid = Self::take_any(&mut bytes)?;
+        let cid = Self::read_any_prefix(&mut bytes)?;
         if bytes.is_empty() { Ok(cid) } else { Err(InvalidCid::Length) }
     }
 
-    fn take_any(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
+    fn read_any_prefix(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
         let all = *bytes;
         if let [0x12, 0x20, rest @ ..] = all {
             let (digest, rest) = rest.split_first_chunk::<32>().ok_or(InvalidCid::Length)?;
@@ -190,7 +190,7 @@ impl Cid {
             let hash = Multihash::Sha2(*digest);
             return Ok(Self { codec: Codec::DagPb, hash, is_version_0: true });
         }
-        let mut number = || varint::take(bytes).ok_or(InvalidCid::Length);
+        let mut number = || varint::read_varint(bytes).ok_or(InvalidCid::Length);
         let version = number()?;
         if version != 1 {
             return Err(InvalidCid::Version(version));
@@ -205,7 +205,7 @@ impl Cid {
     }
 
     /// Returns the fields that determine equality.
-    fn content(&self) -> (Codec, &Multihash) {
+    fn equality_key(&self) -> (Codec, &Multihash) {
         (self.codec, &self.hash)
     }
 }
@@ -215,7 +215,7 @@ impl Multihash {
         let error = InvalidCid::Digest { bytes: digest.len() };
         let full_digest = || <[u8; 32]>::try_from(digest).map_err(|_| error.clone());
         match function {
-            IDENTITY if digest.len() > MAX_INLINE => Err(error),
+            IDENTITY if digest.len() > MAX_INLINE_BYTES => Err(error),
             IDENTITY => Ok(Self::Identity(digest.into())),
             SHA2_256 => full_digest().map(Self::Sha2),
             BLAKE3 => full_digest().map(Self::Blake3),
@@ -224,7 +224,7 @@ impl Multihash {
         }
     }
 
-    fn parts(&self) -> (u64, &[u8]) {
+    fn code_and_digest(&self) -> (u64, &[u8]) {
         match self {
             Self::Identity(inline) => (IDENTITY, inline),
             Self::Sha2(hash) => (SHA2_256, hash),
@@ -239,7 +239,7 @@ impl TryFrom<&[u8]> for Cid {
     type Error = InvalidCid;
 
     fn try_from(mut bytes: &[u8]) -> Result<Self, Self::Error> {
-        let cid = Self::take(&mut bytes)?;
+        let cid = Self::read_prefix(&mut bytes)?;
         if bytes.is_empty() { Ok(cid) } else { Err(InvalidCid::Length) }
     }
 }
@@ -248,7 +248,7 @@ impl FromStr for Cid {
     type Err = InvalidCid;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if text.len() > MAX_TEXT {
+        if text.len() > MAX_TEXT_LEN {
             return Err(InvalidCid::Text);
         }
         // Version 0 has no letter for its base, which is always that of "z". Version 1 always has one.
@@ -258,7 +258,7 @@ impl FromStr for Cid {
             [prefix, digits @ ..] => (*prefix, digits),
             [] => return Err(InvalidCid::Text),
         };
-        let bytes = base::decode(prefix, digits).ok_or(InvalidCid::Text)?;
+        let bytes = base::decode_multibase(prefix, digits).ok_or(InvalidCid::Text)?;
         let cid = Self::try_from(&bytes[..])?;
         if cid.is_version_0 == is_version_0 { Ok(cid) } else { Err(InvalidCid::Text) }
     }
@@ -266,7 +266,7 @@ impl FromStr for Cid {
 
 impl fmt::Display for Cid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&format!("b{}", base::base32(&self.to_bytes())))
+        f.pad(&format!("b{}", base::encode_base32(&self.to_bytes())))
     }
 }
 
@@ -278,7 +278,7 @@ impl fmt::Debug for Cid {
 
 impl PartialEq for Cid {
     fn eq(&self, other: &Self) -> bool {
-        self.content() == other.content()
+        self.equality_key() == other.equality_key()
     }
 }
 
@@ -286,7 +286,7 @@ impl Eq for Cid {}
 
 impl Hash for Cid {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.content().hash(state);
+        self.equality_key().hash(state);
     }
 }
 
@@ -298,7 +298,7 @@ impl PartialOrd for Cid {
 
 impl Ord for Cid {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.content().cmp(&other.content())
+        self.equality_key().cmp(&other.equality_key())
     }
 }
 

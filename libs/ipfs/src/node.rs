@@ -92,7 +92,7 @@ impl Node {
     pub fn read(cid: &Cid, block: Bytes) -> Result<Self, InvalidNode> {
         match cid.codec() {
             _ if block.len() > MAX_BLOCK => Err(InvalidNode::TooLarge { bytes: block.len() }),
-            Codec::Raw => Ok(Self::File(FileNode::raw(block))),
+            Codec::Raw => Ok(Self::File(FileNode::from_raw_block(block))),
             Codec::DagPb => Self::read_dag_pb(&block),
             Codec::Other(codec) => Err(InvalidNode::Codec(codec)),
         }
@@ -109,8 +109,8 @@ impl Node {
     }
 
     fn read_dag_pb(block: &Bytes) -> Result<Self, InvalidNode> {
-        let (links, data) = dag_pb::read(block)?;
-        let unixfs = UnixFs::read(data)?;
+        let (links, data) = dag_pb::decode_node(block)?;
+        let unixfs = UnixFs::decode_message(data)?;
         match unixfs.kind {
             Kind::File => {
                 FileNode::new(block.slice_ref(unixfs.data), links, &unixfs).map(Self::File)

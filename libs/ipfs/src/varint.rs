@@ -5,7 +5,7 @@ pub(crate) const MAX_BYTES: usize = 10;
 
 /// Consumes a varint from the front of `bytes`. Returns `None` if it is truncated, exceeds 64 bits or is not minimal,
 /// because equal CIDs must have equal bytes.
-pub(crate) fn take(bytes: &mut &[u8]) -> Option<u64> {
+pub(crate) fn read_varint(bytes: &mut &[u8]) -> Option<u64> {
     let (all, mut number) = (*bytes, 0);
     for (at, byte) in all.iter().take(MAX_BYTES).enumerate() {
         let (bits, shift) = (u64::from(byte & 0x7f), 7 * at);
@@ -22,7 +22,7 @@ pub(crate) fn take(bytes: &mut &[u8]) -> Option<u64> {
 }
 
 /// Appends a varint.
-pub(crate) fn put(out: &mut Vec<u8>, number: u64) {
+pub(crate) fn write_varint(out: &mut Vec<u8>, number: u64) {
     let mut rest = number;
     while rest >= 0x80 {
         out.push(u8::try_from(rest & 0x7f).expect("seven bits") | 0x80);
@@ -43,10 +43,10 @@ mod tests {
         let above = [&longest[1..], &[2]].concat();
         let cases: [&[u8]; 6] = [&[], &[0x80], &longest, &above, &[0x80, 0], &[0xd5, 0x80, 0]];
         for mut bytes in cases {
-            assert_eq!(take(&mut bytes), None, "{bytes:?}");
+            assert_eq!(read_varint(&mut bytes), None, "{bytes:?}");
         }
         let mut largest = &[&longest[1..], &[1]].concat()[..];
-        assert_eq!(take(&mut largest), Some(u64::MAX));
+        assert_eq!(read_varint(&mut largest), Some(u64::MAX));
     }
 
     proptest! {
@@ -54,10 +54,10 @@ mod tests {
         fn what_was_written_is_taken_and_no_more(number: u64, shift in 0..64, behind: Vec<u8>) {
             let number = number >> shift;
             let mut written = Vec::new();
-            put(&mut written, number);
+            write_varint(&mut written, number);
             written.extend_from_slice(&behind);
             let mut rest = &written[..];
-            prop_assert_eq!(take(&mut rest), Some(number));
+            prop_assert_eq!(read_varint(&mut rest), Some(number));
             prop_assert_eq!(rest, behind);
         }
     }

@@ -286,7 +286,7 @@ impl From<admin::AlertRule> for AlertRule {
 impl AlertRule {
     /// # Errors
     /// If `for` is not a valid duration.
-    pub fn request(self) -> Result<admin::SetRuleRequest, InvalidField> {
+    pub fn into_request(self) -> Result<admin::SetRuleRequest, InvalidField> {
         let rule = admin::AlertRule {
             name: self.name,
             kind: self.kind.wire(),
@@ -365,7 +365,7 @@ impl From<admin::Silence> for Silence {
 impl NewSilence {
     /// # Errors
     /// If a time or duration is invalid, or both `for` and `until` are set.
-    pub fn request(self) -> Result<admin::CreateSilenceRequest, InvalidField> {
+    pub fn into_request(self) -> Result<admin::CreateSilenceRequest, InvalidField> {
         let until_ms = match (self.time, self.until) {
             (None, until) => moment("until", until)?,
             (Some(text), None) => now_ms().saturating_add(span("for", &text)?),

@@ -275,13 +275,19 @@ impl ChangedFile {
 
 impl From<admin::TrashFilesResponse> for FileResults {
     fn from(response: admin::TrashFilesResponse) -> Self {
-        Self { results: results(response.results), change: response.change.map(Change::from) }
+        Self {
+            results: convert_file_results(response.results),
+            change: response.change.map(Change::from),
+        }
     }
 }
 
 impl From<admin::RestoreFilesResponse> for FileResults {
     fn from(response: admin::RestoreFilesResponse) -> Self {
-        Self { results: results(response.results), change: response.change.map(Change::from) }
+        Self {
+            results: convert_file_results(response.results),
+            change: response.change.map(Change::from),
+        }
     }
 }
 
@@ -289,20 +295,20 @@ impl From<admin::DeleteFilesResponse> for DeletedFiles {
     fn from(response: admin::DeleteFilesResponse) -> Self {
         let running = response.change.as_ref().is_some_and(admin::Change::is_running);
         Self {
-            results: results(response.results),
+            results: convert_file_results(response.results),
             purge: response.change.map(Change::from),
             running,
         }
     }
 }
 
-fn results(items: Vec<admin::FileResult>) -> Vec<FileResult> {
+fn convert_file_results(items: Vec<admin::FileResult>) -> Vec<FileResult> {
     items.into_iter().map(FileResult::from).collect()
 }
 
 impl FilePatch {
     /// Builds the update request by applying the patch to `before`.
-    pub fn request(self, before: &admin::File) -> admin::UpdateFileRequest {
+    pub fn into_request(self, before: &admin::File) -> admin::UpdateFileRequest {
         let tags = |tags: Option<Vec<String>>| admin::Tags { tags: tags.unwrap_or_default() };
         let merged = |fields: Option<BTreeMap<String, Option<String>>>| {
             let Some(fields) = fields else { return admin::Metadata::default() };
@@ -334,7 +340,7 @@ mod tests {
         let metadata = [("by", "Ann"), ("place", "Rome")];
         let metadata = metadata.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let before = admin::File { revision: 3, metadata, ..admin::File::default() };
-        serde_json::from_str::<FilePatch>(patch).unwrap().request(&before)
+        serde_json::from_str::<FilePatch>(patch).unwrap().into_request(&before)
     }
 
     #[test]

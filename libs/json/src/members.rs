@@ -205,7 +205,7 @@ pub fn role_name(role: MemberRole) -> &'static str {
 }
 
 impl Role {
-    fn wire(self) -> i32 {
+    fn to_wire(self) -> i32 {
         match self {
             Self::Viewer => MemberRole::Viewer,
             Self::Contributor => MemberRole::Contributor,
@@ -273,11 +273,11 @@ impl From<admin::VaultSecret> for Secret {
 impl NewMember {
     /// # Errors
     /// If `until` is not a valid time.
-    pub fn request(self, vault: String) -> Result<admin::SetMemberRequest, InvalidField> {
+    pub fn into_request(self, vault: String) -> Result<admin::SetMemberRequest, InvalidField> {
         Ok(admin::SetMemberRequest {
             vault,
             key: self.key,
-            role: self.role.wire(),
+            role: self.role.to_wire(),
             until_ms: moment("until", self.until)?,
             recipient: self.recipient.unwrap_or_default(),
         })
@@ -287,10 +287,13 @@ impl NewMember {
 impl NewInvitation {
     /// # Errors
     /// If `until` or `expiresAt` is not a valid time.
-    pub fn request(self, vault: String) -> Result<admin::CreateInvitationRequest, InvalidField> {
+    pub fn into_request(
+        self,
+        vault: String,
+    ) -> Result<admin::CreateInvitationRequest, InvalidField> {
         Ok(admin::CreateInvitationRequest {
             vault,
-            role: self.role.wire(),
+            role: self.role.to_wire(),
             until_ms: moment("until", self.until)?,
             expires_at_ms: moment("expiresAt", self.expires_at)?,
             uses: self.uses.unwrap_or(0),
@@ -301,7 +304,7 @@ impl NewInvitation {
 
 impl AcceptInvitationOptions {
     /// Converts to the gRPC request for the invitation with this code.
-    pub fn request(self, code: String) -> admin::AcceptInvitationRequest {
+    pub fn into_request(self, code: String) -> admin::AcceptInvitationRequest {
         admin::AcceptInvitationRequest { code, recipient: self.recipient.unwrap_or_default() }
     }
 }
@@ -309,7 +312,7 @@ impl AcceptInvitationOptions {
 impl NewSecret {
     /// # Errors
     /// If a key copy is not valid base64.
-    pub fn request(self, vault: String) -> Result<admin::AddVaultSecretRequest, InvalidField> {
+    pub fn into_request(self, vault: String) -> Result<admin::AddVaultSecretRequest, InvalidField> {
         let Self { after, recipient, recovery, copies } = self;
         let copies = decode_copies(copies)?;
         Ok(admin::AddVaultSecretRequest { vault, after, recipient, recovery, copies })
@@ -319,7 +322,10 @@ impl NewSecret {
 impl SealedCopies {
     /// # Errors
     /// If a key copy is not valid base64.
-    pub fn request(self, vault: String) -> Result<admin::SealVaultSecretsRequest, InvalidField> {
+    pub fn into_request(
+        self,
+        vault: String,
+    ) -> Result<admin::SealVaultSecretsRequest, InvalidField> {
         Ok(admin::SealVaultSecretsRequest { vault, copies: decode_copies(self.copies)? })
     }
 }

@@ -89,7 +89,7 @@ impl NewLink {
     ///
     /// # Errors
     /// If a time or duration is invalid, or both `expiresIn` and `until` are set.
-    pub fn request(self) -> Result<admin::CreateLinkRequest, InvalidField> {
+    pub fn into_request(self) -> Result<admin::CreateLinkRequest, InvalidField> {
         let until_ms = match (self.expires_in, self.until) {
             (None, until) => moment("until", until)?,
             (Some(text), None) => now_ms().saturating_add(span("expiresIn", &text)?),
@@ -113,7 +113,7 @@ impl LinkRotation {
     ///
     /// # Errors
     /// If `grace` is not a valid duration.
-    pub fn request(self, vault: String) -> Result<admin::RotateLinkKeyRequest, InvalidField> {
+    pub fn into_request(self, vault: String) -> Result<admin::RotateLinkKeyRequest, InvalidField> {
         let grace_ms = self.grace.map_or(Ok(0), |text| span("grace", &text))?;
         Ok(admin::RotateLinkKeyRequest { vault, grace_s: grace_ms.div_ceil(1_000) })
     }

@@ -249,7 +249,7 @@ impl From<NewVault> for admin::CreateVaultRequest {
 
 impl VaultPatch {
     /// Converts to the gRPC request, conditional on `revision`.
-    pub fn request(self, vault: String, revision: u64) -> admin::UpdateVaultRequest {
+    pub fn into_request(self, vault: String, revision: u64) -> admin::UpdateVaultRequest {
         let tags = |tags: Option<Vec<String>>| admin::Tags { tags: tags.unwrap_or_default() };
         admin::UpdateVaultRequest {
             vault,

@@ -224,7 +224,7 @@ impl From<NewWebhook> for admin::CreateWebhookRequest {
 
 impl WebhookPatch {
     /// Converts to the gRPC request for `webhook`.
-    pub fn request(self, webhook: String) -> admin::UpdateWebhookRequest {
+    pub fn into_request(self, webhook: String) -> admin::UpdateWebhookRequest {
         let list =
             |items: Option<Vec<String>>| admin::WebhookEvents { items: items.unwrap_or_default() };
         admin::UpdateWebhookRequest {
@@ -243,7 +243,7 @@ impl SecretRotation {
     ///
     /// # Errors
     /// If `grace` is not a valid duration.
-    pub fn request(
+    pub fn into_request(
         self,
         webhook: String,
     ) -> Result<admin::RotateWebhookSecretRequest, InvalidField> {

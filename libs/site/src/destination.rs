@@ -10,13 +10,13 @@ use super::pattern::is_placeholder_char;
 /// A target URL with placeholders, such as `/blog/:splat` or `https://example.com/:year`. It is either a local path
 /// with one leading slash, or has a scheme and host that no request path can change.
 #[derive(Debug)]
-pub(super) struct Destination(Box<str>);
+pub(super) struct RedirectTarget(Box<str>);
 
 /// Maximum length of a target URL in bytes.
 const MAX_URL_BYTES: usize = 8 << 10;
 
 /// Characters to percent-encode in a target. `%` is excluded, because users write both encoded and unencoded URLs.
-const TEXT: &AsciiSet = &CONTROLS
+const TARGET_ENCODE_SET: &AsciiSet = &CONTROLS
     .add(b' ')
     .add(b'"')
     .add(b'<')
@@ -29,10 +29,10 @@ const TEXT: &AsciiSet = &CONTROLS
     .add(b'}');
 
 /// Characters to percent-encode in a query.
-const QUERY: &AsciiSet = &TEXT.add(b'#');
+const QUERY_ENCODE_SET: &AsciiSet = &TARGET_ENCODE_SET.add(b'#');
 
 /// Characters to percent-encode when a decoded path is inserted into a URL.
-const VALUE: &AsciiSet = &NON_ALPHANUMERIC
+const PATH_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
     .remove(b'_')
@@ -42,10 +42,10 @@ const VALUE: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'@')
     .remove(b',');
 
-impl Destination {
+impl RedirectTarget {
     /// Parses a rule's target. Returns `None` unless it is a local path or an HTTP(S) URL.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let url = utf8_percent_encode(text, TEXT).to_string();
+        let url = utf8_percent_encode(text, TARGET_ENCODE_SET).to_string();
         let is_local = url.starts_with('/') && !url.starts_with("//");
         (is_local || is_external_url(&url)).then(|| Self(url.into()))
     }
@@ -63,7 +63,7 @@ impl Destination {
             let (name, after) = after.split_at(end);
             url.push_str(before);
             match values.iter().find(|(placeholder, _)| *placeholder == name) {
-                Some((_, value)) => url.extend(utf8_percent_encode(value, VALUE)),
+                Some((_, value)) => url.extend(utf8_percent_encode(value, PATH_ENCODE_SET)),
                 None => url.extend([":", name]),
             }
             if url.len() > MAX_URL_BYTES {
@@ -82,7 +82,7 @@ impl Destination {
 
 /// Encodes a site path as a URL path.
 pub(super) fn encode_path(path: &str) -> String {
-    format!("/{}", utf8_percent_encode(path.trim_start_matches('/'), VALUE))
+    format!("/{}", utf8_percent_encode(path.trim_start_matches('/'), PATH_ENCODE_SET))
 }
 
 /// Decodes the site path from a local URL.
@@ -96,7 +96,7 @@ pub(super) fn decode_path(url: &str) -> Option<String> {
 pub(super) fn with_query(url: String, query: Option<&str>) -> String {
     let query = query.filter(|query| !query.is_empty() && !url.contains('?'));
     let Some(query) = query else { return url };
-    let query = utf8_percent_encode(query, QUERY);
+    let query = utf8_percent_encode(query, QUERY_ENCODE_SET);
     match url.split_once('#') {
         Some((url, fragment)) => format!("{url}?{query}#{fragment}"),
         None => format!("{url}?{query}"),
@@ -134,7 +134,7 @@ mod tests {
             ("https://example.com:8080/:year", "https://example.com:8080/2026"),
             ("http://example.com", "http://example.com"),
         ] {
-            let address = Destination::parse(text).unwrap().expand(&VALUES);
+            let address = RedirectTarget::parse(text).unwrap().expand(&VALUES);
             assert_eq!(address.as_deref(), Some(expected), "{text}");
         }
     }
@@ -155,13 +155,13 @@ mod tests {
             "https://user@example.com/",
             "https://example.com\\@example.org/",
         ] {
-            assert!(Destination::parse(text).is_none(), "{text}");
+            assert!(RedirectTarget::parse(text).is_none(), "{text}");
         }
     }
 
     #[test]
     fn an_address_does_not_grow_without_end() {
-        let many = Destination::parse(&format!("/{}", ":splat".repeat(100))).unwrap();
+        let many = RedirectTarget::parse(&format!("/{}", ":splat".repeat(100))).unwrap();
         let long = "x".repeat(100);
         assert!(many.expand(&[("splat", "x")]).is_some());
         assert!(many.expand(&[("splat", long.as_str())]).is_none());

@@ -11,16 +11,16 @@ use http::{
 use super::{
     header_names::is_allowed_header,
     ignored::{Ignored, Reason, excerpt},
-    lines::{check_limit, lines, text},
+    lines::{check_limit, decode_line, numbered_lines},
     media_type::{MediaType, content_coding},
-    pattern::Pattern,
-    table::Table,
+    pattern::PathPattern,
+    table::RuleTable,
 };
 
 /// The blocks of a `_headers` file, in order. All blocks that match a path apply to it.
 #[derive(Debug, Default)]
-pub(super) struct Headers {
-    blocks: Table<Block>,
+pub(super) struct HeaderRules {
+    blocks: RuleTable<HeaderBlock>,
     /// Total number of lines in all blocks.
     lines: usize,
     /// Whether any block sets `Content-Encoding`.
@@ -29,7 +29,7 @@ pub(super) struct Headers {
 
 /// The headers under one path line.
 #[derive(Debug, Default)]
-struct Block {
+struct HeaderBlock {
     /// Headers whose values from earlier blocks are discarded.
     replaced: Vec<HeaderName>,
     added: Vec<(HeaderName, HeaderValue)>,
@@ -43,12 +43,12 @@ struct Block {
 /// Limits on blocks per file, lines per file and characters per line. Security policies can be long.
 const MAX_BLOCKS: usize = 1_000;
 const MAX_LINES: usize = 10_000;
-const MAX_LINE: usize = 2_000;
+const MAX_LINE_CHARS: usize = 2_000;
 
 /// Maximum size in bytes of a block, and of all blocks for one path. Many clients reject larger response headers.
 const MAX_BYTES: usize = 16 << 10;
 
-const TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_BYTES };
+const HEADERS_TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_BYTES };
 
 /// Headers whose values accumulate across blocks.
 const MULTI_VALUE_HEADERS: [HeaderName; 5] = [
@@ -59,22 +59,22 @@ const MULTI_VALUE_HEADERS: [HeaderName; 5] = [
     HeaderName::from_static("x-robots-tag"),
 ];
 
-impl Headers {
+impl HeaderRules {
     /// Parses a file, and lists the lines that it ignores.
     pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
         let (mut headers, mut ignored) = (Self::default(), Vec::new());
         // Headers after an ignored path line must not join the block before it.
         let mut has_path = false;
-        for (number, line) in lines(file) {
-            let text =
-                check_limit(headers.lines, MAX_LINES, "lines").and_then(|()| text(line, MAX_LINE));
+        for (number, line) in numbered_lines(file) {
+            let text = check_limit(headers.lines, MAX_LINES, "lines")
+                .and_then(|()| decode_line(line, MAX_LINE_CHARS));
             let result = if is_path(line) {
                 let result = text.and_then(|text| headers.begin_block(number, text));
                 has_path = result.is_ok();
                 result
             } else {
                 let block = headers.blocks.last_mut().filter(|_| has_path);
-                text.and_then(|text| block.ok_or(Reason::NoPath)?.read(text))
+                text.and_then(|text| block.ok_or(Reason::NoPath)?.add_line(text))
             };
             match result {
                 Ok(()) => headers.lines += 1,
@@ -88,19 +88,19 @@ impl Headers {
 
     fn begin_block(&mut self, line: usize, path: &str) -> Result<(), Reason> {
         check_limit(self.blocks.len(), MAX_BLOCKS, "paths")?;
-        let pattern = Pattern::parse(path).ok_or_else(|| Reason::Path(excerpt(path)))?;
-        self.blocks.add(pattern, Block { line, ..Block::default() });
+        let pattern = PathPattern::parse(path).ok_or_else(|| Reason::Path(excerpt(path)))?;
+        self.blocks.add(pattern, HeaderBlock { line, ..HeaderBlock::default() });
         Ok(())
     }
 
     /// Lists the blocks that exceed the size limit together with earlier blocks for the same path.
     pub(super) fn oversized_blocks(&self) -> impl Iterator<Item = Ignored> {
         let oversized = self.blocks.iter().filter(|(pattern, block)| {
-            let path = pattern.example();
+            let path = pattern.example_path();
             let preceding = self.blocks.matching(&path).take_while(|(_, it)| it.line <= block.line);
             preceding.map(|(_, it)| it.bytes).sum::<usize>() > MAX_BYTES
         });
-        oversized.map(|(_, block)| Ignored { line: Some(block.line), reason: TOO_LARGE })
+        oversized.map(|(_, block)| Ignored { line: Some(block.line), reason: HEADERS_TOO_LARGE })
     }
 
     /// Returns the number of accepted lines.
@@ -133,17 +133,18 @@ impl Headers {
     }
 }
 
-impl Block {
+impl HeaderBlock {
     /// Adds a line of the form `Name: value` or `! Name`.
-    fn read(&mut self, line: &str) -> Result<(), Reason> {
-        self.bytes =
-            Some(self.bytes + line.len()).filter(|bytes| *bytes <= MAX_BYTES).ok_or(TOO_LARGE)?;
+    fn add_line(&mut self, line: &str) -> Result<(), Reason> {
+        self.bytes = Some(self.bytes + line.len())
+            .filter(|bytes| *bytes <= MAX_BYTES)
+            .ok_or(HEADERS_TOO_LARGE)?;
         if let Some(name) = line.strip_prefix('!') {
-            self.replaced.push(header_name(name)?);
+            self.replaced.push(parse_header_name(name)?);
             return Ok(());
         }
         let (name, value) = line.split_once(':').ok_or_else(|| Reason::NoColon(excerpt(line)))?;
-        let (name, value) = (header_name(name)?, value.trim());
+        let (name, value) = (parse_header_name(name)?, value.trim());
         if !is_allowed_header(&name) {
             return Err(Reason::ReservedHeader(excerpt(name.as_str())));
         }
@@ -174,7 +175,7 @@ impl Block {
     }
 }
 
-fn header_name(text: &str) -> Result<HeaderName, Reason> {
+fn parse_header_name(text: &str) -> Result<HeaderName, Reason> {
     HeaderName::from_bytes(text.trim().as_bytes()).map_err(|_| Reason::HeaderName(excerpt(text)))
 }
 
@@ -193,7 +194,7 @@ mod tests {
 
     /// What a file says of a path, in the order of names.
     fn said(file: &str, path: &str) -> Vec<String> {
-        let headers = Headers::parse(file.as_bytes()).0.for_path(path);
+        let headers = HeaderRules::parse(file.as_bytes()).0.for_path(path);
         let line = |(name, value): (&HeaderName, &HeaderValue)| {
             format!("{name}: {}", value.to_str().unwrap())
         };
@@ -234,7 +235,7 @@ mod tests {
             "link: <https://example.com/a>; rel=\"canonical\"",
         ];
         assert_eq!(said(FILE, "assets/a.js"), asset);
-        assert_eq!(Headers::parse(FILE.as_bytes()).1.len(), 0);
+        assert_eq!(HeaderRules::parse(FILE.as_bytes()).1.len(), 0);
     }
 
     #[test]
@@ -259,24 +260,24 @@ mod tests {
         ] {
             let file = format!("/*\n  {line}\n  X-Last: 1");
             assert_eq!(said(&file, "a"), ["x-last: 1"], "{line}");
-            assert_eq!(Headers::parse(file.as_bytes()).1.len(), 1, "{line}");
+            assert_eq!(HeaderRules::parse(file.as_bytes()).1.len(), 1, "{line}");
         }
     }
 
     #[test]
     fn what_follows_an_unknown_path_is_for_nobody() {
-        let long = format!("/{}", "a".repeat(MAX_LINE));
+        let long = format!("/{}", "a".repeat(MAX_LINE_CHARS));
         for path in ["https://example.com/*", "/*/a/*", "/a?b", long.as_str()] {
             let file = format!("X-None: 0\n/*\n  X-A: 1\n{path}\n  X-B: 2\n  ! X-A\n");
             assert_eq!(said(&file, "a"), ["x-a: 1"], "{path}");
-            assert_eq!(Headers::parse(file.as_bytes()).1.len(), 4, "{path}");
+            assert_eq!(HeaderRules::parse(file.as_bytes()).1.len(), 4, "{path}");
         }
     }
 
     #[test]
     fn a_media_type_is_known_by_what_browsers_do_with_it() {
         let file = b"/*\n content-type: text/plain\n/feed\n Content-Type: text/html, x/y\n/a\n Content-Type: text/html";
-        let (headers, passed_over) = Headers::parse(file);
+        let (headers, passed_over) = HeaderRules::parse(file);
         let media = |path| headers.media_type(path).map(|it| (it.as_str(), it.is_active()));
         assert_eq!(media("a"), Some(("text/html", true)));
         assert_eq!(media("feed"), Some(("text/plain", false)));
@@ -289,13 +290,13 @@ mod tests {
         let blocks: String = (0..=MAX_BLOCKS).map(|n| format!("/{n}\n  X-N: {n}\n")).collect();
         assert_eq!(said(&blocks, "999"), ["x-n: 999"]);
         assert_eq!(said(&blocks, "1000"), [""; 0]);
-        assert_eq!(Headers::parse(blocks.as_bytes()).1.len(), 2);
+        assert_eq!(HeaderRules::parse(blocks.as_bytes()).1.len(), 2);
         let block = |name: &str, lines: usize| -> String {
             iter::once("/*\n".to_owned())
                 .chain((0..lines).map(|n| format!("{name}{n}:a\n")))
                 .collect()
         };
-        let (full, passed_over) = Headers::parse(block("x", 10_000).as_bytes());
+        let (full, passed_over) = HeaderRules::parse(block("x", 10_000).as_bytes());
         assert_eq!(full.for_path("a").len() + passed_over.len(), 10_000);
         assert!(passed_over.len() > 5_000);
         let two = block("x", 2_000) + &block("y", 2_000);
@@ -308,7 +309,7 @@ mod tests {
             lines in prop::collection::vec("(/\\*|/a| |!|(?i:set-cookie|age|link|x-a)|: ?|\\PC){0,6}", 0..12),
         ) {
             let file = format!("/*\n{}", lines.join("\n"));
-            for (name, value) in &Headers::parse(file.as_bytes()).0.for_path("a") {
+            for (name, value) in &HeaderRules::parse(file.as_bytes()).0.for_path("a") {
                 let is_visible = value.as_bytes().iter().all(|byte| (32..127).contains(byte));
                 prop_assert!(is_visible && is_allowed_header(name), "{name}: {value:?}");
             }

@@ -21,7 +21,7 @@ use std::borrow::Cow;
 use http::HeaderMap;
 use wcdn_types::written;
 
-use self::{headers::Headers, media_type::MediaType, redirects::Redirects};
+use self::{headers::HeaderRules, media_type::MediaType, redirects::Redirects};
 pub use self::{
     ignored::{Ignored, Reason},
     search::{Search, Step},
@@ -43,7 +43,7 @@ const LINE_OVERHEAD_BYTES: usize = 500;
 #[derive(Debug, Default)]
 pub struct Rules {
     redirects: Redirects,
-    headers: Headers,
+    headers: HeaderRules,
     ignored_count: usize,
     /// Total size in bytes of the text that was parsed.
     text_bytes: usize,
@@ -56,7 +56,7 @@ impl Rules {
         let (redirects, headers) = (to_utf8(redirects), to_utf8(headers));
         let text_bytes = redirects.len() + headers.len();
         let (redirects, ignored_redirects) = Redirects::parse(&redirects);
-        let (headers, ignored_headers) = Headers::parse(&headers);
+        let (headers, ignored_headers) = HeaderRules::parse(&headers);
         let ignored_count = too_large + ignored_redirects.len() + ignored_headers.len();
         Self { redirects, headers, ignored_count, text_bytes }
     }
@@ -106,7 +106,7 @@ pub fn ignored(name: &str, file: &[u8]) -> Vec<Ignored> {
     let mut ignored = match name {
         REDIRECTS => Redirects::parse(&text).1,
         HEADERS => {
-            let (headers, mut ignored) = Headers::parse(&text);
+            let (headers, mut ignored) = HeaderRules::parse(&text);
             ignored.extend(headers.oversized_blocks());
             ignored
         }

@@ -3,7 +3,7 @@
 use crate::ignored::Reason;
 
 /// Returns the trimmed lines with their numbers, without empty lines and comments. LF, CRLF and CR each end a line.
-pub(super) fn lines(file: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+pub(super) fn numbered_lines(file: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let file = file.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(file);
     let lines = file
         .split(|byte| *byte == b'\n')
@@ -13,7 +13,7 @@ pub(super) fn lines(file: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
 }
 
 /// Decodes a line of at most `limit` characters.
-pub(super) fn text(line: &[u8], limit: usize) -> Result<&str, Reason> {
+pub(super) fn decode_line(line: &[u8], limit: usize) -> Result<&str, Reason> {
     let text = std::str::from_utf8(line).map_err(|_| Reason::NotUtf8)?;
     let fits = text.len() <= limit || text.chars().count() <= limit;
     if fits { Ok(text) } else { Err(Reason::LineTooLong { limit }) }
@@ -36,15 +36,17 @@ mod tests {
             "/a /b\r/c /d\r",
             "# a comment\n\n\t/a /b  \n   \n  # another\n/c /d\n\n",
         ] {
-            let read: Vec<_> = lines(file.as_bytes()).map(|(_, line)| text(line, 5).ok()).collect();
+            let read: Vec<_> = numbered_lines(file.as_bytes())
+                .map(|(_, line)| decode_line(line, 5).ok())
+                .collect();
             assert_eq!(read, [Some("/a /b"), Some("/c /d")], "{file:?}");
         }
     }
 
     #[test]
     fn a_long_line_and_one_that_is_no_text_are_told_apart_from_others() {
-        assert_eq!(text("/ü /ö".as_bytes(), 5), Ok("/ü /ö"), "characters count, not bytes");
-        assert_eq!(text(b"/a /bc", 5), Err(Reason::LineTooLong { limit: 5 }));
-        assert_eq!(text(b"/\xFC", 5), Err(Reason::NotUtf8));
+        assert_eq!(decode_line("/ü /ö".as_bytes(), 5), Ok("/ü /ö"), "characters count, not bytes");
+        assert_eq!(decode_line(b"/a /bc", 5), Err(Reason::LineTooLong { limit: 5 }));
+        assert_eq!(decode_line(b"/\xFC", 5), Err(Reason::NotUtf8));
     }
 }

@@ -9,7 +9,7 @@ mod markup;
 
 use http::HeaderValue;
 
-use self::markup::markup;
+use self::markup::sniff_markup;
 pub use self::{
     charset::{EncodingScan, TextEncoding},
     extension::{MPEG_TS, is_misdeclared_text, of_extension},
@@ -141,7 +141,7 @@ impl MediaType {
         }
         let beginning = &beginning[..beginning.len().min(MARKUP)];
         let essence = self.essence();
-        charset::choose(essence, self.charset(), beginning, encoding)
+        charset::choose_charset(essence, self.charset(), beginning, encoding)
             .and_then(|charset| Self::declared(&format!("{essence}; charset={charset}")))
             .unwrap_or_else(|| self.without_charset())
     }
@@ -203,9 +203,9 @@ pub fn sniff(beginning: &[u8], declared: Option<&str>) -> MediaType {
     }
     let beginning = &beginning[..beginning.len().min(MARKUP)];
     // Markup first: it is what must not be missed.
-    if let Some(name) = markup(beginning) {
+    if let Some(name) = sniff_markup(beginning) {
         return MediaType::known(name)
-            .with_charset_for(beginning, TextEncoding::of_beginning(beginning));
+            .with_charset_for(beginning, TextEncoding::detect_from_prefix(beginning));
     }
     let beginning = &beginning[..beginning.len().min(SNIFFED)];
     of_signature(beginning)
@@ -261,7 +261,7 @@ pub fn of_seen_file(name: &str, seen: &MediaType) -> MediaType {
 fn named(name: &str, beginning: &[u8]) -> Option<MediaType> {
     let beginning = &beginning[..beginning.len().min(MARKUP)];
     let media = MediaType::known(of_extension(name, is_text(beginning))?);
-    Some(media.with_charset_for(beginning, TextEncoding::of_beginning(beginning)))
+    Some(media.with_charset_for(beginning, TextEncoding::detect_from_prefix(beginning)))
 }
 
 /// JSON and plain text; `None` for bytes that are no UTF-8 or have control characters.

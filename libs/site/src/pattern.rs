@@ -9,15 +9,15 @@ use wcdn_types::normalize_nfc;
 ///
 /// Matching takes one pass over the path, without backtracking.
 #[derive(Debug)]
-pub(super) struct Pattern {
+pub(super) struct PathPattern {
     /// Literals with placeholders between them. The last piece is a literal.
-    pieces: Vec<Piece>,
+    pieces: Vec<PatternToken>,
     /// The suffix after a `*`.
     suffix: Option<Box<str>>,
 }
 
 #[derive(Debug)]
-enum Piece {
+enum PatternToken {
     /// Literal text.
     Literal(Box<str>),
     /// A named placeholder that matches one path segment.
@@ -27,13 +27,13 @@ enum Piece {
 /// Placeholder name for the text that `*` matches.
 const SPLAT: &str = "splat";
 
-impl Pattern {
+impl PathPattern {
     /// Parses a rule's path. Returns `None` if it is invalid or unsupported, such as with a query or a second `*`.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let path = text.strip_prefix('/').filter(|path| !path.contains(['?', '#']))?;
         let (prefix, suffix): (_, Option<Box<str>>) = match path.split_once('*') {
             Some((_, suffix)) if suffix.contains('*') || suffix.contains("/:") => return None,
-            Some((prefix, suffix)) => (prefix, Some(decoded(suffix)?.into())),
+            Some((prefix, suffix)) => (prefix, Some(decode_and_normalize(suffix)?.into())),
             None => (path.strip_suffix('/').unwrap_or(path), None),
         };
         let (mut pieces, mut text) = (Vec::new(), String::new());
@@ -43,55 +43,61 @@ impl Pattern {
             }
             match part.strip_prefix(':').filter(|name| is_name(name)) {
                 Some(name) => {
-                    pieces.push(Piece::Literal(mem::take(&mut text).into()));
-                    pieces.push(Piece::Placeholder(name.into()));
+                    pieces.push(PatternToken::Literal(mem::take(&mut text).into()));
+                    pieces.push(PatternToken::Placeholder(name.into()));
                 }
-                None => text.push_str(&decoded(part)?),
+                None => text.push_str(&decode_and_normalize(part)?),
             }
         }
         // In `/:name*`, the end of the placeholder is ambiguous.
         if suffix.is_some() && text.is_empty() && !pieces.is_empty() {
             return None;
         }
-        pieces.push(Piece::Literal(text.into()));
+        pieces.push(PatternToken::Literal(text.into()));
         Some(Self { pieces, suffix })
     }
 
     /// Returns the path, without a trailing slash, if the pattern has no placeholder or wildcard.
-    pub(super) fn exact(&self) -> Option<&str> {
+    pub(super) fn exact_path(&self) -> Option<&str> {
         match (self.pieces.as_slice(), &self.suffix) {
-            ([Piece::Literal(path)], None) => Some(path),
+            ([PatternToken::Literal(path)], None) => Some(path),
             _ => None,
         }
     }
 
     /// Returns one path that matches.
-    pub(super) fn example(&self) -> String {
-        let start =
-            self.pieces.iter().map(|(Piece::Literal(text) | Piece::Placeholder(text))| &**text);
+    pub(super) fn example_path(&self) -> String {
+        let start = self
+            .pieces
+            .iter()
+            .map(|(PatternToken::Literal(text) | PatternToken::Placeholder(text))| &**text);
         start.chain(self.suffix.iter().flat_map(|end| ["*", end])).collect()
     }
 
     /// Returns whether a path, given without its leading slash, matches.
     pub(super) fn matches(&self, path: &str) -> bool {
-        self.compare(path, |_, _| ())
+        self.match_with_captures(path, |_, _| ())
     }
 
     /// Returns the placeholder names and values for a matching path.
-    pub(super) fn values<'v>(&'v self, path: &'v str) -> Vec<(&'v str, &'v str)> {
+    pub(super) fn captures<'v>(&'v self, path: &'v str) -> Vec<(&'v str, &'v str)> {
         let mut values = Vec::new();
-        self.compare(path, |name, value| values.push((name, value)));
+        self.match_with_captures(path, |name, value| values.push((name, value)));
         values
     }
 
-    fn compare<'v>(&'v self, path: &'v str, mut on_capture: impl FnMut(&'v str, &'v str)) -> bool {
+    fn match_with_captures<'v>(
+        &'v self,
+        path: &'v str,
+        mut on_capture: impl FnMut(&'v str, &'v str),
+    ) -> bool {
         let mut rest = match self.suffix {
             Some(_) => path,
             None => path.strip_suffix('/').unwrap_or(path),
         };
         for (at, piece) in self.pieces.iter().enumerate() {
             rest = match piece {
-                Piece::Literal(text) => match rest.strip_prefix(&**text) {
+                PatternToken::Literal(text) => match rest.strip_prefix(&**text) {
                     Some(rest) => rest,
                     // `/blog/*` also matches `/blog`.
                     None if self.suffix.is_some()
@@ -102,7 +108,7 @@ impl Pattern {
                     }
                     None => return false,
                 },
-                Piece::Placeholder(name) => {
+                PatternToken::Placeholder(name) => {
                     let (part, rest) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
                     if part.is_empty() {
                         return false;
@@ -120,7 +126,7 @@ impl Pattern {
 }
 
 /// Percent-decodes and normalizes text to the form of file names in vaults.
-fn decoded(text: &str) -> Option<String> {
+fn decode_and_normalize(text: &str) -> Option<String> {
     let text = percent_decode_str(text).decode_utf8().ok()?;
     Some(normalize_nfc(&text).into_owned())
 }
@@ -141,8 +147,8 @@ mod tests {
     use super::*;
 
     fn values(pattern: &str, path: &str) -> Option<String> {
-        let pattern = Pattern::parse(pattern).unwrap();
-        let values = pattern.values(path);
+        let pattern = PathPattern::parse(pattern).unwrap();
+        let values = pattern.captures(path);
         let written = values.iter().map(|(name, value)| format!("{name}={value}"));
         pattern.matches(path).then(|| written.collect::<Vec<_>>().join(" "))
     }
@@ -191,22 +197,22 @@ mod tests {
     #[test]
     fn what_says_more_than_is_known_is_no_pattern() {
         for text in ["", "a", "/a?b=c", "/a#b", "/*/a/*", "/*/:a", "/:a*", "/%ff", "https://a/*"] {
-            assert!(Pattern::parse(text).is_none(), "{text}");
+            assert!(PathPattern::parse(text).is_none(), "{text}");
         }
     }
 
     proptest! {
         #[test]
         fn a_path_without_signs_is_for_itself(path in "[a-z/.]{0,12}") {
-            let pattern = Pattern::parse(&format!("/{path}")).unwrap();
+            let pattern = PathPattern::parse(&format!("/{path}")).unwrap();
             prop_assert!(pattern.matches(&path));
-            prop_assert_eq!(pattern.exact(), Some(path.strip_suffix('/').unwrap_or(&path)));
+            prop_assert_eq!(pattern.exact_path(), Some(path.strip_suffix('/').unwrap_or(&path)));
         }
 
         #[test]
         fn any_text_is_a_pattern_or_none(text in "/(\\PC|[/*:%a]){0,12}", path in "(\\PC|[/a]){0,12}") {
-            if let Some(pattern) = Pattern::parse(&text) {
-                let length: usize = pattern.values(&path).iter().map(|(_, value)| value.len()).sum();
+            if let Some(pattern) = PathPattern::parse(&text) {
+                let length: usize = pattern.captures(&path).iter().map(|(_, value)| value.len()).sum();
                 prop_assert!(length <= path.len(), "nothing of a path is in two places");
             }
         }

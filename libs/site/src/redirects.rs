@@ -3,21 +3,21 @@
 use http::StatusCode;
 
 use super::{
-    destination::{Destination, decode_path, with_query},
+    destination::{RedirectTarget, decode_path, with_query},
     ignored::{Ignored, Reason, excerpt},
-    lines::{check_limit, lines, text},
-    pattern::Pattern,
-    table::Table,
+    lines::{check_limit, decode_line, numbered_lines},
+    pattern::PathPattern,
+    table::RuleTable,
 };
 
 /// Rules in file order.
 #[derive(Debug, Default)]
-pub(super) struct Redirects(Table<Redirect>);
+pub(super) struct Redirects(RuleTable<Redirect>);
 
 /// A rule's target and status. With a non-redirect status, the rule rewrites to a file on the site.
 #[derive(Debug)]
 struct Redirect {
-    to: Destination,
+    to: RedirectTarget,
     status: StatusCode,
     /// Whether the rule applies even if a file exists at the path (`301!`).
     is_forced: bool,
@@ -34,19 +34,19 @@ pub(super) enum RuleAction {
 
 /// Limits on rules per file and characters per line.
 const MAX_RULES: usize = 2_000;
-const MAX_LINE: usize = 1_000;
+const MAX_LINE_CHARS: usize = 1_000;
 
 /// Statuses that rules may have.
-const STATUSES: [u16; 9] = [200, 301, 302, 303, 307, 308, 404, 410, 451];
+const ALLOWED_STATUSES: [u16; 9] = [200, 301, 302, 303, 307, 308, 404, 410, 451];
 
 impl Redirects {
     /// Parses a file, and lists the lines that it ignores.
     pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
-        let (mut rules, mut ignored) = (Table::default(), Vec::new());
-        for (number, line) in lines(file) {
+        let (mut rules, mut ignored) = (RuleTable::default(), Vec::new());
+        for (number, line) in numbered_lines(file) {
             let parsed = check_limit(rules.len(), MAX_RULES, "rules")
-                .and_then(|()| text(line, MAX_LINE))
-                .and_then(rule);
+                .and_then(|()| decode_line(line, MAX_LINE_CHARS))
+                .and_then(parse_rule);
             match parsed {
                 Ok((from, redirect)) => rules.add(from, redirect),
                 Err(reason) => ignored.push(Ignored { line: Some(number), reason }),
@@ -61,9 +61,13 @@ impl Redirects {
     }
 
     /// Returns the result of the first rule that matches a path, and whether that rule is forced.
-    pub(super) fn find(&self, path: &str, query: Option<&str>) -> Option<(RuleAction, bool)> {
+    pub(super) fn first_match(
+        &self,
+        path: &str,
+        query: Option<&str>,
+    ) -> Option<(RuleAction, bool)> {
         self.0.matching(path).find_map(|(from, redirect)| {
-            Some((redirect.action_for(&from.values(path), path, query)?, redirect.is_forced))
+            Some((redirect.action_for(&from.captures(path), path, query)?, redirect.is_forced))
         })
     }
 }
@@ -87,18 +91,18 @@ impl Redirect {
 }
 
 /// Parses one line. A line with any unsupported part is rejected as a whole.
-fn rule(line: &str) -> Result<(Pattern, Redirect), Reason> {
+fn parse_rule(line: &str) -> Result<(PathPattern, Redirect), Reason> {
     let mut words = line.split_ascii_whitespace().take_while(|word| !word.starts_with('#'));
     let from = words.next().unwrap_or_default();
-    let from = Pattern::parse(from).ok_or_else(|| Reason::Path(excerpt(from)))?;
+    let from = PathPattern::parse(from).ok_or_else(|| Reason::Path(excerpt(from)))?;
     let unsupported = |word: &str, otherwise: fn(String) -> Reason| {
         let is_condition = word.contains('=') && !word.contains(['/', '?']);
         if is_condition { Reason::Condition(excerpt(word)) } else { otherwise(excerpt(word)) }
     };
     let to = words.next().ok_or(Reason::NoTarget)?;
-    let to = Destination::parse(to).ok_or_else(|| unsupported(to, Reason::Target))?;
+    let to = RedirectTarget::parse(to).ok_or_else(|| unsupported(to, Reason::Target))?;
     let (status, is_forced) = match words.next() {
-        Some(word) => read_status(word).ok_or_else(|| unsupported(word, Reason::Status))?,
+        Some(word) => parse_status(word).ok_or_else(|| unsupported(word, Reason::Status))?,
         None => (StatusCode::MOVED_PERMANENTLY, false),
     };
     if let Some(word) = words.next() {
@@ -110,10 +114,11 @@ fn rule(line: &str) -> Result<(Pattern, Redirect), Reason> {
     Ok((from, Redirect { to, status, is_forced }))
 }
 
-fn read_status(word: &str) -> Option<(StatusCode, bool)> {
+fn parse_status(word: &str) -> Option<(StatusCode, bool)> {
     let digits = word.strip_suffix('!');
     let number: u16 = digits.unwrap_or(word).parse().ok()?;
-    let status = StatusCode::from_u16(number).ok().filter(|_| STATUSES.contains(&number))?;
+    let status =
+        StatusCode::from_u16(number).ok().filter(|_| ALLOWED_STATUSES.contains(&number))?;
     Some((status, digits.is_some()))
 }
 
@@ -124,7 +129,7 @@ mod tests {
     /// What rules say of a path.
     fn found(file: &str, path: &str) -> String {
         let (redirects, _) = Redirects::parse(file.as_bytes());
-        match redirects.find(path, Some("q=1")).map(|(found, _)| found) {
+        match redirects.first_match(path, Some("q=1")).map(|(found, _)| found) {
             Some(RuleAction::Redirect { to, status }) => format!("{} {to}", status.as_u16()),
             Some(RuleAction::Rewrite { path, status }) => format!("{} [{path}]", status.as_u16()),
             None => "nothing".into(),
@@ -182,7 +187,7 @@ mod tests {
 
     #[test]
     fn what_is_beyond_the_limits_is_passed_over_and_counted() {
-        let long = format!("/long /{}\n", "x".repeat(MAX_LINE));
+        let long = format!("/long /{}\n", "x".repeat(MAX_LINE_CHARS));
         let rules: String = (0..MAX_RULES + 3).map(|n| format!("/{n} /to/{n}\n")).collect();
         let file = long + &rules;
         assert_eq!(Redirects::parse(file.as_bytes()).1.len(), 4);

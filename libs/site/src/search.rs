@@ -23,7 +23,7 @@ pub struct Search<'r> {
     /// The result of the first matching rule, until it is applied.
     rule: Option<RuleAction>,
     /// The stage to enter once `candidates` is exhausted.
-    stage: Stage,
+    stage: SearchStage,
     /// Candidate file names, each with the action to take if the file exists.
     candidates: vec::IntoIter<(String, OnMatch)>,
     /// The action to take if the last candidate exists.
@@ -61,7 +61,7 @@ enum OnMatch {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Stage {
+enum SearchStage {
     ForcedRules,
     Files,
     OtherRules,
@@ -81,7 +81,7 @@ impl<'r> Search<'r> {
             path: path.to_owned(),
             query: query.map(str::to_owned),
             rule: None,
-            stage: Stage::ForcedRules,
+            stage: SearchStage::ForcedRules,
             candidates: Vec::new().into_iter(),
             on_match: None,
             is_fallback: false,
@@ -92,7 +92,7 @@ impl<'r> Search<'r> {
     /// call.
     pub fn next(&mut self, exists: bool) -> Step {
         if let Some(on_match) = self.on_match.take().filter(|_| exists) {
-            (self.stage, self.candidates) = (Stage::End, Vec::new().into_iter());
+            (self.stage, self.candidates) = (SearchStage::End, Vec::new().into_iter());
             return match on_match {
                 OnMatch::Serve(status) => Step::Serve(status),
                 OnMatch::ToggleSlash => self.trailing_slash_redirect(),
@@ -104,31 +104,31 @@ impl<'r> Search<'r> {
                 return Step::Look(name);
             }
             match self.stage {
-                Stage::ForcedRules => {
-                    self.stage = Stage::Files;
-                    let rule = self.rules.redirects.find(&self.path, self.query.as_deref());
+                SearchStage::ForcedRules => {
+                    self.stage = SearchStage::Files;
+                    let rule = self.rules.redirects.first_match(&self.path, self.query.as_deref());
                     let is_forced = rule.as_ref().is_some_and(|(_, is_forced)| *is_forced);
                     self.rule = rule.map(|(found, _)| found);
                     if is_forced && let Some(step) = self.apply_rule() {
                         return step;
                     }
                 }
-                Stage::Files => {
-                    self.stage = Stage::OtherRules;
-                    self.candidates = self.files().into_iter();
+                SearchStage::Files => {
+                    self.stage = SearchStage::OtherRules;
+                    self.candidates = self.candidate_files().into_iter();
                 }
-                Stage::OtherRules => {
-                    self.stage = Stage::NotFound;
+                SearchStage::OtherRules => {
+                    self.stage = SearchStage::NotFound;
                     if let Some(step) = self.apply_rule() {
                         return step;
                     }
                 }
-                Stage::NotFound => {
-                    (self.stage, self.is_fallback) = (Stage::End, true);
+                SearchStage::NotFound => {
+                    (self.stage, self.is_fallback) = (SearchStage::End, true);
                     self.candidates =
                         serve_candidates(self.not_found_pages(), StatusCode::NOT_FOUND).into_iter();
                 }
-                Stage::End => return Step::Nothing,
+                SearchStage::End => return Step::Nothing,
             }
         }
     }
@@ -158,11 +158,11 @@ impl<'r> Search<'r> {
     fn apply_rule(&mut self) -> Option<Step> {
         match self.rule.take()? {
             RuleAction::Redirect { to, status } => {
-                self.stage = Stage::End;
+                self.stage = SearchStage::End;
                 Some(Step::Redirect { to, status })
             }
             RuleAction::Rewrite { path, status } => {
-                (self.stage, self.is_fallback) = (Stage::NotFound, true);
+                (self.stage, self.is_fallback) = (SearchStage::NotFound, true);
                 self.candidates = serve_candidates(candidate_names(&path), status).into_iter();
                 None
             }
@@ -170,7 +170,7 @@ impl<'r> Search<'r> {
     }
 
     /// Returns the candidate files for the path itself.
-    fn files(&self) -> Vec<(String, OnMatch)> {
+    fn candidate_files(&self) -> Vec<(String, OnMatch)> {
         let mut files = serve_candidates(candidate_names(&self.path), StatusCode::OK);
         if let [_, .., (_, on_match)] = files.as_mut_slice() {
             *on_match = OnMatch::ToggleSlash;

@@ -2,32 +2,32 @@
 
 use std::{collections::HashMap, iter};
 
-use super::pattern::Pattern;
+use super::pattern::PathPattern;
 
 /// Rules in file order. Exact paths use a hash lookup; only patterns are scanned linearly.
 #[derive(Debug)]
-pub(super) struct Table<T> {
-    rules: Vec<(Pattern, T)>,
+pub(super) struct RuleTable<T> {
+    rules: Vec<(PathPattern, T)>,
     /// Indexes of the rules for each exact path, without its trailing slash.
     exact: HashMap<Box<str>, Vec<usize>>,
     /// Indexes of all other rules.
     patterns: Vec<usize>,
 }
 
-impl<T> Default for Table<T> {
+impl<T> Default for RuleTable<T> {
     fn default() -> Self {
         Self { rules: Vec::new(), exact: HashMap::new(), patterns: Vec::new() }
     }
 }
 
-impl<T> Table<T> {
+impl<T> RuleTable<T> {
     pub(super) fn len(&self) -> usize {
         self.rules.len()
     }
 
-    pub(super) fn add(&mut self, pattern: Pattern, rule: T) {
+    pub(super) fn add(&mut self, pattern: PathPattern, rule: T) {
         let at = self.rules.len();
-        match pattern.exact() {
+        match pattern.exact_path() {
             Some(path) => self.exact.entry(path.into()).or_default().push(at),
             None => self.patterns.push(at),
         }
@@ -35,7 +35,7 @@ impl<T> Table<T> {
     }
 
     /// Returns all rules in order.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &(Pattern, T)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(PathPattern, T)> {
         self.rules.iter()
     }
 
@@ -45,7 +45,7 @@ impl<T> Table<T> {
     }
 
     /// Returns a lazy iterator over the rules that match a path, in order.
-    pub(super) fn matching(&self, path: &str) -> impl Iterator<Item = &(Pattern, T)> {
+    pub(super) fn matching(&self, path: &str) -> impl Iterator<Item = &(PathPattern, T)> {
         let key = path.strip_suffix('/').unwrap_or(path);
         let mut exact = self.exact.get(key).into_iter().flatten().copied().peekable();
         let mut patterns = self.patterns.as_slice();
@@ -71,9 +71,9 @@ mod tests {
 
     #[test]
     fn rules_come_in_their_order_however_they_are_found() {
-        let mut table = Table::default();
+        let mut table = RuleTable::default();
         for (at, path) in ["/a", "/*", "/b", "/a/", "/:x", "/c/*", "/a"].into_iter().enumerate() {
-            table.add(Pattern::parse(path).unwrap(), at);
+            table.add(PathPattern::parse(path).unwrap(), at);
         }
         let places = |path| table.matching(path).map(|(_, at)| *at).collect::<Vec<_>>();
         assert_eq!(places("a"), [0, 1, 3, 4, 6]);

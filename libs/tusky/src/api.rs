@@ -9,7 +9,7 @@ use crate::{Endpoint, RemoteFile, RemoteId, TuskyError, response};
 
 /// An HTTP client for one account. Cheap to clone.
 #[derive(Debug, Clone)]
-pub(crate) struct Api {
+pub(crate) struct ApiClient {
     http: HttpClient,
     pub(crate) endpoint: Endpoint,
 }
@@ -18,15 +18,20 @@ pub(crate) struct Api {
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// Maximum size of an error body in bytes.
-const MAX_ERROR: usize = 16 << 10;
+const MAX_ERROR_BYTES: usize = 16 << 10;
 
-impl Api {
+impl ApiClient {
     pub(crate) fn new(http: HttpClient, endpoint: Endpoint) -> Self {
         Self { http, endpoint }
     }
 
     /// Builds a request with the account's key.
-    pub(crate) fn request(&self, method: Method, path: &str, body: Payload) -> Request<Payload> {
+    pub(crate) fn build_request(
+        &self,
+        method: Method,
+        path: &str,
+        body: Payload,
+    ) -> Request<Payload> {
         let (name, value) = self.endpoint.key.header();
         let mut request = Request::new(body);
         *request.method_mut() = method;
@@ -47,16 +52,16 @@ impl Api {
         }
         let (head, body) = response.into_parts();
         // If the error body is truncated or too long, the status is enough.
-        let error_body = Limited::new(body, MAX_ERROR).collect().await;
+        let error_body = Limited::new(body, MAX_ERROR_BYTES).collect().await;
         let error_body = error_body.map(|error_body| error_body.to_bytes()).unwrap_or_default();
         Err(TuskyError::from_parts(head.status, &head.headers, &error_body))
     }
 
     pub(crate) async fn get(&self, path: &str) -> Result<Bytes, TuskyError> {
-        read_body(self.send(self.request(Method::GET, path, empty_body())).await?).await
+        read_body(self.send(self.build_request(Method::GET, path, empty_body())).await?).await
     }
 
-    pub(crate) async fn file(&self, id: &RemoteId) -> Result<RemoteFile, TuskyError> {
+    pub(crate) async fn get_file(&self, id: &RemoteId) -> Result<RemoteFile, TuskyError> {
         response::parse_one(&self.get(&format!("/files/{id}")).await?, self.endpoint.dialect)
     }
 }

@@ -13,7 +13,7 @@ use wcdn_walrus::HttpClient;
 use crate::{
     Content, Dialect, Endpoint, NewFile, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault,
     TuskyError, Upload,
-    api::{Api, empty_body, read_body},
+    api::{ApiClient, empty_body, read_body},
     response::{self, FromResponse},
 };
 
@@ -22,7 +22,7 @@ use crate::{
 /// Only connecting has a timeout. Callers set their own request timeout with [`with_timeout`].
 #[derive(Debug, Clone)]
 pub struct Tusky {
-    api: Api,
+    api: ApiClient,
 }
 
 /// Applies a timeout to a request.
@@ -48,7 +48,7 @@ pub async fn in_time<T>(
 impl Tusky {
     /// Creates a client for the account at `endpoint`.
     pub fn new(http: HttpClient, endpoint: Endpoint) -> Self {
-        Self { api: Api::new(http, endpoint) }
+        Self { api: ApiClient::new(http, endpoint) }
     }
 
     /// Returns the endpoint.
@@ -61,7 +61,7 @@ impl Tusky {
     /// # Errors
     /// [`TuskyError`].
     pub async fn vaults(&self, after: Option<&str>) -> Result<Page<RemoteVault>, TuskyError> {
-        self.list(self.vaults_path(), "", after).await
+        self.fetch_page(self.vaults_path(), "", after).await
     }
 
     /// Creates a public vault. Tusky's own clients would create an encrypted one.
@@ -71,7 +71,7 @@ impl Tusky {
     pub async fn create_vault(&self, name: &str) -> Result<RemoteVault, TuskyError> {
         let vault = json!({"name": name, "encrypted": false}).to_string();
         let body = Full::new(Bytes::from(vault)).into();
-        let mut request = self.api.request(Method::POST, self.vaults_path(), body);
+        let mut request = self.api.build_request(Method::POST, self.vaults_path(), body);
         let media = HeaderValue::from_static("application/json");
         request.headers_mut().insert(header::CONTENT_TYPE, media);
         response::parse_one(
@@ -109,7 +109,7 @@ impl Tusky {
     /// # Errors
     /// [`TuskyError`].
     pub async fn file(&self, id: &RemoteId) -> Result<RemoteFile, TuskyError> {
-        self.api.file(id).await
+        self.api.get_file(id).await
     }
 
     /// Downloads a file's content as stored. It is available as soon as the upload completes.
@@ -118,7 +118,7 @@ impl Tusky {
     /// [`TuskyError`].
     pub async fn content(&self, id: &RemoteId) -> Result<Content, TuskyError> {
         let mut request =
-            self.api.request(Method::GET, &format!("/files/{id}/download"), empty_body());
+            self.api.build_request(Method::GET, &format!("/files/{id}/download"), empty_body());
         if self.api.endpoint.dialect == Dialect::V1 {
             *request.uri_mut() = self.api.endpoint.cdn.join(&format!("/{id}"));
         }
@@ -156,14 +156,16 @@ impl Tusky {
     ) -> Result<Page<T>, TuskyError> {
         match self.api.endpoint.dialect {
             Dialect::V1 => {
-                self.list(&format!("/{resource}"), &format!("vaultId={vault}&"), after).await
+                self.fetch_page(&format!("/{resource}"), &format!("vaultId={vault}&"), after).await
             }
-            Dialect::V2 => self.list(&format!("/volumes/{vault}/{resource}"), "", after).await,
+            Dialect::V2 => {
+                self.fetch_page(&format!("/volumes/{vault}/{resource}"), "", after).await
+            }
         }
     }
 
     /// Fetches one page of the maximum size.
-    async fn list<T: FromResponse>(
+    async fn fetch_page<T: FromResponse>(
         &self,
         path: &str,
         filter: &str,

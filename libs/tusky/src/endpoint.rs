@@ -48,7 +48,7 @@ pub struct Key {
 #[error("a Tusky API key must be one line of printable characters")]
 pub struct InvalidKey;
 
-const API_KEY: HeaderName = HeaderName::from_static("api-key");
+const API_KEY_HEADER: HeaderName = HeaderName::from_static("api-key");
 
 impl Key {
     /// Parses an API key. A value that starts with `Bearer ` is a session token, as issued to wallets, and is sent in
@@ -61,7 +61,7 @@ impl Key {
         if text.is_empty() || text.contains(|it: char| !it.is_ascii_graphic() && it != ' ') {
             return Err(InvalidKey);
         }
-        let name = if text.starts_with("Bearer ") { header::AUTHORIZATION } else { API_KEY };
+        let name = if text.starts_with("Bearer ") { header::AUTHORIZATION } else { API_KEY_HEADER };
         let mut value = HeaderValue::from_str(text).map_err(|_| InvalidKey)?;
         value.set_sensitive(true);
         Ok(Self { name, value })

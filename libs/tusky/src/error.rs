@@ -96,12 +96,12 @@ pub enum TuskyError {
 }
 
 /// Maximum number of characters kept from an error message.
-const MAX_MESSAGE: usize = 200;
+const MAX_MESSAGE_LEN: usize = 200;
 
 impl TuskyError {
     /// Converts an unsuccessful response to an error.
     pub(crate) fn from_parts(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Self {
-        let message = message(body);
+        let message = extract_message(body);
         match status.as_u16() {
             400 | 405 | 422 => Self::BadRequest { message },
             401 => Self::Key { message },
@@ -110,7 +110,9 @@ impl TuskyError {
             404 | 410 => Self::NotFound,
             409 | 423 => Self::Conflict { message },
             413 => Self::TooLarge,
-            429 => Self::TooManyRequests { retry_after: retry_after(headers, SystemTime::now()) },
+            429 => {
+                Self::TooManyRequests { retry_after: parse_retry_delay(headers, SystemTime::now()) }
+            }
             500..=599 => Self::Failing { status, message },
             _ => Self::Unexpected { status },
         }
@@ -160,7 +162,7 @@ impl TuskyError {
 
 /// Extracts the error message: `msg` in v1, `message` at the v1 CDN, `error.message` in v2, or else the raw body.
 /// Replaces control characters, including newlines and NUL, which databases reject.
-fn message(body: &[u8]) -> String {
+fn extract_message(body: &[u8]) -> String {
     let json: Value = serde_json::from_slice(body).unwrap_or_default();
     let field = ["/msg", "/message", "/error/message"].into_iter().find_map(|at| json.pointer(at));
     let text = match field.and_then(Value::as_str) {
@@ -168,11 +170,11 @@ fn message(body: &[u8]) -> String {
         None => String::from_utf8_lossy(body),
     };
     let sanitized = text.trim().chars().map(|it| if it.is_control() { ' ' } else { it });
-    sanitized.take(MAX_MESSAGE).collect()
+    sanitized.take(MAX_MESSAGE_LEN).collect()
 }
 
 /// Reads the retry delay from `Retry-After` in seconds, or else from the Unix time at which the rate limit resets.
-fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
+fn parse_retry_delay(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
     let number =
         |name: &str| -> Option<u64> { headers.get(name)?.to_str().ok()?.trim().parse().ok() };
     let from_now = number(header::RETRY_AFTER.as_str()).map(Duration::from_secs);
@@ -201,13 +203,13 @@ mod tests {
             r#"{"error":{"code":"INSUFFICIENT_BALANCE","message":"no room"}}"#,
             "no room\n",
         ] {
-            assert_eq!(message(body.as_bytes()), "no room", "{body}");
+            assert_eq!(extract_message(body.as_bytes()), "no room", "{body}");
             let is_quota =
                 matches!(told(402, body), TuskyError::Quota { message } if message == "no room");
             assert!(is_quota, "{body}");
         }
-        assert_eq!(message("é".repeat(300).as_bytes()).chars().count(), MAX_MESSAGE);
-        assert_eq!(message(br#"{"msg":"no\u0000room\nleft"}"#), "no room left");
+        assert_eq!(extract_message("é".repeat(300).as_bytes()).chars().count(), MAX_MESSAGE_LEN);
+        assert_eq!(extract_message(br#"{"msg":"no\u0000room\nleft"}"#), "no room left");
     }
 
     #[test]
@@ -224,10 +226,10 @@ mod tests {
     fn the_next_window_is_waited_for() {
         let now = UNIX_EPOCH + Duration::from_secs(1_000);
         let mut headers = HeaderMap::new();
-        assert_eq!(retry_after(&headers, now), None);
+        assert_eq!(parse_retry_delay(&headers, now), None);
         headers.insert("x-ratelimit-reset", HeaderValue::from_static("1030"));
-        assert_eq!(retry_after(&headers, now), Some(Duration::from_secs(30)));
+        assert_eq!(parse_retry_delay(&headers, now), Some(Duration::from_secs(30)));
         headers.insert(header::RETRY_AFTER, HeaderValue::from_static("7"));
-        assert_eq!(retry_after(&headers, now), Some(Duration::from_secs(7)));
+        assert_eq!(parse_retry_delay(&headers, now), Some(Duration::from_secs(7)));
     }
 }

@@ -61,11 +61,11 @@ pub(crate) struct FileJson {
     status: Option<String>,
     blob_id: Option<String>,
     quilt_patch_id: Option<String>,
-    certified_epoch: Option<Number>,
-    end_epoch: Option<Number>,
-    stored_at: Option<Number>,
-    created_at: Option<Number>,
-    expires_at: Option<Number>,
+    certified_epoch: Option<LenientNumber>,
+    end_epoch: Option<LenientNumber>,
+    stored_at: Option<LenientNumber>,
+    created_at: Option<LenientNumber>,
+    expires_at: Option<LenientNumber>,
     encrypted_aes_key: Option<String>,
     number_of_chunks: Option<u64>,
     chunk_size: Option<u64>,
@@ -73,7 +73,7 @@ pub(crate) struct FileJson {
 
 /// A number, sent as a JSON number or string. Times are Unix milliseconds or RFC 3339. Any other value becomes `None`.
 #[derive(Clone, Copy)]
-struct Number(Option<u64>);
+struct LenientNumber(Option<u64>);
 
 /// Size in bytes of a chunk encrypted by Tusky's clients: 5,000,000 plus a nonce and a tag.
 const ENCRYPTED_CHUNK_BYTES: u64 = 5_000_028;
@@ -103,7 +103,7 @@ impl FromResponse for RemoteVault {
 
     fn read(json: VaultJson, _: Dialect) -> Result<Self, TuskyError> {
         Ok(Self {
-            id: id(&json.id)?,
+            id: parse_id(&json.id)?,
             name: json.name.unwrap_or_default(),
             is_encrypted: json.encrypted.unwrap_or_default(),
             tags: json.tags.unwrap_or_default(),
@@ -116,9 +116,9 @@ impl FromResponse for RemoteFolder {
 
     fn read(json: FolderJson, _: Dialect) -> Result<Self, TuskyError> {
         Ok(Self {
-            id: id(&json.id)?,
-            parent: parent(json.parent_id, &json.vault_id)?,
-            vault: id(&json.vault_id)?,
+            id: parse_id(&json.id)?,
+            parent: parse_parent_id(json.parent_id, &json.vault_id)?,
+            vault: parse_id(&json.vault_id)?,
             name: json.name.unwrap_or_default(),
         })
     }
@@ -136,9 +136,9 @@ impl FromResponse for RemoteFile {
             Sealing { key, chunks, chunk_size }
         });
         Ok(Self {
-            id: id(&json.id)?,
-            folder: parent(json.parent_id, &json.vault_id)?,
-            vault: id(&json.vault_id)?,
+            id: parse_id(&json.id)?,
+            folder: parse_parent_id(json.parent_id, &json.vault_id)?,
+            vault: parse_id(&json.vault_id)?,
             name: json.name.unwrap_or_default(),
             // The value goes into headers and databases, which may reject control characters.
             media_type: non_empty(json.mime_type).filter(|it| !it.contains(char::is_control)),
@@ -175,7 +175,7 @@ impl FileJson {
     }
 }
 
-impl<'de> Deserialize<'de> for Number {
+impl<'de> Deserialize<'de> for LenientNumber {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let json = serde_json::Value::deserialize(deserializer)?;
         let digits = json.as_str().and_then(|text| text.parse().ok());
@@ -184,13 +184,13 @@ impl<'de> Deserialize<'de> for Number {
     }
 }
 
-fn id(text: &str) -> Result<RemoteId, TuskyError> {
+fn parse_id(text: &str) -> Result<RemoteId, TuskyError> {
     text.parse().map_err(|_| INVALID_ID)
 }
 
 /// Parses a parent folder ID. Items at the root of a vault have the vault's ID as their parent.
-fn parent(parent: Option<String>, vault: &str) -> Result<Option<RemoteId>, TuskyError> {
-    non_empty(parent).filter(|parent| parent != vault).map(|parent| id(&parent)).transpose()
+fn parse_parent_id(parent: Option<String>, vault: &str) -> Result<Option<RemoteId>, TuskyError> {
+    non_empty(parent).filter(|parent| parent != vault).map(|parent| parse_id(&parent)).transpose()
 }
 
 /// Treats an empty string as absent.

@@ -12,7 +12,7 @@ use wcdn_walrus::{Payload, Pieces};
 
 use crate::{
     RemoteId, TuskyError,
-    api::{Api, empty_body},
+    api::{ApiClient, empty_body},
 };
 
 /// Maximum file size in bytes (2,500 MiB).
@@ -42,7 +42,7 @@ pub struct NewFile {
 /// An upload in progress.
 #[derive(Debug)]
 pub struct Upload {
-    api: Api,
+    api: ApiClient,
     id: RemoteId,
     length: u64,
     offset: u64,
@@ -60,15 +60,16 @@ const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 const SESSION_COOKIE: &str = "tusky.upload.session.id";
 
 impl Upload {
-    pub(crate) async fn begin(api: Api, file: &NewFile) -> Result<Self, TuskyError> {
+    pub(crate) async fn begin(api: ApiClient, file: &NewFile) -> Result<Self, TuskyError> {
         match file.length {
             0 => return Err(TuskyError::Empty),
             1..=MAX_FILE => {}
             _ => return Err(TuskyError::TooLarge),
         }
-        let mut request = with_version(api.request(Method::POST, "/uploads", empty_body()));
+        let mut request =
+            with_tus_version(api.build_request(Method::POST, "/uploads", empty_body()));
         request.headers_mut().insert(UPLOAD_LENGTH, file.length.into());
-        request.headers_mut().insert(UPLOAD_METADATA, metadata(file));
+        request.headers_mut().insert(UPLOAD_METADATA, metadata_header(file));
         let response = api.send(request).await?;
         let location = response.headers().get(header::LOCATION);
         let id = location
@@ -79,13 +80,17 @@ impl Upload {
         Ok(upload)
     }
 
-    pub(crate) async fn resume(api: Api, id: RemoteId, length: u64) -> Result<Self, TuskyError> {
+    pub(crate) async fn resume(
+        api: ApiClient,
+        id: RemoteId,
+        length: u64,
+    ) -> Result<Self, TuskyError> {
         let mut upload = Self::new(api, id, length);
         upload.query_offset().await?;
         Ok(upload)
     }
 
-    fn new(api: Api, id: RemoteId, length: u64) -> Self {
+    fn new(api: ApiClient, id: RemoteId, length: u64) -> Self {
         let cookies = BTreeMap::from([(SESSION_COOKIE.to_owned(), id.to_string())]);
         Self { api, id, length, offset: 0, cookies, failed_attempts: 0 }
     }
@@ -113,7 +118,7 @@ impl Upload {
     /// offset.
     pub async fn send(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
         let start_offset = self.offset;
-        let mut last_error = match self.patch(pieces).await {
+        let mut last_error = match self.send_patch(pieces).await {
             Ok(()) if self.offset > start_offset => {
                 self.failed_attempts = 0;
                 return Ok(());
@@ -142,8 +147,8 @@ impl Upload {
         Err(last_error)
     }
 
-    async fn patch(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
-        let mut request = self.request(Method::PATCH, pieces.into());
+    async fn send_patch(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
+        let mut request = self.build_request(Method::PATCH, pieces.into());
         let headers = request.headers_mut();
         headers.insert(UPLOAD_OFFSET, self.offset.into());
         let media = HeaderValue::from_static("application/offset+octet-stream");
@@ -154,11 +159,11 @@ impl Upload {
 
     /// Queries the server for the current offset.
     async fn query_offset(&mut self) -> Result<(), TuskyError> {
-        let result = self.api.send(self.request(Method::HEAD, empty_body())).await;
+        let result = self.api.send(self.build_request(Method::HEAD, empty_body())).await;
         match result {
             Ok(response) => self.update_offset(response.headers()),
             // A completed upload may no longer exist. Check for the file, to avoid sending everything again.
-            Err(TuskyError::NotFound) => match self.api.file(&self.id).await {
+            Err(TuskyError::NotFound) => match self.api.get_file(&self.id).await {
                 Ok(_) => {
                     self.offset = self.length;
                     Ok(())
@@ -170,10 +175,10 @@ impl Upload {
         }
     }
 
-    fn request(&self, method: Method, body: Payload) -> Request<Payload> {
+    fn build_request(&self, method: Method, body: Payload) -> Request<Payload> {
         // Do not follow `Location`: the key must be sent only to this host.
         let path = format!("/uploads/{}", self.id);
-        let mut request = with_version(self.api.request(method, &path, body));
+        let mut request = with_tus_version(self.api.build_request(method, &path, body));
         let cookies: Vec<_> =
             self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
         if let Ok(cookies) = HeaderValue::try_from(cookies.join("; ")) {
@@ -213,7 +218,7 @@ impl Upload {
 /// Maximum number of cookies to keep.
 const MAX_COOKIES: usize = 8;
 
-fn with_version(mut request: Request<Payload>) -> Request<Payload> {
+fn with_tus_version(mut request: Request<Payload>) -> Request<Payload> {
     request.headers_mut().insert(TUS_RESUMABLE, HeaderValue::from_static("1.0.0"));
     request
 }
@@ -225,7 +230,7 @@ fn parse_upload_id(location: &HeaderValue) -> Option<RemoteId> {
 }
 
 /// Builds the `Upload-Metadata` header: keys with base64 values.
-fn metadata(file: &NewFile) -> HeaderValue {
+fn metadata_header(file: &NewFile) -> HeaderValue {
     let NewFile { vault, name, media_type, .. } = file;
     let pairs = [
         ("vaultId", vault.as_str()),

@@ -53,13 +53,13 @@ pub enum InvalidCommittee {
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Document {
-    current_storage_nodes: Vec<Node>,
+struct CommitteeJson {
+    current_storage_nodes: Vec<MemberJson>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Node {
+struct MemberJson {
     #[serde(default)]
     name: String,
     network_address: String,
@@ -70,7 +70,7 @@ struct Node {
 }
 
 /// Maximum number of characters kept from a node's name.
-const MAX_NAME: usize = 100;
+const MAX_NAME_LEN: usize = 100;
 
 impl Committee {
     /// Builds a committee, skipping duplicates and invalid entries, which are given as `None`. Operators write their
@@ -103,7 +103,8 @@ impl Committee {
     /// # Errors
     /// [`InvalidCommittee`].
     pub fn parse(text: &[u8]) -> Result<Self, InvalidCommittee> {
-        let document: Document = serde_json::from_slice(text).map_err(InvalidCommittee::Json)?;
+        let document: CommitteeJson =
+            serde_json::from_slice(text).map_err(InvalidCommittee::Json)?;
         Self::new(document.current_storage_nodes.into_iter().map(|node| {
             let key = node.network_public_key.map(|key| key.parse()).transpose().ok()?;
             Member::new(&node.name, &node.network_address, key, node.shard_ids)
@@ -139,7 +140,7 @@ impl Member {
         key: Option<NetworkKey>,
         shards: Vec<u16>,
     ) -> Option<Self> {
-        let name = name.chars().take(MAX_NAME).collect();
+        let name = name.chars().take(MAX_NAME_LEN).collect();
         Some(Self { name, url: parse_address(address)?, key, shards })
     }
 

@@ -24,7 +24,7 @@ use wcdn_types::ObjectId;
 pub use self::headers::{Headers, InvalidHeaders};
 use self::{
     field::field_id,
-    layout::{Node, Seat, Staking},
+    layout::{CommitteeSeat, NodeRegistration, StakingState},
     messages::{
         BatchGetObjectsRequest, BatchGetObjectsResponse, FieldMask, Found, GetObjectRequest,
         GetObjectResponse, GetObjectResult, Object,
@@ -97,8 +97,8 @@ const BATCH_SIZE: usize = 200;
 /// Maximum response size in bytes. One node's object is about 1,500 bytes.
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
-const GET: &str = "/sui.rpc.v2.LedgerService/GetObject";
-const GET_BATCH: &str = "/sui.rpc.v2.LedgerService/BatchGetObjects";
+const GET_OBJECT_PATH: &str = "/sui.rpc.v2.LedgerService/GetObject";
+const BATCH_GET_OBJECTS_PATH: &str = "/sui.rpc.v2.LedgerService/BatchGetObjects";
 
 impl FullNode {
     /// Creates a client, which connects on first use.
@@ -115,16 +115,17 @@ impl FullNode {
             channel: channel::connect_lazy(&self.http, &self.url),
             headers: &self.headers,
         };
-        let (contents, _) = connection.object(staking).await?;
-        let version = layout::version(&contents).ok_or(FullNodeError::Layout { id: *staking })?;
+        let (contents, _) = connection.fetch_object(staking).await?;
+        let version = layout::read_contract_version(&contents)
+            .ok_or(FullNodeError::Layout { id: *staking })?;
         let id = field_id(staking, version);
-        let (contents, version) = connection.object(&id).await?;
-        let staking = Staking::read(&contents).ok_or(FullNodeError::Layout { id })?;
+        let (contents, version) = connection.fetch_object(&id).await?;
+        let staking = StakingState::from_bcs(&contents).ok_or(FullNodeError::Layout { id })?;
         let (n_shards, epoch, ends_at_ms) = (staking.n_shards, staking.epoch, staking.ends_at_ms);
         let seats = staking.seats();
         let mut members = Vec::new();
         for seats in seats.chunks(BATCH_SIZE) {
-            members.extend(connection.members(seats).await?);
+            members.extend(connection.fetch_members(seats).await?);
         }
         let committee = Committee::new(members)?;
         Ok(OnChain { committee, epoch, ends_at_ms, n_shards, version })
@@ -133,24 +134,32 @@ impl FullNode {
 
 impl FullNodeConnection<'_> {
     /// Fetches an object's contents and version.
-    async fn object(&self, id: &ObjectId) -> Result<(Bytes, u64), FullNodeError> {
-        let request = GetObjectRequest { read_mask: Some(mask()), ..object_request(id) };
-        let response = self.call::<_, GetObjectResponse>(GET, request).await;
+    async fn fetch_object(&self, id: &ObjectId) -> Result<(Bytes, u64), FullNodeError> {
+        let request =
+            GetObjectRequest { read_mask: Some(object_read_mask()), ..object_request(id) };
+        let response = self.call::<_, GetObjectResponse>(GET_OBJECT_PATH, request).await;
         let response = response.map_err(|status| match status.code() {
             Code::NotFound => FullNodeError::Missing { id: *id },
             _ => FullNodeError::Refused(status),
         })?;
-        response.object.and_then(|it| contents(it, id)).ok_or(FullNodeError::Missing { id: *id })
+        response
+            .object
+            .and_then(|it| object_contents(it, id))
+            .ok_or(FullNodeError::Missing { id: *id })
     }
 
     /// Fetches the member for each seat, or `None` for an invalid entry.
-    async fn members(&self, seats: &[Seat]) -> Result<Vec<Option<Member>>, FullNodeError> {
+    async fn fetch_members(
+        &self,
+        seats: &[CommitteeSeat],
+    ) -> Result<Vec<Option<Member>>, FullNodeError> {
         let requests = seats.iter().map(|seat| object_request(&seat.node)).collect();
-        let request = BatchGetObjectsRequest { requests, read_mask: Some(mask()) };
-        let response = self.call::<_, BatchGetObjectsResponse>(GET_BATCH, request).await;
+        let request = BatchGetObjectsRequest { requests, read_mask: Some(object_read_mask()) };
+        let response =
+            self.call::<_, BatchGetObjectsResponse>(BATCH_GET_OBJECTS_PATH, request).await;
         let response = response.map_err(FullNodeError::Refused)?;
         let mut results = response.objects.into_iter();
-        Ok(seats.iter().map(|seat| seat.member(results.next()?)).collect())
+        Ok(seats.iter().map(|seat| seat.to_member(results.next()?)).collect())
     }
 
     async fn call<Q, A>(&self, path: &'static str, message: Q) -> Result<A, Status>
@@ -170,9 +179,9 @@ impl FullNodeConnection<'_> {
     }
 }
 
-impl Staking {
+impl StakingState {
     /// Returns the nodes to query and their shards, including the previous committee during an epoch change.
-    fn seats(self) -> Vec<Seat> {
+    fn seats(self) -> Vec<CommitteeSeat> {
         if self.ends_at_ms.is_some() {
             return self.committee;
         }
@@ -191,11 +200,11 @@ impl Staking {
     }
 }
 
-impl Seat {
-    fn member(&self, found: GetObjectResult) -> Option<Member> {
+impl CommitteeSeat {
+    fn to_member(&self, found: GetObjectResult) -> Option<Member> {
         let Some(Found::Object(object)) = found.result else { return None };
-        let (contents, _) = contents(object, &self.node)?;
-        let node = Node::read(&contents).filter(|node| node.id == self.node)?;
+        let (contents, _) = object_contents(object, &self.node)?;
+        let node = NodeRegistration::from_bcs(&contents).filter(|node| node.id == self.node)?;
         let key = node.network_key.as_slice().try_into().ok()?;
         Member::new(&node.name, &node.address, Some(key), self.shards.clone())
     }
@@ -205,12 +214,12 @@ fn object_request(id: &ObjectId) -> GetObjectRequest {
     GetObjectRequest { object_id: Some(id.to_string()), ..GetObjectRequest::default() }
 }
 
-fn mask() -> FieldMask {
+fn object_read_mask() -> FieldMask {
     FieldMask { paths: ["object_id", "version", "contents"].map(String::from).to_vec() }
 }
 
 /// Returns an object's contents and version, if it has the requested ID.
-fn contents(object: Object, id: &ObjectId) -> Option<(Bytes, u64)> {
+fn object_contents(object: Object, id: &ObjectId) -> Option<(Bytes, u64)> {
     let id_matches = object.object_id.and_then(|it| it.parse().ok()) == Some(*id);
     object.contents?.value.zip(object.version).filter(|_| id_matches)
 }

@@ -99,7 +99,7 @@ impl HttpClient {
     /// certificate says, and not otherwise. What is known of names is shared, connections are not.
     #[must_use]
     pub fn pinned(&self, key: NetworkKey) -> Self {
-        let connector = HttpsConnector::from((self.dial.clone(), pinned::config(key)));
+        let connector = HttpsConnector::from((self.dial.clone(), pinned::pinned_tls_config(key)));
         Self {
             dial: self.dial.clone(),
             pool: Arc::new(self.pool.with_connector(connector)),

@@ -162,7 +162,9 @@ impl Publisher {
         *request.uri_mut() = self.base.join(&format!("{path}{}", query(options)));
         request.headers_mut().insert(header::CONTENT_TYPE, media);
         if let Some(secret) = &self.secret {
-            request.headers_mut().insert(header::AUTHORIZATION, secret.authorization(claims));
+            request
+                .headers_mut()
+                .insert(header::AUTHORIZATION, secret.authorization_header(claims));
         }
         let response = self.http.send(request).await.map_err(PublisherError::from_send)?;
         let (head, body) = response.into_parts();

@@ -110,14 +110,14 @@ impl StorageNode {
         encoding: Encoding,
         id: &BlobId,
     ) -> Result<SliverHashes, StorageNodeError> {
-        let body = self.open(&format!("/v1/blobs/{id}/metadata")).await?;
+        let body = self.get_body(&format!("/v1/blobs/{id}/metadata")).await?;
         let expected = SliverHashes::bcs_len(encoding);
         let metadata = read_exact_body(body, expected).await;
         let metadata = metadata.ok_or(StorageNodeError::Length { expected })?;
         Ok(SliverHashes::from_bcs(encoding, id, &metadata)?)
     }
 
-    async fn open(&self, path: &str) -> Result<Body, StorageNodeError> {
+    async fn get_body(&self, path: &str) -> Result<Body, StorageNodeError> {
         let mut request = Request::new(Full::<Bytes>::default());
         *request.uri_mut() = self.base.join(path);
         let response = self.http.send(request).await;
@@ -143,7 +143,7 @@ impl StorageNode {
         column: u16,
     ) -> Result<Bytes, StorageNodeError> {
         let pair = hashes.encoding().n_shards() - 1 - column;
-        let body = self.open(&format!("/v1/blobs/{id}/slivers/{pair}/secondary")).await?;
+        let body = self.get_body(&format!("/v1/blobs/{id}/slivers/{pair}/secondary")).await?;
         // The data follows a ULEB128 length, and is followed by the symbol size and the sliver index.
         let length = hashes.column_len();
         let prefix_len = length.max(1).ilog2() as usize / 7 + 1;

@@ -46,7 +46,7 @@ pub(super) fn certificate_id(
 }
 
 /// Fetches the renewal window of a certificate. `spread` selects a time within the window.
-pub(super) async fn fetch(
+pub(super) async fn fetch_renewal_info(
     account: &Account,
     id: &CertificateIdentifier<'_>,
     spread: f64,

@@ -178,7 +178,7 @@ impl Renewer {
             return Ok(RenewalInfo::default().postpone_poll(SystemTime::now()));
         };
         let account = self.account(Patience::default()).await?;
-        renewal_info::fetch(&account, &name, self.spread).await
+        renewal_info::fetch_renewal_info(&account, &name, self.spread).await
     }
 
     /// What the authority knows the certificate by.

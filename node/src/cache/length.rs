@@ -16,7 +16,7 @@ use crate::{
 
 /// Returns the cached length of a blob, either recently reported or verified, with its verification level.
 pub fn cached(cache: &Cache, id: BlobId) -> Option<(u64, Level)> {
-    match cache.lookup(&key(id)) {
+    match cache.lookup(&length_cache_key(id)) {
         Lookup::Hit(entry) => Some((entry.record().total, entry.record().level)),
         Lookup::Refused(_) | Lookup::Miss => None,
     }
@@ -39,7 +39,7 @@ pub async fn fetch(
     account: &Account,
     timeout: Duration,
 ) -> Result<(u64, Level), Arc<FillError>> {
-    match fills.obtain(key(id), None, account, Want::Beginning, timeout).await? {
+    match fills.obtain(length_cache_key(id), None, account, Want::Beginning, timeout).await? {
         Obtained::Hit(entry) => Ok((entry.record().total, entry.record().level)),
         Obtained::Filled { ready, .. } => match ready {
             Ready::Entry(entry, _) => Ok((entry.record().total, entry.record().level)),
@@ -77,7 +77,7 @@ pub fn store(cache: &Cache, id: BlobId, total: u64, token: Position) {
         inserted: SystemTime::now(),
     };
     let entry = Entry::new(record, etag::unchecked_etag(&id), Vec::new(), reservation);
-    cache.admit(key(id), Arc::new(entry));
+    cache.admit(length_cache_key(id), Arc::new(entry));
 }
 
 #[doc(hidden)]
@@ -86,6 +86,6 @@ pub fn note(cache: &Cache, id: BlobId, total: u64, token: Position) {
     store(cache, id, total, token)
 }
 
-fn key(id: BlobId) -> Key {
+fn length_cache_key(id: BlobId) -> Key {
     Key { id, part: Part::Probe }
 }

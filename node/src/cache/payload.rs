@@ -20,7 +20,7 @@ use crate::entry::Entry;
 const MIN_SENDFILE_BYTES: usize = 32 << 10;
 
 /// Source of a response's bytes. Cache entries are sent without copying.
-pub(crate) enum Content {
+pub(crate) enum PayloadSource {
     /// A plain buffer.
     Bytes(Bytes),
     /// A buffer and the guard of its memory reservation.
@@ -28,21 +28,21 @@ pub(crate) enum Content {
     /// A byte range of an entry.
     Entry(Arc<Entry>, Range<u64>),
     /// Several ranges of an entry, with multipart framing between them.
-    Parts(Arc<Entry>, VecDeque<Part>),
+    Parts(Arc<Entry>, VecDeque<MultipartSegment>),
     /// A stream of payloads, and the one currently being sent.
-    Stream(Contents, Box<Self>),
+    Stream(PayloadStream, Box<Self>),
     /// No bytes, as in a response to HEAD.
     Empty,
 }
 
 /// A stream of consecutive payloads.
-pub(crate) type Contents =
-    Pin<Box<dyn Stream<Item = Result<Content, Arc<FillError>>> + Send + 'static>>;
+pub(crate) type PayloadStream =
+    Pin<Box<dyn Stream<Item = Result<PayloadSource, Arc<FillError>>> + Send + 'static>>;
 
 /// A chunk of a response and its memory reservation. The chunk can stay in the connection's write queue after the body
 /// is dropped.
 #[derive(Debug)]
-pub(crate) struct Piece {
+pub(crate) struct BodyChunk {
     bytes: Bytes,
     owner: MemoryOwner,
 }
@@ -61,16 +61,16 @@ enum MemoryOwner {
 
 /// A piece of a multipart body.
 #[derive(Debug)]
-pub(crate) enum Part {
+pub(crate) enum MultipartSegment {
     /// Framing.
     Bytes(Bytes),
     /// A range of the entry.
     Range(Range<u64>),
 }
 
-impl Piece {
+impl BodyChunk {
     /// Returns a file with the same bytes and their offset in it, if the chunk is large and frequently sent.
-    pub(crate) fn file(&self, cache: &Cache) -> Option<(&File, u64)> {
+    pub(crate) fn sendfile_source(&self, cache: &Cache) -> Option<(&File, u64)> {
         match &self.owner {
             MemoryOwner::Entry(entry, offset) if self.bytes.len() >= MIN_SENDFILE_BYTES => {
                 Some((entry.file(cache, *offset)?, *offset))
@@ -80,7 +80,7 @@ impl Piece {
     }
 }
 
-impl Buf for Piece {
+impl Buf for BodyChunk {
     fn remaining(&self) -> usize {
         self.bytes.remaining()
     }
@@ -97,32 +97,33 @@ impl Buf for Piece {
     }
 }
 
-impl Content {
+impl PayloadSource {
     /// Creates a payload from a stream of bytes.
     pub(crate) fn from_byte_stream(
         bytes: impl Stream<Item = Result<Bytes, Arc<FillError>>> + Send + 'static,
     ) -> Self {
-        Self::stream(bytes.map_ok(Self::Bytes))
+        Self::from_payload_stream(bytes.map_ok(Self::Bytes))
     }
 
     /// Creates a payload from a stream of payloads.
-    pub(crate) fn stream(
+    pub(crate) fn from_payload_stream(
         contents: impl Stream<Item = Result<Self, Arc<FillError>>> + Send + 'static,
     ) -> Self {
         Self::Stream(Box::pin(contents), Box::new(Self::Empty))
     }
 
     /// Polls for the next chunk, of at most `max_bytes` bytes.
-    pub(crate) fn poll(
+    pub(crate) fn poll_chunk(
         &mut self,
         max_bytes: usize,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Piece, Arc<FillError>>>> {
+    ) -> Poll<Option<Result<BodyChunk, Arc<FillError>>>> {
         let (bytes, owner) = match self {
-            Self::Bytes(bytes) => (take(bytes, max_bytes), MemoryOwner::Untracked),
-            Self::Reserved(bytes, owner) => {
-                (take(bytes, max_bytes), MemoryOwner::Other { _owner: Arc::clone(owner) })
-            }
+            Self::Bytes(bytes) => (split_off_chunk(bytes, max_bytes), MemoryOwner::Untracked),
+            Self::Reserved(bytes, owner) => (
+                split_off_chunk(bytes, max_bytes),
+                MemoryOwner::Other { _owner: Arc::clone(owner) },
+            ),
             Self::Entry(entry, range) => {
                 let owner = MemoryOwner::Entry(Arc::clone(entry), range.start);
                 (next_entry_chunk(entry, range, max_bytes), owner)
@@ -133,7 +134,7 @@ impl Content {
             ),
             Self::Empty => (None, MemoryOwner::Untracked),
             Self::Stream(contents, content) => loop {
-                if let Some(piece) = ready!(content.poll(max_bytes, cx)) {
+                if let Some(piece) = ready!(content.poll_chunk(max_bytes, cx)) {
                     return Poll::Ready(Some(piece));
                 }
                 // Release the finished payload's memory while waiting for the next.
@@ -144,11 +145,11 @@ impl Content {
                 }
             },
         };
-        Poll::Ready(bytes.map(|bytes| Ok(Piece { bytes, owner })))
+        Poll::Ready(bytes.map(|bytes| Ok(BodyChunk { bytes, owner })))
     }
 }
 
-fn take(bytes: &mut Bytes, max_bytes: usize) -> Option<Bytes> {
+fn split_off_chunk(bytes: &mut Bytes, max_bytes: usize) -> Option<Bytes> {
     (!bytes.is_empty()).then(|| bytes.split_to(max_bytes.min(bytes.len())))
 }
 
@@ -159,15 +160,19 @@ fn next_entry_chunk(entry: &Entry, range: &mut Range<u64>, max_bytes: usize) -> 
     Some(piece)
 }
 
-fn next_part(entry: &Entry, parts: &mut VecDeque<Part>, max_bytes: usize) -> Option<Bytes> {
+fn next_part(
+    entry: &Entry,
+    parts: &mut VecDeque<MultipartSegment>,
+    max_bytes: usize,
+) -> Option<Bytes> {
     loop {
         match parts.front_mut()? {
-            Part::Bytes(bytes) => {
+            MultipartSegment::Bytes(bytes) => {
                 let bytes = std::mem::take(bytes);
                 parts.pop_front();
                 return Some(bytes);
             }
-            Part::Range(range) => match next_entry_chunk(entry, range, max_bytes) {
+            MultipartSegment::Range(range) => match next_entry_chunk(entry, range, max_bytes) {
                 Some(piece) => return Some(piece),
                 None => parts.pop_front(),
             },

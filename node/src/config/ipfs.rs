@@ -31,10 +31,10 @@ const PUBLIC_GATEWAYS: [&str; 3] =
     ["https://ipfs.filebase.io", "https://ipfs.orbitor.dev", "https://dget.top"];
 
 /// Default requests per second to a gateway that the operator lists.
-const DEFAULT_RATE: u32 = 200;
+const DEFAULT_REQUESTS_PER_SECOND: u32 = 200;
 
 /// Default requests per second to a built-in gateway. These are free services that every edge shares.
-const PUBLIC_RATE: u32 = 20;
+const PUBLIC_REQUESTS_PER_SECOND: u32 = 20;
 
 /// Maximum number of gateways. A single block may be requested from all of them.
 const MAX_GATEWAYS: usize = 16;
@@ -48,7 +48,7 @@ impl Default for Ipfs {
             gateways: None,
             head_timeout: Span::secs(10),
             max_per_gateway: 256,
-            gateway_rate: DEFAULT_RATE,
+            gateway_rate: DEFAULT_REQUESTS_PER_SECOND,
             memory: ByteSize::mib(64),
         }
     }
@@ -83,12 +83,13 @@ impl Ipfs {
     }
 
     /// Returns `fetch` with the gateway-specific overrides applied.
-    pub(crate) fn fetch(&self, fetch: &Fetch) -> Fetch {
-        let uses_defaults = self.gateways.is_none() && self.gateway_rate == DEFAULT_RATE;
+    pub(crate) fn fetch_config(&self, fetch: &Fetch) -> Fetch {
+        let uses_defaults =
+            self.gateways.is_none() && self.gateway_rate == DEFAULT_REQUESTS_PER_SECOND;
         Fetch {
             head_timeout: self.head_timeout,
             max_per_origin: self.max_per_gateway,
-            origin_rate: if uses_defaults { PUBLIC_RATE } else { self.gateway_rate },
+            origin_rate: if uses_defaults { PUBLIC_REQUESTS_PER_SECOND } else { self.gateway_rate },
             ..fetch.clone()
         }
     }
@@ -142,7 +143,7 @@ mod tests {
 
     #[test]
     fn only_the_built_in_gateways_default_to_the_lower_rate() {
-        let rate = |text| config(text).ipfs.fetch(&Fetch::default()).origin_rate;
+        let rate = |text| config(text).ipfs.fetch_config(&Fetch::default()).origin_rate;
         assert_eq!(rate(""), 20);
         assert_eq!(rate("[ipfs]\ngateways = [\"http://127.0.0.1:8080\"]\n"), 200);
         assert_eq!(rate("[ipfs]\ngateway_rate = 5\n"), 5);

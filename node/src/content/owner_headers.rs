@@ -27,10 +27,10 @@ pub(crate) const X_QUILT_PATCH_IDENTIFIER: HeaderName =
 
 /// Maximum length of `Content-Disposition` in bytes: enough for a file name of 80 three-byte characters,
 /// percent-encoded.
-const MAX_DISPOSITION: usize = 800;
+const MAX_DISPOSITION_LEN: usize = 800;
 
 /// Maximum length of `Content-Language` in bytes.
-const MAX_LANGUAGE: usize = 100;
+const MAX_LANGUAGE_LEN: usize = 100;
 
 impl OwnerHeaders {
     /// Builds the headers from tags or attributes. Names are case-insensitive, and the first valid value of each name
@@ -42,9 +42,9 @@ impl OwnerHeaders {
             let (slot, value) = if is(&CONTENT_ENCODING) {
                 (&mut owner_headers.encoding, content_coding(value))
             } else if is(&CONTENT_DISPOSITION) {
-                (&mut owner_headers.disposition, disposition(value))
+                (&mut owner_headers.disposition, parse_disposition(value))
             } else if is(&CONTENT_LANGUAGE) {
-                (&mut owner_headers.language, languages(value))
+                (&mut owner_headers.language, parse_languages(value))
             } else {
                 continue;
             };
@@ -100,16 +100,16 @@ pub(crate) const REPRESENTATION_HEADERS: [HeaderName; 3] =
     [CONTENT_ENCODING, CONTENT_DISPOSITION, CONTENT_LANGUAGE];
 
 /// Validates a disposition: `inline` or `attachment`, with any parameters (RFC 6266).
-fn disposition(text: &str) -> Option<HeaderValue> {
+fn parse_disposition(text: &str) -> Option<HeaderValue> {
     let kind = text.split(';').next()?.trim();
     let is_known =
         ["inline", "attachment"].iter().any(|allowed| kind.eq_ignore_ascii_case(allowed));
-    printable_value(text, MAX_DISPOSITION).filter(|_| is_known)
+    printable_value(text, MAX_DISPOSITION_LEN).filter(|_| is_known)
 }
 
-fn languages(text: &str) -> Option<HeaderValue> {
+fn parse_languages(text: &str) -> Option<HeaderValue> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-, ".contains(c);
-    printable_value(text, MAX_LANGUAGE).filter(|_| text.chars().all(is_allowed))
+    printable_value(text, MAX_LANGUAGE_LEN).filter(|_| text.chars().all(is_allowed))
 }
 
 /// Converts `text` to a header value if it has 1 to `max_len` printable ASCII characters.
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn nothing_passes_that_could_harm_a_response() {
-        let long = format!("attachment; filename={}", "x".repeat(MAX_DISPOSITION));
+        let long = format!("attachment; filename={}", "x".repeat(MAX_DISPOSITION_LEN));
         for (name, value) in [
             ("content-encoding", "gzip, br"),
             ("content-encoding", "identity"),

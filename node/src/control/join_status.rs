@@ -13,23 +13,23 @@ use super::{endpoint::Route, join_failure::JoinFailure};
 
 /// The state of each control-plane address. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct JoinStatus(Arc<Mutex<BTreeMap<Target, State>>>);
+pub(crate) struct JoinStatus(Arc<Mutex<BTreeMap<EndpointAddress, AddressState>>>);
 
 #[derive(Debug)]
-enum State {
+enum AddressState {
     Connected,
     /// The latest failure and its next step.
     Failed(String),
 }
 
 /// An endpoint's URL and one of its addresses. The DNS lookup has no address.
-type Target = (String, Option<Route>);
+type EndpointAddress = (String, Option<Route>);
 
 /// Reports the failures of one target. Dropping it removes the target from the status.
 #[derive(Debug)]
 pub(super) struct FailureReporter {
     status: JoinStatus,
-    target: Target,
+    target: EndpointAddress,
     /// Kinds of failure logged since the last success. Retries log each once.
     logged: BTreeSet<JoinFailure>,
 }
@@ -37,12 +37,12 @@ pub(super) struct FailureReporter {
 impl JoinStatus {
     /// Returns the body of `/readyz/control-plane`: `Ok` if a control plane has accepted a session, and this edge
     /// trusts its signing key.
-    pub(crate) fn check(&self) -> Result<String, String> {
+    pub(crate) fn readiness(&self) -> Result<String, String> {
         let mut causes = Vec::new();
         for state in self.0.lock().values() {
             match state {
-                State::Connected => return Ok("connected".to_owned()),
-                State::Failed(cause) => causes.push(cause.clone()),
+                AddressState::Connected => return Ok("connected".to_owned()),
+                AddressState::Failed(cause) => causes.push(cause.clone()),
             }
         }
         if causes.is_empty() {
@@ -59,7 +59,7 @@ impl JoinStatus {
 
 impl FailureReporter {
     /// Records a failure, and logs it unless one of its kind was logged since the last success.
-    pub(super) fn failed(&mut self, kind: JoinFailure, error: &dyn Error) {
+    pub(super) fn report_failure(&mut self, kind: JoinFailure, error: &dyn Error) {
         let error = with_causes(error);
         let next_step = kind.next_step();
         let (endpoint, route) = &self.target;
@@ -68,7 +68,7 @@ impl FailureReporter {
             Some(Route::Listed) | None => String::new(),
         };
         let line = format!("{endpoint}{address}: {error}; {next_step}");
-        self.status.0.lock().insert(self.target.clone(), State::Failed(line));
+        self.status.0.lock().insert(self.target.clone(), AddressState::Failed(line));
         if !self.logged.insert(kind) {
             return;
         }
@@ -87,8 +87,8 @@ impl FailureReporter {
     }
 
     /// Records that a session is open.
-    pub(super) fn connected(&mut self) {
-        self.status.0.lock().insert(self.target.clone(), State::Connected);
+    pub(super) fn report_connected(&mut self) {
+        self.status.0.lock().insert(self.target.clone(), AddressState::Connected);
     }
 
     /// Clears the recorded state. The next failure is logged again.

@@ -18,13 +18,13 @@ use wcdn_types::{
     pb::edge::v1::{Checks, Live, Report, Welcome},
 };
 
-use super::{origin_report::OriginReport, traffic::Meters};
+use super::{origin_report::OriginReport, traffic::TrafficMeters};
 use crate::{
     cache::Cache,
     content::Source,
     event_log::Log,
     events::outcome::Outcomes,
-    machine::{Machine, ResourceUsage},
+    machine::{ResourceSampler, ResourceUsage},
     origin::Pool,
     pins::reports::{Mark, Reports},
     storage_nodes::metrics::ProofMetrics,
@@ -45,34 +45,34 @@ pub struct Sources {
     /// How blobs are checked.
     pub proofs: Arc<ProofMetrics>,
     /// What viewers are sent.
-    pub(crate) meters: Meters,
+    pub(crate) meters: TrafficMeters,
     /// What is held for them.
     pub(crate) cache: Arc<Cache>,
     /// What that takes.
-    pub(crate) machine: Arc<Machine>,
+    pub(crate) machine: Arc<ResourceSampler>,
 }
 
 impl Sources {
     /// What the node has done since it started, and what its machine does.
     fn live(&self) -> Live {
         let Self { meters, cache, machine, .. } = self;
-        let totals = meters.read();
+        let totals = meters.read_totals();
         let ResourceUsage {
             cpu_thousandths: processors,
             memory_bytes,
             memory_limit_bytes,
             disk_bytes,
             disk_free_bytes,
-        } = machine.load();
+        } = machine.latest_usage();
         let (head_classes, heads) = heads_to_wire(&totals.latency_buckets);
         Live {
-            requests: totals.by_source(&Source::ALL),
-            memory_hits: totals.by_source(&[Source::Memory]),
-            redis_hits: totals.by_source(&[Source::Redis]),
-            misses: totals.by_source(&[Source::Peer, Source::Walrus, Source::Ipfs]),
-            redirects: totals.of_class(1),
-            client_errors: totals.of_class(2),
-            server_errors: totals.of_class(3),
+            requests: totals.responses_from(&Source::ALL),
+            memory_hits: totals.responses_from(&[Source::Memory]),
+            redis_hits: totals.responses_from(&[Source::Redis]),
+            misses: totals.responses_from(&[Source::Peer, Source::Walrus, Source::Ipfs]),
+            redirects: totals.responses_in_class(1),
+            client_errors: totals.responses_in_class(2),
+            server_errors: totals.responses_in_class(3),
             bytes: totals.bytes,
             origin_bytes: totals.origin_bytes,
             head_classes,
@@ -173,7 +173,7 @@ impl Reporter {
         let pinned = self.sources.pins.after(self.pins, MAX_PINS);
         self.pins = Some(pinned.last);
         let (first_outcome, outcomes, pins) = (batch.first, batch.outcomes, pinned.pins);
-        let checks = Some(self.sources.proofs.checks());
+        let checks = Some(self.sources.proofs.check_counts());
         let checks = checks.filter(|now| self.checks.replace(*now) != Some(*now));
         let now = Instant::now();
         let live = self.live(now);
@@ -214,7 +214,8 @@ mod tests {
             .for_each(|seq| batch.done(Position { epoch: 1, seq }, Dropped::default(), None));
         let pool = crate::origin::pool::tests::pool(&["a"]);
         let edge = EdgeMetrics::new(&Overload::default(), &mut Registry::default());
-        let meters = Meters { edge: Arc::new(edge), origin: Arc::default(), ipfs: Arc::default() };
+        let meters =
+            TrafficMeters { edge: Arc::new(edge), origin: Arc::default(), ipfs: Arc::default() };
         let cache = Cache::new(&config::Cache::default(), true, Arc::clone(&log));
         Sources {
             log,
@@ -224,7 +225,7 @@ mod tests {
             proofs: Arc::default(),
             meters,
             cache: Arc::new(cache),
-            machine: Arc::new(Machine::new(None)),
+            machine: Arc::new(ResourceSampler::new(None)),
         }
     }
 

@@ -205,7 +205,7 @@ impl Session {
                 let alone = self.context.open_sessions.without(self.instance);
                 let _unlisted = unlisted.run_until_cancelled(alone).await.is_none();
             } else {
-                self.failures.failed(ended.kind(), &ended);
+                self.failures.report_failure(ended.kind(), &ended);
             }
         }
         if !self.stopped.is_cancelled() {
@@ -238,9 +238,9 @@ impl Session {
         // The session is kept even so: receipts then name this node as one that is behind.
         let key = &welcome.issuer_key;
         if key.is_empty() || issuer_keys.iter().any(|it| it.eq_ignore_ascii_case(key)) {
-            self.failures.connected();
+            self.failures.report_connected();
         } else {
-            self.failures.failed(JoinFailure::UntrustedIssuer, &UntrustedKey(key.clone()));
+            self.failures.report_failure(JoinFailure::UntrustedIssuer, &UntrustedKey(key.clone()));
         }
         let mut reporter = Reporter::new(sources.clone(), welcome, self.marks);
         tracing::info!(

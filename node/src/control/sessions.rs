@@ -91,7 +91,7 @@ impl Listed {
                 }
                 // The known addresses stay in use.
                 Err(error) => {
-                    failures.failed(JoinFailure::Dns, &error);
+                    failures.report_failure(JoinFailure::Dns, &error);
                     sleep(LOOK_UP_SOON).await;
                 }
             }

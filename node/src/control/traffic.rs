@@ -26,15 +26,15 @@ use super::{Client, OpenSessions};
 use crate::{
     edge::metrics::EdgeMetrics,
     ipfs::metrics::IpfsMetrics,
-    machine::Machine,
+    machine::ResourceSampler,
     names::Names,
     origin::metrics::OriginMetrics,
-    traffic::{Report, Spool, Totals},
+    traffic::{ReportBatch, Spool, TrafficTotals},
 };
 
 /// Metrics that count this node's egress and upstream traffic.
 #[derive(Debug, Clone)]
-pub(crate) struct Meters {
+pub(crate) struct TrafficMeters {
     pub(crate) edge: Arc<EdgeMetrics>,
     pub(crate) origin: Arc<OriginMetrics>,
     pub(crate) ipfs: Arc<IpfsMetrics>,
@@ -42,22 +42,22 @@ pub(crate) struct Meters {
 
 /// Inputs and destinations of the traffic recorder.
 #[derive(Debug)]
-pub(crate) struct Context {
+pub(crate) struct RecorderContext {
     pub(crate) node: String,
     pub(crate) region: String,
-    pub(crate) meters: Meters,
+    pub(crate) meters: TrafficMeters,
     /// Provides the control planes' clock.
     pub(crate) names: Arc<Names>,
     pub(crate) open_sessions: OpenSessions,
     pub(crate) spool: Arc<Spool>,
     /// Host metrics, sampled every second for status reports.
-    pub(crate) machine: Arc<Machine>,
+    pub(crate) machine: Arc<ResourceSampler>,
 }
 
 /// Task that aggregates, saves and reports traffic records.
 #[derive(Debug)]
-pub(crate) struct Recorder {
-    context: Context,
+pub(crate) struct TrafficRecorder {
+    context: RecorderContext,
     checkpoint: Mutex<Checkpoint>,
     /// Clients of the last open sessions, kept for the final report because sessions close earlier in shutdown.
     clients: Mutex<Vec<(u64, Client)>>,
@@ -68,7 +68,7 @@ pub(crate) struct Recorder {
 #[derive(Debug)]
 struct Checkpoint {
     until_ms: u64,
-    totals: Totals,
+    totals: TrafficTotals,
 }
 
 /// Error from sending traffic records.
@@ -85,7 +85,7 @@ enum ReportError {
 const SECOND_MS: u64 = 1_000;
 
 /// Duration of a record. Divides a minute evenly.
-const RECORD_MS: u64 = 10_000;
+const RECORD_DURATION_MS: u64 = 10_000;
 
 /// Timeouts for one report: normally, when the control plane's database may be busy, and at shutdown, which has one
 /// second in total.
@@ -99,21 +99,21 @@ const REPORT_JITTER: Duration = Duration::from_secs(2);
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
-impl Meters {
+impl TrafficMeters {
     /// Returns the totals since the node started.
-    pub(super) fn read(&self) -> Totals {
+    pub(super) fn read_totals(&self) -> TrafficTotals {
         let origin_bytes = self.origin.bytes.get().saturating_add(self.ipfs.bytes.get());
-        Totals { origin_bytes, ..self.edge.totals() }
+        TrafficTotals { origin_bytes, ..self.edge.totals() }
     }
 }
 
-impl Recorder {
+impl TrafficRecorder {
     /// Creates a recorder whose first record includes all traffic since the node started.
-    pub(crate) fn new(context: Context) -> Self {
+    pub(crate) fn new(context: RecorderContext) -> Self {
         let until_ms = context.names.clock().now_ms();
         Self {
             context,
-            checkpoint: Mutex::new(Checkpoint { until_ms, totals: Totals::default() }),
+            checkpoint: Mutex::new(Checkpoint { until_ms, totals: TrafficTotals::default() }),
             clients: Mutex::default(),
             is_save_failing: AtomicBool::new(false),
         }
@@ -122,11 +122,11 @@ impl Recorder {
     /// Runs until `shutdown`, which fires after all viewers have disconnected, then reports the remaining records.
     pub(crate) async fn run(self: Arc<Self>, shutdown: CancellationToken) {
         tokio::join!(
-            shutdown.run_until_cancelled(self.count_each_second()),
+            shutdown.run_until_cancelled(self.aggregate_each_second()),
             shutdown.run_until_cancelled(self.save_loop()),
             shutdown.run_until_cancelled(self.report_loop()),
         );
-        self.count(true).await;
+        self.aggregate_traffic(true).await;
         self.save().await;
         self.context.spool.prepare_shutdown();
         let clients = std::mem::take(&mut *self.clients.lock());
@@ -138,27 +138,27 @@ impl Recorder {
         self.save().await;
     }
 
-    async fn count_each_second(self: &Arc<Self>) {
+    async fn aggregate_each_second(self: &Arc<Self>) {
         loop {
             let into_second = self.context.names.clock().now_ms() % SECOND_MS;
             sleep(Duration::from_millis(SECOND_MS - into_second)).await;
-            self.count(false).await;
+            self.aggregate_traffic(false).await;
         }
     }
 
     /// Aggregates new traffic on a blocking thread. With many contents this takes milliseconds, which would delay
     /// viewers.
-    async fn count(self: &Arc<Self>, is_last: bool) {
+    async fn aggregate_traffic(self: &Arc<Self>, is_last: bool) {
         let recorder = Arc::clone(self);
-        if let Err(error) = spawn_blocking(move || recorder.count_now(is_last)).await {
+        if let Err(error) = spawn_blocking(move || recorder.aggregate_blocking(is_last)).await {
             tracing::error!(%error, "cannot aggregate traffic statistics");
         }
     }
 
-    fn count_now(&self, is_last: bool) {
-        let Context { meters, names, spool, .. } = &self.context;
+    fn aggregate_blocking(&self, is_last: bool) {
+        let RecorderContext { meters, names, spool, .. } = &self.context;
         let mut checkpoint = self.checkpoint.lock();
-        let (now_ms, totals) = (names.clock().now_ms(), meters.read());
+        let (now_ms, totals) = (names.clock().now_ms(), meters.read_totals());
         let mut delta = totals.since(&checkpoint.totals);
         if let Some(counters) = meters.edge.counters() {
             counters.drain_into(&mut delta);
@@ -168,7 +168,7 @@ impl Recorder {
         // A record covers its whole interval even if idle, but an idle second need not be saved.
         if closes_record || delta != Traffic::default() {
             (delta.from_ms, delta.until_ms) = (checkpoint.until_ms, until_ms);
-            spool.add(&delta, closes_record);
+            spool.add_part(&delta, closes_record);
             *checkpoint = Checkpoint { until_ms: next_ms.unwrap_or(until_ms), totals };
         }
     }
@@ -176,7 +176,7 @@ impl Recorder {
     async fn save_loop(&self) {
         loop {
             // Wake at least every second, so that an idle host is sampled too.
-            drop(timeout(Duration::from_secs(1), self.context.spool.changed()).await);
+            drop(timeout(Duration::from_secs(1), self.context.spool.wait_for_change()).await);
             self.save().await;
             let machine = Arc::clone(&self.context.machine);
             drop(spawn_blocking(move || machine.sample()).await);
@@ -204,7 +204,7 @@ impl Recorder {
             match self.report_next(clients, REPORT_TIMEOUT).await {
                 Ok(true) => (backoff, has_warned) = (INITIAL_BACKOFF, false),
                 Ok(false) => {
-                    self.context.spool.closed().await;
+                    self.context.spool.wait_for_closed_record().await;
                     sleep(REPORT_JITTER.mul_f64(rand::random())).await;
                 }
                 Err(failure) => {
@@ -228,8 +228,8 @@ impl Recorder {
         clients: Vec<(u64, Client)>,
         report_timeout: Duration,
     ) -> Result<bool, ReportError> {
-        let Context { node, region, open_sessions, spool, .. } = &self.context;
-        let Some(Report { series, records }) = spool.next_report() else { return Ok(false) };
+        let RecorderContext { node, region, open_sessions, spool, .. } = &self.context;
+        let Some(ReportBatch { series, records }) = spool.next_report() else { return Ok(false) };
         // Save first: a control plane may store the records, so their sequence numbers must survive a crash.
         self.save().await;
         let (node, region) = (node.clone(), region.clone());
@@ -257,10 +257,10 @@ impl Recorder {
 /// Returns the end of the interval that began at `from_ms` and, if this closes the record, the start of the next. The
 /// clock may be adjusted, so a record closes when time leaves it in either direction.
 fn interval_end(from_ms: u64, now_ms: u64) -> (u64, Option<u64>) {
-    let [from, now] = [from_ms, now_ms].map(|ms| ms - ms % RECORD_MS);
+    let [from, now] = [from_ms, now_ms].map(|ms| ms - ms % RECORD_DURATION_MS);
     match from == now {
         true => (now_ms.max(from_ms), None),
-        false => (from.saturating_add(RECORD_MS), Some(now)),
+        false => (from.saturating_add(RECORD_DURATION_MS), Some(now)),
     }
 }
 

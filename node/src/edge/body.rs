@@ -17,16 +17,16 @@ use crate::{
     cache::{
         Cache,
         fill::error::FillError,
-        payload::{self, Content},
+        payload::{self, PayloadSource},
     },
     event_log::guard::BlockGuard,
-    names::{File as NamedFile, Vault},
-    traffic::{Count, NamedTarget, Tally},
+    names::{FileVersion as NamedFile, VaultSettings},
+    traffic::{EntryCounters, NamedTarget, TrafficCount},
 };
 
 /// A body of known length.
 pub struct Body {
-    bytes: Content,
+    bytes: PayloadSource,
     /// Bytes yet to come.
     left: u64,
     end: Option<End>,
@@ -35,7 +35,7 @@ pub struct Body {
 /// Bytes on their way, counted until the connection lets go of them.
 #[derive(Debug)]
 pub struct Piece {
-    bytes: payload::Piece,
+    bytes: payload::BodyChunk,
     /// Whose response it is a piece of, over HTTP/2.
     stream: Option<Arc<streams::Stream>>,
 }
@@ -43,7 +43,7 @@ pub struct Piece {
 impl Piece {
     /// A file with the same bytes, and where they begin there, if they are many and sent often.
     pub(super) fn file(&self, cache: &Cache) -> Option<(&File, u64)> {
-        self.bytes.file(cache)
+        self.bytes.sendfile_source(cache)
     }
 }
 
@@ -81,7 +81,7 @@ pub(super) struct End {
     pub(super) guard: Option<BlockGuard>,
     pub(super) log: Option<Box<Pending>>,
     /// The vault and the file that the URL names.
-    pub(super) file: Option<(Arc<Vault>, Arc<NamedFile>)>,
+    pub(super) file: Option<(Arc<VaultSettings>, Arc<NamedFile>)>,
     /// The API key that the request showed, where it is counted.
     pub(super) key: Option<KeyId>,
     pub(super) sent: Sent,
@@ -100,12 +100,12 @@ const COUNTED_AT_ONCE: u64 = 1 << 20;
 
 impl End {
     /// Counts what was sent since the last time, and the request with the first of it.
-    fn count(&mut self, tally: Option<&Tally>) {
+    fn count(&mut self, tally: Option<&EntryCounters>) {
         let Sent { bytes, counted } = &mut self.sent;
-        let count = Count { requests: u64::from(*counted == 0), bytes: *bytes - *counted };
+        let count = TrafficCount { requests: u64::from(*counted == 0), bytes: *bytes - *counted };
         *counted = *bytes;
-        if count != Count::default() {
-            let content = self.guard.as_ref().map(|guard| (guard.content(), tally));
+        if count != TrafficCount::default() {
+            let content = self.guard.as_ref().map(|guard| (guard.content_id(), tally));
             let file = self.file.as_ref().map(|(vault, file)| NamedTarget {
                 vault: vault.id(),
                 file: &file.id,
@@ -118,10 +118,13 @@ impl End {
 }
 
 /// Where it is counted what is sent of an entry.
-fn tally(bytes: &Content) -> Option<&Tally> {
+fn tally(bytes: &PayloadSource) -> Option<&EntryCounters> {
     match bytes {
-        Content::Entry(entry, _) | Content::Parts(entry, _) => Some(entry.tally()),
-        Content::Bytes(_) | Content::Reserved(..) | Content::Stream(..) | Content::Empty => None,
+        PayloadSource::Entry(entry, _) | PayloadSource::Parts(entry, _) => Some(entry.tally()),
+        PayloadSource::Bytes(_)
+        | PayloadSource::Reserved(..)
+        | PayloadSource::Stream(..)
+        | PayloadSource::Empty => None,
     }
 }
 
@@ -132,14 +135,14 @@ impl std::fmt::Debug for Body {
 }
 
 impl Body {
-    pub(super) fn new(bytes: Content, length: u64) -> Self {
+    pub(super) fn new(bytes: PayloadSource, length: u64) -> Self {
         Self { bytes, left: length, end: None }
     }
 
     pub(super) fn bytes(bytes: impl Into<Bytes>) -> Self {
         let bytes = bytes.into();
         let length = bytes.len() as u64;
-        Self::new(Content::Bytes(bytes), length)
+        Self::new(PayloadSource::Bytes(bytes), length)
     }
 
     pub(super) fn empty() -> Self {
@@ -166,7 +169,7 @@ impl http_body::Body for Body {
     ) -> Poll<Option<Result<Frame<Piece>, Self::Error>>> {
         let is_one_of_many = self.end.as_ref().is_some_and(|end| end.stream.is_some());
         let most = if is_one_of_many { streams::TURN } else { usize::MAX };
-        let Some(bytes) = ready!(self.bytes.poll(most, cx)) else {
+        let Some(bytes) = ready!(self.bytes.poll_chunk(most, cx)) else {
             return Poll::Ready(None);
         };
         let (bytes, stream) = (bytes?, self.end.as_ref().and_then(|end| end.stream.clone()));

@@ -17,11 +17,11 @@ use wcdn_types::pb::edge::v1 as wire;
 /// the process exits.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Cordon {
-    state: Arc<State>,
+    state: Arc<CordonState>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct CordonState {
     is_set: AtomicBool,
     reason: Mutex<String>,
     /// Expiry time, if any.

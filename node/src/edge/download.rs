@@ -4,7 +4,7 @@ use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode
 
 /// Download options from a request's query string.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Download {
+pub(super) struct DownloadOptions {
     /// The name to save the file under.
     pub(super) filename: Option<String>,
     /// Whether browsers save the file instead of showing it.
@@ -12,9 +12,9 @@ pub(super) struct Download {
 }
 
 /// Maximum length of a sent file name in bytes. For a longer one, the browser chooses a name.
-const MAX_FILENAME: usize = 180;
+const MAX_FILENAME_LEN: usize = 180;
 
-impl Download {
+impl DownloadOptions {
     /// Reads both parameters from a query, and ignores all others.
     pub(super) fn from_query(query: Option<&str>) -> Self {
         let mut download = Self::default();
@@ -39,13 +39,13 @@ impl Download {
             (false, Some(_)) => "inline",
             (false, None) => return None,
         };
-        Some(disposition(kind, self.filename.as_deref().unwrap_or(name)))
+        Some(format_disposition(kind, self.filename.as_deref().unwrap_or(name)))
     }
 }
 
 /// Formats `Content-Disposition` with an ASCII `filename` and, if needed, a UTF-8 `filename*`.
-pub(super) fn disposition(kind: &str, name: &str) -> String {
-    if name.is_empty() || name.len() > MAX_FILENAME {
+pub(super) fn format_disposition(kind: &str, name: &str) -> String {
+    if name.is_empty() || name.len() > MAX_FILENAME_LEN {
         return kind.to_owned();
     }
     let is_safe = |c: char| c == ' ' || c.is_ascii_graphic() && !['"', '\\', '%'].contains(&c);

@@ -21,8 +21,8 @@ use wcdn_ipfs::{Cid, Node};
 use wcdn_types::ContentId;
 
 use self::{
-    request::{Format, IpfsRequest, RAW_BLOCK},
-    walk::{CidKind, PathResolver, not_cached, verifiable},
+    request::{IpfsRequest, RAW_BLOCK_MEDIA_TYPE, ResponseFormat},
+    walk::{CidKind, PathResolver, check_hash_supported, not_cached_error},
 };
 use super::{
     Edge, blocked,
@@ -61,10 +61,10 @@ enum ResolvedCid {
 }
 
 /// Time to wait for gateways before also trying Walrus.
-const HEAD_START: Duration = Duration::from_millis(500);
+const GATEWAY_HEAD_START: Duration = Duration::from_millis(500);
 
 /// Name of a folder's index page.
-const INDEX: &str = "index.html";
+const INDEX_PAGE: &str = "index.html";
 
 /// Headers with the requested path and the CID of each of its segments.
 const X_IPFS_PATH: HeaderName = HeaderName::from_static("x-ipfs-path");
@@ -76,8 +76,8 @@ const X_IPFS_ROOTS: HeaderName = HeaderName::from_static("x-ipfs-roots");
 /// Invalid requests, and fill errors with [`Code::IpfsNotFound`] in place of [`Code::BlobNotFound`].
 pub(super) async fn handle(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
     let path_and_query = request.path.as_ref().expect("whoever asks for it has a path");
-    let ipfs_request = &IpfsRequest::parse(path_and_query)?.negotiate(&request.headers);
-    ipfs_request.check(&request.headers)?;
+    let ipfs_request = &IpfsRequest::parse(path_and_query)?.negotiate_format(&request.headers);
+    ipfs_request.validate(&request.headers)?;
     edge.own_content.may_ask(&edge.log, &ipfs::id(&ipfs_request.root))?;
     if !edge.ipfs.has_gateways() {
         let message =
@@ -99,9 +99,11 @@ impl IpfsHandler<'_> {
         let Self { ipfs_request, resolver, .. } = self;
         let cids = resolver.resolve_path(&ipfs_request.root, &ipfs_request.names).await?;
         let cid = cids.last().unwrap_or(&ipfs_request.root);
-        let mut reply = match self.find(cid, cid).await? {
-            ResolvedCid::File(found) => self.send(cid, cid, ipfs_request.name(), *found)?,
-            ResolvedCid::Folder(folder) => self.folder(cid, folder).await?,
+        let mut reply = match self.fetch_with_fallback(cid, cid).await? {
+            ResolvedCid::File(found) => {
+                self.build_response(cid, cid, ipfs_request.target_file_name(), *found)?
+            }
+            ResolvedCid::Folder(folder) => self.serve_folder(cid, folder).await?,
         };
         let subpath = ipfs_request.path.splitn(3, '/').last().unwrap_or_default();
         let roots = cids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
@@ -109,12 +111,12 @@ impl IpfsHandler<'_> {
         for (name, text) in [(X_IPFS_PATH, format!("/ipfs/{subpath}")), (X_IPFS_ROOTS, roots)] {
             headers.extend(HeaderValue::try_from(text).ok().map(|value| (name, value)));
         }
-        self.vary(headers);
+        self.add_vary_accept(headers);
         Ok(reply)
     }
 
     /// Keeps shared caches from giving one client the format that another chose by `Accept`.
-    fn vary(&self, headers: &mut HeaderMap) {
+    fn add_vary_accept(&self, headers: &mut HeaderMap) {
         if self.ipfs_request.has_format_parameter {
             return;
         }
@@ -128,25 +130,26 @@ impl IpfsHandler<'_> {
 
     /// Returns whether the request is for the CID's raw block rather than its file.
     fn is_block(&self) -> bool {
-        self.ipfs_request.format == Format::Block
+        self.ipfs_request.format == ResponseFormat::Block
     }
 
     /// Serves a folder's index page, or else a listing.
-    async fn folder(&self, cid: &Cid, folder: Arc<Node>) -> Result<Reply, ServeError> {
+    async fn serve_folder(&self, cid: &Cid, folder: Arc<Node>) -> Result<Reply, ServeError> {
         if !self.ipfs_request.path.ends_with('/') {
             return redirect_with_slash(self.ipfs_request);
         }
-        if let Some(index) = self.resolver.entry(Arc::clone(&folder), INDEX).await?
-            && let ResolvedCid::File(found) = self.find(&index, cid).await?
+        if let Some(index) =
+            self.resolver.find_folder_entry(Arc::clone(&folder), INDEX_PAGE).await?
+            && let ResolvedCid::File(found) = self.fetch_with_fallback(&index, cid).await?
         {
-            return self.send(&index, cid, INDEX, *found);
+            return self.build_response(&index, cid, INDEX_PAGE, *found);
         }
         let Node::Folder(entries) = &*folder else {
             let message = "the folder has no index.html and is too large to list";
             return Err(ServeError::new(Code::IpfsNotFound, message));
         };
-        let guard = BlockGuard::new(&self.edge.log, content_of(cid))?;
-        let page = listing::respond(self.edge, self.request, cid, entries)?;
+        let guard = BlockGuard::new(&self.edge.log, content_id_of(cid))?;
+        let page = listing::listing_response(self.edge, self.request, cid, entries)?;
         Ok(Reply { guard: Some(guard), ..page.into() })
     }
 
@@ -154,8 +157,12 @@ impl IpfsHandler<'_> {
     ///
     /// `target` is the CID that the URL resolves to, and the `ETag`: `cid` itself, or the folder whose index page it
     /// is.
-    async fn find(&self, cid: &Cid, target: &Cid) -> Result<ResolvedCid, ServeError> {
-        verifiable(cid)?;
+    async fn fetch_with_fallback(
+        &self,
+        cid: &Cid,
+        target: &Cid,
+    ) -> Result<ResolvedCid, ServeError> {
+        check_hash_supported(cid)?;
         // Blocking applies to both the file and the raw block, from any source.
         check_not_blocked(&self.edge.log, cid)?;
         if self.is_block() || self.resolver.is_only_if_cached {
@@ -169,7 +176,7 @@ impl IpfsHandler<'_> {
             return Ok(found);
         }
         let mut from_gateways = Box::pin(self.fetch_from_gateways(cid, target));
-        let found = match timeout(HEAD_START, &mut from_gateways).await {
+        let found = match timeout(GATEWAY_HEAD_START, &mut from_gateways).await {
             Ok(found) => found,
             Err(_) => tokio::select! {
                 Some(found) = self.fetch_from_walrus(cid) => return Ok(found),
@@ -197,10 +204,11 @@ impl IpfsHandler<'_> {
         let kind = if self.is_block() { CidKind::File } else { self.resolver.kind_of(cid).await? };
         match kind {
             CidKind::File => {
-                let found = match self.fetch(cid, target).await {
+                let found = match self.fetch_through_cache(cid, target).await {
                     Err(error) if !self.is_block() && !self.resolver.is_only_if_cached => {
                         let (edge, request, etag) = (self.edge, self.request, self.etag(target));
-                        Box::pin(partial::range_only(edge, request, cid, etag, error)).await?
+                        Box::pin(partial::fall_back_to_range(edge, request, cid, etag, error))
+                            .await?
                     }
                     found => found?,
                 };
@@ -211,13 +219,13 @@ impl IpfsHandler<'_> {
     }
 
     /// Fetches a file or raw block through the cache.
-    async fn fetch(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
+    async fn fetch_through_cache(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
         let Self { edge, request, .. } = self;
         let body = match self.is_block() {
-            true => edge.ipfs.single_block(cid),
-            false => edge.ipfs.file(cid),
+            true => edge.ipfs.block_body(cid),
+            false => edge.ipfs.file_body(cid),
         };
-        let (id, content) = (body.id(), content_of(cid));
+        let (id, content) = (body.cache_id(), content_id_of(cid));
         let cached = edge.cache.lookup(&blob_key(id));
         if let Some(etag) = lookup::has_already(request, &cached, || self.etag(target)) {
             let about = About::Arriving { etag, media: None };
@@ -227,7 +235,7 @@ impl IpfsHandler<'_> {
         match cached {
             Lookup::Hit(entry) => return Ok(Found::hit(content, entry)),
             Lookup::Refused(absence) => return Err(absence.into()),
-            Lookup::Miss if self.resolver.is_only_if_cached => return Err(not_cached()),
+            Lookup::Miss if self.resolver.is_only_if_cached => return Err(not_cached_error()),
             Lookup::Miss => {}
         }
         let fills = edge.fills.by(FillSource::Ipfs(Arc::new(body)));
@@ -236,8 +244,14 @@ impl IpfsHandler<'_> {
     }
 
     /// Builds the response for a file called `name`.
-    fn send(&self, cid: &Cid, target: &Cid, name: &str, found: Found) -> Result<Reply, ServeError> {
-        let described = self.describe(target, name, &found.facts);
+    fn build_response(
+        &self,
+        cid: &Cid,
+        target: &Cid,
+        name: &str,
+        found: Found,
+    ) -> Result<Reply, ServeError> {
+        let described = self.body_metadata(target, name, &found.facts);
         let facts = Facts { about: About::Described(Box::new(described)), ..found.facts };
         let mut reply = respond(self.edge, self.request, Found { facts, ..found })?;
         // A Walrus copy is cached under another ID, but blocking the CID must still abort the response.
@@ -247,10 +261,10 @@ impl IpfsHandler<'_> {
     }
 
     /// Returns the metadata of a body requested as `name`.
-    fn describe(&self, cid: &Cid, name: &str, facts: &Facts) -> Described {
+    fn body_metadata(&self, cid: &Cid, name: &str, facts: &Facts) -> Described {
         let (media, disposition) = if self.is_block() {
-            let name = download::disposition("attachment", &format!("{cid}.bin"));
-            (MediaType::declared(RAW_BLOCK), Some(name))
+            let name = download::format_disposition("attachment", &format!("{cid}.bin"));
+            (MediaType::declared(RAW_BLOCK_MEDIA_TYPE), Some(name))
         } else {
             (file_type(name, &facts.about), self.ipfs_request.disposition())
         };
@@ -282,7 +296,7 @@ fn file_type(name: &str, about: &About) -> Option<MediaType> {
 }
 
 /// Returns the content ID under which a CID's responses are tracked and aborted.
-fn content_of(cid: &Cid) -> ContentId {
+fn content_id_of(cid: &Cid) -> ContentId {
     ContentId::Blob(ipfs::id(cid))
 }
 

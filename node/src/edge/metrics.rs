@@ -14,7 +14,10 @@ use crate::{
     content::Source,
     histogram::Latencies,
     overload::{Overload, ShedReason},
-    traffic::{Count, CountTarget, Counters, NamedTarget, STATUS_CLASSES, Totals, ViewerInfo},
+    traffic::{
+        CountTarget, NamedTarget, STATUS_CLASSES, TrafficCount, TrafficCounters, TrafficTotals,
+        ViewerInfo,
+    },
 };
 
 /// Metrics for viewers and responses. Recording a cache hit takes no lock.
@@ -36,7 +39,7 @@ pub struct EdgeMetrics {
     pub(crate) records_waiting: Gauge,
     overload: Overload,
     /// Detailed traffic counters, set only if control planes are configured.
-    counters: OnceLock<Counters>,
+    counters: OnceLock<TrafficCounters>,
 }
 
 /// Labels of the response counter: content source and status class.
@@ -114,12 +117,12 @@ impl EdgeMetrics {
     }
 
     /// Enables the detailed traffic counters that are reported to control planes.
-    pub(crate) fn enable_traffic_counters(&self, counters: Counters) {
+    pub(crate) fn enable_traffic_counters(&self, counters: TrafficCounters) {
         let _is_first = self.counters.set(counters).is_ok();
     }
 
     /// Returns the detailed traffic counters, if enabled.
-    pub(crate) fn counters(&self) -> Option<&Counters> {
+    pub(crate) fn counters(&self) -> Option<&TrafficCounters> {
         self.counters.get()
     }
 
@@ -160,7 +163,7 @@ impl EdgeMetrics {
         content: Option<CountTarget<'_, ContentId>>,
         file: Option<NamedTarget<'_>>,
         key: Option<&KeyId>,
-        count: Count,
+        count: TrafficCount,
     ) {
         self.response_bytes.inc_by(count.bytes);
         if let Some(counters) = self.counters() {
@@ -169,7 +172,7 @@ impl EdgeMetrics {
     }
 
     /// Returns response totals since the node started. Origin traffic is not included.
-    pub(crate) fn totals(&self) -> Totals {
+    pub(crate) fn totals(&self) -> TrafficTotals {
         let mut latency_buckets = vec![0; latency::CLASSES];
         for latencies in &self.head_seconds {
             latency_buckets
@@ -178,12 +181,12 @@ impl EdgeMetrics {
                 .for_each(|(sum, count)| *sum += count);
         }
         let responses = self.requests.each_ref();
-        Totals {
+        TrafficTotals {
             responses: responses.map(|classes| classes.each_ref().map(|count| count.get())),
             bytes: self.response_bytes.get(),
             responses_cut: self.responses_cut.get(),
             latency_buckets,
-            ..Totals::default()
+            ..TrafficTotals::default()
         }
     }
 

@@ -6,7 +6,7 @@
 //! - `overrides`: headers that depend on the stored bytes or on the query
 //! - `headers`: headers that a named response adds to the content's own
 //!
-//! [`NamedRequest::decide`] routes a request in one step from cached state. If something is missing, it is fetched and the
+//! [`NamedRequest::route_file_request`] routes a request in one step from cached state. If something is missing, it is fetched and the
 //! decision is made again. A response therefore reflects the names and permissions at the time it starts, however long
 //! its bytes took to fetch.
 
@@ -30,7 +30,7 @@ pub(super) use self::{
     access::AccessDenied,
     headers::{NamedHeaders, ResolvedFile},
 };
-use self::{access::Audience, headers::HeaderOverrides, path::NamedPath, site::RuleFiles};
+use self::{access::Audience, headers::HeaderOverrides, path::NamedPath, site::RuleFileIds};
 use super::{
     Edge, api_key,
     blocked::may_ask,
@@ -43,16 +43,16 @@ use super::{
 use crate::{
     cache::Lookup,
     content::etag,
-    names::{File, NameView, Resolution, Vault},
+    names::{FileVersion, NameView, Resolution, VaultSettings},
     site::Rules,
 };
 
 /// The next step for a request, given the cached state.
-enum Decision {
+enum NextStep {
     /// Query a control plane first.
     Lookup(FindNamesRequest),
     /// Load the website's rules first.
-    LoadRules(RuleFiles),
+    LoadRules(RuleFileIds),
     /// Serve a file.
     Serve(ResolvedFile),
     /// Redirect the client.
@@ -66,13 +66,13 @@ struct NamedRequest<'a> {
     path: NamedPath<'a>,
     view: NameView<'a>,
     /// Website rules that this request loaded, kept here in case the cache evicts them.
-    rules: Option<(RuleFiles, Arc<Rules>)>,
+    rules: Option<(RuleFileIds, Arc<Rules>)>,
 }
 
 /// A request that is authorized to read a vault.
 struct AuthorizedRequest<'a> {
     named_request: &'a NamedRequest<'a>,
-    vault: Arc<Vault>,
+    vault: Arc<VaultSettings>,
     audience: Audience,
 }
 
@@ -81,26 +81,26 @@ const MAX_STEPS: usize = 16;
 
 /// Responds from cached state, or returns `None` if the request needs I/O.
 pub(super) fn try_cached(edge: &Edge, request: &Asked) -> Option<Result<Reply, ServeError>> {
-    match NamedRequest::new(edge, request).and_then(|named_request| named_request.decide()) {
-        Ok(Decision::Serve(resolved)) => {
+    match NamedRequest::new(edge, request).and_then(|named_request| named_request.next_step()) {
+        Ok(NextStep::Serve(resolved)) => {
             let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
             Some(respond_from_memory(edge, request, resolved)?.map(|reply| reply.by_name_of(file)))
         }
-        Ok(Decision::Redirect { to, status, cache_control }) => {
-            Some(Ok(redirect(to, status, cache_control).into()))
+        Ok(NextStep::Redirect { to, status, cache_control }) => {
+            Some(Ok(redirect_response(to, status, cache_control).into()))
         }
-        Ok(Decision::Lookup(_) | Decision::LoadRules(_)) => None,
+        Ok(NextStep::Lookup(_) | NextStep::LoadRules(_)) => None,
         Err(error) => Some(Err(error)),
     }
 }
 
 /// Responds after performing any lookups and fetches that the request needs.
-pub(super) async fn fetch(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
+pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
     let (mut named_request, mut failure, mut fetched) =
         (NamedRequest::new(edge, request)?, None, None::<Found>);
     for _ in 0..MAX_STEPS {
-        match named_request.decide()? {
-            Decision::Lookup(names_query) => {
+        match named_request.next_step()? {
+            NextStep::Lookup(names_query) => {
                 if let Some(failure) = failure.take().filter(|_| edge.names.is_control_plane_down())
                 {
                     return Err(failure);
@@ -115,15 +115,15 @@ pub(super) async fn fetch(edge: &Edge, request: &Asked) -> Result<Reply, ServeEr
                     Err(error) => return Err(error),
                 }
             }
-            Decision::LoadRules(files) => {
+            NextStep::LoadRules(files) => {
                 let rules = site::load_rules(edge, request, files).await;
                 named_request.rules =
                     Some((files, rules.map_err(ServeError::without_origin_details)?));
             }
-            Decision::Redirect { to, status, cache_control } => {
-                return Ok(redirect(to, status, cache_control).into());
+            NextStep::Redirect { to, status, cache_control } => {
+                return Ok(redirect_response(to, status, cache_control).into());
             }
-            Decision::Serve(resolved) => match fetched.take() {
+            NextStep::Serve(resolved) => match fetched.take() {
                 Some(found) if found.content == resolved.file.content => {
                     let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
                     let reply = respond(edge, request, found.led_by(edge, resolved));
@@ -151,49 +151,54 @@ impl<'a> NamedRequest<'a> {
         Ok(Self { edge, request, path, view: NameView::new(&edge.names), rules: None })
     }
 
-    fn decide(&self) -> Result<Decision, ServeError> {
+    fn next_step(&self) -> Result<NextStep, ServeError> {
         if !self.edge.names.has_control_plane() {
             return Err(ServeError::untold());
         }
-        let vault = match self.view.vault(&self.path.vault) {
+        let vault = match self.view.find_vault(&self.path.vault) {
             Resolution::Found(vault) => vault,
             Resolution::NotFound => return Err(ServeError::nameless()),
-            Resolution::Unknown => return Ok(Decision::Lookup(self.initial_query())),
+            Resolution::Unknown => return Ok(NextStep::Lookup(self.initial_lookup())),
         };
         let audience = match access::authorize(self, &vault)? {
             ControlFlow::Continue(audience) => audience,
             ControlFlow::Break(key) => {
-                let names_query = FindNamesRequest { key_id: key.to_string(), ..self.base_query() };
-                return Ok(Decision::Lookup(names_query));
+                let names_query =
+                    FindNamesRequest { key_id: key.to_string(), ..self.base_lookup() };
+                return Ok(NextStep::Lookup(names_query));
             }
         };
         let authorized = AuthorizedRequest { named_request: self, vault, audience };
-        if authorized.vault.is_site() { site::decide(authorized) } else { authorized.decide() }
+        if authorized.vault.is_site() {
+            site::route_site_request(authorized)
+        } else {
+            authorized.route_file_request()
+        }
     }
 
-    fn query(&self) -> Option<&'a str> {
+    fn query_string(&self) -> Option<&'a str> {
         path_and_query(self.request).query()
     }
 
-    fn base_query(&self) -> FindNamesRequest {
+    fn base_lookup(&self) -> FindNamesRequest {
         let vault = self.path.vault.as_ref().to_owned();
         FindNamesRequest { vault, ..FindNamesRequest::default() }
     }
 
     /// Builds a query for everything that most requests need from an unknown vault, which may be a website or require
     /// an API key.
-    fn initial_query(&self) -> FindNamesRequest {
+    fn initial_lookup(&self) -> FindNamesRequest {
         let mut paths = site::RULE_FILE_NAMES.map(str::to_owned).to_vec();
         if is_file_name(self.path.name()) {
             paths.push(self.path.name().to_owned());
         }
         let key = api_key::known(self.edge, &self.request.headers);
         let key_id = key.map_or_else(String::new, |key| key.id.to_string());
-        FindNamesRequest { paths, key_id, ..self.base_query() }
+        FindNamesRequest { paths, key_id, ..self.base_lookup() }
     }
 
     /// Returns the rules parsed from these files, if they are loaded.
-    fn rules(&self, files: &RuleFiles) -> Option<Arc<Rules>> {
+    fn loaded_rules(&self, files: &RuleFileIds) -> Option<Arc<Rules>> {
         match &self.rules {
             Some((loaded_from, rules)) if loaded_from == files => Some(Arc::clone(rules)),
             _ => self.edge.sites.find(files),
@@ -213,66 +218,67 @@ fn is_file_name(name: &str) -> bool {
 
 impl AuthorizedRequest<'_> {
     /// Routes a request to a vault that is not a website.
-    fn decide(self) -> Result<Decision, ServeError> {
+    fn route_file_request(self) -> Result<NextStep, ServeError> {
         let name = self.named_request.path.name();
         if path::has_empty_segment(name) {
             return Err(path::INVALID_SEGMENT.into());
         }
-        if !is_file_name(name) || !self.covers(name, false) {
+        if !is_file_name(name) || !self.may_serve(name, false) {
             return Err(ServeError::nameless());
         }
-        match self.named_request.view.file(&self.vault, name) {
+        match self.named_request.view.find_file(&self.vault, name) {
             Resolution::Found(file) => self.serve(file, StatusCode::OK, None),
             Resolution::NotFound => Err(ServeError::nameless()),
-            Resolution::Unknown => Ok(self.query_paths(vec![name.to_owned()])),
+            Resolution::Unknown => Ok(self.lookup_paths(vec![name.to_owned()])),
         }
     }
 
     /// Returns whether the file `name` may be served. A signed URL grants access only to the files that it was signed for.
     /// `is_fallback` is true for the target of a rewrite and for a 404 page.
-    fn covers(&self, name: &str, is_fallback: bool) -> bool {
-        self.audience == Audience::Public || self.named_request.path.covers(name, is_fallback)
+    fn may_serve(&self, name: &str, is_fallback: bool) -> bool {
+        self.audience == Audience::Public
+            || self.named_request.path.signature_covers(name, is_fallback)
     }
 
-    fn query_paths(&self, paths: Vec<String>) -> Decision {
-        Decision::Lookup(FindNamesRequest { paths, ..self.named_request.base_query() })
+    fn lookup_paths(&self, paths: Vec<String>) -> NextStep {
+        NextStep::Lookup(FindNamesRequest { paths, ..self.named_request.base_lookup() })
     }
 
     /// Serves the file, or the version that the query selects, unless it is blocked or not served by this edge.
     fn serve(
         self,
-        file: Arc<File>,
+        file: Arc<FileVersion>,
         status: StatusCode,
         overrides: Option<Box<HeaderOverrides>>,
-    ) -> Result<Decision, ServeError> {
+    ) -> Result<NextStep, ServeError> {
         let Self { named_request, vault, audience } = self;
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
-        let version =
-            path::version(named_request.query()).filter(|_| named_request.path.link.is_none());
+        let version = path::version_from_query(named_request.query_string())
+            .filter(|_| named_request.path.link.is_none());
         let file = match version.filter(|number| *number != file.version) {
             None => file,
-            Some(version) => match named_request.view.version(&file, version) {
+            Some(version) => match named_request.view.find_version(&file, version) {
                 Resolution::Found(file) => file,
                 Resolution::NotFound => return Err(ServeError::nameless()),
                 Resolution::Unknown => {
                     let file = file.id.to_string();
                     let names_query =
-                        FindNamesRequest { file, version, ..named_request.base_query() };
-                    return Ok(Decision::Lookup(names_query));
+                        FindNamesRequest { file, version, ..named_request.base_lookup() };
+                    return Ok(NextStep::Lookup(names_query));
                 }
             },
         };
         let log = &named_request.edge.log;
         named_request.edge.own_content.may_follow(log, &file.content.blob())?;
         may_ask(log, &file.content)?;
-        let overrides = overrides::with_download(
+        let overrides = overrides::with_content_disposition(
             overrides,
             named_request.path.name(),
-            named_request.query(),
+            named_request.query_string(),
             status,
         );
         let is_signed_url = named_request.path.link.is_some();
-        Ok(Decision::Serve(ResolvedFile {
+        Ok(NextStep::Serve(ResolvedFile {
             vault,
             file,
             status,
@@ -284,7 +290,7 @@ impl AuthorizedRequest<'_> {
 
     /// Redirects to another path in the vault, or to another site. A path in the vault keeps the URL prefix, including
     /// a signature.
-    fn redirect(&self, to: &str, status: StatusCode) -> Result<Decision, ServeError> {
+    fn redirect(&self, to: &str, status: StatusCode) -> Result<NextStep, ServeError> {
         let edge = self.named_request.edge;
         let base = match to.starts_with('/') {
             true => access::redirect_base(self.named_request, &self.vault, to),
@@ -293,7 +299,7 @@ impl AuthorizedRequest<'_> {
         let to =
             HeaderValue::try_from(format!("{base}{to}")).map_err(|_| ServeError::nameless())?;
         let cache_control = self.audience.cache_control(&self.vault, &edge.names, true);
-        Ok(Decision::Redirect { to, status, cache_control })
+        Ok(NextStep::Redirect { to, status, cache_control })
     }
 }
 
@@ -305,7 +311,7 @@ fn respond_from_memory(
 ) -> Option<Result<Reply, ServeError>> {
     let content = resolved.file.content;
     let found = edge.cache.lookup(&lookup::key(&content));
-    let validator = || resolved.validator(&edge.names, &etag::etag(&content));
+    let validator = || resolved.response_etag(&edge.names, &etag::etag(&content));
     if resolved.status == StatusCode::OK
         && let Some(etag) = lookup::has_already(request, &found, validator)
     {
@@ -325,7 +331,11 @@ fn respond_from_memory(
     }
 }
 
-fn redirect(to: HeaderValue, status: StatusCode, cache_control: HeaderValue) -> Response<Body> {
+fn redirect_response(
+    to: HeaderValue,
+    status: StatusCode,
+    cache_control: HeaderValue,
+) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = status;
     response.headers_mut().insert(LOCATION, to);

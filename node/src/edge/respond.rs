@@ -25,7 +25,7 @@ use super::{
 use crate::{
     cache::{
         fill::{Fills, Reader},
-        payload::{Content, Part},
+        payload::{MultipartSegment, PayloadSource},
     },
     clients::Account,
     content::{
@@ -34,7 +34,7 @@ use crate::{
     },
     entry::Entry,
     event_log::guard::BlockGuard,
-    names::{File, Vault},
+    names::{FileVersion, VaultSettings},
     quilt::LargeFile,
 };
 
@@ -48,7 +48,7 @@ pub(super) struct Reply {
     /// What it is of, if that may come to be withheld; it counts for that.
     pub(super) guard: Option<BlockGuard>,
     /// The vault and the file that the URL names. The response is counted for them.
-    pub(super) file: Option<(Arc<Vault>, Arc<File>)>,
+    pub(super) file: Option<(Arc<VaultSettings>, Arc<FileVersion>)>,
 }
 
 impl Reply {
@@ -66,7 +66,7 @@ impl Reply {
     }
 
     /// The same for whom the name of this file led to it.
-    pub(super) fn by_name_of(self, file: (Arc<Vault>, Arc<File>)) -> Self {
+    pub(super) fn by_name_of(self, file: (Arc<VaultSettings>, Arc<FileVersion>)) -> Self {
         Self { file: Some(file), ..self }
     }
 }
@@ -104,7 +104,7 @@ pub(super) enum Held {
     /// The same of a file of a quilt, to be had column by column.
     File(Box<LargeFile>),
     /// In a stream of exactly the requested range. The mutex only makes it `Sync`.
-    Range(Mutex<Content>),
+    Range(Mutex<PayloadSource>),
     /// Nowhere: only the length was asked for.
     Nothing,
 }
@@ -275,14 +275,14 @@ fn send(
 fn one(edge: &Edge, held: Held, total: u64, range: Range<u64>) -> Body {
     let length = range.end - range.start;
     let bytes = match held {
-        Held::Entry(entry) => Content::Entry(entry, range),
-        Held::Reader(reader) => Content::from_byte_stream(reader.stream(range)),
+        Held::Entry(entry) => PayloadSource::Entry(entry, range),
+        Held::Reader(reader) => PayloadSource::from_byte_stream(reader.stream(range)),
         Held::Large { fills, id, account, is_proved } => {
             slices::content(edge, fills, (id, account), (total, is_proved), range)
         }
-        Held::File(file) => file.content(range),
+        Held::File(file) => file.stream_range(range),
         Held::Range(content) => content.into_inner(),
-        Held::Nothing => Content::Empty,
+        Held::Nothing => PayloadSource::Empty,
     };
     Body::new(bytes, length)
 }
@@ -300,9 +300,9 @@ fn several(
     headers.insert(CONTENT_TYPE, framing.content_type());
     let mut parts = VecDeque::with_capacity(2 * ranges.len() + 1);
     for (head, range) in framing.heads().zip(ranges) {
-        parts.push_back(Part::Bytes(head));
-        parts.push_back(Part::Range(range.clone()));
+        parts.push_back(MultipartSegment::Bytes(head));
+        parts.push_back(MultipartSegment::Range(range.clone()));
     }
-    parts.push_back(Part::Bytes(framing.tail()));
-    Body::new(Content::Parts(entry, parts), framing.length())
+    parts.push_back(MultipartSegment::Bytes(framing.tail()));
+    Body::new(PayloadSource::Parts(entry, parts), framing.length())
 }

@@ -30,7 +30,7 @@ use super::{
 };
 use crate::{
     access_log::Pending,
-    cache::payload::Content,
+    cache::payload::PayloadSource,
     clients::Account,
     edge::trace,
     entry::quilt_index::Indexed,
@@ -199,7 +199,7 @@ async fn slowly(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Ser
     is_confirmed(&edge.log)?;
     // What a name leads to was looked at when the response was made.
     if let Some(guard) = reply.guard.as_ref().filter(|_| !is_named) {
-        edge.own_content.may_ask(&edge.log, &guard.content().blob())?;
+        edge.own_content.may_ask(&edge.log, &guard.content_id().blob())?;
     }
     Ok(reply)
 }
@@ -230,7 +230,7 @@ async fn fetched(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Se
             let guard = BlockGuard::new(&edge.log, ContentId::Blob(quilt))?;
             Ok(Reply { guard: Some(guard), ..listing(&list).into() })
         }
-        Target::Named => Box::pin(named::fetch(edge, asked)).await,
+        Target::Named => Box::pin(named::fetch_and_respond(edge, asked)).await,
         Target::Ipfs => Box::pin(ipfs::handle(edge, asked)).await,
         Target::Status => Ok(status().into()),
     }
@@ -248,7 +248,7 @@ fn status() -> Response<Body> {
 fn listing(indexed: &Arc<Indexed>) -> Response<Body> {
     let bytes = indexed.listing();
     let length = bytes.len() as u64;
-    let held = Content::Reserved(bytes, Arc::clone(indexed) as _);
+    let held = PayloadSource::Reserved(bytes, Arc::clone(indexed) as _);
     let mut response = Response::new(Body::new(held, length));
     let json = HeaderValue::from_static("application/json");
     response.headers_mut().insert(header::CONTENT_TYPE, json);

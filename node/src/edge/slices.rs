@@ -11,7 +11,7 @@ use crate::{
     cache::{
         Cache, Lookup,
         fill::{Fills, Joined, Obtained, Reader, Ready, Want, error::FillError},
-        payload::Content,
+        payload::PayloadSource,
     },
     clients::Account,
     edge::Edge,
@@ -45,7 +45,7 @@ pub(super) fn content(
     (id, account): (BlobId, Account),
     (total, is_proved): (u64, bool),
     range: Range<u64>,
-) -> Content {
+) -> PayloadSource {
     let reading = Reading {
         cache: Arc::clone(&edge.cache),
         fills,
@@ -57,14 +57,14 @@ pub(super) fn content(
         range,
         ahead: None,
     };
-    Content::stream(stream::try_unfold(reading, |mut reading| async move {
+    PayloadSource::from_payload_stream(stream::try_unfold(reading, |mut reading| async move {
         Ok(reading.next().await?.map(|slice| (slice, reading)))
     }))
 }
 
 impl Reading {
     /// The part of the next slice that is in the range.
-    async fn next(&mut self) -> Result<Option<Content>, Arc<FillError>> {
+    async fn next(&mut self) -> Result<Option<PayloadSource>, Arc<FillError>> {
         if self.range.is_empty() {
             return Ok(None);
         }
@@ -86,7 +86,7 @@ impl Reading {
             Joined::Hit(entry) if self.is_proved && !entry.record().level.is_verified() => {
                 Err(Arc::new(FillError::Unverifiable { total: self.total }))
             }
-            Joined::Hit(entry) => Ok(Some(Content::Entry(entry, within))),
+            Joined::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
             Joined::Reader { mut reader, .. } => match reader.ready(self.patience).await {
                 Ok(ready) => self.slice(ready, reader, within),
                 Err(error) if matches!(*error, FillError::Overtaken) => self.anew(n, within).await,
@@ -96,10 +96,14 @@ impl Reading {
     }
 
     /// The slice from another fill: the blob was purged while this response runs, which goes on.
-    async fn anew(&self, n: u32, within: Range<u64>) -> Result<Option<Content>, Arc<FillError>> {
+    async fn anew(
+        &self,
+        n: u32,
+        within: Range<u64>,
+    ) -> Result<Option<PayloadSource>, Arc<FillError>> {
         let (key, want) = (self.key(n), Want::Beginning);
         match self.fills.obtain(key, Some(self.total), &self.account, want, self.patience).await? {
-            Obtained::Hit(entry) => Ok(Some(Content::Entry(entry, within))),
+            Obtained::Hit(entry) => Ok(Some(PayloadSource::Entry(entry, within))),
             Obtained::Filled { ready, reader, .. } => self.slice(ready, reader, within),
         }
     }
@@ -150,11 +154,11 @@ impl Reading {
         ready: Ready,
         reader: Reader,
         within: Range<u64>,
-    ) -> Result<Option<Content>, Arc<FillError>> {
+    ) -> Result<Option<PayloadSource>, Arc<FillError>> {
         let (level, content) = match ready {
-            Ready::Entry(entry, _) => (entry.record().level, Content::Entry(entry, within)),
+            Ready::Entry(entry, _) => (entry.record().level, PayloadSource::Entry(entry, within)),
             Ready::Streaming(head) => {
-                (head.level, Content::from_byte_stream(reader.stream(within)))
+                (head.level, PayloadSource::from_byte_stream(reader.stream(within)))
             }
             Ready::Large { .. } => return Err(Arc::new(FillError::Abandoned)),
         };

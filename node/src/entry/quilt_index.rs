@@ -46,13 +46,13 @@ pub(crate) struct UnreservedIndex {
 impl UnreservedIndex {
     /// Renders the JSON listing for the index of `quilt`, which is slow for a large index.
     pub(crate) fn new(index: QuiltIndex, quilt: BlobId) -> Self {
-        let listing = listing(&index, quilt).to_string().into();
+        let listing = build_listing(&index, quilt).to_string().into();
         Self { index, listing }
     }
 
     /// Returns the approximate memory use in bytes.
     pub(crate) fn weight(&self) -> u64 {
-        weight(&self.index) + self.listing.len() as u64
+        estimate_index_bytes(&self.index) + self.listing.len() as u64
     }
 
     /// Attaches a memory reservation, producing a cacheable index.
@@ -90,12 +90,12 @@ impl Indexed {
     }
 
     /// Returns the patch ID of the file with this name.
-    pub(crate) fn find(&self, quilt: BlobId, identifier: &str) -> Option<QuiltPatchId> {
+    pub(crate) fn find_patch_id(&self, quilt: BlobId, identifier: &str) -> Option<QuiltPatchId> {
         self.index.find(identifier).map(|patch| patch.id(quilt))
     }
 }
 
-fn listing(index: &QuiltIndex, quilt: BlobId) -> serde_json::Value {
+fn build_listing(index: &QuiltIndex, quilt: BlobId) -> serde_json::Value {
     let files = index.patches().iter().map(|patch| {
         serde_json::json!({
             "identifier": patch.identifier,
@@ -107,7 +107,7 @@ fn listing(index: &QuiltIndex, quilt: BlobId) -> serde_json::Value {
 }
 
 /// Estimates the memory use of a parsed index in bytes.
-fn weight(index: &QuiltIndex) -> u64 {
+fn estimate_index_bytes(index: &QuiltIndex) -> u64 {
     let text = |text: &String| text.len() as u64 + 64;
     let patches = index.patches().iter().map(|patch| {
         let tags: u64 = patch.tags.iter().map(|(key, value)| text(key) + text(value)).sum();

@@ -66,7 +66,7 @@ impl BlockGuard {
     }
 
     /// Returns the ID of the response's content.
-    pub(crate) fn content(&self) -> &ContentId {
+    pub(crate) fn content_id(&self) -> &ContentId {
         &self.guarded.content
     }
 
@@ -128,6 +128,6 @@ mod tests {
         assert_eq!(holding(9), [true; 3]);
         assert_eq!(holding(1), [false, true, false]);
         assert!(by_id(2).with_alias(&log, id(1)).is_err(), "nor does another one begin");
-        assert_eq!(*by_id(3).content(), ContentId::Blob(id(3)));
+        assert_eq!(*by_id(3).content_id(), ContentId::Blob(id(3)));
     }
 }

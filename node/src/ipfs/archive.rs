@@ -12,14 +12,14 @@ use wcdn_types::{BlobId, OriginName};
 use wcdn_walrus::{AggregatorError, InvalidAnswer};
 
 use super::{
-    Ipfs, Shared,
-    gateway::{ARCHIVE, GatewayResponse, record_failure},
+    IpfsClient, IpfsClientInner,
+    gateway::{CAR_MEDIA_TYPE, GatewayResponse, record_failure},
     id,
 };
 use crate::origin::{Need, attempt::AttemptError};
 
 /// A CAR stream being read.
-pub(super) struct Archive {
+pub(super) struct CarStream {
     /// Cache ID of the file.
     id: BlobId,
     response: GatewayResponse,
@@ -33,16 +33,16 @@ const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum blocks to skip before the wanted one. A stream starts with the path from the root, which is already known.
 const MAX_SKIPPED_BLOCKS: usize = 8;
 
-impl Ipfs {
+impl IpfsClient {
     /// Opens a CAR stream for `range` of a file, from the best gateway that supports CAR and is not in `tried`. Adds
     /// that gateway to `tried`.
-    pub(super) async fn archive(
+    pub(super) async fn open_car_stream(
         &self,
         file: &Cid,
         range: &Range<u64>,
         tried: &mut Vec<OriginName>,
-    ) -> Option<Archive> {
-        let Shared { pool, http, archives, without_archives, .. } = &*self.shared;
+    ) -> Option<CarStream> {
+        let IpfsClientInner { pool, http, archives, without_archives, .. } = &*self.shared;
         let _permit = Arc::clone(archives).try_acquire_owned().ok()?;
         let id = id(file);
         let mut ranked = pool.ranked(&id, None);
@@ -56,11 +56,11 @@ impl Ipfs {
         let (from, to) = (range.start, range.end.saturating_sub(1));
         let part = format!("dag-scope=entity&entity-bytes={from}:{to}");
         let path = format!("/ipfs/{file}?format=car&car-order=dfs&car-dups=y&{part}");
-        let opening = GatewayResponse::open(http, permit, &path, ARCHIVE, pool.fetch());
+        let opening = GatewayResponse::open(http, permit, &path, CAR_MEDIA_TYPE, pool.fetch());
         match timeout(ARCHIVE_TIMEOUT, opening).await {
             Ok(Ok(mut response)) => {
                 response.limit_idle_timeout(ARCHIVE_TIMEOUT);
-                Some(Archive { id, response, reader: Reader::new(), _permit })
+                Some(CarStream { id, response, reader: Reader::new(), _permit })
             }
             Ok(Err(error)) if is_car_unsupported(&error) => {
                 without_archives.insert(origin.name().clone(), ());
@@ -89,11 +89,11 @@ fn is_car_unsupported(error: &AttemptError) -> bool {
     )
 }
 
-impl Archive {
+impl CarStream {
     /// Returns the block if it is among the next few. `None` means that the stream is no longer usable.
-    pub(super) async fn take(&mut self, cid: &Cid) -> Option<Bytes> {
+    pub(super) async fn take_block(&mut self, cid: &Cid) -> Option<Bytes> {
         for _ in 0..=MAX_SKIPPED_BLOCKS {
-            match self.next().await {
+            match self.next_block().await {
                 Ok(Some((next, block))) if next == *cid => return Some(block),
                 Ok(Some(_)) => {}
                 // A gateway ends the stream at the first block that it lacks.
@@ -107,7 +107,7 @@ impl Archive {
         None
     }
 
-    async fn next(&mut self) -> Result<Option<(Cid, Bytes)>, AttemptError> {
+    async fn next_block(&mut self) -> Result<Option<(Cid, Bytes)>, AttemptError> {
         loop {
             match self.reader.next() {
                 Ok(Some(block)) => return Ok(Some(block)),
@@ -115,7 +115,7 @@ impl Archive {
                 Err(InvalidCar::OtherBlock(_)) => return Err(AttemptError::Lied),
                 Err(_) => return Err(AggregatorError::from(InvalidAnswer::Short).into()),
             }
-            match self.response.next().await? {
+            match self.response.next_chunk().await? {
                 Some(bytes) => self.reader.push(bytes),
                 None => return Ok(None),
             }

@@ -6,12 +6,12 @@ use bytes::Bytes;
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node, Piece};
 use wcdn_types::BlobId;
 
-use super::{Ipfs, block_id, error::IpfsError, file_reader::FileReader, id};
+use super::{IpfsClient, block_id, error::IpfsError, file_reader::FileReader, id};
 
 /// A handle to an IPFS file or raw block.
 #[derive(Debug, Clone)]
-pub(crate) struct Body {
-    ipfs: Ipfs,
+pub(crate) struct IpfsBody {
+    ipfs: IpfsClient,
     cid: Cid,
     /// Whether the body is the raw block rather than the assembled file.
     is_block: bool,
@@ -19,7 +19,7 @@ pub(crate) struct Body {
 
 /// A body whose first block, and thus its length, is known.
 pub(crate) struct OpenedBody {
-    ipfs: Ipfs,
+    ipfs: IpfsClient,
     cid: Cid,
     first: FirstBlock,
 }
@@ -32,15 +32,15 @@ enum FirstBlock {
     File(Arc<Node>),
 }
 
-impl Body {
-    pub(super) fn new(ipfs: Ipfs, cid: Cid, is_block: bool) -> Self {
+impl IpfsBody {
+    pub(super) fn new(ipfs: IpfsClient, cid: Cid, is_block: bool) -> Self {
         // A raw block is its own file.
         let is_block = is_block && cid.codec() != Codec::Raw;
         Self { ipfs, cid, is_block }
     }
 
     /// Returns the ID under which the body is cached.
-    pub(crate) fn id(&self) -> BlobId {
+    pub(crate) fn cache_id(&self) -> BlobId {
         match self.is_block {
             true => block_id(&self.cid),
             false => id(&self.cid),
@@ -59,8 +59,8 @@ impl Body {
     pub(crate) async fn open(&self) -> Result<OpenedBody, IpfsError> {
         let Self { ipfs, cid, .. } = self;
         let first = match self.may_span_blocks() {
-            false => FirstBlock::Whole(ipfs.block(cid, MAX_BLOCK).await?),
-            true => FirstBlock::File(ipfs.node(cid).await?),
+            false => FirstBlock::Whole(ipfs.fetch_block(cid, MAX_BLOCK).await?),
+            true => FirstBlock::File(ipfs.load_node(cid).await?),
         };
         if let FirstBlock::File(node) = &first
             && !matches!(**node, Node::File(_))
@@ -87,7 +87,7 @@ impl OpenedBody {
     ///
     /// # Errors
     /// [`IpfsError::TooManyBlocks`].
-    pub(crate) fn read(self, range: Range<u64>) -> Result<FileReader, IpfsError> {
+    pub(crate) fn read_range(self, range: Range<u64>) -> Result<FileReader, IpfsError> {
         let pieces = match &self.first {
             FirstBlock::Whole(block) => {
                 let len = block.len();

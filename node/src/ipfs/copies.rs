@@ -22,7 +22,7 @@ use crate::single_flight::SingleFlight;
 
 /// Cache of copy lookups, and the queue of pending ones.
 #[derive(Debug)]
-pub(crate) struct Copies {
+pub(crate) struct CopyResolver {
     /// Whether a control plane is configured.
     has_control_plane: bool,
     /// Results by requested ID. `None` if there is no copy or no control plane responded.
@@ -56,13 +56,13 @@ const MAX_IN_FLIGHT: usize = 64;
 const MAX_PENDING_IDS: usize = 1_024;
 
 /// TTL and capacity of the cache. The TTL is short because an upload gets its second ID within seconds.
-const TTL: Duration = Duration::from_secs(30);
+const MAPPING_TTL: Duration = Duration::from_secs(30);
 const MAX_CACHED: u64 = 16_384;
 
-impl Copies {
+impl CopyResolver {
     pub(super) fn new(has_control_plane: bool) -> Self {
         let (sender, receiver) = mpsc::channel(MAX_IN_FLIGHT);
-        let cache = Cache::builder().max_capacity(MAX_CACHED).time_to_live(TTL).build();
+        let cache = Cache::builder().max_capacity(MAX_CACHED).time_to_live(MAPPING_TTL).build();
         let single_flight = SingleFlight::new(MAX_PENDING_IDS);
         Self {
             has_control_plane,
@@ -79,18 +79,19 @@ impl Copies {
     }
 
     /// Looks up the IPFS copy of a blob.
-    pub(crate) async fn of_blob(&self, blob: &BlobId) -> Option<CopyMapping> {
-        let found = self.find(*blob, Content::Blob(blob.as_bytes().to_vec().into())).await?;
+    pub(crate) async fn find_ipfs_copy(&self, blob: &BlobId) -> Option<CopyMapping> {
+        let found =
+            self.find_mapping(*blob, Content::Blob(blob.as_bytes().to_vec().into())).await?;
         (found.blob == *blob).then_some(found)
     }
 
     /// Looks up the Walrus copy of an IPFS file.
-    pub(crate) async fn of_cid(&self, cid: &Cid) -> Option<CopyMapping> {
-        let found = self.find(id(cid), Content::Cid(cid.to_bytes().into())).await?;
+    pub(crate) async fn find_walrus_copy(&self, cid: &Cid) -> Option<CopyMapping> {
+        let found = self.find_mapping(id(cid), Content::Cid(cid.to_bytes().into())).await?;
         (found.cid == *cid).then_some(found)
     }
 
-    async fn find(&self, key: BlobId, content: Content) -> Option<CopyMapping> {
+    async fn find_mapping(&self, key: BlobId, content: Content) -> Option<CopyMapping> {
         if !self.has_control_plane {
             return None;
         }
@@ -160,7 +161,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_answer_counts_for_all_who_want_the_same_and_for_a_while() {
-        let (copies, asked) = (Copies::new(true), AtomicU32::new(0));
+        let (copies, asked) = (CopyResolver::new(true), AtomicU32::new(0));
         let find = |question: FindCopyRequest| {
             asked.fetch_add(1, Relaxed);
             let is_known = question.content == Some(Content::Cid(cid().to_bytes().into()));
@@ -169,9 +170,12 @@ mod tests {
             ready(is_known.then_some(told))
         };
         let asking = async {
-            assert_eq!(copies.of_cid(&cid()).await.unwrap().blob, BLOB);
-            assert_eq!(copies.of_cid(&cid()).await.unwrap().length, 5);
-            assert!(copies.of_blob(&BLOB).await.is_none() && copies.of_blob(&BLOB).await.is_none());
+            assert_eq!(copies.find_walrus_copy(&cid()).await.unwrap().blob, BLOB);
+            assert_eq!(copies.find_walrus_copy(&cid()).await.unwrap().length, 5);
+            assert!(
+                copies.find_ipfs_copy(&BLOB).await.is_none()
+                    && copies.find_ipfs_copy(&BLOB).await.is_none()
+            );
         };
         tokio::select! {
             () = copies.serve_lookups(find) => panic!("it goes on"),
@@ -183,13 +187,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn one_alone_waits_where_nobody_answers_and_not_for_long() {
-        let (copies, began) = (Copies::new(true), tokio::time::Instant::now());
+        let (copies, began) = (CopyResolver::new(true), tokio::time::Instant::now());
         let cid = cid();
-        let all = tokio::join!(copies.of_cid(&cid), copies.of_cid(&cid));
+        let all = tokio::join!(copies.find_walrus_copy(&cid), copies.find_walrus_copy(&cid));
         assert!(all.0.is_none() && all.1.is_none() && began.elapsed() < 2 * LOOKUP_TIMEOUT);
         let began = tokio::time::Instant::now();
-        assert!(copies.of_cid(&cid).await.is_none() && !copies.is_on_walrus(&cid));
-        assert!(Copies::new(false).of_cid(&cid).await.is_none());
+        assert!(copies.find_walrus_copy(&cid).await.is_none() && !copies.is_on_walrus(&cid));
+        assert!(CopyResolver::new(false).find_walrus_copy(&cid).await.is_none());
         assert!(began.elapsed().is_zero());
     }
 }

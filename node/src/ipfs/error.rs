@@ -55,7 +55,7 @@ impl IpfsError {
 
 impl GatewayFailures {
     /// Records a failed or invalid response.
-    pub(super) fn add(&mut self, origin: &Origin, error: &AttemptError) {
+    pub(super) fn add_failure(&mut self, origin: &Origin, error: &AttemptError) {
         self.tried.push((origin.name().clone(), error.to_string()));
         self.is_busy |= error.is_busy();
         self.has_timeout |= error.is_timeout();

@@ -52,7 +52,7 @@ impl GatewayFailover {
 
     /// Returns a permit for the next gateway with spare capacity. Gateways that failed recently are still tried last,
     /// because there may be only two or three.
-    pub(super) fn next(&mut self) -> Option<Permit> {
+    pub(super) fn next_gateway(&mut self) -> Option<Permit> {
         let mut candidates = self.untried.iter().enumerate();
         let next = candidates.find_map(|(n, origin)| Some((n, origin.acquire(Need::Hedge).ok()?)));
         if let Some((n, permit)) = next {
@@ -94,7 +94,7 @@ impl GatewayFailover {
         error: &AttemptError,
     ) -> Result<(), IpfsError> {
         self.in_flight.retain(|(gateway, _)| !Arc::ptr_eq(gateway, origin));
-        self.failures.add(origin, error);
+        self.failures.add_failure(origin, error);
         if record_failure(origin, &self.id, error) {
             self.suspected_faults.push((Arc::clone(origin), error.verdict()));
         }
@@ -117,7 +117,7 @@ impl GatewayFailover {
     }
 
     /// Returns the error for when no gateway is left to try.
-    pub(super) fn exhausted(&mut self) -> IpfsError {
+    pub(super) fn exhausted_error(&mut self) -> IpfsError {
         IpfsError::Exhausted(std::mem::take(&mut self.failures))
     }
 }
@@ -158,12 +158,14 @@ mod tests {
     async fn all_are_asked_in_turn_and_told_of_at_the_end() {
         let (mut course, _) = course(&["http://a.test", "http://b.test"]);
         for _ in 0..2 {
-            let permit = course.next().unwrap();
+            let permit = course.next_gateway().unwrap();
             let busy = says(AggregatorError::TooManyRequests { retry_after: None });
             assert!(course.record_failure(permit.origin(), &busy).is_ok());
         }
-        assert!(course.next().is_none());
-        let IpfsError::Exhausted(refusals) = course.exhausted() else { panic!("both are busy") };
+        assert!(course.next_gateway().is_none());
+        let IpfsError::Exhausted(refusals) = course.exhausted_error() else {
+            panic!("both are busy")
+        };
         assert_eq!(
             (refusals.tried.len(), refusals.is_busy, refusals.has_timeout),
             (2, true, false)

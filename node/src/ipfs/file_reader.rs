@@ -18,19 +18,19 @@ use tokio::sync::OwnedSemaphorePermit;
 use wcdn_ipfs::{Cid, Codec, MAX_BLOCK, Node, Piece};
 use wcdn_types::OriginName;
 
-use super::{Ipfs, archive::Archive, error::IpfsError, kib};
+use super::{IpfsClient, archive::CarStream, bytes_to_kib, error::IpfsError};
 
 /// A reader for a byte range of a file.
 pub(crate) struct FileReader {
-    ipfs: Ipfs,
+    ipfs: IpfsClient,
     file: Cid,
     /// Remaining byte range.
     remaining: Range<u64>,
     /// The next bytes, if already available.
     ready: Option<Bytes>,
     /// The parts that follow, in order.
-    parts: VecDeque<Part>,
-    archive: Option<Archive>,
+    parts: VecDeque<PendingRange>,
+    archive: Option<CarStream>,
     /// Gateways already tried for a CAR stream.
     tried_gateways: Vec<OriginName>,
     /// Remaining budget of blocks.
@@ -38,7 +38,7 @@ pub(crate) struct FileReader {
 }
 
 /// A range of the file that is stored in one block or its descendants.
-struct Part {
+struct PendingRange {
     cid: Cid,
     size: u64,
     range: Range<u64>,
@@ -71,11 +71,11 @@ const MAX_DEPTH: usize = 64;
 /// Minimum average bytes per block, after an initial allowance of blocks. Smaller blocks indicate abuse: IPFS tools use
 /// 256 KiB.
 const MIN_BYTES_PER_BLOCK: u64 = 4 << 10;
-const FREE_BLOCKS: usize = 512;
+const BASE_BLOCK_BUDGET: usize = 512;
 
 impl FileReader {
     pub(super) fn new(
-        ipfs: Ipfs,
+        ipfs: IpfsClient,
         file: Cid,
         range: Range<u64>,
         pieces: Vec<Piece>,
@@ -90,9 +90,9 @@ impl FileReader {
             parts: VecDeque::new(),
             archive: None,
             tried_gateways: Vec::new(),
-            block_budget: blocks_for_size.saturating_add(FREE_BLOCKS),
+            block_budget: blocks_for_size.saturating_add(BASE_BLOCK_BUDGET),
         };
-        reader.prepend(pieces, 0)?;
+        reader.prepend_parts(pieces, 0)?;
         Ok(reader)
     }
 
@@ -100,14 +100,14 @@ impl FileReader {
     ///
     /// # Errors
     /// [`IpfsError`] if no gateway serves the next block.
-    pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, IpfsError> {
+    pub(crate) async fn next_chunk(&mut self) -> Result<Option<Bytes>, IpfsError> {
         loop {
             if let Some(bytes) = self.ready.take() {
                 self.remaining.start += bytes.len() as u64;
                 return Ok(Some(bytes));
             }
             let Some(cid) = self.parts.front().map(|part| part.cid.clone()) else {
-                self.archive.take().into_iter().for_each(Archive::record_success);
+                self.archive.take().into_iter().for_each(CarStream::record_success);
                 return Ok(None);
             };
             let block = match self.block_from_archive(&cid).await {
@@ -129,12 +129,15 @@ impl FileReader {
         while self.archive.is_some() || is_large && self.tried_gateways.len() < MAX_ARCHIVES {
             if self.archive.is_none() {
                 // The stream will include the blocks that were being prefetched.
-                self.parts.iter_mut().for_each(Part::cancel_fetch);
-                let opening =
-                    self.ipfs.archive(&self.file, &self.remaining, &mut self.tried_gateways);
+                self.parts.iter_mut().for_each(PendingRange::cancel_fetch);
+                let opening = self.ipfs.open_car_stream(
+                    &self.file,
+                    &self.remaining,
+                    &mut self.tried_gateways,
+                );
                 self.archive = Some(opening.await?);
             }
-            if let Some(block) = self.archive.as_mut()?.take(cid).await {
+            if let Some(block) = self.archive.as_mut()?.take_block(cid).await {
                 self.ipfs.shared.metrics.record_verified_block(block.len());
                 return Some(block);
             }
@@ -151,7 +154,7 @@ impl FileReader {
                 part.poll_fetch(ipfs, n == 0, cx);
             }
             match parts.front() {
-                Some(Part { block: BlockState::InFlight(_), .. }) => Poll::Pending,
+                Some(PendingRange { block: BlockState::InFlight(_), .. }) => Poll::Pending,
                 _ => Poll::Ready(()),
             }
         })
@@ -164,13 +167,15 @@ impl FileReader {
 
     /// Replaces the first part with the contents of its block.
     fn expand_first_part(&mut self, block: Bytes) -> Result<(), IpfsError> {
-        let Some(Part { cid, size, range, depth, .. }) = self.parts.pop_front() else {
+        let Some(PendingRange { cid, size, range, depth, .. }) = self.parts.pop_front() else {
             return Ok(());
         };
         let node = Node::read(&cid, block).map_err(|error| IpfsError::unreadable(&cid, error))?;
         self.block_budget -= 1;
         match node {
-            Node::File(file) if file.size == size => self.prepend(file.within(range), depth + 1),
+            Node::File(file) if file.size == size => {
+                self.prepend_parts(file.within(range), depth + 1)
+            }
             _ => Err(IpfsError::unreadable(
                 &cid,
                 "the block's type or size does not match its parent file",
@@ -179,7 +184,7 @@ impl FileReader {
     }
 
     /// Prepends `pieces` to the queue, enforcing the depth limit and the block budget.
-    fn prepend(&mut self, pieces: Vec<Piece>, depth: usize) -> Result<(), IpfsError> {
+    fn prepend_parts(&mut self, pieces: Vec<Piece>, depth: usize) -> Result<(), IpfsError> {
         let parts = pieces.iter().filter(|piece| matches!(piece, Piece::Part { .. })).count();
         if depth > MAX_DEPTH || self.parts.len() + parts > self.block_budget {
             return Err(IpfsError::TooManyBlocks);
@@ -190,7 +195,14 @@ impl FileReader {
                 Piece::Bytes(bytes) => self.ready = Some(bytes).filter(|bytes| !bytes.is_empty()),
                 Piece::Part { cid, size, range } => {
                     let (block, reservation) = (BlockState::Idle, None);
-                    self.parts.push_front(Part { cid, size, range, depth, block, reservation });
+                    self.parts.push_front(PendingRange {
+                        cid,
+                        size,
+                        range,
+                        depth,
+                        block,
+                        reservation,
+                    });
                 }
             }
         }
@@ -198,14 +210,14 @@ impl FileReader {
     }
 }
 
-impl Part {
+impl PendingRange {
     /// Starts or polls the block's request. A prefetch starts only if memory is available. It never waits for memory,
     /// because the holders may be waiting too.
-    fn poll_fetch(&mut self, ipfs: &Ipfs, is_first: bool, cx: &mut Context<'_>) {
+    fn poll_fetch(&mut self, ipfs: &IpfsClient, is_first: bool, cx: &mut Context<'_>) {
         if let BlockState::Idle = self.block {
             let max_bytes = self.max_block_len();
             let reservation = Arc::clone(&ipfs.shared.prefetch_budget)
-                .try_acquire_many_owned(kib(max_bytes))
+                .try_acquire_many_owned(bytes_to_kib(max_bytes))
                 .ok();
             if reservation.is_none() && !is_first {
                 return;
@@ -270,7 +282,7 @@ mod tests {
     fn reading(pieces: Vec<Piece>, length: u64) -> Result<FileReader, IpfsError> {
         let mut config = Config::default();
         config.ipfs.gateways = Some(Vec::new());
-        let ipfs = Ipfs::new(
+        let ipfs = IpfsClient::new(
             &config,
             &HttpClient::new(HttpOptions::default()),
             Log::none(),
@@ -284,7 +296,7 @@ mod tests {
         let parts = (0..10).map(|n| part(&[n; 5], if n == 0 { 3..5 } else { 0..5 }));
         let pieces = [Piece::Bytes(Bytes::from_static(b"own"))].into_iter().chain(parts).collect();
         let (mut reading, mut read) = (reading(pieces, 50).unwrap(), Vec::new());
-        while let Some(bytes) = reading.next().await.unwrap() {
+        while let Some(bytes) = reading.next_chunk().await.unwrap() {
             read.extend_from_slice(&bytes);
         }
         assert_eq!((&read[..7], read.len()), (&b"own\0\0\x01\x01"[..], 50));
@@ -295,8 +307,8 @@ mod tests {
     async fn a_block_that_is_no_such_part_ends_it() {
         let other = Piece::Part { cid: raw(b"four"), size: 5, range: 0..5 };
         let mut reading = reading(vec![part(b"x", 0..1), other], 6).unwrap();
-        assert_eq!(reading.next().await.unwrap().unwrap(), "x");
-        assert!(matches!(reading.next().await, Err(IpfsError::Unreadable { .. })));
+        assert_eq!(reading.next_chunk().await.unwrap().unwrap(), "x");
+        assert!(matches!(reading.next_chunk().await, Err(IpfsError::Unreadable { .. })));
     }
 
     #[tokio::test]
@@ -306,7 +318,7 @@ mod tests {
         let all = u32::try_from(ahead.available_permits()).unwrap();
         let _all = ahead.try_acquire_many_owned(all).unwrap();
         for expected in [Some("x"), Some("x"), Some("y"), None] {
-            assert_eq!(reading.next().await.unwrap(), expected.map(Bytes::from));
+            assert_eq!(reading.next_chunk().await.unwrap(), expected.map(Bytes::from));
         }
     }
 
@@ -315,14 +327,17 @@ mod tests {
         let mut reading = reading(vec![pair(); 300], 600).unwrap();
         let mut read = 0;
         let error = loop {
-            match reading.next().await {
+            match reading.next_chunk().await {
                 Ok(bytes) => read += bytes.unwrap().len(),
                 Err(error) => break error,
             }
         };
-        assert!(matches!(error, IpfsError::TooManyBlocks) && read < FREE_BLOCKS, "{read}: {error}");
+        assert!(
+            matches!(error, IpfsError::TooManyBlocks) && read < BASE_BLOCK_BUDGET,
+            "{read}: {error}"
+        );
         let flat = |count: usize| self::reading(vec![part(b"x", 0..1); count], 1);
-        assert!(flat(FREE_BLOCKS).is_ok());
-        assert!(matches!(flat(FREE_BLOCKS + 1), Err(IpfsError::TooManyBlocks)));
+        assert!(flat(BASE_BLOCK_BUDGET).is_ok());
+        assert!(matches!(flat(BASE_BLOCK_BUDGET + 1), Err(IpfsError::TooManyBlocks)));
     }
 }

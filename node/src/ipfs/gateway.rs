@@ -37,10 +37,10 @@ pub(super) struct GatewayResponse {
 }
 
 /// Media type of a single block.
-pub(super) const RAW: &str = "application/vnd.ipld.raw";
+pub(super) const RAW_MEDIA_TYPE: &str = "application/vnd.ipld.raw";
 
 /// Media type of a CAR stream with blocks in read order, including duplicates.
-pub(super) const ARCHIVE: &str = "application/vnd.ipld.car; version=1; order=dfs; dups=y";
+pub(super) const CAR_MEDIA_TYPE: &str = "application/vnd.ipld.car; version=1; order=dfs; dups=y";
 
 impl GatewayResponse {
     /// Requests `path` with `accept` as the accepted media type. The query must name the format too: older gateways read
@@ -91,7 +91,7 @@ impl GatewayResponse {
     ///
     /// # Errors
     /// If the body stalls, falls below the minimum rate, or is cut off.
-    pub(super) async fn next(&mut self) -> Result<Option<Bytes>, AttemptError> {
+    pub(super) async fn next_chunk(&mut self) -> Result<Option<Bytes>, AttemptError> {
         loop {
             let frame = timeout(self.idle_timeout, self.body.frame()).await;
             let Some(frame) = frame.map_err(|_| AttemptError::Stalled(self.idle_timeout))? else {
@@ -111,14 +111,14 @@ impl GatewayResponse {
     /// Reads the whole body, adding each chunk's length to `bytes_received`.
     ///
     /// # Errors
-    /// The same as [`Self::next`], or if the body exceeds `max_bytes` bytes.
+    /// The same as [`Self::next_chunk`], or if the body exceeds `max_bytes` bytes.
     pub(super) async fn read_to_end(
         mut self,
         max_bytes: usize,
         bytes_received: &AtomicUsize,
     ) -> Result<Bytes, AttemptError> {
         let mut buffer = BytesMut::with_capacity(if self.length.is_some() { max_bytes } else { 0 });
-        while let Some(bytes) = self.next().await? {
+        while let Some(bytes) = self.next_chunk().await? {
             bytes_received.fetch_add(bytes.len(), Relaxed);
             if buffer.len() + bytes.len() > max_bytes {
                 return Err(BodyError::Long { length: max_bytes as u64 }.into());
@@ -148,7 +148,7 @@ async fn send_request(
 fn has_media_type(accept: &str, headers: &HeaderMap) -> bool {
     let media = headers.get(header::CONTENT_TYPE).map_or(&b""[..], HeaderValue::as_bytes);
     match accept {
-        RAW => !media.starts_with(b"text/html"),
+        RAW_MEDIA_TYPE => !media.starts_with(b"text/html"),
         _ => media.starts_with(b"application/vnd.ipld.car"),
     }
 }
@@ -219,14 +219,17 @@ mod tests {
             HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static(media))])
         };
         assert!(
-            has_media_type(RAW, &HeaderMap::new())
-                && has_media_type(RAW, &called("application/octet-stream"))
+            has_media_type(RAW_MEDIA_TYPE, &HeaderMap::new())
+                && has_media_type(RAW_MEDIA_TYPE, &called("application/octet-stream"))
         );
-        assert!(!has_media_type(RAW, &called("text/html; charset=utf-8")));
-        assert!(has_media_type(ARCHIVE, &called("application/vnd.ipld.car; version=1; order=unk")));
+        assert!(!has_media_type(RAW_MEDIA_TYPE, &called("text/html; charset=utf-8")));
+        assert!(has_media_type(
+            CAR_MEDIA_TYPE,
+            &called("application/vnd.ipld.car; version=1; order=unk")
+        ));
         assert!(
-            !has_media_type(ARCHIVE, &called("image/png"))
-                && !has_media_type(ARCHIVE, &HeaderMap::new())
+            !has_media_type(CAR_MEDIA_TYPE, &called("image/png"))
+                && !has_media_type(CAR_MEDIA_TYPE, &HeaderMap::new())
         );
     }
 }

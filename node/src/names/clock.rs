@@ -15,14 +15,14 @@ use crate::event_log::positions::since_boot;
 
 /// A clock synchronized to the control plane.
 #[derive(Debug, Default)]
-pub(crate) struct Clock {
+pub(crate) struct SyncedClock {
     /// Boot time of this host by the control plane's clock, in Unix milliseconds; 0 before the first sync.
     boot_ms: AtomicU64,
     /// Saved offset of the control plane's clock from the system clock.
     saved_offset_ms: AtomicI64,
 }
 
-impl Clock {
+impl SyncedClock {
     /// Synchronizes to a control plane's Unix time in milliseconds. Ignores 0, which means that none was sent.
     pub(crate) fn sync(&self, now_ms: u64) {
         if now_ms > 0 {
@@ -45,7 +45,7 @@ impl Clock {
     }
 
     /// Restores the saved offset.
-    pub(super) fn restore(&self, offset_ms: i64) {
+    pub(super) fn restore_offset(&self, offset_ms: i64) {
         self.saved_offset_ms.store(offset_ms, Release);
     }
 }
@@ -70,13 +70,13 @@ mod tests {
     #[test]
     fn the_control_planes_clock_counts_and_outlasts_a_restart() {
         const AHEAD: i64 = 300_000;
-        let clock = Clock::default();
+        let clock = SyncedClock::default();
         clock.sync(0);
         assert!(is_near(clock.offset_ms(), 0), "nobody has told");
         clock.sync(system_time_ms() + AHEAD.unsigned_abs());
         assert!(is_near(clock.offset_ms(), AHEAD));
-        let again = Clock::default();
-        again.restore(clock.offset_ms());
+        let again = SyncedClock::default();
+        again.restore_offset(clock.offset_ms());
         assert!(is_near(again.offset_ms(), AHEAD));
         again.sync(system_time_ms() - AHEAD.unsigned_abs());
         assert!(is_near(again.offset_ms(), -AHEAD));

@@ -37,11 +37,11 @@ use wcdn_types::{
     pb::{edge::v1::NamedVault, event::v1 as event},
 };
 
-use super::{CachedVault, NameEntry, Names, Vault, files, vault_keys};
+use super::{CachedVault, NameEntry, Names, VaultSettings, files, vault_keys};
 
 const FILE: &str = "names";
 const MAGIC: &[u8] = b"wcdn names 1\n";
-const DIGEST: usize = 32;
+const DIGEST_BYTES: usize = 32;
 
 /// Minimum interval between saves. A large file is saved less often, to stay within [`MAX_BYTES_PER_SECOND`].
 const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(10);
@@ -55,25 +55,25 @@ struct ChecksumWriter {
 }
 
 impl ChecksumWriter {
-    fn put(&mut self, bytes: &[u8]) -> io::Result<()> {
+    fn write_hashed(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.hasher.update(bytes);
         self.length += bytes.len() as u64;
         self.file.write_all(bytes)
     }
 
-    fn record(&mut self, at: Position, vault_name: &str, message: &[u8]) -> io::Result<()> {
+    fn write_record(&mut self, at: Position, vault_name: &str, message: &[u8]) -> io::Result<()> {
         // Both come from protobuf messages, whose size limit is far lower.
         let (Ok(name_len), Ok(length)) =
             (u16::try_from(vault_name.len()), u32::try_from(message.len()))
         else {
             return Ok(());
         };
-        self.put(&at.epoch.to_le_bytes())?;
-        self.put(&at.seq.to_le_bytes())?;
-        self.put(&name_len.to_le_bytes())?;
-        self.put(vault_name.as_bytes())?;
-        self.put(&length.to_le_bytes())?;
-        self.put(message)
+        self.write_hashed(&at.epoch.to_le_bytes())?;
+        self.write_hashed(&at.seq.to_le_bytes())?;
+        self.write_hashed(&name_len.to_le_bytes())?;
+        self.write_hashed(vault_name.as_bytes())?;
+        self.write_hashed(&length.to_le_bytes())?;
+        self.write_hashed(message)
     }
 }
 
@@ -88,7 +88,7 @@ impl Names {
                 return;
             }
         };
-        if self.decode(&bytes).is_none() {
+        if self.decode_snapshot(&bytes).is_none() {
             tracing::warn!(dir = %dir.display(), "the file name cache is corrupt; names will be resolved through the control plane again");
         }
     }
@@ -114,7 +114,7 @@ impl Names {
     /// Saves the cache, and returns the number of bytes written.
     pub(crate) async fn save(self: &Arc<Self>, dir: &Path) -> u64 {
         let (names, to) = (Arc::clone(self), dir.to_owned());
-        let saving = tokio::task::spawn_blocking(move || names.write(&to));
+        let saving = tokio::task::spawn_blocking(move || names.write_snapshot(&to));
         let written = saving.await.unwrap_or_else(|error| Err(io::Error::other(error)));
         written.unwrap_or_else(|error| {
             tracing::warn!(%error, dir = %dir.display(), "cannot save the file name cache to disk");
@@ -122,7 +122,7 @@ impl Names {
         })
     }
 
-    fn write(&self, dir: &Path) -> io::Result<u64> {
+    fn write_snapshot(&self, dir: &Path) -> io::Result<u64> {
         // Read the position first: entries read afterwards are valid at least up to it.
         let applied = self.log.positions.applied();
         let Some(pepper) = self.log.keys.pepper() else { return Ok(0) };
@@ -135,16 +135,16 @@ impl Names {
         let file = File::options().write(true).create_new(true).mode(0o600).open(&temp_path)?;
         let hasher = blake3::Hasher::new();
         let mut writer = ChecksumWriter { file: BufWriter::new(file), hasher, length: 0 };
-        writer.put(MAGIC)?;
-        writer.put(&self.clock.offset_ms().to_le_bytes())?;
-        writer.put(&pepper)?;
+        writer.write_hashed(MAGIC)?;
+        writer.write_hashed(&self.clock.offset_ms().to_le_bytes())?;
+        writer.write_hashed(&pepper)?;
         let from = self.fresh_from();
         let up_to = |at: Position| if at >= from { at.max(applied) } else { at };
-        for (vault_name, CachedVault { at, vault, .. }) in self.vaults.all() {
-            writer.record(up_to(at), &vault_name, &vault.as_wire().encode_to_vec())?;
+        for (vault_name, CachedVault { at, vault, .. }) in self.vaults.snapshot_entries() {
+            writer.write_record(up_to(at), &vault_name, &vault.as_wire().encode_to_vec())?;
         }
-        for (key, at, file) in self.files.all() {
-            writer.record(up_to(at), "", &file.to_wire(key).encode_to_vec())?;
+        for (key, at, file) in self.files.resolved_entries() {
+            writer.write_record(up_to(at), "", &file.to_wire(key).encode_to_vec())?;
         }
         let ChecksumWriter { mut file, hasher, length } = writer;
         file.write_all(hasher.finalize().as_bytes())?;
@@ -154,13 +154,13 @@ impl Names {
         Ok(length)
     }
 
-    fn decode(&self, bytes: &[u8]) -> Option<()> {
-        let (contents, digest) = bytes.split_at_checked(bytes.len().checked_sub(DIGEST)?)?;
+    fn decode_snapshot(&self, bytes: &[u8]) -> Option<()> {
+        let (contents, digest) = bytes.split_at_checked(bytes.len().checked_sub(DIGEST_BYTES)?)?;
         if blake3::hash(contents).as_bytes() != digest {
             return None;
         }
         let mut rest = contents.strip_prefix(MAGIC)?;
-        self.clock.restore(i64::from_le_bytes(take_array(&mut rest)?));
+        self.clock.restore_offset(i64::from_le_bytes(take_array(&mut rest)?));
         self.log.keys.begin(take_array(&mut rest)?);
         while !rest.is_empty() {
             let epoch = u64::from_le_bytes(take_array(&mut rest)?);
@@ -182,14 +182,14 @@ impl Names {
             let Name { key, leads_to } =
                 Name::from_wire(&event::Name::decode(message).ok()?).ok()?;
             if let Some(LeadsTo::File(file)) = leads_to {
-                let leads_to = Some(Arc::new(files::File::from(&file)));
+                let leads_to = Some(Arc::new(files::FileVersion::from(&file)));
                 self.files.insert_if_current(key, NameEntry { at, leads_to });
             }
             return Some(());
         }
-        let vault = Arc::new(Vault::new(NamedVault::decode(message).ok()?)?);
+        let vault = Arc::new(VaultSettings::new(NamedVault::decode(message).ok()?)?);
         let cached = CachedVault { at, keys: vault_keys(vault_name, &vault), vault };
-        self.vaults.put(vault_name.into(), cached, |existing| existing.is_none());
+        self.vaults.insert_if(vault_name.into(), cached, |existing| existing.is_none());
         Some(())
     }
 }

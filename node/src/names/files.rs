@@ -13,12 +13,12 @@ use wcdn_types::{ContentId, LeadsTo, Name, NameKey, NamedFile, Position};
 
 use crate::{
     content::media_type::MediaType,
-    traffic::{NamedKey, Tally},
+    traffic::{EntryCounters, NamedKey},
 };
 
 /// The file version that a name resolves to.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct File {
+pub(crate) struct FileVersion {
     /// The content's ID on Walrus.
     pub(crate) content: ContentId,
     /// The file's ID, used to look up its versions.
@@ -28,7 +28,7 @@ pub(crate) struct File {
     /// The declared media type; `None` if it is detected from the bytes.
     pub(crate) media: Option<MediaType>,
     /// Traffic counters for requests by this name.
-    pub(crate) tally: Tally<NamedKey>,
+    pub(crate) tally: EntryCounters<NamedKey>,
 }
 
 /// The target of a name at a log position.
@@ -37,13 +37,13 @@ pub(crate) struct NameEntry {
     /// Log position up to which the entry is known to be valid.
     pub(crate) at: Position,
     /// The target file; `None` if the name does not exist.
-    pub(crate) leads_to: Option<Arc<File>>,
+    pub(crate) leads_to: Option<Arc<FileVersion>>,
 }
 
 /// Cache of the latest entry for each name.
 #[derive(Debug)]
-pub(super) struct Files {
-    positive: Cache<NameKey, (Position, Arc<File>), foldhash::fast::RandomState>,
+pub(super) struct FileNameCache {
+    positive: Cache<NameKey, (Position, Arc<FileVersion>), foldhash::fast::RandomState>,
     /// Negative entries, cached separately because any client can request names that do not exist.
     negative: Cache<NameKey, Position, foldhash::fast::RandomState>,
     /// Watermark of each group. Its lock is held while an entry in the group changes.
@@ -57,7 +57,7 @@ const WATERMARK_GROUPS: usize = 1 << 14;
 const NEGATIVE_MEMORY_DIVISOR: u64 = 16;
 
 /// The cache's own overhead per entry in bytes, estimated from its record sizes.
-const OVERHEAD: usize = 300;
+const ENTRY_OVERHEAD_BYTES: usize = 300;
 
 /// Overhead of a reference-counted allocation in bytes.
 const ARC_OVERHEAD: usize = 32;
@@ -65,7 +65,7 @@ const ARC_OVERHEAD: usize = 32;
 /// Bytes of a file's traffic counters, including its IDs.
 const TALLY_BYTES: usize = 176;
 
-impl File {
+impl FileVersion {
     /// Converts the file to its protobuf form.
     pub(super) fn to_wire(&self, key: NameKey) -> wcdn_types::pb::event::v1::Name {
         let file = NamedFile {
@@ -79,29 +79,33 @@ impl File {
 
     fn weight(&self) -> u32 {
         let media = self.media.as_ref().map_or(0, |media| ARC_OVERHEAD + media.as_bytes().len());
-        let bytes =
-            OVERHEAD + ARC_OVERHEAD + size_of::<Self>() + self.id.len() + media + TALLY_BYTES;
+        let bytes = ENTRY_OVERHEAD_BYTES
+            + ARC_OVERHEAD
+            + size_of::<Self>()
+            + self.id.len()
+            + media
+            + TALLY_BYTES;
         u32::try_from(bytes).unwrap_or(u32::MAX)
     }
 }
 
-impl From<&NamedFile> for File {
+impl From<&NamedFile> for FileVersion {
     fn from(file: &NamedFile) -> Self {
         Self {
             content: file.content,
             id: file.file.clone(),
             version: file.version,
             media: MediaType::declared(&file.media_type),
-            tally: Tally::default(),
+            tally: EntryCounters::default(),
         }
     }
 }
 
-impl Files {
+impl FileNameCache {
     /// Creates an empty cache limited to `memory` bytes.
     pub(super) fn new(memory: u64) -> Self {
-        let weight = |_: &NameKey, (_, file): &(Position, Arc<File>)| file.weight();
-        let negative_weight = u32::try_from(OVERHEAD).unwrap_or(u32::MAX);
+        let weight = |_: &NameKey, (_, file): &(Position, Arc<FileVersion>)| file.weight();
+        let negative_weight = u32::try_from(ENTRY_OVERHEAD_BYTES).unwrap_or(u32::MAX);
         Self {
             positive: Cache::builder()
                 .max_capacity(memory - memory / NEGATIVE_MEMORY_DIVISOR)
@@ -132,7 +136,7 @@ impl Files {
             *watermark = entry.at.max(*watermark);
         } else if entry.at >= *watermark {
             *watermark = entry.at;
-            self.put(key, entry);
+            self.replace_entry(key, entry);
         } else if cached.is_some() {
             // A later event changed some name in this group, possibly this one.
             self.remove(&key);
@@ -152,7 +156,7 @@ impl Files {
     pub(super) fn insert_if_current(&self, key: NameKey, entry: NameEntry) {
         let watermark = self.watermark(&key).lock();
         if entry.at >= *watermark && self.find(&key).is_none_or(|cached| cached.at <= entry.at) {
-            self.put(key, entry);
+            self.replace_entry(key, entry);
         }
     }
 
@@ -162,17 +166,19 @@ impl Files {
     }
 
     /// Returns the number of cached names that resolve to a file.
-    pub(super) fn count(&self) -> u64 {
+    pub(super) fn resolved_count(&self) -> u64 {
         self.positive.entry_count()
     }
 
     /// Iterates over the names that resolve to a file, in no order. Concurrent inserts may be missed.
-    pub(super) fn all(&self) -> impl Iterator<Item = (NameKey, Position, Arc<File>)> {
+    pub(super) fn resolved_entries(
+        &self,
+    ) -> impl Iterator<Item = (NameKey, Position, Arc<FileVersion>)> {
         self.positive.iter().map(|(key, (at, file))| (*key, at, file))
     }
 
     /// Inserts the new entry before removing the old one, so that readers never see a miss in between.
-    fn put(&self, key: NameKey, entry: NameEntry) {
+    fn replace_entry(&self, key: NameKey, entry: NameEntry) {
         match entry.leads_to {
             Some(file) => {
                 self.positive.insert(key, (entry.at, file));

@@ -21,13 +21,13 @@ pub(crate) struct LookupUnavailable;
 /// Pending lookups.
 #[derive(Debug)]
 pub(super) struct PendingLookups {
-    in_flight: Mutex<HashMap<FindNamesRequest, Receiver>>,
+    in_flight: Mutex<HashMap<FindNamesRequest, LookupReceiver>>,
     sender: mpsc::Sender<PendingLookup>,
     /// Receiving end of the queue, until the lookup task takes it.
     receiver: Mutex<Option<mpsc::Receiver<PendingLookup>>>,
 }
 
-type Receiver = watch::Receiver<Option<Arc<LookupResponse>>>;
+type LookupReceiver = watch::Receiver<Option<Arc<LookupResponse>>>;
 
 #[derive(Debug)]
 struct PendingLookup {
@@ -55,11 +55,11 @@ impl PendingLookups {
     }
 
     /// Joins an identical pending lookup, or calls `pay` and queues a new one.
-    fn join<E: From<LookupUnavailable>>(
+    fn join_or_enqueue<E: From<LookupUnavailable>>(
         &self,
         request: FindNamesRequest,
         pay: impl FnOnce() -> Result<Charge, E>,
-    ) -> Result<Receiver, E> {
+    ) -> Result<LookupReceiver, E> {
         let mut in_flight = self.in_flight.lock();
         if let Some(answer) = in_flight.get(&request) {
             return Ok(answer.clone());
@@ -86,7 +86,7 @@ impl Names {
         request: FindNamesRequest,
         pay: impl FnOnce() -> Result<Charge, E>,
     ) -> Result<Arc<LookupResponse>, E> {
-        let mut response = self.lookups.join(request, pay)?;
+        let mut response = self.lookups.join_or_enqueue(request, pay)?;
         // Wait slightly longer than the lookup, so that a timeout is recorded before the caller sees it.
         let result =
             timeout(LOOKUP_TIMEOUT + RETRY_DELAY, response.wait_for(Option::is_some)).await;

@@ -14,17 +14,17 @@ use super::Names;
 /// Counters of name lookups and denied requests.
 #[derive(Debug, Default)]
 pub struct NameMetrics {
-    lookups: Family<Labels, Counter>,
-    denied: Family<ByReason, Counter>,
+    lookups: Family<LookupLabels, Counter>,
+    denied: Family<ReasonLabel, Counter>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Labels {
+struct LookupLabels {
     result: &'static str,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ByReason {
+struct ReasonLabel {
     reason: &'static str,
 }
 
@@ -47,12 +47,12 @@ impl NameMetrics {
             LookupOutcome::NothingNew => "nothing",
             LookupOutcome::NoResponse => "unanswered",
         };
-        self.lookups.get_or_create(&Labels { result }).inc();
+        self.lookups.get_or_create(&LookupLabels { result }).inc();
     }
 
     /// Counts a denied request, by the credential presented: `nothing`, `key` or `link`.
     pub(crate) fn record_denied(&self, reason: &'static str) {
-        self.denied.get_or_create(&ByReason { reason }).inc();
+        self.denied.get_or_create(&ReasonLabel { reason }).inc();
     }
 
     /// Registers the metrics.
@@ -81,7 +81,7 @@ struct NameGauges(Arc<Names>);
 impl Collector for NameGauges {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let gauges = [
-            ("names_known", "File names in the name cache", self.0.files.count()),
+            ("names_known", "File names in the name cache", self.0.files.resolved_count()),
             ("names_vaults", "Vaults known to this edge", self.0.vaults.count() as u64),
         ];
         for (name, help, value) in gauges {

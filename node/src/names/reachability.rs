@@ -7,10 +7,10 @@ use tokio::time::Instant;
 
 /// Tracker of the latest control plane response and lookup failure.
 #[derive(Debug, Default)]
-pub(super) struct Reachability(Mutex<State>);
+pub(super) struct Reachability(Mutex<ReachabilityState>);
 
 #[derive(Debug, Default)]
-struct State {
+struct ReachabilityState {
     /// Time of the last response.
     last_response_at: Option<Instant>,
     /// Time at which a lookup that started after the last response failed.
@@ -23,7 +23,8 @@ pub(super) const UNREACHABLE_PERIOD: Duration = Duration::from_secs(5);
 impl Reachability {
     /// Records that a control plane responded.
     pub(super) fn record_response(&self) {
-        *self.0.lock() = State { last_response_at: Some(Instant::now()), failed_at: None };
+        *self.0.lock() =
+            ReachabilityState { last_response_at: Some(Instant::now()), failed_at: None };
     }
 
     /// Records that a lookup begun at `started_at` got no response. Ignored if a control plane has responded since then.

@@ -45,7 +45,12 @@ impl<K: Clone + Eq + Hash, V: Clone> RecentCache<K, V> {
     }
 
     /// Inserts or replaces a value if `should_insert` returns true, atomically with that check.
-    pub(super) fn put(&self, key: K, value: V, should_insert: impl FnOnce(Option<&V>) -> bool) {
+    pub(super) fn insert_if(
+        &self,
+        key: K,
+        value: V,
+        should_insert: impl FnOnce(Option<&V>) -> bool,
+    ) {
         let mut entries = self.entries.write();
         if !should_insert(entries.get(&key).map(|slot| &slot.value)) {
             return;
@@ -75,7 +80,7 @@ impl<K: Clone + Eq + Hash, V: Clone> RecentCache<K, V> {
         self.entries.write().remove(key);
     }
 
-    pub(super) fn all(&self) -> Vec<(K, V)> {
+    pub(super) fn snapshot_entries(&self) -> Vec<(K, V)> {
         let entries = self.entries.read();
         entries.iter().map(|(key, slot)| (key.clone(), slot.value.clone())).collect()
     }
@@ -93,26 +98,26 @@ mod tests {
     fn what_is_asked_for_outlasts_what_is_not() {
         let recent = RecentCache::new(4);
         for n in 0..4 {
-            recent.put(n, n, |there| there.is_none());
+            recent.insert_if(n, n, |there| there.is_none());
         }
         assert_eq!(recent.find(&1), Some(1));
-        recent.put(1, 10, |there| there.is_none());
+        recent.insert_if(1, 10, |there| there.is_none());
         assert_eq!(recent.find(&1), Some(1), "it may not be replaced");
-        recent.put(4, 4, |_| true);
+        recent.insert_if(4, 4, |_| true);
         assert_eq!((recent.find(&0), recent.find(&1), recent.find(&4)), (None, Some(1), Some(4)));
-        recent.put(5, 5, |_| true);
-        recent.put(6, 6, |_| true);
+        recent.insert_if(5, 5, |_| true);
+        recent.insert_if(6, 6, |_| true);
         assert_eq!(recent.count(), 4);
         recent.remove_if(|key, _| *key > 4);
         recent.remove(&1);
-        assert_eq!(recent.all(), [(4, 4)]);
+        assert_eq!(recent.snapshot_entries(), [(4, 4)]);
     }
 
     #[test]
     fn there_are_never_too_many_though_all_are_used() {
         let recent = RecentCache::new(3);
         for n in 0..100 {
-            recent.put(n, (), |_| true);
+            recent.insert_if(n, (), |_| true);
             let found = (0..=n).filter(|n| recent.find(n).is_some()).count();
             assert!(found == recent.count() && found <= 3 && recent.find(&n).is_some());
         }

@@ -7,7 +7,7 @@ use wcdn_types::{
     pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads},
 };
 
-use super::{File, NameEntry, ReadPermission, Vault};
+use super::{FileVersion, NameEntry, ReadPermission, VaultSettings};
 
 /// A lookup result, valid at least up to its log position.
 #[derive(Debug)]
@@ -15,9 +15,9 @@ pub(crate) struct LookupResponse {
     /// The request.
     pub(super) request: FindNamesRequest,
     pub(super) at: Position,
-    pub(super) vault: Option<Arc<Vault>>,
+    pub(super) vault: Option<Arc<VaultSettings>>,
     /// The target of each requested name. If the vault does not exist, one negative entry for the vault.
-    names: Vec<(NameKey, Option<Arc<File>>)>,
+    names: Vec<(NameKey, Option<Arc<FileVersion>>)>,
     /// Read permission of the requested API key.
     permission: Option<KeyReads>,
 }
@@ -33,13 +33,13 @@ impl LookupResponse {
         let name = |name: &_| {
             let Name { key, leads_to } = Name::from_wire(name).ok()?;
             let file = leads_to.and_then(|leads_to| match leads_to {
-                LeadsTo::File(file) => Some(Arc::new(File::from(&file))),
+                LeadsTo::File(file) => Some(Arc::new(FileVersion::from(&file))),
                 LeadsTo::ChangedVault => None,
             });
             Some((key, file))
         };
         let names = response.names.iter().map(name).collect::<Option<_>>()?;
-        let vault = Some(Arc::new(Vault::new(vault)?));
+        let vault = Some(Arc::new(VaultSettings::new(vault)?));
         Some(Self { request, at, vault, names, permission: response.reads })
     }
 

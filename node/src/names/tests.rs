@@ -93,8 +93,9 @@ fn told(names: &Names, question: &FindNamesRequest, at: Position, version: u8) {
 
 /// The version that a path leads to; 0 if it leads nowhere, `None` if that must be asked.
 fn version(view: &NameView<'_>, path: &str) -> Option<u32> {
-    let vault = Vault::new(NamedVault { id: VAULT.to_owned(), ..NamedVault::default() }).unwrap();
-    match view.file(&vault, path) {
+    let vault =
+        VaultSettings::new(NamedVault { id: VAULT.to_owned(), ..NamedVault::default() }).unwrap();
+    match view.find_file(&vault, path) {
         Resolution::Found(file) => Some(file.version),
         Resolution::NotFound => Some(0),
         Resolution::Unknown => None,
@@ -176,7 +177,7 @@ async fn what_a_request_was_told_counts_until_an_event_passes() {
     // As if there had been no room to keep it.
     view.add_response(Arc::new(answered(&question("a"), at(5), 5)));
     assert_eq!(version(&view, "a"), Some(5));
-    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
+    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
     names.apply_event(&[moved_somewhere("a")], at(6));
     assert_eq!(version(&view, "a"), None);
     names.apply_event(&[moved("a", Some(file(7)))], at(7));
@@ -222,10 +223,10 @@ async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers(
     names.mark_stale_before(at(9));
     let view = NameView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None));
-    assert_eq!(view.vault("photos"), Resolution::Unknown);
+    assert_eq!(view.find_vault("photos"), Resolution::Unknown);
     names.reachability.record_timeout(Instant::now());
     assert_eq!((version(&view, "a"), version(&view, "b")), (Some(5), Some(6)));
-    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
+    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
     names.on_session_start(0);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None), "one is there again");
     let find = |question: &FindNamesRequest| answer(question, at(head.load(SeqCst)), 9);
@@ -252,20 +253,20 @@ async fn a_vault_that_changed_is_asked_for_again_by_whatever_it_is_called() {
         told(&names, &FindNamesRequest { vault: called.to_owned(), ..question("a") }, at(5), 5);
     }
     let view = NameView::new(&names);
-    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
+    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
     let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(LeadsTo::ChangedVault) };
     names.apply_event(&[changed], at(6));
     assert_eq!(
-        (view.vault("photos"), view.vault(VAULT)),
+        (view.find_vault("photos"), view.find_vault(VAULT)),
         (Resolution::Unknown, Resolution::Unknown)
     );
     told(&names, &question("a"), at(5), 5);
-    assert_eq!(view.vault("photos"), Resolution::Unknown, "that answer was overtaken");
+    assert_eq!(view.find_vault("photos"), Resolution::Unknown, "that answer was overtaken");
     told(&names, &question("a"), at(6), 5);
-    assert!(matches!(view.vault("photos"), Resolution::Found(_)));
+    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
     let gone = FindNamesResponse { position: Some(at(7).into()), ..FindNamesResponse::default() };
     names.cache_response(&LookupResponse::new(question("a"), gone).unwrap());
-    assert_eq!(view.vault("photos"), Resolution::NotFound);
+    assert_eq!(view.find_vault("photos"), Resolution::NotFound);
 }
 
 #[tokio::test]
@@ -275,7 +276,7 @@ async fn whether_a_key_reads_a_vault_is_asked_again_once_either_changed() {
     let question = FindNamesRequest { key_id: id.to_string(), ..question("a") };
     let reads = || {
         let told = NamedVault { id: VAULT.to_owned(), ..NamedVault::default() };
-        NameView::new(&names).read_access_until(&Vault::new(told).unwrap(), &id)
+        NameView::new(&names).read_access_until(&VaultSettings::new(told).unwrap(), &id)
     };
     told(&names, &question, at(5), 5);
     assert_eq!(reads(), Resolution::Found(u64::MAX));
@@ -306,7 +307,7 @@ async fn a_node_that_was_started_asks_until_it_has_caught_up() {
     let names = started(at(4));
     told(&names, &question("a"), at(5), 5);
     let mut view = NameView::new(&names);
-    assert_eq!((version(&view, "a"), view.vault("photos")), (None, Resolution::Unknown));
+    assert_eq!((version(&view, "a"), view.find_vault("photos")), (None, Resolution::Unknown));
     view.add_response(Arc::new(answered(&question("a"), at(6), 6)));
     assert_eq!(version(&view, "a"), Some(6), "what it is told itself counts");
     names.log.positions.head(at(6));
@@ -333,17 +334,21 @@ async fn names_outlast_a_restart_and_are_proven_if_the_log_goes_on_no_later() {
         again.restore(dir.path());
         let view = NameView::new(&again);
         assert_eq!(version(&view, "a").is_some(), is_proven, "{goes_on:?}");
-        assert_eq!(matches!(view.vault("photos"), Resolution::Found(_)), is_proven, "{goes_on:?}");
+        assert_eq!(
+            matches!(view.find_vault("photos"), Resolution::Found(_)),
+            is_proven,
+            "{goes_on:?}"
+        );
         again.reachability.record_timeout(Instant::now());
         assert_eq!(version(&view, "a"), Some(5));
-        let Resolution::Found(vault) = view.vault("photos") else { panic!("it is known") };
+        let Resolution::Found(vault) = view.find_vault("photos") else { panic!("it is known") };
         let pepper = again.log.keys.pepper().unwrap();
-        assert!(vault.link_secret(1, &pepper, 0).is_some(), "links can be checked");
+        assert!(vault.signing_secret(1, &pepper, 0).is_some(), "links can be checked");
     }
     let mut bytes = std::fs::read(dir.path().join("names")).unwrap();
     bytes[20] ^= 1;
     std::fs::write(dir.path().join("names"), bytes).unwrap();
     let damaged = names(at(7));
     damaged.restore(dir.path());
-    assert_eq!((damaged.files.all().count(), damaged.log.keys.pepper()), (0, None));
+    assert_eq!((damaged.files.resolved_entries().count(), damaged.log.keys.pepper()), (0, None));
 }

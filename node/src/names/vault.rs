@@ -8,7 +8,7 @@ use wcdn_types::{
 
 /// A vault's settings, as received from a control plane.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Vault {
+pub(crate) struct VaultSettings {
     settings: NamedVault,
     /// `Cache-Control` for public responses: verified, then unverified.
     public_cache_controls: [HeaderValue; 2],
@@ -17,7 +17,7 @@ pub(crate) struct Vault {
 /// Maximum cache lifetime of unverified bytes in seconds; see [`UNCHECKED_TTL`](crate::entry::UNCHECKED_TTL).
 const UNVERIFIED_MAX_AGE_S: u64 = 60;
 
-impl Vault {
+impl VaultSettings {
     /// Creates a vault from its protobuf form. Returns `None` if the ID is empty.
     pub(crate) fn new(settings: NamedVault) -> Option<Self> {
         if settings.id.is_empty() {
@@ -25,7 +25,7 @@ impl Vault {
         }
         let max_age_s = u64::from(settings.max_age_s);
         let public_cache_controls = [max_age_s, max_age_s.min(UNVERIFIED_MAX_AGE_S)]
-            .map(|age| cache_control("public", age));
+            .map(|age| format_cache_control("public", age));
         Some(Self { settings, public_cache_controls })
     }
 
@@ -40,7 +40,7 @@ impl Vault {
     }
 
     /// Returns the access mode. An unknown mode denies everyone.
-    pub(crate) fn access(&self) -> Access {
+    pub(crate) fn access_mode(&self) -> Access {
         self.settings.access()
     }
 
@@ -50,7 +50,7 @@ impl Vault {
     }
 
     /// Returns the secret for URLs signed with key `number`, if that key is valid at `now_ms` (Unix milliseconds).
-    pub(crate) fn link_secret(
+    pub(crate) fn signing_secret(
         &self,
         number: u32,
         pepper: &[u8; 32],
@@ -74,12 +74,15 @@ impl Vault {
     /// Returns the `Cache-Control` for a client whose access expires in `remaining_s` seconds.
     pub(crate) fn private_cache_control(&self, is_verified: bool, remaining_s: u64) -> HeaderValue {
         let limit_s = if is_verified { u64::MAX } else { UNVERIFIED_MAX_AGE_S };
-        cache_control("private", u64::from(self.settings.max_age_s).min(remaining_s).min(limit_s))
+        format_cache_control(
+            "private",
+            u64::from(self.settings.max_age_s).min(remaining_s).min(limit_s),
+        )
     }
 }
 
 /// Formats `Cache-Control` with `must-revalidate`, because a name's target can change at any time.
-fn cache_control(visibility: &str, max_age_s: u64) -> HeaderValue {
+fn format_cache_control(visibility: &str, max_age_s: u64) -> HeaderValue {
     let text = format!("{visibility}, max-age={max_age_s}, must-revalidate");
     HeaderValue::try_from(text).expect("words and digits are visible ASCII")
 }
@@ -90,12 +93,12 @@ mod tests {
 
     use super::*;
 
-    fn vault() -> Vault {
+    fn vault() -> VaultSettings {
         let link_keys =
             vec![LinkKey { number: 1, until_ms: 5_000 }, LinkKey { number: 2, until_ms: 0 }];
         let told =
             NamedVault { id: "vlt_1".into(), max_age_s: 300, link_keys, ..Default::default() };
-        Vault::new(told).unwrap()
+        VaultSettings::new(told).unwrap()
     }
 
     #[test]
@@ -112,7 +115,7 @@ mod tests {
     #[test]
     fn links_are_good_as_long_as_their_key_is() {
         let vault = vault();
-        let is_good = |number, now_ms| vault.link_secret(number, &[7; 32], now_ms).is_some();
+        let is_good = |number, now_ms| vault.signing_secret(number, &[7; 32], now_ms).is_some();
         assert!(is_good(1, 4_999) && !is_good(1, 5_000));
         assert!(is_good(2, u64::MAX) && !is_good(3, 0));
     }
@@ -120,7 +123,7 @@ mod tests {
     #[test]
     fn nobody_is_shown_what_is_for_people_that_this_program_does_not_know() {
         let told = NamedVault { id: "vlt_1".into(), access: 77, ..Default::default() };
-        assert_eq!(Vault::new(told).unwrap().access(), Access::Unspecified);
-        assert!(Vault::new(NamedVault::default()).is_none());
+        assert_eq!(VaultSettings::new(told).unwrap().access_mode(), Access::Unspecified);
+        assert!(VaultSettings::new(NamedVault::default()).is_none());
     }
 }

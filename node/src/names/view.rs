@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use wcdn_types::{KeyId, NameKey, Position};
 
-use super::{File, LookupResponse, NameEntry, Names, Vault, reader_key};
+use super::{FileVersion, LookupResponse, NameEntry, Names, VaultSettings, read_permission_key};
 
 /// Result of a name cache lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +37,7 @@ impl<'n> NameView<'n> {
     }
 
     /// Looks up a vault by ID or name.
-    pub(crate) fn vault(&self, name: &str) -> Resolution<Arc<Vault>> {
+    pub(crate) fn find_vault(&self, name: &str) -> Resolution<Arc<VaultSettings>> {
         let cached = self.names.vaults.find(name).filter(|entry| self.may_use(entry.at));
         let vault = cached.map(|entry| entry.vault).or_else(|| {
             let mut responses =
@@ -54,23 +54,31 @@ impl<'n> NameView<'n> {
     }
 
     /// Resolves an NFC-normalized path in a vault.
-    pub(crate) fn file(&self, vault: &Vault, path: &str) -> Resolution<Arc<File>> {
+    pub(crate) fn find_file(
+        &self,
+        vault: &VaultSettings,
+        path: &str,
+    ) -> Resolution<Arc<FileVersion>> {
         self.resolve(&NameKey::of_file(vault.id(), path))
     }
 
     /// Looks up a version of a file.
-    pub(crate) fn version(&self, file: &File, number: u32) -> Resolution<Arc<File>> {
+    pub(crate) fn find_version(
+        &self,
+        file: &FileVersion,
+        number: u32,
+    ) -> Resolution<Arc<FileVersion>> {
         self.resolve(&NameKey::of_version(&file.id, number))
     }
 
     /// Returns when an API key's read access to a vault expires, in Unix milliseconds.
-    pub(crate) fn read_access_until(&self, vault: &Vault, key: &KeyId) -> Resolution<u64> {
+    pub(crate) fn read_access_until(&self, vault: &VaultSettings, key: &KeyId) -> Resolution<u64> {
         let is_current = |at| {
             self.may_use(at)
                 && at >= self.names.log.keys.changed_at(key)
                 && self.names.files.is_unchanged_since(&NameKey::of_vault(vault.id()), at)
         };
-        let cached = self.names.read_permissions.find(&reader_key(vault, key.as_str()));
+        let cached = self.names.read_permissions.find(&read_permission_key(vault, key.as_str()));
         let permission = cached.filter(|permission| is_current(permission.at)).or_else(|| {
             let is_matching = |response: &&LookupResponse| {
                 response.request.key_id == key.as_str()
@@ -84,7 +92,7 @@ impl<'n> NameView<'n> {
         }
     }
 
-    fn resolve(&self, key: &NameKey) -> Resolution<Arc<File>> {
+    fn resolve(&self, key: &NameKey) -> Resolution<Arc<FileVersion>> {
         let cached = self.names.files.find(key).filter(|entry| self.may_use(entry.at));
         match cached.or_else(|| self.current_responses().find_map(|response| response.entry(key))) {
             None => Resolution::Unknown,

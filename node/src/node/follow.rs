@@ -29,7 +29,7 @@ use crate::{
         origins::PoolSelection,
         report::Sources,
         session::Context,
-        traffic::{self, Meters, Recorder},
+        traffic::{self, TrafficMeters, TrafficRecorder},
     },
     edge::Edge,
     event_log::{
@@ -37,15 +37,15 @@ use crate::{
         disk::{Disk, Kept, by_clock},
     },
     events::{apply::Applier, outcome::Outcomes, redis::RedisRemovals},
-    ipfs::Ipfs,
-    machine::Machine,
+    ipfs::IpfsClient,
+    machine::ResourceSampler,
     metrics::Metrics,
     names::{self, Names},
     peer::view::View,
     pins::{Reconciler, reconciler, reports::Reports},
     secrets::Secrets,
     self_test::SelfTest,
-    traffic::{Counters, Spool},
+    traffic::{Spool, TrafficCounters},
 };
 
 /// What the event plane drives.
@@ -147,9 +147,10 @@ pub(super) fn start(
     let account = edge.viewers.clients.own_account();
     let prefetcher = Prefetcher::new(edge.fills.clone(), account, config.fetch.max_background);
     keep_pins(config, (edge, metrics), prefetcher.clone(), &pins, tasks, shutdown);
-    metrics
-        .edge
-        .enable_traffic_counters(Counters::new(config.traffic.country_header(), key.expose()));
+    metrics.edge.enable_traffic_counters(TrafficCounters::new(
+        config.traffic.country_header(),
+        key.expose(),
+    ));
     let (meters, machine) =
         tell_traffic(config, (edge, metrics), open_sessions.clone(), tasks, shutdown);
     let join_status = JoinStatus::default();
@@ -194,7 +195,7 @@ pub(super) fn session_check(
 ) -> impl Fn() -> Result<String, String> + use<> {
     let status = following.map(|following| following.join_status.clone());
     move || match &status {
-        Some(status) => status.check(),
+        Some(status) => status.readiness(),
         None => {
             Err("not connected\nno control plane is configured; set control.endpoints".to_owned())
         }
@@ -251,7 +252,7 @@ async fn find_names(
 
 /// Begins to have requests told what else the same bytes are called.
 fn tell_copies(
-    ipfs: Ipfs,
+    ipfs: IpfsClient,
     open_sessions: OpenSessions,
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
@@ -284,15 +285,15 @@ fn tell_traffic(
     open_sessions: OpenSessions,
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
-) -> (Meters, Arc<Machine>) {
-    let meters = Meters {
+) -> (TrafficMeters, Arc<ResourceSampler>) {
+    let meters = TrafficMeters {
         edge: Arc::clone(&metrics.edge),
         origin: Arc::clone(&metrics.origin),
         ipfs: Arc::clone(&metrics.ipfs),
     };
     let (dir, waiting) = (&config.node.state_dir, &metrics.edge.records_waiting);
-    let machine = Arc::new(Machine::new(dir.clone()));
-    let recorder = Recorder::new(traffic::Context {
+    let machine = Arc::new(ResourceSampler::new(dir.clone()));
+    let recorder = TrafficRecorder::new(traffic::RecorderContext {
         node: config.node.id.to_string(),
         region: config.node.region.to_string(),
         meters: meters.clone(),

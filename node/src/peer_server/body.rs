@@ -16,7 +16,7 @@ use super::{Answer, Held, accounts::Place};
 use crate::{
     cache::{
         fill::{Reader, error::FillError},
-        payload::{Content, Piece},
+        payload::{BodyChunk, PayloadSource},
     },
     entry::Record,
     event_log::{Log, guard::BlockGuard},
@@ -28,7 +28,7 @@ use crate::{
 
 /// A body of known length, and its trailers.
 pub(super) struct Body {
-    content: Content,
+    content: PayloadSource,
     /// Bytes yet to come.
     left: u64,
     /// What the bytes turned out to be, once they are complete.
@@ -62,7 +62,7 @@ impl Body {
         let content = match held {
             Held::Entry(entry) => {
                 record.get_or_init(|| entry.record().clone());
-                Content::Entry(entry, range)
+                PayloadSource::Entry(entry, range)
             }
             Held::Fill(reader) => read(reader, range, Arc::clone(&record)),
         };
@@ -71,12 +71,12 @@ impl Body {
     }
 
     pub(super) fn empty() -> Self {
-        let (content, record) = (Content::Bytes(Bytes::new()), Arc::default());
+        let (content, record) = (PayloadSource::Bytes(Bytes::new()), Arc::default());
         Self { content, left: 0, record, end: None }
     }
 
     /// The trailers, once.
-    fn trailers(&mut self) -> Option<Frame<Piece>> {
+    fn trailers(&mut self) -> Option<Frame<BodyChunk>> {
         let End { id, voucher, .. } = self.end.take()?;
         let attestation = Attestation::of(self.record.get()?);
         Some(Frame::trailers(wire::trailers(&voucher?.seal(&id, &attestation))))
@@ -84,7 +84,7 @@ impl Body {
 }
 
 /// The bytes as they arrive; after the last one, what they turned out to be.
-fn read(reader: Reader, range: Range<u64>, record: Arc<OnceLock<Record>>) -> Content {
+fn read(reader: Reader, range: Range<u64>, record: Arc<OnceLock<Record>>) -> PayloadSource {
     let pieces = stream::try_unfold((reader, range), move |(mut reader, mut range)| {
         let record = Arc::clone(&record);
         async move {
@@ -97,18 +97,18 @@ fn read(reader: Reader, range: Range<u64>, record: Arc<OnceLock<Record>>) -> Con
             Ok(Some((piece, (reader, range))))
         }
     });
-    Content::from_byte_stream(pieces)
+    PayloadSource::from_byte_stream(pieces)
 }
 
 impl http_body::Body for Body {
-    type Data = Piece;
+    type Data = BodyChunk;
     type Error = Arc<FillError>;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Piece>, Self::Error>>> {
-        let Some(piece) = ready!(self.content.poll(TURN, cx)) else {
+    ) -> Poll<Option<Result<Frame<BodyChunk>, Self::Error>>> {
+        let Some(piece) = ready!(self.content.poll_chunk(TURN, cx)) else {
             return Poll::Ready(self.trailers().map(Ok));
         };
         let piece = piece?;

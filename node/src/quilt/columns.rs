@@ -12,7 +12,9 @@ use tokio::time::Instant;
 use wcdn_types::{BlobId, QuiltPatchId};
 use wcdn_walrus::quilt::{Patch, QuiltError, QuiltIndex, QuiltPatch, Shape};
 
-use super::{File, LargeFile, QuiltServeError, Quilts, file_entry, key, part_source::PartSource};
+use super::{
+    File, LargeFile, QuiltServeError, Quilts, file_entry, key, part_source::OriginFailover,
+};
 use crate::{
     cache::{Lookup, fill::error::FillError, length},
     clients::Account,
@@ -30,7 +32,7 @@ use crate::{
 const HASHES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A quilt file fetched from an origin.
-enum Fetched {
+enum FetchedFile {
     /// The file is verified, or cannot be verified.
     File(Patch, Level),
     /// The columns do not match, so the whole quilt must decide. Holds the origin and the digest of its response.
@@ -83,7 +85,7 @@ impl Quilts {
     }
 
     /// Fetches a quilt's index from an aggregator, verifies it against its columns, and caches it.
-    pub(super) async fn index(
+    pub(super) async fn load_index(
         &self,
         layout: QuiltLayout,
         account: &Account,
@@ -110,10 +112,10 @@ impl Quilts {
     /// Fetches an index, and returns whether it was verified.
     async fn fetch_index(&self, layout: &QuiltLayout) -> Result<(QuiltIndex, bool), FillError> {
         let (pool, encoding, id) = (self.context.fills.pool(), self.context.encoding, layout.id);
-        let mut source = PartSource::new(pool, &self.context.cache, &id);
+        let mut source = OriginFailover::new(pool, &self.context.cache, &id);
         let mut suspects: Option<(QuiltIndex, Arc<Origin>)> = None;
         let failure = loop {
-            let response = source.next(|permit| async move {
+            let response = source.next_response(|permit| async move {
                 let origin = Arc::clone(permit.origin());
                 let listing = permit.aggregator().files(encoding, &id);
                 let index = in_time(&permit, pool.fetch(), listing).await?;
@@ -135,7 +137,7 @@ impl Quilts {
                 suspects.iter().filter(|(other, _)| *other != index).for_each(|it| it.1.lied(&id));
                 return Ok((index, true));
             }
-            source.skip(&origin, &AttemptError::Lied);
+            source.skip_origin(&origin, &AttemptError::Lied);
             suspects.get_or_insert((index, origin));
             // The authoritative index is only one storage node request away.
             if let Some(authoritative) = self.context.index_from_storage_nodes(layout).await {
@@ -160,7 +162,7 @@ impl Quilts {
     }
 
     /// Fetches one file by its columns.
-    pub(super) async fn fetch(
+    pub(super) async fn fetch_file_by_columns(
         &self,
         indexed: &Indexed,
         id: QuiltPatchId,
@@ -187,8 +189,8 @@ impl Quilts {
         let reservation = cache.reserve(entry::cost(max_bytes)).ok_or(QuiltServeError::NoRoom)?;
         let fits = layout.length <= fills.whole();
         let (patch, level) = match self.fetch_from_origins(layout, patch, max_bytes).await {
-            Ok(Fetched::File(patch, level)) => (patch, level),
-            Ok(Fetched::Mismatched(origin, digest)) => {
+            Ok(FetchedFile::File(patch, level)) => (patch, level),
+            Ok(FetchedFile::Mismatched(origin, digest)) => {
                 drop((reservation, charge));
                 let authoritative = self.cut_out(id, account, timeout).await?;
                 if authoritative.record().level.is_verified()
@@ -210,7 +212,7 @@ impl Quilts {
         }
         let etag = file_entry::etag(&id, level.is_verified() || !fills.checks());
         let origin = file_entry::Provenance { level, token, inserted: SystemTime::now() };
-        let entry = Arc::new(file_entry::entry(patch, origin, etag, reservation));
+        let entry = Arc::new(file_entry::build_file_entry(patch, origin, etag, reservation));
         cache.admit(key(id), Arc::clone(&entry));
         Ok(File::Entry(entry))
     }
@@ -220,10 +222,10 @@ impl Quilts {
         layout: &QuiltLayout,
         patch: &QuiltPatch,
         max_bytes: u64,
-    ) -> Result<Fetched, FillError> {
+    ) -> Result<FetchedFile, FillError> {
         let (context, quilt) = (&self.context, layout.id);
         let columns = patch.start..patch.end;
-        let mut source = PartSource::new(context.fills.pool(), &context.cache, &quilt);
+        let mut source = OriginFailover::new(context.fills.pool(), &context.cache, &quilt);
         let mut suspects: Vec<(Arc<Origin>, blake3::Hash)> = Vec::new();
         let failure = loop {
             let (data, origin) =
@@ -235,7 +237,7 @@ impl Quilts {
             let file = Patch { identifier, tags, data: data.clone() };
             let Some(hashes) = &layout.hashes else {
                 source.record_success(&origin);
-                return Ok(Fetched::File(file, Level::Origin));
+                return Ok(FetchedFile::File(file, Level::Origin));
             };
             let head = patch.head(data.len() as u64).unwrap_or_default().into();
             let is_valid = context.verify_columns(hashes, columns.clone(), vec![head, data]).await;
@@ -244,7 +246,7 @@ impl Quilts {
             if is_valid {
                 source.record_success(&origin);
                 suspects.iter().filter(|it| it.1 != digest).for_each(|it| it.0.lied(&quilt));
-                return Ok(Fetched::File(file, Level::Full));
+                return Ok(FetchedFile::File(file, Level::Full));
             }
             if let Some(authoritative) =
                 context.file_from_storage_nodes(layout, columns.clone()).await
@@ -254,21 +256,21 @@ impl Quilts {
                 } else {
                     origin.lied(&quilt);
                 }
-                return Ok(Fetched::File(authoritative, Level::Full));
+                return Ok(FetchedFile::File(authoritative, Level::Full));
             }
             if layout.length <= context.fills.whole() {
-                return Ok(Fetched::Mismatched(origin, digest));
+                return Ok(FetchedFile::Mismatched(origin, digest));
             }
             // Agreement between origins is the only remaining check.
             if source.reaches_quorum(&origin, digest) {
-                return Ok(Fetched::File(file, Level::Origin));
+                return Ok(FetchedFile::File(file, Level::Origin));
             }
-            source.skip(&origin, &AttemptError::Lied);
+            source.skip_origin(&origin, &AttemptError::Lied);
             suspects.push((origin, digest));
         };
         let is_final = matches!(failure, FillError::NotFound | FillError::Blocked);
         match context.file_from_storage_nodes(layout, columns).await {
-            Some(authoritative) if !is_final => Ok(Fetched::File(authoritative, Level::Full)),
+            Some(authoritative) if !is_final => Ok(FetchedFile::File(authoritative, Level::Full)),
             _ => Err(failure),
         }
     }
@@ -276,17 +278,17 @@ impl Quilts {
     /// Downloads a file's whole content from the next origin that serves it.
     async fn download_file(
         &self,
-        source: &mut PartSource,
+        source: &mut OriginFailover,
         id: &QuiltPatchId,
         max_bytes: u64,
     ) -> Result<(Bytes, Arc<Origin>), FillError> {
         let pool = self.context.fills.pool();
         loop {
-            let opened =
-                source.next(|permit| Download::open_file(permit, id, max_bytes, pool.fetch()));
+            let opened = source
+                .next_response(|permit| Download::open_file(permit, id, max_bytes, pool.fetch()));
             let mut download = opened.await?;
             let origin = Arc::clone(download.origin());
-            match read(&mut download).await {
+            match read_download(&mut download).await {
                 Ok(data) => {
                     pool.metrics().bytes.inc_by(data.len() as u64);
                     return Ok((data, origin));
@@ -297,7 +299,7 @@ impl Quilts {
     }
 }
 
-async fn read(download: &mut Download) -> Result<Bytes, AttemptError> {
+async fn read_download(download: &mut Download) -> Result<Bytes, AttemptError> {
     let length = usize::try_from(download.total()).unwrap_or_default();
     let mut data = BytesMut::with_capacity(length);
     while let Some(piece) = download.next().await? {

@@ -62,17 +62,17 @@ impl Context {
     }
 
     /// Fetches a column from its storage node and verifies it.
-    pub(super) async fn column(&self, layout: &QuiltLayout, column: u16) -> Option<Bytes> {
+    pub(super) async fn fetch_column(&self, layout: &QuiltLayout, column: u16) -> Option<Bytes> {
         let hashes = layout.hashes.as_ref()?;
         let bytes = self.storage_nodes.column(&layout.id, hashes, column).await?;
         let is_valid = self.verify_columns(hashes, column..column + 1, vec![bytes.clone()]).await;
         is_valid.then_some(bytes)
     }
 
-    async fn columns(&self, layout: &QuiltLayout, columns: Range<u16>) -> Option<Vec<Bytes>> {
+    async fn fetch_columns(&self, layout: &QuiltLayout, columns: Range<u16>) -> Option<Vec<Bytes>> {
         let mut all = Vec::with_capacity(columns.len());
         for column in columns {
-            all.push(self.column(layout, column).await?);
+            all.push(self.fetch_column(layout, column).await?);
         }
         Some(all)
     }
@@ -82,10 +82,10 @@ impl Context {
         &self,
         layout: &QuiltLayout,
     ) -> Option<QuiltIndex> {
-        let first = self.column(layout, 0).await?;
+        let first = self.fetch_column(layout, 0).await?;
         let count = quilt::columns_of_index(layout.shape, &first).ok()?;
         let mut columns = vec![first];
-        columns.extend(self.columns(layout, 1..count).await?);
+        columns.extend(self.fetch_columns(layout, 1..count).await?);
         QuiltIndex::read_columns(self.encoding, layout.shape, &columns).ok()
     }
 
@@ -98,7 +98,7 @@ impl Context {
         let bytes = columns.len() as u64 * layout.shape.column_len() as u64;
         let _reservation = self.cache.reserve(bytes)?;
         let count = columns.end - columns.start;
-        let columns = self.columns(layout, columns).await?;
+        let columns = self.fetch_columns(layout, columns).await?;
         quilt::read_columns(layout.shape, &columns, count).ok()
     }
 }

@@ -26,13 +26,13 @@ pub(super) struct Provenance {
 }
 
 /// Builds the cache entry for a file.
-pub(super) fn entry(
+pub(super) fn build_file_entry(
     patch: Patch,
     provenance: Provenance,
     etag: HeaderValue,
     reservation: Reservation,
 ) -> Entry {
-    let (media, owner_headers) = metadata(&patch.identifier, &patch.tags, &patch.data);
+    let (media, owner_headers) = derive_metadata(&patch.identifier, &patch.tags, &patch.data);
     let length = patch.data.len() as u64;
     let Provenance { level, token, inserted } = provenance;
     let digest = blake3::hash(&patch.data);
@@ -49,7 +49,11 @@ pub(super) fn entry(
 }
 
 /// Derives a file's media type and headers from its name, tags and first bytes.
-pub(super) fn metadata(name: &str, tags: &Tags, beginning: &[u8]) -> (MediaType, OwnerHeaders) {
+pub(super) fn derive_metadata(
+    name: &str,
+    tags: &Tags,
+    beginning: &[u8],
+) -> (MediaType, OwnerHeaders) {
     let tag_pairs = || tags.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let owner_headers = OwnerHeaders::from_attributes(tag_pairs())
         .with_identifier(HeaderValue::from_str(name).ok());

@@ -10,9 +10,9 @@ use wcdn_walrus::{
     quilt::{self, QuiltPatch},
 };
 
-use super::{context::Context, file_entry, part_source::PartSource};
+use super::{context::Context, file_entry, part_source::OriginFailover};
 use crate::{
-    cache::{fill::error::FillError, payload::Content},
+    cache::{fill::error::FillError, payload::PayloadSource},
     clients::{Account, Charge},
     content::Described,
     entry::{Level, budget::Reservation, quilt_index::QuiltLayout},
@@ -44,10 +44,10 @@ struct ColumnReader {
     head: Bytes,
     /// Length of the content in bytes.
     length: u64,
-    source: PartSource,
+    source: OriginFailover,
     open: Option<OpenDownload>,
     /// A column that was read ahead.
-    ready: Option<Column>,
+    ready: Option<ColumnContent>,
     _charge: Charge,
 }
 
@@ -63,7 +63,7 @@ struct OpenDownload {
 
 /// The part of the content that one column holds.
 #[derive(Debug, Clone)]
-struct Column {
+struct ColumnContent {
     /// Byte range within the content.
     span: Range<u64>,
     bytes: Bytes,
@@ -87,17 +87,17 @@ impl LargeFile {
             patch: patch.clone(),
             head: Bytes::new(),
             length: 0,
-            source: PartSource::new(context.fills.pool(), &context.cache, &layout.id),
+            source: OriginFailover::new(context.fills.pool(), &context.cache, &layout.id),
             open: None,
             ready: None,
             _charge: charge,
         };
-        let first = reader.first_column().await?;
+        let first = reader.read_first_column().await?;
         if reader.layout.hashes.is_none() && !context.fills.probes() {
             return Err(FillError::Unverifiable { total: layout.length });
         }
         let (media, owner_headers) =
-            file_entry::metadata(&patch.identifier, &patch.tags, &first.bytes);
+            file_entry::derive_metadata(&patch.identifier, &patch.tags, &first.bytes);
         // Only the first column was read, which cannot confirm a charset that nobody declared.
         let is_declared = patch.tags.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
         let media = if is_declared { media } else { media.without_charset() };
@@ -110,7 +110,7 @@ impl LargeFile {
     }
 
     /// Returns the event log position at which the file was requested.
-    pub(super) fn token(&self) -> Position {
+    pub(super) fn log_position(&self) -> Position {
         self.token
     }
 
@@ -130,19 +130,20 @@ impl LargeFile {
     }
 
     /// Streams the bytes of `range`.
-    pub(crate) fn content(self, range: Range<u64>) -> Content {
-        Content::stream(stream::try_unfold(
+    pub(crate) fn stream_range(self, range: Range<u64>) -> PayloadSource {
+        PayloadSource::from_payload_stream(stream::try_unfold(
             (self.reader, range),
             |(mut reader, mut range)| async move {
                 if range.is_empty() {
                     return Ok(None);
                 }
-                let Column { span, bytes, reservation } = reader.column(range.start).await?;
+                let ColumnContent { span, bytes, reservation } =
+                    reader.read_column(range.start).await?;
                 let within = range.start - span.start..range.end.min(span.end) - span.start;
                 range.start = span.start + within.end;
                 let at = |at| usize::try_from(at).expect("a column is in memory");
                 let piece = bytes.slice(at(within.start)..at(within.end));
-                Ok(Some((Content::Reserved(piece, reservation), (reader, range))))
+                Ok(Some((PayloadSource::Reserved(piece, reservation), (reader, range))))
             },
         ))
     }
@@ -154,7 +155,7 @@ impl ColumnReader {
     }
 
     /// Returns the index of the file's column that holds offset `at`, and the content range in that column.
-    fn locate(&self, at: u64) -> (u16, Range<u64>) {
+    fn locate_column(&self, at: u64) -> (u16, Range<u64>) {
         let (head, size) = (self.head.len() as u64, self.column_len());
         let n = (head + at) / size;
         let span = (n * size).saturating_sub(head)..((n + 1) * size - head).min(self.length);
@@ -162,14 +163,14 @@ impl ColumnReader {
     }
 
     /// Reads the first column with content, which gives the file's length.
-    async fn first_column(&mut self) -> Result<Column, FillError> {
+    async fn read_first_column(&mut self) -> Result<ColumnContent, FillError> {
         if let Some(first) = self.first_from_storage_node().await {
             return first;
         }
         loop {
             self.open_download(None).await?;
-            let (n, span) = self.locate(0);
-            let reservation = self.reserve(&span)?;
+            let (n, span) = self.locate_column(0);
+            let reservation = self.reserve_memory(&span)?;
             let Some((bytes, is_valid)) = self.read_and_verify(n, &span).await else { continue };
             if !is_valid {
                 if !self.has_quorum(&bytes) {
@@ -179,24 +180,28 @@ impl ColumnReader {
                 // The quilt has a nonstandard layout, and its columns are unavailable.
                 self.layout.hashes = None;
             }
-            return Ok(Column { span, bytes, reservation });
+            return Ok(ColumnContent { span, bytes, reservation });
         }
     }
 
     /// Reads the first column from its storage node.
-    async fn first_from_storage_node(&mut self) -> Option<Result<Column, FillError>> {
-        let column = self.context.column(&self.layout, self.patch.start).await?;
+    async fn first_from_storage_node(&mut self) -> Option<Result<ColumnContent, FillError>> {
+        let column = self.context.fetch_column(&self.layout, self.patch.start).await?;
         let (head, length) = quilt::measure(&column)?;
         if head as u64 + length > self.max_length() {
             return None;
         }
         (self.head, self.length) = (column.slice(..head), length);
-        let (n, span) = self.locate(0);
+        let (n, span) = self.locate_column(0);
         if n > 0 {
             return None;
         }
         let bytes = column.slice(head..head + usize::try_from(span.end).ok()?);
-        Some(self.reserve(&span).map(|reservation| Column { span, bytes, reservation }))
+        Some(self.reserve_memory(&span).map(|reservation| ColumnContent {
+            span,
+            bytes,
+            reservation,
+        }))
     }
 
     /// Returns the total size of the file's columns in bytes.
@@ -213,12 +218,12 @@ impl ColumnReader {
     }
 
     /// Reads the column that holds offset `at`.
-    async fn column(&mut self, at: u64) -> Result<Column, Arc<FillError>> {
+    async fn read_column(&mut self, at: u64) -> Result<ColumnContent, Arc<FillError>> {
         if let Some(ready) = self.ready.take().filter(|ready| ready.span.contains(&at)) {
             return Ok(ready);
         }
-        let (n, span) = self.locate(at);
-        let reservation = self.reserve(&span)?;
+        let (n, span) = self.locate_column(at);
+        let reservation = self.reserve_memory(&span)?;
         let mut suspects = Vec::new();
         loop {
             // Bytes to skip in the open download, if it has not passed this column.
@@ -226,7 +231,7 @@ impl ColumnReader {
             if gap != Some(0)
                 && let Some(bytes) = self.column_from_storage_node(n, &span).await
             {
-                return Ok(Column { span, bytes, reservation });
+                return Ok(ColumnContent { span, bytes, reservation });
             }
             if gap.is_none() {
                 self.open_download(Some(self.length)).await?;
@@ -248,18 +253,19 @@ impl ColumnReader {
             }
             let corrupt = suspects.iter().filter(|(_, received)| *received != verified);
             corrupt.for_each(|(origin, _)| origin.lied(&self.layout.id));
-            return Ok(Column { span, bytes: verified, reservation });
+            return Ok(ColumnContent { span, bytes: verified, reservation });
         }
     }
 
-    fn reserve(&self, span: &Range<u64>) -> Result<Arc<Reservation>, FillError> {
+    fn reserve_memory(&self, span: &Range<u64>) -> Result<Arc<Reservation>, FillError> {
         let reservation = self.context.cache.reserve(span.end - span.start);
         reservation.map(Arc::new).ok_or(FillError::Shed(ShedReason::Memory))
     }
 
     /// Reads the content of a column from its storage node.
     async fn column_from_storage_node(&self, n: u16, span: &Range<u64>) -> Option<Bytes> {
-        let column = self.context.column(&self.layout, self.patch.start.checked_add(n)?).await?;
+        let column =
+            self.context.fetch_column(&self.layout, self.patch.start.checked_add(n)?).await?;
         let from = self.head.len() as u64 + span.start - u64::from(n) * self.column_len();
         let to = from + span.end - span.start;
         Some(column.slice(usize::try_from(from).ok()?..usize::try_from(to).ok()?))
@@ -273,7 +279,7 @@ impl ColumnReader {
         loop {
             let (id, pool) = (&id, &pool);
             let source = |permit| Download::open_file(permit, id, max_bytes, pool.fetch());
-            let download = self.source.next(source).await?;
+            let download = self.source.next_response(source).await?;
             let says = download.total();
             if let Some(began) = length.filter(|began| *began != says) {
                 let error = AttemptError::OtherLength { says, began };
@@ -326,7 +332,7 @@ impl ColumnReader {
     /// Abandons the open download, whose bytes failed verification.
     fn abandon_download(&mut self) -> Option<Arc<Origin>> {
         let origin = Arc::clone(self.open.take()?.download.origin());
-        self.source.skip(&origin, &AttemptError::Lied);
+        self.source.skip_origin(&origin, &AttemptError::Lied);
         Some(origin)
     }
 }

@@ -22,14 +22,14 @@ use crate::{
 /// As with blobs, a hedged request goes to a second origin when the first is slower than usual, within the hedging
 /// budget.
 #[derive(Debug)]
-pub(super) struct PartSource {
+pub(super) struct OriginFailover {
     pool: Pool,
     origins: Failover,
     /// Digests of unverifiable responses, and the origins that returned each.
     unverified: Vec<(blake3::Hash, Quorum)>,
 }
 
-impl PartSource {
+impl OriginFailover {
     /// Starts failover for a part of the blob `id`.
     pub(super) fn new(pool: &Pool, cache: &Cache, id: &BlobId) -> Self {
         let origins = Failover::for_blob(pool, cache, id, None);
@@ -40,7 +40,10 @@ impl PartSource {
     ///
     /// # Errors
     /// [`FillError::NotFound`] or [`FillError::Blocked`] if enough origins agree; otherwise [`FillError::Exhausted`].
-    pub(super) async fn next<T, F>(&mut self, send: impl Fn(Permit) -> F) -> Result<T, FillError>
+    pub(super) async fn next_response<T, F>(
+        &mut self,
+        send: impl Fn(Permit) -> F,
+    ) -> Result<T, FillError>
     where
         F: Future<Output = Result<T, AttemptError>>,
     {
@@ -108,7 +111,7 @@ impl PartSource {
     }
 
     /// Skips an origin whose response was unusable, which may not be its fault.
-    pub(super) fn skip(&mut self, origin: &Origin, error: &AttemptError) {
+    pub(super) fn skip_origin(&mut self, origin: &Origin, error: &AttemptError) {
         self.origins.passed(origin, error);
     }
 

@@ -14,7 +14,7 @@ use wcdn_types::{
 };
 use wcdn_walrus::{Aggregator, AggregatorError, BlobResponse, BodyError, Encoding, blob_id};
 
-use super::{MAX_PROBES, TIMEOUT, describe, timed_out};
+use super::{MAX_PROBES, TIMEOUT, format_error, timeout_message};
 use crate::origin::Pool;
 
 /// The largest blob that is read.
@@ -24,7 +24,7 @@ const MAX_BLOB: u64 = 16 << 20;
 const RANGE_LENGTH: usize = 16;
 
 /// State that the probes of one self-test share.
-struct Run {
+struct ProbeContext {
     encoding: Encoding,
     /// Digest of the first download that matched the blob ID. Comparing digests is far cheaper than computing the
     /// ID for every aggregator. Only the holder of the lock keeps a copy of the blob in memory.
@@ -32,7 +32,7 @@ struct Run {
 }
 
 /// Length, digest and sample of a download.
-struct Summary {
+struct DownloadSummary {
     total: u64,
     digest: blake3::Hash,
     /// The bytes from the middle of the blob that the range probes must return.
@@ -40,20 +40,20 @@ struct Summary {
 }
 
 /// The result and error message of a failed probe.
-struct Failure(ReadResult, String);
+struct ProbeFailure(ReadResult, String);
 
-impl From<AggregatorError> for Failure {
+impl From<AggregatorError> for ProbeFailure {
     fn from(error: AggregatorError) -> Self {
         match error.is_not_found() {
             true => Self(ReadResult::NotFound, String::new()),
-            false => Self(ReadResult::Failed, describe(&error)),
+            false => Self(ReadResult::Failed, format_error(&error)),
         }
     }
 }
 
-impl From<BodyError> for Failure {
+impl From<BodyError> for ProbeFailure {
     fn from(error: BodyError) -> Self {
-        Self(ReadResult::Failed, describe(&error))
+        Self(ReadResult::Failed, format_error(&error))
     }
 }
 
@@ -63,7 +63,7 @@ pub(super) async fn probe_all(
     encoding: Encoding,
     blob: Option<BlobId>,
 ) -> Vec<AggregatorProbe> {
-    let run = &Run { encoding, verified: Mutex::default() };
+    let run = &ProbeContext { encoding, verified: Mutex::default() };
     let reports = pool.reports();
     let mut origins = pool.ranked(&BlobId::from_bytes([0; 32]), None);
     origins.truncate(MAX_PROBES);
@@ -72,7 +72,7 @@ pub(super) async fn probe_all(
         let ejected = reports.iter().any(|it| it.name == *origin.name() && it.is_banned);
         async move {
             let probe = Box::pin(run.probe(origin.aggregator(), blob)).await.unwrap_or_else(
-                |Failure(result, error)| AggregatorProbe {
+                |ProbeFailure(result, error)| AggregatorProbe {
                     result: result.into(),
                     error,
                     ..AggregatorProbe::default()
@@ -84,15 +84,15 @@ pub(super) async fn probe_all(
     join_all(probes).await
 }
 
-impl Run {
+impl ProbeContext {
     async fn probe(
         &self,
         aggregator: &Aggregator,
         blob: Option<BlobId>,
-    ) -> Result<AggregatorProbe, Failure> {
+    ) -> Result<AggregatorProbe, ProbeFailure> {
         let (is_up, read) = tokio::join!(with_timeout(check_backend(aggregator)), async {
             match blob {
-                Some(id) => Box::pin(self.read(aggregator, id)).await,
+                Some(id) => Box::pin(self.probe_blob_read(aggregator, id)).await,
                 None => Ok(AggregatorProbe {
                     result: ReadResult::Reachable.into(),
                     ..Default::default()
@@ -100,14 +100,19 @@ impl Run {
             }
         });
         match read {
-            Err(Failure(ReadResult::Mismatch, _)) => read,
+            Err(ProbeFailure(ReadResult::Mismatch, _)) => read,
             _ => is_up.and(read),
         }
     }
 
-    async fn read(&self, aggregator: &Aggregator, id: BlobId) -> Result<AggregatorProbe, Failure> {
+    async fn probe_blob_read(
+        &self,
+        aggregator: &Aggregator,
+        id: BlobId,
+    ) -> Result<AggregatorProbe, ProbeFailure> {
         let started = Instant::now();
-        let Summary { total, digest, sample } = with_timeout(summarize(aggregator, &id)).await?;
+        let DownloadSummary { total, digest, sample } =
+            with_timeout(download_summary(aggregator, &id)).await?;
         let duration_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
         let range = total / 2..=(total / 2 + sample.len() as u64).saturating_sub(1);
         let ranges = async {
@@ -120,12 +125,12 @@ impl Run {
                 range_matches(aggregator.blob_range(&id, range), &sample),
             )
         };
-        let matches = timeout_at(started + 2 * TIMEOUT, self.matches(aggregator, id, digest));
+        let matches = timeout_at(started + 2 * TIMEOUT, self.verify_digest(aggregator, id, digest));
         let (matches, (byte_range, range_header)) = tokio::join!(matches, ranges);
         let too_slow =
-            || Failure(ReadResult::Failed, "too slow to verify within the test".to_owned());
+            || ProbeFailure(ReadResult::Failed, "too slow to verify within the test".to_owned());
         if !matches.map_err(|_| too_slow())?? {
-            return Err(Failure(ReadResult::Mismatch, String::new()));
+            return Err(ProbeFailure(ReadResult::Mismatch, String::new()));
         }
         let result = ReadResult::Verified.into();
         Ok(AggregatorProbe {
@@ -138,15 +143,17 @@ impl Run {
     }
 
     /// Returns whether `digest` is the blob's. Until one copy is verified, this downloads the blob again.
-    async fn matches(
+    async fn verify_digest(
         &self,
         aggregator: &Aggregator,
         id: BlobId,
         digest: blake3::Hash,
-    ) -> Result<bool, Failure> {
+    ) -> Result<bool, ProbeFailure> {
         let mut verified = self.verified.lock().await;
         if verified.is_none() {
-            let body = with_timeout(async { collect(open(aggregator, &id).await?).await }).await?;
+            let body =
+                with_timeout(async { collect_body(request_blob(aggregator, &id).await?).await })
+                    .await?;
             let encoding = self.encoding;
             let check = spawn_blocking(move || {
                 let digest = blake3::hash(&body);
@@ -158,21 +165,24 @@ impl Run {
     }
 }
 
-async fn open(aggregator: &Aggregator, id: &BlobId) -> Result<BlobResponse, Failure> {
+async fn request_blob(aggregator: &Aggregator, id: &BlobId) -> Result<BlobResponse, ProbeFailure> {
     let response = aggregator.bypassing_cached_404().blob(id).await?;
     match response.total() {
         total if total > MAX_BLOB => {
             let error =
                 format!("the blob is {total} bytes long, and this check reads at most {MAX_BLOB}");
-            Err(Failure(ReadResult::TooLarge, error))
+            Err(ProbeFailure(ReadResult::TooLarge, error))
         }
         _ => Ok(response),
     }
 }
 
 /// Downloads the blob without keeping it.
-async fn summarize(aggregator: &Aggregator, id: &BlobId) -> Result<Summary, Failure> {
-    let mut response = open(aggregator, id).await?;
+async fn download_summary(
+    aggregator: &Aggregator,
+    id: &BlobId,
+) -> Result<DownloadSummary, ProbeFailure> {
+    let mut response = request_blob(aggregator, id).await?;
     let (total, mut hasher, mut sample) = (response.total(), blake3::Hasher::new(), Vec::new());
     let mut before_sample = usize::try_from(total / 2).unwrap_or(usize::MAX);
     while let Some(chunk) = response.chunk().await? {
@@ -180,16 +190,16 @@ async fn summarize(aggregator: &Aggregator, id: &BlobId) -> Result<Summary, Fail
         sample.extend(chunk.iter().skip(before_sample).take(RANGE_LENGTH - sample.len()));
         before_sample = before_sample.saturating_sub(chunk.len());
     }
-    Ok(Summary { total, digest: hasher.finalize(), sample })
+    Ok(DownloadSummary { total, digest: hasher.finalize(), sample })
 }
 
 /// Requests a random ID. A caching proxy can serve the known blob while the aggregator behind it is down.
-async fn check_backend(aggregator: &Aggregator) -> Result<(), Failure> {
+async fn check_backend(aggregator: &Aggregator) -> Result<(), ProbeFailure> {
     match aggregator.presence(&BlobId::from_bytes(rand::random())).await? {
         StatusCode::NOT_FOUND => Ok(()),
         status => {
             let error = format!("returns {status} instead of 404 for a blob that does not exist");
-            Err(Failure(ReadResult::Failed, error))
+            Err(ProbeFailure(ReadResult::Failed, error))
         }
     }
 }
@@ -201,7 +211,7 @@ async fn range_matches(
 ) -> Option<bool> {
     let comparison = async {
         match request.await {
-            Ok(response) => Some(collect(response).await.ok()? == expected),
+            Ok(response) => Some(collect_body(response).await.ok()? == expected),
             Err(error) if error.is_outage() => None,
             Err(_) => Some(false),
         }
@@ -209,7 +219,7 @@ async fn range_matches(
     timeout(TIMEOUT, comparison).await.ok().flatten()
 }
 
-async fn collect(mut response: BlobResponse) -> Result<Bytes, Failure> {
+async fn collect_body(mut response: BlobResponse) -> Result<Bytes, ProbeFailure> {
     let mut body = BytesMut::new();
     while let Some(chunk) = response.chunk().await? {
         body.extend_from_slice(&chunk);
@@ -217,8 +227,10 @@ async fn collect(mut response: BlobResponse) -> Result<Bytes, Failure> {
     Ok(body.freeze())
 }
 
-async fn with_timeout<T>(request: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+async fn with_timeout<T>(
+    request: impl Future<Output = Result<T, ProbeFailure>>,
+) -> Result<T, ProbeFailure> {
     timeout(TIMEOUT, request)
         .await
-        .unwrap_or_else(|_| Err(Failure(ReadResult::Failed, timed_out())))
+        .unwrap_or_else(|_| Err(ProbeFailure(ReadResult::Failed, timeout_message())))
 }

@@ -6,14 +6,14 @@ use std::time::Duration;
 ///
 /// Only metadata requests are sampled, because all their responses have the same size.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Latency(Option<Duration>);
+pub(super) struct LatencyEstimator(Option<Duration>);
 
 /// Latency that is assumed before the first sample.
-const INITIAL: Duration = Duration::from_millis(400);
+const INITIAL_LATENCY: Duration = Duration::from_millis(400);
 
 /// Bounds of the hedging delay.
-const MIN_HEDGE: Duration = Duration::from_millis(300);
-const MAX_HEDGE: Duration = Duration::from_millis(1_500);
+const MIN_HEDGE_DELAY: Duration = Duration::from_millis(300);
+const MAX_HEDGE_DELAY: Duration = Duration::from_millis(1_500);
 
 /// Bounds of the timeout. The maximum is what Walrus's own client allows for reading a sliver.
 const MIN_TIMEOUT: Duration = Duration::from_secs(3);
@@ -25,14 +25,14 @@ const TIMEOUT_PER_BYTE: Duration = Duration::from_micros(1);
 /// Transfer time per byte that is normal (10 MB/s).
 const NORMAL_PER_BYTE: Duration = Duration::from_nanos(100);
 
-impl Latency {
+impl LatencyEstimator {
     pub(super) fn record(&mut self, sample: Duration) {
         self.0 = Some(self.0.map_or(sample, |average| (average * 7 + sample) / 8));
     }
 
     /// Returns the delay before a metadata request is also sent to another node.
     pub(super) fn hedge_delay(self) -> Duration {
-        (self.average() * 2).clamp(MIN_HEDGE, MAX_HEDGE)
+        (self.average() * 2).clamp(MIN_HEDGE_DELAY, MAX_HEDGE_DELAY)
     }
 
     /// Returns how long a healthy node may need for `bytes`, after which a costlier fallback is worth starting.
@@ -50,7 +50,7 @@ impl Latency {
     }
 
     fn average(self) -> Duration {
-        self.0.unwrap_or(INITIAL)
+        self.0.unwrap_or(INITIAL_LATENCY)
     }
 }
 
@@ -64,7 +64,7 @@ mod tests {
 
     /// Returns the hedging delay, the overdue time and the timeout in milliseconds.
     fn limits(samples_ms: &[u64]) -> [u128; 3] {
-        let mut latency = Latency::default();
+        let mut latency = LatencyEstimator::default();
         samples_ms.iter().for_each(|ms| latency.record(Duration::from_millis(*ms)));
         [latency.hedge_delay(), latency.overdue_after(0), latency.timeout(0)]
             .map(|it| it.as_millis())
@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn larger_responses_get_more_time() {
-        let latency = Latency::default();
+        let latency = LatencyEstimator::default();
         assert_eq!(latency.timeout(2_000_000) - latency.timeout(0), Duration::from_secs(2));
     }
 }

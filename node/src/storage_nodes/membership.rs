@@ -62,7 +62,7 @@ impl Membership {
             );
         }
         let members = committee.as_ref().map(Committee::members).unwrap_or_default();
-        this.replace(
+        this.replace_nodes(
             configured.chain(members.iter().map(|it| member_client(&this.public_http, it))),
         );
         this
@@ -77,16 +77,16 @@ impl Membership {
     pub fn take(&self, members: &[Member], allow_private: bool) {
         let http = if allow_private { &self.unrestricted_http } else { &self.public_http };
         if !self.has_static_nodes {
-            self.replace(members.iter().map(|member| member_client(http, member)));
+            self.replace_nodes(members.iter().map(|member| member_client(http, member)));
         }
     }
 
     /// Returns the clients of up to `count` storage nodes.
-    pub(crate) fn sample(&self, count: usize) -> Vec<StorageNode> {
+    pub(crate) fn sample_nodes(&self, count: usize) -> Vec<StorageNode> {
         self.nodes.pick(count).iter().map(|node| node.client.clone()).collect()
     }
 
-    fn replace(&self, nodes: impl Iterator<Item = (StorageNode, Vec<u16>)>) {
+    fn replace_nodes(&self, nodes: impl Iterator<Item = (StorageNode, Vec<u16>)>) {
         let nodes: Vec<_> = nodes.collect();
         self.metrics.set_node_count(nodes.len());
         self.nodes.replace(nodes);

@@ -52,7 +52,7 @@ impl ProofMetrics {
     }
 
     /// Counts a request after which the edge backs off from a storage node.
-    pub(crate) fn node_failed(&self) {
+    pub(crate) fn record_node_failure(&self) {
         self.node_failures.inc();
     }
 
@@ -67,7 +67,7 @@ impl ProofMetrics {
     }
 
     /// Returns the number of verifications by method since startup.
-    pub(crate) fn checks(&self) -> Checks {
+    pub(crate) fn check_counts(&self) -> Checks {
         let count = |by| self.checks.get_or_create(&MethodLabel { by }).get();
         Checks { by_proof: count("proof"), by_id: count("id") }
     }

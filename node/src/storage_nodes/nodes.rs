@@ -8,14 +8,14 @@ use rand::seq::SliceRandom as _;
 use tokio::time::Instant;
 use wcdn_walrus::StorageNode;
 
-use super::latency::Latency;
+use super::latency::LatencyEstimator;
 
 /// The known storage nodes and their health.
 #[derive(Debug)]
 pub struct Nodes {
     current: ArcSwap<NodeSet>,
     /// Average over all nodes.
-    latency: Mutex<Latency>,
+    latency: Mutex<LatencyEstimator>,
 }
 
 #[derive(Debug, Default)]
@@ -29,15 +29,15 @@ struct NodeSet {
 pub struct Node {
     /// HTTP client for the node.
     pub client: StorageNode,
-    health: Arc<Mutex<Health>>,
+    health: Arc<Mutex<NodeHealth>>,
 }
 
 #[derive(Debug, Default)]
-struct Health {
+struct NodeHealth {
     /// Number of consecutive failures.
     failures: u32,
     backoff_until: Option<Instant>,
-    latency: Latency,
+    latency: LatencyEstimator,
 }
 
 /// Owners of one shard: the previous and the new one during an epoch change.
@@ -90,11 +90,11 @@ impl Nodes {
 
     /// Returns the owner of a shard, if known.
     pub fn of_shard(&self, shard: u16) -> Option<Arc<Node>> {
-        self.owners(shard).into_iter().next()
+        self.shard_owners(shard).into_iter().next()
     }
 
     /// Returns the known owners of a shard, healthy ones first.
-    pub(super) fn owners(&self, shard: u16) -> Vec<Arc<Node>> {
+    pub(super) fn shard_owners(&self, shard: u16) -> Vec<Arc<Node>> {
         let mut owners =
             self.current.load().owners_by_shard.get(&shard).cloned().unwrap_or_default();
         owners.sort_by_cached_key(|node| node.is_in_backoff());
@@ -102,14 +102,14 @@ impl Nodes {
     }
 
     /// Returns the average latency of all nodes.
-    pub(super) fn latency(&self) -> Latency {
+    pub(super) fn average_latency(&self) -> LatencyEstimator {
         *self.latency.lock()
     }
 
     /// Returns the latency to expect from a node: its own average, or that of all nodes if it is higher.
-    pub(super) fn latency_of(&self, node: &Node) -> Latency {
+    pub(super) fn latency_of(&self, node: &Node) -> LatencyEstimator {
         let own = node.health.lock().latency;
-        own.max(self.latency())
+        own.max(self.average_latency())
     }
 
     /// Records the duration of a successful metadata request.

@@ -41,7 +41,7 @@ type SymbolsByRow = BTreeMap<u16, BTreeMap<u16, Bytes>>;
 
 /// The storage node route that symbols are requested from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Route {
+enum SymbolRoute {
     /// `decodingSymbols`: cheap for the node, but one wrong symbol spoils the decoded row.
     Unverified,
     /// `recoverySymbols`: each symbol has a proof, which the node must compute.
@@ -64,7 +64,7 @@ impl StorageNodes {
         let mut direct: FuturesUnordered<_> =
             rows.iter().map(|row| self.row_from_owner(id, hashes, *row)).collect();
         let mut found = BTreeMap::new();
-        let overdue = self.nodes.latency().overdue_after(rows.len() * hashes.row_len());
+        let overdue = self.nodes.average_latency().overdue_after(rows.len() * hashes.row_len());
         let receiving = async {
             while let Some(row) = direct.next().await {
                 found.extend(row);
@@ -72,7 +72,7 @@ impl StorageNodes {
         };
         let _overdue = timeout(overdue, receiving).await;
         let missing: Vec<_> = rows.iter().copied().filter(|row| !found.contains_key(row)).collect();
-        let mut recovery = pin!(self.recover(id, hashes, &missing).fuse());
+        let mut recovery = pin!(self.recover_rows(id, hashes, &missing).fuse());
         while missing.iter().any(|row| !found.contains_key(row)) {
             tokio::select! {
                 Some(row) = direct.next() => found.extend(row),
@@ -110,17 +110,17 @@ impl StorageNodes {
     }
 
     /// Decodes rows from unverified symbols, or from verified ones if that does not yield the right rows.
-    async fn recover(
+    async fn recover_rows(
         &self,
         id: &BlobId,
         hashes: &Arc<SliverHashes>,
         rows: &[u16],
     ) -> Option<BTreeMap<u16, Bytes>> {
         let mut unreachable = Vec::new();
-        for route in [Route::Unverified, Route::Verified] {
+        for route in [SymbolRoute::Unverified, SymbolRoute::Verified] {
             if let Some(found) =
                 self.collect_symbols(route, id, hashes, rows, &mut unreachable).await
-                && let Some(rows) = decode(found, Arc::clone(hashes)).await
+                && let Some(rows) = decode_and_verify_rows(found, Arc::clone(hashes)).await
             {
                 return Some(rows);
             }
@@ -131,7 +131,7 @@ impl StorageNodes {
     /// Collects enough symbols to decode every row. Skips the `unreachable` nodes, and adds those that do not respond.
     async fn collect_symbols(
         &self,
-        route: Route,
+        route: SymbolRoute,
         id: &BlobId,
         hashes: &SliverHashes,
         rows: &[u16],
@@ -140,13 +140,13 @@ impl StorageNodes {
         let needed = usize::from(self.encoding.columns());
         let mut found: SymbolsByRow = rows.iter().map(|row| (*row, BTreeMap::new())).collect();
         let per_request = match route {
-            Route::Unverified => usize::MAX,
-            Route::Verified => MAX_SYMBOLS_PER_REQUEST / rows.len(),
+            SymbolRoute::Unverified => usize::MAX,
+            SymbolRoute::Verified => MAX_SYMBOLS_PER_REQUEST / rows.len(),
         };
         let mut batches = self.column_batches(id, per_request);
         batches.retain(|(node, _)| !unreachable.iter().any(|other| Arc::ptr_eq(node, other)));
         let mut batches = batches.into_iter();
-        let overdue = self.nodes.latency().overdue_after(0);
+        let overdue = self.nodes.average_latency().overdue_after(0);
         let (mut in_flight, mut pending_symbols) = (FuturesUnordered::new(), 0);
         while let Some(min_symbols) = found.values().map(BTreeMap::len).min()
             && min_symbols < needed
@@ -160,7 +160,7 @@ impl StorageNodes {
                 in_flight.push(async move {
                     let bytes = rows.len() * columns.len() * hashes.symbol_len();
                     let request = request_symbols(route, &node, id, hashes, rows, &columns);
-                    let symbols = self.request(&node, id, bytes, request).await;
+                    let symbols = self.run_tracked_request(&node, id, bytes, request).await;
                     (node, columns.len(), symbols)
                 });
             }
@@ -188,7 +188,7 @@ impl StorageNodes {
         let fallback_nodes = self.nodes.pick(MAX_NODES_PER_BLOB);
         let mut columns: HashMap<*const Node, (Arc<Node>, Vec<u16>)> = HashMap::new();
         for column in 0..n {
-            let owners = self.nodes.owners(shard_of(id, n - 1 - column, n));
+            let owners = self.nodes.shard_owners(shard_of(id, n - 1 - column, n));
             for node in if owners.is_empty() { &fallback_nodes } else { &owners } {
                 let entry = columns.entry(Arc::as_ptr(node));
                 entry.or_insert_with(|| (Arc::clone(node), Vec::new())).1.push(column);
@@ -208,7 +208,7 @@ impl StorageNodes {
 
 /// Requests symbols from one node. Errors that say nothing about the node's other routes become an empty list.
 async fn request_symbols(
-    route: Route,
+    route: SymbolRoute,
     node: &Node,
     id: &BlobId,
     hashes: &SliverHashes,
@@ -216,16 +216,16 @@ async fn request_symbols(
     columns: &[u16],
 ) -> Result<Vec<Symbol>, StorageNodeError> {
     let result = match route {
-        Route::Unverified => {
+        SymbolRoute::Unverified => {
             let max_columns = 2 * columns.len() + EXTRA_COLUMNS;
             node.client.unverified_symbols(id, hashes, rows, max_columns).await
         }
-        Route::Verified => node.client.symbols(id, hashes, rows, columns).await,
+        SymbolRoute::Verified => node.client.symbols(id, hashes, rows, columns).await,
     };
     match result {
         Err(StorageNodeError::Connect { .. }) => result,
         // An older node, or a proxy in front of it, may not support this route.
-        Err(_) if route == Route::Unverified => Ok(Vec::new()),
+        Err(_) if route == SymbolRoute::Unverified => Ok(Vec::new()),
         // The node's symbol workers are busy. It still serves metadata and slivers.
         Err(StorageNodeError::Refused { status: StatusCode::SERVICE_UNAVAILABLE }) => {
             Ok(Vec::new())
@@ -235,7 +235,10 @@ async fn request_symbols(
 }
 
 /// Decodes and verifies rows. Returns `None` if any is wrong: a symbol was, or the blob is wrongly encoded.
-async fn decode(found: SymbolsByRow, hashes: Arc<SliverHashes>) -> Option<BTreeMap<u16, Bytes>> {
+async fn decode_and_verify_rows(
+    found: SymbolsByRow,
+    hashes: Arc<SliverHashes>,
+) -> Option<BTreeMap<u16, Bytes>> {
     let row = move |(row, symbols): (u16, BTreeMap<u16, Bytes>)| {
         let symbols: Vec<_> = symbols.into_iter().collect();
         let bytes = symbols::row(hashes.encoding(), &symbols).ok()?;

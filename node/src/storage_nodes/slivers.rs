@@ -19,7 +19,7 @@ impl StorageNodes {
     /// # Cancel safety
     /// Cancel safe.
     pub async fn row(&self, id: &BlobId, hashes: &SliverHashes, row: u16) -> Option<Bytes> {
-        self.sliver(id, hashes, Sliver::Row(row)).await
+        self.fetch_sliver(id, hashes, Sliver::Row(row)).await
     }
 
     /// Fetches a column of a blob from its storage node. The caller must verify it.
@@ -27,17 +27,22 @@ impl StorageNodes {
     /// # Cancel safety
     /// Cancel safe.
     pub async fn column(&self, id: &BlobId, hashes: &SliverHashes, column: u16) -> Option<Bytes> {
-        self.sliver(id, hashes, Sliver::Column(column)).await
+        self.fetch_sliver(id, hashes, Sliver::Column(column)).await
     }
 
     /// Requests a sliver from each owner of its shard in turn, or from a few random nodes if the owners are unknown.
-    async fn sliver(&self, id: &BlobId, hashes: &SliverHashes, sliver: Sliver) -> Option<Bytes> {
+    async fn fetch_sliver(
+        &self,
+        id: &BlobId,
+        hashes: &SliverHashes,
+        sliver: Sliver,
+    ) -> Option<Bytes> {
         let n = self.encoding.n_shards();
         let (pair, length) = match sliver {
             Sliver::Row(row) => (row, hashes.row_len()),
             Sliver::Column(column) => (n - 1 - column, hashes.column_len()),
         };
-        let mut nodes = self.nodes.owners(shard_of(id, pair, n));
+        let mut nodes = self.nodes.shard_owners(shard_of(id, pair, n));
         if nodes.is_empty() {
             nodes = self.nodes.pick(MAX_NODES_PER_BLOB);
         }
@@ -48,7 +53,7 @@ impl StorageNodes {
                     Sliver::Column(column) => node.client.column(hashes, id, column).await,
                 }
             };
-            if let Some(bytes) = self.request(&node, id, length, request).await {
+            if let Some(bytes) = self.run_tracked_request(&node, id, length, request).await {
                 return Some(bytes);
             }
         }

@@ -81,7 +81,7 @@ async fn one_node_that_gives_them_suffices_whatever_the_others_do() {
         }
         let began = Instant::now();
         assert_eq!(found(&urls).await.as_deref(), Some(&hashes()), "{others:?}");
-        assert!(began.elapsed() < latency::Latency::default().timeout(0), "{others:?}");
+        assert!(began.elapsed() < latency::LatencyEstimator::default().timeout(0), "{others:?}");
     }
 }
 

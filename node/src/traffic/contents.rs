@@ -18,17 +18,17 @@ use std::{
 use parking_lot::Mutex;
 use wcdn_types::ContentId;
 
-use super::counts::{Count, Counts, SHARDS};
+use super::counts::{SHARDS, ShardedCounts, TrafficCount};
 
 /// The traffic counters of one entry. They are allocated on first use, and may outlive the entry.
 #[derive(Debug)]
-pub(crate) struct Tally<K = ContentId>(OnceLock<Arc<Sums<K>>>);
+pub(crate) struct EntryCounters<K = ContentId>(OnceLock<Arc<AtomicCounts<K>>>);
 
 /// An ID to count, and its entry's counters if it has any.
-pub(crate) type CountTarget<'a, K> = (&'a K, Option<&'a Tally<K>>);
+pub(crate) type CountTarget<'a, K> = (&'a K, Option<&'a EntryCounters<K>>);
 
 #[derive(Debug)]
-struct Sums<K> {
+struct AtomicCounts<K> {
     id: K,
     requests: AtomicU64,
     bytes: AtomicU64,
@@ -38,35 +38,35 @@ struct Sums<K> {
 #[derive(Debug)]
 pub(super) struct ContentCounters<K> {
     /// Dirty list: entry counters that are not zero.
-    dirty: [Mutex<Vec<Arc<Sums<K>>>>; SHARDS],
+    dirty: [Mutex<Vec<Arc<AtomicCounts<K>>>>; SHARDS],
     /// Traffic that was not counted on an entry.
-    others: Counts<K>,
+    others: ShardedCounts<K>,
 }
 
-impl<K> Default for Tally<K> {
+impl<K> Default for EntryCounters<K> {
     fn default() -> Self {
         Self(OnceLock::new())
     }
 }
 
 /// Counters do not affect the equality of their owner.
-impl<K> PartialEq for Tally<K> {
+impl<K> PartialEq for EntryCounters<K> {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl<K> Eq for Tally<K> {}
+impl<K> Eq for EntryCounters<K> {}
 
 impl<K> Default for ContentCounters<K> {
     fn default() -> Self {
-        Self { dirty: array::from_fn(|_| Mutex::default()), others: Counts::default() }
+        Self { dirty: array::from_fn(|_| Mutex::default()), others: ShardedCounts::default() }
     }
 }
 
 impl<K: Clone + Eq + Hash> ContentCounters<K> {
     /// Records traffic, on the entry's own counters if it has any.
-    pub(super) fn add(&self, (id, tally): CountTarget<'_, K>, count: Count) {
+    pub(super) fn add(&self, (id, tally): CountTarget<'_, K>, count: TrafficCount) {
         match tally {
             // Only a request puts counters on the dirty list, so bytes without one go to the table.
             Some(tally) if count.requests > 0 => self.add_to(tally, id, count),
@@ -77,19 +77,19 @@ impl<K: Clone + Eq + Hash> ContentCounters<K> {
     /// Counts a response without building its ID, which would allocate. `matches` checks that the tally belongs to that ID.
     pub(super) fn add_lazily(
         &self,
-        tally: &Tally<K>,
+        tally: &EntryCounters<K>,
         id: impl Fn() -> K,
         matches: impl Fn(&K) -> bool,
-        count: Count,
+        count: TrafficCount,
     ) {
-        match &tally.sums(&id).id {
+        match &tally.get_or_init_counts(&id).id {
             existing if matches(existing) => self.add((existing, Some(tally)), count),
             _ => self.others.add(&id(), count),
         }
     }
 
-    fn add_to(&self, tally: &Tally<K>, id: &K, count: Count) {
-        let sums = tally.sums(|| id.clone());
+    fn add_to(&self, tally: &EntryCounters<K>, id: &K, count: TrafficCount) {
+        let sums = tally.get_or_init_counts(|| id.clone());
         debug_assert!(sums.id == *id, "an entry is of one id");
         // Add the bytes first, so that a collector that sees the request sees them too.
         sums.bytes.fetch_add(count.bytes, Relaxed);
@@ -99,25 +99,29 @@ impl<K: Clone + Eq + Hash> ContentCounters<K> {
     }
 
     /// Takes and resets all counts. An ID may appear more than once.
-    pub(super) fn take(&self) -> impl Iterator<Item = (K, Count)> {
+    pub(super) fn take_counts(&self) -> impl Iterator<Item = (K, TrafficCount)> {
         let dirty = self.dirty.iter().flat_map(|shard| std::mem::take(&mut *shard.lock()));
-        dirty.map(|sums| (sums.id.clone(), sums.take())).chain(self.others.take())
+        dirty.map(|sums| (sums.id.clone(), sums.take_count())).chain(self.others.take_counts())
     }
 }
 
-impl<K> Tally<K> {
-    fn sums(&self, id: impl FnOnce() -> K) -> &Arc<Sums<K>> {
+impl<K> EntryCounters<K> {
+    fn get_or_init_counts(&self, id: impl FnOnce() -> K) -> &Arc<AtomicCounts<K>> {
         self.0.get_or_init(|| {
-            Arc::new(Sums { id: id(), requests: AtomicU64::new(0), bytes: AtomicU64::new(0) })
+            Arc::new(AtomicCounts {
+                id: id(),
+                requests: AtomicU64::new(0),
+                bytes: AtomicU64::new(0),
+            })
         })
     }
 }
 
-impl<K> Sums<K> {
-    fn take(&self) -> Count {
+impl<K> AtomicCounts<K> {
+    fn take_count(&self) -> TrafficCount {
         // The next request puts these counters on the dirty list again.
         let requests = self.requests.swap(0, Acquire);
-        Count { requests, bytes: self.bytes.swap(0, Relaxed) }
+        TrafficCount { requests, bytes: self.bytes.swap(0, Relaxed) }
     }
 }
 
@@ -143,21 +147,21 @@ mod tests {
     #[test]
     fn each_request_and_byte_is_gathered_once_however_many_count_meanwhile() {
         let (contents, counting) = (ContentCounters::default(), AtomicUsize::new(THREADS));
-        let blobs = [1, 2, 3].map(|n| (blob(n), Tally::default()));
+        let blobs = [1, 2, 3].map(|n| (blob(n), EntryCounters::default()));
         let count = || {
             for n in 0..REQUESTS {
                 for (blob, tally) in &blobs {
                     // Some come without an entry, and all in two pieces.
                     let tally = Some(tally).filter(|_| n % 7 > 0);
-                    contents.add((blob, tally), Count { requests: 1, bytes: n });
-                    contents.add((blob, tally), Count { requests: 0, bytes: 1 });
+                    contents.add((blob, tally), TrafficCount { requests: 1, bytes: n });
+                    contents.add((blob, tally), TrafficCount { requests: 0, bytes: 1 });
                 }
             }
             counting.fetch_sub(1, Release);
         };
-        let mut sums = HashMap::<ContentId, Count>::new();
+        let mut sums = HashMap::<ContentId, TrafficCount>::new();
         let mut gather = || {
-            for (blob, count) in contents.take() {
+            for (blob, count) in contents.take_counts() {
                 *sums.entry(blob).or_default() += count;
             }
         };
@@ -171,17 +175,17 @@ mod tests {
         gather();
         let requests = THREADS as u64 * REQUESTS;
         let bytes = THREADS as u64 * (0..REQUESTS).map(|n| n + 1).sum::<u64>();
-        let expected = blobs.iter().map(|(blob, _)| (*blob, Count { requests, bytes }));
+        let expected = blobs.iter().map(|(blob, _)| (*blob, TrafficCount { requests, bytes }));
         assert_eq!(sums, HashMap::from_iter(expected));
     }
 
     #[test]
     fn what_an_entry_counted_outlives_it() {
-        let (contents, tally) = (ContentCounters::default(), Tally::default());
-        contents.add((&blob(1), Some(&tally)), Count { requests: 1, bytes: 5 });
+        let (contents, tally) = (ContentCounters::default(), EntryCounters::default());
+        contents.add((&blob(1), Some(&tally)), TrafficCount { requests: 1, bytes: 5 });
         drop(tally);
-        let told: Vec<_> = contents.take().collect();
-        assert_eq!(told, [(blob(1), Count { requests: 1, bytes: 5 })]);
-        assert_eq!(contents.take().count(), 0);
+        let told: Vec<_> = contents.take_counts().collect();
+        assert_eq!(told, [(blob(1), TrafficCount { requests: 1, bytes: 5 })]);
+        assert_eq!(contents.take_counts().count(), 0);
     }
 }

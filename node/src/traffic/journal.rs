@@ -15,55 +15,58 @@ use bytes::Bytes;
 use prost::Message as _;
 use wcdn_types::pb::edge::v1::Traffic;
 
-use super::records::{Numbering, Record, Records};
+use super::records::{ClosedRecord, Numbering, RecordQueue};
 
 const MAGIC: &[u8] = b"wcdn traffic 1\n";
 
-const NUMBERS: u8 = 1;
-const PART: u8 = 2;
-const CLOSED: u8 = 3;
+const NUMBERING_ENTRY_KIND: u8 = 1;
+const PART_ENTRY_KIND: u8 = 2;
+const CLOSED_ENTRY_KIND: u8 = 3;
 
 /// Encodes a complete journal file.
-pub(super) fn encode_all(records: &Records) -> Vec<u8> {
-    let closed = records.closed().map(|record| closed_entry(std::slice::from_ref(record)));
-    let parts = records.open().iter().map(|part| self::part_entry(part));
+pub(super) fn encode_journal(records: &RecordQueue) -> Vec<u8> {
+    let closed = records.closed_records().map(|record| closed_entry(std::slice::from_ref(record)));
+    let parts = records.open_parts().iter().map(|part| self::part_entry(part));
     let mut bytes = MAGIC.to_vec();
     closed.for_each(|entry| bytes.extend(entry));
-    bytes.extend(numbers_entry(records.numbers(), 0));
+    bytes.extend(numbering_entry(records.numbering(), 0));
     parts.for_each(|entry| bytes.extend(entry));
     bytes
 }
 
 /// Encodes an entry that sets the numbering and removes the first `removed` records.
-pub(super) fn numbers_entry(Numbering { series, first, sent }: Numbering, gone: usize) -> Vec<u8> {
+pub(super) fn numbering_entry(
+    Numbering { series, first, sent }: Numbering,
+    gone: usize,
+) -> Vec<u8> {
     let numbers = [series, first, sent as u64, gone as u64].map(u64::to_le_bytes);
-    entry(NUMBERS, numbers.as_flattened())
+    encode_entry(NUMBERING_ENTRY_KIND, numbers.as_flattened())
 }
 
 /// Encodes an entry that adds a part to the open record.
 pub(super) fn part_entry(part: &[u8]) -> Vec<u8> {
-    entry(PART, part)
+    encode_entry(PART_ENTRY_KIND, part)
 }
 
 /// Encodes an entry that replaces the open record with these closed ones.
-pub(super) fn closed_entry(records: &[Record]) -> Vec<u8> {
+pub(super) fn closed_entry(records: &[ClosedRecord]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for record in records {
-        bytes.extend_from_slice(&length(&record.encoded).to_le_bytes());
+        bytes.extend_from_slice(&length_prefix(&record.encoded).to_le_bytes());
         bytes.extend_from_slice(&record.encoded);
     }
-    entry(CLOSED, &bytes)
+    encode_entry(CLOSED_ENTRY_KIND, &bytes)
 }
 
-fn entry(kind: u8, bytes: &[u8]) -> Vec<u8> {
+fn encode_entry(kind: u8, bytes: &[u8]) -> Vec<u8> {
     let mut entry = vec![kind];
-    entry.extend_from_slice(&length(bytes).to_le_bytes());
+    entry.extend_from_slice(&length_prefix(bytes).to_le_bytes());
     entry.extend_from_slice(bytes);
     entry.extend_from_slice(&checksum(kind, bytes));
     entry
 }
 
-fn length(bytes: &[u8]) -> u32 {
+fn length_prefix(bytes: &[u8]) -> u32 {
     u32::try_from(bytes.len()).expect("records have some megabytes at most")
 }
 
@@ -74,18 +77,19 @@ fn checksum(kind: u8, bytes: &[u8]) -> [u8; 8] {
 }
 
 /// Decodes a journal up to its first corrupt entry. Returns `None` if it has no numbering entry.
-pub(super) fn decode(bytes: &[u8]) -> Option<Records> {
+pub(super) fn decode_journal(bytes: &[u8]) -> Option<RecordQueue> {
     let mut rest = bytes.strip_prefix(MAGIC)?;
     let unset = Numbering { series: 0, first: 0, sent: 0 };
-    let mut records = Records::new(unset);
-    while next(&mut rest).and_then(|(kind, bytes)| apply_entry(&mut records, kind, bytes)).is_some()
-    {
-    }
-    (records.numbers() != unset).then_some(records)
+    let mut records = RecordQueue::new(unset);
+    while read_next_entry(&mut rest)
+        .and_then(|(kind, bytes)| apply_entry(&mut records, kind, bytes))
+        .is_some()
+    {}
+    (records.numbering() != unset).then_some(records)
 }
 
 /// Reads the next entry, if it is intact.
-fn next<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
+fn read_next_entry<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     let ([kind], tail) = rest.split_first_chunk::<1>()?;
     let (bytes, tail) = split_length_prefixed(tail)?;
     let (expected, tail) = tail.split_first_chunk::<8>()?;
@@ -101,28 +105,28 @@ fn split_length_prefixed(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     tail.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)
 }
 
-fn apply_entry(records: &mut Records, kind: u8, mut bytes: &[u8]) -> Option<()> {
+fn apply_entry(records: &mut RecordQueue, kind: u8, mut bytes: &[u8]) -> Option<()> {
     match kind {
-        NUMBERS => {
+        NUMBERING_ENTRY_KIND => {
             let mut numbers = bytes.as_chunks().0.iter().map(|it| u64::from_le_bytes(*it));
             let (series, first) = (numbers.next()?, numbers.next()?);
             let sent = usize::try_from(numbers.next()?).ok()?;
             let removed = usize::try_from(numbers.next()?).ok()?;
             records.renumber(Numbering { series, first, sent }, removed)
         }
-        PART => {
+        PART_ENTRY_KIND => {
             Traffic::decode(bytes).ok()?;
-            records.add(Bytes::copy_from_slice(bytes));
+            records.add_part(Bytes::copy_from_slice(bytes));
             Some(())
         }
-        CLOSED => {
+        CLOSED_ENTRY_KIND => {
             let mut closed = Vec::new();
             while !bytes.is_empty() {
                 let (record, tail) = split_length_prefixed(bytes)?;
-                closed.push(Record::from_encoded(Bytes::copy_from_slice(record))?);
+                closed.push(ClosedRecord::from_encoded(Bytes::copy_from_slice(record))?);
                 bytes = tail;
             }
-            records.put(closed);
+            records.append_closed(closed);
             Some(())
         }
         _ => None,
@@ -139,34 +143,34 @@ mod tests {
         Traffic { bytes, ..Traffic::default() }.encode_to_vec()
     }
 
-    fn told(records: &mut Records) -> Vec<(u64, u64)> {
+    fn told(records: &mut RecordQueue) -> Vec<(u64, u64)> {
         records.next_batch().iter().map(|record| (record.number, record.bytes)).collect()
     }
 
     /// Records, and a journal to which each change was added.
-    fn written() -> (Records, Vec<u8>) {
-        let mut records = Records::new(Numbering { series: 7, first: 1, sent: 0 });
-        let mut journal = encode_all(&records);
+    fn written() -> (RecordQueue, Vec<u8>) {
+        let mut records = RecordQueue::new(Numbering { series: 7, first: 1, sent: 0 });
+        let mut journal = encode_journal(&records);
         for n in 1..=4 {
             journal.extend(part_entry(&part_of(n)));
-            records.add(part_of(n).into());
-            journal.extend(closed_entry(&records.close()));
+            records.add_part(part_of(n).into());
+            journal.extend(closed_entry(&records.close_open_record()));
         }
         records.next_batch();
         let gone = records.acknowledge(2);
-        journal.extend(numbers_entry(records.numbers(), gone));
+        journal.extend(numbering_entry(records.numbering(), gone));
         journal.extend(part_entry(&part_of(9)));
-        records.add(part_of(9).into());
+        records.add_part(part_of(9).into());
         (records, journal)
     }
 
     #[test]
     fn a_journal_and_a_new_one_tell_the_same() {
         let (records, journal) = written();
-        for bytes in [journal, encode_all(&records)] {
-            let mut kept = decode(&bytes).unwrap();
-            assert_eq!(kept.numbers(), Numbering { series: 7, first: 3, sent: 2 });
-            kept.close();
+        for bytes in [journal, encode_journal(&records)] {
+            let mut kept = decode_journal(&bytes).unwrap();
+            assert_eq!(kept.numbering(), Numbering { series: 7, first: 3, sent: 2 });
+            kept.close_open_record();
             assert_eq!(told(&mut kept), [(3, 3), (4, 4), (5, 9)]);
         }
     }
@@ -175,20 +179,20 @@ mod tests {
     fn of_a_torn_journal_all_before_the_tear_counts() {
         let (_, journal) = written();
         let torn = &journal[..journal.len() - 1];
-        let mut kept = decode(torn).unwrap();
-        kept.close();
+        let mut kept = decode_journal(torn).unwrap();
+        kept.close_open_record();
         assert_eq!(told(&mut kept), [(3, 3), (4, 4)]);
     }
 
     proptest! {
         #[test]
         fn no_bytes_make_the_reader_panic(bytes: Vec<u8>, at: prop::sample::Index, byte: u8) {
-            let _some = decode(&[MAGIC, &bytes].concat()).is_some();
+            let _some = decode_journal(&[MAGIC, &bytes].concat()).is_some();
             let (_, mut journal) = written();
             let at = at.index(journal.len());
             journal[at] = byte;
-            if let Some(mut kept) = decode(&journal) {
-                kept.close();
+            if let Some(mut kept) = decode_journal(&journal) {
+                kept.close_open_record();
                 prop_assert!(kept.next_batch().len() <= 5);
             }
         }

@@ -14,9 +14,9 @@ use crate::event_log::disk::by_clock;
 
 /// One node's pending records, in order.
 #[derive(Debug)]
-pub(super) struct Records {
+pub(super) struct RecordQueue {
     numbers: Numbering,
-    closed: VecDeque<Record>,
+    closed: VecDeque<ClosedRecord>,
     /// Total size of the closed records in bytes.
     bytes: usize,
     /// Parts of the open record.
@@ -35,7 +35,7 @@ pub(super) struct Numbering {
 
 /// A closed record.
 #[derive(Debug, Clone)]
-pub(super) struct Record {
+pub(super) struct ClosedRecord {
     from_ms: u64,
     /// The encoded message, without its sequence number.
     pub(super) encoded: Bytes,
@@ -49,7 +49,7 @@ const MAX_BYTES: usize = 32 << 20;
 const HEADROOM_DIVISOR: usize = 8;
 
 /// Windows within which records are merged, tried in order: minute, hour, day and unlimited.
-const SPANS_MS: [u64; 4] = [60_000, 3_600_000, 86_400_000, u64::MAX];
+const MERGE_WINDOWS_MS: [u64; 4] = [60_000, 3_600_000, 86_400_000, u64::MAX];
 
 /// Maximum records and bytes per report. Control planes accept messages of up to 1 MiB.
 const MAX_REPORT_RECORDS: usize = 64;
@@ -65,7 +65,7 @@ impl Numbering {
     }
 }
 
-impl Record {
+impl ClosedRecord {
     fn new(traffic: &Traffic) -> Self {
         Self { from_ms: traffic.from_ms, encoded: traffic.encode_to_vec().into() }
     }
@@ -77,21 +77,21 @@ impl Record {
     }
 }
 
-impl Records {
+impl RecordQueue {
     /// Creates an empty queue.
     pub(super) fn new(numbers: Numbering) -> Self {
         Self { numbers, closed: VecDeque::new(), bytes: 0, open: Vec::new() }
     }
 
-    pub(super) fn numbers(&self) -> Numbering {
+    pub(super) fn numbering(&self) -> Numbering {
         self.numbers
     }
 
-    pub(super) fn closed(&self) -> impl Iterator<Item = &Record> {
+    pub(super) fn closed_records(&self) -> impl Iterator<Item = &ClosedRecord> {
         self.closed.iter()
     }
 
-    pub(super) fn open(&self) -> &[Bytes] {
+    pub(super) fn open_parts(&self) -> &[Bytes] {
         &self.open
     }
 
@@ -101,35 +101,35 @@ impl Records {
     }
 
     /// Returns the size of the closed records in bytes.
-    pub(super) fn bytes(&self) -> usize {
+    pub(super) fn closed_bytes(&self) -> usize {
         self.bytes
     }
 
     /// Adds a part to the open record. Returns whether the record is full and must be closed early.
-    pub(super) fn add(&mut self, part: Bytes) -> bool {
+    pub(super) fn add_part(&mut self, part: Bytes) -> bool {
         self.open.push(part);
         self.open.iter().map(Bytes::len).sum::<usize>() > MAX_OPEN_BYTES
     }
 
     /// Closes the open record, and returns the resulting queued records.
-    pub(super) fn close(&mut self) -> Vec<Record> {
+    pub(super) fn close_open_record(&mut self) -> Vec<ClosedRecord> {
         let parts = std::mem::take(&mut self.open);
         let records = if parts.is_empty() { Vec::new() } else { merge_parts(parts) };
-        self.put(records.clone());
+        self.append_closed(records.clone());
         records
     }
 
     /// Appends closed records, and discards the open parts, which they include.
-    pub(super) fn put(&mut self, records: Vec<Record>) {
+    pub(super) fn append_closed(&mut self, records: Vec<ClosedRecord>) {
         self.open.clear();
-        self.bytes += size(&records);
+        self.bytes += total_bytes(&records);
         self.closed.extend(records);
     }
 
     /// Takes over the previous process's queue, and appends this process's records to it.
     pub(super) fn resume_from(&mut self, mut previous: Self) {
-        previous.close();
-        previous.put(self.closed.drain(..).collect());
+        previous.close_open_record();
+        previous.append_closed(self.closed.drain(..).collect());
         previous.open = std::mem::take(&mut self.open);
         *self = previous;
     }
@@ -143,7 +143,7 @@ impl Records {
             if bytes > MAX_REPORT_BYTES && !batch.is_empty() {
                 break;
             }
-            batch.push(Traffic { number, ..decoded(record.encoded.clone()) });
+            batch.push(Traffic { number, ..decode_record(record.encoded.clone()) });
         }
         self.numbers.sent = self.numbers.sent.max(batch.len());
         batch
@@ -184,14 +184,15 @@ impl Records {
     }
 
     /// Merges the oldest records if the queue exceeds its limits. Returns whether it did exceed them.
-    pub(super) fn shrink(&mut self) -> bool {
+    pub(super) fn merge_to_fit(&mut self) -> bool {
         if self.closed.len() <= MAX_RECORDS && self.bytes <= MAX_BYTES {
             return false;
         }
         let [records, bytes] =
             [MAX_RECORDS, MAX_BYTES].map(|limit| limit - limit / HEADROOM_DIVISOR);
         while self.closed.len() > records || self.bytes > bytes {
-            let Some(run) = SPANS_MS.iter().find_map(|span| self.mergeable_run(*span)) else {
+            let Some(run) = MERGE_WINDOWS_MS.iter().find_map(|span| self.mergeable_run(*span))
+            else {
                 break;
             };
             self.merge_run(run);
@@ -214,25 +215,25 @@ impl Records {
     fn merge_run(&mut self, run: Range<usize>) {
         let tail = self.closed.split_off(run.end);
         let joined = self.closed.split_off(run.start);
-        self.bytes -= size(&joined) + size(&tail);
+        self.bytes -= total_bytes(&joined) + total_bytes(&tail);
         let joined = merge_parts(joined.into_iter().map(|record| record.encoded));
-        self.bytes += size(&joined) + size(&tail);
+        self.bytes += total_bytes(&joined) + total_bytes(&tail);
         self.closed.extend(joined.into_iter().chain(tail));
     }
 }
 
 /// Merges encoded parts into as few records as possible.
-fn merge_parts(parts: impl IntoIterator<Item = Bytes>) -> Vec<Record> {
+fn merge_parts(parts: impl IntoIterator<Item = Bytes>) -> Vec<ClosedRecord> {
     let mut sum = TrafficSum::default();
-    parts.into_iter().for_each(|part| sum.add(decoded(part)));
-    sum.into_records().iter().map(Record::new).collect()
+    parts.into_iter().for_each(|part| sum.add(decode_record(part)));
+    sum.into_records().iter().map(ClosedRecord::new).collect()
 }
 
-fn decoded(encoded: Bytes) -> Traffic {
+fn decode_record(encoded: Bytes) -> Traffic {
     Traffic::decode(encoded).expect("it was encoded here, or looked at when it was read")
 }
 
-fn size<'a>(records: impl IntoIterator<Item = &'a Record>) -> usize {
+fn total_bytes<'a>(records: impl IntoIterator<Item = &'a ClosedRecord>) -> usize {
     records.into_iter().map(|record| record.encoded.len()).sum()
 }
 

@@ -10,7 +10,7 @@ use super::ViewerInfo;
 
 /// A request sampler.
 #[derive(Debug)]
-pub(super) struct Samples {
+pub(super) struct RequestSampler {
     country_header: Option<HeaderName>,
     /// Random sampling offset. It changes at each start, so that rare responses are not always or never sampled.
     offset: u64,
@@ -37,7 +37,7 @@ const MAX_NAMES: usize = 1_000;
 /// Maximum length of a host name (RFC 1035 §2.3.4).
 const MAX_HOST_LEN: usize = 253;
 
-impl Samples {
+impl RequestSampler {
     pub(super) fn new(country_header: Option<HeaderName>) -> Self {
         Self { country_header, offset: rand::random(), counts: Mutex::default() }
     }
@@ -51,12 +51,12 @@ impl Samples {
     pub(super) fn record(&self, status: StatusCode, viewer: &ViewerInfo<'_>) {
         let Some(mut counts) = self.counts.try_lock() else { return };
         counts.statuses.add(status.as_str(), 1);
-        if let Some(host) = referrer(viewer.headers) {
+        if let Some(host) = referrer_host(viewer.headers) {
             counts.referrers.add(&host, 1);
         }
         // A client that connects directly could forge the header.
         let header = self.country_header.as_ref().filter(|_| viewer.is_proxied);
-        if let Some(country) = header.and_then(|name| country(viewer.headers, name)) {
+        if let Some(country) = header.and_then(|name| country_code(viewer.headers, name)) {
             counts.countries.add(&country, 1);
         }
     }
@@ -90,7 +90,7 @@ impl CountsByName {
 }
 
 /// Returns the referrer's host. An IP address is omitted, because it may be the viewer's own.
-fn referrer(headers: &HeaderMap) -> Option<String> {
+fn referrer_host(headers: &HeaderMap) -> Option<String> {
     let (_, rest) = headers.get(REFERER)?.to_str().ok()?.split_once("://")?;
     let authority = rest.split(['/', '?', '#']).next()?;
     let host = authority.rsplit('@').next()?.split(':').next()?;
@@ -102,7 +102,7 @@ fn referrer(headers: &HeaderMap) -> Option<String> {
 }
 
 /// Returns the country code that a load balancer sent: two letters or digits.
-fn country(headers: &HeaderMap, name: &HeaderName) -> Option<String> {
+fn country_code(headers: &HeaderMap, name: &HeaderName) -> Option<String> {
     let text = headers.get(name)?.to_str().ok()?.trim();
     let is_country = text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
     is_country.then(|| text.to_ascii_uppercase())
@@ -118,7 +118,7 @@ mod tests {
     fn referred(by: &str) -> Option<String> {
         let mut headers = HeaderMap::new();
         headers.insert(REFERER, by.parse().unwrap());
-        referrer(&headers)
+        referrer_host(&headers)
     }
 
     #[test]
@@ -133,14 +133,14 @@ mod tests {
 
     #[test]
     fn one_request_in_64_is_looked_at() {
-        let samples = Samples::new(None);
+        let samples = RequestSampler::new(None);
         assert_eq!((0..6_400).filter(|before| samples.should_sample(*before)).count(), 100);
     }
 
     #[test]
     fn a_country_is_believed_from_a_proxy_alone() {
         let name = HeaderName::from_static("x-country");
-        let samples = Samples::new(Some(name.clone()));
+        let samples = RequestSampler::new(Some(name.clone()));
         let headers = HeaderMap::from_iter([(name, HeaderValue::from_static("de"))]);
         for is_proxied in [true, false] {
             let asker =

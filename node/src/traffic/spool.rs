@@ -21,7 +21,7 @@ use wcdn_types::pb::edge::v1::Traffic;
 
 use super::{
     journal,
-    records::{Numbering, Records},
+    records::{Numbering, RecordQueue},
 };
 use crate::event_log::disk::replace;
 
@@ -29,7 +29,7 @@ use crate::event_log::disk::replace;
 #[derive(Debug)]
 pub(crate) struct Spool {
     dir: Option<PathBuf>,
-    state: Mutex<State>,
+    state: Mutex<SpoolState>,
     /// Held by the writing thread, so that other callers do not each block a thread while the disk hangs.
     write_lock: Arc<tokio::sync::Mutex<()>>,
     changed: Notify,
@@ -38,8 +38,8 @@ pub(crate) struct Spool {
 }
 
 #[derive(Debug)]
-struct State {
-    records: Records,
+struct SpoolState {
+    records: RecordQueue,
     /// Journal entries not yet appended to the file.
     unsaved: Vec<u8>,
     /// Whether the file must be rewritten rather than appended to.
@@ -64,13 +64,13 @@ enum DirOwnership {
 
 /// A batch of records to send.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Report {
+pub(crate) struct ReportBatch {
     pub(crate) series: u64,
     pub(crate) records: Vec<Traffic>,
 }
 
-const FILE: &str = "traffic";
-const LOCK: &str = "traffic.lock";
+const JOURNAL_FILE_NAME: &str = "traffic";
+const LOCK_FILE_NAME: &str = "traffic.lock";
 
 /// Bytes by which the file and its unsaved entries may exceed twice the live data before a rewrite.
 const COMPACTION_SLACK_BYTES: usize = 4 << 20;
@@ -79,8 +79,8 @@ impl Spool {
     /// Creates an empty spool. The directory is first read at the first save. `pending_gauge` tracks the number of pending
     /// records.
     pub(crate) fn new(dir: Option<PathBuf>, pending_gauge: Gauge) -> Self {
-        let state = State {
-            records: Records::new(Numbering::new_series_after(0)),
+        let state = SpoolState {
+            records: RecordQueue::new(Numbering::new_series_after(0)),
             unsaved: Vec::new(),
             is_outdated: true,
             length: 0,
@@ -98,39 +98,39 @@ impl Spool {
     }
 
     /// Adds a part to the open record, and closes the record if `closes` is set or it is full.
-    pub(crate) fn add(&self, part: &Traffic, closes: bool) {
+    pub(crate) fn add_part(&self, part: &Traffic, closes: bool) {
         let part = Bytes::from(part.encode_to_vec());
         let mut state = self.state.lock();
         state.queue_entry(|| journal::part_entry(&part));
-        if state.records.add(part) || closes {
-            let closed = state.records.close();
+        if state.records.add_part(part) || closes {
+            let closed = state.records.close_open_record();
             state.queue_entry(|| journal::closed_entry(&closed));
-            state.is_outdated |= state.records.shrink();
+            state.is_outdated |= state.records.merge_to_fit();
             self.closed.notify_one();
         }
         self.after_change(&mut state);
     }
 
     /// Returns the next batch to send. The caller must save the spool before sending it.
-    pub(crate) fn next_report(&self) -> Option<Report> {
+    pub(crate) fn next_report(&self) -> Option<ReportBatch> {
         let mut state = self.state.lock();
         if state.ownership == DirOwnership::OtherProcess || state.records.len() == 0 {
             return None;
         }
         let records = state.records.next_batch();
-        let numbers = state.records.numbers();
-        state.queue_entry(|| journal::numbers_entry(numbers, 0));
-        Some(Report { series: numbers.series, records })
+        let numbers = state.records.numbering();
+        state.queue_entry(|| journal::numbering_entry(numbers, 0));
+        Some(ReportBatch { series: numbers.series, records })
     }
 
     /// Acknowledges the records of `series` up to `number`. Returns whether any were removed.
     pub(crate) fn acknowledge(&self, series: u64, number: u64) -> bool {
         let mut state = self.state.lock();
-        if state.records.numbers().series != series {
+        if state.records.numbering().series != series {
             return false;
         }
         let removed = state.records.acknowledge(number);
-        let numbers = state.records.numbers();
+        let numbers = state.records.numbering();
         if numbers.series != series {
             tracing::warn!(
                 series,
@@ -139,7 +139,7 @@ impl Spool {
                  restored to an earlier state"
             );
         }
-        state.queue_entry(|| journal::numbers_entry(numbers, removed));
+        state.queue_entry(|| journal::numbering_entry(numbers, removed));
         self.after_change(&mut state);
         removed > 0
     }
@@ -156,12 +156,12 @@ impl Spool {
     ///
     /// # Cancel safety
     /// Cancel safe.
-    pub(crate) async fn closed(&self) {
+    pub(crate) async fn wait_for_closed_record(&self) {
         self.closed.notified().await;
     }
 
     /// Waits until there are changes to save.
-    pub(crate) async fn changed(&self) {
+    pub(crate) async fn wait_for_change(&self) {
         self.changed.notified().await;
     }
 
@@ -174,33 +174,33 @@ impl Spool {
         let write_guard = Arc::clone(&self.write_lock).lock_owned().await;
         let spool = Arc::clone(self);
         let saving = spawn_blocking(move || {
-            let saved = spool.write(&dir);
+            let saved = spool.write_journal(&dir);
             drop(write_guard);
             saved
         });
         saving.await.unwrap_or_else(|error| Err(io::Error::other(error)))
     }
 
-    fn after_change(&self, state: &mut State) {
-        let twice_live_bytes = 2 * state.records.bytes();
+    fn after_change(&self, state: &mut SpoolState) {
+        let twice_live_bytes = 2 * state.records.closed_bytes();
         state.is_outdated |=
             state.length + state.unsaved.len() > twice_live_bytes + COMPACTION_SLACK_BYTES;
         self.pending_gauge.set(i64::try_from(state.records.len()).unwrap_or(i64::MAX));
         self.changed.notify_one();
     }
 
-    fn write(&self, dir: &Path) -> io::Result<()> {
+    fn write_journal(&self, dir: &Path) -> io::Result<()> {
         let ownership = self.state.lock().ownership;
         if ownership == DirOwnership::None
-            || ownership == DirOwnership::OtherProcess && !self.take_over(dir)
+            || ownership == DirOwnership::OtherProcess && !self.lock_and_load(dir)
         {
             return Ok(());
         }
-        let (bytes, is_rewrite) = self.state.lock().unsaved();
+        let (bytes, is_rewrite) = self.state.lock().take_unsaved();
         let written = match is_rewrite {
-            true => replace(dir, FILE, &bytes),
+            true => replace(dir, JOURNAL_FILE_NAME, &bytes),
             false if bytes.is_empty() => Ok(()),
-            false => append(&dir.join(FILE), &bytes),
+            false => append_to_journal(&dir.join(JOURNAL_FILE_NAME), &bytes),
         };
         let mut state = self.state.lock();
         state.length = if is_rewrite { bytes.len() } else { state.length + bytes.len() };
@@ -209,8 +209,8 @@ impl Spool {
     }
 
     /// Locks the directory and loads the previous process's records. Returns `false` if that process is still running.
-    fn take_over(&self, dir: &Path) -> bool {
-        let lock = File::options().create(true).append(true).open(dir.join(LOCK));
+    fn lock_and_load(&self, dir: &Path) -> bool {
+        let lock = File::options().create(true).append(true).open(dir.join(LOCK_FILE_NAME));
         let lock =
             lock.map_err(TryLockError::Error).and_then(|file| file.try_lock().map(|()| file));
         let lock = match lock {
@@ -221,9 +221,9 @@ impl Spool {
                 None
             }
         };
-        let saved = match fs::read(dir.join(FILE)) {
+        let saved = match fs::read(dir.join(JOURNAL_FILE_NAME)) {
             Ok(bytes) => {
-                let saved = journal::decode(&bytes);
+                let saved = journal::decode_journal(&bytes);
                 if saved.is_none() {
                     tracing::warn!(dir = %dir.display(), "the traffic record file is corrupt; unsent records are lost");
                 }
@@ -246,7 +246,7 @@ impl Spool {
     }
 }
 
-impl State {
+impl SpoolState {
     /// Queues a journal entry, unless the file is about to be rewritten.
     fn queue_entry(&mut self, entry: impl FnOnce() -> Vec<u8>) {
         if !self.is_outdated {
@@ -255,17 +255,17 @@ impl State {
     }
 
     /// Takes the bytes to write, and returns whether they replace the whole file.
-    fn unsaved(&mut self) -> (Vec<u8>, bool) {
+    fn take_unsaved(&mut self) -> (Vec<u8>, bool) {
         let unsaved = std::mem::take(&mut self.unsaved);
         match std::mem::take(&mut self.is_outdated) {
-            true => (journal::encode_all(&self.records), true),
+            true => (journal::encode_journal(&self.records), true),
             false => (unsaved, false),
         }
     }
 }
 
 /// Appends to an existing file only: a journal without its header could not be decoded.
-fn append(path: &Path, bytes: &[u8]) -> io::Result<()> {
+fn append_to_journal(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = File::options().append(true).open(path)?;
     file.write_all(bytes)?;
     file.sync_data()
@@ -294,16 +294,16 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let first = spool(home.path());
         first.save().await.unwrap();
-        [1, 2].into_iter().for_each(|bytes| first.add(&part(bytes), true));
+        [1, 2].into_iter().for_each(|bytes| first.add_part(&part(bytes), true));
         let series = first.next_report().unwrap().series;
         assert!(first.acknowledge(series, 1));
-        first.add(&part(3), false);
+        first.add_part(&part(3), false);
         first.save().await.unwrap();
         // It is killed.
-        first.add(&part(99), false);
+        first.add_part(&part(99), false);
         drop(first);
         let second = spool(home.path());
-        second.add(&part(4), true);
+        second.add_part(&part(4), true);
         assert!(told(&second).is_empty(), "it is yet to look what is in its folder");
         second.save().await.unwrap();
         assert_eq!(told(&second), [(2, 2), (3, 3), (4, 4)]);
@@ -313,7 +313,7 @@ mod tests {
         drop(second);
         let third = spool(home.path());
         third.save().await.unwrap();
-        third.add(&part(5), true);
+        third.add_part(&part(5), true);
         assert_eq!(told(&third), [(5, 5)]);
     }
 
@@ -322,15 +322,15 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let (old, new) = (spool(home.path()), spool(home.path()));
         old.save().await.unwrap();
-        old.add(&part(1), true);
-        new.add(&part(7), true);
+        old.add_part(&part(1), true);
+        new.add_part(&part(7), true);
         new.save().await.unwrap();
         assert_eq!((told(&old), told(&new)), (vec![(1, 1)], vec![]));
         let short_lived = spool(home.path());
-        short_lived.add(&part(9), true);
+        short_lived.add_part(&part(9), true);
         short_lived.prepare_shutdown();
         assert_eq!(told(&short_lived), [(1, 9)], "it ends before the old one");
-        old.add(&part(2), true);
+        old.add_part(&part(2), true);
         old.save().await.unwrap();
         drop(old);
         new.save().await.unwrap();
@@ -340,7 +340,7 @@ mod tests {
     #[tokio::test]
     async fn a_node_without_a_folder_tells_what_it_has_in_memory() {
         let spool = Arc::new(Spool::new(None, Gauge::default()));
-        spool.add(&part(1), true);
+        spool.add_part(&part(1), true);
         spool.save().await.unwrap();
         assert_eq!((told(&spool), spool.pending_gauge.get()), (vec![(1, 1)], 1));
     }
@@ -350,8 +350,8 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let first = spool(home.path());
         first.save().await.unwrap();
-        fs::remove_file(home.path().join(FILE)).unwrap();
-        first.add(&part(1), true);
+        fs::remove_file(home.path().join(JOURNAL_FILE_NAME)).unwrap();
+        first.add_part(&part(1), true);
         assert!(first.save().await.is_err());
         first.save().await.unwrap();
         drop(first);

@@ -8,7 +8,7 @@ use wcdn_types::{
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, SourceTraffic, Traffic},
 };
 
-use super::{counts::Count, samples::CountsByName, viewers::Sketch};
+use super::{counts::TrafficCount, samples::CountsByName, viewers::Sketch};
 
 /// Merged traffic, from the start of the first interval to the end of the last.
 #[derive(Debug, Default)]
@@ -21,10 +21,10 @@ pub(super) struct TrafficSum {
     responses_cut: u64,
     latency_buckets: BTreeMap<u32, u64>,
     /// By content and vault ID. Contents beyond the limit have no ID but keep their vault, so that usage stays exact.
-    contents: HashMap<(Option<ContentId>, String), Count, RandomState>,
+    contents: HashMap<(Option<ContentId>, String), TrafficCount, RandomState>,
     has_vaults: bool,
-    names: HashMap<String, Count, RandomState>,
-    keys: BTreeMap<String, Count>,
+    names: HashMap<String, TrafficCount, RandomState>,
+    keys: BTreeMap<String, TrafficCount>,
     sampled: u32,
     referrers: CountsByName,
     countries: CountsByName,
@@ -47,26 +47,30 @@ impl TrafficSum {
         for SourceTraffic { source, responses } in other.sources {
             let sums = self.sources.entry(source).or_default();
             sums.resize(sums.len().max(responses.len()), 0);
-            sums.iter_mut().zip(responses).for_each(|(sum, other)| add(sum, other));
+            sums.iter_mut().zip(responses).for_each(|(sum, other)| add_to_counter(sum, other));
         }
-        add(&mut self.bytes, other.bytes);
-        add(&mut self.origin_bytes, other.origin_bytes);
-        add(&mut self.responses_cut, other.cut);
+        add_to_counter(&mut self.bytes, other.bytes);
+        add_to_counter(&mut self.origin_bytes, other.origin_bytes);
+        add_to_counter(&mut self.responses_cut, other.cut);
         for (class, count) in other.head_classes.into_iter().zip(other.heads) {
-            add(self.latency_buckets.entry(class).or_default(), count);
+            add_to_counter(self.latency_buckets.entry(class).or_default(), count);
         }
         for ContentTraffic { content, requests, bytes, vault } in other.contents {
-            self.add_content(ContentId::try_from(&*content).ok(), vault, Count { requests, bytes });
+            self.add_content(
+                ContentId::try_from(&*content).ok(),
+                vault,
+                TrafficCount { requests, bytes },
+            );
         }
         self.has_vaults |= other.has_vaults;
         for NameTraffic { file, requests, bytes } in other.names {
             // Names beyond the limit are dropped, because their combined total is never queried.
             if self.names.len() < MAX_CONTENTS || self.names.contains_key(&file) {
-                *self.names.entry(file).or_default() += Count { requests, bytes };
+                *self.names.entry(file).or_default() += TrafficCount { requests, bytes };
             }
         }
         for KeyTraffic { id, requests, bytes } in other.keys {
-            *self.keys.entry(id).or_default() += Count { requests, bytes };
+            *self.keys.entry(id).or_default() += TrafficCount { requests, bytes };
         }
         self.sampled = self.sampled.max(other.sampled);
         for (sums, names) in [
@@ -79,7 +83,7 @@ impl TrafficSum {
         self.viewers.merge(Sketch::unpack(&other.viewers));
     }
 
-    fn add_content(&mut self, content: Option<ContentId>, vault: String, count: Count) {
+    fn add_content(&mut self, content: Option<ContentId>, vault: String, count: TrafficCount) {
         let mut key = (content, vault);
         if self.contents.len() >= MAX_CONTENTS && !self.contents.contains_key(&key) {
             key.0 = None;
@@ -143,7 +147,7 @@ impl TrafficSum {
     }
 }
 
-fn add(sum: &mut u64, other: u64) {
+fn add_to_counter(sum: &mut u64, other: u64) {
     *sum = sum.saturating_add(other);
 }
 

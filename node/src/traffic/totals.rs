@@ -8,7 +8,7 @@ use crate::content::Source;
 
 /// A snapshot of monotonic traffic counters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Totals {
+pub(crate) struct TrafficTotals {
     /// Responses started, by content source and status class.
     pub(crate) responses: [[u64; STATUS_CLASSES.len()]; Source::ALL.len()],
     /// Bytes sent to viewers.
@@ -24,14 +24,14 @@ pub(crate) struct Totals {
 /// Labels of the HTTP status classes.
 pub(crate) const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
 
-impl Totals {
+impl TrafficTotals {
     /// Returns the number of responses served from any of `sources`.
-    pub(crate) fn by_source(&self, sources: &[Source]) -> u64 {
+    pub(crate) fn responses_from(&self, sources: &[Source]) -> u64 {
         sources.iter().flat_map(|source| &self.responses[*source as usize]).sum()
     }
 
     /// Returns the number of responses in a status class.
-    pub(crate) fn of_class(&self, class: usize) -> u64 {
+    pub(crate) fn responses_in_class(&self, class: usize) -> u64 {
         self.responses.iter().map(|classes| classes[class]).sum()
     }
 
@@ -73,10 +73,10 @@ mod tests {
 
     #[test]
     fn only_what_is_new_is_told() {
-        let mut before = Totals::default();
+        let mut before = TrafficTotals::default();
         before.responses[Source::Memory as usize] = [5, 0, 0, 0];
         before.latency_buckets = vec![3, 0, 2];
-        let mut now = Totals { bytes: 7, responses_cut: 1, ..before.clone() };
+        let mut now = TrafficTotals { bytes: 7, responses_cut: 1, ..before.clone() };
         now.responses[Source::Ipfs as usize] = [0, 0, 2, 1];
         now.latency_buckets = vec![3, 1, 4];
         let told = now.since(&before);
@@ -84,7 +84,10 @@ mod tests {
         assert_eq!((told.sources, told.bytes, told.cut), (vec![ipfs], 7, 1));
         assert_eq!((told.head_classes, told.heads), (vec![1, 2], vec![1, 2]));
         assert_eq!(now.since(&now), Traffic::default());
-        assert_eq!(now.since(&Totals::default()).heads, [3, 1, 4]);
-        assert_eq!((now.by_source(&[Source::Memory, Source::Ipfs]), now.of_class(2)), (8, 2));
+        assert_eq!(now.since(&TrafficTotals::default()).heads, [3, 1, 4]);
+        assert_eq!(
+            (now.responses_from(&[Source::Memory, Source::Ipfs]), now.responses_in_class(2)),
+            (8, 2)
+        );
     }
 }

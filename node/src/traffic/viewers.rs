@@ -16,11 +16,11 @@ const REGISTERS: usize = 4_096;
 const PACKED_BYTES: usize = REGISTERS * 6 / 8;
 
 /// Key derivation context for the hash keys.
-const CONTEXT: &str = "wcdn 2026-12 sketch of client networks";
+const HASH_KEY_CONTEXT: &str = "wcdn 2026-12 sketch of client networks";
 
 /// A concurrent sketch of client networks.
 #[derive(Debug)]
-pub(super) struct Viewers {
+pub(super) struct UniqueViewerCounter {
     /// Hash keys. Without the cluster key, it is impossible to test whether an address is in a sketch.
     keys: [u64; 2],
     registers: [AtomicU8; REGISTERS],
@@ -30,9 +30,9 @@ pub(super) struct Viewers {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Sketch(Vec<u8>);
 
-impl Viewers {
+impl UniqueViewerCounter {
     pub(super) fn new(cluster_key: &[u8; 32]) -> Self {
-        let derived = blake3::derive_key(CONTEXT, cluster_key);
+        let derived = blake3::derive_key(HASH_KEY_CONTEXT, cluster_key);
         let key = |n: usize| <[u8; 8]>::try_from(&derived[8 * n..8 * n + 8]);
         Self {
             keys: array::from_fn(|n| u64::from_le_bytes(key(n).expect("it has eight bytes"))),
@@ -43,7 +43,7 @@ impl Viewers {
     /// Adds a client. The top 12 bits of its hash select a register, which keeps the longest run of zeros after them,
     /// plus one.
     pub(super) fn observe(&self, client: IpAddr) {
-        let hash = self.hash(client.into());
+        let hash = self.hash_network(client.into());
         let [high, low, ..] = hash.to_be_bytes();
         let register = &self.registers[usize::from(u16::from_be_bytes([high, low]) >> 4)];
         let [rank, ..] = ((hash << 12).leading_zeros().min(52) + 1).to_le_bytes();
@@ -54,16 +54,16 @@ impl Viewers {
     }
 
     /// Hashes a network with only a few multiplications, because it runs for every request.
-    fn hash(&self, network: Customer) -> u64 {
+    fn hash_network(&self, network: Customer) -> u64 {
         let network = match network {
             Customer::V4(address) => u64::from(u32::from(address)),
             Customer::V6(network) => u64::from_be_bytes(network),
         };
-        self.keys.iter().fold(network, |hash, key| mixed(hash ^ key))
+        self.keys.iter().fold(network, |hash, key| splitmix64_finalize(hash ^ key))
     }
 
     /// Takes and resets the sketch.
-    pub(super) fn take(&self) -> Sketch {
+    pub(super) fn take_sketch(&self) -> Sketch {
         let take = |register: &AtomicU8| match register.load(Relaxed) {
             0 => 0,
             _ => register.swap(0, Relaxed),
@@ -77,7 +77,7 @@ impl Viewers {
 }
 
 /// Applies the SplitMix64 finalizer, so that each output bit depends on all input bits.
-fn mixed(hash: u64) -> u64 {
+fn splitmix64_finalize(hash: u64) -> u64 {
     let hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     hash ^ (hash >> 31)
@@ -135,27 +135,27 @@ mod tests {
 
     #[test]
     fn neighbours_are_told_apart_and_whoever_comes_again_or_elsewhere_counts_once() {
-        let nodes = [&[7; 32], &[7; 32]].map(Viewers::new);
+        let nodes = [&[7; 32], &[7; 32]].map(UniqueViewerCounter::new);
         for networks in [100_u32, 5_000, 100_000] {
             for (n, address) in (0..2 * networks).enumerate() {
                 nodes[n % 2]
                     .observe(IpAddr::from((0x0a00_0000 + address % networks).to_be_bytes()));
                 nodes[0].observe(IpAddr::from((0x0a00_0000 + address % networks).to_be_bytes()));
             }
-            let mut all = nodes[0].take();
-            all.merge(nodes[1].take());
+            let mut all = nodes[0].take_sketch();
+            all.merge(nodes[1].take_sketch());
             let (told, truth) = (count(&all), f64::from(networks));
             assert!((told - truth).abs() < truth * 0.08, "{truth}: {told}");
         }
-        assert_eq!(nodes[0].take(), Sketch::default());
+        assert_eq!(nodes[0].take_sketch(), Sketch::default());
     }
 
     #[test]
     fn another_cluster_sees_other_hashes() {
         let [one, other] = [&[7; 32], &[8; 32]].map(|key| {
-            let viewers = Viewers::new(key);
+            let viewers = UniqueViewerCounter::new(key);
             (0..50).for_each(|n| viewers.observe(IpAddr::from([10, 0, 0, n])));
-            viewers.take()
+            viewers.take_sketch()
         });
         assert_ne!(one, other);
     }

@@ -8,7 +8,7 @@ use crate::entry::Entry;
 
 /// Bytes to verify.
 #[derive(Debug)]
-pub(super) enum Body {
+pub(super) enum VerifiableBody {
     /// A whole blob. The entry carries the memory reservation, because a worker thread may be the last holder of the
     /// bytes.
     Whole(Arc<Entry>),
@@ -16,7 +16,7 @@ pub(super) enum Body {
     Rows(Range<u64>, Vec<Bytes>),
 }
 
-impl Body {
+impl VerifiableBody {
     pub(super) fn len(&self) -> u64 {
         match self {
             Self::Whole(entry) => entry.record().length,
@@ -32,7 +32,7 @@ impl Body {
     }
 
     /// Returns the byte range within a blob of `length` bytes.
-    pub(super) fn range(&self, length: u64) -> Range<u64> {
+    pub(super) fn range_in_blob(&self, length: u64) -> Range<u64> {
         match self {
             Self::Whole(_) => 0..length,
             Self::Rows(range, _) => range.clone(),

@@ -17,7 +17,7 @@ use wcdn_types::BlobId;
 use wcdn_walrus::{Encoding, Hashing, Proving, SliverHashes, Turn};
 
 use super::{
-    body::Body,
+    body::VerifiableBody,
     metrics::{Checked, VerifyMetrics},
     yielding::Yielding,
 };
@@ -34,7 +34,7 @@ struct Job {
     begun: OnceLock<Begun>,
     waiting: Mutex<Option<Waiting>>,
     /// The last field, since `begun` has the same bytes.
-    body: Body,
+    body: VerifiableBody,
 }
 
 #[derive(Debug)]
@@ -74,7 +74,12 @@ const PATIENCE: Duration = Duration::from_millis(10);
 const MOST_PATIENCE: Duration = Duration::from_millis(500);
 
 impl Job {
-    fn new(id: BlobId, body: Body, hashes: Option<Arc<SliverHashes>>, waiting: Waiting) -> Self {
+    fn new(
+        id: BlobId,
+        body: VerifiableBody,
+        hashes: Option<Arc<SliverHashes>>,
+        waiting: Waiting,
+    ) -> Self {
         let mebibytes = body.len() as f64 / 1_048_576.0;
         let now = Instant::now();
         let due = match hashes {
@@ -96,7 +101,7 @@ impl Job {
             let work = match &self.hashes {
                 None => Hashing::new(encoding, slices).ok().map(Work::Id),
                 Some(hashes) => {
-                    let range = self.body.range(hashes.length());
+                    let range = self.body.range_in_blob(hashes.length());
                     Proving::new(Arc::clone(hashes), &range, slices).ok().map(Work::Rows)
                 }
             };
@@ -120,7 +125,7 @@ impl Job {
         else {
             return;
         };
-        if let Body::Whole(_) = self.body {
+        if let VerifiableBody::Whole(_) = self.body {
             metrics.verify_seconds.observe(begun.at.elapsed().as_secs_f64());
             let result = if matches { "match" } else { "mismatch" };
             metrics.verified.get_or_create(&Checked { result }).inc();
@@ -191,11 +196,11 @@ impl Queue {
     pub(super) fn push(
         self: &Arc<Self>,
         id: BlobId,
-        body: Body,
+        body: VerifiableBody,
         hashes: Option<Arc<SliverHashes>>,
     ) -> Option<(oneshot::Receiver<()>, Finding)> {
         let by = if hashes.is_some() { "proof" } else { "id" };
-        let is_whole = matches!(body, Body::Whole(_));
+        let is_whole = matches!(body, VerifiableBody::Whole(_));
         let (begun, begins) = oneshot::channel();
         let (found, finds) = oneshot::channel();
         let job = Arc::new(Job::new(id, body, hashes, Waiting { begun: Some(begun), found }));
@@ -324,7 +329,7 @@ mod tests {
     fn push(queue: &Arc<Queue>, n: u8, mebibytes: usize) -> Finding {
         let body = vec![Bytes::from(vec![0; mebibytes << 20])];
         let entry = entry(body, &Budget::new(u64::MAX));
-        queue.push(BlobId::from_bytes([n; 32]), Body::Whole(entry), None).unwrap().1
+        queue.push(BlobId::from_bytes([n; 32]), VerifiableBody::Whole(entry), None).unwrap().1
     }
 
     fn ids(jobs: &[Arc<Job>]) -> Vec<u8> {
@@ -363,7 +368,7 @@ mod tests {
     async fn bytes_stay_charged_as_long_as_a_thread_is_at_them() {
         let (queue, budget) = (queue(1), Budget::new(1 << 20));
         let body = vec![Bytes::from_static(b"body")];
-        let body = Body::Whole(entry(body, &budget));
+        let body = VerifiableBody::Whole(entry(body, &budget));
         let pushed = queue.push(BlobId::from_bytes([0; 32]), body, None);
         let job = queue.next(&mut queue.jobs.lock(), 0).unwrap();
         drop(pushed);

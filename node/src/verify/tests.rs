@@ -114,7 +114,7 @@ async fn a_late_check_keeps_its_place_as_long_as_somebody_waits() {
     assert_eq!(found(wanted).await, Some(true));
     assert_eq!(budget.used(), 0);
     assert!(
-        verifier.queue.push(id, Body::Whole(entry(vec![], &budget)), None).is_none(),
+        verifier.queue.push(id, VerifiableBody::Whole(entry(vec![], &budget)), None).is_none(),
         "it is closed"
     );
 }

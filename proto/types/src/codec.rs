@@ -99,7 +99,7 @@ impl<U: Message + Default> Decoder for CountingDecoder<U> {
         if !self.fields.is_empty() {
             count(&bytes, self.fields, &mut 0)?;
         }
-        U::decode(bytes).map(Some).map_err(malformed)
+        U::decode(bytes).map(Some).map_err(malformed_status)
     }
 }
 
@@ -107,17 +107,17 @@ impl<U: Message + Default> Decoder for CountingDecoder<U> {
 #[doc(hidden)]
 pub fn count(mut bytes: &[u8], fields: &[Field], entries: &mut usize) -> Result<(), Status> {
     while !bytes.is_empty() {
-        let (number, wire_type) = decode_key(&mut bytes).map_err(malformed)?;
+        let (number, wire_type) = decode_key(&mut bytes).map_err(malformed_status)?;
         let field = fields.iter().find(|field| field.number == number);
         let Some(field) = field.filter(|_| wire_type == WireType::LengthDelimited) else {
             skip_field(wire_type, number, &mut bytes, DecodeContext::default())
-                .map_err(malformed)?;
+                .map_err(malformed_status)?;
             continue;
         };
-        let length = decode_varint(&mut bytes).map_err(malformed)?;
+        let length = decode_varint(&mut bytes).map_err(malformed_status)?;
         let value = usize::try_from(length).ok().and_then(|length| bytes.split_off(..length));
-        let value =
-            value.ok_or_else(|| malformed("failed to decode Protobuf message: truncated"))?;
+        let value = value
+            .ok_or_else(|| malformed_status("failed to decode Protobuf message: truncated"))?;
         *entries += usize::from(field.is_repeated);
         if *entries > MAX_ENTRIES {
             let error = TooManyEntries { field: field.name };
@@ -133,6 +133,6 @@ pub fn count(mut bytes: &[u8], fields: &[Field], entries: &mut usize) -> Result<
 }
 
 /// The gRPC specification requires `INTERNAL` for a message that cannot be parsed.
-fn malformed(error: impl ToString) -> Status {
+fn malformed_status(error: impl ToString) -> Status {
     Status::internal(error.to_string())
 }

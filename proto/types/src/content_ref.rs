@@ -47,7 +47,7 @@ impl Removable {
         if let Ok(one) = Self::named(text) {
             return Some(vec![one]);
         }
-        words(text)
+        split_words(text)
             .map(|word| Self::named(word).ok())
             .collect::<Option<Vec<_>>>()
             .filter(|all| !all.is_empty())
@@ -56,7 +56,7 @@ impl Removable {
     /// Finds the references in free text. Yields `None` for a word that looks like a damaged ID.
     pub fn within(text: &str) -> impl Iterator<Item = Option<Self>> {
         let is_punctuation = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '_' | '/');
-        words(text).map(move |word| word.trim_matches(is_punctuation)).flat_map(|word| {
+        split_words(text).map(move |word| word.trim_matches(is_punctuation)).flat_map(|word| {
             match Self::named(word) {
                 Ok(content) => vec![Some(content)],
                 Err(_) if is_damaged_id(word) => vec![None],
@@ -98,7 +98,7 @@ impl ContentId {
     }
 }
 
-fn words(text: &str) -> impl Iterator<Item = &str> {
+fn split_words(text: &str) -> impl Iterator<Item = &str> {
     text.split(is_separator).filter(|word| !word.is_empty())
 }
 

@@ -33,11 +33,12 @@ use wcdn_ipfs::Cid;
 
 pub use self::line::InvalidLine;
 use self::{
-    columns::Columns,
+    columns::ColumnLayout,
     line::{Item, Line},
 };
 use crate::{
-    ContentId, MAX_BLOCKS, Removable, VaultUrl, content_ref::UnsupportedRef, written::Decoder,
+    ContentId, MAX_BLOCKS, Removable, VaultUrl, content_ref::UnsupportedRef,
+    written::Utf8Transcoder,
 };
 
 /// Bytes of a line, as the format has it.
@@ -124,9 +125,9 @@ pub enum DenylistTooLarge {
 #[derive(Debug, Default)]
 pub struct DenylistReader {
     list: Denylist,
-    decoder: Decoder,
+    decoder: Utf8Transcoder,
     /// What a line above has called them.
-    columns: Option<Columns>,
+    columns: Option<ColumnLayout>,
     /// The line that has begun.
     line: Vec<u8>,
     /// Whether that is longer than it may be: the rest of it is passed over.
@@ -182,7 +183,7 @@ impl DenylistReader {
     /// # Errors
     /// Same as [`Self::push`].
     pub fn end_with_urls(mut self) -> Result<(Denylist, Vec<ListedUrl>), DenylistTooLarge> {
-        let rest = self.decoder.end();
+        let rest = self.decoder.flush_remaining();
         self.split(&rest)?;
         if !self.line.is_empty() || self.is_too_long {
             self.end_line()?;
@@ -270,14 +271,14 @@ impl DenylistReader {
     }
 
     /// What stands above is a title, unless somebody meant to name something there.
-    fn begin_table(&mut self, columns: Columns) {
+    fn begin_table(&mut self, columns: ColumnLayout) {
         let names_nothing = |line: &DamagedLine| Removable::within(&line.text).next().is_none();
         if self.names_nothing() && self.list.damaged_lines.iter().all(names_nothing) {
             self.list.begin_anew([]);
             // Columns without rows are what a failed export leaves.
             self.list.remarks = 0;
         }
-        self.columns = Some(columns).filter(Columns::is_table);
+        self.columns = Some(columns).filter(ColumnLayout::is_table);
     }
 
     /// Nothing above it is of the list, unless it names something: that is not thrown away.

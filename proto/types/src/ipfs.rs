@@ -7,11 +7,11 @@ use wcdn_ipfs::{Cid, Codec};
 
 use crate::BlobId;
 
-const CONTENT: &str = "wcdn 2026-12 content of ipfs";
+const CONTENT_ID_CONTEXT: &str = "wcdn 2026-12 content of ipfs";
 
 /// Returns the ID of a CID's file or folder.
 pub fn id(cid: &Cid) -> BlobId {
-    derived(CONTENT, &cid.to_bytes())
+    derive_id(CONTENT_ID_CONTEXT, &cid.to_bytes())
 }
 
 /// Returns the IDs whose blocking blocks a CID: its own, and those of the same hash with the raw and dag-pb codecs.
@@ -21,7 +21,7 @@ pub fn blocking_ids(cid: &Cid) -> [BlobId; 3] {
     // Layout: one version byte, the codec, the hash. The codec's varint ends at its first byte below 0x80.
     let codec = bytes.split_inclusive(|byte| *byte < 0x80).nth(1).map_or(0, <[u8]>::len);
     let hash = bytes.get(1 + codec..).unwrap_or_default();
-    let with_codec = |codec: u8| derived(CONTENT, &[&[1, codec][..], hash].concat());
+    let with_codec = |codec: u8| derive_id(CONTENT_ID_CONTEXT, &[&[1, codec][..], hash].concat());
     [id(cid), with_codec(0x55), with_codec(0x70)]
 }
 
@@ -35,11 +35,11 @@ pub fn withheld_by(cid: &Cid) -> [BlobId; 3] {
 pub fn block_id(cid: &Cid) -> BlobId {
     match cid.codec() {
         Codec::Raw => id(cid),
-        _ => derived("wcdn 2026-12 block of ipfs", &cid.to_bytes()),
+        _ => derive_id("wcdn 2026-12 block of ipfs", &cid.to_bytes()),
     }
 }
 
-fn derived(context: &str, cid: &[u8]) -> BlobId {
+fn derive_id(context: &str, cid: &[u8]) -> BlobId {
     BlobId::from_bytes(blake3::derive_key(context, cid))
 }
 

@@ -90,7 +90,7 @@ pub struct LinkUse {
     pub is_head: bool,
 }
 
-const CONTEXT: &str = "wcdn link 1";
+const SIGNATURE_CONTEXT: &str = "wcdn link 1";
 
 /// Context for deriving a vault key's secret from the pepper that nodes use to hash API keys.
 const SECRET_CONTEXT: &str = "wcdn 2026 secret of links";
@@ -113,7 +113,7 @@ impl LinkSecret {
 
     fn mac(&self, fields: &str, covered: &str) -> Hmac<Sha256> {
         let mut mac = Hmac::<Sha256>::new_from_slice(&self.0).expect("a key of any length is one");
-        for part in [CONTEXT, "\n", fields, "\n", covered] {
+        for part in [SIGNATURE_CONTEXT, "\n", fields, "\n", covered] {
             mac.update(part.as_bytes());
         }
         mac

@@ -54,20 +54,20 @@ impl NameKey {
 
     /// Returns the key of a vault's ID or name.
     pub fn of_vault(id_or_name: &str) -> Self {
-        Self::of(b"vault\n", [id_or_name, ""])
+        Self::hash_parts(b"vault\n", [id_or_name, ""])
     }
 
     /// Returns the key of a file, given the vault's ID and the [composed] path.
     pub fn of_file(vault_id: &str, path: &str) -> Self {
-        Self::of(b"file\n", [vault_id, path])
+        Self::hash_parts(b"file\n", [vault_id, path])
     }
 
     /// Returns the key of a file version, whose target never changes.
     pub fn of_version(file_id: &str, number: u32) -> Self {
-        Self::of(b"version\n", [file_id, &number.to_string()])
+        Self::hash_parts(b"version\n", [file_id, &number.to_string()])
     }
 
-    fn of(kind: &[u8], parts: [&str; 2]) -> Self {
+    fn hash_parts(kind: &[u8], parts: [&str; 2]) -> Self {
         let mut hasher = blake3::Hasher::new();
         hasher.update(kind).update(parts[0].as_bytes()).update(b"\n").update(parts[1].as_bytes());
         let mut key = [0; Self::BYTES];

@@ -12,7 +12,7 @@ pub struct VaultUrl(String);
 const REDACTED: &str = "REDACTED";
 
 /// The start of a signed path: plain, and percent-encoded as one segment of a REST path.
-const SIGNED: [&str; 2] = ["/cdn/l/", "%2fcdn%2fl%2f"];
+const SIGNED_PATH_PREFIXES: [&str; 2] = ["/cdn/l/", "%2fcdn%2fl%2f"];
 
 impl VaultUrl {
     /// Parses a URL or a path, ignoring the scheme, the host, a path prefix and the fragment. Returns `None` for any other text,
@@ -36,7 +36,10 @@ impl VaultUrl {
         let lower = text.to_ascii_lowercase();
         let next = |from: usize| {
             let rest = lower.get(from..)?;
-            SIGNED.iter().filter_map(|mark| Some(from + rest.find(mark)? + mark.len())).min()
+            SIGNED_PATH_PREFIXES
+                .iter()
+                .filter_map(|mark| Some(from + rest.find(mark)? + mark.len()))
+                .min()
         };
         let (mut redacted, mut done) = (String::new(), 0);
         while let Some(start) = next(done) {

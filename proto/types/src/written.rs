@@ -34,9 +34,9 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let text = match encoding {
         TextEncoding::Utf8 => std::str::from_utf8(body).map(Cow::Borrowed),
         TextEncoding::Utf16Le | TextEncoding::Utf16Be => {
-            let mut decoder = Decoder { encoding: Some(encoding), buffer: body.to_vec() };
+            let mut decoder = Utf8Transcoder { encoding: Some(encoding), buffer: body.to_vec() };
             let mut text = decoder.decode_utf16(encoding);
-            text.extend(decoder.end());
+            text.extend(decoder.flush_remaining());
             let validity = std::str::from_utf8(&text).map_err(|error| error.valid_up_to());
             match validity {
                 Ok(_) => Ok(Cow::Owned(String::from_utf8(text).expect("it was just looked at"))),
@@ -68,7 +68,7 @@ pub fn bare(text: &str) -> &str {
 /// boundary, because some locales split at semicolons whatever the file's format. [`with_formulas`] reverses this.
 pub fn without_formulas(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
-    for part in cells(text) {
+    for part in split_cells(text) {
         if is_formula(part) {
             safe.push('\'');
         }
@@ -83,11 +83,11 @@ pub fn with_formulas(safe: &str) -> String {
         Some(original) if is_formula(original) => original,
         _ => part,
     };
-    cells(safe).map(original).collect()
+    split_cells(safe).map(original).collect()
 }
 
 /// Splits a text wherever a spreadsheet might start a cell.
-fn cells(text: &str) -> impl Iterator<Item = &str> {
+fn split_cells(text: &str) -> impl Iterator<Item = &str> {
     text.split_inclusive([';', '\t', '\r', '\n'])
 }
 
@@ -155,14 +155,14 @@ impl TextEncoding {
 
 /// A streaming decoder that converts text to UTF-8.
 #[derive(Debug, Default)]
-pub(crate) struct Decoder {
+pub(crate) struct Utf8Transcoder {
     /// The encoding, once the first bytes have arrived.
     encoding: Option<TextEncoding>,
     /// Buffered input: the first bytes, or an incomplete UTF-16 character.
     buffer: Vec<u8>,
 }
 
-impl Decoder {
+impl Utf8Transcoder {
     /// Decodes as much of the input as possible. Invalid input stays invalid: it becomes a byte that is illegal in
     /// UTF-8.
     pub(crate) fn push<'a>(&mut self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
@@ -180,7 +180,7 @@ impl Decoder {
     }
 
     /// Flushes the remaining input.
-    pub(crate) fn end(&mut self) -> Vec<u8> {
+    pub(crate) fn flush_remaining(&mut self) -> Vec<u8> {
         let mut rest = if self.encoding.is_none() { self.begin() } else { Vec::new() };
         // An incomplete character.
         rest.extend(self.buffer.drain(..).take(1).map(|_| 0xff));
@@ -275,14 +275,14 @@ mod tests {
 
         #[test]
         fn pieces_say_what_the_whole_does(bytes: Vec<u8>, cut: prop::sample::Index) {
-            let mut whole = Decoder::default();
+            let mut whole = Utf8Transcoder::default();
             let mut expected = whole.push(&bytes).into_owned();
-            expected.extend(whole.end());
+            expected.extend(whole.flush_remaining());
             let (one, other) = bytes.split_at(cut.index(bytes.len() + 1));
-            let mut parts = Decoder::default();
+            let mut parts = Utf8Transcoder::default();
             let mut read = parts.push(one).into_owned();
             read.extend_from_slice(&parts.push(other));
-            read.extend(parts.end());
+            read.extend(parts.flush_remaining());
             prop_assert_eq!(read, expected);
         }
     }

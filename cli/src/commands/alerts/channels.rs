@@ -24,16 +24,16 @@ use crate::{
     text::{self, NOTHING},
 };
 
-const CHANNEL: &str = "the channel";
+const CHANNEL_LABEL: &str = "the channel";
 
 #[derive(Debug, Serialize)]
-struct Document {
-    channels: Vec<ChannelDocument>,
+struct ChannelListJson {
+    channels: Vec<ChannelJson>,
 }
 
 /// Differs from REST, whose `kind` cannot be "unknown".
 #[derive(Debug, Serialize)]
-struct ChannelDocument {
+struct ChannelJson {
     name: String,
     kind: &'static str,
     settings: BTreeMap<String, String>,
@@ -48,20 +48,26 @@ pub(super) async fn run(
     args: ChannelsArgs,
 ) -> Result<Outcome, Failure> {
     match args.command {
-        None => print(output, fetch_channels(client).await?),
-        Some(ChannelsCommand::Create(args)) => set(client, output, args, SaveMode::Create).await,
-        Some(ChannelsCommand::Update(args)) => set(client, output, args, SaveMode::Update).await,
-        Some(ChannelsCommand::Set(args)) => set(client, output, args, SaveMode::Either).await,
+        None => print_channels(output, fetch_channels(client).await?),
+        Some(ChannelsCommand::Create(args)) => {
+            save_channel(client, output, args, SaveMode::Create).await
+        }
+        Some(ChannelsCommand::Update(args)) => {
+            save_channel(client, output, args, SaveMode::Update).await
+        }
+        Some(ChannelsCommand::Set(args)) => {
+            save_channel(client, output, args, SaveMode::Either).await
+        }
         Some(ChannelsCommand::Delete { channel }) => {
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_channel(request).await;
-            client.call(CHANNEL, DeleteChannelRequest { name: channel }, rpc).await?;
+            client.call(CHANNEL_LABEL, DeleteChannelRequest { name: channel }, rpc).await?;
             output.remark("alert channel deleted")?;
             Ok(Outcome::Done)
         }
     }
 }
 
-async fn set(
+async fn save_channel(
     client: &mut Client,
     output: &Output,
     args: ChannelArgs,
@@ -93,17 +99,17 @@ async fn set(
     };
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_channel(request).await;
     let request = SetChannelRequest { channel: Some(channel) };
-    let response = client.call(CHANNEL, request, rpc).await?;
-    print(output, vec![client.present(CHANNEL, response.channel, "no channel")?])
+    let response = client.call(CHANNEL_LABEL, request, rpc).await?;
+    print_channels(output, vec![client.present(CHANNEL_LABEL, response.channel, "no channel")?])
 }
 
-pub(super) async fn test(
+pub(super) async fn send_test_alert(
     client: &mut Client,
     output: &Output,
     name: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.test_channel(request).await;
-    let response = client.call(CHANNEL, TestChannelRequest { name }, rpc).await?;
+    let response = client.call(CHANNEL_LABEL, TestChannelRequest { name }, rpc).await?;
     let delivered = response.delivered;
     if output.is_json() {
         output.document(&ChannelTestResponse::from(response))?;
@@ -138,10 +144,10 @@ fn resolve_setting((name, value): (String, String)) -> Result<(String, String), 
     }
 }
 
-fn print(output: &Output, channels: Vec<AlertChannel>) -> Result<Outcome, Failure> {
-    let channels: Vec<_> = channels.into_iter().map(ChannelDocument::from).collect();
+fn print_channels(output: &Output, channels: Vec<AlertChannel>) -> Result<Outcome, Failure> {
+    let channels: Vec<_> = channels.into_iter().map(ChannelJson::from).collect();
     if output.is_json() {
-        output.document(&Document { channels })?;
+        output.document(&ChannelListJson { channels })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "KIND", "STATE", "MIN SEVERITY", "SETTINGS", "ERROR"]);
@@ -169,7 +175,7 @@ fn print(output: &Output, channels: Vec<AlertChannel>) -> Result<Outcome, Failur
     Ok(Outcome::Done)
 }
 
-impl From<AlertChannel> for ChannelDocument {
+impl From<AlertChannel> for ChannelJson {
     fn from(channel: AlertChannel) -> Self {
         let kind = match channel.kind() {
             ChannelKind::Unspecified => "unknown",

@@ -22,17 +22,17 @@ use crate::{
     text,
 };
 
-const RULE: &str = "the rule";
+const RULE_LABEL: &str = "the rule";
 
 #[derive(Debug, Serialize)]
-struct Document {
-    rules: Vec<RuleDocument>,
+struct RuleListJson {
+    rules: Vec<RuleJson>,
 }
 
 /// Differs from REST: `by` is null, not empty, without grouping.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct RuleDocument {
+struct RuleJson {
     name: String,
     kind: &'static str,
     figure: String,
@@ -49,20 +49,19 @@ struct RuleDocument {
 }
 
 #[derive(Debug, Serialize)]
-struct MetricsDocument {
+struct MetricListJson {
     figures: Vec<MetricInfo>,
 }
 
 pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
-    print(output, fetch_rules(client).await?.rules)
+    print_rules(output, fetch_rules(client).await?.rules)
 }
 
 pub(super) async fn list_metrics(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
     let metrics = fetch_rules(client).await?.figures;
     if output.is_json() {
-        output.document(&MetricsDocument {
-            figures: metrics.into_iter().map(Into::into).collect(),
-        })?;
+        output
+            .document(&MetricListJson { figures: metrics.into_iter().map(Into::into).collect() })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "UNIT", "GROUP BY", "DESCRIPTION"]);
@@ -79,7 +78,7 @@ pub(super) async fn list_metrics(client: &mut Client, output: &Output) -> Result
 }
 
 /// Saves a rule, applying the given flags on top of its current settings.
-pub(super) async fn set(
+pub(super) async fn save_rule(
     client: &mut Client,
     output: &Output,
     args: RuleArgs,
@@ -98,8 +97,8 @@ pub(super) async fn set(
     let rule = Some(apply_flags(existing, args));
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_rule(request).await;
     let response =
-        client.call(RULE, SetRuleRequest { rule }, rpc).await.map_err(with_flag_names)?;
-    print(output, vec![client.present(RULE, response.rule, "no rule")?])
+        client.call(RULE_LABEL, SetRuleRequest { rule }, rpc).await.map_err(with_flag_names)?;
+    print_rules(output, vec![client.present(RULE_LABEL, response.rule, "no rule")?])
 }
 
 pub(super) async fn delete(
@@ -108,14 +107,14 @@ pub(super) async fn delete(
     name: String,
 ) -> Result<Outcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.delete_rule(request).await;
-    client.call(RULE, DeleteRuleRequest { name: name.clone() }, rpc).await?;
+    client.call(RULE_LABEL, DeleteRuleRequest { name: name.clone() }, rpc).await?;
     let remaining = fetch_rules(client).await.ok().map(|list| list.rules);
-    output.remark(&deletion_result(&name, remaining.as_deref()))?;
+    output.remark(&describe_deletion(&name, remaining.as_deref()))?;
     Ok(Outcome::Done)
 }
 
 /// Describes what deleting a rule did, given the remaining rules if the API key can list them.
-fn deletion_result(name: &str, remaining: Option<&[AlertRule]>) -> String {
+fn describe_deletion(name: &str, remaining: Option<&[AlertRule]>) -> String {
     match remaining.map(|rules| rules.iter().any(|rule| rule.name == name && rule.built_in)) {
         Some(true) => format!("built-in alert rule {name} reset to its defaults"),
         Some(false) => format!("alert rule {name} deleted"),
@@ -174,10 +173,10 @@ fn apply_flags(mut rule: AlertRule, args: RuleArgs) -> AlertRule {
     rule
 }
 
-fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
-    let rules: Vec<_> = rules.into_iter().map(RuleDocument::from).collect();
+fn print_rules(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
+    let rules: Vec<_> = rules.into_iter().map(RuleJson::from).collect();
     if output.is_json() {
-        output.document(&Document { rules })?;
+        output.document(&RuleListJson { rules })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["NAME", "STATE", "SEVERITY", "CHANNELS", "CONDITION"]);
@@ -200,7 +199,7 @@ fn print(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
     Ok(Outcome::Done)
 }
 
-impl RuleDocument {
+impl RuleJson {
     /// Describes the rule's firing condition in words.
     fn describe_condition(&self, output: &Output) -> String {
         let Self { figure: metric, bound: threshold, time, .. } = self;
@@ -226,7 +225,7 @@ impl RuleDocument {
     }
 }
 
-impl From<AlertRule> for RuleDocument {
+impl From<AlertRule> for RuleJson {
     fn from(rule: AlertRule) -> Self {
         let kind = match rule.kind() {
             RuleKind::Unspecified | RuleKind::Threshold => "threshold",
@@ -299,7 +298,7 @@ mod tests {
         let output = Output::new(crate::args::OutputArgs { json: false, quiet: false });
         let when = |line| {
             let rule = AlertRule { kind: RuleKind::Threshold.into(), ..AlertRule::default() };
-            RuleDocument::from(apply_flags(rule, said(line))).describe_condition(&output)
+            RuleJson::from(apply_flags(rule, said(line))).describe_condition(&output)
         };
         assert_eq!(
             when("a --figure cpu --by node --above 80 --for 10m"),
@@ -318,7 +317,7 @@ mod tests {
         details.set_error_info("INVALID_REQUEST", "wcdn", std::collections::HashMap::new());
         let message = "rule.for_ms is too long; rule.figure is unknown";
         let status = Box::new(Status::with_error_details(Code::InvalidArgument, message, details));
-        let failure = Failure::Refused { what: RULE, address: String::new(), status };
+        let failure = Failure::Refused { what: RULE_LABEL, address: String::new(), status };
         assert_eq!(
             with_flag_names(failure).line(),
             "--for is too long; --metric is unknown (INVALID_ARGUMENT); error code INVALID_REQUEST"
@@ -328,9 +327,9 @@ mod tests {
     #[test]
     fn deleting_a_rule_reports_only_what_happened() {
         let rules = [AlertRule { name: "errors".into(), built_in: true, ..AlertRule::default() }];
-        let result = |name| deletion_result(name, Some(rules.as_slice()));
+        let result = |name| describe_deletion(name, Some(rules.as_slice()));
         assert_eq!(result("mine"), "alert rule mine deleted");
         assert_eq!(result("errors"), "built-in alert rule errors reset to its defaults");
-        assert_eq!(deletion_result("mine", None), "custom settings of alert rule mine deleted");
+        assert_eq!(describe_deletion("mine", None), "custom settings of alert rule mine deleted");
     }
 }

@@ -24,7 +24,7 @@ impl Part {
     /// The beginning of a file that does not exist yet: an export is evidence, and replaces none.
     pub(super) fn open(to: PathBuf) -> io::Result<Self> {
         is_free(&to)?;
-        let path = files::with_suffix(&to, ".part");
+        let path = files::temp_path_with_suffix(&to, ".part");
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(false).mode(0o600);
         let file = options.open(&path).map_err(|error| cannot("create", &path, &error))?;

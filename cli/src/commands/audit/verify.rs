@@ -15,7 +15,7 @@ use wcdn_proto::{
 };
 
 use crate::{
-    failure::{Failure, VerifyError},
+    failure::{AuditVerifyError, Failure},
     outcome::Outcome,
     output::Output,
     text::{self, Moment, NOTHING},
@@ -61,7 +61,7 @@ pub(in crate::commands) fn run(
         "-" => verify("standard input", io::stdin().lock(), expected, now),
         _ => match File::open(file) {
             Ok(opened) => verify(&name, BufReader::new(opened), expected, now),
-            Err(cause) => Err(VerifyError::Read { file: name, cause }),
+            Err(cause) => Err(AuditVerifyError::Read { file: name, cause }),
         },
     };
     let (head, first) = found?;
@@ -113,7 +113,7 @@ fn verify(
     lines: impl BufRead,
     expected: &Expected,
     now: Moment,
-) -> Result<(AuditHead, u64), VerifyError> {
+) -> Result<(AuditHead, u64), AuditVerifyError> {
     let name = || file.to_owned();
     let mut chain = expected.after.map_or_else(AuditChain::default, AuditChain::after);
     let mut head = None;
@@ -121,11 +121,11 @@ fn verify(
     for line in 1.. {
         let Some(text) = next(&mut lines, file, line)? else { break };
         if head.is_some() {
-            return Err(VerifyError::AfterSignature { file: name(), line });
+            return Err(AuditVerifyError::AfterSignature { file: name(), line });
         }
-        let broken = |broken| VerifyError::BrokenChain { file: name(), line, broken };
+        let broken = |broken| AuditVerifyError::BrokenChain { file: name(), line, broken };
         let parsed = AuditLine::parse(&text);
-        let parsed = parsed.map_err(|cause| VerifyError::InvalidLine {
+        let parsed = parsed.map_err(|cause| AuditVerifyError::InvalidLine {
             file: name(),
             line,
             cause: Some(cause),
@@ -138,42 +138,46 @@ fn verify(
             }
         }
     }
-    let head = head.ok_or_else(|| VerifyError::MissingSignature { file: name() })?;
+    let head = head.ok_or_else(|| AuditVerifyError::MissingSignature { file: name() })?;
     signed(file, &head, expected.issuer_key.as_deref())?;
     if let Some(most) = expected.max_age
         && now.unix_ms().saturating_sub(head.at_ms) > text::millis(most.duration())
     {
         let at = text::time(head.at_ms).unwrap_or_else(|| NOTHING.to_owned());
-        return Err(VerifyError::TooOld { file: name(), at, most });
+        return Err(AuditVerifyError::TooOld { file: name(), at, most });
     }
     let first = chain.first().unwrap_or(0);
     Ok((head, first))
 }
 
 /// Makes sure of who signed the head.
-fn signed(file: &str, head: &AuditHead, issuer_key: Option<&str>) -> Result<(), VerifyError> {
+fn signed(file: &str, head: &AuditHead, issuer_key: Option<&str>) -> Result<(), AuditVerifyError> {
     let key = issuer_key.unwrap_or(&head.issuer);
     let public = bytes(key).filter(|it| it.len() == 32);
-    let public =
-        public.ok_or_else(|| VerifyError::InvalidKey { key: key.chars().take(80).collect() })?;
+    let public = public
+        .ok_or_else(|| AuditVerifyError::InvalidKey { key: key.chars().take(80).collect() })?;
     let signature = bytes(&head.signature).unwrap_or_default();
     let public = UnparsedPublicKey::new(&ED25519, public);
-    let wrong = |_| VerifyError::Signature { file: file.to_owned(), key: key.to_owned() };
+    let wrong = |_| AuditVerifyError::Signature { file: file.to_owned(), key: key.to_owned() };
     public.verify(&head.message(), &signature).map_err(wrong)
 }
 
 /// The next line, without its end.
-fn next(lines: &mut impl BufRead, file: &str, line: u64) -> Result<Option<String>, VerifyError> {
+fn next(
+    lines: &mut impl BufRead,
+    file: &str,
+    line: u64,
+) -> Result<Option<String>, AuditVerifyError> {
     let mut text = Vec::new();
     let mut part = io::Read::take(&mut *lines, MAX_LINE);
     let read = part.read_until(b'\n', &mut text);
-    let read = read.map_err(|cause| VerifyError::Read { file: file.to_owned(), cause })?;
+    let read = read.map_err(|cause| AuditVerifyError::Read { file: file.to_owned(), cause })?;
     if read == 0 {
         return Ok(None);
     }
     let is_whole = text.last() == Some(&b'\n') || (read as u64) < MAX_LINE;
     let text = String::from_utf8(text).ok().filter(|_| is_whole);
-    let wrong = || VerifyError::InvalidLine { file: file.to_owned(), line, cause: None };
+    let wrong = || AuditVerifyError::InvalidLine { file: file.to_owned(), line, cause: None };
     text.map(|text| Some(text.trim_end().to_owned())).ok_or_else(wrong)
 }
 

@@ -18,11 +18,12 @@ use crate::{
 const CALL_LABEL: &str = "the test upload";
 
 /// Uploads a file, waits until every region has it, and deletes it so that it is never retried or renewed.
-pub(super) async fn check(client: &mut Client, vault: String, time_limit: Span) -> Check {
+pub(super) async fn check_upload(client: &mut Client, vault: String, time_limit: Span) -> Check {
     // Unique content, so that the publisher has to pay instead of finding the blob already stored.
     let name = format!("wcdn-doctor-{:016x}.txt", rand::random::<u64>());
     let (path, mut version) = (format!("{vault}/{name}"), None);
-    let stored = timeout(time_limit.duration(), store(client, &vault, name, &mut version)).await;
+    let stored =
+        timeout(time_limit.duration(), upload_test_file(client, &vault, name, &mut version)).await;
     let was_accepted = version.is_some();
     let (mut status, mut message, mut next_step) = match stored {
         Ok(Err(failure)) => (
@@ -30,9 +31,9 @@ pub(super) async fn check(client: &mut Client, vault: String, time_limit: Span) 
             failure.line(),
             "Use an existing, unencrypted vault and a key with the files:write scope.".to_owned(),
         ),
-        Ok(Ok(())) | Err(_) => evaluate(&version.unwrap_or_default(), time_limit),
+        Ok(Ok(())) | Err(_) => evaluate_upload(&version.unwrap_or_default(), time_limit),
     };
-    if was_accepted && !delete(client, &path).await.unwrap_or(false) {
+    if was_accepted && !delete_test_file(client, &path).await.unwrap_or(false) {
         message.push_str("; the test file could not be deleted");
         next_step = format!("{next_step} Run: wcdn files rm {path}").trim_start().to_owned();
         status = status.max(CheckStatus::Warn);
@@ -41,14 +42,14 @@ pub(super) async fn check(client: &mut Client, vault: String, time_limit: Span) 
 }
 
 /// Uploads the file, then keeps `version` up to date until the file is served everywhere or has failed.
-async fn store(
+async fn upload_test_file(
     client: &mut Client,
     vault: &str,
     name: String,
     version: &mut Option<Version>,
 ) -> Result<(), Failure> {
     // Deleting the file before it exists shows that this key will be allowed to clean up.
-    delete(client, &format!("{vault}/{name}")).await?;
+    delete_test_file(client, &format!("{vault}/{name}")).await?;
     let content = format!("Test file {name}, uploaded by wcdn doctor.\n");
     let size = Some(content.len() as u64);
     let head =
@@ -70,7 +71,7 @@ async fn store(
     Ok(())
 }
 
-fn evaluate(version: &Version, time_limit: Span) -> (CheckStatus, String, String) {
+fn evaluate_upload(version: &Version, time_limit: Span) -> (CheckStatus, String, String) {
     let Version { publisher, cost_frost, problem, .. } = version;
     if version.state() != VersionState::Certified {
         let message = match problem.is_empty() {
@@ -97,7 +98,7 @@ fn evaluate(version: &Version, time_limit: Span) -> (CheckStatus, String, String
     }
 }
 
-async fn delete(client: &mut Client, path: &str) -> Result<bool, Failure> {
+async fn delete_test_file(client: &mut Client, path: &str) -> Result<bool, Failure> {
     let request = DeleteFilesRequest { files: vec![path.to_owned()] };
     let rpc = async |admin: &mut Admin, request| admin.files.delete_files(request).await;
     let response = client.call(CALL_LABEL, request, rpc).await?;

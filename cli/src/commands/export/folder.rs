@@ -16,15 +16,15 @@ use super::record::ExportJournal;
 use crate::{
     client::Client,
     failure::Failure,
-    fetching::{DownloadRange, Fetcher, SigningScope},
+    fetching::{DownloadRange, FileDownloader, SigningScope},
     output::complain,
 };
 
 /// The destination folder of an export.
-pub(super) struct Folder {
+pub(super) struct ExportFolder {
     path: PathBuf,
     journal: ExportJournal,
-    fetcher: Fetcher,
+    fetcher: FileDownloader,
     /// Device and inode of each file exported in this run. A file system may treat two names as the same file.
     seen: HashSet<(u64, u64)>,
 }
@@ -42,22 +42,22 @@ const RESERVED_PREFIX: &str = ".wcdn-";
 const PARTIAL_FILE: &str = ".wcdn-part";
 const FALLBACK_DIR: &str = ".wcdn-aside";
 
-impl Folder {
+impl ExportFolder {
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
         fs::create_dir_all(path)?;
         let (journal, seen) = (ExportJournal::open(path)?, HashSet::new());
-        let fetcher = Fetcher::new(path.to_owned(), SigningScope::Vault);
+        let fetcher = FileDownloader::new(path.to_owned(), SigningScope::Vault);
         Ok(Self { path: path.to_owned(), journal, fetcher, seen })
     }
 
     /// Downloads a file, unless an earlier export left an unchanged copy.
-    pub(super) async fn fetch(
+    pub(super) async fn download_if_changed(
         &mut self,
         client: &mut Client,
         file: &admin::File,
     ) -> Result<(), Failure> {
         let mut local_file = self.local_path(file)?;
-        let mut existing_digest = digest_of(&local_file).await?;
+        let mut existing_digest = hash_local_file(&local_file).await?;
         if existing_digest
             .is_some_and(|existing_digest| !self.journal.contains_digest(existing_digest))
         {
@@ -65,9 +65,9 @@ impl Folder {
                 file,
                 "a local file with that name already exists and was not written by an export",
             )?;
-            existing_digest = digest_of(&local_file).await?;
+            existing_digest = hash_local_file(&local_file).await?;
         }
-        if existing_digest.is_none() || existing_digest != self.journal.digest(file) {
+        if existing_digest.is_none() || existing_digest != self.journal.recorded_digest(file) {
             let partial_path = self.path.join(PARTIAL_FILE);
             let writer = HashingWriter {
                 inner: BufWriter::new(File::create(&partial_path)?),
@@ -125,7 +125,7 @@ impl Folder {
 }
 
 /// Hashes a local file; `None` if it does not exist.
-async fn digest_of(local_file: &Path) -> io::Result<Option<Hash>> {
+async fn hash_local_file(local_file: &Path) -> io::Result<Option<Hash>> {
     let local_file = local_file.to_owned();
     let task = spawn_blocking(move || {
         let mut file = match File::open(local_file) {
@@ -162,8 +162,8 @@ impl Write for HashingWriter {
 mod tests {
     use super::*;
 
-    fn folder(path: &Path) -> Folder {
-        Folder::open(path).unwrap()
+    fn folder(path: &Path) -> ExportFolder {
+        ExportFolder::open(path).unwrap()
     }
 
     fn file(name: &str) -> admin::File {

@@ -30,7 +30,7 @@ enum FormatWriter {
 /// One file version in the manifest.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Row<'a> {
+struct ManifestRow<'a> {
     vault: String,
     name: String,
     version: u32,
@@ -54,7 +54,7 @@ impl ManifestWriter {
     /// Starts a manifest at `path`, or on standard output. A path's extension selects the format.
     pub(super) fn create(path: Option<&Path>, is_json: bool) -> io::Result<Self> {
         let is_json = path.map_or(is_json, |path| path.extension().is_some_and(|it| it == "json"));
-        let paths = path.map(|path| [files::with_suffix(path, ".part"), path.to_owned()]);
+        let paths = path.map(|path| [files::temp_path_with_suffix(path, ".part"), path.to_owned()]);
         let mut writer: Box<dyn Write> = match &paths {
             Some([part, _]) => Box::new(BufWriter::new(File::create(part)?)),
             None => output::data(),
@@ -77,7 +77,7 @@ impl ManifestWriter {
         let is_csv = matches!(self.format, FormatWriter::Csv(_));
         // Escape user-supplied text against formula injection. `wcdn import list` reverses this.
         let escape = |text: &str| if is_csv { without_formulas(text) } else { text.to_owned() };
-        let row = Row {
+        let row = ManifestRow {
             vault: escape(&file.vault),
             name: escape(&file.name),
             version: version.number,

@@ -46,8 +46,8 @@ impl ExportJournal {
     }
 
     /// Returns the digest recorded for a file, if it was downloaded and its content ID has not changed.
-    pub(super) fn digest(&self, file: &admin::File) -> Option<Hash> {
-        self.digest_by_key.get(&key(file)).copied()
+    pub(super) fn recorded_digest(&self, file: &admin::File) -> Option<Hash> {
+        self.digest_by_key.get(&entry_key(file)).copied()
     }
 
     /// Returns whether any downloaded file had this digest.
@@ -57,14 +57,14 @@ impl ExportJournal {
 
     /// Records a file that is about to be moved into place.
     pub(super) fn append(&mut self, file: &admin::File, digest: Hash) -> io::Result<()> {
-        let key = key(file);
+        let key = entry_key(file);
         self.digest_by_key.insert(key, digest);
         self.digests.insert(digest);
         self.file.write_all(format!("{key} {digest}\n").as_bytes())
     }
 }
 
-fn key(file: &admin::File) -> Hash {
+fn entry_key(file: &admin::File) -> Hash {
     let content = file.current.as_ref().map_or("", |current| &current.content_id);
     blake3::hash(format!("{content} {}", file.name).as_bytes())
 }
@@ -84,7 +84,7 @@ mod tests {
         let mut record = ExportJournal::open(folder.path()).unwrap();
         record.append(&file("b"), digest).unwrap();
         let record = ExportJournal::open(folder.path()).unwrap();
-        let known = ["a", "b", "c"].map(|name| record.digest(&file(name)));
+        let known = ["a", "b", "c"].map(|name| record.recorded_digest(&file(name)));
         assert_eq!(known, [Some(digest), Some(digest), None]);
         assert!(record.contains_digest(digest) && !record.contains_digest(blake3::hash(b"others")));
     }

@@ -22,21 +22,21 @@ const CALL_LABEL: &str = "the file update";
 
 /// Per-file results, as JSON.
 #[derive(Debug, Serialize)]
-struct Document<'a> {
-    results: Vec<ResultDocument<'a>>,
+struct BatchResultsJson<'a> {
+    results: Vec<FileResultJson<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     change: Option<ChangeDocument>,
 }
 
 /// Differs from REST, which has an `error` object instead of `problem`.
 #[derive(Debug, Serialize)]
-struct ResultDocument<'a> {
+struct FileResultJson<'a> {
     file: &'a str,
     id: Option<&'a str>,
     problem: Option<&'a str>,
 }
 
-pub(super) async fn trash(
+pub(super) async fn move_to_trash(
     client: &mut Client,
     output: &Output,
     files: Vec<String>,
@@ -52,7 +52,7 @@ pub(super) async fn trash(
         .map(|_done| outcome)
 }
 
-pub(super) async fn restore(
+pub(super) async fn restore_from_trash(
     client: &mut Client,
     output: &Output,
     files: Vec<String>,
@@ -67,7 +67,7 @@ pub(super) async fn restore(
     require_all_succeeded(&response.results, "files could not be restored").map(|_done| outcome)
 }
 
-pub(super) async fn remove(
+pub(super) async fn remove_files(
     client: &mut Client,
     output: &Output,
     files: Vec<String>,
@@ -84,7 +84,8 @@ pub(super) async fn remove(
     let is_printed = output.is_json() && (response.change.is_none() || !wait.wait);
     if is_printed {
         let change = response.change.as_ref().map(ChangeDocument::from);
-        output.document(&Document { results: documents(&response.results), change })?;
+        output
+            .document(&BatchResultsJson { results: results_to_json(&response.results), change })?;
     }
     print_failures(&response.results);
     let outcome = match response.change {
@@ -102,15 +103,15 @@ fn print_results(
     change: Option<&Change>,
 ) -> io::Result<()> {
     if output.is_json() {
-        let (results, change) = (documents(results), change.map(ChangeDocument::from));
-        return output.document(&Document { results, change });
+        let (results, change) = (results_to_json(results), change.map(ChangeDocument::from));
+        return output.document(&BatchResultsJson { results, change });
     }
     let success_count = results.iter().filter(|result| succeeded(result)).count();
     output.remark(&format!("{} {action}", count(success_count as u64, "file")))
 }
 
-fn documents(results: &[FileResult]) -> Vec<ResultDocument<'_>> {
-    results.iter().map(ResultDocument::from).collect()
+fn results_to_json(results: &[FileResult]) -> Vec<FileResultJson<'_>> {
+    results.iter().map(FileResultJson::from).collect()
 }
 
 fn print_failures(results: &[FileResult]) {
@@ -137,7 +138,7 @@ fn require_all_succeeded(
     }
 }
 
-impl<'a> From<&'a FileResult> for ResultDocument<'a> {
+impl<'a> From<&'a FileResult> for FileResultJson<'a> {
     fn from(result: &'a FileResult) -> Self {
         let non_empty = |text: &'a str| Some(text).filter(|text| !text.is_empty());
         Self { file: &result.file, id: non_empty(&result.id), problem: non_empty(&result.message) }

@@ -16,19 +16,19 @@ use crate::{
 };
 
 #[derive(Debug, Serialize)]
-struct ListDocument {
+struct FileListJson {
     files: Vec<json::File>,
 }
 
 #[derive(Debug, Serialize)]
-struct VersionsDocument {
+struct VersionListJson {
     versions: Vec<json::Version>,
 }
 
 /// A file, and the change that updates its name on edges.
 /// Differs from REST: a missing `change` is omitted, not null.
 #[derive(Debug, Serialize)]
-struct ChangedDocument {
+struct UpdatedFileJson {
     #[serde(flatten)]
     file: json::File,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -37,17 +37,17 @@ struct ChangedDocument {
 
 /// Facts about a file that only the human-readable output shows.
 #[derive(Debug, Default)]
-pub(super) struct Extras {
+pub(super) struct FileDisplayDetails {
     /// A signed URL or how to get one, if the vault is not public.
     pub(super) signed: Option<String>,
     pub(super) is_blocked: bool,
 }
 
 /// Prints a list of files.
-pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Result<Outcome> {
+pub(super) fn file_list(output: &Output, files: Vec<File>, has_more: bool) -> io::Result<Outcome> {
     if output.is_json() {
         let files = files.into_iter().map(file_document).collect();
-        output.document(&ListDocument { files })?;
+        output.document(&FileListJson { files })?;
         return Ok(Outcome::Done);
     }
     let mut table = Table::new(["FILE", "SIZE", "STATE", "MODIFIED", "ID", "BLOB ID", "ERROR"]);
@@ -74,14 +74,14 @@ pub(super) fn list(output: &Output, files: Vec<File>, has_more: bool) -> io::Res
 }
 
 /// Prints a file's versions, marking the current one.
-pub(super) fn versions(
+pub(super) fn version_list(
     output: &Output,
     file: &File,
     versions: Vec<Version>,
 ) -> io::Result<Outcome> {
     if output.is_json() {
-        let versions = versions.into_iter().map(version_document).collect();
-        output.document(&VersionsDocument { versions })?;
+        let versions = versions.into_iter().map(version_to_json).collect();
+        output.document(&VersionListJson { versions })?;
         return Ok(Outcome::Done);
     }
     let current = file.current.as_ref().map(|current| current.number);
@@ -109,11 +109,11 @@ pub(super) fn file_details(
     output: &Output,
     file: File,
     change: Option<&Change>,
-    extras: &Extras,
+    extras: &FileDisplayDetails,
 ) -> io::Result<()> {
     if output.is_json() {
         let (file, change) = (file_document(file), change.map(ChangeDocument::from));
-        output.document(&ChangedDocument { file, change })
+        output.document(&UpdatedFileJson { file, change })
     } else if output.is_quiet() {
         output.line(&text::plain(&file.id))
     } else {
@@ -121,7 +121,7 @@ pub(super) fn file_details(
     }
 }
 
-fn print_fields(output: &Output, file: &json::File, extras: &Extras) -> io::Result<()> {
+fn print_fields(output: &Output, file: &json::File, extras: &FileDisplayDetails) -> io::Result<()> {
     let signed = extras.signed.as_deref();
     let time = |time: &Option<String>| time.clone().unwrap_or_default();
     let version = &file.current;
@@ -230,6 +230,6 @@ pub(in crate::commands) fn file_document(file: File) -> json::File {
     document
 }
 
-fn version_document(version: Version) -> json::Version {
+fn version_to_json(version: Version) -> json::Version {
     json::Version { status: state_label(version.state()).to_owned(), ..version.into() }
 }

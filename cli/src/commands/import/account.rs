@@ -31,14 +31,14 @@ const PAGE_SIZE: u32 = 1_000;
 const MAX_REPORTED_FAILURES: usize = 10_000;
 
 #[derive(Debug, Serialize)]
-struct Document<'a> {
+struct AccountImportJson<'a> {
     import: json::Import,
-    failures: Vec<FailureDocument<'a>>,
+    failures: Vec<FailedFileJson<'a>>,
 }
 
 /// Differs from REST, which has `remoteId` for `id`.
 #[derive(Debug, Serialize)]
-struct FailureDocument<'a> {
+struct FailedFileJson<'a> {
     id: &'a str,
     vault: &'a str,
     name: &'a str,
@@ -46,7 +46,7 @@ struct FailureDocument<'a> {
 }
 
 /// Starts an import, or attaches to the running one, and reports the result.
-pub(super) async fn import(
+pub(super) async fn import_account(
     client: &mut Client,
     output: &Output,
     args: ImportAccountArgs,
@@ -63,7 +63,7 @@ pub(super) async fn import(
     }
     let progress = Progress::new(output.is_quiet());
     let is_interrupted = tokio::select! {
-        result = follow(client, &mut import, &progress) => result.map(|()| false)?,
+        result = poll_until_finished(client, &mut import, &progress) => result.map(|()| false)?,
         signal = tokio::signal::ctrl_c() => signal.map(|()| true)?,
     };
     progress.clear();
@@ -75,7 +75,7 @@ pub(super) async fn import(
         ));
         return Ok(Outcome::Interrupted);
     }
-    report(client, output, &import).await
+    report_result(client, output, &import).await
 }
 
 pub(super) async fn stop(
@@ -86,12 +86,12 @@ pub(super) async fn stop(
     let rpc = async |admin: &mut Admin, request| admin.imports.stop_import(request).await;
     let response = client.call(CALL_LABEL, StopImportRequest { id }, rpc).await?;
     let import = client.present(CALL_LABEL, response.import, "no import")?;
-    print(output, &import, &[])?;
+    print_import(output, &import, &[])?;
     Ok(Outcome::Done)
 }
 
 /// Polls until the import ends. Transient failures are retried, because another control plane takes the import over.
-async fn follow(
+async fn poll_until_finished(
     client: &mut Client,
     import: &mut Import,
     progress: &Progress,
@@ -123,9 +123,13 @@ fn progress_line(import: &Import) -> String {
     format!("{}: {status}{failed}{waiting_label}{}", import.id, import.problem)
 }
 
-async fn report(client: &mut Client, output: &Output, import: &Import) -> Result<Outcome, Failure> {
-    let failures = failures(client, &import.id).await?;
-    print(output, import, &failures)?;
+async fn report_result(
+    client: &mut Client,
+    output: &Output,
+    import: &Import,
+) -> Result<Outcome, Failure> {
+    let failures = list_failed_files(client, &import.id).await?;
+    print_import(output, import, &failures)?;
     let failed = import.failed.map_or(0, |count| count.files);
     match import.state() {
         ImportState::Done if failed == 0 || import.dry_run => Ok(Outcome::Done),
@@ -151,7 +155,7 @@ async fn report(client: &mut Client, output: &Output, import: &Import) -> Result
 }
 
 /// Lists the files that failed, or that would fail in a dry run.
-async fn failures(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Failure> {
+async fn list_failed_files(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Failure> {
     let (mut files, mut page_token) = (Vec::new(), String::new());
     while files.len() < MAX_REPORTED_FAILURES {
         let req = ListImportFilesRequest {
@@ -171,10 +175,10 @@ async fn failures(client: &mut Client, id: &str) -> Result<Vec<ImportFile>, Fail
     Ok(files)
 }
 
-fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Result<()> {
+fn print_import(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Result<()> {
     if output.is_json() {
-        let failures = failures.iter().map(FailureDocument::from).collect();
-        return output.document(&Document { import: import_document(import), failures });
+        let failures = failures.iter().map(FailedFileJson::from).collect();
+        return output.document(&AccountImportJson { import: import_to_json(import), failures });
     }
     let labels = match import.dry_run {
         true => output.wording(
@@ -215,14 +219,14 @@ fn print(output: &Output, import: &Import, failures: &[ImportFile]) -> io::Resul
 }
 
 /// Differs from REST: an unrecognized state is "unknown", and an unset `begunAt` is the Unix epoch.
-fn import_document(import: &Import) -> json::Import {
+fn import_to_json(import: &Import) -> json::Import {
     let begun_at = text::time(import.begun_at_ms);
     let mut document = json::Import { begun_at, ..import.clone().into() };
     text::rename_unspecified(&mut document.state);
     document
 }
 
-impl<'a> From<&'a ImportFile> for FailureDocument<'a> {
+impl<'a> From<&'a ImportFile> for FailedFileJson<'a> {
     fn from(file: &'a ImportFile) -> Self {
         Self { id: &file.remote_id, vault: &file.vault, name: &file.name, problem: &file.problem }
     }

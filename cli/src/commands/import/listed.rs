@@ -11,7 +11,7 @@ use wcdn_proto::{
     pb::admin::v1::{ImportFilesRequest, ImportFilesResponse, ListedFile, ListedResult},
 };
 
-use super::table::{self, InvalidRow, Row};
+use super::table::{self, FileRow, InvalidRow};
 use crate::{
     args::ImportListArgs,
     client::{Admin, Client},
@@ -38,43 +38,43 @@ const MAX_REPORTED_LINES: usize = 100;
 
 /// A parsed list, ready to import.
 pub(in crate::commands) struct ListImport {
-    rows: Vec<Row>,
+    rows: Vec<FileRow>,
     args: ImportListArgs,
 }
 
 /// Differs from REST, which has one list for imported and failed files.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Document<'a> {
-    files: Vec<FileDocument<'a>>,
-    failures: Vec<FailureDocument<'a>>,
+struct ListImportJson<'a> {
+    files: Vec<ImportedFileJson<'a>>,
+    failures: Vec<FailedFileJson<'a>>,
     dry_run: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     renewal_cost_frost: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
-struct FileDocument<'a> {
+struct ImportedFileJson<'a> {
     name: &'a str,
     id: Option<&'a str>,
     size: u64,
 }
 
 #[derive(Debug, Serialize)]
-struct FailureDocument<'a> {
+struct FailedFileJson<'a> {
     name: &'a str,
     problem: &'a str,
 }
 
 impl ListImport {
-    pub(super) fn read(args: ImportListArgs) -> Result<Self, InvalidList> {
+    pub(super) fn from_args(args: ImportListArgs) -> Result<Self, InvalidList> {
         let path = || args.file.clone();
         let unreadable = |cause| InvalidList::Unreadable { path: path(), cause };
-        let text = files::text(&args.file, MAX_LIST_BYTES + 1).map_err(unreadable)?;
+        let text = files::read_text(&args.file, MAX_LIST_BYTES + 1).map_err(unreadable)?;
         if text.len() as u64 > MAX_LIST_BYTES {
             return Err(unreadable(io::ErrorKind::FileTooLarge.into()));
         }
-        let table::List { rows, invalid_rows, warnings } = table::read(&text);
+        let table::ParsedFileList { rows, invalid_rows, warnings } = table::parse_file_list(&text);
         for warning in warnings.iter().take(MAX_REPORTED_LINES) {
             complain(warning);
         }
@@ -108,7 +108,7 @@ impl ListImport {
         let progress = Progress::new(output.is_quiet());
         for rows in self.rows.chunks(BATCH_SIZE) {
             let sent = results.len();
-            let response = self.send(client, rows).await.inspect_err(|_| progress.clear());
+            let response = self.send_batch(client, rows).await.inspect_err(|_| progress.clear());
             results.extend(response.map_err(|failure| failure.partly(sent, total))?.results);
             progress.changed(&format!(
                 "processed {} of {}",
@@ -117,7 +117,7 @@ impl ListImport {
             ));
         }
         progress.clear();
-        self.print(output, &results)?;
+        self.print_results(output, &results)?;
         match results.iter().filter(|result| !result.reason.is_empty()).count() {
             0 => Ok(Outcome::Done),
             failed => {
@@ -127,12 +127,12 @@ impl ListImport {
     }
 
     /// Sends one batch, and retries once after a transient failure.
-    async fn send(
+    async fn send_batch(
         &self,
         client: &mut Client,
-        rows: &[Row],
+        rows: &[FileRow],
     ) -> Result<ImportFilesResponse, Failure> {
-        let file = |row: &Row| ListedFile {
+        let file = |row: &FileRow| ListedFile {
             name: row.name.clone(),
             content_id: row.content.to_string(),
             media_type: row.media_type.clone(),
@@ -153,14 +153,14 @@ impl ListImport {
         }
     }
 
-    fn print(&self, output: &Output, results: &[ListedResult]) -> io::Result<()> {
+    fn print_results(&self, output: &Output, results: &[ListedResult]) -> io::Result<()> {
         let (failed, succeeded): (Vec<_>, Vec<_>) =
             results.iter().partition(|result| !result.reason.is_empty());
         let cost = renewal_cost(&self.rows, results);
         if output.is_json() {
-            return output.document(&Document {
-                files: succeeded.into_iter().map(FileDocument::from).collect(),
-                failures: failed.into_iter().map(FailureDocument::from).collect(),
+            return output.document(&ListImportJson {
+                files: succeeded.into_iter().map(ImportedFileJson::from).collect(),
+                failures: failed.into_iter().map(FailedFileJson::from).collect(),
                 dry_run: self.args.dry_run,
                 renewal_cost_frost: cost,
             });
@@ -192,8 +192,8 @@ impl ListImport {
 }
 
 /// Adds up the purchases that follow the import, in FROST. Files in one blob share a purchase.
-fn renewal_cost(rows: &[Row], results: &[ListedResult]) -> Option<u64> {
-    let blob = |row: &Row| match row.content {
+fn renewal_cost(rows: &[FileRow], results: &[ListedResult]) -> Option<u64> {
+    let blob = |row: &FileRow| match row.content {
         ContentId::Blob(blob) => blob,
         ContentId::Patch(patch) => patch.quilt(),
     };
@@ -211,7 +211,7 @@ fn describe_invalid_rows(invalid_rows: &[InvalidRow]) -> String {
     }
 }
 
-impl<'a> From<&'a ListedResult> for FileDocument<'a> {
+impl<'a> From<&'a ListedResult> for ImportedFileJson<'a> {
     fn from(result: &'a ListedResult) -> Self {
         Self {
             name: &result.name,
@@ -221,7 +221,7 @@ impl<'a> From<&'a ListedResult> for FileDocument<'a> {
     }
 }
 
-impl<'a> From<&'a ListedResult> for FailureDocument<'a> {
+impl<'a> From<&'a ListedResult> for FailedFileJson<'a> {
     fn from(result: &'a ListedResult) -> Self {
         Self { name: &result.name, problem: &result.message }
     }
@@ -237,7 +237,8 @@ mod tests {
     fn a_quilt_counts_once_in_the_renewal_cost() {
         let [blob, quilt] = [1, 2].map(|n| BlobId::from_bytes([n; 32]));
         let [first, second] = [1, 2].map(|n| QuiltPatchId::new(quilt, n, n + 1).unwrap());
-        let rows = table::read(&format!("name,id\na,{blob}\nb,{first}\nc,{second}\n")).rows;
+        let rows =
+            table::parse_file_list(&format!("name,id\na,{blob}\nb,{first}\nc,{second}\n")).rows;
         let costs = |costs: [u64; 3]| {
             costs.map(|renewal_cost_frost| ListedResult {
                 renewal_cost_frost,

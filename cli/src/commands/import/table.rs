@@ -9,12 +9,12 @@ use std::collections::HashSet;
 use csv::{ReaderBuilder, StringRecord};
 use wcdn_proto::{ContentId, Removable};
 
-use self::columns::{Columns, has_id, is_header};
+use self::columns::{ColumnLayout, has_id, is_header};
 
 /// The contents of a list.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct List {
-    pub(super) rows: Vec<Row>,
+pub(super) struct ParsedFileList {
+    pub(super) rows: Vec<FileRow>,
     pub(super) invalid_rows: Vec<InvalidRow>,
     /// Notes on lines that could also have been read in another way.
     pub(super) warnings: Vec<String>,
@@ -22,7 +22,7 @@ pub(super) struct List {
 
 /// A file parsed from one line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Row {
+pub(super) struct FileRow {
     pub(super) name: String,
     pub(super) content: ContentId,
     /// Empty if the list does not specify one.
@@ -44,25 +44,25 @@ const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 const SAMPLE_LINES: usize = 1_000;
 
 /// Prefix that keeps the CSV reader from dropping a line that starts with `#`.
-const GUARD: char = '\0';
+const DATA_LINE_MARKER: char = '\0';
 
 /// Reads a list. Of rows with the same name and ID the last one is kept, because a file's last version becomes its current one.
-pub(super) fn read(text: &str) -> List {
-    let (mut list, separator) = (List::default(), separator(text));
-    let text = guard_data(text, separator, &mut list.warnings);
-    let mut reader = reader(separator).comment(Some(b'#')).from_reader(text.as_bytes());
+pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
+    let (mut list, separator) = (ParsedFileList::default(), detect_separator(text));
+    let text = mark_data_lines(text, separator, &mut list.warnings);
+    let mut reader = csv_reader_builder(separator).comment(Some(b'#')).from_reader(text.as_bytes());
     // The text is UTF-8 and rows may have any length, so reading cannot fail.
     let records = reader.records().map_while(Result::ok);
-    let mut records = records.map(|it| unguard(it, &text)).filter(|it| !is_blank(it));
+    let mut records = records.map(|it| strip_data_marker(it, &text)).filter(|it| !is_blank(it));
     let sample: Vec<StringRecord> = records.by_ref().take(SAMPLE_LINES).collect();
-    let (columns, header) = Columns::detect(&sample, &mut list);
+    let (columns, header) = ColumnLayout::detect(&sample, &mut list);
     for (index, record) in sample.into_iter().chain(records).enumerate() {
         let is_title = header.is_some_and(|header| index < header) && !mentions_id(&record);
         let is_comment = record.as_slice().starts_with('#') && !has_id(&record);
         if is_title || header == Some(index) || is_comment && is_header(&record) {
             continue;
         }
-        match columns.read(&record) {
+        match columns.parse_row(&record) {
             Ok(row) => list.rows.push(row),
             Err(problem) => {
                 let problem = match index == 0 && !mentions_id(&record) {
@@ -70,36 +70,36 @@ pub(super) fn read(text: &str) -> List {
                         .to_owned(),
                     false => problem.to_string(),
                 };
-                list.invalid_rows.push(InvalidRow { line: line_of(&record), problem });
+                list.invalid_rows.push(InvalidRow { line: line_number(&record), problem });
             }
         }
     }
     let mut seen = HashSet::new();
     list.rows.reverse();
-    list.rows.retain(|row: &Row| seen.insert((row.name.clone(), row.content)));
+    list.rows.retain(|row: &FileRow| seen.insert((row.name.clone(), row.content)));
     list.rows.reverse();
     list
 }
 
-fn reader(separator: u8) -> ReaderBuilder {
+fn csv_reader_builder(separator: u8) -> ReaderBuilder {
     let mut builder = ReaderBuilder::new();
     builder.delimiter(separator).has_headers(false).flexible(true);
     builder
 }
 
 /// Splits one line into cells.
-fn cells(line: &str, separator: u8) -> StringRecord {
-    let first = reader(separator).from_reader(line.as_bytes()).into_records().next();
+fn split_cells(line: &str, separator: u8) -> StringRecord {
+    let first = csv_reader_builder(separator).from_reader(line.as_bytes()).into_records().next();
     first.and_then(Result::ok).unwrap_or_default()
 }
 
 /// Detects the separator from the first line that it splits into a header or a row. Lines that start with `#` are tried last.
-fn separator(text: &str) -> u8 {
+fn detect_separator(text: &str) -> u8 {
     let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE_LINES);
     let (comments, others): (Vec<_>, Vec<_>) = lines.partition(|line| line.starts_with('#'));
     let detect_in_line = |line: &str| {
         let present = SEPARATORS.into_iter().filter(|it| line.as_bytes().contains(it));
-        let split = present.map(|it| (it, cells(line, it)));
+        let split = present.map(|it| (it, split_cells(line, it)));
         let candidates = split.filter(|(_, row)| row.len() > 1 && (has_id(row) || is_header(row)));
         candidates.max_by_key(|(it, row)| (*it != b'|', row.len(), *it == b',')).map(|(it, _)| it)
     };
@@ -107,14 +107,14 @@ fn separator(text: &str) -> u8 {
 }
 
 /// Marks the lines that start with `#` and are data: those with a valid ID in a cell, or with column titles.
-fn guard_data(text: &str, separator: u8, warnings: &mut Vec<String>) -> String {
+fn mark_data_lines(text: &str, separator: u8, warnings: &mut Vec<String>) -> String {
     let (mut guarded, mut width) = (String::with_capacity(text.len()), None);
     for (line, number) in text.split_inclusive('\n').zip(1_u64..) {
         if line.starts_with('#') {
-            let row = cells(line, separator);
+            let row = split_cells(line, separator);
             let is_row = has_id(&row);
             if is_row || row.len() > 1 && is_header(&row) && !mentions_id(&row) {
-                guarded.push(GUARD);
+                guarded.push(DATA_LINE_MARKER);
                 if is_row && line.starts_with("# ") {
                     warnings.push(format!(
                         "line {number} starts with # but has an ID, so it is imported"
@@ -124,22 +124,22 @@ fn guard_data(text: &str, separator: u8, warnings: &mut Vec<String>) -> String {
                 warnings.push(format!("line {number} is skipped as a comment: it starts with #"));
             }
         } else if width.is_none() && line.as_bytes().contains(&separator) {
-            width = Some(cells(line, separator).len());
+            width = Some(split_cells(line, separator).len());
         }
         guarded.push_str(line);
     }
     guarded
 }
 
-/// Removes [`GUARD`], and corrects the line number, which the CSV reader takes before it skips comments and blank lines.
-fn unguard(record: StringRecord, text: &str) -> StringRecord {
+/// Removes [`DATA_LINE_MARKER`], and corrects the line number, which the CSV reader takes before it skips comments and blank lines.
+fn strip_data_marker(record: StringRecord, text: &str) -> StringRecord {
     let mut position = record.position().cloned().unwrap_or_else(csv::Position::new);
     let rest = usize::try_from(position.byte()).ok().and_then(|at| text.get(at..));
     let lines = rest.unwrap_or_default().lines();
     let skipped = lines.take_while(|line| line.is_empty() || line.starts_with('#')).count();
     position.set_line(position.line() + skipped as u64);
-    let mut record = match record.as_slice().contains(GUARD) {
-        true => record.iter().map(|cell| cell.replace(GUARD, "")).collect(),
+    let mut record = match record.as_slice().contains(DATA_LINE_MARKER) {
+        true => record.iter().map(|cell| cell.replace(DATA_LINE_MARKER, "")).collect(),
         false => record,
     };
     record.set_position(Some(position));
@@ -157,6 +157,6 @@ fn mentions_id(record: &StringRecord) -> bool {
     record.iter().any(|cell| Removable::within(cell).next().is_some())
 }
 
-fn line_of(record: &StringRecord) -> u64 {
+fn line_number(record: &StringRecord) -> u64 {
     record.position().map_or(0, csv::Position::line)
 }

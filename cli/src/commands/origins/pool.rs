@@ -15,7 +15,7 @@ use super::document::kind_of;
 use crate::{
     args::{OneArgs, WaitArgs},
     client::{Admin, Client},
-    failure::{Failure, PoolError},
+    failure::{Failure, OriginPoolError},
     files,
     outcome::Outcome,
     output::{Output, complain},
@@ -106,14 +106,14 @@ impl From<&OneArgs> for Subject {
 
 impl Edit {
     /// Makes the change of a pool as it is.
-    fn apply(&self, subject: &Subject, pool: &mut OriginPool) -> Result<(), PoolError> {
+    fn apply(&self, subject: &Subject, pool: &mut OriginPool) -> Result<(), OriginPoolError> {
         let is_only = !subject.is_publisher && pool.origins.len() == 1;
         let list = if subject.is_publisher { &mut pool.publishers } else { &mut pool.origins };
         let name = &subject.name;
         let place = list.iter().position(|origin| origin.name == name.as_str());
         if let Self::Add(origin) = self {
             return match place {
-                Some(place) => Err(PoolError::AlreadyExists {
+                Some(place) => Err(OriginPoolError::AlreadyExists {
                     name: name.clone(),
                     url: list[place].url.clone(),
                 }),
@@ -123,11 +123,11 @@ impl Edit {
                 }
             };
         }
-        let place = place.ok_or_else(|| PoolError::Missing { name: name.clone() })?;
+        let place = place.ok_or_else(|| OriginPoolError::Missing { name: name.clone() })?;
         let origin = &mut list[place];
         match self {
             Self::Remove | Self::Eject { .. } if is_only => {
-                return Err(PoolError::LastOrigin { name: name.clone() });
+                return Err(OriginPoolError::LastOrigin { name: name.clone() });
             }
             Self::Remove => {
                 list.remove(place);
@@ -255,10 +255,10 @@ pub(super) async fn tell(
 }
 
 /// Reads what [`print()`] printed as JSON.
-pub(super) fn read(path: &Path) -> Result<Pool, PoolError> {
+pub(super) fn read(path: &Path) -> Result<Pool, OriginPoolError> {
     let text = text_of(path, MAX_BYTES)?;
     let pool: Pool = serde_json::from_str(&text)
-        .map_err(|cause| PoolError::InvalidFormat { path: path.to_owned(), cause })?;
+        .map_err(|cause| OriginPoolError::InvalidFormat { path: path.to_owned(), cause })?;
     for origin in pool.origins.iter().chain(&pool.publishers) {
         checked(origin.url.clone())?;
     }
@@ -266,18 +266,19 @@ pub(super) fn read(path: &Path) -> Result<Pool, PoolError> {
 }
 
 /// A file, or standard input; of one that is longer only the beginning.
-pub(super) fn text_of(path: &Path, most: u64) -> Result<String, PoolError> {
-    files::text(path, most).map_err(|cause| PoolError::Unreadable { path: path.to_owned(), cause })
+pub(super) fn text_of(path: &Path, most: u64) -> Result<String, OriginPoolError> {
+    files::read_text(path, most)
+        .map_err(|cause| OriginPoolError::Unreadable { path: path.to_owned(), cause })
 }
 
 /// A URL that an origin can have.
-pub(super) fn checked(url: String) -> Result<String, PoolError> {
+pub(super) fn checked(url: String) -> Result<String, OriginPoolError> {
     let parsed = url.parse::<tonic::transport::Uri>().ok();
     let is_web = parsed.is_some_and(|uri| {
         matches!(uri.scheme_str(), Some("http" | "https"))
             && uri.host().is_some_and(|host| !host.is_empty())
     });
-    if is_web { Ok(url) } else { Err(PoolError::InvalidUrl { url }) }
+    if is_web { Ok(url) } else { Err(OriginPoolError::InvalidUrl { url }) }
 }
 
 impl From<OriginPool> for Pool {

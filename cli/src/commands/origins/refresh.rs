@@ -11,7 +11,7 @@ use super::pool;
 use crate::{
     args::WaitArgs,
     client::{Admin, Client},
-    failure::{Failure, PoolError},
+    failure::{Failure, OriginPoolError},
     outcome::Outcome,
     output::Output,
     receipt::{self, ChangeDocument},
@@ -34,7 +34,7 @@ struct Document<'a> {
 }
 
 /// Where a list is.
-pub(super) fn source(from: &str) -> Result<Source, PoolError> {
+pub(super) fn source(from: &str) -> Result<Source, OriginPoolError> {
     if from.starts_with("https://") || from.starts_with("http://") {
         return Ok(Source::Url(from.to_owned()));
     }

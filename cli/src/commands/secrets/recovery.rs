@@ -17,7 +17,7 @@ const CODE_PREFIX: &str = "AGE-SECRET-KEY-1";
 const GROUP_LEN: usize = 6;
 
 /// Attempts that the user gets to confirm the code.
-const MAX_ATTEMPTS: usize = 3;
+const MAX_CONFIRM_ATTEMPTS: usize = 3;
 
 /// Writes the code to a new file if one is given. Otherwise shows it on the terminal, and has the user confirm it.
 ///
@@ -25,7 +25,7 @@ const MAX_ATTEMPTS: usize = 3;
 /// If the code was neither saved nor confirmed; [`EncryptionError::NoTerminal`] without a file or a terminal.
 pub(super) fn deliver_code(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure> {
     if let Some(path) = file {
-        let written = write(key, path);
+        let written = write_code_file(key, path);
         let path = path.to_owned();
         return Ok(written.map_err(|cause| EncryptionError::RecoveryCodeWrite { path, cause })?);
     }
@@ -33,7 +33,7 @@ pub(super) fn deliver_code(key: &PrivateKey, file: Option<&Path>) -> Result<(), 
     if !io::stdin().is_terminal() || !stderr.is_terminal() {
         return Err(EncryptionError::NoTerminal.into());
     }
-    let code = grouped(&key.expose());
+    let code = format_in_groups(&key.expose_secret_text());
     write!(
         stderr,
         "Recovery code for this vault (it will not be shown again):\n\n  {code}\n\nWrite it down. If you lose \
@@ -41,7 +41,7 @@ pub(super) fn deliver_code(key: &PrivateKey, file: Option<&Path>) -> Result<(), 
          cannot recover them.\n"
     )?;
     let last = code.rsplit(' ').next().unwrap_or_default();
-    for _ in 0..MAX_ATTEMPTS {
+    for _ in 0..MAX_CONFIRM_ATTEMPTS {
         if prompt_line("To confirm, type the last group of the code: ")?
             .trim()
             .eq_ignore_ascii_case(last)
@@ -60,9 +60,9 @@ pub(super) fn read_code() -> Result<PrivateKey, Failure> {
     Ok(code.parse().map_err(|_| EncryptionError::InvalidRecoveryCode)?)
 }
 
-fn write(key: &PrivateKey, path: &Path) -> io::Result<()> {
+fn write_code_file(key: &PrivateKey, path: &Path) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    writeln!(file, "{}", key.expose())?;
+    writeln!(file, "{}", key.expose_secret_text())?;
     file.sync_all()
 }
 
@@ -80,7 +80,7 @@ fn prompt_line(prompt: &str) -> io::Result<String> {
 }
 
 /// Splits a code into groups that are easy to copy by hand.
-fn grouped(code: &str) -> String {
+fn format_in_groups(code: &str) -> String {
     let digits: Vec<char> = code.strip_prefix(CODE_PREFIX).unwrap_or(code).chars().collect();
     let groups = digits.chunks(GROUP_LEN).map(|group| group.iter().collect::<String>());
     std::iter::once(CODE_PREFIX.to_owned()).chain(groups).collect::<Vec<_>>().join(" ")
@@ -93,8 +93,8 @@ mod tests {
     #[test]
     fn a_code_is_read_as_it_is_shown() {
         let key = PrivateKey::generate();
-        let code = grouped(&key.expose());
+        let code = format_in_groups(&key.expose_secret_text());
         assert_eq!(code.split(' ').count(), 11, "{code}");
-        assert_eq!(code.parse::<PrivateKey>().unwrap().public(), key.public());
+        assert_eq!(code.parse::<PrivateKey>().unwrap().to_public_key(), key.to_public_key());
     }
 }

@@ -16,15 +16,15 @@ pub(super) fn format_count(count: u64) -> String {
 }
 
 /// Formats a percentage, rounded down to a tenth so that only the whole is 100 %. `None` if `whole` is 0.
-pub(super) fn percentage(part: u64, whole: u64) -> Option<String> {
+pub(super) fn format_percentage(part: u64, whole: u64) -> Option<String> {
     let tenths = (u128::from(part.min(whole)) * 1_000).checked_div(u128::from(whole))?;
     Some(format!("{}.{} %", tenths / 10, tenths % 10))
 }
 
 /// Formats the share of cache lookups that were hits.
-pub(super) fn hit_rate(metrics: &Figures) -> Option<String> {
+pub(super) fn format_hit_rate(metrics: &Figures) -> Option<String> {
     let hits = metrics.memory_hits.saturating_add(metrics.redis_hits);
-    percentage(hits, hits.saturating_add(metrics.misses))
+    format_percentage(hits, hits.saturating_add(metrics.misses))
 }
 
 /// Describes the percentage change from the previous period; `None` if that was 0.
@@ -74,8 +74,11 @@ mod tests {
             [0, 999, 1_000, 1_234_567].map(format_count),
             ["0", "999", "1,000", "1,234,567"]
         );
-        assert_eq!(percentage(999_999, 1_000_000).as_deref(), Some("99.9 %"));
-        assert_eq!((percentage(7, 7).as_deref(), percentage(0, 0)), (Some("100.0 %"), None));
+        assert_eq!(format_percentage(999_999, 1_000_000).as_deref(), Some("99.9 %"));
+        assert_eq!(
+            (format_percentage(7, 7).as_deref(), format_percentage(0, 0)),
+            (Some("100.0 %"), None)
+        );
         let changes = [
             describe_change(150, 100),
             describe_change(10, 100),
@@ -102,7 +105,7 @@ mod tests {
         #[test]
         fn any_amount_is_written(count: u64, other: u64) {
             prop_assert!(bytes(count).len() < 20);
-            let _text_or_none = (percentage(count, other), describe_change(count, other));
+            let _text_or_none = (format_percentage(count, other), describe_change(count, other));
         }
     }
 }

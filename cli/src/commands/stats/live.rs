@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use wcdn_json::analytics::LiveTraffic;
 use wcdn_proto::pb::admin::v1::{Figures, LiveNode, WatchTrafficRequest, WatchTrafficResponse};
 
-use super::amounts::{format_count, hit_rate};
+use super::amounts::{format_count, format_hit_rate};
 use crate::{
     args::StatsFilterArgs,
     client::{Admin, Client},
@@ -29,25 +29,25 @@ const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 const RESERVED_LINES: usize = 4;
 
 /// Shows live traffic until the user presses Ctrl-C.
-pub(super) async fn watch(
+pub(super) async fn show_live_traffic(
     client: &mut Client,
     output: &Output,
     filter: &StatsFilterArgs,
 ) -> Result<Outcome, Failure> {
-    let screen = Screen::enter(output)?;
+    let screen = AlternateScreen::enter(output)?;
     let result = tokio::select! {
-        result = follow(client, output, filter, &screen) => result,
+        result = stream_with_reconnect(client, output, filter, &screen) => result,
         signal = tokio::signal::ctrl_c() => signal.map_err(Failure::from),
     };
     drop(screen);
     result.map(|()| Outcome::Done)
 }
 
-async fn follow(
+async fn stream_with_reconnect(
     client: &mut Client,
     output: &Output,
     filter: &StatsFilterArgs,
-    screen: &Screen,
+    screen: &AlternateScreen,
 ) -> Result<(), Failure> {
     let mut last_update_at = Instant::now();
     loop {
@@ -69,7 +69,7 @@ async fn show_stream(
     client: &mut Client,
     output: &Output,
     filter: &StatsFilterArgs,
-    screen: &Screen,
+    screen: &AlternateScreen,
     last_update_at: &mut Instant,
 ) -> Result<(), Failure> {
     let rpc = async |admin: &mut Admin, request| admin.analytics.watch_traffic(request).await;
@@ -106,12 +106,12 @@ fn sum_metrics(nodes: &[LiveNode]) -> Figures {
 }
 
 /// The terminal's alternate screen, restored on drop. Inactive for JSON, quiet or redirected output.
-struct Screen {
+struct AlternateScreen {
     /// Terminal height in lines; `None` if inactive.
     height: Option<usize>,
 }
 
-impl Screen {
+impl AlternateScreen {
     fn enter(output: &Output) -> io::Result<Self> {
         let is_drawn = io::stdout().is_terminal() && !output.is_json() && !output.is_quiet();
         if !is_drawn {
@@ -126,12 +126,12 @@ impl Screen {
     fn show(&self, output: &Output, update: WatchTrafficResponse) -> io::Result<()> {
         let Some(height) = self.height else { return print_line(output, update) };
         output.write("\x1b[H\x1b[J")?;
-        output.line(&summary(&update))?;
+        output.line(&summary_line(&update))?;
         let mut table =
             Table::new(["NODE", "REGION", "REQUESTS", "HIT RATE", "BYTES", "P95", "5XX", "CPU"]);
         let max_rows = height - RESERVED_LINES;
         for node in update.nodes.iter().take(max_rows) {
-            table.row(row(node));
+            table.row(node_row(node));
         }
         output.table(&table)?;
         match update.nodes.len().saturating_sub(max_rows) {
@@ -141,7 +141,7 @@ impl Screen {
     }
 }
 
-impl Drop for Screen {
+impl Drop for AlternateScreen {
     fn drop(&mut self) {
         if self.height.is_some() {
             // A closed standard output has no screen to restore.
@@ -153,28 +153,28 @@ impl Drop for Screen {
 /// Prints one update as a line or a JSON document, for non-interactive output.
 fn print_line(output: &Output, update: WatchTrafficResponse) -> io::Result<()> {
     if !output.is_json() {
-        return output.line(&summary(&update));
+        return output.line(&summary_line(&update));
     }
     output.document(&LiveTraffic { at: text::time(update.at_ms), ..update.into() })
 }
 
-fn summary(update: &WatchTrafficResponse) -> String {
+fn summary_line(update: &WatchTrafficResponse) -> String {
     let total = update.total.unwrap_or_default();
     let at = text::time(update.at_ms).unwrap_or_default();
     let [requests, errors] = [total.requests, total.server_errors].map(format_count);
     format!(
         "{at}  {requests} requests, {} hits, {}, 95 % within {}, {errors} errors",
-        hits(&total),
+        format_hits(&total),
         bytes(total.bytes),
         text::after(total.p95_us),
     )
 }
 
-fn hits(metrics: &Figures) -> String {
-    hit_rate(metrics).unwrap_or_else(|| NOTHING.to_owned())
+fn format_hits(metrics: &Figures) -> String {
+    format_hit_rate(metrics).unwrap_or_else(|| NOTHING.to_owned())
 }
 
-fn row(node: &LiveNode) -> [Cell; 8] {
+fn node_row(node: &LiveNode) -> [Cell; 8] {
     let metrics = node.figures.unwrap_or_default();
     let cpu = node.load.unwrap_or_default().cpu;
     let errors = if metrics.server_errors > 0 { Tone::Bad } else { Tone::Plain };
@@ -182,7 +182,7 @@ fn row(node: &LiveNode) -> [Cell; 8] {
         (&node.node).into(),
         (&node.region).into(),
         format_count(metrics.requests).into(),
-        hits(&metrics).into(),
+        format_hits(&metrics).into(),
         bytes(metrics.bytes).into(),
         text::after(metrics.p95_us).into(),
         Cell::toned(&format_count(metrics.server_errors), errors),

@@ -26,7 +26,7 @@ pub(super) enum ReportFormat {
 }
 
 #[derive(Debug, Serialize)]
-struct Tops {
+struct TopListJson {
     top: Vec<TopEntry>,
 }
 
@@ -41,7 +41,7 @@ impl ReportFormat {
 }
 
 /// Prints the time series as JSON, or as CSV with one row per interval.
-pub(super) fn traffic(
+pub(super) fn print_traffic(
     output: &Output,
     format: ReportFormat,
     response: GetTrafficResponse,
@@ -63,10 +63,14 @@ pub(super) fn traffic(
 }
 
 /// Prints a top list.
-pub(super) fn top(output: &Output, format: ReportFormat, entries: &[admin::Top]) -> io::Result<()> {
+pub(super) fn print_top_list(
+    output: &Output,
+    format: ReportFormat,
+    entries: &[admin::Top],
+) -> io::Result<()> {
     match format {
         ReportFormat::Json => {
-            output.document(&Tops { top: entries.iter().cloned().map(Into::into).collect() })
+            output.document(&TopListJson { top: entries.iter().cloned().map(Into::into).collect() })
         }
         ReportFormat::Csv => {
             let line = |it: &admin::Top| {
@@ -88,7 +92,7 @@ pub(super) fn top(output: &Output, format: ReportFormat, entries: &[admin::Top])
 }
 
 /// Prints each vault's monthly usage.
-pub(super) fn usage(
+pub(super) fn print_usage(
     output: &Output,
     format: ReportFormat,
     response: GetUsageResponse,

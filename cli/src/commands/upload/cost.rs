@@ -12,14 +12,14 @@ const BATCH_HINT_FACTOR: u64 = 3;
 
 /// The versions that an upload had to pay for, each content once.
 #[derive(Debug)]
-pub(super) struct Purchases<'a> {
+pub(super) struct StoragePurchases<'a> {
     versions: Vec<&'a Version>,
     /// Absent if the price is unknown.
     terms: Option<UploadTerms>,
     encoding: Encoding,
 }
 
-impl<'a> Purchases<'a> {
+impl<'a> StoragePurchases<'a> {
     pub(super) fn new(
         versions: impl Iterator<Item = &'a Version>,
         terms: Option<UploadTerms>,
@@ -45,7 +45,7 @@ impl<'a> Purchases<'a> {
             _ if self.versions.is_empty() => format!("{}; all content was already stored", wal(0)),
             _ if unsettled.is_empty() => text::cost(paid, estimated),
             Some(terms) => {
-                let total = paid.saturating_add(self.estimate(&unsettled, terms, terms.batch));
+                let total = paid.saturating_add(self.estimate_cost(&unsettled, terms, terms.batch));
                 format!("about {} (estimated at list prices; {pending} not stored yet)", wal(total))
             }
             None if settled.is_empty() => {
@@ -59,11 +59,11 @@ impl<'a> Purchases<'a> {
     pub(super) fn batching_savings(&self) -> Option<(u64, u64)> {
         let terms = self.terms.filter(|terms| !terms.batch)?;
         let [unbatched, batched] =
-            [false, true].map(|batch| self.estimate(&self.versions, terms, batch));
+            [false, true].map(|batch| self.estimate_cost(&self.versions, terms, batch));
         (batched > 0 && unbatched / batched >= BATCH_HINT_FACTOR).then_some((unbatched, batched))
     }
 
-    fn estimate(&self, versions: &[&Version], terms: UploadTerms, batch: bool) -> u64 {
+    fn estimate_cost(&self, versions: &[&Version], terms: UploadTerms, batch: bool) -> u64 {
         let price = |size: u64| {
             let encoded = self.encoding.encoded_len(size).unwrap_or(u64::MAX);
             encoded.div_ceil(1 << 20).saturating_mul(terms.frost_per_mib)
@@ -114,7 +114,7 @@ mod tests {
         let paid = version(1, 10, VersionState::Certified, 200_000_000);
         let open = version(2, 10, VersionState::Storing, 0);
         let describe = |versions: &[&Version], terms| {
-            Purchases::new(versions.iter().copied(), terms).describe()
+            StoragePurchases::new(versions.iter().copied(), terms).describe()
         };
         assert_eq!(describe(&[&paid, &paid], terms(false)), "0.2000 WAL");
         let estimate = "about 0.3650 WAL (estimated at list prices; 1 file not stored yet)";
@@ -129,7 +129,7 @@ mod tests {
         let saves = |files: u8, size: u64, batch| {
             let versions: Vec<_> =
                 (0..files).map(|n| version(n, size, VersionState::Received, 0)).collect();
-            Purchases::new(versions.iter(), terms(batch)).batching_savings()
+            StoragePurchases::new(versions.iter(), terms(batch)).batching_savings()
         };
         assert_eq!(saves(20, 13, false), Some((3_301_200_000, 165_060_000)));
         assert_eq!(

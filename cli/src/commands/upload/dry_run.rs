@@ -5,7 +5,7 @@ use std::{borrow::Cow, io};
 use serde::Serialize;
 use wcdn_proto::normalize_nfc;
 
-use super::{Upload, prune::StaleFile};
+use super::{PreparedUpload, prune::StaleFile};
 use crate::{
     output::{Output, complain},
     table::Table,
@@ -14,30 +14,34 @@ use crate::{
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Document<'a> {
+struct DryRunJson<'a> {
     dry_run: bool,
-    files: Vec<FileDocument<'a>>,
+    files: Vec<PlannedFileJson<'a>>,
     excluded: Vec<Cow<'a, str>>,
     deleted: &'a [StaleFile],
 }
 
 #[derive(Debug, Serialize)]
-struct FileDocument<'a> {
+struct PlannedFileJson<'a> {
     name: Cow<'a, str>,
     path: Cow<'a, str>,
     /// Unknown for standard input.
     size: Option<u64>,
 }
 
-pub(super) fn print(output: &Output, upload: &Upload, deleted: &[StaleFile]) -> io::Result<()> {
+pub(super) fn print(
+    output: &Output,
+    upload: &PreparedUpload,
+    deleted: &[StaleFile],
+) -> io::Result<()> {
     let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
-    let files = files.map(|local_file| FileDocument {
+    let files = files.map(|local_file| PlannedFileJson {
         name: normalize_nfc(&local_file.name),
         path: local_file.path.to_string_lossy(),
         size: local_file.stamp.map(|stamp| stamp.size),
     });
     let excluded = upload.selection.excluded.iter().map(|path| path.to_string_lossy()).collect();
-    let document = Document { dry_run: true, files: files.collect(), excluded, deleted };
+    let document = DryRunJson { dry_run: true, files: files.collect(), excluded, deleted };
     if output.is_json() {
         output.document(&document)?;
     } else {

@@ -15,11 +15,11 @@ use crate::{failure::UploadError, files};
 pub(super) const IGNORE_FILE: &str = ".wcdnignore";
 
 /// Size limit of such a file.
-const MAX_IGNORE_FILE: u64 = 1 << 20;
+const MAX_IGNORE_FILE_BYTES: u64 = 1 << 20;
 
 /// The exclusion rules of one source folder. Paths are relative to that folder, with `/` between their parts.
 #[derive(Debug)]
-pub(super) struct Rules {
+pub(super) struct ExclusionRules {
     /// The `--exclude` patterns, which take precedence over files.
     flags: Gitignore,
     /// Path from the working directory to the folder; empty if the folder is not below it.
@@ -30,12 +30,12 @@ pub(super) struct Rules {
     outer: Option<Gitignore>,
 }
 
-impl Rules {
+impl ExclusionRules {
     /// Compiles `patterns`, and reads the `.wcdnignore` files from the working directory down to `folder`.
     pub(super) fn new(folder: &Path, patterns: &[String]) -> Result<Self, UploadError> {
         let relative_folder = below_working_directory(folder);
-        let base = relative_folder.as_deref().map(normalized).unwrap_or_default();
-        let folder_prefix = format!("{}/", normalized(folder).display());
+        let base = relative_folder.as_deref().map(normalize_path).unwrap_or_default();
+        let folder_prefix = format!("{}/", normalize_path(folder).display());
         let mut flags = GitignoreBuilder::new(".");
         for pattern in patterns {
             let pattern = normalize_nfc(pattern);
@@ -47,24 +47,32 @@ impl Rules {
                 add_pattern(&mut flags, &format!("/{rest}"), "--exclude")?;
             }
         }
-        let mut rules =
-            Self { flags: build(&flags, "--exclude")?, base, files: HashMap::new(), outer: None };
+        let mut rules = Self {
+            flags: build_matcher(&flags, "--exclude")?,
+            base,
+            files: HashMap::new(),
+            outer: None,
+        };
         if relative_folder.is_none() {
-            rules.read(Path::new(""), PathBuf::new())?;
+            rules.load_ignore_file(Path::new(""), PathBuf::new())?;
             rules.outer = rules.files.remove(Path::new(""));
         }
         for parent in
             relative_folder.iter().flat_map(|relative_folder| relative_folder.ancestors().skip(1))
         {
-            rules.read(parent, normalized(parent))?;
+            rules.load_ignore_file(parent, normalize_path(parent))?;
         }
-        rules.enter(folder, "")?;
+        rules.enter_folder(folder, "")?;
         Ok(rules)
     }
 
     /// Reads the `.wcdnignore` of a subfolder, if it has one.
-    pub(super) fn enter(&mut self, folder: &Path, relative: &str) -> Result<(), UploadError> {
-        self.read(folder, self.base.join(&*normalize_nfc(relative)))
+    pub(super) fn enter_folder(
+        &mut self,
+        folder: &Path,
+        relative: &str,
+    ) -> Result<(), UploadError> {
+        self.load_ignore_file(folder, self.base.join(&*normalize_nfc(relative)))
     }
 
     /// Whether the patterns exclude this entry. Its parent folders are not checked.
@@ -89,17 +97,17 @@ impl Rules {
         folders.any(|folder| self.excludes(folder, true)) || self.excludes(relative, false)
     }
 
-    fn read(&mut self, folder: &Path, key: PathBuf) -> Result<(), UploadError> {
+    fn load_ignore_file(&mut self, folder: &Path, key: PathBuf) -> Result<(), UploadError> {
         let path = folder.join(IGNORE_FILE);
         if path.symlink_metadata().is_err() {
             return Ok(());
         }
         let unreadable = |cause| UploadError::Unreadable { path: path.clone(), cause };
         let metadata = path.metadata().map_err(unreadable)?;
-        if !metadata.is_file() || metadata.len() > MAX_IGNORE_FILE {
+        if !metadata.is_file() || metadata.len() > MAX_IGNORE_FILE_BYTES {
             return Err(unreadable(io::Error::other("it must be a text file of at most 1 MiB")));
         }
-        let text = files::text(&path, MAX_IGNORE_FILE).map_err(unreadable)?;
+        let text = files::read_text(&path, MAX_IGNORE_FILE_BYTES).map_err(unreadable)?;
         let mut builder = GitignoreBuilder::new(".");
         for (line, number) in text.lines().zip(1..) {
             add_pattern(
@@ -108,7 +116,7 @@ impl Rules {
                 &format!("{} line {number}", path.display()),
             )?;
         }
-        self.files.insert(key, build(&builder, &path.display().to_string())?);
+        self.files.insert(key, build_matcher(&builder, &path.display().to_string())?);
         Ok(())
     }
 }
@@ -142,16 +150,16 @@ fn add_pattern(
     builder.add_line(None, &pattern).map(drop).map_err(|error| invalid(&error.to_string()))
 }
 
-fn build(builder: &GitignoreBuilder, location: &str) -> Result<Gitignore, UploadError> {
+fn build_matcher(builder: &GitignoreBuilder, location: &str) -> Result<Gitignore, UploadError> {
     let invalid = |problem| UploadError::Pattern { place: location.to_owned(), problem };
     builder.build().map_err(|error| invalid(error.to_string()))
 }
 
 /// Returns the path from the working directory to a folder. Symbolic links are resolved only until the path is inside it.
 fn below_working_directory(folder: &Path) -> Option<PathBuf> {
-    let working_dir = canonical(Path::new(""))?;
+    let working_dir = canonicalize_path(Path::new(""))?;
     let below = |start: &Path| {
-        let relative = canonical(start)?
+        let relative = canonicalize_path(start)?
             .strip_prefix(&working_dir)
             .ok()?
             .join(folder.strip_prefix(start).ok()?);
@@ -163,17 +171,17 @@ fn below_working_directory(folder: &Path) -> Option<PathBuf> {
 
 /// Whether a folder is the working directory or one of its parents.
 pub(super) fn contains_working_directory(folder: &Path) -> bool {
-    let paths = canonical(Path::new("")).zip(canonical(folder));
+    let paths = canonicalize_path(Path::new("")).zip(canonicalize_path(folder));
     paths.is_some_and(|(working_dir, folder)| working_dir.starts_with(folder))
 }
 
 /// Resolves a path. An empty one is the working directory.
-fn canonical(path: &Path) -> Option<PathBuf> {
+fn canonicalize_path(path: &Path) -> Option<PathBuf> {
     Path::new(".").join(path).canonicalize().ok()
 }
 
 /// Returns a path in NFC, without `.` parts or a trailing slash.
-fn normalized(path: &Path) -> PathBuf {
+fn normalize_path(path: &Path) -> PathBuf {
     let path: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
     normalize_nfc(&path.to_string_lossy()).as_ref().into()
 }

@@ -20,15 +20,15 @@ pub(super) struct Inspection {
     pub(super) ignored_rules: Vec<String>,
 }
 
-pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a LocalFile>) -> Inspection {
+pub(super) fn inspect_files<'a>(files: impl Iterator<Item = &'a LocalFile>) -> Inspection {
     let mut inspection = Inspection::default();
     for local_file in files {
         let is_rules = is_rule_file(&local_file.name);
-        let head = head(
+        let head = read_file_head(
             local_file,
             if is_rules { 16 * wcdn_site::MAX_FILE as u64 } else { INSPECT_BYTES },
         );
-        inspection.ignored_rules.extend(site_rules::warnings(&local_file.name, &head));
+        inspection.ignored_rules.extend(site_rules::ignored_rule_warnings(&local_file.name, &head));
         if local_file.name.rsplit_once('/').is_some_and(|(_, name)| is_rule_file(name)) {
             let problem = "ignored: rule files apply only at the top level of the vault";
             inspection.ignored_rules.push(format!("{}: {problem}", local_file.name));
@@ -43,7 +43,7 @@ pub(super) fn inspect<'a>(files: impl Iterator<Item = &'a LocalFile>) -> Inspect
 }
 
 /// Reads the start of a file. An unreadable file is reported when it is uploaded.
-fn head(local_file: &LocalFile, limit: u64) -> Vec<u8> {
+fn read_file_head(local_file: &LocalFile, limit: u64) -> Vec<u8> {
     let mut head = Vec::new();
     if let Ok(file) = local_file.open(0) {
         drop(file.take(limit).read_to_end(&mut head));
@@ -55,10 +55,10 @@ fn head(local_file: &LocalFile, limit: u64) -> Vec<u8> {
 fn describe_secret(local_file: &LocalFile, head: &[u8]) -> Option<String> {
     let path = local_file.path.to_string_lossy();
     let target = fs::read_link(&local_file.path).unwrap_or_default();
-    let (location, reason) = sensitive::by_name(&path, head)
-        .or_else(|| sensitive::by_name(&local_file.name, head))
-        .or_else(|| Some((&*path, sensitive::by_name(&target.to_string_lossy(), head)?.1)))
-        .or_else(|| Some((&*path, sensitive::by_content(head)?)))?;
+    let (location, reason) = sensitive::detect_by_name(&path, head)
+        .or_else(|| sensitive::detect_by_name(&local_file.name, head))
+        .or_else(|| Some((&*path, sensitive::detect_by_name(&target.to_string_lossy(), head)?.1)))
+        .or_else(|| Some((&*path, sensitive::detect_by_content(head)?)))?;
     Some(format!("{} ({reason})", if location == "-" { &local_file.name } else { location }))
 }
 

@@ -12,7 +12,7 @@ use wcdn_proto::pb::admin::v1::VersionState;
 use super::{
     UploadResults,
     scan::LocalFile,
-    sending::{AcceptedUpload, Job},
+    sending::{AcceptedUpload, UploadWorker},
     source::EncryptionKeys,
 };
 use crate::{
@@ -28,7 +28,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The settings that all uploads of a command share.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Pool<'a> {
+pub(super) struct UploadPool<'a> {
     pub(super) args: &'a UploadArgs,
     /// The keys to encrypt for, if the vault is encrypted.
     pub(super) keys: Option<&'a EncryptionKeys>,
@@ -40,7 +40,7 @@ pub(super) struct Pool<'a> {
 }
 
 /// The state that the jobs share.
-struct Shared<'a> {
+struct UploadQueue<'a> {
     remaining: RefCell<std::slice::Iter<'a, LocalFile>>,
     results: RefCell<&'a mut UploadResults>,
     /// A failure that every other file would get too.
@@ -49,7 +49,7 @@ struct Shared<'a> {
     sent_bytes: Vec<Cell<u64>>,
 }
 
-impl Pool<'_> {
+impl UploadPool<'_> {
     /// Uploads files, and records each result in `results`.
     ///
     /// # Errors
@@ -57,41 +57,41 @@ impl Pool<'_> {
     ///
     /// # Cancel safety
     /// `results` has the files that were finished.
-    pub(super) async fn send(
+    pub(super) async fn upload_files(
         &self,
         client: &Client,
         files: &[LocalFile],
         results: &mut UploadResults,
     ) -> Result<(), Failure> {
-        let shared = Shared {
+        let shared = UploadQueue {
             remaining: RefCell::new(files.iter()),
             results: RefCell::new(results),
             fatal: RefCell::default(),
             sent_bytes: vec![Cell::new(0); files.len().min(self.args.jobs.into())],
         };
         tokio::select! {
-            _all = join_all(shared.sent_bytes.iter().map(|sent_bytes| self.work(client, &shared, sent_bytes))) => {}
-            () = self.watch(&shared) => {}
+            _all = join_all(shared.sent_bytes.iter().map(|sent_bytes| self.run_worker(client, &shared, sent_bytes))) => {}
+            () = self.report_progress(&shared) => {}
         }
         self.progress.clear();
         shared.fatal.into_inner().map_or(Ok(()), Err)
     }
 
     /// Runs one job, which takes the next file until none is left.
-    async fn work(&self, client: &Client, shared: &Shared<'_>, sent_bytes: &Cell<u64>) {
+    async fn run_worker(&self, client: &Client, shared: &UploadQueue<'_>, sent_bytes: &Cell<u64>) {
         let mut job = match client.another().await {
-            Ok(client) => Job { client, pool: *self, sent_bytes },
+            Ok(client) => UploadWorker { client, pool: *self, sent_bytes },
             Err(failure) => return shared.abort(failure),
         };
         while let Some(local_file) = shared.next() {
-            let result = job.send(local_file).await;
+            let result = job.upload_with_retries(local_file).await;
             sent_bytes.set(0);
             shared.record_result(local_file, result);
         }
     }
 
     /// Reports progress until it is cancelled.
-    async fn watch(&self, shared: &Shared<'_>) {
+    async fn report_progress(&self, shared: &UploadQueue<'_>) {
         let mut ticks = interval(PROGRESS_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         for tick in 0_u64.. {
@@ -103,7 +103,7 @@ impl Pool<'_> {
         }
     }
 
-    fn progress_line(&self, shared: &Shared<'_>) -> String {
+    fn progress_line(&self, shared: &UploadQueue<'_>) -> String {
         let (results, (files, size)) = (shared.results.borrow(), self.total);
         let sent = shared
             .sent_bytes
@@ -127,7 +127,7 @@ impl Pool<'_> {
     }
 }
 
-impl<'a> Shared<'a> {
+impl<'a> UploadQueue<'a> {
     fn next(&self) -> Option<&'a LocalFile> {
         if self.fatal.borrow().is_some() { None } else { self.remaining.borrow_mut().next() }
     }

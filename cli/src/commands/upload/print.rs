@@ -19,25 +19,25 @@ use crate::{
 const MAX_ROWS: usize = 20;
 
 /// Columns for a file name that keep a row within 100.
-const MAX_NAME: usize = 76;
+const MAX_NAME_WIDTH: usize = 76;
 
 #[derive(Debug, Serialize)]
-struct Document<'a> {
+struct UploadResultsJson<'a> {
     files: Vec<json::File>,
-    failed: Vec<FailedDocument<'a>>,
+    failed: Vec<FailedUploadJson<'a>>,
     /// Present with `--delete`.
     #[serde(skip_serializing_if = "Option::is_none")]
     deleted: Option<&'a [StaleFile]>,
 }
 
 #[derive(Debug, Serialize)]
-struct FailedDocument<'a> {
+struct FailedUploadJson<'a> {
     name: &'a str,
     problem: String,
 }
 
 /// Prints each file with its blob URL and named URL in one region.
-pub(super) fn results(output: &Output, results: &UploadResults) -> io::Result<()> {
+pub(super) fn upload_results(output: &Output, results: &UploadResults) -> io::Result<()> {
     let UploadResults { files, failed, .. } = results;
     for (name, failure) in failed {
         complain(&format!("{name}: {}", failure.line()));
@@ -45,15 +45,15 @@ pub(super) fn results(output: &Output, results: &UploadResults) -> io::Result<()
     if output.is_json() {
         let files = files.iter().cloned().map(file_document).collect();
         let failed =
-            failed.iter().map(|(name, failure)| FailedDocument { name, problem: failure.line() });
+            failed.iter().map(|(name, failure)| FailedUploadJson { name, problem: failure.line() });
         let problem = || "not uploaded, because files that it may need are not live".to_owned();
         let held_pages =
-            results.held_pages.iter().map(|name| FailedDocument { name, problem: problem() });
+            results.held_pages.iter().map(|name| FailedUploadJson { name, problem: problem() });
         let (failed, deleted) = (failed.chain(held_pages).collect(), results.trashed.as_deref());
-        return output.document(&Document { files, failed, deleted });
+        return output.document(&UploadResultsJson { files, failed, deleted });
     }
     if output.is_interactive() {
-        return compact(output, files);
+        return print_compact_table(output, files);
     }
     let mut table = Table::new(["FILE", "SIZE", "STATE", "BLOB ID", "BLOB URL", "NAMED URL"]);
     for file in files {
@@ -71,14 +71,14 @@ pub(super) fn results(output: &Output, results: &UploadResults) -> io::Result<()
 }
 
 /// Prints a table that fits a terminal, with failed files first.
-fn compact(output: &Output, files: &[File]) -> io::Result<()> {
+fn print_compact_table(output: &Output, files: &[File]) -> io::Result<()> {
     let mut sorted: Vec<&File> = files.iter().collect();
     sorted.sort_by_key(|file| !is_failed(file));
     let mut table = Table::new(["FILE", "SIZE", "STATE"]);
     for file in sorted.into_iter().take(MAX_ROWS) {
         let version = file.current.clone().unwrap_or_default();
         table.row([
-            shortened(&path(file)).into(),
+            truncate_path(&path(file)).into(),
             output.size(version.size).into(),
             state(&version),
         ]);
@@ -91,11 +91,11 @@ fn compact(output: &Output, files: &[File]) -> io::Result<()> {
     output.remark(&format!("for blob IDs, run: wcdn files --vault {}", quoted(&first.vault)))
 }
 
-/// Cuts the start off a path that is wider than [`MAX_NAME`].
-fn shortened(path: &str) -> String {
-    if path.width() <= MAX_NAME {
+/// Cuts the start off a path that is wider than [`MAX_NAME_WIDTH`].
+fn truncate_path(path: &str) -> String {
+    if path.width() <= MAX_NAME_WIDTH {
         return path.to_owned();
     }
     let mut suffixes = path.char_indices().map(|(at, _)| path.split_at(at).1);
-    format!("…{}", suffixes.find(|end| end.width() < MAX_NAME).unwrap_or_default())
+    format!("…{}", suffixes.find(|end| end.width() < MAX_NAME_WIDTH).unwrap_or_default())
 }

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::{File, ListFilesRequest, TrashFilesRequest};
 
-use super::{exclude::IGNORE_FILE, scan::Selection};
+use super::{exclude::IGNORE_FILE, scan::FileSelection};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
@@ -13,7 +13,7 @@ use crate::{
 const PAGE_SIZE: u32 = 1_000;
 
 /// Files that one request moves to the trash, each in a transaction of its own.
-const BATCH: usize = 100;
+const TRASH_BATCH_SIZE: usize = 100;
 
 /// A file of the vault that is absent locally.
 #[derive(Debug, Clone, serde::Serialize)]
@@ -23,10 +23,10 @@ pub(super) struct StaleFile {
 }
 
 /// Lists the files that `--delete` would move to the trash, in name order.
-pub(super) async fn stale(
+pub(super) async fn find_stale_files(
     client: &mut Client,
     vault: &str,
-    selection: &Selection,
+    selection: &FileSelection,
 ) -> Result<Vec<StaleFile>, Failure> {
     let mut prefixes: Vec<&str> = selection.folders.iter().map(|it| it.prefix.as_str()).collect();
     prefixes.sort_unstable();
@@ -51,13 +51,13 @@ pub(super) async fn stale(
 }
 
 /// Moves files to the trash, and adds each one that was moved to `trashed`.
-pub(super) async fn trash(
+pub(super) async fn move_to_trash(
     client: &mut Client,
     stale: &[StaleFile],
     trashed: &mut Vec<StaleFile>,
 ) -> Result<(), Failure> {
     let mut failed = 0;
-    for batch in stale.chunks(BATCH) {
+    for batch in stale.chunks(TRASH_BATCH_SIZE) {
         let request = TrashFilesRequest { files: batch.iter().map(|it| it.id.clone()).collect() };
         let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
         let results = client.call("--delete", request, rpc).await?.results;
@@ -84,7 +84,7 @@ pub(super) async fn trash(
 }
 
 /// Whether a name is in the destination of a source folder, absent locally, and not excluded.
-fn is_stale(selection: &Selection, name: &str) -> bool {
+fn is_stale(selection: &FileSelection, name: &str) -> bool {
     // The contents of a skipped link to a folder are unknown, so they are kept too.
     let mut paths = name.match_indices('/').filter_map(|(at, _)| name.get(..at)).chain([name]);
     let is_skipped = paths.any(|path| selection.skipped.contains(path));

@@ -12,13 +12,14 @@ use tokio::task::spawn_blocking;
 use wcdn_proto::normalize_nfc;
 
 use super::{
-    exclude::{IGNORE_FILE, Rules, contains_working_directory},
-    stdin::Stdin,
+    exclude::{ExclusionRules, IGNORE_FILE, contains_working_directory},
+    stdin::ReplayableStdin,
 };
 use crate::{args::UploadArgs, failure::UploadError, output::complain, text::count};
 
 /// Files that tools leave in an otherwise empty folder.
-const PLACEHOLDERS: [&str; 5] = [".gitkeep", ".keep", ".gitignore", ".DS_Store", "Thumbs.db"];
+const PLACEHOLDER_FILE_NAMES: [&str; 5] =
+    [".gitkeep", ".keep", ".gitignore", ".DS_Store", "Thumbs.db"];
 
 /// A file, or standard input, to upload.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +42,7 @@ pub(super) struct FileStamp {
 
 /// The result of scanning the sources.
 #[derive(Debug, Default)]
-pub(super) struct Selection {
+pub(super) struct FileSelection {
     /// The files to upload, by their names in NFC, as the vault stores them.
     pub(super) files: BTreeMap<String, LocalFile>,
     /// Paths that a pattern excludes. Those of folders end with a slash.
@@ -49,25 +50,25 @@ pub(super) struct Selection {
     /// Names in NFC of the entries that exist locally and are not uploaded.
     pub(super) skipped: BTreeSet<String>,
     /// The sources that are folders.
-    pub(super) folders: Vec<Folder>,
+    pub(super) folders: Vec<SourceFolder>,
     /// Entries that are neither regular files nor links to them.
     unsupported: Vec<PathBuf>,
 }
 
 /// A source folder.
 #[derive(Debug)]
-pub(super) struct Folder {
+pub(super) struct SourceFolder {
     /// Name prefix of the folder's files, in NFC: empty, or ending with a slash.
     pub(super) prefix: String,
-    pub(super) rules: Rules,
+    pub(super) rules: ExclusionRules,
 }
 
 /// Collects the files given as arguments and those in the given folders, except for excluded ones.
 ///
 /// # Errors
 /// If a source is missing, has no usable name, or has the same name as another.
-pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
-    let (mut selection, mut parents) = (Selection::default(), BTreeMap::new());
+pub(super) fn collect_files(args: &UploadArgs) -> Result<FileSelection, UploadError> {
+    let (mut selection, mut parents) = (FileSelection::default(), BTreeMap::new());
     let folder = args.prefix.trim_matches('/');
     if args.name.is_some() && args.paths.len() > 1 {
         return Err(UploadError::NameNeedsSingleFile);
@@ -77,13 +78,13 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
             let name = args.name.clone().ok_or(UploadError::NoName)?;
             // Otherwise a failed piped command would replace a file with an empty one. The byte read here is replayed
             // later.
-            if Stdin::default().read(&mut [0]).is_ok_and(|read| read == 0) {
+            if ReplayableStdin::default().read(&mut [0]).is_ok_and(|read| read == 0) {
                 return Err(UploadError::EmptyInput);
             }
-            selection.add(folder, name, path, None)?;
+            selection.add_file(folder, name, path, None)?;
             continue;
         }
-        let meta = metadata(path)?;
+        let meta = read_metadata(path)?;
         // Of several sources, a shell may have chosen some with a wildcard.
         let depth = if args.paths.len() > 1 { usize::MAX } else { usize::from(meta.is_file()) };
         if is_excluded(path.ancestors().take(depth), &args.exclude, &mut parents)? {
@@ -95,13 +96,13 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
                 return Err(UploadError::NameNeedsSingleFile);
             }
             let inner = if selects_contents(path) { String::new() } else { utf8_file_name(path)? };
-            let files = selection.walk(path, &join_name(folder, &inner), &args.exclude)?;
+            let files = selection.walk_folder(path, &join_name(folder, &inner), &args.exclude)?;
             if files == 0 && args.delete {
                 return Err(UploadError::EmptySource { path: path.clone() });
             }
         } else if meta.is_file() {
             let name = args.name.clone().map_or_else(|| utf8_file_name(path), Ok)?;
-            selection.add(folder, name, path, Some(FileStamp::from_metadata(&meta)))?;
+            selection.add_file(folder, name, path, Some(FileStamp::from_metadata(&meta)))?;
         } else {
             return Err(UploadError::NotRegularFile { path: path.clone() });
         }
@@ -129,7 +130,7 @@ pub(super) fn find(args: &UploadArgs) -> Result<Selection, UploadError> {
 fn is_excluded<'a>(
     paths: impl Iterator<Item = &'a Path>,
     patterns: &[String],
-    cache: &mut BTreeMap<&'a Path, Rules>,
+    cache: &mut BTreeMap<&'a Path, ExclusionRules>,
 ) -> Result<bool, UploadError> {
     for path in paths {
         let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { break };
@@ -140,7 +141,7 @@ fn is_excluded<'a>(
         }
         let rules = match cache.entry(parent) {
             Entry::Occupied(cache) => cache.into_mut(),
-            Entry::Vacant(new) => new.insert(Rules::new(parent, patterns)?),
+            Entry::Vacant(new) => new.insert(ExclusionRules::new(parent, patterns)?),
         };
         if rules.excludes(&name.to_string_lossy(), is_folder) {
             return Ok(true);
@@ -155,11 +156,16 @@ fn selects_contents(folder: &Path) -> bool {
     text.ends_with(b"/") || text.ends_with(b"/.") || folder.file_name().is_none()
 }
 
-impl Selection {
+impl FileSelection {
     /// Adds the files in a folder, and returns their number without placeholders. Links to folders are not followed, because
     /// they could form a cycle.
-    fn walk(&mut self, root: &Path, name: &str, patterns: &[String]) -> Result<usize, UploadError> {
-        let (mut rules, mut files) = (Rules::new(root, patterns)?, 0);
+    fn walk_folder(
+        &mut self,
+        root: &Path,
+        name: &str,
+        patterns: &[String],
+    ) -> Result<usize, UploadError> {
+        let (mut rules, mut files) = (ExclusionRules::new(root, patterns)?, 0);
         let mut folders = vec![(root.to_owned(), String::new())];
         while let Some((folder, subfolder)) = folders.pop() {
             let unreadable = |cause| UploadError::Unreadable { path: folder.clone(), cause };
@@ -175,20 +181,20 @@ impl Selection {
                 }
                 if kind.is_dir() {
                     let inner = join_name(&subfolder, &utf8_file_name(&path)?);
-                    rules.enter(&path, &inner)?;
+                    rules.enter_folder(&path, &inner)?;
                     folders.push((path, inner));
                     continue;
                 }
                 match fs::metadata(&path) {
                     Ok(meta) if meta.is_file() => {
                         let stamp = Some(FileStamp::from_metadata(&meta));
-                        self.add(
+                        self.add_file(
                             &join_name(name, &subfolder),
                             utf8_file_name(&path)?,
                             &path,
                             stamp,
                         )?;
-                        let is_placeholder = PLACEHOLDERS
+                        let is_placeholder = PLACEHOLDER_FILE_NAMES
                             .iter()
                             .any(|it| entry.file_name().eq_ignore_ascii_case(it));
                         files += usize::from(!is_placeholder);
@@ -206,7 +212,7 @@ impl Selection {
         }
         let prefix =
             if name.is_empty() { String::new() } else { format!("{}/", normalize_nfc(name)) };
-        self.folders.push(Folder { prefix, rules });
+        self.folders.push(SourceFolder { prefix, rules });
         Ok(files)
     }
 
@@ -236,7 +242,7 @@ impl Selection {
         self.excluded.push(if is_folder { path.join("") } else { path.to_owned() });
     }
 
-    fn add(
+    fn add_file(
         &mut self,
         folder: &str,
         name: String,
@@ -271,7 +277,7 @@ impl LocalFile {
     }
 
     /// Returns the upload token. It is stable for the same file and options, so that an interrupted upload resumes.
-    pub(super) fn token(&self, args: &UploadArgs) -> String {
+    pub(super) fn upload_token(&self, args: &UploadArgs) -> String {
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         let path = path.as_os_str().as_bytes();
         match self.stamp {
@@ -306,11 +312,11 @@ impl LocalFile {
     /// Opens the file at `offset`, after checking that it has not changed.
     pub(super) fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
         if self.stamp.is_none() {
-            return Ok(Box::new(Stdin::default()));
+            return Ok(Box::new(ReplayableStdin::default()));
         }
         self.check_unchanged()?;
-        let mut file = File::open(&self.path).map_err(|cause| self.unreadable(cause))?;
-        file.seek(SeekFrom::Start(offset)).map_err(|cause| self.unreadable(cause))?;
+        let mut file = File::open(&self.path).map_err(|cause| self.read_error(cause))?;
+        file.seek(SeekFrom::Start(offset)).map_err(|cause| self.read_error(cause))?;
         Ok(Box::new(file))
     }
 
@@ -322,11 +328,11 @@ impl LocalFile {
             hasher.update_reader(&mut file).map(|hasher| hasher.finalize())
         });
         let hash = hash.await.expect("reading a file does not panic, and is not aborted");
-        hash.map_err(|cause| self.unreadable(cause))
+        hash.map_err(|cause| self.read_error(cause))
     }
 
     /// Converts a read error. An `UploadError` that the reader wrapped in it is passed through.
-    pub(super) fn unreadable(&self, cause: io::Error) -> UploadError {
+    pub(super) fn read_error(&self, cause: io::Error) -> UploadError {
         let unreadable = |cause| UploadError::Unreadable { path: self.path.clone(), cause };
         cause.downcast::<UploadError>().unwrap_or_else(unreadable)
     }
@@ -337,7 +343,7 @@ impl LocalFile {
     /// [`UploadError::Changed`] if it has.
     pub(super) fn check_unchanged(&self) -> Result<(), UploadError> {
         let Some(stamp) = self.stamp else { return Ok(()) };
-        match FileStamp::from_metadata(&metadata(&self.path)?) == stamp {
+        match FileStamp::from_metadata(&read_metadata(&self.path)?) == stamp {
             true => Ok(()),
             false => Err(UploadError::Changed { path: self.path.clone() }),
         }
@@ -351,7 +357,7 @@ impl FileStamp {
     }
 }
 
-fn metadata(path: &Path) -> Result<Metadata, UploadError> {
+fn read_metadata(path: &Path) -> Result<Metadata, UploadError> {
     fs::metadata(path).map_err(|cause| UploadError::Unreadable { path: path.to_owned(), cause })
 }
 

@@ -12,9 +12,9 @@ use wcdn_proto::pb::admin::v1::{
     File, GetUploadRequest, UploadFileRequest, UploadHead, UploadTerms, upload_file_request::Part,
 };
 
-use super::{pool::Pool, scan::LocalFile, source::Source};
+use super::{pool::UploadPool, scan::LocalFile, source::UploadSource};
 use crate::{
-    client::{Admin, Client, Throttle},
+    client::{Admin, Client, RateLimitRetries},
     failure::{Failure, UploadError},
 };
 
@@ -37,9 +37,9 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A worker that uploads files one at a time over its own connection.
 #[derive(Debug)]
-pub(super) struct Job<'a> {
+pub(super) struct UploadWorker<'a> {
     pub(super) client: Client,
-    pub(super) pool: Pool<'a>,
+    pub(super) pool: UploadPool<'a>,
     /// Bytes sent of the current file, for the progress line.
     pub(super) sent_bytes: &'a Cell<u64>,
 }
@@ -60,19 +60,22 @@ pub(super) enum UploadProgress {
     Done(Box<File>),
 }
 
-impl Job<'_> {
+impl UploadWorker<'_> {
     /// Uploads a file, and resumes it after transient failures.
-    pub(super) async fn send(&mut self, local_file: &LocalFile) -> Result<AcceptedUpload, Failure> {
+    pub(super) async fn upload_with_retries(
+        &mut self,
+        local_file: &LocalFile,
+    ) -> Result<AcceptedUpload, Failure> {
         let (mut source, mut max_offset, mut failing_since) = (None, 0, None);
-        let mut throttle = Throttle::default();
+        let mut throttle = RateLimitRetries::default();
         loop {
             let result =
-                self.attempt(local_file, &mut source, &mut max_offset, &mut failing_since).await;
+                self.try_upload(local_file, &mut source, &mut max_offset, &mut failing_since).await;
             let failure = match result {
                 Ok(file) => return Ok(file),
                 Err(failure) => failure,
             };
-            if let Some(delay) = throttle.delay(&failure) {
+            if let Some(delay) = throttle.next_delay(&failure) {
                 sleep(delay).await;
                 continue;
             }
@@ -93,17 +96,17 @@ impl Job<'_> {
 
     /// Makes one attempt, creating `source` if needed. Resets the retry timer if the upload is further along than ever
     /// before.
-    async fn attempt<'f>(
+    async fn try_upload<'f>(
         &mut self,
         local_file: &'f LocalFile,
-        source: &mut Option<Source<'f>>,
+        source: &mut Option<UploadSource<'f>>,
         max_offset: &mut u64,
         failing_since: &mut Option<Instant>,
     ) -> Result<AcceptedUpload, Failure> {
         let is_first = source.is_none();
         let prepared = match source.take() {
             Some(prepared) => prepared,
-            None => Source::new(&mut self.client, local_file, &self.pool).await?,
+            None => UploadSource::new(&mut self.client, local_file, &self.pool).await?,
         };
         let source = &*source.insert(prepared);
         let token = if is_first && local_file.is_small() { "" } else { &source.token };
@@ -130,13 +133,13 @@ impl Job<'_> {
             offset,
             ..UploadHead::default()
         };
-        self.stream(source, head).await
+        self.stream_file(source, head).await
     }
 
     /// Streams a file from the offset in `head`.
-    async fn stream(
+    async fn stream_file(
         &mut self,
-        source: &Source<'_>,
+        source: &UploadSource<'_>,
         head: UploadHead,
     ) -> Result<AcceptedUpload, Failure> {
         // Open first, so that the control plane does not wait for it.
@@ -193,7 +196,7 @@ pub(super) async fn query_progress(
 
 /// Sends the header, then the content from its offset. Returns `false` if a send times out.
 async fn send_parts(
-    source: &Source<'_>,
+    source: &UploadSource<'_>,
     mut bytes: Box<dyn Read + Send>,
     head: UploadHead,
     parts: &mpsc::Sender<UploadFileRequest>,
@@ -247,5 +250,5 @@ async fn read_chunk(
         source.by_ref().take(max_bytes).read_to_end(&mut chunk).map(|_length| (source, chunk))
     });
     let read = read.await.expect("reading a file does not panic, and is not aborted");
-    read.map_err(|cause| local_file.unreadable(cause))
+    read.map_err(|cause| local_file.read_error(cause))
 }

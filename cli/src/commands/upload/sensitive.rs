@@ -1,23 +1,26 @@
 //! Recognition of files that were probably not meant to be published.
 
-const VCS: &str = "version control data";
-const KEY: &str = "private key";
-const CREDENTIALS: &str = "credentials";
+const VCS_REASON: &str = "version control data";
+const PRIVATE_KEY_REASON: &str = "private key";
+const CREDENTIALS_REASON: &str = "credentials";
 
 /// Folders of which everything is sensitive.
-const FOLDERS: [(&str, &[&str]); 3] = [
+const SENSITIVE_FOLDERS: [(&str, &[&str]); 3] = [
     ("environment files", &[".env*"]),
-    (VCS, &[".git", ".hg", ".svn", ".bzr", ".jj"]),
-    (CREDENTIALS, &[".ssh", ".aws", ".azure", ".gnupg", ".kube", ".docker", ".sui", ".terraform"]),
+    (VCS_REASON, &[".git", ".hg", ".svn", ".bzr", ".jj"]),
+    (
+        CREDENTIALS_REASON,
+        &[".ssh", ".aws", ".azure", ".gnupg", ".kube", ".docker", ".sui", ".terraform"],
+    ),
 ];
 
 /// Whole file names, or with a leading or trailing `*` their ends or beginnings.
-const FILES: [(&str, &[&str]); 5] = [
+const SENSITIVE_FILE_PATTERNS: [(&str, &[&str]); 5] = [
     ("environment file", &[".env*", "*.env", ".dev.vars"]),
     // In a worktree or submodule it is a file.
-    (VCS, &[".git"]),
+    (VCS_REASON, &[".git"]),
     (
-        KEY,
+        PRIVATE_KEY_REASON,
         &[
             "id_rsa*",
             "id_dsa*",
@@ -33,7 +36,7 @@ const FILES: [(&str, &[&str]); 5] = [
         ],
     ),
     (
-        CREDENTIALS,
+        CREDENTIALS_REASON,
         &[
             ".netrc",
             "_netrc",
@@ -68,22 +71,22 @@ const FILES: [(&str, &[&str]); 5] = [
 ];
 
 /// Markers of secrets, each with the number of letters and digits that must follow it.
-const MARKERS: [(&str, usize, &str); 7] = [
-    ("AGE-SECRET-KEY-1", 40, KEY),
-    ("suiprivkey1", 40, KEY),
-    ("PuTTY-User-Key-File-", 1, KEY),
-    ("aws_secret_access_key", 8, CREDENTIALS),
-    ("AWS_SECRET_ACCESS_KEY", 8, CREDENTIALS),
-    ("WCDN_API_KEY=wcdn_", 10, CREDENTIALS),
-    ("sk_live_", 20, CREDENTIALS),
+const SECRET_MARKERS: [(&str, usize, &str); 7] = [
+    ("AGE-SECRET-KEY-1", 40, PRIVATE_KEY_REASON),
+    ("suiprivkey1", 40, PRIVATE_KEY_REASON),
+    ("PuTTY-User-Key-File-", 1, PRIVATE_KEY_REASON),
+    ("aws_secret_access_key", 8, CREDENTIALS_REASON),
+    ("AWS_SECRET_ACCESS_KEY", 8, CREDENTIALS_REASON),
+    ("WCDN_API_KEY=wcdn_", 10, CREDENTIALS_REASON),
+    ("sk_live_", 20, CREDENTIALS_REASON),
 ];
 
 /// Returns the sensitive part of a path (a folder, or the whole path) and the reason.
-pub(super) fn by_name<'a>(path: &'a str, head: &[u8]) -> Option<(&'a str, &'static str)> {
+pub(super) fn detect_by_name<'a>(path: &'a str, head: &[u8]) -> Option<(&'a str, &'static str)> {
     for (end, _) in path.match_indices('/') {
         let folder = path.get(..=end)?;
         let name = folder.rsplit('/').nth(1)?.to_lowercase();
-        if let Some(reason) = find(&FOLDERS, &name) {
+        if let Some(reason) = match_name_patterns(&SENSITIVE_FOLDERS, &name) {
             return Some((folder, reason));
         }
     }
@@ -92,14 +95,16 @@ pub(super) fn by_name<'a>(path: &'a str, head: &[u8]) -> Option<(&'a str, &'stat
     let text = String::from_utf8_lossy(head.get(..4096).unwrap_or(head));
     let is_public =
         name.ends_with(".pub") || text.contains("CERTIFICATE-----") || text.contains("PUBLIC KEY");
-    match find(&FILES, &name).or(name.ends_with(".pem").then_some(KEY))? {
-        KEY if is_public => None,
+    match match_name_patterns(&SENSITIVE_FILE_PATTERNS, &name)
+        .or(name.ends_with(".pem").then_some(PRIVATE_KEY_REASON))?
+    {
+        PRIVATE_KEY_REASON if is_public => None,
         reason => Some((path, reason)),
     }
 }
 
 /// Returns the reason if the first bytes of a file contain a secret. Code that only mentions a marker does not count.
-pub(super) fn by_content(head: &[u8]) -> Option<&'static str> {
+pub(super) fn detect_by_content(head: &[u8]) -> Option<&'static str> {
     // Without its zero bytes, UTF-16 reads as ASCII.
     let text = String::from_utf8_lossy(head).replace('\0', "");
     let mut bodies = ["PRIVATE KEY-----", "PRIVATE KEY BLOCK-----"].into_iter().flat_map(|end| {
@@ -117,13 +122,13 @@ pub(super) fn by_content(head: &[u8]) -> Option<&'static str> {
         let is_digit = |c: &char| c.is_ascii_alphanumeric() || "/+".contains(*c);
         value.chars().take(length).take_while(is_digit).count() == length
     };
-    let marked = MARKERS.into_iter().find(|(marker, length, _)| {
+    let marked = SECRET_MARKERS.into_iter().find(|(marker, length, _)| {
         text.split(marker).skip(1).any(|rest| has_value(rest, *length))
     });
-    if is_pem { Some(KEY) } else { marked.map(|(.., reason)| reason) }
+    if is_pem { Some(PRIVATE_KEY_REASON) } else { marked.map(|(.., reason)| reason) }
 }
 
-fn find(table: &[(&'static str, &[&str])], name: &str) -> Option<&'static str> {
+fn match_name_patterns(table: &[(&'static str, &[&str])], name: &str) -> Option<&'static str> {
     let matches = |pattern: &&str| match (pattern.strip_prefix('*'), pattern.strip_suffix('*')) {
         (Some(end), _) => name.ends_with(end),
         (_, Some(start)) => name.starts_with(start),
@@ -138,7 +143,7 @@ mod tests {
 
     #[test]
     fn secrets_are_recognized_by_name() {
-        assert_eq!(by_name("site/.git/objects/ab", b""), Some(("site/.git/", VCS)));
+        assert_eq!(detect_by_name("site/.git/objects/ab", b""), Some(("site/.git/", VCS_REASON)));
         for name in [
             ".env",
             "a/.ENV.local",
@@ -151,14 +156,14 @@ mod tests {
             "sui.keystore",
             ".npmrc",
         ] {
-            assert!(by_name(name, b"").is_some(), "{name}");
+            assert!(detect_by_name(name, b"").is_some(), "{name}");
         }
         for name in
             [".well-known/a", ".gitignore", "env.js", "id_rsa.pub", "monkey", "credentials.html"]
         {
-            assert_eq!(by_name(name, b""), None, "{name}");
+            assert_eq!(detect_by_name(name, b""), None, "{name}");
         }
-        assert_eq!(by_name("ca.pem", b"-----BEGIN CERTIFICATE-----\nMIIB"), None);
+        assert_eq!(detect_by_name("ca.pem", b"-----BEGIN CERTIFICATE-----\nMIIB"), None);
     }
 
     #[test]
@@ -166,7 +171,7 @@ mod tests {
         let begin = |kind: &str| format!("-----BEGIN {kind}-----");
         let pem = format!("{}\r\nb3BlbnNzaA", begin("OPENSSH PRIVATE KEY"));
         let utf16: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(by_content(&utf16), Some(KEY));
+        assert_eq!(detect_by_content(&utf16), Some(PRIVATE_KEY_REASON));
         for text in [
             pem,
             format!("{{\"private_key\": \"{}\\nMIIE\"}}", begin("PRIVATE KEY")),
@@ -174,14 +179,14 @@ mod tests {
             format!("AGE-SECRET-KEY-1{}", "Q".repeat(58)),
             format!("aws_secret_access_key = {}", "a".repeat(40)),
         ] {
-            assert!(by_content(text.as_bytes()).is_some(), "{text}");
+            assert!(detect_by_content(text.as_bytes()).is_some(), "{text}");
         }
         for text in [
             format!("const header = \"{}\\n\" + body;", begin("RSA PRIVATE KEY")),
             format!("{}\nMIIB", begin("PUBLIC KEY")),
             "key.startsWith('suiprivkey1')".to_owned(),
         ] {
-            assert_eq!(by_content(text.as_bytes()), None, "{text}");
+            assert_eq!(detect_by_content(text.as_bytes()), None, "{text}");
         }
     }
 }

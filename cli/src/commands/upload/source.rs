@@ -10,11 +10,11 @@ use std::{
 use blake3::{Hash, Hasher};
 use tokio::task::spawn_blocking;
 
-use super::{pool::Pool, scan::LocalFile};
+use super::{pool::UploadPool, scan::LocalFile};
 use crate::{
     args::UploadArgs,
     client::Client,
-    encryption::{FileEncryptor, Identity, Recipients, Seed, fetch_recipients},
+    encryption::{EncryptionSeed, FileEncryptor, Identity, Recipients, fetch_recipients},
     failure::{EncryptionError, Failure, UploadError},
 };
 
@@ -27,7 +27,7 @@ pub(super) struct EncryptionKeys {
 
 /// A file with its upload token and encryption state.
 #[derive(Debug)]
-pub(super) struct Source<'a> {
+pub(super) struct UploadSource<'a> {
     pub(super) local_file: &'a LocalFile,
     /// Token for resuming the upload; empty if it restarts from the beginning.
     pub(super) token: String,
@@ -60,16 +60,17 @@ impl EncryptionKeys {
         client: &mut Client,
         args: &UploadArgs,
     ) -> Result<Option<Self>, Failure> {
-        match Self::recipients(client, args).await? {
-            Some(recipients) => {
-                Ok(Some(Self { recipients, seed_root: Identity::open()?.upload_seed_root() }))
-            }
+        match Self::load_recipients(client, args).await? {
+            Some(recipients) => Ok(Some(Self {
+                recipients,
+                seed_root: Identity::load_or_create()?.upload_seed_root(),
+            })),
             None => Ok(None),
         }
     }
 
     /// Returns the vault's public keys, with the errors of [`Self::load`]. It does not create an identity.
-    pub(super) async fn recipients(
+    pub(super) async fn load_recipients(
         client: &mut Client,
         args: &UploadArgs,
     ) -> Result<Option<Recipients>, Failure> {
@@ -104,18 +105,18 @@ impl fmt::Debug for EncryptionKeys {
     }
 }
 
-impl<'a> Source<'a> {
+impl<'a> UploadSource<'a> {
     /// Prepares a file for upload. A file to be encrypted is hashed first, because its seed is derived from its
     /// content.
     pub(super) async fn new(
         client: &mut Client,
         local_file: &'a LocalFile,
-        pool: &Pool<'_>,
+        pool: &UploadPool<'_>,
     ) -> Result<Self, Failure> {
-        let Pool { keys, args, needs_tokens, .. } = *pool;
+        let UploadPool { keys, args, needs_tokens, .. } = *pool;
         let is_small = local_file.is_small() && (!needs_tokens || local_file.stamp.is_none());
         let Some(keys) = keys else {
-            let token = if is_small { String::new() } else { local_file.token(args) };
+            let token = if is_small { String::new() } else { local_file.upload_token(args) };
             return Ok(Self { local_file, token, encryption: None });
         };
         let EncryptionKeys { recipients, seed_root } = keys.refresh(client, &args.vault).await?;
@@ -124,10 +125,13 @@ impl<'a> Source<'a> {
             None => None,
         };
         let seed = match &content_hash {
-            Some(content_hash) => {
-                Seed::from_content(&seed_root, &recipients, &local_file.name, content_hash)
-            }
-            None => Seed::random(),
+            Some(content_hash) => EncryptionSeed::from_content(
+                &seed_root,
+                &recipients,
+                &local_file.name,
+                content_hash,
+            ),
+            None => EncryptionSeed::random(),
         };
         let token = if is_small {
             String::new()
@@ -158,10 +162,10 @@ impl<'a> Source<'a> {
         let (local_file, encryptor, content_hash) =
             (self.local_file.clone(), Arc::clone(encryptor), *content_hash);
         let task = spawn_blocking(move || {
-            encryptor.read(offset, |skip| {
+            encryptor.ciphertext_reader(offset, |skip| {
                 let checked =
                     VerifyingReader::new(local_file.open(0)?, &local_file.path, skip, content_hash);
-                checked.map_err(|cause| local_file.unreadable(cause))
+                checked.map_err(|cause| local_file.read_error(cause))
             })
         });
         let sealed = task.await.expect("reading a file does not panic, and is not aborted")?;

@@ -13,11 +13,11 @@ static REPLAY_BUFFER: Mutex<(Vec<u8>, usize)> = Mutex::new((Vec::new(), 0));
 
 /// A reader that starts at the first byte of standard input.
 #[derive(Debug, Default)]
-pub(super) struct Stdin {
+pub(super) struct ReplayableStdin {
     position: usize,
 }
 
-impl Read for Stdin {
+impl Read for ReplayableStdin {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let mut replay = REPLAY_BUFFER.lock().unwrap_or_else(PoisonError::into_inner);
         let (buffered, total) = &mut *replay;

@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::{File, VersionState};
 
-use super::{UploadResults, cost::Purchases, waiting};
+use super::{UploadResults, cost::StoragePurchases, waiting};
 use crate::{
     commands::files::{
         print::{path, url_by_name},
@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Columns that a line may take on a terminal, after the program's name.
-const WIDTH: usize = 94;
+const MAX_LINE_WIDTH: usize = 94;
 
 /// Offers the signed URL before the table shows the public ones, for a vault that is not public.
 pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
@@ -29,7 +29,7 @@ pub(super) fn print_signed_url(output: &Output, results: &UploadResults) {
 /// Prints the files, bytes, cost, expiry date and URL.
 pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
     let Some(first) = results.files.first() else { return };
-    let show = |line: &str| match output.is_interactive() && line.len() > WIDTH {
+    let show = |line: &str| match output.is_interactive() && line.len() > MAX_LINE_WIDTH {
         true => line.split("; ").for_each(complain),
         false => complain(line),
     };
@@ -53,7 +53,8 @@ pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
     }
     show(&line);
     let new = results.files.iter().filter(|file| !results.already_stored.contains(&file.id));
-    let purchases = Purchases::new(new.filter_map(|file| file.current.as_ref()), results.terms);
+    let purchases =
+        StoragePurchases::new(new.filter_map(|file| file.current.as_ref()), results.terms);
     show(&format!("cost: {}", purchases.describe()));
     let renewal = match results.terms.map(|terms| terms.renew) {
         Some(true) => "; the vault renews its files automatically".to_owned(),
@@ -62,8 +63,8 @@ pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
         }
         _ => String::new(),
     };
-    show(&format!("expires: {}{renewal}", expiry(results)));
-    show(&url(results, first));
+    show(&format!("expires: {}{renewal}", describe_expiry(results)));
+    show(&describe_url(results, first));
     if let Some((unbatched, batched)) = purchases.batching_savings() {
         show(&format!(
             "hint: with batching these files would cost about {} instead of {}; for future uploads, run: \
@@ -75,7 +76,7 @@ pub(super) fn print(output: &Output, results: &UploadResults, excluded: usize) {
 }
 
 /// Describes the earliest expiry of the files.
-fn expiry(results: &UploadResults) -> String {
+fn describe_expiry(results: &UploadResults) -> String {
     let versions = results.files.iter().filter_map(|file| file.current.as_ref());
     let stored: Vec<_> = versions.filter(|it| it.state() == VersionState::Certified).collect();
     let is_pending = results.files.iter().any(waiting::is_in_progress);
@@ -91,7 +92,7 @@ fn expiry(results: &UploadResults) -> String {
     }
 }
 
-fn url(results: &UploadResults, first: &File) -> String {
+fn describe_url(results: &UploadResults, first: &File) -> String {
     if let Some(url_or_hint) = &results.signed_url {
         return format!("signed URL: {url_or_hint}");
     }
@@ -106,7 +107,7 @@ fn url(results: &UploadResults, first: &File) -> String {
     }
     match results.files.len() {
         _ if results.terms.is_some_and(|terms| terms.site) => {
-            format!("site URL: {}{pending_note}", site(results, first))
+            format!("site URL: {}{pending_note}", site_url(results, first))
         }
         1 => format!("URL: {named_url}{pending_note}"),
         _ => format!("URL of the first file: {named_url}{pending_note}"),
@@ -114,7 +115,7 @@ fn url(results: &UploadResults, first: &File) -> String {
 }
 
 /// Returns the URL of the folder with the topmost uploaded `index.html`, or else of the vault.
-fn site<'a>(results: &'a UploadResults, first: &'a File) -> &'a str {
+fn site_url<'a>(results: &'a UploadResults, first: &'a File) -> &'a str {
     let folders =
         results.files.iter().filter_map(|file| url_by_name(file).strip_suffix("index.html"));
     let named_url = url_by_name(first);

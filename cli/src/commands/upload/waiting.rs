@@ -17,17 +17,17 @@ use crate::{
 const CALL_LABEL: &str = "the file";
 
 /// Files whose state one request returns.
-const BATCH: usize = 500;
+const POLL_BATCH_SIZE: usize = 500;
 
 /// First and longest interval between two polls of the same files.
 const POLL_INTERVALS: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 
 /// Interval between checks of the deadlines; progress is reported at every fifth.
-const TICK: Duration = Duration::from_millis(200);
+const DEADLINE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A wait for a set of files.
 #[derive(Debug)]
-pub(super) struct Wait<'a> {
+pub(super) struct UploadWaiter<'a> {
     /// The upload tokens by file ID, for a key that cannot read files.
     pub(super) tokens: Option<&'a HashMap<String, String>>,
     pub(super) progress: &'a Progress,
@@ -44,7 +44,7 @@ struct TrackedFiles<'a> {
     progressed_at: Instant,
 }
 
-impl Wait<'_> {
+impl UploadWaiter<'_> {
     /// Updates `files` until each is served everywhere or has failed, and returns whether that happened in time.
     ///
     /// # Cancel safety
@@ -58,16 +58,16 @@ impl Wait<'_> {
         let tracked = RefCell::new(TrackedFiles { files, pending, progressed_at: Instant::now() });
         let result = tokio::select! {
             biased;
-            polled = self.follow(client, &tracked) => polled.map(|()| true),
-            () = self.expire(&tracked) => Ok(false),
+            polled = self.follow_until_settled(client, &tracked) => polled.map(|()| true),
+            () = self.wait_for_deadline(&tracked) => Ok(false),
         };
         self.progress.clear();
         result
     }
 
     /// Reports progress, and returns when the time is up.
-    async fn expire(&self, tracked: &RefCell<TrackedFiles<'_>>) {
-        let (started, mut ticks) = (Instant::now(), interval(TICK));
+    async fn wait_for_deadline(&self, tracked: &RefCell<TrackedFiles<'_>>) {
+        let (started, mut ticks) = (Instant::now(), interval(DEADLINE_CHECK_INTERVAL));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut healthy_at = started;
         for tick in 0_u64.. {
@@ -88,21 +88,21 @@ impl Wait<'_> {
     }
 
     /// Follows the files to their end. After a dropped connection it retries; the caller's deadline bounds that.
-    async fn follow(
+    async fn follow_until_settled(
         &self,
         client: &mut Client,
         tracked: &RefCell<TrackedFiles<'_>>,
     ) -> Result<(), Failure> {
         let (mut can_list, mut poll_interval) = (true, POLL_INTERVALS[0]);
         loop {
-            let batch = tracked.borrow().batch();
+            let batch = tracked.borrow().pending_batch();
             let Some((index, id)) = batch.first() else { return Ok(()) };
             let step = match self.tokens {
                 Some(tokens) => poll_by_token(client, tracked, *index, tokens.get(id)).await,
                 None if can_list && batch.len() > 1 => {
-                    poll(client, tracked, &batch).await.map(|is_listed| can_list = is_listed)
+                    poll_batch(client, tracked, &batch).await.map(|is_listed| can_list = is_listed)
                 }
-                None => watch(client, tracked, *index, id).await,
+                None => follow_file_stream(client, tracked, *index, id).await,
             };
             match step {
                 Err(failure) if failure.may_heal() => client.turn().await,
@@ -118,7 +118,7 @@ impl Wait<'_> {
 }
 
 /// Refreshes many files with one request. Returns false if the control plane is too old to list files by ID.
-async fn poll(
+async fn poll_batch(
     client: &mut Client,
     tracked: &RefCell<TrackedFiles<'_>>,
     batch: &[(usize, String)],
@@ -141,13 +141,13 @@ async fn poll(
     if let Some((id, index)) =
         index_by_id.into_iter().next().filter(|_| page.next_page_token.is_empty())
     {
-        watch(client, tracked, index, id).await?;
+        follow_file_stream(client, tracked, index, id).await?;
     }
     Ok(true)
 }
 
 /// Follows one file until its stream ends.
-async fn watch(
+async fn follow_file_stream(
     client: &mut Client,
     tracked: &RefCell<TrackedFiles<'_>>,
     index: usize,
@@ -160,7 +160,7 @@ async fn watch(
     }
     let mut tracked = tracked.borrow_mut();
     if !is_in_progress(&tracked.files[index]) {
-        tracked.settle(index);
+        tracked.mark_settled(index);
     }
     Ok(())
 }
@@ -175,17 +175,17 @@ async fn poll_by_token(
     match query_progress(client, token.map_or("", String::as_str)).await? {
         UploadProgress::Done(file) => tracked.borrow_mut().update(index, *file),
         // It has failed or was replaced.
-        UploadProgress::Partial(_) => tracked.borrow_mut().settle(index),
+        UploadProgress::Partial(_) => tracked.borrow_mut().mark_settled(index),
     }
     Ok(())
 }
 
 impl TrackedFiles<'_> {
     /// Returns the indexes and IDs of the oldest pending files.
-    fn batch(&self) -> Vec<(usize, String)> {
+    fn pending_batch(&self) -> Vec<(usize, String)> {
         self.pending
             .iter()
-            .take(BATCH)
+            .take(POLL_BATCH_SIZE)
             .map(|index| (*index, self.files[*index].id.clone()))
             .collect()
     }
@@ -198,14 +198,14 @@ impl TrackedFiles<'_> {
 
     fn update(&mut self, index: usize, file: File) {
         if is_settled(&file) {
-            self.settle(index);
+            self.mark_settled(index);
         } else if is_in_progress(&self.files[index]) && !is_in_progress(&file) {
             self.progressed_at = Instant::now();
         }
         self.files[index] = file;
     }
 
-    fn settle(&mut self, index: usize) {
+    fn mark_settled(&mut self, index: usize) {
         if let Ok(position) = self.pending.binary_search(&index) {
             self.pending.remove(position);
             self.progressed_at = Instant::now();
@@ -229,12 +229,12 @@ impl TrackedFiles<'_> {
     }
 }
 
-pub(super) fn state(file: &File) -> VersionState {
+pub(super) fn version_state(file: &File) -> VersionState {
     file.current.as_ref().map_or(VersionState::Unspecified, |current| current.state())
 }
 
 pub(super) fn is_in_progress(file: &File) -> bool {
-    matches!(state(file), VersionState::Received | VersionState::Storing)
+    matches!(version_state(file), VersionState::Received | VersionState::Storing)
 }
 
 /// Whether a file is served in every region, or never will be.
@@ -253,17 +253,24 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_file_with_a_problem_ends_the_wait_early() {
-        let (progress, stall) = (Progress::new(true), TICK);
-        for (problem, limit) in [("", 4 * TICK), ("the wallet is empty", Duration::from_secs(60))] {
+        let (progress, stall) = (Progress::new(true), DEADLINE_CHECK_INTERVAL);
+        for (problem, limit) in
+            [("", 4 * DEADLINE_CHECK_INTERVAL), ("the wallet is empty", Duration::from_secs(60))]
+        {
             let state = VersionState::Storing.into();
             let current = Version { state, problem: problem.to_owned(), ..Version::default() };
             let files = &mut [File { current: Some(current), ..File::default() }];
             let began = Instant::now();
             let tracked =
                 RefCell::new(TrackedFiles { files, pending: vec![0], progressed_at: began });
-            Wait { tokens: None, progress: &progress, timeout: limit, stall_timeout: stall }
-                .expire(&tracked)
-                .await;
+            UploadWaiter {
+                tokens: None,
+                progress: &progress,
+                timeout: limit,
+                stall_timeout: stall,
+            }
+            .wait_for_deadline(&tracked)
+            .await;
             assert_eq!(began.elapsed() >= limit, problem.is_empty(), "{problem}");
         }
     }

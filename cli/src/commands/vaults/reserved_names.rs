@@ -14,7 +14,7 @@ use crate::{
     text,
 };
 
-const LIST: &str = "the list of reserved names";
+const RESERVED_NAMES_LABEL: &str = "the list of reserved names";
 
 /// The largest page size, and a bound on the number of pages.
 const PAGE_SIZE: u32 = 1_000;
@@ -74,12 +74,12 @@ async fn fetch_all(client: &mut Client, owner: String) -> Result<Vec<ReservedNam
             ListReservedNamesRequest { page_size: PAGE_SIZE, page_token, owner: owner.clone() };
         let rpc =
             async |admin: &mut Admin, request| admin.vaults.list_reserved_names(request).await;
-        let page = client.call(LIST, request, rpc).await?;
+        let page = client.call(RESERVED_NAMES_LABEL, request, rpc).await?;
         names.extend(page.names);
         if page.next_page_token.is_empty() {
             return Ok(names);
         }
         page_token = page.next_page_token;
     }
-    client.present(LIST, None, "no last page")
+    client.present(RESERVED_NAMES_LABEL, None, "no last page")
 }

@@ -9,7 +9,7 @@ pub(crate) struct Baseline {
 }
 
 /// Weeks of history to use, and the minimum that must have data.
-pub(crate) const WEEKS: u64 = 4;
+pub(crate) const HISTORY_WEEKS: u64 = 4;
 const MIN_WEEKS: usize = 2;
 
 /// Factor from the median absolute deviation to the standard deviation, for a normal distribution.

@@ -19,11 +19,11 @@ use wcdn_proto::pb::admin::v1::ChannelKind;
 use wcdn_store::webhooks::model::Url;
 
 pub(super) use self::{
-    email::Relay,
-    failure::{Failure, Retry, summarize},
-    settings::Settings,
+    email::SmtpResolver,
+    failure::{DeliveryFailure, RetryDecision, summarize_failures},
+    settings::ChannelSettings,
 };
-use super::message::Message;
+use super::message::AlertNotification;
 use crate::{
     refusal::Violation,
     webhooks::{OutboundClient, OutboundResponse},
@@ -34,17 +34,17 @@ use crate::{
 pub(crate) enum Notifier {
     Slack(Url),
     Discord(Url),
-    Email(Box<email::Mail>),
-    Sms(Box<sms::Gateway>),
-    PagerDuty(pagerduty::Service),
-    Webhook(webhook::Receiver),
+    Email(Box<email::EmailChannel>),
+    Sms(Box<sms::SmsChannel>),
+    PagerDuty(pagerduty::PagerDutyChannel),
+    Webhook(webhook::WebhookChannel),
 }
 
 /// The content and recipients of one HTTP request or SMTP transaction. Only e-mail has several recipients per request.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Batch {
+pub(crate) struct NotificationBatch {
     pub(crate) recipients: Vec<String>,
-    pub(crate) message: Message,
+    pub(crate) message: AlertNotification,
 }
 
 /// An HTTP POST request to a provider.
@@ -66,17 +66,28 @@ impl Notifier {
     ///
     /// # Errors
     /// All validation failures.
-    pub(super) fn parse(kind: ChannelKind, settings: &Settings) -> Result<Self, Vec<Violation>> {
+    pub(super) fn parse(
+        kind: ChannelKind,
+        settings: &ChannelSettings,
+    ) -> Result<Self, Vec<Violation>> {
         let mut reader = settings::SettingsReader::new(kind, settings);
         let notifier = match kind {
             ChannelKind::Slack => reader.url("url").map(Self::Slack),
             ChannelKind::Discord => {
-                reader.url("url").map(discord::with_confirmation).map(Self::Discord)
+                reader.url("url").map(discord::with_wait_param).map(Self::Discord)
             }
-            ChannelKind::Email => email::Mail::read(&mut reader).map(Box::new).map(Self::Email),
-            ChannelKind::Sms => sms::Gateway::read(&mut reader).map(Box::new).map(Self::Sms),
-            ChannelKind::Pagerduty => pagerduty::Service::read(&mut reader).map(Self::PagerDuty),
-            ChannelKind::Webhook => webhook::Receiver::read(&mut reader).map(Self::Webhook),
+            ChannelKind::Email => {
+                email::EmailChannel::from_settings(&mut reader).map(Box::new).map(Self::Email)
+            }
+            ChannelKind::Sms => {
+                sms::SmsChannel::from_settings(&mut reader).map(Box::new).map(Self::Sms)
+            }
+            ChannelKind::Pagerduty => {
+                pagerduty::PagerDutyChannel::from_settings(&mut reader).map(Self::PagerDuty)
+            }
+            ChannelKind::Webhook => {
+                webhook::WebhookChannel::from_settings(&mut reader).map(Self::Webhook)
+            }
             ChannelKind::Unspecified => None,
         };
         reader.finish(notifier)
@@ -95,20 +106,23 @@ impl Notifier {
     }
 
     /// Splits each recipient's message into the requests that this kind of channel needs.
-    pub(crate) fn batches(&self, messages: Vec<(String, Message)>) -> Vec<Batch> {
-        let mut batches: Vec<Batch> = Vec::new();
+    pub(crate) fn split_into_batches(
+        &self,
+        messages: Vec<(String, AlertNotification)>,
+    ) -> Vec<NotificationBatch> {
+        let mut batches: Vec<NotificationBatch> = Vec::new();
         for (recipient, message) in messages {
             if let Self::PagerDuty(_) = self {
-                batches.extend(message.items.into_iter().map(|item| Batch {
+                batches.extend(message.items.into_iter().map(|item| NotificationBatch {
                     recipients: vec![recipient.clone()],
-                    message: Message { items: vec![item] },
+                    message: AlertNotification { items: vec![item] },
                 }));
             } else if let Self::Email(_) = self
                 && let Some(existing) = batches.iter_mut().find(|batch| batch.message == message)
             {
                 existing.recipients.push(recipient);
             } else {
-                batches.push(Batch { recipients: vec![recipient], message });
+                batches.push(NotificationBatch { recipients: vec![recipient], message });
             }
         }
         batches
@@ -122,24 +136,24 @@ impl Notifier {
         }
     }
 
-    /// Sends one of [`Self::batches`]. Returns the provider's response or the failure for each recipient, in order.
+    /// Sends one of [`Self::split_into_batches`]. Returns the provider's response or the failure for each recipient, in order.
     pub(crate) async fn send_batch(
         &self,
-        batch: &Batch,
+        batch: &NotificationBatch,
         client: &OutboundClient,
-        relay: &Relay,
-    ) -> Vec<Result<String, Failure>> {
-        let Batch { recipients, message } = batch;
+        relay: &SmtpResolver,
+    ) -> Vec<Result<String, DeliveryFailure>> {
+        let NotificationBatch { recipients, message } = batch;
         let ProviderRequest { url, headers, body } = match self {
-            Self::Slack(url) => ProviderRequest::json(url, &slack::body(message)),
-            Self::Discord(url) => ProviderRequest::json(url, &discord::body(message)),
+            Self::Slack(url) => ProviderRequest::json(url, &slack::message_body(message)),
+            Self::Discord(url) => ProviderRequest::json(url, &discord::message_body(message)),
             Self::Email(mail) => return mail.send(message, recipients, relay).await,
             Self::Sms(gateway) => gateway.build_request(message, &recipients[0]),
             Self::PagerDuty(service) => service.build_request(&message.items[0]),
             Self::Webhook(receiver) => receiver.build_request(message),
         };
         let response = client.post(&url, headers, body, REQUEST_TIMEOUT).await;
-        vec![response.map_err(Failure::from).and_then(|response| check_response(&response))]
+        vec![response.map_err(DeliveryFailure::from).and_then(|response| check_response(&response))]
     }
 
     /// Sends a message to every recipient once, without retries. Returns the last response.
@@ -148,14 +162,14 @@ impl Notifier {
     /// A description of the failures. The other recipients have the message.
     pub(super) async fn send(
         &self,
-        message: &Message,
+        message: &AlertNotification,
         client: &OutboundClient,
-        relay: &Relay,
+        relay: &SmtpResolver,
     ) -> Result<String, String> {
         let messages = self.recipients().into_iter().map(|to| (to, message.clone())).collect();
         let (mut response, mut problems) = (String::new(), Vec::new());
         let started = Instant::now();
-        for batch in self.batches(messages) {
+        for batch in self.split_into_batches(messages) {
             let results = self.send_batch(&batch, client, relay).await;
             for (recipient, result) in batch.recipients.iter().zip(results) {
                 match result {
@@ -168,7 +182,7 @@ impl Notifier {
                 break;
             }
         }
-        summarize(problems).map_or(Ok(response), Err)
+        summarize_failures(problems).map_or(Ok(response), Err)
     }
 }
 
@@ -180,16 +194,16 @@ impl ProviderRequest {
     }
 }
 
-fn check_response(response: &OutboundResponse) -> Result<String, Failure> {
+fn check_response(response: &OutboundResponse) -> Result<String, DeliveryFailure> {
     let plain = response.body.chars().map(|c| if c.is_control() { ' ' } else { c });
     let body: String = plain.take(MAX_RESPONSE_CHARS).collect();
     let status = response.status.as_u16();
     if response.status.is_success() {
         Ok(format!("{status} {body}").trim_end().to_owned())
     } else {
-        Err(Failure {
+        Err(DeliveryFailure {
             problem: format!("the provider returned {status}: {body}"),
-            retry: Retry::from_response(response),
+            retry: RetryDecision::from_response(response),
         })
     }
 }

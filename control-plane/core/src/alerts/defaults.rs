@@ -10,147 +10,157 @@ use super::{
     rule::{DetectionMethod, MetricCondition, Rule, RuleCondition},
 };
 
-const MINUTE: u64 = 60;
-const HOUR: u64 = 3_600;
+const MINUTE_SECS: u64 = 60;
+const HOUR_SECS: u64 = 3_600;
 
 /// Returns all built-in rules.
-pub(crate) fn rules() -> Vec<Rule> {
+pub(crate) fn built_in_rules() -> Vec<Rule> {
     vec![
-        rule(
+        build_rule(
             "region-dark",
             Critical,
-            below(AlertMetric::NodesLive, GroupBy::Region, 1.0, 30),
+            threshold_below(AlertMetric::NodesLive, GroupBy::Region, 1.0, 30),
             "No edge in this region is receiving traffic. Check that its hosts are running and can reach the \
              control plane. Until then, route viewers to another region.",
         ),
-        rule(
+        build_rule(
             "node-lost",
             Warning,
-            above(AlertMetric::NodesLost, GroupBy::Region, 0.0, 2 * MINUTE),
+            threshold_above(AlertMetric::NodesLost, GroupBy::Region, 0.0, 2 * MINUTE_SECS),
             "An edge has stopped responding. Run `wcdn nodes` to find it. If you removed it on purpose, run \
              `wcdn nodes forget NODE`.",
         ),
-        rule(
+        build_rule(
             "node-behind",
             Warning,
-            above(AlertMetric::NodesUnconfirmed, GroupBy::Region, 0.0, 5 * MINUTE),
+            threshold_above(AlertMetric::NodesUnconfirmed, GroupBy::Region, 0.0, 5 * MINUTE_SECS),
             "An edge is out of sync and may still serve purged content. Check that it can reach the control \
              plane over TCP, and over UDP for gossip.",
         ),
-        rule(
+        build_rule(
             "errors",
             Critical,
-            above(AlertMetric::ErrorRate, GroupBy::Region, 5.0, 2 * MINUTE),
+            threshold_above(AlertMetric::ErrorRate, GroupBy::Region, 5.0, 2 * MINUTE_SECS),
             "Viewers are receiving 5xx responses. Run `wcdn origins` and `wcdn nodes` to see whether origins \
              or edges are failing.",
         ),
-        rule(
+        build_rule(
             "traffic-gone",
             Warning,
-            anomaly_below(AlertMetric::Requests, 4.0, 10 * MINUTE),
+            anomaly_below(AlertMetric::Requests, 4.0, 10 * MINUTE_SECS),
             "Traffic is far lower than at the same hour in previous weeks. Check that DNS and your load \
              balancers still point to the edges.",
         ),
-        rule(
+        build_rule(
             "origins-failing",
             Warning,
-            below(AlertMetric::OriginsHealthy, GroupBy::Ungrouped, 50.0, 10 * MINUTE),
+            threshold_below(
+                AlertMetric::OriginsHealthy,
+                GroupBy::Ungrouped,
+                50.0,
+                10 * MINUTE_SECS,
+            ),
             "Run `wcdn origins` to see why origins are failing. Edges keep serving cached content. If the \
              problem persists, add your own aggregator.",
         ),
-        rule(
+        build_rule(
             "origin-lost",
             Warning,
-            above(AlertMetric::OriginsLost, GroupBy::Origin, 0.0, 0),
+            threshold_above(AlertMetric::OriginsLost, GroupBy::Origin, 0.0, 0),
             "Run `wcdn origins` to see why this origin is down. Edges use the other origins in the meantime. \
              If few remain, add your own aggregator.",
         ),
-        rule(
+        build_rule(
             "disk-full-soon",
             Warning,
-            trend(AlertMetric::Disk, GroupBy::Node, 95.0, 6 * HOUR),
+            trend_condition(AlertMetric::Disk, GroupBy::Node, 95.0, 6 * HOUR_SECS),
             "Free up space on the file system that contains node.state_dir, or enlarge it.",
         ),
-        rule(
+        build_rule(
             "region-busy",
             Warning,
-            above(AlertMetric::Cpu, GroupBy::Region, 85.0, 10 * MINUTE),
+            threshold_above(AlertMetric::Cpu, GroupBy::Region, 85.0, 10 * MINUTE_SECS),
             "Add an edge to this region. The wcdn_control_wanted_nodes metric shows the recommended number of \
              edges.",
         ),
-        rule(
+        build_rule(
             "uploads-waiting",
             Warning,
-            above(AlertMetric::UploadsWaiting, GroupBy::Ungrouped, 1_000.0, 15 * MINUTE),
+            threshold_above(
+                AlertMetric::UploadsWaiting,
+                GroupBy::Ungrouped,
+                1_000.0,
+                15 * MINUTE_SECS,
+            ),
             "Run `wcdn origins` to check that the publishers are healthy, and check whether the daily budget \
              (storing.max_frost_per_day) is used up.",
         ),
-        rule(
+        build_rule(
             "uploads-failed",
             Warning,
-            above(AlertMetric::UploadsFailed, GroupBy::Ungrouped, 0.0, 0),
+            threshold_above(AlertMetric::UploadsFailed, GroupBy::Ungrouped, 0.0, 0),
             "Run `wcdn files` to see why the uploads failed. Fix the cause, then run `wcdn files retry \
              --vault VAULT`.",
         ),
-        rule(
+        build_rule(
             "uploads-retained",
             Warning,
-            above(AlertMetric::UploadsRetained, GroupBy::Ungrouped, 0.0, HOUR),
+            threshold_above(AlertMetric::UploadsRetained, GroupBy::Ungrouped, 0.0, HOUR_SECS),
             "Failed uploads use spool space until you retry them with `wcdn files retry` or delete them with \
              `wcdn files rm`.",
         ),
-        rule(
+        build_rule(
             "files-expiring",
             Warning,
-            above(AlertMetric::FilesExpiring, GroupBy::Ungrouped, 0.0, 0),
+            threshold_above(AlertMetric::FilesExpiring, GroupBy::Ungrouped, 0.0, 0),
             "Run `wcdn audit --action vault.expiring` to list the affected vaults. To keep the files, run \
              `wcdn vaults update VAULT --renew`.",
         ),
-        rule(
+        build_rule(
             "renewals-overdue",
             Critical,
-            above(AlertMetric::RenewalsOverdue, GroupBy::Ungrouped, 0.0, 0),
+            threshold_above(AlertMetric::RenewalsOverdue, GroupBy::Ungrouped, 0.0, 0),
             "These files expire at the end of the current Walrus epoch. Check the publishers (`wcdn \
              origins`), their wallets, storing.max_frost_per_day and storing.at_once.",
         ),
-        rule(
+        build_rule(
             "publisher-failing",
             Critical,
-            audit_pattern(AuditAction::PUBLISHER_FAILING, 1.0, HOUR),
+            audit_pattern(AuditAction::PUBLISHER_FAILING, 1.0, HOUR_SECS),
             "The publisher's wallet may be empty; fund it with WAL and SUI. Uploads use the other publishers \
              in the meantime.",
         ),
-        rule(
+        build_rule(
             "certificate-ends",
             Warning,
-            below(AlertMetric::CertificateDays, GroupBy::Ungrouped, 14.0, 0),
+            threshold_below(AlertMetric::CertificateDays, GroupBy::Ungrouped, 14.0, 0),
             "Renew the certificate in tls.certificate. The control plane reloads the file automatically.",
         ),
-        rule(
+        build_rule(
             "keys-guessed",
             Notice,
-            audit_pattern(AuditAction::KEY_REFUSED, 500.0, 10 * MINUTE),
+            audit_pattern(AuditAction::KEY_REFUSED, 500.0, 10 * MINUTE_SECS),
             "Many requests had an invalid API key. Run `wcdn audit --action key.refused` to see their source \
              addresses. The cause may be an attack or a client that uses an old key.",
         ),
-        rule(
+        build_rule(
             "audit-rewritten",
             Critical,
-            above(AlertMetric::AuditRewritten, GroupBy::Ungrouped, 0.0, 0),
+            threshold_above(AlertMetric::AuditRewritten, GroupBy::Ungrouped, 0.0, 0),
             "The audit log was modified, or the database was restored from a backup that lacks the latest \
              entries. Compare a new audit export with an earlier one.",
         ),
-        rule(
+        build_rule(
             "channel-failing",
             Critical,
-            above(AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0, 0),
+            threshold_above(AlertMetric::ChannelsFailing, GroupBy::Channel, 0.0, 0),
             "Run `wcdn alerts channels` to see why notifications are failing, and `wcdn alerts test NAME` to \
              test the channel again.",
         ),
     ]
 }
 
-fn rule(name: &str, severity: Severity, condition: RuleCondition, note: &str) -> Rule {
+fn build_rule(name: &str, severity: Severity, condition: RuleCondition, note: &str) -> Rule {
     let (name, note) = (name.to_owned(), note.to_owned());
     Rule { name, condition, severity, channels: Vec::new(), enabled: true, note }
 }
@@ -167,15 +177,30 @@ fn metric_condition(
     RuleCondition::Metric(MetricCondition { method, metric, group_by, below, threshold, duration })
 }
 
-fn above(metric: AlertMetric, group_by: GroupBy, threshold: f64, seconds: u64) -> RuleCondition {
+fn threshold_above(
+    metric: AlertMetric,
+    group_by: GroupBy,
+    threshold: f64,
+    seconds: u64,
+) -> RuleCondition {
     metric_condition(DetectionMethod::Threshold, metric, group_by, false, threshold, seconds)
 }
 
-fn below(metric: AlertMetric, group_by: GroupBy, threshold: f64, seconds: u64) -> RuleCondition {
+fn threshold_below(
+    metric: AlertMetric,
+    group_by: GroupBy,
+    threshold: f64,
+    seconds: u64,
+) -> RuleCondition {
     metric_condition(DetectionMethod::Threshold, metric, group_by, true, threshold, seconds)
 }
 
-fn trend(metric: AlertMetric, group_by: GroupBy, threshold: f64, seconds: u64) -> RuleCondition {
+fn trend_condition(
+    metric: AlertMetric,
+    group_by: GroupBy,
+    threshold: f64,
+    seconds: u64,
+) -> RuleCondition {
     metric_condition(DetectionMethod::Trend, metric, group_by, false, threshold, seconds)
 }
 
@@ -207,7 +232,7 @@ mod tests {
 
     #[test]
     fn each_could_have_been_set_by_hand_and_says_what_to_do() {
-        let rules = rules();
+        let rules = built_in_rules();
         assert!((10..=21).contains(&rules.len()));
         let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
         assert_eq!(names.len(), rules.len());

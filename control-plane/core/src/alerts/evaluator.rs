@@ -12,7 +12,7 @@ use wcdn_store::alerts::model::{AlertChanges, AlertId, ResolvedAlert, RuleSubjec
 use super::{
     baseline::Baseline,
     metrics::{AlertMetric, GroupBy},
-    readings::Readings,
+    readings::MetricReadings,
     rule::{DetectionMethod, MetricCondition, Rule, RuleCondition},
     state::{AlertState, AlertTransition, ConditionStatus, ResolveReason},
     summary,
@@ -31,7 +31,7 @@ pub(crate) struct EvaluationInput<'a> {
     pub(crate) rules: &'a [Rule],
     pub(crate) channels: &'a [ChannelFilter],
     pub(crate) silences: &'a [admin::Silence],
-    pub(crate) readings: &'a Readings,
+    pub(crate) readings: &'a MetricReadings,
     pub(crate) trends: &'a HashMap<(AlertMetric, GroupBy, String), Trend>,
     /// Anomaly baselines by metric and region. An empty region means the whole network.
     pub(crate) baselines: &'a HashMap<(AlertMetric, String), Baseline>,
@@ -136,12 +136,12 @@ impl AlertEvaluator {
                 Some(AlertTransition::Fires { .. }) if firing >= MAX_FIRING_PER_RULE => continue,
                 Some(AlertTransition::Fires { is_flapping }) => {
                     firing += 1;
-                    let alert = rule.alert(&key, observation, is_flapping, input.now_ms);
+                    let alert = rule.build_alert(&key, observation, is_flapping, input.now_ms);
                     (after.alert, after.is_untold) = (Some(alert.id.clone()), true);
                     evaluation.changes.fired.push(alert);
                 }
                 Some(AlertTransition::Resolves(cause)) => {
-                    resolution = before.alert.clone().map(|id| (id, cause.reason()))
+                    resolution = before.alert.clone().map(|id| (id, cause.description()))
                 }
                 None => {}
             }
@@ -217,7 +217,7 @@ impl Rule {
         }
     }
 
-    fn alert(
+    fn build_alert(
         &self,
         key: &RuleSubject,
         observation: Observation,
@@ -245,7 +245,7 @@ impl Observation {
 }
 
 impl ResolveReason {
-    fn reason(self) -> &'static str {
+    fn description(self) -> &'static str {
         match self {
             Self::Recovered => "the alert condition is no longer met",
             Self::NoData => "the metric had no data for an hour",
@@ -289,7 +289,7 @@ fn observe_metric(
             value,
             condition.below,
             condition.threshold,
-            condition.metric.margin(condition.threshold),
+            condition.metric.hysteresis_margin(condition.threshold),
         ),
         DetectionMethod::Anomaly => {
             baseline = input.baselines.get(&(condition.metric, subject.to_owned()));

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use wcdn_store::{Store, StoreError};
 
 use super::{
-    baseline::{Baseline, WEEKS},
+    baseline::{Baseline, HISTORY_WEEKS},
     metrics::{AlertMetric, GroupBy},
     readings::traffic_metric,
     rule::{DetectionMethod, Rule, RuleCondition},
@@ -52,7 +52,7 @@ impl BaselineCache {
                 continue;
             }
             let mut weeks = Vec::new();
-            for week in 1..=WEEKS {
+            for week in 1..=HISTORY_WEEKS {
                 // The same hour, plus the hours before and after it.
                 let from_ms = (hour * HOUR_MS).saturating_sub(week * WEEK_MS + HOUR_MS);
                 let name = Some(region.as_str()).filter(|name| !name.is_empty());
@@ -100,7 +100,10 @@ mod tests {
             let records = vec![record(number, at_ms, &[(1, 3_600 * per_second)])];
             store.add_traffic(told("a", 1, records), at_ms).await.unwrap();
             let mut history = BaselineCache::default();
-            history.refresh(&store, &defaults::rules(), BTreeSet::new(), now).await.unwrap();
+            history
+                .refresh(&store, &defaults::built_in_rules(), BTreeSet::new(), now)
+                .await
+                .unwrap();
             history.baselines.get(&(AlertMetric::Requests, String::new())).map(|usual| usual.median)
         };
         assert_eq!(usual_after(1, now - 2 * WEEK_MS, 10).await, None, "one week says nothing");

@@ -7,14 +7,14 @@ use std::{
 };
 
 use tokio::time::{Interval, MissedTickBehavior, interval};
-use wcdn_store::{Store, StoreError, alerts::Channel, jobs::Fence, now_ms};
+use wcdn_store::{Store, StoreError, alerts::StoredAlertChannel, jobs::Fence, now_ms};
 
 use super::{
-    Alerting, Sources,
+    Alerting, MetricSources,
     evaluator::{AlertEvaluator, AuditMatches, ChannelFilter, EvaluationInput},
     history::BaselineCache,
     metrics::{AlertMetric, GroupBy},
-    readings::Readings,
+    readings::MetricReadings,
     rule::{DetectionMethod, Rule, RuleCondition},
     trend::Trend,
 };
@@ -23,7 +23,7 @@ use super::{
 #[derive(Debug)]
 pub(super) struct AlertJob {
     alerting: Alerting,
-    sources: Arc<Sources>,
+    sources: Arc<MetricSources>,
     fence: Fence,
 }
 
@@ -43,7 +43,7 @@ const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(3_600);
 
 impl AlertJob {
-    pub(super) fn new(alerting: Alerting, sources: Arc<Sources>, fence: Fence) -> Self {
+    pub(super) fn new(alerting: Alerting, sources: Arc<MetricSources>, fence: Fence) -> Self {
         Self { alerting, sources, fence }
     }
 
@@ -56,12 +56,13 @@ impl AlertJob {
     }
 
     async fn evaluate_loop(&self) {
-        let (mut ticker, mut state) = (every(self.alerting.0.interval), EvaluationState::default());
+        let (mut ticker, mut state) =
+            (new_interval(self.alerting.0.interval), EvaluationState::default());
         loop {
             ticker.tick().await;
             if let Err(error) = self.evaluate(&mut state).await {
                 state.evaluator = None;
-                report("look", &error);
+                log_store_error("look", &error);
             }
         }
     }
@@ -69,11 +70,11 @@ impl AlertJob {
     async fn evaluate(&self, state: &mut EvaluationState) -> Result<(), StoreError> {
         let (store, times) = (self.store(), self.alerting.timestamps());
         let now_ms = times.now_ms;
-        let rules = self.alerting.rules().await?;
+        let rules = self.alerting.load_rules().await?;
         let rules: Vec<Rule> = rules.into_values().map(|(rule, _)| rule).collect();
-        let channels = store.in_time(store.channels()).await?;
-        let silences = store.in_time(store.silences()).await?;
-        let readings = self.sources.read(now_ms).await?;
+        let channels = store.in_time(store.list_alert_channels()).await?;
+        let silences = store.in_time(store.list_active_silences()).await?;
+        let readings = self.sources.read_metrics(now_ms).await?;
         let entries = self.count_audit_matches(&rules, now_ms).await?;
         let regions: BTreeSet<String> = readings
             .values(AlertMetric::Requests, GroupBy::Region)
@@ -86,7 +87,7 @@ impl AlertJob {
                 Some(AlertEvaluator::from_stored(store.in_time(store.alert_rule_states()).await?));
         }
         let evaluator = state.evaluator.as_mut().expect("it was read");
-        let to_filter = |channel: &Channel| ChannelFilter {
+        let to_filter = |channel: &StoredAlertChannel| ChannelFilter {
             name: channel.name.clone(),
             min_severity: channel.min_severity,
             enabled: channel.enabled,
@@ -135,35 +136,35 @@ impl AlertJob {
     }
 
     async fn notify_loop(&self) {
-        let mut ticker = every(NOTIFY_INTERVAL);
+        let mut ticker = new_interval(NOTIFY_INTERVAL);
         loop {
             ticker.tick().await;
             if let Err(error) = self.alerting.send_notifications(self.fence).await {
-                report("tell", &error);
+                log_store_error("tell", &error);
             }
         }
     }
 
     async fn cleanup_loop(&self) {
-        let mut ticker = every(CLEANUP_INTERVAL);
+        let mut ticker = new_interval(CLEANUP_INTERVAL);
         loop {
             ticker.tick().await;
-            if let Err(error) = self.reseal().await {
-                report("seal", &error);
+            if let Err(error) = self.reseal_channel_settings().await {
+                log_store_error("seal", &error);
             }
             let retention = u64::try_from(self.alerting.0.retention.as_millis());
             let before_ms = now_ms().saturating_sub(retention.unwrap_or(u64::MAX));
             let pruning = self.store().prune_alerts(before_ms, self.fence);
             if let Err(error) = self.store().in_time(pruning).await {
-                report("forget", &error);
+                log_store_error("forget", &error);
             }
         }
     }
 
     /// Re-encrypts channel settings after a cluster key rotation.
-    async fn reseal(&self) -> Result<(), StoreError> {
+    async fn reseal_channel_settings(&self) -> Result<(), StoreError> {
         let (store, sealer) = (self.store(), &self.alerting.0.sealer);
-        for channel in store.in_time(store.channels()).await? {
+        for channel in store.in_time(store.list_alert_channels()).await? {
             let opened = sealer.open(&channel.name, &channel.settings);
             if let Some(opened) = opened.filter(|opened| opened.needs_reseal) {
                 let sealed = sealer.seal(&channel.name, &opened.bytes);
@@ -175,7 +176,7 @@ impl AlertJob {
 }
 
 impl EvaluationState {
-    fn record_trends(&mut self, rules: &[Rule], readings: &Readings, now_ms: u64) {
+    fn record_trends(&mut self, rules: &[Rule], readings: &MetricReadings, now_ms: u64) {
         for rule in rules.iter().filter(|rule| rule.enabled) {
             let RuleCondition::Metric(condition) = &rule.condition else { continue };
             if condition.method == DetectionMethod::Trend {
@@ -193,13 +194,13 @@ impl EvaluationState {
     }
 }
 
-fn every(period: Duration) -> Interval {
+fn new_interval(period: Duration) -> Interval {
     let mut ticker = interval(period);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticker
 }
 
-fn report(what: &'static str, error: &StoreError) {
+fn log_store_error(what: &'static str, error: &StoreError) {
     let error = error as &dyn std::error::Error;
     tracing::warn!(what, error, "database operation for alerts failed; retrying");
 }

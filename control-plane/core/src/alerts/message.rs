@@ -6,25 +6,25 @@ use wcdn_proto::pb::admin::v1::{Alert, Severity};
 
 /// A notification with at least one alert.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Message {
-    pub(super) items: Vec<Item>,
+pub(super) struct AlertNotification {
+    pub(super) items: Vec<NotificationItem>,
 }
 
 /// One alert in a notification.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Item {
+pub(super) struct NotificationItem {
     pub(super) alert: Alert,
     /// The rule's note on how to respond; empty if it has none.
     pub(super) note: String,
 }
 
-impl Message {
+impl AlertNotification {
     /// Returns a one-line title that summarizes the alerts.
     pub(super) fn title(&self) -> String {
         if let [one] = &self.items[..] {
-            return one.line();
+            return one.summary_line();
         }
-        let (resolved, firing): (Vec<&Item>, Vec<&Item>) =
+        let (resolved, firing): (Vec<&NotificationItem>, Vec<&NotificationItem>) =
             self.items.iter().partition(|item| item.is_resolved());
         let groups = [group_title(&firing, "firing"), group_title(&resolved, "resolved")];
         groups.into_iter().flatten().collect::<Vec<_>>().join("; ")
@@ -37,18 +37,18 @@ impl Message {
     }
 }
 
-impl Item {
+impl NotificationItem {
     pub(crate) fn is_resolved(&self) -> bool {
         self.alert.ended_at_ms > 0
     }
 
     /// Returns the severity label, such as "critical".
     pub(crate) fn severity(&self) -> &'static str {
-        severity(self.alert.severity())
+        severity_label(self.alert.severity())
     }
 
     /// Describes the alert in one line.
-    pub(super) fn line(&self) -> String {
+    pub(super) fn summary_line(&self) -> String {
         // The summary may contain user-supplied names.
         let summary = self.alert.summary.replace(char::is_control, " ");
         if !self.is_resolved() {
@@ -59,8 +59,8 @@ impl Item {
     }
 
     /// Returns the line, followed by the details.
-    pub(super) fn text(&self) -> String {
-        format!("{}\n{}", self.line(), self.details())
+    pub(super) fn full_text(&self) -> String {
+        format!("{}\n{}", self.summary_line(), self.details())
     }
 
     /// Returns the rule's name, which a silence needs, and the rule's note while the alert is firing.
@@ -75,7 +75,7 @@ impl Item {
 }
 
 /// Counts alerts that are in the same state and names their first few rules. Returns `None` if there are no alerts.
-fn group_title(items: &[&Item], state: &str) -> Option<String> {
+fn group_title(items: &[&NotificationItem], state: &str) -> Option<String> {
     const MAX_RULES: usize = 3;
     let mut seen = HashSet::new();
     let rules = items.iter().map(|item| item.alert.rule.as_str());
@@ -88,7 +88,7 @@ fn group_title(items: &[&Item], state: &str) -> Option<String> {
 }
 
 /// Returns a severity's lowercase label.
-pub(crate) fn severity(severity: Severity) -> &'static str {
+pub(crate) fn severity_label(severity: Severity) -> &'static str {
     match severity {
         Severity::Critical => "critical",
         Severity::Notice => "notice",
@@ -112,7 +112,7 @@ pub(super) mod samples {
     pub(crate) const HOSTILE: &str = "<!channel> @everyone <@U1> *b* _i_ [x](http://a) `c` & \"q\" \\ :fire: # {to}\r\nBcc: eve@a";
 
     /// Returns a message with one firing and one resolved alert.
-    pub(crate) fn message(summary: &str) -> Message {
+    pub(crate) fn message(summary: &str) -> AlertNotification {
         let alert = |id: &str, ended_at_ms| Alert {
             id: id.to_owned(),
             rule: "errors".to_owned(),
@@ -126,13 +126,15 @@ pub(super) mod samples {
         };
         let note = "Look at it.".to_owned();
         let items = [alert("alr_1", 0), alert("alr_2", 1_798_761_900_000)];
-        Message { items: items.map(|alert| Item { alert, note: note.clone() }).into() }
+        AlertNotification {
+            items: items.map(|alert| NotificationItem { alert, note: note.clone() }).into(),
+        }
     }
 
     /// Returns a message with `count` copies of one alert.
-    pub(crate) fn many(count: usize) -> Message {
+    pub(crate) fn many(count: usize) -> AlertNotification {
         let one = message(&"a long summary ".repeat(20)).items[0].clone();
-        Message { items: vec![one; count] }
+        AlertNotification { items: vec![one; count] }
     }
 }
 
@@ -147,12 +149,12 @@ mod tests {
         message.items.reverse();
         let message = message.sorted();
         assert_eq!(
-            message.items[0].text(),
+            message.items[0].full_text(),
             "critical: error rate: 12 %\nRule: errors\nLook at it."
         );
         let resolved = "resolved after 5 min; while firing: error rate: 12 %\nRule: errors";
-        assert_eq!(message.items[1].text(), resolved);
-        let one = Message { items: vec![message.items[0].clone()] };
+        assert_eq!(message.items[1].full_text(), resolved);
+        let one = AlertNotification { items: vec![message.items[0].clone()] };
         assert_eq!(one.title(), "critical: error rate: 12 %");
     }
 

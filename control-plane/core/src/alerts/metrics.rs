@@ -16,7 +16,7 @@ pub enum GroupBy {
 
 /// The unit of a metric's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unit {
+pub enum MetricUnit {
     Count,
     Percent,
     Millis,
@@ -40,8 +40,8 @@ macro_rules! figures {
                 match self { $(Self::$Name => $name,)* }
             }
 
-            pub fn unit(self) -> Unit {
-                match self { $(Self::$Name => Unit::$Unit,)* }
+            pub fn unit(self) -> MetricUnit {
+                match self { $(Self::$Name => MetricUnit::$Unit,)* }
             }
 
             /// Returns the dimensions that the metric can be grouped by.
@@ -138,15 +138,15 @@ impl AlertMetric {
     }
 
     /// Returns the hysteresis margin by which a value must clear the threshold to count as healthy.
-    pub(crate) fn margin(self, threshold: f64) -> f64 {
-        if self.unit() == Unit::Count { 0.0 } else { threshold.abs() * 0.05 }
+    pub(crate) fn hysteresis_margin(self, threshold: f64) -> f64 {
+        if self.unit() == MetricUnit::Count { 0.0 } else { threshold.abs() * 0.05 }
     }
 
     /// Returns the minimum deviation of an anomaly baseline. Smaller week-to-week differences are noise.
     pub(crate) fn min_spread(self) -> f64 {
         match self.unit() {
-            Unit::BytesPerSecond => 10_000.0,
-            Unit::Millis => 10.0,
+            MetricUnit::BytesPerSecond => 10_000.0,
+            MetricUnit::Millis => 10.0,
             _ => 1.0,
         }
     }
@@ -175,7 +175,7 @@ impl GroupBy {
     }
 }
 
-impl Unit {
+impl MetricUnit {
     fn as_str(self) -> &'static str {
         match self {
             Self::Count => "",
@@ -191,22 +191,22 @@ impl Unit {
     pub(crate) fn format_value(self, value: f64) -> String {
         const LARGE: [(f64, &str); 3] = [(1e9, "GB/s"), (1e6, "MB/s"), (1e3, "kB/s")];
         match self {
-            Self::Count => number(value),
-            Self::Percent => format!("{}%", number(value)),
-            Self::Millis => format!("{} ms", number(value)),
-            Self::PerSecond => format!("{}/s", number(value)),
-            Self::Days => format!("{} days", number(value)),
+            Self::Count => format_number(value),
+            Self::Percent => format!("{}%", format_number(value)),
+            Self::Millis => format!("{} ms", format_number(value)),
+            Self::PerSecond => format!("{}/s", format_number(value)),
+            Self::Days => format!("{} days", format_number(value)),
             Self::BytesPerSecond => {
                 let large = LARGE.into_iter().find(|(size, _)| value >= *size);
                 let (size, unit) = large.unwrap_or((1.0, "B/s"));
-                format!("{} {unit}", number(value / size))
+                format!("{} {unit}", format_number(value / size))
             }
         }
     }
 }
 
 /// Formats a number with one decimal, or with none if it is whole or at least 100.
-fn number(value: f64) -> String {
+fn format_number(value: f64) -> String {
     let text = if value.abs() >= 100.0 { format!("{value:.0}") } else { format!("{value:.1}") };
     text.strip_suffix(".0").map(str::to_owned).unwrap_or(text)
 }
@@ -230,12 +230,12 @@ mod tests {
     #[test]
     fn values_are_written_as_people_read_them() {
         let shown = [
-            Unit::Percent.format_value(12.54),
-            Unit::Percent.format_value(100.0),
-            Unit::Count.format_value(3.0),
-            Unit::PerSecond.format_value(1234.4),
-            Unit::BytesPerSecond.format_value(2_500_000.0),
-            Unit::BytesPerSecond.format_value(12.0),
+            MetricUnit::Percent.format_value(12.54),
+            MetricUnit::Percent.format_value(100.0),
+            MetricUnit::Count.format_value(3.0),
+            MetricUnit::PerSecond.format_value(1234.4),
+            MetricUnit::BytesPerSecond.format_value(2_500_000.0),
+            MetricUnit::BytesPerSecond.format_value(12.0),
         ];
         assert_eq!(shown, ["12.5%", "100%", "3", "1234/s", "2.5 MB/s", "12 B/s"]);
     }

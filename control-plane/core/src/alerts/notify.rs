@@ -7,8 +7,8 @@ use tokio::time::{Instant, sleep};
 use wcdn_store::{
     StoreError,
     alerts::{
-        Channel,
-        model::{Notice, NoticeDisposition, Outcome},
+        StoredAlertChannel,
+        model::{AlertDeliveryOutcome, NoticeDisposition, QueuedNotification},
     },
     jobs::Fence,
     now_ms,
@@ -16,17 +16,17 @@ use wcdn_store::{
 
 use super::{
     Alerting,
-    channels::{Batch, Failure, Notifier, Retry, summarize},
+    channels::{DeliveryFailure, NotificationBatch, Notifier, RetryDecision, summarize_failures},
     outbox::Outbox,
 };
 
 /// Time after which a channel starts no more requests in one round, so that it cannot hold up the other channels. The next round
 /// sends the rest.
-const ROUND_BUDGET: Duration = Duration::from_secs(2);
+const ROUND_TIME_BUDGET: Duration = Duration::from_secs(2);
 
 /// Descriptions of the failures in one round.
 #[derive(Debug, Default)]
-struct Problems {
+struct DeliveryProblems {
     permanent: Vec<String>,
     /// Time of the first permanent failure.
     failed_at_ms: Option<u64>,
@@ -41,8 +41,8 @@ impl Alerting {
         if due.is_empty() {
             return Ok(());
         }
-        let channels = store.in_time(store.channels()).await?;
-        let rules = self.rules().await?;
+        let channels = store.in_time(store.list_alert_channels()).await?;
+        let rules = self.load_rules().await?;
         let notes = rules.into_iter().map(|(name, (rule, _))| (name, rule.note));
         let notes: BTreeMap<String, String> = notes.collect();
         let sends = due.into_iter().map(|(name, notices)| {
@@ -55,8 +55,8 @@ impl Alerting {
     async fn notify_channel(
         &self,
         name: String,
-        channel: Option<&Channel>,
-        notices: Vec<Notice>,
+        channel: Option<&StoredAlertChannel>,
+        notices: Vec<QueuedNotification>,
         notes: &BTreeMap<String, String>,
         fence: Fence,
     ) -> Result<(), StoreError> {
@@ -67,13 +67,13 @@ impl Alerting {
                 notices.into_iter().map(|it| (it, NoticeDisposition::Done)).collect();
             return store.in_time(store.settle_notices(&name, &dropped, fence)).await;
         };
-        let notifier = self.notifier(channel);
+        let notifier = self.build_notifier(channel);
         let recipients =
             notifier.as_ref().map_or_else(|_| vec![String::new()], Notifier::recipients);
         let deliveries = store.in_time(store.alert_deliveries(&name)).await?;
         let mut outbox = Outbox::new(notices, notes, recipients, deliveries);
         let problems = self.send_due(&name, &notifier, &mut outbox, fence).await?;
-        self.update_status(channel, problems, &outbox).await?;
+        self.update_channel_status(channel, problems, &outbox).await?;
         store.in_time(store.settle_notices(&name, &outbox.dispositions(now_ms()), fence)).await
     }
 
@@ -84,14 +84,14 @@ impl Alerting {
         notifier: &Result<Notifier, String>,
         outbox: &mut Outbox,
         fence: Fence,
-    ) -> Result<Problems, StoreError> {
+    ) -> Result<DeliveryProblems, StoreError> {
         let (store, started) = (&self.0.records.store, Instant::now());
-        let mut problems = Problems::default();
-        let messages = outbox.messages(now_ms());
+        let mut problems = DeliveryProblems::default();
+        let messages = outbox.pending_messages(now_ms());
         let batches = match notifier {
-            Ok(notifier) => notifier.batches(messages),
+            Ok(notifier) => notifier.split_into_batches(messages),
             Err(_) => {
-                let batch = |(to, message)| Batch { recipients: vec![to], message };
+                let batch = |(to, message)| NotificationBatch { recipients: vec![to], message };
                 messages.into_iter().map(batch).collect()
             }
         };
@@ -103,16 +103,21 @@ impl Alerting {
                 Ok(notifier) => notifier.send_batch(&batch, &self.0.client, &self.0.relay).await,
                 // During an upgrade or a key rotation, another control plane may be able to read the settings.
                 Err(problem) => {
-                    vec![Err(Failure { problem: problem.clone(), retry: Retry::Backoff })]
+                    vec![Err(DeliveryFailure {
+                        problem: problem.clone(),
+                        retry: RetryDecision::Backoff,
+                    })]
                 }
             };
             let (times, mut deliveries) = (self.timestamps(), Vec::new());
             for (recipient, result) in batch.recipients.iter().zip(results) {
                 let retry = result.as_ref().err().map(|failure| failure.retry);
-                let recorded = outbox.record(recipient, &batch.message, retry, times.now_ms);
+                let recorded =
+                    outbox.record_send_result(recipient, &batch.message, retry, times.now_ms);
                 if let Err(failure) = result {
                     let problem = failure.describe(recipient);
-                    let is_final = recorded.iter().any(|it| it.outcome == Outcome::Failed);
+                    let is_final =
+                        recorded.iter().any(|it| it.outcome == AlertDeliveryOutcome::Failed);
                     tracing::warn!(channel = name, problem, is_final, "alert delivery failed");
                     if is_final {
                         problems.failed_at_ms.get_or_insert(times.now_ms);
@@ -127,7 +132,7 @@ impl Alerting {
             if let Ok(notifier) = notifier {
                 sleep(notifier.request_interval()).await;
             }
-            if started.elapsed() >= ROUND_BUDGET {
+            if started.elapsed() >= ROUND_TIME_BUDGET {
                 break;
             }
         }
@@ -136,27 +141,27 @@ impl Alerting {
 
     /// Updates the state that operators see. A channel is failing from a permanent failure until a later alert reaches every
     /// recipient.
-    async fn update_status(
+    async fn update_channel_status(
         &self,
-        channel: &Channel,
-        problems: Problems,
+        channel: &StoredAlertChannel,
+        problems: DeliveryProblems,
         outbox: &Outbox,
     ) -> Result<(), StoreError> {
         let since_ms = channel.failing_since_ms;
-        let (since_ms, problem) =
-            match (summarize(problems.permanent), summarize(problems.transient)) {
-                (Some(problem), _) => {
-                    if since_ms == 0 || problem != channel.problem {
-                        self.audit_channel_failure(&channel.name, &problem);
-                    }
-                    (problems.failed_at_ms.filter(|_| since_ms == 0).unwrap_or(since_ms), problem)
+        let (since_ms, problem) = match (
+            summarize_failures(problems.permanent),
+            summarize_failures(problems.transient),
+        ) {
+            (Some(problem), _) => {
+                if since_ms == 0 || problem != channel.problem {
+                    self.audit_channel_failure(&channel.name, &problem);
                 }
-                (None, Some(problem)) if since_ms == 0 => (0, problem),
-                (None, None) if outbox.has_delivered_alert_queued_since(since_ms) => {
-                    (0, String::new())
-                }
-                (None, _) => return Ok(()),
-            };
+                (problems.failed_at_ms.filter(|_| since_ms == 0).unwrap_or(since_ms), problem)
+            }
+            (None, Some(problem)) if since_ms == 0 => (0, problem),
+            (None, None) if outbox.has_delivered_alert_queued_since(since_ms) => (0, String::new()),
+            (None, _) => return Ok(()),
+        };
         if since_ms == channel.failing_since_ms && problem == channel.problem {
             return Ok(());
         }

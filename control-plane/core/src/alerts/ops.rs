@@ -20,7 +20,7 @@ use super::{Alerting, evaluator::silence_applies, metrics::AlertMetric, rule::Ru
 use crate::{
     auth::Caller,
     ops::{
-        page::{Page, invalid_token},
+        page::{PageBuilder, invalid_token},
         parse,
     },
     records::Records,
@@ -28,24 +28,25 @@ use crate::{
 };
 
 /// Maximum duration of a silence.
-const MAX_SILENCE: Duration = Duration::from_secs(30 * 86_400);
+const MAX_SILENCE_DURATION: Duration = Duration::from_secs(30 * 86_400);
 
 pub async fn list(
     records: &Records,
     _: &Caller,
     request: admin::ListAlertsRequest,
 ) -> Result<admin::ListAlertsResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     if !page.cursor().is_empty() && page.text_cursor()?.parse::<AlertId>().is_err() {
         return Err(invalid_token());
     }
     let store = &records.store;
-    while let Some(rows) = page.next_batch() {
-        let alerts = store.in_time(store.alerts(request.ended, &page.text_cursor()?, rows)).await?;
+    while let Some(rows) = page.next_batch_size() {
+        let alerts =
+            store.in_time(store.query_alerts(request.ended, &page.text_cursor()?, rows)).await?;
         page.extend(alerts.into_iter().map(|alert| (alert.id.clone().into_bytes(), alert)));
     }
     let (mut alerts, next_page_token) = page.finish();
-    let (silences, now) = (store.in_time(store.silences()).await?, now_ms());
+    let (silences, now) = (store.in_time(store.list_active_silences()).await?, now_ms());
     for alert in alerts.iter_mut().filter(|alert| alert.ended_at_ms == 0) {
         let key = RuleSubject { rule: alert.rule.clone(), subject: alert.subject.clone() };
         alert.silenced = silences.iter().any(|silence| silence_applies(silence, &key, now));
@@ -58,7 +59,7 @@ pub async fn list_rules(
     _: &Caller,
     _: admin::ListRulesRequest,
 ) -> Result<admin::ListRulesResponse, Refusal> {
-    let rules = alerting.rules().await?;
+    let rules = alerting.load_rules().await?;
     Ok(admin::ListRulesResponse {
         rules: rules.values().map(|(rule, built_in)| rule.to_wire(*built_in)).collect(),
         figures: AlertMetric::ALL.iter().map(|metric| metric.to_wire()).collect(),
@@ -73,7 +74,7 @@ pub async fn set_rule(
     let rule = request.rule.ok_or_else(|| Refusal::invalid("rule", "is missing"))?;
     let rule = Rule::parse(rule).map_err(|violations| Refusal::Invalid { violations })?;
     let store = &records.store;
-    let channels = store.in_time(store.channels()).await?;
+    let channels = store.in_time(store.list_alert_channels()).await?;
     let is_unknown = |name: &String| channels.iter().all(|channel| channel.name != *name);
     let unknown = rule.channels.iter().enumerate().filter(|(_, name)| is_unknown(name));
     let violations: Vec<Violation> = unknown
@@ -119,11 +120,11 @@ pub async fn create_silence(
 ) -> Result<admin::CreateSilenceResponse, Refusal> {
     let admin::CreateSilenceRequest { rule, subject, until_ms, reason } = request;
     let now = now_ms();
-    let max_ms = u64::try_from(MAX_SILENCE.as_millis()).unwrap_or(u64::MAX);
+    let max_ms = u64::try_from(MAX_SILENCE_DURATION.as_millis()).unwrap_or(u64::MAX);
     if until_ms <= now || until_ms - now > max_ms {
         return Err(Refusal::invalid("until_ms", "must be within the next 30 days"));
     }
-    if !rule.is_empty() && !alerting.rules().await?.contains_key(&rule) {
+    if !rule.is_empty() && !alerting.load_rules().await?.contains_key(&rule) {
         return Err(Refusal::NoRule { rule });
     }
     let reason = parse::text("reason", reason)?;
@@ -153,7 +154,7 @@ pub async fn list_silences(
     _: &Caller,
     _: admin::ListSilencesRequest,
 ) -> Result<admin::ListSilencesResponse, Refusal> {
-    let silences = records.store.in_time(records.store.silences()).await?;
+    let silences = records.store.in_time(records.store.list_active_silences()).await?;
     Ok(admin::ListSilencesResponse { silences })
 }
 

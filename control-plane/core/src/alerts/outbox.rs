@@ -4,11 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use wcdn_store::alerts::model::{Delivery, Notice, NoticeDisposition, Outcome};
+use wcdn_store::alerts::model::{
+    AlertDeliveryAttempt, AlertDeliveryOutcome, NoticeDisposition, QueuedNotification,
+};
 
 use super::{
-    channels::{Batch, Retry},
-    message::{Item, Message},
+    channels::{NotificationBatch, RetryDecision},
+    message::{AlertNotification, NotificationItem},
 };
 
 /// Time after queuing at which a failure becomes permanent. It also caps `Retry-After`.
@@ -25,35 +27,35 @@ const FIRST_THROTTLE_MS: u64 = 1_000;
 #[derive(Debug)]
 pub(super) struct Outbox {
     /// By alert id.
-    alerts: BTreeMap<String, Queued>,
+    alerts: BTreeMap<String, QueuedAlert>,
     recipients: Vec<String>,
     /// End of the provider's throttling period, by recipient.
     throttled_until_ms: BTreeMap<String, u64>,
 }
 
 #[derive(Debug)]
-struct Queued {
-    item: Item,
+struct QueuedAlert {
+    item: NotificationItem,
     /// Two if the alert resolved before every recipient was notified that it fired.
-    notices: Vec<Notice>,
+    notices: Vec<QueuedNotification>,
     /// Attempts to deliver the alert's current state, by recipient.
-    deliveries: BTreeMap<String, Delivery>,
+    deliveries: BTreeMap<String, AlertDeliveryAttempt>,
 }
 
 impl Outbox {
     /// Combines the queue with the stored attempts. `notes` maps a rule's name to its note.
     pub(super) fn new(
-        notices: Vec<Notice>,
+        notices: Vec<QueuedNotification>,
         notes: &BTreeMap<String, String>,
         recipients: Vec<String>,
-        deliveries: Vec<Delivery>,
+        deliveries: Vec<AlertDeliveryAttempt>,
     ) -> Self {
         let mut alerts = BTreeMap::new();
         for notice in notices {
             let queued = alerts.entry(notice.alert.id.clone()).or_insert_with(|| {
                 let note = notes.get(&notice.alert.rule).cloned().unwrap_or_default();
-                let item = Item { alert: notice.alert.clone(), note };
-                Queued { item, notices: Vec::new(), deliveries: BTreeMap::new() }
+                let item = NotificationItem { alert: notice.alert.clone(), note };
+                QueuedAlert { item, notices: Vec::new(), deliveries: BTreeMap::new() }
             });
             queued.notices.push(notice);
         }
@@ -65,12 +67,12 @@ impl Outbox {
     }
 
     /// Returns the alerts that each recipient still needs. Throttled recipients are omitted.
-    pub(super) fn messages(&self, now_ms: u64) -> Vec<(String, Message)> {
+    pub(super) fn pending_messages(&self, now_ms: u64) -> Vec<(String, AlertNotification)> {
         let message = |recipient: &String| {
             let pending =
                 self.alerts.values().filter(|queued| self.due_at(queued, recipient).is_some());
-            let items: Vec<Item> = pending.map(|queued| queued.item.clone()).collect();
-            (!items.is_empty()).then(|| (recipient.clone(), Message { items }.sorted()))
+            let items: Vec<NotificationItem> = pending.map(|queued| queued.item.clone()).collect();
+            (!items.is_empty()).then(|| (recipient.clone(), AlertNotification { items }.sorted()))
         };
         self.recipients
             .iter()
@@ -80,7 +82,7 @@ impl Outbox {
     }
 
     /// Checks whether any alert in a request is due for any of its recipients.
-    pub(super) fn is_due(&self, batch: &Batch, now_ms: u64) -> bool {
+    pub(super) fn is_due(&self, batch: &NotificationBatch, now_ms: u64) -> bool {
         let mut alerts =
             batch.message.items.iter().filter_map(|item| self.alerts.get(&item.alert.id));
         alerts.any(|queued| {
@@ -92,22 +94,22 @@ impl Outbox {
     }
 
     /// Applies the result of sending a message to one recipient, and returns the state to store. `failure` is `None` on success.
-    pub(super) fn record(
+    pub(super) fn record_send_result(
         &mut self,
         recipient: &str,
-        message: &Message,
-        failure: Option<Retry>,
+        message: &AlertNotification,
+        failure: Option<RetryDecision>,
         now_ms: u64,
-    ) -> Vec<Delivery> {
-        let attempt = |queued: &Queued| {
+    ) -> Vec<AlertDeliveryAttempt> {
+        let attempt = |queued: &QueuedAlert| {
             let earlier = queued.deliveries.get(recipient).map_or(0, |it| it.attempts);
             let is_expired = now_ms.saturating_sub(queued.queued_at_ms()) >= RETRY_WINDOW_MS;
             let outcome = match failure {
-                None => Outcome::Delivered,
-                Some(_) if is_expired => Outcome::Failed,
-                Some(retry) => after_failure(retry, earlier, now_ms),
+                None => AlertDeliveryOutcome::Delivered,
+                Some(_) if is_expired => AlertDeliveryOutcome::Failed,
+                Some(retry) => outcome_after_failure(retry, earlier, now_ms),
             };
-            Delivery {
+            AlertDeliveryAttempt {
                 alert: queued.item.alert.id.clone(),
                 recipient: recipient.to_owned(),
                 is_resolved: queued.item.is_resolved(),
@@ -116,7 +118,7 @@ impl Outbox {
             }
         };
         let alerts = message.items.iter().filter_map(|item| self.alerts.get(&item.alert.id));
-        let deliveries: Vec<Delivery> = alerts.map(attempt).collect();
+        let deliveries: Vec<AlertDeliveryAttempt> = alerts.map(attempt).collect();
         for delivery in &deliveries {
             self.insert(delivery.clone());
         }
@@ -124,7 +126,7 @@ impl Outbox {
     }
 
     /// Returns the notices to remove or postpone. Notices that are still due are omitted.
-    pub(super) fn dispositions(&self, now_ms: u64) -> Vec<(Notice, NoticeDisposition)> {
+    pub(super) fn dispositions(&self, now_ms: u64) -> Vec<(QueuedNotification, NoticeDisposition)> {
         let mut dispositions = Vec::new();
         for queued in self.alerts.values() {
             let disposition = match self
@@ -147,13 +149,13 @@ impl Outbox {
         self.alerts.values().filter(|queued| queued.queued_at_ms() >= since_ms).any(|queued| {
             self.recipients
                 .iter()
-                .all(|recipient| queued.outcome(recipient) == Some(Outcome::Delivered))
+                .all(|recipient| queued.outcome(recipient) == Some(AlertDeliveryOutcome::Delivered))
         })
     }
 
-    fn insert(&mut self, delivery: Delivery) {
+    fn insert(&mut self, delivery: AlertDeliveryAttempt) {
         let Some(queued) = self.alerts.get_mut(&delivery.alert) else { return };
-        if let Outcome::ThrottledUntil(at_ms) = delivery.outcome {
+        if let AlertDeliveryOutcome::ThrottledUntil(at_ms) = delivery.outcome {
             let until_ms = self.throttled_until_ms.entry(delivery.recipient.clone()).or_default();
             *until_ms = at_ms.max(*until_ms);
         }
@@ -163,11 +165,13 @@ impl Outbox {
     }
 
     /// Returns the time of the next attempt, or `None` if there will be none.
-    fn due_at(&self, queued: &Queued, recipient: &str) -> Option<u64> {
+    fn due_at(&self, queued: &QueuedAlert, recipient: &str) -> Option<u64> {
         let at_ms = match queued.outcome(recipient) {
             None => 0,
-            Some(Outcome::RetryAt(at_ms) | Outcome::ThrottledUntil(at_ms)) => at_ms,
-            Some(Outcome::Delivered | Outcome::Failed) => return None,
+            Some(
+                AlertDeliveryOutcome::RetryAt(at_ms) | AlertDeliveryOutcome::ThrottledUntil(at_ms),
+            ) => at_ms,
+            Some(AlertDeliveryOutcome::Delivered | AlertDeliveryOutcome::Failed) => return None,
         };
         Some(at_ms.max(self.throttled_until(recipient)))
     }
@@ -177,25 +181,31 @@ impl Outbox {
     }
 }
 
-impl Queued {
+impl QueuedAlert {
     fn queued_at_ms(&self) -> u64 {
         self.notices.iter().map(|notice| notice.queued_at_ms).max().unwrap_or(0)
     }
 
-    fn outcome(&self, recipient: &str) -> Option<Outcome> {
+    fn outcome(&self, recipient: &str) -> Option<AlertDeliveryOutcome> {
         self.deliveries.get(recipient).map(|delivery| delivery.outcome)
     }
 }
 
-fn after_failure(retry: Retry, earlier_attempts: u32, now_ms: u64) -> Outcome {
+fn outcome_after_failure(
+    retry: RetryDecision,
+    earlier_attempts: u32,
+    now_ms: u64,
+) -> AlertDeliveryOutcome {
     let backoff = |first_ms: u64| (first_ms << earlier_attempts.min(10)).min(MAX_BACKOFF_MS);
     match retry {
-        Retry::Never => Outcome::Failed,
-        Retry::Backoff => Outcome::RetryAt(now_ms + backoff(FIRST_BACKOFF_MS)),
-        Retry::Throttled(None) => Outcome::ThrottledUntil(now_ms + backoff(FIRST_BACKOFF_MS)),
-        Retry::Throttled(Some(delay)) => {
+        RetryDecision::Never => AlertDeliveryOutcome::Failed,
+        RetryDecision::Backoff => AlertDeliveryOutcome::RetryAt(now_ms + backoff(FIRST_BACKOFF_MS)),
+        RetryDecision::Throttled(None) => {
+            AlertDeliveryOutcome::ThrottledUntil(now_ms + backoff(FIRST_BACKOFF_MS))
+        }
+        RetryDecision::Throttled(Some(delay)) => {
             let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
-            Outcome::ThrottledUntil(
+            AlertDeliveryOutcome::ThrottledUntil(
                 now_ms + delay_ms.clamp(backoff(FIRST_THROTTLE_MS), RETRY_WINDOW_MS),
             )
         }

@@ -8,25 +8,25 @@ use super::metrics::{AlertMetric, GroupBy};
 
 /// Metric values by grouping and subject. A metric without data has no entry.
 #[derive(Debug, Default)]
-pub struct Readings(HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>>);
+pub struct MetricReadings(HashMap<(AlertMetric, GroupBy), BTreeMap<String, f64>>);
 
 /// Minimum number of requests for rates and latencies to be meaningful.
-const MIN_REQUESTS: u64 = 20;
+const MIN_REQUESTS_FOR_RATES: u64 = 20;
 
-impl Readings {
-    pub fn put(&mut self, metric: AlertMetric, group_by: GroupBy, subject: &str, value: f64) {
+impl MetricReadings {
+    pub fn set_value(&mut self, metric: AlertMetric, group_by: GroupBy, subject: &str, value: f64) {
         if value.is_finite() {
             self.0.entry((metric, group_by)).or_default().insert(subject.to_owned(), value);
         }
     }
 
     /// Sets a metric's ungrouped value.
-    pub(crate) fn put_total(&mut self, metric: AlertMetric, value: f64) {
-        self.put(metric, GroupBy::Ungrouped, "", value);
+    pub(crate) fn set_total(&mut self, metric: AlertMetric, value: f64) {
+        self.set_value(metric, GroupBy::Ungrouped, "", value);
     }
 
     /// Counts `(region, node, is_counted)` items in total, per region and per node.
-    pub fn count<'a>(
+    pub fn record_counts<'a>(
         &mut self,
         metric: AlertMetric,
         items: impl IntoIterator<Item = (&'a str, &'a str, bool)>,
@@ -57,7 +57,7 @@ impl Readings {
     }
 
     /// Records the traffic and host load metrics for a window of `seconds`.
-    pub fn traffic(&mut self, nodes: &[LiveNode], seconds: f64) {
+    pub fn record_traffic(&mut self, nodes: &[LiveNode], seconds: f64) {
         let mut sums: BTreeMap<(GroupBy, &str), (Figures, Vec<NodeLoad>)> = BTreeMap::new();
         for node in nodes {
             for key in [
@@ -66,15 +66,17 @@ impl Readings {
                 (GroupBy::Node, &*node.node),
             ] {
                 let (counters, loads) = sums.entry(key).or_default();
-                add(counters, &node.figures.unwrap_or_default());
+                add_counters(counters, &node.figures.unwrap_or_default());
                 loads.extend(node.load);
             }
         }
         for ((group_by, subject), (counters, loads)) in sums {
             for metric in AlertMetric::ALL.iter().copied() {
                 let value =
-                    traffic_metric(metric, &counters, seconds).or(load_metric(metric, &loads));
-                value.into_iter().for_each(|value| self.put(metric, group_by, subject, value));
+                    traffic_metric(metric, &counters, seconds).or(host_load_metric(metric, &loads));
+                value
+                    .into_iter()
+                    .for_each(|value| self.set_value(metric, group_by, subject, value));
             }
         }
     }
@@ -85,12 +87,14 @@ impl Readings {
 pub(crate) fn traffic_metric(metric: AlertMetric, counters: &Figures, seconds: f64) -> Option<f64> {
     let hits = counters.memory_hits.saturating_add(counters.redis_hits);
     let lookups = hits.saturating_add(counters.misses);
-    let has_enough_requests = counters.requests >= MIN_REQUESTS;
+    let has_enough_requests = counters.requests >= MIN_REQUESTS_FOR_RATES;
     match metric {
         AlertMetric::Requests => Some(counters.requests as f64 / seconds),
         AlertMetric::Bytes => Some(counters.bytes as f64 / seconds),
         AlertMetric::OriginBytes => Some(counters.origin_bytes as f64 / seconds),
-        AlertMetric::HitRate => percent(hits, lookups).filter(|_| lookups >= MIN_REQUESTS),
+        AlertMetric::HitRate => {
+            percent(hits, lookups).filter(|_| lookups >= MIN_REQUESTS_FOR_RATES)
+        }
         AlertMetric::ErrorRate => {
             percent(counters.server_errors, counters.requests).filter(|_| has_enough_requests)
         }
@@ -100,7 +104,7 @@ pub(crate) fn traffic_metric(metric: AlertMetric, counters: &Figures, seconds: f
     }
 }
 
-fn load_metric(metric: AlertMetric, loads: &[NodeLoad]) -> Option<f64> {
+fn host_load_metric(metric: AlertMetric, loads: &[NodeLoad]) -> Option<f64> {
     let max_percent = |usage: fn(&NodeLoad) -> (u64, u64)| {
         let shares = loads.iter().filter_map(|load| percent(usage(load).0, usage(load).1));
         shares.reduce(f64::max)
@@ -128,7 +132,7 @@ pub(crate) fn percent(part: u64, whole: u64) -> Option<f64> {
 }
 
 /// Adds counters to a sum. Latencies are averaged, weighted by requests.
-fn add(sum: &mut Figures, more: &Figures) {
+fn add_counters(sum: &mut Figures, more: &Figures) {
     let requests = sum.requests.saturating_add(more.requests);
     let mean = |a: u64, b: u64| {
         let weighted_sum =
@@ -173,15 +177,15 @@ mod tests {
         LiveNode { node, region, figures: Some(counted), load: Some(load) }
     }
 
-    fn read(readings: &Readings, figure: AlertMetric, by: GroupBy) -> Vec<(&str, f64)> {
+    fn read(readings: &MetricReadings, figure: AlertMetric, by: GroupBy) -> Vec<(&str, f64)> {
         readings.values(figure, by).collect()
     }
 
     #[test]
     fn figures_are_those_of_all_of_regions_and_of_nodes() {
-        let mut readings = Readings::default();
+        let mut readings = MetricReadings::default();
         let nodes = [node("a-1", "a", 60, 0), node("a-2", "a", 20, 20), node("b-1", "b", 10, 10)];
-        readings.traffic(&nodes, 10.0);
+        readings.record_traffic(&nodes, 10.0);
         assert_eq!(read(&readings, AlertMetric::Requests, GroupBy::Ungrouped), [("", 9.0)]);
         assert_eq!(read(&readings, AlertMetric::ErrorRate, GroupBy::Region), [("a", 25.0)]);
         assert_eq!(
@@ -199,15 +203,15 @@ mod tests {
 
     #[test]
     fn what_is_counted_is_zero_where_there_is_none() {
-        let mut readings = Readings::default();
+        let mut readings = MetricReadings::default();
         let nodes = [("a", "a-1", true), ("a", "a-2", true), ("b", "b-1", false)];
-        readings.count(AlertMetric::NodesLost, nodes);
+        readings.record_counts(AlertMetric::NodesLost, nodes);
         assert_eq!(read(&readings, AlertMetric::NodesLost, GroupBy::Ungrouped), [("", 2.0)]);
         assert_eq!(
             read(&readings, AlertMetric::NodesLost, GroupBy::Region),
             [("a", 2.0), ("b", 0.0)]
         );
-        readings.count(AlertMetric::NodesLive, []);
+        readings.record_counts(AlertMetric::NodesLive, []);
         assert_eq!(read(&readings, AlertMetric::NodesLive, GroupBy::Ungrouped), [("", 0.0)]);
     }
 }

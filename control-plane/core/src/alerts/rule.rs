@@ -83,7 +83,7 @@ impl Rule {
     /// # Errors
     /// All validation failures.
     pub(crate) fn parse(rule: admin::AlertRule) -> Result<Self, Vec<Violation>> {
-        let mut problems = Problems::default();
+        let mut problems = RuleViolations::default();
         if !is_valid_name(&rule.name) {
             let shown: String = rule.name.chars().take(MAX_NAME).collect();
             let problem =
@@ -128,12 +128,13 @@ impl Rule {
                     condition;
                 rule.kind = method.to_wire().into();
                 (rule.figure, rule.by) = (metric.name().to_owned(), group_by.as_str().to_owned());
-                (rule.below, rule.bound, rule.for_ms) = (*below, *threshold, millis(*duration));
+                (rule.below, rule.bound, rule.for_ms) =
+                    (*below, *threshold, duration_to_ms(*duration));
             }
             RuleCondition::AuditEntries { action, count, window } => {
                 rule.kind = RuleKind::Pattern.into();
                 rule.figure.clone_from(action);
-                (rule.bound, rule.for_ms) = (*count, millis(*window));
+                (rule.bound, rule.for_ms) = (*count, duration_to_ms(*window));
             }
         }
         rule
@@ -151,15 +152,18 @@ impl DetectionMethod {
 }
 
 #[derive(Default)]
-struct Problems(Vec<Violation>);
+struct RuleViolations(Vec<Violation>);
 
-impl Problems {
+impl RuleViolations {
     fn push(&mut self, field: &str, problem: impl Into<String>) {
         self.0.push(Violation { field: format!("rule.{field}"), problem: problem.into() });
     }
 }
 
-fn parse_condition(rule: &admin::AlertRule, problems: &mut Problems) -> Option<RuleCondition> {
+fn parse_condition(
+    rule: &admin::AlertRule,
+    problems: &mut RuleViolations,
+) -> Option<RuleCondition> {
     let duration = Duration::from_millis(rule.for_ms);
     if duration > MAX_DURATION {
         problems.push("for_ms", format!("is {}; the maximum is 30d", Span::millis(rule.for_ms)));
@@ -232,7 +236,7 @@ fn parse_condition(rule: &admin::AlertRule, problems: &mut Problems) -> Option<R
 fn parse_pattern(
     rule: &admin::AlertRule,
     window: Duration,
-    problems: &mut Problems,
+    problems: &mut RuleViolations,
 ) -> Option<RuleCondition> {
     if !AuditAction::ALL.iter().any(|action| action.as_str() == rule.figure) {
         let shown: String = rule.figure.chars().take(MAX_NAME).collect();
@@ -251,7 +255,7 @@ fn parse_pattern(
     Some(RuleCondition::AuditEntries { action: rule.figure.clone(), count: rule.bound, window })
 }
 
-fn millis(duration: Duration) -> u64 {
+fn duration_to_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 

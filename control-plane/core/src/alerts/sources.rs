@@ -22,7 +22,7 @@ use wcdn_store::{
 
 use super::{
     metrics::{AlertMetric, GroupBy},
-    readings::{Readings, percent},
+    readings::{MetricReadings, percent},
 };
 use crate::{
     analytics::LiveTrafficStats,
@@ -37,7 +37,7 @@ use crate::{
 
 /// The data sources of alert metrics.
 #[derive(Debug)]
-pub struct Sources {
+pub struct MetricSources {
     pub store: Store,
     pub nodes: Arc<Nodes>,
     pub cordons: Cordons,
@@ -54,29 +54,32 @@ pub struct Sources {
 const TRAFFIC_WINDOW_SECS: u64 = 60;
 
 /// Time for which a node counts as lost. After that it counts as removed.
-const LOST_WINDOW: Duration = Duration::from_secs(3_600);
+const LOST_NODE_WINDOW: Duration = Duration::from_secs(3_600);
 
 /// Minimum number of requests for an origin's error rate to be meaningful.
 const MIN_ORIGIN_REQUESTS: u64 = 20;
 
-impl Sources {
+impl MetricSources {
     /// Reads the current value of every metric.
-    pub async fn read(&self, now_ms: u64) -> Result<Readings, StoreError> {
-        let mut readings = Readings::default();
-        readings.traffic(&self.live.window(TRAFFIC_WINDOW_SECS), TRAFFIC_WINDOW_SECS as f64);
+    pub async fn read_metrics(&self, now_ms: u64) -> Result<MetricReadings, StoreError> {
+        let mut readings = MetricReadings::default();
+        readings.record_traffic(
+            &self.live.window_totals(TRAFFIC_WINDOW_SECS),
+            TRAFFIC_WINDOW_SECS as f64,
+        );
         self.read_nodes(&mut readings).await?;
         self.read_origins(&mut readings, now_ms).await?;
-        self.read_store(&mut readings, now_ms).await?;
+        self.read_store_metrics(&mut readings, now_ms).await?;
         let validity = self.certificates.as_ref().and_then(Certificates::validity);
         if let Some(validity) = validity {
             let days = validity.left(SystemTime::now()).as_secs_f64() / 86_400.0;
-            readings.put_total(AlertMetric::CertificateDays, days);
+            readings.set_total(AlertMetric::CertificateDays, days);
         }
-        readings.put_total(AlertMetric::AuditRewritten, self.metrics.audit_rewritten.get() as f64);
+        readings.set_total(AlertMetric::AuditRewritten, self.metrics.audit_rewritten.get() as f64);
         Ok(readings)
     }
 
-    async fn read_nodes(&self, readings: &mut Readings) -> Result<(), StoreError> {
+    async fn read_nodes(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
         let (nodes, receipts) = {
             let (tracker, now) = (self.nodes.tracker.lock(), Instant::now());
             // A region whose nodes all stopped cleanly still has a count of live nodes: zero.
@@ -84,7 +87,7 @@ impl Sources {
             nodes.extend(tracker.stopped_nodes(now));
             (nodes, tracker.open_receipts())
         };
-        let lost = self.lost(&nodes).await?;
+        let lost = self.load_lost_nodes(&nodes).await?;
         // Skip lost nodes that the store no longer lists as lost.
         let is_listed =
             |node: &&NodeStatus| node.state != State::Lost || lost.contains_key(&node.who.node);
@@ -94,29 +97,29 @@ impl Sources {
                 let identity = &node.who;
                 (identity.region.as_str(), identity.node.as_str(), counts(node))
             });
-            readings.count(metric, items);
+            readings.record_counts(metric, items);
         };
         count(AlertMetric::NodesLive, &|node| {
             node.state == State::Live && !self.cordons.is_cordoned(&node.who.node)
         });
         count(AlertMetric::NodesLost, &|node| {
             lost.get(&node.who.node).is_some_and(|it| {
-                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST_WINDOW)
+                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST_NODE_WINDOW)
             })
         });
         count(AlertMetric::NodesUnconfirmed, &|node| {
             matches!(node.state, State::Unconfirmed | State::Fenced)
         });
-        readings.put_total(AlertMetric::ReceiptsOpen, receipts as f64);
+        readings.set_total(AlertMetric::ReceiptsOpen, receipts as f64);
         let pins = self.nodes.pins.lock().counts().named();
         let degraded = pins.iter().filter(|(state, _)| ["degraded", "over_budget"].contains(state));
         readings
-            .put_total(AlertMetric::PinsDegraded, degraded.map(|(_, count)| *count as f64).sum());
+            .set_total(AlertMetric::PinsDegraded, degraded.map(|(_, count)| *count as f64).sum());
         Ok(())
     }
 
     /// Returns the lost or stopped nodes from the store, because this control plane may have started after they left.
-    async fn lost(
+    async fn load_lost_nodes(
         &self,
         nodes: &[NodeStatus],
     ) -> Result<HashMap<NodeId, PersistedNode>, StoreError> {
@@ -128,7 +131,11 @@ impl Sources {
         Ok(lost.map(|stored| (stored.registration.node.clone(), stored)).collect())
     }
 
-    async fn read_origins(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {
+    async fn read_origins(
+        &self,
+        readings: &mut MetricReadings,
+        now_ms: u64,
+    ) -> Result<(), StoreError> {
         let stored = self.store.in_time(self.store.origins()).await?;
         let targets = Target::all(&self.health.pools.now());
         let mut serving: BTreeMap<Kind, (u64, u64)> = BTreeMap::new();
@@ -144,7 +151,7 @@ impl Sources {
             (Kind::Publisher, AlertMetric::PublishersHealthy),
         ] {
             let share = serving.get(&kind).and_then(|(healthy, total)| percent(*healthy, *total));
-            share.into_iter().for_each(|share| readings.put_total(metric, share));
+            share.into_iter().for_each(|share| readings.set_total(metric, share));
         }
         let mut sums: BTreeMap<(GroupBy, String), Counts> = BTreeMap::new();
         let (traffic, mut lost) = (self.health.traffic.lock(), 0.0);
@@ -159,7 +166,7 @@ impl Sources {
             };
             if let Some(is_lost) = is_lost {
                 let count = f64::from(u8::from(is_lost));
-                readings.put(AlertMetric::OriginsLost, GroupBy::Origin, name.as_str(), count);
+                readings.set_value(AlertMetric::OriginsLost, GroupBy::Origin, name.as_str(), count);
                 lost += count;
             }
             for (region, observed) in traffic.of(name, Instant::now()) {
@@ -175,34 +182,38 @@ impl Sources {
             }
         }
         drop(traffic);
-        readings.put_total(AlertMetric::OriginsLost, lost);
+        readings.set_total(AlertMetric::OriginsLost, lost);
         for ((group_by, subject), counts) in sums {
             let share = percent(counts.failures(), counts.requests);
             if let Some(share) = share.filter(|_| counts.requests >= MIN_ORIGIN_REQUESTS) {
-                readings.put(AlertMetric::OriginErrors, group_by, &subject, share);
+                readings.set_value(AlertMetric::OriginErrors, group_by, &subject, share);
             }
         }
         Ok(())
     }
 
-    async fn read_store(&self, readings: &mut Readings, now_ms: u64) -> Result<(), StoreError> {
+    async fn read_store_metrics(
+        &self,
+        readings: &mut MetricReadings,
+        now_ms: u64,
+    ) -> Result<(), StoreError> {
         let stored = self.store.in_time(self.store.alert_metrics(now_ms)).await?;
-        readings.put_total(AlertMetric::UploadsWaiting, stored.uploads_waiting as f64);
-        readings.put_total(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
-        readings.put_total(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
+        readings.set_total(AlertMetric::UploadsWaiting, stored.uploads_waiting as f64);
+        readings.set_total(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
+        readings.set_total(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
         let expiry = self.store.in_time(self.store.expiry_counts()).await?;
-        readings.put_total(AlertMetric::FilesExpiring, expiry.files_expiring as f64);
-        readings.put_total(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
+        readings.set_total(AlertMetric::FilesExpiring, expiry.files_expiring as f64);
+        readings.set_total(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
-        spent.into_iter().for_each(|spent| readings.put_total(AlertMetric::BudgetSpent, spent));
+        spent.into_iter().for_each(|spent| readings.set_total(AlertMetric::BudgetSpent, spent));
         for (metric, group_by, statuses) in [
             (AlertMetric::ChannelsFailing, GroupBy::Channel, &stored.channels),
             (AlertMetric::WebhooksFailing, GroupBy::Webhook, &stored.webhooks),
         ] {
             let failing = statuses.iter().filter(|(_, is_failing)| *is_failing).count();
-            readings.put_total(metric, failing as f64);
+            readings.set_total(metric, failing as f64);
             for (name, is_failing) in statuses {
-                readings.put(metric, group_by, name, f64::from(u8::from(*is_failing)));
+                readings.set_value(metric, group_by, name, f64::from(u8::from(*is_failing)));
             }
         }
         Ok(())

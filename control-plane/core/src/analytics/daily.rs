@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wcdn_proto::ContentId;
 use wcdn_store::{
     Store, StoreError,
-    analytics::{Step, Subject, Tally, TrafficFilter, sum_by_time},
+    analytics::{BucketCounters, BucketSize, TrafficDimension, TrafficFilter, sum_by_time},
     jobs::Fence,
 };
 
@@ -14,7 +14,7 @@ use wcdn_store::{
 const REPORT_GRACE_MS: u64 = 15 * 60_000;
 
 /// Number of most-requested content IDs in the summary.
-const TOP_CONTENTS: usize = 3;
+const TOP_CONTENT_COUNT: usize = 3;
 
 /// Records yesterday's summary, unless it is already recorded or there was no traffic.
 pub(super) async fn record_summary(
@@ -22,28 +22,29 @@ pub(super) async fn record_summary(
     now_ms: u64,
     fence: Fence,
 ) -> Result<(), StoreError> {
-    let today_ms = Step::Day.bucket_start(now_ms.saturating_sub(REPORT_GRACE_MS));
-    let day_ms = today_ms.saturating_sub(Step::Day.millis());
-    if store.in_time(store.reported_day()).await? >= day_ms {
+    let today_ms = BucketSize::Day.bucket_start(now_ms.saturating_sub(REPORT_GRACE_MS));
+    let day_ms = today_ms.saturating_sub(BucketSize::Day.length_ms());
+    if store.in_time(store.last_reported_day()).await? >= day_ms {
         return Ok(());
     }
-    let filter = |subject| TrafficFilter::all(subject, Step::Day, day_ms, today_ms);
-    let days = sum_by_time(store.in_time(store.traffic_rows(&filter(Subject::Region))).await?);
+    let filter = |subject| TrafficFilter::all(subject, BucketSize::Day, day_ms, today_ms);
+    let days =
+        sum_by_time(store.in_time(store.traffic_rows(&filter(TrafficDimension::Region))).await?);
     let Some(tally) = days.get(&day_ms) else { return Ok(()) };
     let mut contents =
-        store.in_time(store.top_contents(&filter(Subject::RegionContents), false)).await?;
+        store.in_time(store.top_contents(&filter(TrafficDimension::RegionContents), false)).await?;
     contents.sort_by_key(|entry| Reverse(entry.requests));
-    let contents = contents.iter().take(TOP_CONTENTS).filter_map(|entry| {
+    let contents = contents.iter().take(TOP_CONTENT_COUNT).filter_map(|entry| {
         let id = ContentId::try_from(&entry.content[..]).ok()?;
         Some(json!({"id": id.to_string(), "requests": entry.requests}))
     });
     let detail = summary_json(tally, contents.collect());
     let day = jiff::Timestamp::from_millisecond(i64::try_from(day_ms).unwrap_or(0));
     let day = day.map(|day| day.strftime("%Y-%m-%d").to_string()).unwrap_or_default();
-    store.report_day(day_ms, &day, detail, fence).await
+    store.write_daily_report(day_ms, &day, detail, fence).await
 }
 
-fn summary_json(tally: &Tally, contents: Vec<Value>) -> Value {
+fn summary_json(tally: &BucketCounters, contents: Vec<Value>) -> Value {
     let metrics = tally.to_metrics();
     json!({
         "requests": metrics.requests,

@@ -19,7 +19,7 @@ use wcdn_proto::{
         edge::v1 as edge,
     },
 };
-use wcdn_store::{analytics::Tally, now_ms};
+use wcdn_store::{analytics::BucketCounters, now_ms};
 
 /// Number of one-second samples kept per node.
 const MAX_SAMPLES: usize = 300;
@@ -29,15 +29,15 @@ const STALE_AFTER: Duration = Duration::from_secs(3);
 
 /// Recent per-second traffic of every node. Clones share the same state.
 #[derive(Debug, Clone, Default)]
-pub struct LiveTrafficStats(Arc<Mutex<HashMap<NodeId, Arc<Mutex<Node>>>>>);
+pub struct LiveTrafficStats(Arc<Mutex<HashMap<NodeId, Arc<Mutex<NodeTrafficHistory>>>>>);
 
 #[derive(Debug)]
-struct Node {
+struct NodeTrafficHistory {
     region: Region,
     last_report: edge::Live,
     last_report_at: Instant,
     /// Samples, oldest first.
-    samples: VecDeque<(Instant, Tally)>,
+    samples: VecDeque<(Instant, BucketCounters)>,
 }
 
 impl LiveTrafficStats {
@@ -46,7 +46,12 @@ impl LiveTrafficStats {
         let entry = self.0.lock().get(node).cloned();
         let Some(entry) = entry else {
             let (region, last_report) = (region.clone(), live.clone());
-            let new = Node { region, last_report, last_report_at: now, samples: VecDeque::new() };
+            let new = NodeTrafficHistory {
+                region,
+                last_report,
+                last_report_at: now,
+                samples: VecDeque::new(),
+            };
             let mut nodes = self.0.lock();
             // Evict nodes that have stopped reporting.
             nodes.retain(|_, node| node.lock().reported_within(now, MAX_SAMPLES as u64));
@@ -54,7 +59,7 @@ impl LiveTrafficStats {
             return;
         };
         let mut entry = entry.lock();
-        let sample = delta(&entry.last_report, live).unwrap_or_default();
+        let sample = report_delta(&entry.last_report, live).unwrap_or_default();
         entry.samples.push_back((now, sample));
         if entry.samples.len() > MAX_SAMPLES {
             entry.samples.pop_front();
@@ -64,21 +69,21 @@ impl LiveTrafficStats {
     }
 
     /// Returns each node's totals for the last `seconds` seconds, up to 300.
-    pub(crate) fn window(&self, seconds: u64) -> Vec<LiveNode> {
+    pub(crate) fn window_totals(&self, seconds: u64) -> Vec<LiveNode> {
         let now = Instant::now();
-        let sum = |id: &NodeId, node: &Node| {
-            let mut sum = Tally::default();
+        let sum = |id: &NodeId, node: &NodeTrafficHistory| {
+            let mut sum = BucketCounters::default();
             let recent =
                 node.samples.iter().rev().take_while(|(at, _)| is_within(*at, now, seconds));
             recent.for_each(|(_, sample)| sum.add(sample));
             node.reported_within(now, seconds).then(|| node.to_wire(id, &sum))
         };
-        self.nodes().iter().filter_map(|(id, node)| sum(id, &node.lock())).collect()
+        self.sorted_nodes().iter().filter_map(|(id, node)| sum(id, &node.lock())).collect()
     }
 
     /// Returns the latest sample of each node, and their total.
     pub fn snapshot(&self) -> WatchTrafficResponse {
-        let (mut total, mut nodes) = (Tally::default(), Vec::new());
+        let (mut total, mut nodes) = (BucketCounters::default(), Vec::new());
         for (node, sample) in self.latest_samples() {
             total.add(&sample);
             nodes.push(node);
@@ -86,19 +91,19 @@ impl LiveTrafficStats {
         WatchTrafficResponse { at_ms: now_ms(), total: Some(total.to_metrics()), nodes }
     }
 
-    fn latest_samples(&self) -> Vec<(LiveNode, Tally)> {
+    fn latest_samples(&self) -> Vec<(LiveNode, BucketCounters)> {
         let now = Instant::now();
-        let sample = |(id, node): (NodeId, Arc<Mutex<Node>>)| {
+        let sample = |(id, node): (NodeId, Arc<Mutex<NodeTrafficHistory>>)| {
             let node = node.lock();
             let (_, sample) = node.samples.back()?;
             let is_live = node.reported_within(now, STALE_AFTER.as_secs());
             is_live.then(|| (node.to_wire(&id, sample), sample.clone()))
         };
-        self.nodes().into_iter().filter_map(sample).collect()
+        self.sorted_nodes().into_iter().filter_map(sample).collect()
     }
 
     /// Returns the nodes sorted by name. Each has its own lock, so reading one does not block the others.
-    fn nodes(&self) -> Vec<(NodeId, Arc<Mutex<Node>>)> {
+    fn sorted_nodes(&self) -> Vec<(NodeId, Arc<Mutex<NodeTrafficHistory>>)> {
         let all = self.0.lock();
         let mut nodes: Vec<_> =
             all.iter().map(|(id, node)| (id.clone(), Arc::clone(node))).collect();
@@ -108,13 +113,13 @@ impl LiveTrafficStats {
     }
 }
 
-impl Node {
+impl NodeTrafficHistory {
     /// Returns whether the node has reported in the last `seconds` seconds.
     fn reported_within(&self, now: Instant, seconds: u64) -> bool {
         is_within(self.last_report_at, now, seconds)
     }
 
-    fn to_wire(&self, id: &NodeId, tally: &Tally) -> LiveNode {
+    fn to_wire(&self, id: &NodeId, tally: &BucketCounters) -> LiveNode {
         let last_report = &self.last_report;
         LiveNode {
             node: id.to_string(),
@@ -140,7 +145,7 @@ fn is_within(at: Instant, now: Instant, seconds: u64) -> bool {
 }
 
 /// Returns the difference between two reports, or `None` if the node restarted or reports in between were missed.
-fn delta(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
+fn report_delta(before: &edge::Live, live: &edge::Live) -> Option<BucketCounters> {
     let increase = |counter: fn(&edge::Live) -> u64| counter(live).checked_sub(counter(before));
     if increase(|it| it.uptime_s)? > STALE_AFTER.as_secs() {
         return None;
@@ -164,7 +169,7 @@ fn delta(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
             heads.push(count);
         }
     }
-    Some(Tally {
+    Some(BucketCounters {
         requests: increase(|it| it.requests)?,
         memory_hits: increase(|it| it.memory_hits)?,
         redis_hits: increase(|it| it.redis_hits)?,
@@ -176,7 +181,7 @@ fn delta(before: &edge::Live, live: &edge::Live) -> Option<Tally> {
         origin_bytes: increase(|it| it.origin_bytes)?,
         latency_classes: head_classes,
         latency_counts: heads,
-        ..Tally::default()
+        ..BucketCounters::default()
     })
 }
 
@@ -217,7 +222,7 @@ mod tests {
         let seen = requests(&live, &[(1_000, 50), (1_010, 51), (1_030, 52), (5, 1), (9, 2)]).await;
         assert_eq!(seen, [0, 10, 20, 0, 4], "it started anew");
         assert_eq!(requests(&live, &[(900, 60), (901, 61)]).await, [0, 1], "others were missed");
-        let (all, last) = (live.window(300), live.window(2));
+        let (all, last) = (live.window_totals(300), live.window_totals(2));
         let figures = all[0].figures.as_ref().unwrap();
         assert_eq!((figures.requests, figures.bytes, figures.p50_us), (35, 350, 7));
         assert_eq!(last[0].figures.as_ref().unwrap().requests, 1);
@@ -229,9 +234,9 @@ mod tests {
         let live = LiveTrafficStats::default();
         requests(&live, &[(1, 1), (2, 2)]).await;
         advance(STALE_AFTER).await;
-        assert!(live.snapshot().nodes.is_empty() && live.window(300).len() == 1);
+        assert!(live.snapshot().nodes.is_empty() && live.window_totals(300).len() == 1);
         advance(Duration::from_secs(300)).await;
-        assert!(live.window(300).is_empty());
+        assert!(live.window_totals(300).is_empty());
         live.record_report(
             &"b".parse().unwrap(),
             &"eu".parse().unwrap(),
@@ -246,7 +251,7 @@ mod tests {
         let live = LiveTrafficStats::default();
         let reports: Vec<(u64, u64)> = (0..400).map(|second| (second, second)).collect();
         requests(&live, &reports).await;
-        assert_eq!(live.window(u64::MAX)[0].figures.as_ref().unwrap().requests, 300);
-        assert_eq!(live.window(60)[0].figures.as_ref().unwrap().requests, 60);
+        assert_eq!(live.window_totals(u64::MAX)[0].figures.as_ref().unwrap().requests, 300);
+        assert_eq!(live.window_totals(60)[0].figures.as_ref().unwrap().requests, 60);
     }
 }

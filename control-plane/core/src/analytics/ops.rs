@@ -12,17 +12,17 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use wcdn_config as config;
 use wcdn_proto::{parse_time_ms, pb::admin::v1 as admin};
 use wcdn_store::{
-    analytics::{Step, Tally, sum_by_time},
+    analytics::{BucketCounters, BucketSize, sum_by_time},
     now_ms,
 };
 
-use self::query::{QueryFilter, Range, RetainedHistory};
+use self::query::{BucketedTimeRange, QueryFilter, RetainedHistory};
 pub use self::{ingest::ingest_report, tops::list as tops};
 use crate::{
     analytics::LiveTrafficStats,
     auth::Caller,
     fleet::{Nodes, tracker::State},
-    ops::streams::{Responses, Streams},
+    ops::streams::{ResponseReceiver, StreamFactory},
     records::Records,
     refusal::Refusal,
 };
@@ -37,13 +37,13 @@ pub async fn traffic(
     let history = RetainedHistory { retention, now_ms: now_ms() };
     let filter = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
     let time_range = (request.from_ms, request.until_ms);
-    let range = Range::parse(time_range, request.step_ms, filter.subject, history)?;
+    let range = BucketedTimeRange::parse(time_range, request.step_ms, filter.subject, history)?;
     let buckets = load_buckets(records, &filter, range).await?;
     let previous = match range.previous(filter.subject, history) {
         Some(previous) => load_buckets(records, &filter, previous).await?,
         None => BTreeMap::new(),
     };
-    let empty = Tally::default();
+    let empty = BucketCounters::default();
     let point = |at_ms| {
         let figures = buckets.get(&at_ms).unwrap_or(&empty).to_metrics();
         admin::TrafficPoint { at_ms, figures: Some(figures) }
@@ -52,7 +52,7 @@ pub async fn traffic(
         total: Some(sum_buckets(&buckets)),
         before: Some(sum_buckets(&previous)),
         points: range.bucket_starts(history.now_ms).map(point).collect(),
-        step_ms: range.step.millis(),
+        step_ms: range.step.length_ms(),
         complete_until_ms: complete_until(records, nodes, history.now_ms).await?,
     })
 }
@@ -60,17 +60,17 @@ pub async fn traffic(
 async fn load_buckets(
     records: &Records,
     filter: &QueryFilter,
-    range: Range,
-) -> Result<BTreeMap<u64, Tally>, Refusal> {
+    range: BucketedTimeRange,
+) -> Result<BTreeMap<u64, BucketCounters>, Refusal> {
     let (store, query) = (&records.store, filter.to_query(range));
     Ok(match &filter.content {
-        Some(content) => store.in_time(store.content_by_time(&query, content)).await?,
+        Some(content) => store.in_time(store.content_time_series(&query, content)).await?,
         None => sum_by_time(store.in_time(store.traffic_rows(&query)).await?),
     })
 }
 
-fn sum_buckets(buckets: &BTreeMap<u64, Tally>) -> admin::Figures {
-    let mut sum = Tally::default();
+fn sum_buckets(buckets: &BTreeMap<u64, BucketCounters>) -> admin::Figures {
+    let mut sum = BucketCounters::default();
     buckets.values().for_each(|tally| sum.add(tally));
     sum.to_metrics()
 }
@@ -85,7 +85,7 @@ async fn complete_until(records: &Records, nodes: &Nodes, now_ms: u64) -> Result
     Ok(until.map_or(now_ms, |until| now_ms.min(*until)))
 }
 
-pub async fn usage(
+pub async fn query_usage(
     records: &Records,
     nodes: &Nodes,
     caller: &Caller,
@@ -95,7 +95,7 @@ pub async fn usage(
     let month_ms = parse_month(&request.month, now_ms)?;
     let scope = caller.accessible_vaults(&records.store).await?;
     let found = records.store.in_time(records.store.usage(month_ms, now_ms, &scope)).await?;
-    let usage = |((vault, owner), tally): ((String, String), Tally)| admin::Usage {
+    let usage = |((vault, owner), tally): ((String, String), BucketCounters)| admin::Usage {
         owner,
         vault: if tally.label.is_empty() { vault } else { tally.label },
         requests: tally.requests,
@@ -120,7 +120,7 @@ pub async fn usage(
 /// Parses a month such as "2026-12" and returns its start. An empty string means the current month.
 fn parse_month(text: &str, now_ms: u64) -> Result<u64, Refusal> {
     if text.is_empty() {
-        return Ok(Step::Month.bucket_start(now_ms));
+        return Ok(BucketSize::Month.bucket_start(now_ms));
     }
     let start_ms =
         parse_time_ms(&format!("{text}-01")).ok().filter(|_| text.len() == "2026-12".len());
@@ -144,14 +144,14 @@ fn format_month(month_ms: u64) -> String {
     at.map(|at| at.strftime("%Y-%m").to_string()).unwrap_or_default()
 }
 
-pub fn watch(
+pub fn stream_live_traffic(
     live: &LiveTrafficStats,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     _: admin::WatchTrafficRequest,
-) -> Result<Responses<admin::WatchTrafficResponse>, Refusal> {
-    let (permit, live) = (streams.permit(caller)?, live.clone());
-    Ok(streams.begin(permit, caller, |sender| async move {
+) -> Result<ResponseReceiver<admin::WatchTrafficResponse>, Refusal> {
+    let (permit, live) = (streams.acquire_permit(caller)?, live.clone());
+    Ok(streams.spawn_operator_stream(permit, caller, |sender| async move {
         let mut ticker = interval(Duration::from_secs(1));
         ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {

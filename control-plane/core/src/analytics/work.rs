@@ -11,28 +11,28 @@ use super::daily;
 use crate::{jobs::Jobs, metrics::Metrics};
 
 /// Interval between passes that add control-plane activity to the metrics.
-const ACTIVITY_INTERVAL: Duration = Duration::from_secs(5);
+const ACTIVITY_INGEST_INTERVAL: Duration = Duration::from_secs(5);
 
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Starts the maintenance job. It runs here only while no other control plane runs it.
 pub fn start(jobs: &Jobs, store: Store, metrics: Arc<Metrics>, retention: &config::Analytics) {
-    let work = Maintenance { store, metrics, retention: retention.clone() };
+    let work = AnalyticsMaintenance { store, metrics, retention: retention.clone() };
     jobs.run_as_singleton("analytics", move |fence| work.clone().run(fence));
 }
 
 #[derive(Clone)]
-struct Maintenance {
+struct AnalyticsMaintenance {
     store: Store,
     metrics: Arc<Metrics>,
     retention: config::Analytics,
 }
 
-impl Maintenance {
+impl AnalyticsMaintenance {
     async fn run(self, fence: Fence) {
         let (mut activity, mut minute, mut hour) =
-            (every(ACTIVITY_INTERVAL), every(MINUTE), every(HOUR));
+            (new_interval(ACTIVITY_INGEST_INTERVAL), new_interval(MINUTE), new_interval(HOUR));
         loop {
             let (chore, result) = tokio::select! {
                 _ = activity.tick() => ("traffic_news", self.ingest_activity(fence).await),
@@ -66,7 +66,7 @@ impl Maintenance {
     }
 }
 
-fn every(period: Duration) -> Interval {
+fn new_interval(period: Duration) -> Interval {
     let mut ticker = interval(period);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticker

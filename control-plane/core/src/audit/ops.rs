@@ -10,16 +10,16 @@ use wcdn_proto::{
 };
 use wcdn_store::audit::{
     Ends, Filter, Order,
-    model::{AuditDraft, Class},
+    model::{AuditCategory, AuditDraft},
 };
 
 use crate::{
     auth::{Caller, Operation},
     ops::{
         page,
-        page::{Page, invalid_token},
+        page::{PageBuilder, invalid_token},
         parse,
-        streams::{Responses, Sender, Streams},
+        streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
     records::Records,
     refusal::Refusal,
@@ -38,8 +38,8 @@ pub async fn list(
     request: admin::ListAuditRequest,
 ) -> Result<admin::ListAuditResponse, Refusal> {
     let filter = filter(request.filter)?;
-    let mut page = Page::new(request.page_size, &request.page_token)?;
-    while let Some(rows) = page.next_batch() {
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch_size() {
         let before = match page.cursor() {
             [] => u64::MAX,
             seq => u64::from_be_bytes(seq.try_into().map_err(|_| invalid_token())?),
@@ -54,10 +54,10 @@ pub async fn list(
 
 pub async fn export(
     records: &Records,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     request: admin::ExportAuditRequest,
-) -> Result<Responses<admin::ExportAuditResponse>, Refusal> {
+) -> Result<ResponseReceiver<admin::ExportAuditResponse>, Refusal> {
     let format = match request.format() {
         AuditFormat::Unspecified if request.format != 0 => {
             let problem = format!("is {}, which is not a known format", request.format);
@@ -67,9 +67,9 @@ pub async fn export(
         AuditFormat::Csv => AuditFormat::Csv,
     };
     let filter = filter(request.filter)?;
-    let room = streams.permit(caller)?;
+    let room = streams.acquire_permit(caller)?;
     let draft = AuditDraft::done(
-        Class::Operation,
+        AuditCategory::Operation,
         const { Operation::ExportAudit.audit_action() },
         caller.author(),
     );
@@ -85,7 +85,7 @@ pub async fn export(
         Err(_) => records.store.in_time(records.store.audit_ends(0)).await?,
     };
     let records = records.clone();
-    Ok(streams.begin(room, caller, move |sender| async move {
+    Ok(streams.spawn_operator_stream(room, caller, move |sender| async move {
         export.send(&records, &sender, ends).await
     }))
 }
@@ -103,7 +103,7 @@ impl Export {
     async fn send(
         &self,
         records: &Records,
-        sender: &Sender<admin::ExportAuditResponse>,
+        sender: &ResponseSender<admin::ExportAuditResponse>,
         Ends { last, floor, .. }: Ends,
     ) -> Result<(), Refusal> {
         if self.format == AuditFormat::Csv {
@@ -112,7 +112,7 @@ impl Export {
         let (mut after, mut chain) = (floor.seq, AuditChain::after(floor));
         let (mut largest, mut lines) = (None, String::new());
         while after < last.seq {
-            let rows = page::batch_size(page::MAX_BYTES, largest);
+            let rows = page::batch_size(page::MAX_PAGE_BYTES, largest);
             let reading = records.store.audit_part(&self.filter, after, rows);
             let mut entries = records.store.in_time(reading).await??;
             let is_last = entries.len() < rows as usize;
@@ -154,7 +154,7 @@ impl Export {
 
 /// Sends the buffered lines, if there are any.
 async fn flush(
-    sender: &Sender<admin::ExportAuditResponse>,
+    sender: &ResponseSender<admin::ExportAuditResponse>,
     lines: &mut String,
 ) -> Result<(), Refusal> {
     if lines.is_empty() {

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use wcdn_daemon::proxy::Customer;
 use wcdn_store::audit::{
     author::Author,
-    model::{AuditAction, AuditDraft, Class, Outcome},
+    model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome},
 };
 
 /// What waits to be written down.
@@ -38,9 +38,9 @@ struct Waiting {
 /// What makes two of a kind.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Kind {
-    class: Class,
+    class: AuditCategory,
     action: AuditAction,
-    outcome: Outcome,
+    outcome: AuditOutcome,
     key_id: String,
     key_name: String,
     from: Source,
@@ -173,7 +173,7 @@ impl Kind {
     fn of(draft: &AuditDraft) -> Self {
         let AuditDraft { class, outcome, .. } = *draft;
         let Author { key_id, name, address, .. } = &draft.author;
-        let is_beyond = outcome == Outcome::Refused && BEYOND_LIMITS.contains(&&*draft.target);
+        let is_beyond = outcome == AuditOutcome::Refused && BEYOND_LIMITS.contains(&&*draft.target);
         let from = match address.parse::<IpAddr>() {
             _ if is_beyond => Source::Anywhere,
             Ok(address) => Source::Customer(address.into()),
@@ -192,13 +192,15 @@ impl Kind {
 
     /// Whether nobody is known who did it.
     fn is_anonymous(&self) -> bool {
-        self.class != Class::System && self.key_id.is_empty() && self.from != Source::Program
+        self.class != AuditCategory::System
+            && self.key_id.is_empty()
+            && self.from != Source::Program
     }
 
     /// The one that stands for all that differ in who did it, from where, and to what. Of a refusal the
     /// target is the reason, of which there are few.
     fn anywhere(self) -> Self {
-        let target = if self.outcome == Outcome::Done { String::new() } else { self.target };
+        let target = if self.outcome == AuditOutcome::Done { String::new() } else { self.target };
         let (key_id, key_name) = (String::new(), String::new());
         Self { key_id, key_name, from: Source::Anywhere, target, ..self }
     }

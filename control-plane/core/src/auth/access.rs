@@ -10,7 +10,7 @@ use wcdn_daemon::{api_key::shown, proxy::Proxies};
 use wcdn_store::{
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class, Outcome},
+        model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome},
     },
     base32,
     keys::{api_key, model::Presented},
@@ -28,7 +28,7 @@ use crate::{
 
 /// State needed to authenticate and rate-limit callers.
 #[derive(Debug)]
-pub struct Access {
+pub struct AccessControl {
     pub keyring: Keyring,
     pub limiter: Arc<Limiter>,
     /// Proxies that are trusted to report the client address.
@@ -42,9 +42,9 @@ pub struct Access {
 }
 
 /// Maximum length of a request ID supplied by the client.
-const MAX_REQUEST_ID: usize = 64;
+const MAX_REQUEST_ID_LEN: usize = 64;
 
-impl Access {
+impl AccessControl {
     /// Authenticates the caller and authorizes `operation`.
     ///
     /// # Errors
@@ -58,7 +58,8 @@ impl Access {
     ) -> BoxFuture<'a, Result<Caller, Refusal>> {
         // Boxed for the compiler's sake, for the same reason as the store's timeout wrapper.
         Box::pin(async move {
-            let (admitted, draft) = self.decide(records, headers, address, operation).await;
+            let (admitted, draft) =
+                self.evaluate_request(records, headers, address, operation).await;
             records.audit.note_often(draft, Instant::now());
             admitted
         })
@@ -75,7 +76,8 @@ impl Access {
         headers: &HeaderMap,
         address: Option<IpAddr>,
     ) -> Result<Caller, Refusal> {
-        let (admitted, draft) = self.decide(records, headers, address, Operation::GetCaller).await;
+        let (admitted, draft) =
+            self.evaluate_request(records, headers, address, Operation::GetCaller).await;
         let sign_in =
             AuditDraft { action: AuditAction::KEY_SIGN_IN, detail: json!({}), ..draft.clone() };
         for draft in [draft, sign_in] {
@@ -85,7 +87,7 @@ impl Access {
     }
 
     /// Returns the caller or the refusal, together with the audit entry for the attempt.
-    async fn decide(
+    async fn evaluate_request(
         &self,
         records: &Records,
         headers: &HeaderMap,
@@ -113,16 +115,16 @@ impl Access {
             Err(refusal) => Err(refusal),
         };
         let (action, outcome, target) = match &admitted {
-            Ok(_) => (AuditAction::KEY_USED, Outcome::Done, String::new()),
+            Ok(_) => (AuditAction::KEY_USED, AuditOutcome::Done, String::new()),
             Err(refusal) => {
-                (AuditAction::KEY_REFUSED, Outcome::Refused, refusal.reason().to_owned())
+                (AuditAction::KEY_REFUSED, AuditOutcome::Refused, refusal.reason().to_owned())
             }
         };
         let detail = match &admitted {
             Ok(_) => json!({}),
             Err(_) => json!({"asked": operation.name()}),
         };
-        let draft = AuditDraft::done(Class::Authentication, action, author);
+        let draft = AuditDraft::done(AuditCategory::Authentication, action, author);
         (admitted, AuditDraft { outcome, target, detail, ..draft })
     }
 
@@ -136,10 +138,18 @@ impl Access {
         author: &mut Author,
     ) -> Result<(Arc<Presented>, u64), Refusal> {
         let Some(shown) = shown(headers) else {
-            return Err(self.limit_anonymous(address).await.err().unwrap_or(Refusal::KeyMissing));
+            return Err(self
+                .check_anonymous_rate_limit(address)
+                .await
+                .err()
+                .unwrap_or(Refusal::KeyMissing));
         };
         if api_key::is_damaged(shown) {
-            return Err(self.limit_anonymous(address).await.err().unwrap_or(Refusal::KeyDamaged));
+            return Err(self
+                .check_anonymous_rate_limit(address)
+                .await
+                .err()
+                .unwrap_or(Refusal::KeyDamaged));
         }
         let key_changes = records.log.key_changes();
         let limit_attempt =
@@ -159,7 +169,7 @@ impl Access {
     ///
     /// # Errors
     /// [`Refusal::RateLimited`].
-    pub async fn limit_anonymous(
+    pub async fn check_anonymous_rate_limit(
         &self,
         address: Option<IpAddr>,
     ) -> Result<Option<Decision>, Refusal> {
@@ -168,7 +178,7 @@ impl Access {
     }
 
     /// Returns the client address: the forwarded address if the peer is a trusted proxy, otherwise the peer's.
-    pub fn address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+    pub fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if self.proxies.trust(peer) { self.proxies.client(peer, headers) } else { peer }
     }
 }
@@ -214,7 +224,7 @@ pub(super) fn check_key_valid(
 pub fn request_id(headers: &HeaderMap) -> String {
     let is_well_formed = |id: &&str| {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-        (1..=MAX_REQUEST_ID).contains(&id.len()) && id.bytes().all(is_plain)
+        (1..=MAX_REQUEST_ID_LEN).contains(&id.len()) && id.bytes().all(is_plain)
     };
     let given = headers.get("x-request-id").and_then(|value| value.to_str().ok());
     match given.filter(is_well_formed) {

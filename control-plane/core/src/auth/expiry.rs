@@ -5,7 +5,7 @@ use std::{future::pending, sync::Arc, time::Duration};
 use tokio::time::sleep;
 use wcdn_store::{keys::api_key::ApiKeyHash, now_ms};
 
-use super::{Access, Caller, Operation, access::check_key_valid};
+use super::{AccessControl, Caller, Operation, access::check_key_valid};
 use crate::{records::Records, refusal::Refusal};
 
 /// By what a caller was let in.
@@ -26,7 +26,7 @@ const LOOK_AGAIN: Duration = Duration::from_secs(60);
 
 /// Ends once a caller would not be let in any more, with why: its key was revoked, changed or rotated, or
 /// its time is over.
-pub async fn expired(access: Arc<Access>, records: Records, mut caller: Caller) -> Refusal {
+pub async fn expired(access: Arc<AccessControl>, records: Records, mut caller: Caller) -> Refusal {
     let Some(mut grant) = caller.grant else { return pending().await };
     let mut heads = records.log.heads();
     loop {
@@ -55,7 +55,7 @@ fn left(caller: &Caller, grant: &Grant) -> Duration {
 
 /// Looks whether it still would be let in, and until when.
 async fn look(
-    access: &Access,
+    access: &AccessControl,
     records: &Records,
     caller: &mut Caller,
     grant: &mut Grant,

@@ -16,7 +16,9 @@ impl Caller {
     /// # Errors
     /// Database errors.
     pub(crate) async fn accessible_vaults(&self, store: &Store) -> Result<VaultScope, Refusal> {
-        let VaultScope::Only { owners, mut vaults } = VaultScope::of(&self.key.settings) else {
+        let VaultScope::Only { owners, mut vaults } =
+            VaultScope::from_key_settings(&self.key.settings)
+        else {
             return Ok(VaultScope::All);
         };
         let shared = self.memberships(store).await?;
@@ -30,7 +32,7 @@ impl Caller {
     /// # Errors
     /// [`Refusal::RoleMissing`] if the caller is a member whose role is too low, and database errors.
     pub(crate) async fn can_access(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
-        if self.owns(vault) {
+        if self.has_full_access(vault) {
             return Ok(true);
         }
         match self.membership(store, vault).await? {
@@ -44,8 +46,8 @@ impl Caller {
     }
 
     /// Returns whether the key's own settings give full access to `vault`, within the key's scopes.
-    pub(crate) fn owns(&self, vault: &Vault) -> bool {
-        VaultScope::of(&self.key.settings).includes(vault)
+    pub(crate) fn has_full_access(&self, vault: &Vault) -> bool {
+        VaultScope::from_key_settings(&self.key.settings).includes(vault)
     }
 
     /// Returns whether the caller has full access to `vault`, through its key or as a member with the owner role.
@@ -54,7 +56,8 @@ impl Caller {
     /// Database errors.
     pub(crate) async fn is_owner(&self, store: &Store, vault: &Vault) -> Result<bool, Refusal> {
         let is_owner = |membership: Membership| membership.role == Role::Owner;
-        Ok(self.owns(vault) || self.membership(store, vault).await?.is_some_and(is_owner))
+        Ok(self.has_full_access(vault)
+            || self.membership(store, vault).await?.is_some_and(is_owner))
     }
 
     /// Returns the caller's membership of `vault`, if any.
@@ -68,7 +71,7 @@ impl Caller {
     }
 
     async fn memberships(&self, store: &Store) -> Result<Vec<Membership>, Refusal> {
-        Ok(store.in_time(store.memberships(&self.key.id)).await?)
+        Ok(store.in_time(store.list_memberships(&self.key.id)).await?)
     }
 
     /// Returns the member role that the requested operation needs.

@@ -9,23 +9,23 @@ use tokio::time::timeout;
 use wcdn_proto::BlobId;
 use wcdn_walrus::{BlobStatus, HttpClient, HttpOptions, Member, StorageNode};
 
-use super::Committees;
+use super::CommitteeTracker;
 
 /// Storage nodes queried for one blob. A status carries no proof, so more than half of them must agree.
 const SAMPLE_SIZE: usize = 9;
 
 /// Timeout of one lookup, including connection setup.
-const TIMEOUT: Duration = Duration::from_secs(4);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The storage nodes of the committee that was read last.
 #[derive(Debug)]
-pub(super) struct StatusClient {
+pub(super) struct BlobStatusClient {
     http: HttpClient,
     /// Each client has its own connection pool, so they are kept between lookups.
     nodes: Mutex<Vec<StorageNode>>,
 }
 
-impl StatusClient {
+impl BlobStatusClient {
     pub(super) fn new(allow_private: bool) -> Self {
         // Operators of storage nodes choose their addresses.
         let options = HttpOptions { public_only: !allow_private, ..HttpOptions::default() };
@@ -37,12 +37,12 @@ impl StatusClient {
             members.iter().map(|member| StorageNode::of(&self.http, member)).collect();
     }
 
-    fn sample(&self) -> Vec<StorageNode> {
+    fn sample_nodes(&self) -> Vec<StorageNode> {
         self.nodes.lock().sample(&mut rand::rng(), SAMPLE_SIZE).cloned().collect()
     }
 }
 
-impl Committees {
+impl CommitteeTracker {
     /// Checks whether a source of storage nodes is configured.
     pub(crate) fn has_storage_nodes(&self) -> bool {
         self.shared.has_source
@@ -52,9 +52,9 @@ impl Committees {
     pub(crate) async fn blob_status(&self, blob: &BlobId) -> Option<BlobStatus> {
         let query = |node: StorageNode| async move { node.status(blob).await.ok() };
         let queries: FuturesUnordered<_> =
-            self.shared.status_client.sample().into_iter().map(query).collect();
+            self.shared.status_client.sample_nodes().into_iter().map(query).collect();
         let count = queries.len();
-        timeout(TIMEOUT, majority(queries, count)).await.ok()?
+        timeout(LOOKUP_TIMEOUT, majority_status(queries, count)).await.ok()?
     }
 
     /// Returns the epoch until which a blob is certain to be stored. A deletable blob has none.
@@ -65,7 +65,7 @@ impl Committees {
 }
 
 /// Returns the first status that more than half of `count` responses have.
-async fn majority(
+async fn majority_status(
     mut responses: impl Stream<Item = Option<BlobStatus>> + Unpin,
     count: usize,
 ) -> Option<BlobStatus> {
@@ -89,8 +89,8 @@ mod tests {
     async fn a_minority_of_nodes_cannot_decide_the_status() {
         let until = |end_epoch| Some(BlobStatus::Permanent { end_epoch, is_certified: true });
         let responses = [until(90), until(40), None, until(40), until(40)];
-        assert_eq!(majority(stream::iter(responses), 5).await, until(40));
+        assert_eq!(majority_status(stream::iter(responses), 5).await, until(40));
         let responses = [until(90), until(90), None, None, until(40)];
-        assert_eq!(majority(stream::iter(responses), 5).await, None);
+        assert_eq!(majority_status(stream::iter(responses), 5).await, None);
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// Backoff state: the number of consecutive reads that failed or did not show the new epoch.
 #[derive(Debug, Default)]
-pub(super) struct Schedule {
+pub(super) struct RefreshSchedule {
     failed_attempts: u32,
 }
 
@@ -18,9 +18,9 @@ const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_EPOCH_CHANGE_BACKOFF: Duration = Duration::from_secs(60);
 
 /// Random fraction added to or subtracted from delays, so that control planes do not poll together.
-const JITTER: f64 = 0.1;
+const JITTER_FRACTION: f64 = 0.1;
 
-impl Schedule {
+impl RefreshSchedule {
     /// Returns the delay after a successful read. `ends_at_ms` is `None` during an epoch change.
     pub(super) fn after_success(&mut self, ends_at_ms: Option<u64>, now_ms: u64) -> Duration {
         let remaining_ms = ends_at_ms.map_or(0, |end| end.saturating_sub(now_ms));
@@ -45,7 +45,7 @@ impl Schedule {
 }
 
 fn jittered(delay: Duration) -> Duration {
-    delay.mul_f64(rand::random_range(1.0 - JITTER..1.0 + JITTER))
+    delay.mul_f64(rand::random_range(1.0 - JITTER_FRACTION..1.0 + JITTER_FRACTION))
 }
 
 #[cfg(test)]
@@ -54,12 +54,13 @@ mod tests {
 
     fn is_about(found: Duration, seconds: u64) -> bool {
         let expected = Duration::from_secs(seconds);
-        found >= expected.mul_f64(1.0 - JITTER) && found <= expected.mul_f64(1.0 + JITTER)
+        found >= expected.mul_f64(1.0 - JITTER_FRACTION)
+            && found <= expected.mul_f64(1.0 + JITTER_FRACTION)
     }
 
     #[test]
     fn it_is_read_hourly_and_when_the_epoch_ends_and_often_until_the_next_has_begun() {
-        let mut schedule = Schedule::default();
+        let mut schedule = RefreshSchedule::default();
         assert!(is_about(schedule.after_success(Some(90_000_000), 0), 3_600));
         assert_eq!(schedule.after_success(Some(90_000), 30_000), Duration::from_secs(60));
         for seconds in [1, 2, 4, 8, 16, 32, 60, 60] {
@@ -72,7 +73,7 @@ mod tests {
 
     #[test]
     fn failures_make_it_less_and_less_frequent_until_it_is_read() {
-        let mut schedule = Schedule::default();
+        let mut schedule = RefreshSchedule::default();
         for seconds in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 3_600, 3_600, 3_600] {
             assert!(is_about(schedule.after_failure(), seconds));
         }

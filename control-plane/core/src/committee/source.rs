@@ -15,14 +15,14 @@ use wcdn_walrus::{
 
 /// The configured source of the committee.
 #[derive(Debug)]
-pub(super) enum Source {
-    Chain(Box<Chain>),
+pub(super) enum CommitteeSource {
+    Chain(Box<ChainSource>),
     File(PathBuf),
 }
 
 /// A Sui full node and the staking object to read from it.
 #[derive(Debug)]
-pub(super) struct Chain {
+pub(super) struct ChainSource {
     full_node: FullNode,
     staking: ObjectId,
     n_shards: u16,
@@ -44,7 +44,7 @@ pub(super) struct CommitteeSnapshot {
 
 /// Failure to read the committee.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum SourceError {
+pub(super) enum CommitteeSourceError {
     /// The request to the full node failed.
     #[error(transparent)]
     FullNode(#[from] FullNodeError),
@@ -76,7 +76,7 @@ pub(super) enum SourceError {
 /// Interval between reads of the committee file.
 const FILE_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
-impl Source {
+impl CommitteeSource {
     /// Returns the configured source, or `None` if proofs are disabled or there is no source.
     pub(super) fn from_config(walrus: &Walrus, headers: Headers) -> Option<Self> {
         if !walrus.proofs {
@@ -85,14 +85,14 @@ impl Source {
         if let Some(file) = &walrus.committee_file {
             return Some(Self::File(file.clone()));
         }
-        Some(Self::Chain(Chain::from_config(walrus, headers)?.into()))
+        Some(Self::Chain(ChainSource::from_config(walrus, headers)?.into()))
     }
 
     /// Reads the committee. Nodes with private addresses are omitted unless `allow_private` is set.
     pub(super) async fn read(
         &mut self,
         allow_private: bool,
-    ) -> Result<CommitteeSnapshot, SourceError> {
+    ) -> Result<CommitteeSnapshot, CommitteeSourceError> {
         let mut snapshot = match self {
             Self::Chain(chain) => chain.read().await?,
             Self::File(path) => read_file(path).await?,
@@ -104,7 +104,7 @@ impl Source {
     }
 }
 
-impl Chain {
+impl ChainSource {
     /// Returns the network's chain source. A private network has none unless a full node is configured.
     pub(super) fn from_config(walrus: &Walrus, headers: Headers) -> Option<Self> {
         let (url, staking) = walrus.chain()?;
@@ -113,16 +113,16 @@ impl Chain {
         Some(Self { full_node, staking, n_shards: walrus.n_shards, version: 0 })
     }
 
-    pub(super) async fn read(&mut self) -> Result<CommitteeSnapshot, SourceError> {
+    pub(super) async fn read(&mut self) -> Result<CommitteeSnapshot, CommitteeSourceError> {
         let found = self.full_node.committee(&self.staking).await?;
         if found.n_shards != self.n_shards {
-            return Err(SourceError::ShardCountMismatch {
+            return Err(CommitteeSourceError::ShardCountMismatch {
                 found: found.n_shards,
                 expected: self.n_shards,
             });
         }
         if found.version < self.version {
-            return Err(SourceError::Lagging);
+            return Err(CommitteeSourceError::Lagging);
         }
         self.version = found.version;
         let (committee, ends_at_ms) = (found.committee, found.ends_at_ms);
@@ -130,14 +130,14 @@ impl Chain {
     }
 }
 
-async fn read_file(path: &Path) -> Result<CommitteeSnapshot, SourceError> {
-    let file_error = |cause| SourceError::File { path: path.to_owned(), cause };
+async fn read_file(path: &Path) -> Result<CommitteeSnapshot, CommitteeSourceError> {
+    let file_error = |cause| CommitteeSourceError::File { path: path.to_owned(), cause };
     let modified =
         tokio::fs::metadata(path).await.and_then(|it| it.modified()).map_err(file_error)?;
     let text = tokio::fs::read(path).await.map_err(file_error)?;
     let committee = Committee::parse(&text);
-    let committee =
-        committee.map_err(|cause| SourceError::InvalidFile { path: path.to_owned(), cause })?;
+    let committee = committee
+        .map_err(|cause| CommitteeSourceError::InvalidFile { path: path.to_owned(), cause })?;
     let modified = modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
     let read_at_ms = u64::try_from(modified).unwrap_or(u64::MAX).max(1);
     let poll_interval_ms = u64::try_from(FILE_POLL_INTERVAL.as_millis()).unwrap_or(u64::MAX);

@@ -11,17 +11,17 @@ use wcdn_proto::{
 };
 
 use super::{
-    check::{Subject, count, list},
+    check::{CheckBuilder, format_count, format_name_list},
     self_tests::TestedEdge,
 };
 
 /// Checks that a region can read the blob from Walrus. The edge's caches are bypassed.
-pub(super) fn read(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
+pub(super) fn check_blob_read(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
     let (subject, node) =
-        (Subject::new("read", &edge.registration.region), &edge.registration.node);
+        (CheckBuilder::new("read", &edge.registration.region), &edge.registration.node);
     let probes = &edge.result.aggregators;
     let with_result = |result| probes.iter().filter(move |probe| probe.result() == result);
-    let total = count(probes.len(), "aggregator");
+    let total = format_count(probes.len(), "aggregator");
     let blob = blob.map(|blob| blob.to_string()).unwrap_or_default();
     if let Some(fastest) = with_result(ReadResult::Verified).map(|probe| probe.duration_ms).min() {
         let verified = with_result(ReadResult::Verified).count();
@@ -62,7 +62,7 @@ pub(super) fn read(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
 }
 
 /// Checks each aggregator across all regions.
-pub(super) fn check_each(regions: &[TestedEdge]) -> Vec<Check> {
+pub(super) fn check_each_aggregator(regions: &[TestedEdge]) -> Vec<Check> {
     let mut by_name = BTreeMap::<_, Vec<_>>::new();
     for edge in regions {
         for probe in &edge.result.aggregators {
@@ -72,14 +72,14 @@ pub(super) fn check_each(regions: &[TestedEdge]) -> Vec<Check> {
                 .push((&edge.registration.region, probe));
         }
     }
-    by_name.into_iter().map(|(name, probes)| aggregator(name, &probes)).collect()
+    by_name.into_iter().map(|(name, probes)| check_aggregator(name, &probes)).collect()
 }
 
 /// One unavailable aggregator is only a warning, because edges fail over to the others.
-fn aggregator(name: &str, probes: &[(&Region, &AggregatorProbe)]) -> Check {
-    let subject = Subject::new("aggregator", name);
+fn check_aggregator(name: &str, probes: &[(&Region, &AggregatorProbe)]) -> Check {
+    let subject = CheckBuilder::new("aggregator", name);
     let with_result = |result| probes.iter().filter(move |(_, probe)| probe.result() == result);
-    let regions = |result| list(with_result(result).map(|(region, _)| region));
+    let regions = |result| format_name_list(with_result(result).map(|(region, _)| region));
     let is_ejected = probes.iter().all(|(_, probe)| probe.ejected);
     if with_result(ReadResult::Mismatch).next().is_some() {
         let regions = regions(ReadResult::Mismatch);

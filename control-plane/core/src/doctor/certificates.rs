@@ -21,17 +21,17 @@ use wcdn_store::now_ms;
 use wcdn_walrus::BaseUrl;
 
 use super::{
-    check::{Subject, list},
+    check::{CheckBuilder, format_name_list},
     self_tests::TestedEdge,
 };
 
 /// The threshold of the default certificate alert.
-const WARNING_DAYS: u64 = 14;
+const EXPIRY_WARNING_DAYS: u64 = 14;
 const DAY_MS: u64 = 86_400_000;
 
 /// When one certificate expires.
 #[derive(Debug)]
-pub(super) struct Expiry {
+pub(super) struct CertificateExpiry {
     /// The server that presents the certificate.
     pub(super) subject: String,
     /// Which of its certificates this is.
@@ -44,9 +44,9 @@ pub(super) struct Expiry {
 pub(super) fn check(
     own: Option<&Certificates>,
     edges: &[TestedEdge],
-    urls: Vec<Expiry>,
+    urls: Vec<CertificateExpiry>,
 ) -> Vec<Check> {
-    let own = own.and_then(Certificates::validity).map(|validity| Expiry {
+    let own = own.and_then(Certificates::validity).map(|validity| CertificateExpiry {
         subject: "control plane".to_owned(),
         label: "tls.certificate".to_owned(),
         expires_at_ms: millis(validity.not_after.duration_since(UNIX_EPOCH).unwrap_or_default()),
@@ -60,23 +60,23 @@ pub(super) fn check(
         }
     }
     let edge_expiries =
-        shared.into_iter().map(|((region, setting, expires_at_ms), nodes)| Expiry {
+        shared.into_iter().map(|((region, setting, expires_at_ms), nodes)| CertificateExpiry {
             subject: region.to_string(),
-            label: format!("{setting} of {}", list(nodes)),
+            label: format!("{setting} of {}", format_name_list(nodes)),
             expires_at_ms,
         });
     let expiries = own.into_iter().chain(edge_expiries).chain(urls);
     let checks: Vec<Check> = expiries.map(|expiry| expiry.check(now_ms())).collect();
     match checks.is_empty() {
-        true => vec![Subject::new("certificate", "").pass("no TLS certificates are in use")],
+        true => vec![CheckBuilder::new("certificate", "").pass("no TLS certificates are in use")],
         false => checks,
     }
 }
 
-impl Expiry {
+impl CertificateExpiry {
     pub(super) fn check(self, now_ms: u64) -> Check {
         let Self { subject, label, expires_at_ms } = self;
-        let subject = Subject::new("certificate", subject);
+        let subject = CheckBuilder::new("certificate", subject);
         if expires_at_ms == 0 {
             return subject.fail(
                 format!("{label} has not been issued yet"),
@@ -91,7 +91,9 @@ impl Expiry {
                      control.certificate needs a restart of the edge.";
         match expires_at_ms.checked_sub(now_ms).map(|remaining_ms| remaining_ms / DAY_MS) {
             None => subject.fail(format!("{label} expired at {time}"), renew),
-            Some(..WARNING_DAYS) => subject.warn(format!("{label} expires soon, at {time}"), renew),
+            Some(..EXPIRY_WARNING_DAYS) => {
+                subject.warn(format!("{label} expires soon, at {time}"), renew)
+            }
             Some(days) => subject.pass(format!("{label} expires in {days} days")),
         }
     }
@@ -99,9 +101,9 @@ impl Expiry {
 
 /// A clock at which every certificate has expired.
 #[derive(Debug)]
-struct EndOfTime;
+struct FarFutureClock;
 
-impl TimeProvider for EndOfTime {
+impl TimeProvider for FarFutureClock {
     fn current_time(&self) -> Option<UnixTime> {
         Some(UnixTime::since_unix_epoch(Duration::MAX))
     }
@@ -111,13 +113,13 @@ impl TimeProvider for EndOfTime {
 ///
 /// The handshake is made to fail, because rustls's "expired" error carries the date. That avoids an X.509
 /// parser and works for untrusted certificates; the public URL check reports trust.
-pub(super) async fn presented_by(url: &BaseUrl) -> Option<Expiry> {
+pub(super) async fn fetch_certificate_expiry(url: &BaseUrl) -> Option<CertificateExpiry> {
     let text = url.to_string();
     if !text.starts_with("https://") {
         return None;
     }
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-    let config = ClientConfig::builder_with_details(provider, Arc::new(EndOfTime));
+    let config = ClientConfig::builder_with_details(provider, Arc::new(FarFutureClock));
     let config = config.with_safe_default_protocol_versions().ok()?;
     let config = config.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
     let host = url.host().trim_matches(['[', ']']);
@@ -129,7 +131,7 @@ pub(super) async fn presented_by(url: &BaseUrl) -> Option<Expiry> {
             not_after, ..
         }) => {
             let expires_at_ms = not_after.as_secs().saturating_mul(1_000);
-            Some(Expiry {
+            Some(CertificateExpiry {
                 subject: "public URL".to_owned(),
                 label: format!("the certificate of {text}"),
                 expires_at_ms,

@@ -5,16 +5,16 @@ use std::fmt::Display;
 use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 
 /// Names listed in one message before the rest are only counted.
-const MAX_LISTED: usize = 5;
+const MAX_LISTED_NAMES: usize = 5;
 
 /// The kind and subject of a check whose result is not known yet.
 #[derive(Debug)]
-pub(super) struct Subject {
+pub(super) struct CheckBuilder {
     name: &'static str,
     subject: String,
 }
 
-impl Subject {
+impl CheckBuilder {
     pub(super) fn new(name: &'static str, subject: impl Display) -> Self {
         Self { name, subject: subject.to_string() }
     }
@@ -48,9 +48,10 @@ impl Subject {
 }
 
 /// Joins names with commas, shortening a long list to "a, b, c, d, e and 7 more".
-pub(super) fn list(names: impl IntoIterator<Item = impl Display>) -> String {
+pub(super) fn format_name_list(names: impl IntoIterator<Item = impl Display>) -> String {
     let mut names = names.into_iter();
-    let listed: Vec<String> = names.by_ref().take(MAX_LISTED).map(|it| it.to_string()).collect();
+    let listed: Vec<String> =
+        names.by_ref().take(MAX_LISTED_NAMES).map(|it| it.to_string()).collect();
     match names.count() {
         0 => listed.join(", "),
         more => format!("{} and {more} more", listed.join(", ")),
@@ -58,6 +59,6 @@ pub(super) fn list(names: impl IntoIterator<Item = impl Display>) -> String {
 }
 
 /// Formats a count with its noun: "1 edge", "3 edges".
-pub(super) fn count(number: usize, noun: &str) -> String {
+pub(super) fn format_count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -7,7 +7,7 @@ use wcdn_proto::pb::admin::v1::{Check, CheckStatus};
 use wcdn_store::{Store, now_ms, origins::model::fault::with_causes};
 
 use super::{
-    check::{Subject, count, list},
+    check::{CheckBuilder, format_count, format_name_list},
     self_tests::{TestedEdge, skew_ms},
 };
 use crate::fleet::tracker::{NodeStatus, State};
@@ -23,26 +23,26 @@ const SKEW_FAILURE_MS: u64 = 60_000;
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reports the connected edges, and each edge that is not in sync.
-pub(super) fn nodes(statuses: &[NodeStatus], stopped: &[NodeStatus]) -> Vec<Check> {
+pub(super) fn check_nodes(statuses: &[NodeStatus], stopped: &[NodeStatus]) -> Vec<Check> {
     let live = statuses.iter().filter(|node| node.state == State::Live && node.has_session);
     let mut regions = BTreeMap::<_, usize>::new();
     live.for_each(|node| *regions.entry(&node.who.region).or_default() += 1);
     let summary = match regions.values().sum() {
-        0 => Subject::new("nodes", "").fail(
+        0 => CheckBuilder::new("nodes", "").fail(
             "no edge is connected and in sync",
             "Start an edge with this control plane in control.endpoints. If one is running, its log \
              says why it cannot connect.",
         ),
         edges => {
-            let regions = list(regions.iter().map(|(region, edges)| format!("{region} {edges}")));
-            Subject::new("nodes", "").pass(format!("{} in sync ({regions})", count(edges, "edge")))
+            let regions = format_name_list(regions.iter().map(|(region, edges)| format!("{region} {edges}")));
+            CheckBuilder::new("nodes", "").pass(format!("{} in sync ({regions})", format_count(edges, "edge")))
         }
     };
     let empty_regions = stopped.iter().filter(|node| !regions.contains_key(&node.who.region));
     let empty_regions: BTreeMap<_, _> =
         empty_regions.map(|node| (&node.who.region, &node.who.node)).collect();
     let empty_regions = empty_regions.into_iter().map(|(region, node)| {
-        Subject::new("nodes", region).fail(
+        CheckBuilder::new("nodes", region).fail(
             format!("no edge is running in this region; {node} has stopped"),
             format!("Start an edge there. If the region is retired, run: wcdn nodes forget {node}"),
         )
@@ -56,7 +56,7 @@ pub(super) fn nodes(statuses: &[NodeStatus], stopped: &[NodeStatus]) -> Vec<Chec
 
 fn node_problem(node: &NodeStatus) -> Option<Check> {
     let name = &node.who.node;
-    let (subject, seconds) = (Subject::new("nodes", name), node.confirmed_ago.as_secs());
+    let (subject, seconds) = (CheckBuilder::new("nodes", name), node.confirmed_ago.as_secs());
     let check = match node.state {
         State::Live if node.has_session => return None,
         State::Live => subject.warn(
@@ -78,18 +78,21 @@ fn node_problem(node: &NodeStatus) -> Option<Check> {
 }
 
 /// Compares the versions of the connected edges with the control plane's.
-pub(super) fn versions(statuses: &[NodeStatus]) -> Vec<Check> {
+pub(super) fn check_versions(statuses: &[NodeStatus]) -> Vec<Check> {
     let mut others = BTreeMap::<_, Vec<_>>::new();
     for node in statuses.iter().filter(|node| node.has_session && node.who.version != VERSION) {
         others.entry(&node.who.version).or_default().push(&node.who.node);
     }
     if others.is_empty() {
         let message = format!("the control plane and all connected edges run {VERSION}");
-        return vec![Subject::new("versions", "").pass(message)];
+        return vec![CheckBuilder::new("versions", "").pass(message)];
     }
     let warning = |(version, nodes)| {
-        Subject::new("versions", version).warn(
-            format!("the control plane runs {VERSION}, but {version} runs on {}", list(nodes)),
+        CheckBuilder::new("versions", version).warn(
+            format!(
+                "the control plane runs {VERSION}, but {version} runs on {}",
+                format_name_list(nodes)
+            ),
             "Finish the upgrade, so that all nodes run the same version.",
         )
     };
@@ -97,7 +100,7 @@ pub(super) fn versions(statuses: &[NodeStatus]) -> Vec<Check> {
 }
 
 /// Measures how far the database's clock is ahead of the control plane's.
-pub(super) async fn database_clock(store: &Store) -> Result<i64, String> {
+pub(super) async fn measure_database_skew(store: &Store) -> Result<i64, String> {
     let sent_ms = now_ms();
     match timeout(DATABASE_TIMEOUT, store.head_and_time()).await {
         Ok(Ok((_, database_ms))) => Ok(skew_ms(database_ms, sent_ms, now_ms())),
@@ -107,27 +110,28 @@ pub(super) async fn database_clock(store: &Store) -> Result<i64, String> {
 }
 
 /// Compares the clocks of the edges and the database with the control plane's.
-pub(super) fn clocks(edges: &[TestedEdge], database: Result<i64, String>) -> Vec<Check> {
-    let skewed =
-        edges.iter().filter_map(|edge| skewed_clock(edge.registration.node.as_str(), edge.skew_ms));
+pub(super) fn check_clocks(edges: &[TestedEdge], database: Result<i64, String>) -> Vec<Check> {
+    let skewed = edges
+        .iter()
+        .filter_map(|edge| check_clock_skew(edge.registration.node.as_str(), edge.skew_ms));
     let mut checks: Vec<Check> = skewed.collect();
     checks.extend(match database {
-        Ok(skew_ms) => skewed_clock("database", skew_ms),
-        Err(error) => Some(Subject::new("clock", "database").fail(
+        Ok(skew_ms) => check_clock_skew("database", skew_ms),
+        Err(error) => Some(CheckBuilder::new("clock", "database").fail(
             format!("cannot query the database: {error}"),
             "Check that the database in store.url or store.path is available.",
         )),
     });
     if checks.is_empty() {
-        let (edges, seconds) = (count(edges.len(), "edge"), SKEW_WARNING_MS / 1_000);
+        let (edges, seconds) = (format_count(edges.len(), "edge"), SKEW_WARNING_MS / 1_000);
         let message =
             format!("the database and {edges} are within {seconds} s of the control plane");
-        checks.push(Subject::new("clock", "").pass(message));
+        checks.push(CheckBuilder::new("clock", "").pass(message));
     }
     checks
 }
 
-fn skewed_clock(subject: &str, skew_ms: i64) -> Option<Check> {
+fn check_clock_skew(subject: &str, skew_ms: i64) -> Option<Check> {
     let status = match skew_ms.unsigned_abs() {
         skew if skew > SKEW_FAILURE_MS => CheckStatus::Fail,
         skew if skew > SKEW_WARNING_MS => CheckStatus::Warn,
@@ -135,7 +139,7 @@ fn skewed_clock(subject: &str, skew_ms: i64) -> Option<Check> {
     };
     let seconds = skew_ms.unsigned_abs().saturating_add(500) / 1_000;
     let direction = if skew_ms > 0 { "ahead of" } else { "behind" };
-    Some(Subject::new("clock", subject).result(
+    Some(CheckBuilder::new("clock", subject).result(
         status,
         format!("clock skew: {seconds} s {direction} the control plane"),
         "Enable time synchronisation (NTP) on both hosts.",
@@ -143,7 +147,7 @@ fn skewed_clock(subject: &str, skew_ms: i64) -> Option<Check> {
 }
 
 /// Checks each region's Redis. An outage is a warning, because edges serve without it.
-pub(super) fn redis(edges: &[TestedEdge]) -> Vec<Check> {
+pub(super) fn check_redis(edges: &[TestedEdge]) -> Vec<Check> {
     let mut regions = BTreeMap::<_, Vec<_>>::new();
     for edge in edges {
         if let Some(is_available) = edge.result.redis_available {
@@ -153,11 +157,11 @@ pub(super) fn redis(edges: &[TestedEdge]) -> Vec<Check> {
     }
     let check = |(region, affected): (_, Vec<_>)| {
         match affected.is_empty() {
-        true => Subject::new("redis", region).pass("available to every edge"),
-        false => Subject::new("redis", region).warn(
+        true => CheckBuilder::new("redis", region).pass("available to every edge"),
+        false => CheckBuilder::new("redis", region).warn(
             format!(
                 "Redis is unavailable to {}, so more requests go to aggregators",
-                list(affected)
+                format_name_list(affected)
             ),
             "Check that Redis is running, and that redis.urls and the Redis password on the edge are correct.",
         ),
@@ -167,15 +171,15 @@ pub(super) fn redis(edges: &[TestedEdge]) -> Vec<Check> {
 }
 
 /// Warns about edges that act as an open proxy for all of Walrus.
-pub(super) fn exposure(edges: &[TestedEdge]) -> Option<Check> {
-    let subject = Subject::new("exposure", "");
+pub(super) fn check_open_proxy(edges: &[TestedEdge]) -> Option<Check> {
+    let subject = CheckBuilder::new("exposure", "");
     let open = edges.iter().filter(|edge| edge.result.serves_all);
     let open: Vec<_> = open.map(|edge| &edge.registration.node).collect();
     if open.is_empty() {
         return (!edges.is_empty()).then(|| subject.pass("content.only restricts every edge"));
     }
     Some(subject.warn(
-        format!("anyone can fetch any blob on Walrus through {}", list(open)),
+        format!("anyone can fetch any blob on Walrus through {}", format_name_list(open)),
         "Unless you run a public gateway, set content.only = \"names\" (your vaults) or \"pinned\" \
          on the edges. Otherwise you pay for, and host, other people's content.",
     ))

@@ -2,11 +2,11 @@
 
 use tokio::time::Instant;
 use wcdn_proto::{BlobId, pb::admin::v1 as admin};
-use wcdn_store::audit::model::{AuditDraft, Class};
+use wcdn_store::audit::model::{AuditCategory, AuditDraft};
 
 use crate::{
     auth::{Caller, Operation},
-    committee::Committees,
+    committee::CommitteeTracker,
     doctor::{Deployment, Doctor},
     fleet::Nodes,
     origins::Monitor,
@@ -19,14 +19,14 @@ pub async fn diagnose(
     records: &Records,
     nodes: &Nodes,
     health: &Monitor,
-    committees: &Committees,
+    committees: &CommitteeTracker,
     caller: &Caller,
     request: admin::DiagnoseRequest,
 ) -> Result<admin::DiagnoseResponse, Refusal> {
     let blob = Some(request.blob_id).filter(|id| !id.is_empty()).map(|id| id.parse::<BlobId>());
     let blob = blob.transpose().map_err(|error| Refusal::invalid("blob_id", error.to_string()))?;
     let draft = AuditDraft::done(
-        Class::Operation,
+        AuditCategory::Operation,
         const { Operation::Diagnose.audit_action() },
         caller.author(),
     );

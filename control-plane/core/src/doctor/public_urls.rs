@@ -12,8 +12,8 @@ use wcdn_store::origins::model::fault::{FaultKind, with_causes};
 use wcdn_walrus::{Aggregator, BaseUrl, HttpClient, is_public};
 
 use super::{
-    certificates::{self, Expiry},
-    check::Subject,
+    certificates::{self, CertificateExpiry},
+    check::CheckBuilder,
     self_tests::TestedEdge,
 };
 use crate::origins::Monitor;
@@ -23,9 +23,9 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One check per URL, and the certificates that the HTTPS URLs present.
 #[derive(Debug)]
-pub(super) struct Results {
+pub(super) struct PublicUrlResults {
     pub(super) checks: Vec<Check>,
-    pub(super) expiries: Vec<Expiry>,
+    pub(super) expiries: Vec<CertificateExpiry>,
 }
 
 /// Checks every configured `node.url`, and one address in each region that has none.
@@ -35,24 +35,25 @@ pub(super) async fn check(
     edges: &[TestedEdge],
     blob: Option<BlobId>,
     is_public_network: bool,
-) -> Results {
+) -> PublicUrlResults {
     let mut distinct = BTreeMap::new();
     for edge in edges {
         let configured = edge.result.has_public_url.then_some(&edge.registration.edge_url);
         distinct.entry((&edge.registration.region, configured)).or_insert(edge);
     }
     let checks =
-        distinct.values().map(|edge| check_one(http, health, edge, blob, is_public_network));
+        distinct.values().map(|edge| check_public_url(http, health, edge, blob, is_public_network));
     let urls = distinct.keys().filter_map(|(_, url)| url.and_then(|url| url.parse().ok()));
     let mut urls: Vec<BaseUrl> = urls.collect();
     urls.sort_by_key(BaseUrl::to_string);
     urls.dedup();
-    let expiries = urls.iter().map(|url| timeout(TIMEOUT, certificates::presented_by(url)));
+    let expiries =
+        urls.iter().map(|url| timeout(TIMEOUT, certificates::fetch_certificate_expiry(url)));
     let (checks, expiries) = tokio::join!(join_all(checks), join_all(expiries));
-    Results { checks, expiries: expiries.into_iter().flatten().flatten().collect() }
+    PublicUrlResults { checks, expiries: expiries.into_iter().flatten().flatten().collect() }
 }
 
-async fn check_one(
+async fn check_public_url(
     http: &HttpClient,
     health: &Monitor,
     edge: &TestedEdge,
@@ -60,7 +61,7 @@ async fn check_one(
     is_public_network: bool,
 ) -> Check {
     let (subject, text) =
-        (Subject::new("public-url", &edge.registration.region), &edge.registration.edge_url);
+        (CheckBuilder::new("public-url", &edge.registration.region), &edge.registration.edge_url);
     let set_url = "Set node.url (edge.url in Helm) to the URL at which viewers reach this region.";
     let Ok(url) = text.parse::<BaseUrl>() else {
         return subject.fail(format!("{text:?} is not a valid URL"), set_url);
@@ -69,7 +70,7 @@ async fn check_one(
         let message = format!("node.url is not set, so file URLs use the internal address {text}");
         return subject.warn(message, set_url);
     }
-    let status = timeout(TIMEOUT, status(http, &url)).await;
+    let status = timeout(TIMEOUT, probe_status_endpoint(http, &url)).await;
     if let Err(error) = status.unwrap_or_else(|_| Err(format!("no response within {TIMEOUT:?}"))) {
         return subject.fail(
             format!("{text} does not reach an edge from the control plane: {error}"),
@@ -108,7 +109,7 @@ fn is_usable_address(url: &BaseUrl, is_public_network: bool) -> bool {
 }
 
 /// Requests `/status`, to which an edge responds with "OK".
-async fn status(http: &HttpClient, url: &BaseUrl) -> Result<(), String> {
+async fn probe_status_endpoint(http: &HttpClient, url: &BaseUrl) -> Result<(), String> {
     let mut request = Request::new(Full::<Bytes>::default());
     *request.uri_mut() = url.join("/status");
     let response = http.send(request).await.map_err(|error| with_causes(&error))?;

@@ -16,30 +16,30 @@ use wcdn_store::{
     },
 };
 
-use super::check::Subject;
+use super::check::CheckBuilder;
 use crate::origins::Monitor;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The default alert rule that fires when a publisher repeatedly fails to store blobs.
-const FAILING_RULE: &str = "publisher-failing";
+const PUBLISHER_FAILING_RULE: &str = "publisher-failing";
 
 /// Firing alerts that are searched for that rule.
-const MAX_ALERTS: u32 = 1_000;
+const MAX_SCANNED_ALERTS: u32 = 1_000;
 
 /// Checks each publisher. An unavailable one is a failure only if no other is available.
 pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
     let mut targets = Target::all(&health.pools.now());
     targets.retain(|target| target.key.kind == Kind::Publisher);
     if targets.is_empty() {
-        return vec![Subject::new("publisher", "").warn(
+        return vec![CheckBuilder::new("publisher", "").warn(
             "no publisher is configured, so uploads cannot be stored on Walrus",
             "To accept uploads, run a funded publisher and add it as [[publisher]] on the control plane.",
         )];
     }
     let (errors, alerts) = tokio::join!(
         join_all(targets.iter().map(|target| probe(health, target))),
-        timeout(TIMEOUT, store.alerts(false, "", MAX_ALERTS)),
+        timeout(TIMEOUT, store.query_alerts(false, "", MAX_SCANNED_ALERTS)),
     );
     // The clock check reports an unavailable database.
     let alerts = alerts.ok().and_then(Result::ok).unwrap_or_default();
@@ -47,8 +47,9 @@ pub(super) async fn check(health: &Monitor, store: &Store) -> Vec<Check> {
         if errors.iter().all(Option::is_some) { CheckStatus::Fail } else { CheckStatus::Warn };
     let check = |(target, error): (&Target, Option<String>)| {
         let name = target.key.name.as_str();
-        let subject = Subject::new("publisher", name);
-        let is_failing = alerts.iter().any(|it| it.rule == FAILING_RULE && it.subject == name);
+        let subject = CheckBuilder::new("publisher", name);
+        let is_failing =
+            alerts.iter().any(|it| it.rule == PUBLISHER_FAILING_RULE && it.subject == name);
         match error {
             Some(error) => subject.result(
                 status,

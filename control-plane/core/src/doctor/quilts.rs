@@ -6,10 +6,10 @@ use tokio::time::timeout;
 use wcdn_proto::pb::admin::v1::Check;
 use wcdn_store::{
     Store, StoreError,
-    publishing::mixed::{MixedQuilt, VaultInQuilt},
+    publishing::mixed::{CrossVaultQuilt, VaultInQuilt},
 };
 
-use super::check::{Subject, list};
+use super::check::{CheckBuilder, format_name_list};
 
 const CHECK_NAME: &str = "quilts";
 
@@ -28,9 +28,9 @@ const FULL_SEARCH_HINT: &str =
 /// Returns a warning for each mixed quilt, and one more if the search is incomplete.
 pub(super) async fn check(store: &Store) -> Vec<Check> {
     let mut found = Vec::new();
-    let searched = timeout(TIMEOUT, search(store, &mut found)).await;
-    let mut checks: Vec<Check> = found.iter().take(MAX_LISTED).map(warning).collect();
-    let subject = Subject::new(CHECK_NAME, "");
+    let searched = timeout(TIMEOUT, find_mixed_quilts(store, &mut found)).await;
+    let mut checks: Vec<Check> = found.iter().take(MAX_LISTED).map(mixed_quilt_warning).collect();
+    let subject = CheckBuilder::new(CHECK_NAME, "");
     checks.extend(match searched {
         _ if found.len() > MAX_LISTED => Some(subject.warn(
             format!("more than {MAX_LISTED} quilts mix private files with files of another vault"),
@@ -50,24 +50,27 @@ pub(super) async fn check(store: &Store) -> Vec<Check> {
     checks
 }
 
-async fn search(store: &Store, found: &mut Vec<MixedQuilt>) -> Result<(), StoreError> {
+async fn find_mixed_quilts(
+    store: &Store,
+    found: &mut Vec<CrossVaultQuilt>,
+) -> Result<(), StoreError> {
     let mut cursor = Some(Vec::new());
     while let Some(after) = cursor.filter(|_| found.len() <= MAX_LISTED) {
-        let (page, next) = store.mixed_quilts(&after, PAGE_SIZE).await?;
+        let (page, next) = store.find_cross_vault_quilts(&after, PAGE_SIZE).await?;
         found.extend(page);
         cursor = next;
     }
     Ok(())
 }
 
-fn warning(quilt: &MixedQuilt) -> Check {
+fn mixed_quilt_warning(quilt: &CrossVaultQuilt) -> Check {
     let vault = |VaultInQuilt { name, is_public, files }: &VaultInQuilt| {
         format!("{files} in {name:?} ({})", if *is_public { "public" } else { "not public" })
     };
-    Subject::new(CHECK_NAME, quilt.id).warn(
+    CheckBuilder::new(CHECK_NAME, quilt.id).warn(
         format!(
             "the ID of any file in this quilt gives access to all of its files: {}",
-            list(quilt.vaults.iter().map(vault))
+            format_name_list(quilt.vaults.iter().map(vault))
         ),
         format!(
             "Treat the private files as disclosed. `wcdn files --blob={}` lists them; see \"Mixed quilts\" in \

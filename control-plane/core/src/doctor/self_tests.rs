@@ -12,7 +12,7 @@ use wcdn_proto::{
 };
 use wcdn_store::{fleet::model::NodeRegistration, now_ms};
 
-use super::check::Subject;
+use super::check::CheckBuilder;
 use crate::fleet::{Nodes, sessions::Unanswered, tracker::NodeStatus};
 
 /// The two timeouts add up to less than the default `limits.call_timeout`. An edge probes for at most 20 s.
@@ -30,15 +30,15 @@ pub(super) struct TestedEdge {
 
 /// Results of the edges that ran a self-test, and a check for each edge that did not.
 #[derive(Debug, Default)]
-pub(super) struct Results {
+pub(super) struct SelfTestResults {
     pub(super) tested: Vec<TestedEdge>,
     pub(super) skipped: Vec<Check>,
 }
 
 /// Collects the clock and settings of every connected edge.
-pub(super) async fn describe(nodes: &Nodes, statuses: &[NodeStatus]) -> Results {
+pub(super) async fn describe_edges(nodes: &Nodes, statuses: &[NodeStatus]) -> SelfTestResults {
     let connected = statuses.iter().filter(|node| node.has_session).map(|node| &node.who);
-    run(nodes, connected, SelfTestRequest::default(), DESCRIBE_TIMEOUT).await
+    run_on_edges(nodes, connected, SelfTestRequest::default(), DESCRIBE_TIMEOUT).await
 }
 
 /// Probes aggregators and storage nodes from one edge in each region.
@@ -46,22 +46,24 @@ pub(super) async fn probe_regions(
     nodes: &Nodes,
     edges: &[TestedEdge],
     blob: Option<BlobId>,
-) -> Results {
+) -> SelfTestResults {
     let regions: BTreeMap<_, _> =
         edges.iter().rev().map(|it| (&it.registration.region, &it.registration)).collect();
     let blob = blob.map(|blob| blob.as_bytes().to_vec().into()).unwrap_or_default();
-    run(nodes, regions.into_values(), SelfTestRequest { probe: true, blob }, PROBE_TIMEOUT).await
+    run_on_edges(nodes, regions.into_values(), SelfTestRequest { probe: true, blob }, PROBE_TIMEOUT)
+        .await
 }
 
-async fn run(
+async fn run_on_edges(
     nodes: &Nodes,
     edges: impl Iterator<Item = &NodeRegistration>,
     request: SelfTestRequest,
     timeout: Duration,
-) -> Results {
-    let requests: Vec<_> =
-        edges.map(|registration| run_one(nodes, registration, request.clone(), timeout)).collect();
-    let mut results = Results::default();
+) -> SelfTestResults {
+    let requests: Vec<_> = edges
+        .map(|registration| run_on_edge(nodes, registration, request.clone(), timeout))
+        .collect();
+    let mut results = SelfTestResults::default();
     for result in join_all(requests).await {
         match result {
             Ok(edge) => results.tested.push(edge),
@@ -71,13 +73,13 @@ async fn run(
     results
 }
 
-async fn run_one(
+async fn run_on_edge(
     nodes: &Nodes,
     registration: &NodeRegistration,
     request: SelfTestRequest,
     timeout: Duration,
 ) -> Result<TestedEdge, Check> {
-    let (subject, sent_ms) = (Subject::new("nodes", &registration.node), now_ms());
+    let (subject, sent_ms) = (CheckBuilder::new("nodes", &registration.node), now_ms());
     let message = Ask { self_test: Some(request), ..Ask::default() };
     match nodes
         .sessions

@@ -9,10 +9,10 @@ use wcdn_proto::{
 };
 
 use super::{
-    check::{Subject, count},
+    check::{CheckBuilder, format_count},
     self_tests::TestedEdge,
 };
-use crate::committee::Committees;
+use crate::committee::CommitteeTracker;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -21,15 +21,15 @@ const CONSEQUENCE: &str =
     "verification is slower, and blobs above verify.max are served unverified";
 
 /// Returns the committee in use, with the error of a fresh attempt to read it, if that fails.
-pub(super) async fn read_committee(committees: &Committees) -> Option<Committee> {
+pub(super) async fn read_committee(committees: &CommitteeTracker) -> Option<Committee> {
     let error = timeout(TIMEOUT, Box::pin(committees.test_source())).await;
     let error = error.unwrap_or_else(|_| Some(format!("no response within {TIMEOUT:?}")));
     Some(Committee { problem: error.unwrap_or_default(), ..committees.status()? })
 }
 
 /// Checks that the control plane has read the list of storage nodes.
-pub(super) fn committee(status: Option<Committee>) -> Check {
-    let subject = Subject::new("committee", "");
+pub(super) fn check_committee(status: Option<Committee>) -> Check {
+    let subject = CheckBuilder::new("committee", "");
     let Some(Committee { epoch, nodes, age_ms, problem, .. }) = status else {
         return subject.warn(
             "the control plane does not read the Walrus committee",
@@ -52,9 +52,9 @@ pub(super) fn committee(status: Option<Committee>) -> Check {
 }
 
 /// Checks that a region gets valid blob metadata from storage nodes.
-pub(super) fn metadata(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
+pub(super) fn check_blob_metadata(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
     let (subject, node) =
-        (Subject::new("storage-nodes", &edge.registration.region), &edge.registration.node);
+        (CheckBuilder::new("storage-nodes", &edge.registration.region), &edge.registration.node);
     let probes = &edge.result.storage_nodes;
     if probes.is_empty() {
         return subject.warn(
@@ -62,7 +62,7 @@ pub(super) fn metadata(edge: &TestedEdge, blob: Option<BlobId>) -> Check {
             "Fix the failing committee check first, or set walrus.storage_nodes on the edge.",
         );
     }
-    let total = count(probes.len(), "storage node");
+    let total = format_count(probes.len(), "storage node");
     let failed: Vec<_> = probes.iter().filter(|probe| !probe.error.is_empty()).collect();
     let example = failed.first().map(|it| format!(" ({}: {})", it.url, it.error));
     let example = example.unwrap_or_default();

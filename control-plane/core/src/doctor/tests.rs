@@ -10,8 +10,8 @@ use wcdn_proto::{
 use wcdn_store::fleet::model::NodeRegistration;
 
 use super::{
-    certificates::Expiry,
-    check::list,
+    certificates::CertificateExpiry,
+    check::format_name_list,
     fleet,
     self_tests::{TestedEdge, skew_ms},
     storage_nodes,
@@ -37,21 +37,24 @@ fn latency_does_not_count_as_clock_skew() {
 
 #[test]
 fn clock_skew_warns_above_two_seconds_and_fails_above_a_minute() {
-    let check = |skew_ms| fleet::clocks(&[edge(skew_ms)], Ok(0)).remove(0);
+    let check = |skew_ms| fleet::check_clocks(&[edge(skew_ms)], Ok(0)).remove(0);
     assert_eq!(check(2_000).status(), CheckStatus::Pass);
     assert_eq!(check(2_001).status(), CheckStatus::Warn);
     let behind = check(-90_000);
     assert_eq!(behind.status(), CheckStatus::Fail);
     assert_eq!(behind.message, "clock skew: 90 s behind the control plane");
-    assert_eq!(fleet::clocks(&[], Ok(5_000))[0].subject, "database");
+    assert_eq!(fleet::check_clocks(&[], Ok(5_000))[0].subject, "database");
 }
 
 #[test]
 fn a_certificate_warns_two_weeks_before_it_expires() {
     const DAY_MS: u64 = 86_400_000;
     let status = |day: u64| {
-        let expiry =
-            Expiry { subject: String::new(), label: String::new(), expires_at_ms: day * DAY_MS };
+        let expiry = CertificateExpiry {
+            subject: String::new(),
+            label: String::new(),
+            expires_at_ms: day * DAY_MS,
+        };
         expiry.check(100 * DAY_MS).status()
     };
     let expected = [CheckStatus::Fail, CheckStatus::Fail, CheckStatus::Warn, CheckStatus::Pass];
@@ -67,7 +70,7 @@ fn an_edge_with_another_version_is_named() {
         confirmed_ago: Duration::ZERO,
         has_session: true,
     };
-    let checks = fleet::versions(&[node("a", env!("CARGO_PKG_VERSION")), node("b", "0.0.9")]);
+    let checks = fleet::check_versions(&[node("a", env!("CARGO_PKG_VERSION")), node("b", "0.0.9")]);
     assert_eq!(checks.len(), 1);
     assert_eq!(checks[0].status(), CheckStatus::Warn);
     assert!(checks[0].message.ends_with("0.0.9 runs on b"), "{checks:?}");
@@ -82,7 +85,7 @@ fn a_third_of_the_storage_nodes_may_fail() {
             has_metadata: n >= failed,
             error: if n < failed { "timeout".to_owned() } else { String::new() },
         }));
-        storage_nodes::metadata(&edge, None).status()
+        storage_nodes::check_blob_metadata(&edge, None).status()
     };
     assert_eq!([3, 4, 9].map(status), [CheckStatus::Pass, CheckStatus::Warn, CheckStatus::Fail]);
 }
@@ -91,13 +94,13 @@ fn a_third_of_the_storage_nodes_may_fail() {
 fn an_unreadable_committee_fails_unless_an_earlier_one_is_in_use() {
     let status = |nodes| {
         let committee = Committee { nodes, problem: "timeout".to_owned(), ..Committee::default() };
-        storage_nodes::committee(Some(committee)).status()
+        storage_nodes::check_committee(Some(committee)).status()
     };
     assert_eq!([0, 100].map(status), [CheckStatus::Fail, CheckStatus::Warn]);
 }
 
 #[test]
 fn a_long_list_of_names_is_shortened() {
-    assert_eq!(list(1..=5), "1, 2, 3, 4, 5");
-    assert_eq!(list(1..=7), "1, 2, 3, 4, 5 and 2 more");
+    assert_eq!(format_name_list(1..=5), "1, 2, 3, 4, 5");
+    assert_eq!(format_name_list(1..=7), "1, 2, 3, 4, 5 and 2 more");
 }

@@ -13,7 +13,7 @@ use wcdn_store::{
     StoreError,
     files::{
         FileChange, FileRefused,
-        log_change::Deletion,
+        log_change::FileDeletion,
         model::{File, FileId, FileName},
     },
     members::model::Role,
@@ -21,15 +21,15 @@ use wcdn_store::{
 };
 
 pub use self::{
-    list::{list, list_level},
+    list::{list, list_folder},
     view::{FileView, encode_path},
 };
 use crate::{
     auth::Caller,
     ops::{
-        page::{Page, invalid_token},
+        page::{PageBuilder, invalid_token},
         parse,
-        streams::{Responses, Sender, Streams},
+        streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
     purge::ops::bulk,
     records::Records,
@@ -60,7 +60,7 @@ pub async fn find(records: &Records, caller: &Caller, id_or_path: &str) -> Resul
             let name = FileName::parse(name).map_err(|_| not_found())?;
             match records.store.in_time(records.store.vault(vault)).await? {
                 Some(vault) => {
-                    let lookup = records.store.file_named(vault.id.as_str(), &name);
+                    let lookup = records.store.find_file_by_name(vault.id.as_str(), &name);
                     records.store.in_time(lookup).await?
                 }
                 None => None,
@@ -100,7 +100,7 @@ pub async fn update(
         check_rename(records, intake, &before, name).await?;
     }
     let vault = match &request.vault {
-        Some(vault) => Some(destination(records, caller, &before, vault).await?),
+        Some(vault) => Some(resolve_move_destination(records, caller, &before, vault).await?),
         None => None,
     };
     let tags = request.tags.map(|all| parse::replaced_tags(all.tags, before.tags.len()));
@@ -142,7 +142,7 @@ async fn notify_if_moved(
 
 /// Resolves and checks the destination of a move. Files cannot enter or leave an encrypted vault, because each has its
 /// own keys. Only an owner may move a file out, because the caller could delete it in the destination.
-async fn destination(
+async fn resolve_move_destination(
     records: &Records,
     caller: &Caller,
     file: &File,
@@ -161,21 +161,21 @@ async fn destination(
     if is_encrypted { Err(Refusal::VaultEncrypted) } else { Ok(to.id) }
 }
 
-pub async fn versions(
+pub async fn list_file_versions(
     records: &Records,
     view: &FileView,
     caller: &Caller,
     request: admin::ListVersionsRequest,
 ) -> Result<admin::ListVersionsResponse, Refusal> {
     let file = find(records, caller, &request.file).await?;
-    let mut page = Page::new(request.page_size, &request.page_token)?;
-    while let Some(rows) = page.next_batch() {
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch_size() {
         let before = match page.cursor() {
             [] => 0,
             number => u32::from_be_bytes(number.try_into().map_err(|_| invalid_token())?),
         };
         let versions =
-            records.store.in_time(records.store.versions(&file.id, before, rows)).await?;
+            records.store.in_time(records.store.list_file_versions(&file.id, before, rows)).await?;
         let keys = versions.iter().map(|version| version.number.to_be_bytes().to_vec());
         page.extend(keys.zip(view.versions(&versions)));
     }
@@ -183,7 +183,7 @@ pub async fn versions(
     Ok(admin::ListVersionsResponse { versions, next_page_token })
 }
 
-pub async fn use_version(
+pub async fn set_current_version(
     records: &Records,
     view: &FileView,
     caller: &Caller,
@@ -191,7 +191,7 @@ pub async fn use_version(
 ) -> Result<admin::UseVersionResponse, Refusal> {
     let before = find(records, caller, &request.file).await?;
     let author = caller.author();
-    let rollback = records.store.use_version(&before.id, request.number, &author);
+    let rollback = records.store.set_current_version(&before.id, request.number, &author);
     let file = records.store.in_time(rollback).await??;
     let is_moved = file.current.number != before.current.number;
     let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
@@ -230,26 +230,26 @@ pub async fn delete(
         {
             ids.push(file.id.clone());
         }
-        results.push(file_result(id_or_path, found.map(|file| file.id))?);
+        results.push(batch_file_result(id_or_path, found.map(|file| file.id))?);
     }
     let change = match ids.is_empty() {
         true => None,
-        false => Some(bulk::delete_files(records, caller, Deletion::Files(ids), None).await?),
+        false => Some(bulk::delete_files(records, caller, FileDeletion::Files(ids), None).await?),
     };
     Ok(admin::DeleteFilesResponse { results, change })
 }
 
-pub async fn watch(
+pub async fn watch_file_status(
     records: &Records,
     view: &Arc<FileView>,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     request: admin::WatchFileRequest,
-) -> Result<Responses<admin::WatchFileResponse>, Refusal> {
-    let permit = streams.permit(caller)?;
+) -> Result<ResponseReceiver<admin::WatchFileResponse>, Refusal> {
+    let permit = streams.acquire_permit(caller)?;
     let file = find(records, caller, &request.file).await?;
     let (records, view, watcher) = (records.clone(), Arc::clone(view), caller.clone());
-    Ok(streams.begin(permit, caller, |sender| async move {
+    Ok(streams.spawn_operator_stream(permit, caller, |sender| async move {
         stream_updates(&records, &view, &watcher, &sender, &file.id).await
     }))
 }
@@ -258,7 +258,7 @@ async fn stream_updates(
     records: &Records,
     view: &FileView,
     caller: &Caller,
-    sender: &Sender<admin::WatchFileResponse>,
+    sender: &ResponseSender<admin::WatchFileResponse>,
     id: &FileId,
 ) -> Result<(), Refusal> {
     let (mut heads, mut sent) = (records.log.heads(), None);
@@ -299,7 +299,7 @@ async fn set_trashed_all(
             }
             Err(refusal) => Err(refusal),
         };
-        results.push(file_result(id_or_path, outcome)?);
+        results.push(batch_file_result(id_or_path, outcome)?);
     }
     let change = notify_if_moved(records, caller, is_moved).await;
     Ok((results, change))
@@ -327,7 +327,7 @@ fn check_file_count(files: &[String]) -> Result<(), Refusal> {
 }
 
 /// Builds the result for one file of a batch. A database failure fails the whole batch.
-fn file_result(
+fn batch_file_result(
     file: String,
     outcome: Result<FileId, Refusal>,
 ) -> Result<admin::FileResult, Refusal> {

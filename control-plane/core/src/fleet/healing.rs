@@ -21,7 +21,7 @@ use prometheus_client::{
 };
 use wcdn_config as config;
 use wcdn_proto::Region;
-use wcdn_store::fleet::cordons::model::Cause;
+use wcdn_store::fleet::cordons::model::CordonCause;
 
 use self::controller::HealingController;
 pub use self::{
@@ -44,18 +44,18 @@ pub struct HealingDeps {
 }
 
 #[derive(Debug)]
-struct Shared {
+struct HealingContext {
     config: config::Healing,
     records: Records,
     nodes: Arc<Nodes>,
     live: LiveTrafficStats,
     cordons: Cordons,
-    metrics: Metrics,
+    metrics: AutoscalerMetrics,
 }
 
 /// Metrics for an external autoscaler. Only the control plane that runs the job exports them.
 #[derive(Debug, Default)]
-struct Metrics {
+struct AutoscalerMetrics {
     desired_nodes: Family<RegionLabels, Gauge>,
 }
 
@@ -65,16 +65,16 @@ struct RegionLabels {
 }
 
 /// Guard that clears the autoscaler metrics on drop.
-struct MetricsGuard<'a>(&'a Metrics);
+struct ClearMetricsOnDrop<'a>(&'a AutoscalerMetrics);
 
 /// Starts the self-healing job. It runs here only while no other control plane runs it.
 pub fn start(config: &config::Healing, deps: HealingDeps, registry: &mut Registry, jobs: &Jobs) {
     let HealingDeps { records, nodes, live, cordons } = deps;
-    let metrics = Metrics::default();
+    let metrics = AutoscalerMetrics::default();
     let help = "Recommended number of edges in a region, based on CPU usage";
     registry.register("wanted_nodes", help, metrics.desired_nodes.clone());
     let config = effective_config(config);
-    let shared = Arc::new(Shared { config, records, nodes, live, cordons, metrics });
+    let shared = Arc::new(HealingContext { config, records, nodes, live, cordons, metrics });
     jobs.run_as_singleton("healing", move |fence| {
         let controller = HealingController::new(Arc::clone(&shared), fence);
         async move { controller.run().await }
@@ -94,17 +94,17 @@ fn effective_config(config: &config::Healing) -> config::Healing {
 }
 
 /// Returns whether an operator or an enabled feature is responsible for lifting cordons with this cause.
-fn is_managed(config: &config::Healing, cause: Cause) -> bool {
+fn is_managed(config: &config::Healing, cause: CordonCause) -> bool {
     match cause {
-        Cause::Manual => true,
-        Cause::ColdCache => config.warm,
-        Cause::Errors => config.cordon,
+        CordonCause::Manual => true,
+        CordonCause::ColdCache => config.warm,
+        CordonCause::Errors => config.cordon,
     }
 }
 
-impl Metrics {
-    fn clear_on_drop(&self) -> MetricsGuard<'_> {
-        MetricsGuard(self)
+impl AutoscalerMetrics {
+    fn clear_on_drop(&self) -> ClearMetricsOnDrop<'_> {
+        ClearMetricsOnDrop(self)
     }
 
     fn set_desired_nodes(&self, regions: &[(Region, u32)]) {
@@ -116,7 +116,7 @@ impl Metrics {
     }
 }
 
-impl Drop for MetricsGuard<'_> {
+impl Drop for ClearMetricsOnDrop<'_> {
     fn drop(&mut self) {
         self.0.desired_nodes.clear();
     }
@@ -130,7 +130,7 @@ mod tests {
     fn what_is_switched_off_does_nothing_and_leaves_no_node_without_viewers() {
         let done = |config: config::Healing| {
             let config = effective_config(&config);
-            let causes = [Cause::Manual, Cause::ColdCache, Cause::Errors];
+            let causes = [CordonCause::Manual, CordonCause::ColdCache, CordonCause::Errors];
             let is_kept = causes.map(|cause| is_managed(&config, cause));
             ([config.warm, config.cordon, config.scale], is_kept)
         };

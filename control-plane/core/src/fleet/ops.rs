@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 use wcdn_proto::{NodeId, pb::admin::v1 as admin};
 use wcdn_store::{
-    fleet::cordons::model::{Cause, Cordon},
+    fleet::cordons::model::{Cordon, CordonCause},
     now_ms,
 };
 
@@ -19,8 +19,8 @@ use super::{
     tracker::{NodeStatus, State},
 };
 use crate::{
-    analytics::LiveTrafficStats, auth::Caller, committee::Committees, ops::parse, records::Records,
-    refusal::Refusal,
+    analytics::LiveTrafficStats, auth::Caller, committee::CommitteeTracker, ops::parse,
+    records::Records, refusal::Refusal,
 };
 
 /// How long a node may take to say what it holds.
@@ -68,11 +68,11 @@ pub async fn cordon(
             return Err(Refusal::invalid("node", problem));
         }
         let (node, by_name) = (id.clone(), caller.key.name.clone());
-        let cause = Cause::Manual;
+        let cause = CordonCause::Manual;
         let cordon = Cordon { node, cause, reason, created_by: by_name, since_ms: now_ms() };
-        store.in_time(store.cordon(&cordon, &by, None)).await?;
+        store.in_time(store.set_cordon(&cordon, &by, None)).await?;
     } else {
-        store.in_time(store.uncordon(&id, &reason, &by, None)).await?;
+        store.in_time(store.lift_cordon(&id, &reason, &by, None)).await?;
     }
     cordons.refresh().await?;
     Ok(admin::CordonNodeResponse { node: Some(to_wire(known, cordons, &loads(live))) })
@@ -98,13 +98,16 @@ pub async fn forget(
 /// Finds a node by name, including one that stopped cleanly.
 fn find(nodes: &Nodes, name: String) -> Result<NodeStatus, Refusal> {
     let id: Option<NodeId> = name.parse().ok();
-    let known = id.and_then(|id| nodes.tracker.lock().find(&id, Instant::now()));
+    let known = id.and_then(|id| nodes.tracker.lock().find_node_status(&id, Instant::now()));
     known.ok_or(Refusal::NoNode { node: name })
 }
 
 /// How the machines of nodes are, by their names.
 fn loads(live: &LiveTrafficStats) -> HashMap<String, admin::NodeLoad> {
-    live.window(JUST_NOW).into_iter().filter_map(|node| Some((node.node, node.load?))).collect()
+    live.window_totals(JUST_NOW)
+        .into_iter()
+        .filter_map(|node| Some((node.node, node.load?)))
+        .collect()
 }
 
 fn to_wire(
@@ -164,7 +167,7 @@ pub async fn explain(
 pub async fn status(
     records: &Records,
     nodes: &Nodes,
-    committees: &Committees,
+    committees: &CommitteeTracker,
     _: &Caller,
     _: admin::GetStatusRequest,
 ) -> Result<admin::GetStatusResponse, Refusal> {

@@ -51,7 +51,7 @@ impl RollbackCheck {
         proof: Bytes,
     ) -> Result<(), Refusal> {
         let Records { store, log, .. } = records;
-        let proven = match self.conflict(store, &proof).await {
+        let proven = match self.find_conflicting_position(store, &proof).await {
             // No position of this epoch can be trusted any more.
             Some(at) => Position { seq: u64::MAX, ..at },
             None => self.proven_position(proof, log.head()),
@@ -98,12 +98,12 @@ impl RollbackCheck {
 
     /// Returns the position of a signed frame if the log has other events there. That happens when a failover that kept the
     /// epoch lost commits, and new events have taken their positions.
-    async fn conflict(&self, store: &Store, frame: &Bytes) -> Option<Position> {
-        if !store.keeps_epoch() || frame.is_empty() {
+    async fn find_conflicting_position(&self, store: &Store, frame: &Bytes) -> Option<Position> {
+        if !store.is_failover_lossless() || frame.is_empty() {
             return None;
         }
         let last = Frame::open(frame.clone(), &self.issuers).ok()?.last();
-        let comparison = store.in_time(store.conflicts_with(frame, last));
+        let comparison = store.in_time(store.conflicts_with_frame(frame, last));
         if !timeout(COMPARE_TIMEOUT, comparison).await.ok()?.ok()? {
             return None;
         }

@@ -164,7 +164,7 @@ impl Tracker {
     pub fn learn(&mut self, known: Vec<PersistedNode>, now: Instant) {
         for known in known {
             let name = known.registration.node.clone();
-            if self.learn_departure(&known, now) {
+            if self.apply_persisted_departure(&known, now) {
                 continue;
             }
             if let Some(node) = self.nodes.get(&name) {

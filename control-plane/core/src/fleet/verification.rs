@@ -7,12 +7,12 @@ use wcdn_proto::{NodeId, pb::edge::v1::Checks};
 
 /// Verification counters of each connected edge since it started.
 #[derive(Debug, Default)]
-pub struct Verification {
+pub struct VerificationCounters {
     /// Counters by node, with the number of the session that reported them.
     by_node: Mutex<HashMap<NodeId, (u64, Checks)>>,
 }
 
-impl Verification {
+impl VerificationCounters {
     /// Records an edge's counters.
     pub fn record(&self, node: &NodeId, session: u64, checks: Checks) {
         let mut by_node = self.by_node.lock();
@@ -45,7 +45,8 @@ mod tests {
 
     #[test]
     fn edges_are_added_up_while_they_are_here() {
-        let (counts, [a, b]) = (Verification::default(), ["a", "b"].map(|id| id.parse().unwrap()));
+        let (counts, [a, b]) =
+            (VerificationCounters::default(), ["a", "b"].map(|id| id.parse().unwrap()));
         let checks = |by_proof, by_id| Checks { by_proof, by_id };
         counts.record(&a, 1, checks(5, 1));
         counts.record(&b, 2, checks(10, 2));

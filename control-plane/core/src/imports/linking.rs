@@ -11,16 +11,16 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-use super::{Importer, Shared, presence::Presence};
+use super::{Importer, ImporterInner, presence::ContentPresence};
 use crate::{
-    publishing::{Price, renewal_epochs},
+    publishing::{PriceModel, renewal_epochs},
     refusal::Refusal,
     uploads::UploadSpec,
 };
 
 /// Content on Walrus that a vault can link to.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Linkable {
+pub(crate) struct LinkableContent {
     pub(crate) content: ContentId,
     pub(crate) bytes: u64,
     /// The epoch at whose start the content expires; 0 if that is unknown, or the vault does not renew.
@@ -38,20 +38,22 @@ impl Importer {
         &self,
         vault: &Vault,
         content: ContentId,
-    ) -> Result<Linkable, Refusal> {
+    ) -> Result<LinkableContent, Refusal> {
         check_not_encrypted(vault)?;
-        let (presence, (end_epoch, quilt_bytes)) =
-            tokio::join!(self.0.sources.probe(&content), self.0.renewal_info(vault, content));
+        let (presence, (end_epoch, quilt_bytes)) = tokio::join!(
+            self.0.sources.probe(&content),
+            self.0.end_epoch_and_quilt_size(vault, content)
+        );
         let bytes = match presence {
-            Presence::Present { bytes } => bytes,
-            Presence::Absent => return Err(Refusal::NoContent { id: content }),
-            Presence::Unknown => return Err(Refusal::NoSource { id: content }),
+            ContentPresence::Present { bytes } => bytes,
+            ContentPresence::Absent => return Err(Refusal::NoContent { id: content }),
+            ContentPresence::Unknown => return Err(Refusal::NoSource { id: content }),
         };
         let next_epoch = self.0.committees.epoch().map_or(0, |current| current.saturating_add(1));
         let is_due = vault.settings.renews && end_epoch <= next_epoch;
         let renewal_cost_frost =
             if is_due { self.0.renewal_cost(vault, quilt_bytes.unwrap_or(bytes)) } else { 0 };
-        Ok(Linkable { content, bytes, end_epoch, renewal_cost_frost })
+        Ok(LinkableContent { content, bytes, end_epoch, renewal_cost_frost })
     }
 
     /// Adds a version that refers to content on Walrus, unless the file has or had that content. Sending the same list
@@ -62,21 +64,29 @@ impl Importer {
     pub(crate) async fn link(
         &self,
         spec: &UploadSpec,
-        Linkable { content, bytes, end_epoch, .. }: Linkable,
+        LinkableContent { content, bytes, end_epoch, .. }: LinkableContent,
     ) -> Result<FileId, Refusal> {
         let known = self.0.store.file_with_version_of(&spec.vault.id, &spec.name, &content);
         match self.0.store.in_time(known).await? {
             Some(file) => Ok(file),
-            None => Ok(self.0.link(spec, LinkedContent { content, end_epoch }, bytes).await?.id),
+            None => Ok(self
+                .0
+                .add_linked_version(spec, LinkedContent { content, end_epoch }, bytes)
+                .await?
+                .id),
         }
     }
 }
 
-impl Shared {
+impl ImporterInner {
     /// Returns the guaranteed end epoch of content, or 0, and the size of its quilt if it is in one.
     ///
     /// Only a vault that renews needs them. In another vault a recorded end would expire the file even if the blob's owner extends it.
-    async fn renewal_info(&self, vault: &Vault, content: ContentId) -> (u32, Option<u64>) {
+    async fn end_epoch_and_quilt_size(
+        &self,
+        vault: &Vault,
+        content: ContentId,
+    ) -> (u32, Option<u64>) {
         if !vault.settings.renews {
             return (0, None);
         }
@@ -89,8 +99,8 @@ impl Shared {
                 return None;
             }
             match self.sources.probe(&ContentId::Blob(blob)).await {
-                Presence::Present { bytes } => Some(bytes),
-                Presence::Absent | Presence::Unknown => None,
+                ContentPresence::Present { bytes } => Some(bytes),
+                ContentPresence::Absent | ContentPresence::Unknown => None,
             }
         };
         let (status, quilt_bytes) = tokio::join!(self.committees.blob_status(&blob), quilt_bytes);
@@ -103,11 +113,11 @@ impl Shared {
         let epochs =
             if vault.settings.epochs > 0 { vault.settings.epochs } else { self.default_epochs };
         let encoded = self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
-        Price::default().estimate(encoded, renewal_epochs(epochs))
+        PriceModel::default().estimate(encoded, renewal_epochs(epochs))
     }
 
     /// Adds a linked version of `bytes` bytes.
-    pub(super) async fn link(
+    pub(super) async fn add_linked_version(
         &self,
         spec: &UploadSpec,
         link: LinkedContent,
@@ -119,7 +129,7 @@ impl Shared {
             name: spec.name.clone(),
             tags: spec.tags.clone(),
             metadata: spec.metadata.clone(),
-            media_type: stored_type(&spec.media_type, spec.name.as_str()),
+            media_type: linked_media_type(&spec.media_type, spec.name.as_str()),
             blob: ReceivedBlob {
                 id: link.id(),
                 length: bytes,
@@ -144,10 +154,10 @@ fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
 }
 
 /// Returns the type to store for linked content, whose bytes were not seen: the declared one, unless it is generic.
-fn stored_type(declared: &str, name: &str) -> String {
+fn linked_media_type(declared: &str, name: &str) -> String {
     match MediaType::declared(declared) {
         Some(media) if media.is_generic() => MediaType::OCTET_STREAM.as_str().to_owned(),
-        Some(media) => media_type::exact(media.as_str(), name),
+        Some(media) => media_type::to_exact_type(media.as_str(), name),
         None => String::new(),
     }
 }
@@ -161,7 +171,7 @@ mod tests {
         for declared in ["text/plain", "text/plain; charset=iso-8859-1", "text/csv"] {
             for name in ["a.txt", "a.csv", "a"] {
                 assert_eq!(
-                    media_type::for_name(&stored_type(declared, name), name),
+                    media_type::for_name(&linked_media_type(declared, name), name),
                     declared,
                     "{name}"
                 );

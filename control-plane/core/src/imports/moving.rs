@@ -9,14 +9,14 @@ use wcdn_proto::pb::admin::v1::ImportState;
 use wcdn_store::imports::model::{FileImportResult, Import, ImportFile, LinkedContent};
 use wcdn_tusky::{Content, RemoteId, Tusky};
 
-use super::{Halt, ImportWorker, error_chain, presence::Presence};
+use super::{ImportStopReason, ImportWorker, error_chain, presence::ContentPresence};
 use crate::{refusal::Refusal, uploads::UploadSpec};
 
 /// Maximum concurrent file transfers from an account.
-const CONCURRENCY: u32 = 8;
+const MAX_CONCURRENT_TRANSFERS: u32 = 8;
 
 /// Attempts for a file whose transfer is interrupted.
-const MAX_ATTEMPTS: u32 = 5;
+const MAX_TRANSFER_ATTEMPTS: u32 = 5;
 
 /// Delay before a file is retried.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -24,13 +24,18 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Delay before a retry when the spool is full.
 const SPOOL_FULL_DELAY: Duration = Duration::from_secs(15);
 
-const MOVING: ImportState = ImportState::Moving;
+const MOVING_STATE: ImportState = ImportState::Moving;
 
 impl ImportWorker {
     /// Transfers all remaining files. Finished files are recorded even if others in the batch halt the import.
-    pub(super) async fn transfer_all(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
+    pub(super) async fn transfer_all(
+        &self,
+        account: &Tusky,
+        import: &Import,
+    ) -> Result<(), ImportStopReason> {
         loop {
-            let next = || self.store().next_import_files(self.fence, import, CONCURRENCY);
+            let next =
+                || self.store().next_import_files(self.fence, import, MAX_CONCURRENT_TRANSFERS);
             let files = self.retry_forever(next).await;
             if files.is_empty() {
                 return Ok(());
@@ -51,7 +56,7 @@ impl ImportWorker {
             .await;
             halted?;
             // Check for a stop request after each batch.
-            self.record_state(import, MOVING, "").await?;
+            self.record_state(import, MOVING_STATE, "").await?;
         }
     }
 
@@ -60,7 +65,7 @@ impl ImportWorker {
         account: &Tusky,
         import: &Import,
         file: &ImportFile,
-    ) -> Result<FileImportResult, Halt> {
+    ) -> Result<FileImportResult, ImportStopReason> {
         let Some(vault) = self.retry_forever(|| self.store().vault(&file.vault)).await else {
             let problem =
                 format!("the vault {:?} was renamed or deleted during the import", file.vault);
@@ -79,18 +84,24 @@ impl ImportWorker {
             fence: Some(self.fence),
         };
         let Some(content) = file.content else {
-            return self.copy(account, import, file, spec).await;
+            return self.download_and_ingest(account, import, file, spec).await;
         };
         let bytes = match self.shared.sources.probe(&content).await {
-            Presence::Present { bytes } => bytes,
+            ContentPresence::Present { bytes } => bytes,
             // Trust the size that the account reported.
-            Presence::Unknown => file.bytes,
+            ContentPresence::Unknown => file.bytes,
             // Tusky may still have content that has expired on Walrus.
-            Presence::Absent => return self.copy(account, import, file, spec).await,
+            ContentPresence::Absent => {
+                return self.download_and_ingest(account, import, file, spec).await;
+            }
         };
         let end_epoch = self.shared.end_epochs.end_epoch(file.end_epoch, file.expires_at_ms).await;
         loop {
-            match self.shared.link(&spec, LinkedContent { content, end_epoch }, bytes).await {
+            match self
+                .shared
+                .add_linked_version(&spec, LinkedContent { content, end_epoch }, bytes)
+                .await
+            {
                 Ok(file) => return Ok(FileImportResult::Linked(file.id)),
                 Err(Refusal::StoreFailed) => sleep(RETRY_DELAY).await,
                 Err(refusal) => return Ok(FileImportResult::Failed(refusal.message())),
@@ -99,31 +110,32 @@ impl ImportWorker {
     }
 
     /// Downloads a file and ingests it as an upload.
-    async fn copy(
+    async fn download_and_ingest(
         &self,
         account: &Tusky,
         import: &Import,
         file: &ImportFile,
         mut spec: UploadSpec,
-    ) -> Result<FileImportResult, Halt> {
+    ) -> Result<FileImportResult, ImportStopReason> {
         let Ok(id) = file.remote_id.parse::<RemoteId>() else {
             return Ok(FileImportResult::Failed(
                 "the file's Tusky ID is not valid in a URL path".to_owned(),
             ));
         };
-        let mut attempts_left = MAX_ATTEMPTS;
+        let mut attempts_left = MAX_TRANSFER_ATTEMPTS;
         loop {
-            let content = match self.with_backoff(import, MOVING, || account.content(&id)).await? {
-                Ok(content) => content,
-                Err(error) => return Ok(FileImportResult::Failed(error_chain(&error))),
-            };
+            let content =
+                match self.with_backoff(import, MOVING_STATE, || account.content(&id)).await? {
+                    Ok(content) => content,
+                    Err(error) => return Ok(FileImportResult::Failed(error_chain(&error))),
+                };
             spec.size = content.length;
             let result = self.shared.intake.ingest(&spec, pin!(chunk_stream(content))).await;
             match result {
                 Ok(file) => return Ok(FileImportResult::Copied(file.id)),
                 // Space is freed as publishers store files.
                 Err(refusal @ Refusal::SpoolFull) => {
-                    self.record_state(import, MOVING, &refusal.message()).await?;
+                    self.record_state(import, MOVING_STATE, &refusal.message()).await?;
                     sleep(SPOOL_FULL_DELAY).await;
                 }
                 Err(refusal) if attempts_left > 1 && is_retryable(&refusal) => {

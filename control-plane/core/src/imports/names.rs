@@ -11,15 +11,15 @@ use wcdn_tusky::{RemoteFile, RemoteFolder, RemoteId, RemoteVault};
 
 /// The folder tree of a remote vault.
 #[derive(Debug, Default)]
-pub(super) struct Folders(HashMap<RemoteId, (Option<RemoteId>, String)>);
+pub(super) struct RemoteFolderTree(HashMap<RemoteId, (Option<RemoteId>, String)>);
 
 /// Maximum folder depth. Anything deeper is treated as a cycle.
-const MAX_DEPTH: usize = 64;
+const MAX_FOLDER_DEPTH: usize = 64;
 
 /// Number of ID characters appended to distinguish vaults with the same name.
 const ID_SUFFIX_LEN: usize = 8;
 
-impl Folders {
+impl RemoteFolderTree {
     pub(super) fn add(&mut self, folders: impl IntoIterator<Item = RemoteFolder>) {
         self.0.extend(folders.into_iter().map(|it| (it.id, (it.parent, it.name))));
     }
@@ -32,7 +32,7 @@ impl Folders {
     fn ancestors(&self, folder: Option<&RemoteId>) -> Vec<&str> {
         let (mut names, mut current) = (Vec::new(), folder);
         while let Some((parent, name)) = current.and_then(|id| self.0.get(id))
-            && names.len() < MAX_DEPTH
+            && names.len() < MAX_FOLDER_DEPTH
         {
             names.push(name.as_str());
             current = parent.as_ref();
@@ -43,7 +43,7 @@ impl Folders {
 }
 
 /// Returns the local name of each vault, in order. Duplicate names get an ID prefix appended.
-pub(super) fn vaults(vaults: &[RemoteVault], prefix: &str) -> Vec<String> {
+pub(super) fn local_vault_names(vaults: &[RemoteVault], prefix: &str) -> Vec<String> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     for vault in vaults {
         *counts.entry(sanitized_name(vault)).or_default() += 1;
@@ -76,13 +76,13 @@ fn is_valid_vault_name(name: &str) -> bool {
 }
 
 /// Returns the names that occur more than once in `files`.
-pub(super) fn duplicates(files: &[RemoteFile]) -> HashSet<&str> {
+pub(super) fn duplicate_file_names(files: &[RemoteFile]) -> HashSet<&str> {
     let mut seen = HashSet::new();
     files.iter().map(|file| file.name.as_str()).filter(|name| !seen.insert(*name)).collect()
 }
 
 /// Returns the file's name with its ID inserted before the extension.
-pub(super) fn with_id(file: &RemoteFile) -> String {
+pub(super) fn name_with_id_suffix(file: &RemoteFile) -> String {
     let RemoteFile { name, id, .. } = file;
     match name.rsplit_once('.') {
         Some((stem, extension)) if !stem.is_empty() => format!("{stem} {id}.{extension}"),
@@ -91,15 +91,15 @@ pub(super) fn with_id(file: &RemoteFile) -> String {
 }
 
 /// Returns the local name and metadata of a file called `name`.
-pub(super) fn file(
+pub(super) fn local_name_and_metadata(
     file: &RemoteFile,
     name: &str,
-    folders: &Folders,
+    folders: &RemoteFolderTree,
 ) -> (FileName, BTreeMap<String, String>) {
     let ancestors = folders.ancestors(file.folder.as_ref());
     let mut metadata = BTreeMap::from([("tusky-id".to_owned(), file.id.to_string())]);
     let path = ancestors.iter().copied().chain([name]).collect::<Vec<_>>().join("/");
-    let is_plain = file.sealing.is_none() && ancestors.len() < MAX_DEPTH;
+    let is_plain = file.sealing.is_none() && ancestors.len() < MAX_FOLDER_DEPTH;
     let name = FileName::parse(&path).ok().filter(|_| is_plain);
     if let Some(name) = name {
         return (name, metadata);
@@ -149,18 +149,18 @@ mod tests {
     }
 
     /// What a file is called that is no other than it seems.
-    fn called(of: &RemoteFile, folders: &Folders) -> (FileName, BTreeMap<String, String>) {
-        file(of, &of.name, folders)
+    fn called(of: &RemoteFile, folders: &RemoteFolderTree) -> (FileName, BTreeMap<String, String>) {
+        local_name_and_metadata(of, &of.name, folders)
     }
 
-    fn folders(all: &[(&str, Option<&str>, &str)]) -> Folders {
+    fn folders(all: &[(&str, Option<&str>, &str)]) -> RemoteFolderTree {
         let folder = |(of, parent, name): &(&str, Option<&str>, &str)| RemoteFolder {
             id: id(of),
             vault: id("v-1"),
             parent: parent.map(id),
             name: (*name).to_owned(),
         };
-        let mut folders = Folders::default();
+        let mut folders = RemoteFolderTree::default();
         folders.add(all.iter().map(folder));
         folders
     }
@@ -170,9 +170,9 @@ mod tests {
         let sealed = RemoteVault { is_encrypted: true, ..vault("cccc-3", "eyJ9") };
         let all =
             [vault("a-1", "Holiday 2025"), vault("bbbbbbbbb-1", "x"), vault("b-2", "x"), sealed];
-        assert_eq!(vaults(&all, ""), ["Holiday 2025", "x bbbbbbbb", "x b-2", "cccc-3"]);
+        assert_eq!(local_vault_names(&all, ""), ["Holiday 2025", "x bbbbbbbb", "x b-2", "cccc-3"]);
         assert_eq!(
-            vaults(&[vault("a-1", "in/out"), vault("a-2", "")], "old-"),
+            local_vault_names(&[vault("a-1", "in/out"), vault("a-2", "")], "old-"),
             ["old-in-out", "old-a-2"]
         );
     }
@@ -188,8 +188,9 @@ mod tests {
     #[test]
     fn files_of_one_name_are_told_apart_by_their_ids() {
         let files = ["a.txt", "b.txt", "a.txt", "a.txt"].map(|name| named(name, None, None));
-        assert_eq!(duplicates(&files), HashSet::from(["a.txt"]));
-        let names = ["a.tar.gz", "README", ".env"].map(|name| with_id(&named(name, None, None)));
+        assert_eq!(duplicate_file_names(&files), HashSet::from(["a.txt"]));
+        let names = ["a.tar.gz", "README", ".env"]
+            .map(|name| name_with_id_suffix(&named(name, None, None)));
         assert_eq!(names, ["a.tar f-1.gz", "README f-1", ".env f-1"]);
     }
 

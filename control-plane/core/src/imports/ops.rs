@@ -8,16 +8,16 @@ use wcdn_proto::{
     pb::admin::v1::{self as admin, ImportOutcome, ImportState},
 };
 use wcdn_store::{
-    imports::model::{Counts, Import, ImportId},
+    imports::model::{Import, ImportCounts, ImportId},
     keys::model::is_legible,
     now_ms,
     vaults::model::Vault,
 };
 
-use super::{Importer, Linkable};
+use super::{Importer, LinkableContent};
 use crate::{
     auth::{Caller, Operation},
-    ops::{page::Page, parse},
+    ops::{page::PageBuilder, parse},
     purge::ops::note_refused,
     records::Records,
     refusal::Refusal,
@@ -57,7 +57,7 @@ pub async fn begin(
         started_at_ms: now_ms(),
         ended_at_ms: 0,
         author: caller.author(),
-        counts: Counts::default(),
+        counts: ImportCounts::default(),
     };
     let begun = records.store.in_time(records.store.begin_import(&import)).await?;
     importing.wake();
@@ -78,7 +78,7 @@ pub async fn list(
     _caller: &Caller,
     _request: admin::ListImportsRequest,
 ) -> Result<admin::ListImportsResponse, Refusal> {
-    let imports = records.store.in_time(records.store.imports()).await?;
+    let imports = records.store.in_time(records.store.list_recent_imports()).await?;
     Ok(admin::ListImportsResponse { imports: imports.iter().map(Import::to_wire).collect() })
 }
 
@@ -88,9 +88,9 @@ pub async fn files(
     request: admin::ListImportFilesRequest,
 ) -> Result<admin::ListImportFilesResponse, Refusal> {
     let import = find(records, &request.id).await?;
-    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     let outcome = Some(request.outcome()).filter(|it| *it != ImportOutcome::Unspecified);
-    while let Some(rows) = page.next_batch() {
+    while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
         let listing = records.store.import_files(&import.id, outcome, &after, rows);
         let files = records.store.in_time(listing).await?;
@@ -163,7 +163,7 @@ async fn found(
     caller: &Caller,
     vault: Vault,
     file: admin::ListedFile,
-) -> Result<(UploadSpec, Linkable), Refusal> {
+) -> Result<(UploadSpec, LinkableContent), Refusal> {
     let content = file.content_id.parse::<ContentId>();
     let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
     let head = UploadSpec {
@@ -190,11 +190,11 @@ async fn found(
 /// What became of one of many. A store that fails ends all of it.
 fn result(
     name: String,
-    added: Result<(String, Linkable), Refusal>,
+    added: Result<(String, LinkableContent), Refusal>,
 ) -> Result<admin::ListedResult, Refusal> {
     let told = admin::ListedResult { name, ..admin::ListedResult::default() };
     match added {
-        Ok((file, Linkable { bytes: size, renewal_cost_frost, .. })) => {
+        Ok((file, LinkableContent { bytes: size, renewal_cost_frost, .. })) => {
             Ok(admin::ListedResult { file, size, renewal_cost_frost, ..told })
         }
         Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),
@@ -232,5 +232,5 @@ fn prefix(text: String) -> Result<String, Refusal> {
 async fn find(records: &Records, id: &str) -> Result<Import, Refusal> {
     let unknown = || Refusal::NoImport { id: id.chars().take(100).collect() };
     let parsed = id.parse::<ImportId>().map_err(|()| unknown())?;
-    records.store.in_time(records.store.import(&parsed)).await?.ok_or_else(unknown)
+    records.store.in_time(records.store.find_import(&parsed)).await?.ok_or_else(unknown)
 }

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The edges and aggregators that can be queried.
-pub(super) struct Sources {
+pub(super) struct PresenceProber {
     nodes: Arc<Nodes>,
     health: Monitor,
     http: HttpClient,
@@ -22,7 +22,7 @@ pub(super) struct Sources {
 
 /// Result of a presence check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Presence {
+pub(super) enum ContentPresence {
     /// The content exists and has this size.
     Present { bytes: u64 },
     /// Every source that responded reported it missing.
@@ -36,15 +36,15 @@ const MAX_EDGES: usize = 1;
 const MAX_AGGREGATORS: usize = 2;
 
 /// Total timeout of one check. A client that sends a list waits for up to two checks.
-const TIMEOUT: Duration = Duration::from_secs(4);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
 
-impl Sources {
+impl PresenceProber {
     pub(super) fn new(nodes: Arc<Nodes>, health: Monitor) -> Self {
         Self { nodes, health, http: HttpClient::new(HttpOptions::default()) }
     }
 
     /// Checks whether the content is on Walrus. One positive response is enough.
-    pub(super) async fn probe(&self, content: &ContentId) -> Presence {
+    pub(super) async fn probe(&self, content: &ContentId) -> ContentPresence {
         probe_in_order(&self.candidates(), content).await
     }
 
@@ -68,15 +68,15 @@ impl Sources {
 
 /// Queries the sources in turn. Each gets a share of the remaining time, so an unresponsive one does not starve the
 /// others.
-async fn probe_in_order(sources: &[Aggregator], content: &ContentId) -> Presence {
-    let (mut presence, deadline) = (Presence::Unknown, Instant::now() + TIMEOUT);
+async fn probe_in_order(sources: &[Aggregator], content: &ContentId) -> ContentPresence {
+    let (mut presence, deadline) = (ContentPresence::Unknown, Instant::now() + PROBE_TIMEOUT);
     for (source, sources_left) in sources.iter().zip((1..=sources.len()).rev()) {
         let remaining = deadline.saturating_duration_since(Instant::now());
         let share = remaining / u32::try_from(sources_left).unwrap_or(u32::MAX);
-        match timeout(share, content_length(source, content)).await {
-            Ok(Ok(bytes)) => return Presence::Present { bytes },
+        match timeout(share, fetch_content_length(source, content)).await {
+            Ok(Ok(bytes)) => return ContentPresence::Present { bytes },
             Ok(Err(AggregatorError::BlobNotFound | AggregatorError::PatchNotFound)) => {
-                presence = Presence::Absent;
+                presence = ContentPresence::Absent;
             }
             Ok(Err(_)) | Err(_) => {}
         }
@@ -85,7 +85,10 @@ async fn probe_in_order(sources: &[Aggregator], content: &ContentId) -> Presence
 }
 
 /// Returns the length of the content. The content is expected to exist, so a cached 404 is bypassed.
-async fn content_length(source: &Aggregator, content: &ContentId) -> Result<u64, AggregatorError> {
+async fn fetch_content_length(
+    source: &Aggregator,
+    content: &ContentId,
+) -> Result<u64, AggregatorError> {
     let source = source.bypassing_cached_404();
     match content {
         ContentId::Patch(patch) => Ok(source.file(patch).await?.total()),
@@ -115,7 +118,7 @@ mod tests {
         let router = Router::new().route("/v1/blobs/{id}", get(|| async { "seven b" }));
         tokio::select! {
             _ = axum::serve(other, router).into_future() => unreachable!("it serves on"),
-            found = probe_in_order(&sources, &content) => assert_eq!(found, Presence::Present { bytes: 7 }),
+            found = probe_in_order(&sources, &content) => assert_eq!(found, ContentPresence::Present { bytes: 7 }),
         }
         drop(silent);
     }

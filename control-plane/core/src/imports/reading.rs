@@ -8,13 +8,13 @@ use wcdn_proto::pb::admin::v1::{ImportOutcome, ImportState};
 use wcdn_store::{
     imports::model::{Import, ImportFile},
     now_ms,
-    vaults::model::{Access, Vault, VaultId, VaultSettings},
+    vaults::model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
 };
 use wcdn_tusky::{Dialect, RemoteFile, RemoteVault, Status, Tusky, TuskyError};
 
 use super::{
-    Halt, ImportWorker,
-    names::{self, Folders},
+    ImportStopReason, ImportWorker,
+    names::{self, RemoteFolderTree},
 };
 
 /// Maximum vaults per account and folders per vault. They are held in memory.
@@ -25,10 +25,10 @@ const MAX_FOLDERS: usize = 200_000;
 const MAX_BUFFERED_FILES: usize = 100_000;
 
 /// Number of files recorded per database write.
-const PLAN_BATCH: usize = 1_000;
+const PLAN_BATCH_SIZE: usize = 1_000;
 
 /// Header in which Tusky returns an encrypted vault's keys, each encrypted to its owner.
-const VAULT_KEYS: HeaderName = HeaderName::from_static("encrypted-vault-keys");
+const VAULT_KEYS_HEADER: HeaderName = HeaderName::from_static("encrypted-vault-keys");
 
 /// Number of files to try when fetching a vault's keys, because some may be gone.
 const MAX_KEY_ATTEMPTS: usize = 3;
@@ -43,7 +43,7 @@ const FOREIGN_VAULT_ERROR: &str =
 /// The local destination of a remote vault.
 struct TargetVault<'a> {
     name: &'a str,
-    folders: Folders,
+    folders: RemoteFolderTree,
     /// Keys needed to decrypt the files, if the vault is encrypted.
     keys: BTreeMap<String, String>,
     /// Whether the import may write to the vault.
@@ -53,7 +53,11 @@ struct TargetVault<'a> {
 
 impl ImportWorker {
     /// Lists the account and records every file. After a crash the listing restarts, and recorded files are kept.
-    pub(super) async fn list_account(&self, account: &Tusky, import: &Import) -> Result<(), Halt> {
+    pub(super) async fn list_account(
+        &self,
+        account: &Tusky,
+        import: &Import,
+    ) -> Result<(), ImportStopReason> {
         let (mut vaults, mut cursor) = (Vec::new(), None::<String>);
         loop {
             let page = self.fetch_page(import, || account.vaults(cursor.as_deref())).await?;
@@ -63,32 +67,33 @@ impl ImportWorker {
                 break;
             }
             if vaults.len() > MAX_VAULTS {
-                return Err(Halt::Account(TuskyError::Answer {
+                return Err(ImportStopReason::Account(TuskyError::Answer {
                     why: "the account has too many vaults",
                 }));
             }
         }
-        let names = names::vaults(&vaults, &import.prefix);
+        let names = names::local_vault_names(&vaults, &import.prefix);
         for (vault, name) in vaults.iter().zip(&names) {
             let local_vault = new_vault(import, vault, name);
             let ensure_vault =
                 || self.store().ensure_import_vault(self.fence, import, &local_vault);
             let is_writable = self.retry_forever(ensure_vault).await;
-            let (folders, keys) = (self.folders(account, import, vault).await?, BTreeMap::new());
+            let (folders, keys) =
+                (self.fetch_folder_tree(account, import, vault).await?, BTreeMap::new());
             let target =
                 TargetVault { name, folders, keys, is_writable, is_dry_run: import.is_dry_run };
-            self.read_files(account, import, vault, target).await?;
+            self.list_vault_files(account, import, vault, target).await?;
         }
         Ok(())
     }
 
-    async fn folders(
+    async fn fetch_folder_tree(
         &self,
         account: &Tusky,
         import: &Import,
         vault: &RemoteVault,
-    ) -> Result<Folders, Halt> {
-        let (mut folders, mut cursor) = (Folders::default(), None::<String>);
+    ) -> Result<RemoteFolderTree, ImportStopReason> {
+        let (mut folders, mut cursor) = (RemoteFolderTree::default(), None::<String>);
         loop {
             let page =
                 self.fetch_page(import, || account.folders(&vault.id, cursor.as_deref())).await?;
@@ -98,20 +103,20 @@ impl ImportWorker {
                 return Ok(folders);
             }
             if folders.count() > MAX_FOLDERS {
-                return Err(Halt::Account(TuskyError::Answer {
+                return Err(ImportStopReason::Account(TuskyError::Answer {
                     why: "a vault has too many folders",
                 }));
             }
         }
     }
 
-    async fn read_files(
+    async fn list_vault_files(
         &self,
         account: &Tusky,
         import: &Import,
         vault: &RemoteVault,
         mut target: TargetVault<'_>,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), ImportStopReason> {
         // Version 2 of the API does not report a file's folder.
         let folders_unknown =
             account.endpoint().dialect == Dialect::V2 && target.folders.count() > 0;
@@ -120,21 +125,24 @@ impl ImportWorker {
             let page =
                 self.fetch_page(import, || account.files(&vault.id, cursor.as_deref())).await?;
             if vault.is_encrypted && target.keys.is_empty() && !import.is_dry_run {
-                target.keys = self.keys(account, import, &page.items).await?;
+                target.keys = self.fetch_vault_keys(account, import, &page.items).await?;
             }
             files.extend(page.items);
             cursor = next_cursor(cursor, page.next);
             exceeds_buffer |= files.len() > MAX_BUFFERED_FILES;
             if !folders_unknown {
-                self.plan(import, &target, &files, |_| false).await;
+                self.record_planned_files(import, &target, &files, |_| false).await;
                 files.clear();
             } else if exceeds_buffer {
                 // Too many to hold: any of them may share its name with a later file.
-                self.plan(import, &target, &files, |_| true).await;
+                self.record_planned_files(import, &target, &files, |_| true).await;
                 files.clear();
             } else if cursor.is_none() {
-                let duplicates = names::duplicates(&files);
-                self.plan(import, &target, &files, |file| duplicates.contains(&*file.name)).await;
+                let duplicates = names::duplicate_file_names(&files);
+                self.record_planned_files(import, &target, &files, |file| {
+                    duplicates.contains(&*file.name)
+                })
+                .await;
             }
             if cursor.is_none() {
                 return Ok(());
@@ -143,14 +151,14 @@ impl ImportWorker {
     }
 
     /// Records files, adding the ID to the names of those for which `needs_id_suffix` is true.
-    async fn plan(
+    async fn record_planned_files(
         &self,
         import: &Import,
         target: &TargetVault<'_>,
         files: &[RemoteFile],
         needs_id_suffix: impl Fn(&RemoteFile) -> bool,
     ) {
-        for files in files.chunks(PLAN_BATCH) {
+        for files in files.chunks(PLAN_BATCH_SIZE) {
             let planned = files.iter().map(|file| plan_file(file, target, needs_id_suffix(file)));
             let planned: Vec<ImportFile> = planned.collect();
             self.retry_forever(|| self.store().plan_import(self.fence, import, &planned)).await;
@@ -159,19 +167,19 @@ impl ImportWorker {
 
     /// Fetches the keys that, with the owner's key, decrypt a vault's files. They would be lost when the account is
     /// closed.
-    async fn keys(
+    async fn fetch_vault_keys(
         &self,
         account: &Tusky,
         import: &Import,
         files: &[RemoteFile],
-    ) -> Result<BTreeMap<String, String>, Halt> {
+    ) -> Result<BTreeMap<String, String>, ImportStopReason> {
         for file in files.iter().take(MAX_KEY_ATTEMPTS) {
             let request = || account.content(&file.id);
             let Ok(content) = self.with_backoff(import, ImportState::Reading, request).await?
             else {
                 continue;
             };
-            let keys = content.sealing.get(VAULT_KEYS).and_then(|keys| keys.to_str().ok());
+            let keys = content.sealing.get(VAULT_KEYS_HEADER).and_then(|keys| keys.to_str().ok());
             let keys: Vec<Value> =
                 serde_json::from_str(keys.unwrap_or_default()).unwrap_or_default();
             if !keys.is_empty() {
@@ -189,11 +197,13 @@ impl ImportWorker {
         &self,
         import: &Import,
         send_request: impl Fn() -> W,
-    ) -> Result<T, Halt>
+    ) -> Result<T, ImportStopReason>
     where
         W: Future<Output = Result<T, TuskyError>>,
     {
-        self.with_backoff(import, ImportState::Reading, send_request).await?.map_err(Halt::Account)
+        self.with_backoff(import, ImportState::Reading, send_request)
+            .await?
+            .map_err(ImportStopReason::Account)
     }
 }
 
@@ -210,7 +220,7 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
         owner: import.author.name.clone(),
         tags: tags.cloned().collect(),
         // Only the account holder could see its file names.
-        access: Access::Private,
+        access: VaultAccessPolicy::Private,
         ..VaultSettings::default()
     };
     Vault {
@@ -228,8 +238,9 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
 /// Builds the import record of a file. With `needs_id_suffix` the name includes the ID, so that it does not become a version
 /// of another file.
 fn plan_file(file: &RemoteFile, target: &TargetVault<'_>, needs_id_suffix: bool) -> ImportFile {
-    let base_name = if needs_id_suffix { names::with_id(file) } else { file.name.clone() };
-    let (name, mut metadata) = names::file(file, &base_name, &target.folders);
+    let base_name =
+        if needs_id_suffix { names::name_with_id_suffix(file) } else { file.name.clone() };
+    let (name, mut metadata) = names::local_name_and_metadata(file, &base_name, &target.folders);
     let mut media_type = file.media_type.clone().unwrap_or_default();
     if file.sealing.is_some() {
         metadata.extend(target.keys.clone());

@@ -7,7 +7,7 @@ use wcdn_store::{
     keys::{api_key::ApiKey, model::KeyChange},
     log::model::{Action, Request},
     now_ms,
-    revision::Replaces,
+    revision::RevisionPrecondition,
 };
 
 use crate::{log::Log, secrets::Secrets};
@@ -20,7 +20,10 @@ const FIXED_KEY_PREFIX: &str = "fixed";
 const CONFIGURATION_AUTHOR: &str = "configuration";
 
 /// Ensures that an API key exists. Returns the key if this call generated it.
-pub async fn ensure_exists(store: &Store, secrets: &Secrets) -> Result<Option<ApiKey>, StoreError> {
+pub async fn ensure_api_key_exists(
+    store: &Store,
+    secrets: &Secrets,
+) -> Result<Option<ApiKey>, StoreError> {
     if let Some(keys) = &secrets.fixed_keys {
         let pepper = store.pepper().await?;
         for key in keys {
@@ -55,7 +58,7 @@ pub async fn ensure_exists(store: &Store, secrets: &Secrets) -> Result<Option<Ap
 
 /// Revokes keys that were removed from `keys.fixed_key_file`. An operator who writes a new key there means to replace
 /// the old one, which may have leaked.
-pub async fn revoke_removed(
+pub async fn revoke_removed_fixed_keys(
     store: &Store,
     log: &Log,
     keys: Option<&[ApiKey]>,
@@ -93,7 +96,7 @@ pub async fn revoke_removed(
             continue;
         }
         let reason = "removed from keys.fixed_key_file".to_owned();
-        let change = KeyChange::Revoke { id: key.id, replaces: Replaces::Any, reason };
+        let change = KeyChange::Revoke { id: key.id, replaces: RevisionPrecondition::Any, reason };
         let author = Author::internal(CONFIGURATION_AUTHOR);
         match log.append(Request { action: Action::Key(change), by: author, token: None }).await {
             Ok(_) => tracing::info!(

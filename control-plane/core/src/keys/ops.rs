@@ -15,13 +15,13 @@ use wcdn_store::{
     },
     log::model::Action,
     now_ms,
-    revision::Replaces,
+    revision::RevisionPrecondition,
 };
 
-pub(crate) use self::settings::network;
+pub(crate) use self::settings::parse_network;
 use crate::{
-    auth::{Access, Caller},
-    ops::{page::Page, parse},
+    auth::{AccessControl, Caller},
+    ops::{page::PageBuilder, parse},
     purge::ops::{append, note_refused},
     records::Records,
     refusal::Refusal,
@@ -38,7 +38,7 @@ const MAX_AHEAD: Duration = Duration::from_secs(366 * 86_400);
 
 pub async fn create(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::CreateKeyRequest,
 ) -> Result<admin::CreateKeyResponse, Refusal> {
@@ -59,13 +59,13 @@ pub async fn create(
 
 pub async fn list(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     _: &Caller,
     request: admin::ListKeysRequest,
 ) -> Result<admin::ListKeysResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     let ended_ms = if request.ended { 0 } else { now_ms() };
-    while let Some(rows) = page.next_batch() {
+    while let Some(rows) = page.next_batch_size() {
         let keys = records.store.list_keys(&page.text_cursor()?, ended_ms, rows).await?;
         let mut keys: Vec<_> = keys.into_iter().map(|key| with_last_use(access, key)).collect();
         vaults::fill_names(records, &mut keys).await;
@@ -77,7 +77,7 @@ pub async fn list(
 
 pub async fn get(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     _: &Caller,
     request: admin::GetKeyRequest,
 ) -> Result<admin::GetKeyResponse, Refusal> {
@@ -87,13 +87,13 @@ pub async fn get(
 
 pub async fn update(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::UpdateKeyRequest,
 ) -> Result<admin::UpdateKeyResponse, Refusal> {
     let replaces = match request.revision {
-        0 => Replaces::Any,
-        revision => Replaces::only(revision),
+        0 => RevisionPrecondition::Any,
+        revision => RevisionPrecondition::only(revision),
     };
     update_if(records, access, caller, request, replaces).await
 }
@@ -101,10 +101,10 @@ pub async fn update(
 /// The same, of one of these revisions, whichever the request names.
 pub async fn update_if(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::UpdateKeyRequest,
-    replaces: Replaces,
+    replaces: RevisionPrecondition,
 ) -> Result<admin::UpdateKeyResponse, Refusal> {
     let given = request.settings.clone().unwrap_or_default();
     let asked = settings::parse(request.settings)?;
@@ -133,20 +133,20 @@ pub async fn update_if(
 
 pub async fn rotate(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::RotateKeyRequest,
 ) -> Result<admin::RotateKeyResponse, Refusal> {
-    rotate_if(records, access, caller, request, Replaces::Any).await
+    rotate_if(records, access, caller, request, RevisionPrecondition::Any).await
 }
 
 /// The same, of one of these revisions.
 pub async fn rotate_if(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::RotateKeyRequest,
-    replaces: Replaces,
+    replaces: RevisionPrecondition,
 ) -> Result<admin::RotateKeyResponse, Refusal> {
     let until_ms = end_of_grace(access, &request)?;
     for _ in 0..TRIES {
@@ -175,20 +175,20 @@ pub async fn rotate_if(
 
 pub async fn revoke(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::RevokeKeyRequest,
 ) -> Result<admin::RevokeKeyResponse, Refusal> {
-    revoke_if(records, access, caller, request, Replaces::Any).await
+    revoke_if(records, access, caller, request, RevisionPrecondition::Any).await
 }
 
 /// The same, of one of these revisions.
 pub async fn revoke_if(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::RevokeKeyRequest,
-    replaces: Replaces,
+    replaces: RevisionPrecondition,
 ) -> Result<admin::RevokeKeyResponse, Refusal> {
     let reason = parse::text("reason", request.reason)?;
     let key = named(records, &request.key).await?;
@@ -224,13 +224,13 @@ async fn all_made_by(records: &Records, name: &str) -> Result<Vec<Key>, Refusal>
 async fn channels_by(records: &Records, name: &str) -> Result<Vec<String>, Refusal> {
     let keys = all_made_by(records, name).await?;
     let is_its = |maker: &str| maker == name || keys.iter().any(|key| key.name == maker);
-    let channels = records.store.in_time(records.store.channels()).await?.into_iter();
+    let channels = records.store.in_time(records.store.list_alert_channels()).await?.into_iter();
     Ok(channels.filter(|it| is_its(&it.created_by)).map(|it| it.name).collect())
 }
 
 pub async fn caller(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     _: admin::GetCallerRequest,
 ) -> Result<admin::GetCallerResponse, Refusal> {
@@ -254,30 +254,30 @@ async fn named(records: &Records, id_or_name: &str) -> Result<Key, Refusal> {
 }
 
 /// The revision that was looked at, if it is one that may be replaced.
-fn seen(key: &Key, replaces: &Replaces) -> Result<Replaces, Refusal> {
+fn seen(key: &Key, replaces: &RevisionPrecondition) -> Result<RevisionPrecondition, Refusal> {
     let revision = key.revision;
-    match replaces.admits(revision) {
-        true => Ok(Replaces::only(revision)),
+    match replaces.allows_revision(revision) {
+        true => Ok(RevisionPrecondition::only(revision)),
         false => Err(Refusal::KeyChanged { revision }),
     }
 }
 
 /// A key after a change, as it is stored; or as it is known to be, where the store fails now: what was done was
 /// done, and a text is told once.
-async fn as_it_is(records: &Records, access: &Access, known: Key) -> admin::ApiKey {
+async fn as_it_is(records: &Records, access: &AccessControl, known: Key) -> admin::ApiKey {
     let key = named(records, known.id.as_str()).await.unwrap_or(known);
     shown(records, access, key).await
 }
 
 /// A key as callers see it.
-async fn shown(records: &Records, access: &Access, key: Key) -> admin::ApiKey {
+async fn shown(records: &Records, access: &AccessControl, key: Key) -> admin::ApiKey {
     let mut shown = with_last_use(access, key);
     vaults::fill_names(records, std::slice::from_mut(&mut shown)).await;
     shown
 }
 
 /// With its last use, if that is not written down yet.
-fn with_last_use(access: &Access, key: Key) -> admin::ApiKey {
+fn with_last_use(access: &AccessControl, key: Key) -> admin::ApiKey {
     let last = access.keyring.uses.last(&key.id);
     let mut response = key.to_wire();
     if let Some(last) = last.filter(|last| last.at_ms > response.used_at_ms) {
@@ -290,7 +290,7 @@ fn with_last_use(access: &Access, key: Key) -> admin::ApiKey {
 /// Nobody gives more than they have, or takes over a key that may do more.
 fn within(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     settings: &Settings,
 ) -> Result<(), Refusal> {
@@ -338,7 +338,7 @@ fn within(
 }
 
 /// Until when the text before a rotation is good.
-fn end_of_grace(access: &Access, request: &admin::RotateKeyRequest) -> Result<u64, Refusal> {
+fn end_of_grace(access: &AccessControl, request: &admin::RotateKeyRequest) -> Result<u64, Refusal> {
     let grace = request.grace_ms.map_or(access.key_grace, Duration::from_millis);
     let now_ms = now_ms();
     if grace > MAX_GRACE {

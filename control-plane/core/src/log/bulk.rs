@@ -20,14 +20,14 @@ use tokio::{
 use wcdn_proto::BlobId;
 use wcdn_store::{
     Store, StoreError,
-    files::log_change::Deletion,
+    files::log_change::FileDeletion,
     log::{
-        Refused,
+        LogRequestRefused,
         model::{Action, Request},
     },
     purge::bulk::{
-        Submitted,
-        model::{Batch, Cursor, Job, Task},
+        SubmitJobOutcome,
+        model::{BulkBatch, BulkJob, FileScanCursor, RemainingWork},
     },
     vaults::VaultRefused,
 };
@@ -38,34 +38,34 @@ use super::{Log, LogError};
 const CLAIM_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Interval between saves of a purge's progress. Each save renews the lease.
-const SAVE_INTERVAL: Duration = Duration::from_secs(2);
+const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Number of blob IDs that a purge remembers in order to skip repeats. Forgetting one only purges and counts it again.
-const MAX_SEEN: usize = 100_000;
+const MAX_SEEN_BLOBS: usize = 100_000;
 
 /// The jobs that this control plane runs.
 #[derive(Debug, Default)]
-pub(super) struct Queue {
-    runs: Mutex<VecDeque<Run>>,
+pub(super) struct BulkJobQueue {
+    runs: Mutex<VecDeque<RunningJob>>,
     wake: Notify,
     finished: watch::Sender<()>,
 }
 
 /// A job, and the state of it that is not stored.
 #[derive(Debug)]
-struct Run {
-    job: Job,
+struct RunningJob {
+    job: BulkJob,
     seen: HashSet<BlobId>,
     saved_at: Instant,
     /// The number of files that the job had deleted at its last attempt to delete the vault.
     deleted_before: Option<u64>,
 }
 
-impl Queue {
-    fn add(&self, job: Job) {
+impl BulkJobQueue {
+    fn add(&self, job: BulkJob) {
         let mut runs = self.runs.lock();
         runs.retain(|run| run.job.lease.job != job.lease.job);
-        runs.push_back(Run {
+        runs.push_back(RunningJob {
             job,
             seen: HashSet::new(),
             saved_at: Instant::now(),
@@ -75,7 +75,7 @@ impl Queue {
     }
 
     /// Takes the next job, and moves the other jobs of its API key behind those of all other keys.
-    fn next(&self) -> Option<Run> {
+    fn next(&self) -> Option<RunningJob> {
         let mut runs = self.runs.lock();
         let next = runs.pop_front()?;
         runs.make_contiguous().sort_by_key(|run| run.job.by.name == next.job.by.name);
@@ -91,10 +91,14 @@ impl From<StoreError> for LogError {
 
 impl Log {
     /// Stores and starts a job. Returns the ID that its change will have.
-    pub(crate) async fn submit(&self, store: &Store, job: Job) -> Result<String, LogError> {
+    pub(crate) async fn submit_bulk_job(
+        &self,
+        store: &Store,
+        job: BulkJob,
+    ) -> Result<String, LogError> {
         match store.in_time(store.submit_job(job)).await?.map_err(LogError::Refused)? {
-            Submitted::Running(id) => Ok(id),
-            Submitted::Leased(job) => {
+            SubmitJobOutcome::Running(id) => Ok(id),
+            SubmitJobOutcome::Leased(job) => {
                 let id = job.lease.job.clone();
                 self.queue.add(*job);
                 Ok(id)
@@ -103,7 +107,7 @@ impl Log {
     }
 
     /// Returns a receiver that is notified when this control plane finishes a job.
-    pub(crate) fn finished_jobs(&self) -> watch::Receiver<()> {
+    pub(crate) fn subscribe_finished_jobs(&self) -> watch::Receiver<()> {
         self.queue.finished.subscribe()
     }
 
@@ -128,9 +132,9 @@ impl Log {
                 drop(timeout_at(claim_at, self.queue.wake.notified()).await);
                 continue;
             };
-            match self.paced(self.step(store, &mut run)).await {
+            match self.paced(self.run_job_step(store, &mut run)).await {
                 Ok(true) => self.queue.runs.lock().push_back(run),
-                Ok(false) | Err(LogError::Refused(Refused::Superseded)) => {}
+                Ok(false) | Err(LogError::Refused(LogRequestRefused::Superseded)) => {}
                 Err(error) => tracing::warn!(
                     job = run.job.lease.job,
                     error = &error as &dyn std::error::Error,
@@ -141,8 +145,8 @@ impl Log {
     }
 
     /// Reads one page, deletes one batch or publishes one batch. Returns whether the job continues here.
-    async fn step(&self, store: &Store, run: &mut Run) -> Result<bool, LogError> {
-        if run.saved_at.elapsed() >= SAVE_INTERVAL {
+    async fn run_job_step(&self, store: &Store, run: &mut RunningJob) -> Result<bool, LogError> {
+        if run.saved_at.elapsed() >= PROGRESS_SAVE_INTERVAL {
             if !store.in_time(store.save_job(&run.job)).await? {
                 return Ok(false);
             }
@@ -150,36 +154,38 @@ impl Log {
         }
         let job = &mut run.job;
         let has_events = !job.names.is_empty() || !job.blobs.is_empty();
-        if !job.fits_one_batch() || has_events && matches!(job.task, Task::Delete { .. }) {
+        if !job.fits_one_batch() || has_events && matches!(job.task, RemainingWork::Delete { .. }) {
             let (action, by) = (Action::Batch(self.next_batch(job).into()), job.by.clone());
             self.append(Request { action, by, token: None }).await?;
             return Ok(true);
         }
         match &mut job.task {
-            Task::Purge { selector, cursor } => {
+            RemainingWork::Purge { selector, cursor } => {
                 let mut claims = store.in_time(store.select_page(selector, cursor)).await?;
-                if run.seen.len() > MAX_SEEN {
+                if run.seen.len() > MAX_SEEN_BLOBS {
                     run.seen.clear();
                 }
                 claims.retain(|id, _| run.seen.insert(*id));
                 job.summary.ids += claims.len() as u64;
-                job.blobs.extend(store.evictable(&selector.reach, &claims).await?);
-                if *cursor == Cursor::End {
-                    job.task = Task::Flush;
+                job.blobs.extend(store.evictable_blobs(&selector.reach, &claims).await?);
+                if *cursor == FileScanCursor::End {
+                    job.task = RemainingWork::Flush;
                 }
                 Ok(true)
             }
-            Task::Delete { .. } => {
+            RemainingWork::Delete { .. } => {
                 run.saved_at = Instant::now();
                 Ok(store.in_time(store.delete_batch(job)).await?)
             }
-            Task::Flush if job.removes.is_some() => self.remove_vault(store, run).await,
-            Task::Flush => self.finish(job).await,
+            RemainingWork::Flush if job.removes.is_some() => {
+                self.delete_emptied_vault(store, run).await
+            }
+            RemainingWork::Flush => self.finish_job(job).await,
         }
     }
 
     /// Takes a job's next batch. A purge without `force` skips blobs that were pinned after it started.
-    fn next_batch(&self, job: &mut Job) -> Batch {
+    fn next_batch(&self, job: &mut BulkJob) -> BulkBatch {
         let mut batch = job.take_batch();
         if !job.force {
             let state = self.state.read();
@@ -189,7 +195,11 @@ impl Log {
     }
 
     /// Deletes the emptied vault, or scans it again if files were added meanwhile.
-    async fn remove_vault(&self, store: &Store, run: &mut Run) -> Result<bool, LogError> {
+    async fn delete_emptied_vault(
+        &self,
+        store: &Store,
+        run: &mut RunningJob,
+    ) -> Result<bool, LogError> {
         let job = &mut run.job;
         let Some(vault) = job.removes.take() else { return Ok(true) };
         match store.in_time(store.remove_vault(&vault, &job.by)).await? {
@@ -203,8 +213,9 @@ impl Log {
             }
             Err(VaultRefused::NotEmpty { .. }) => {
                 run.deleted_before = Some(job.deleted);
-                let deletion = Deletion::OfVault(vault.clone());
-                job.task = Task::Delete { deletion, created_until_ms: None, from: Vec::new() };
+                let deletion = FileDeletion::OfVault(vault.clone());
+                job.task =
+                    RemainingWork::Delete { deletion, created_until_ms: None, from: Vec::new() };
                 job.removes = Some(vault);
             }
             _ => {
@@ -216,14 +227,14 @@ impl Log {
     }
 
     /// Commits the last batch under the job's ID.
-    async fn finish(&self, job: &mut Job) -> Result<bool, LogError> {
+    async fn finish_job(&self, job: &mut BulkJob) -> Result<bool, LogError> {
         let (summary, completes) = (Some(job.summary.clone()), Some(job.lease.clone()));
-        let action = Action::Batch(Batch { summary, completes, ..self.next_batch(job) }.into());
+        let action = Action::Batch(BulkBatch { summary, completes, ..self.next_batch(job) }.into());
         let request = Request { action, by: job.by.clone(), token: job.token.clone() };
         match self.append(request.clone()).await {
             Ok(change) if change.id == job.lease.job => {}
             // Another request has used the token since the job started.
-            Ok(_) | Err(LogError::Refused(Refused::TokenReused { .. })) => {
+            Ok(_) | Err(LogError::Refused(LogRequestRefused::TokenReused { .. })) => {
                 self.append(Request { token: None, ..request }).await?;
             }
             Err(error) => return Err(error),

@@ -7,24 +7,24 @@ use wcdn_store::log::read::StoredFrame;
 
 use crate::{
     auth::Caller,
-    ops::streams::{Responses, Sender, Streams},
+    ops::streams::{ResponseReceiver, ResponseSender, StreamFactory},
     records::Records,
     refusal::Refusal,
 };
 
 pub async fn tail(
     records: &Records,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     request: admin::TailEventsRequest,
-) -> Result<Responses<admin::TailEventsResponse>, Refusal> {
-    let room = streams.permit(caller)?;
+) -> Result<ResponseReceiver<admin::TailEventsResponse>, Refusal> {
+    let room = streams.acquire_permit(caller)?;
     let after = match request.after {
         None => records.log.head(),
         Some(_) => reachable(records, request.after.into()).await?,
     };
     let records = records.clone();
-    Ok(streams.begin(room, caller, move |sender| async move {
+    Ok(streams.spawn_operator_stream(room, caller, move |sender| async move {
         follow(&records, &sender, after, request.follow).await
     }))
 }
@@ -32,12 +32,12 @@ pub async fn tail(
 /// Some events after a position, or the oldest that there are; and after which to go on, if there are more.
 pub async fn page(
     records: &Records,
-    streams: &Streams,
+    streams: &StreamFactory,
     _: &Caller,
     after: Option<Position>,
     limit: usize,
 ) -> Result<(Vec<admin::TailEventsResponse>, Option<Position>), Refusal> {
-    let _room = streams.read_permit()?;
+    let _room = streams.acquire_read_permit()?;
     let head = records.store.head().await?;
     let mut after = match after {
         Some(after) => reachable(records, after).await?,
@@ -105,7 +105,7 @@ pub async fn next_frames(records: &Records, after: Position) -> Result<Vec<Store
 
 async fn follow(
     records: &Records,
-    sender: &Sender<admin::TailEventsResponse>,
+    sender: &ResponseSender<admin::TailEventsResponse>,
     mut after: Position,
     stay: bool,
 ) -> Result<(), Refusal> {
@@ -127,7 +127,7 @@ async fn follow(
 }
 
 async fn send(
-    sender: &Sender<admin::TailEventsResponse>,
+    sender: &ResponseSender<admin::TailEventsResponse>,
     frame: &StoredFrame,
     after: Position,
 ) -> Result<Position, Refusal> {

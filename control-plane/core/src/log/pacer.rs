@@ -19,7 +19,7 @@ const BUSY_PAUSE_FACTOR: u32 = 4;
 const BUSY_PERIOD: Duration = Duration::from_secs(2);
 
 /// How long no batch starts after an urgent change, so that its delivery has the CPUs to itself.
-const URGENT_YIELD: Duration = Duration::from_millis(5);
+const PAUSE_AFTER_URGENT_CHANGE: Duration = Duration::from_millis(5);
 
 /// Upper limit of a pause: a batch that waited for a lock did not use the time.
 const MAX_PAUSE: Duration = Duration::from_millis(250);
@@ -34,7 +34,7 @@ pub(super) struct Pacer {
 
 impl Pacer {
     /// Takes note of changes that any control plane has committed.
-    pub(super) fn observe(&self, changes: &[CommittedChange]) {
+    pub(super) fn observe_changes(&self, changes: &[CommittedChange]) {
         let is_routine = |kind: &str| matches!(kind, "certify" | "names" | "file.delete");
         if changes.iter().any(|change| !is_routine(&change.kind)) {
             *self.last_urgent.lock() = Some(Instant::now());
@@ -42,11 +42,11 @@ impl Pacer {
     }
 
     /// Runs one batch when its turn comes.
-    pub(super) async fn run<T>(&self, batch: impl Future<Output = T>) -> T {
+    pub(super) async fn run_batch<T>(&self, batch: impl Future<Output = T>) -> T {
         let mut next = self.next.lock().await;
         wait_until(*next).await;
         let urgent = *self.last_urgent.lock();
-        wait_until(urgent.map(|at| at + URGENT_YIELD)).await;
+        wait_until(urgent.map(|at| at + PAUSE_AFTER_URGENT_CHANGE)).await;
         let started = Instant::now();
         let output = batch.await;
         let is_busy = self.last_urgent.lock().is_some_and(|at| at.elapsed() < BUSY_PERIOD);
@@ -82,13 +82,13 @@ mod tests {
             by: String::new(),
         };
         let pause = async || {
-            pacer.run(async { sleep(Duration::from_millis(10)).await }).await;
+            pacer.run_batch(async { sleep(Duration::from_millis(10)).await }).await;
             let ended = Instant::now();
-            pacer.run(async { ended.elapsed().as_millis() }).await
+            pacer.run_batch(async { ended.elapsed().as_millis() }).await
         };
-        pacer.observe(&[change("certify")]);
+        pacer.observe_changes(&[change("certify")]);
         assert_eq!(pause().await, 10);
-        pacer.observe(&[change("key.revoke")]);
+        pacer.observe_changes(&[change("key.revoke")]);
         assert_eq!(pause().await, 40);
         sleep(BUSY_PERIOD).await;
         assert_eq!(pause().await, 10);

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, time::Duration};
 use parking_lot::Mutex;
 use wcdn_gossip::frame::IssuerKeys;
 use wcdn_proto::{BlobId, Change, ContentId, Purge, pb::edge::v1::Origin};
-use wcdn_store::{Location, log::model::Action, revision::Replaces};
+use wcdn_store::{Location, log::model::Action, revision::RevisionPrecondition};
 
 use super::*;
 use crate::testing::{Backend, StoreExt as _, TestStore, on_both};
@@ -192,7 +192,7 @@ async fn a_token_makes_two_requests_one_and_is_not_for_another(on: Backend) {
     assert_eq!(first, same.unwrap());
     assert_eq!(bench.log.append(with_token(1)).await.unwrap(), first);
     let other = bench.log.append(with_token(2)).await;
-    let reused = Refused::TokenReused { change: first.id };
+    let reused = LogRequestRefused::TokenReused { change: first.id };
     assert!(matches!(other, Err(LogError::Refused(refused)) if refused == reused));
     assert_eq!(bench.log.head().seq, 1);
     let of_another = Request { by: crate::testing::author("other"), ..with_token(2) };
@@ -205,11 +205,11 @@ async fn of_two_that_replace_the_same_pool_one_is_told_the_other_was_first(on: B
         let origin = Origin { name: name.into(), url: "http://a".into(), ..Origin::default() };
         let origins = vec![origin];
         let pool = OriginPool { origins, ..OriginPool::default() };
-        request(Action::Origins { pool, replaces: Replaces::only(0) })
+        request(Action::Origins { pool, replaces: RevisionPrecondition::only(0) })
     };
     let (one, other) = tokio::join!(bench.log.append(pool("a")), bench.log.append(pool("b")));
     assert!(one.is_ok());
-    let changed = Refused::PoolChanged { revision: 1 };
+    let changed = LogRequestRefused::PoolChanged { revision: 1 };
     assert!(matches!(other, Err(LogError::Refused(refused)) if refused == changed));
     assert_eq!(bench.log.pools().borrow().revision, 1);
     assert_eq!(bench.store.pool().await.unwrap().origins[0].name, "a");
@@ -266,7 +266,7 @@ async fn of_blocks_that_are_asked_for_at_once_those_beyond_the_room_are_refused(
         bench.log.append(blocks([3])),
     );
     assert!(two.is_ok() && same.is_ok() && one.is_ok());
-    let full = Refused::BlocksFull { most: 3 };
+    let full = LogRequestRefused::BlocksFull { most: 3 };
     assert!(matches!(two_more, Err(LogError::Refused(refused)) if refused == full));
     let unblock = request(Action::Unblock(vec![ContentId::Blob(blob(1)).into()]));
     let (unblocked, again) = tokio::join!(bench.log.append(unblock), bench.log.append(blocks([5])));
@@ -291,7 +291,7 @@ async fn of_pins_that_are_asked_for_at_once_those_beyond_the_room_are_refused(on
         bench.log.append(pins([3])),
     );
     assert!(two.is_ok() && same.is_ok() && one.is_ok());
-    let full = Refused::PinsFull { most: 3 };
+    let full = LogRequestRefused::PinsFull { most: 3 };
     assert!(matches!(two_more, Err(LogError::Refused(refused)) if refused == full));
     let (unpinned, again) =
         tokio::join!(bench.log.append(unpins([1, 9])), bench.log.append(pins([5])));
@@ -312,11 +312,15 @@ async fn what_is_pinned_is_purged_by_force_alone_and_stays_pinned(on: Backend) {
         bench.log.append(purges(Action::Purge, &[3])),
     );
     assert!(pinned.is_ok() && other.is_ok());
-    let Err(LogError::Refused(Refused::Pinned(spared))) = refused else { panic!("purged") };
+    let Err(LogError::Refused(LogRequestRefused::Pinned(spared))) = refused else {
+        panic!("purged")
+    };
     let named: BTreeSet<_> = spared.some.into_iter().collect();
     assert_eq!((named, spared.count), ([blob(1), blob(2)].into(), 2));
     let all = bench.log.append(request(Action::Purge(Purge::All))).await;
-    assert!(matches!(all, Err(LogError::Refused(Refused::Pinned(spared))) if spared.count == 2));
+    assert!(
+        matches!(all, Err(LogError::Refused(LogRequestRefused::Pinned(spared))) if spared.count == 2)
+    );
     bench.log.append(purges(Action::ForcedPurge, &[1])).await.unwrap();
     bench.log.append(request(Action::ForcedPurge(Purge::All))).await.unwrap();
     assert_eq!(bench.log.state().read().pins().len(), 2);

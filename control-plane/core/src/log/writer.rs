@@ -21,7 +21,7 @@ use wcdn_store::{
     Store, StoreError,
     db::transaction::retry_deadlocks,
     log::{
-        Committed, Most, Refused,
+        Committed, LogRequestRefused, Most,
         model::{CommittedChange, Request},
         state::LogState,
     },
@@ -215,7 +215,7 @@ impl Writer {
     async fn commit(
         &mut self,
         requests: &[Request],
-    ) -> Result<Vec<Result<CommittedChange, Refused>>, StoreError> {
+    ) -> Result<Vec<Result<CommittedChange, LogRequestRefused>>, StoreError> {
         self.be_sure().await?;
         let committed = match self.write(requests).await {
             // Nothing was written: another log begins first.
@@ -239,7 +239,10 @@ impl Writer {
     }
 
     /// Makes what was committed true here, and tells of it.
-    async fn publish(&mut self, committed: Committed) -> Vec<Result<CommittedChange, Refused>> {
+    async fn publish(
+        &mut self,
+        committed: Committed,
+    ) -> Vec<Result<CommittedChange, LogRequestRefused>> {
         let since = Instant::now();
         let Committed { head, frames, outcomes, new, pool } = committed;
         if let Some(first) = frames.first().map(|frame| frame.first()) {

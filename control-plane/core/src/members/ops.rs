@@ -16,7 +16,7 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-pub use self::secrets::{add_secret, seal_secrets, secrets};
+pub use self::secrets::{add_secret, list_secrets, seal_secrets};
 use super::ops;
 use crate::{
     auth::{Caller, Operation},
@@ -56,7 +56,7 @@ pub async fn list(
     request: admin::ListMembersRequest,
 ) -> Result<admin::ListMembersResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let members = records.store.in_time(records.store.members(&vault.id)).await?;
+    let members = records.store.in_time(records.store.list_vault_members(&vault.id)).await?;
     Ok(admin::ListMembersResponse {
         members: visible_members(records, caller, &vault, &members).await?,
     })
@@ -142,19 +142,19 @@ pub async fn invite(
         created_at_ms: now,
         created_by: caller.key.name.clone(),
     };
-    let hashed = hash_code(&code);
+    let hashed = hash_invitation_code(&code);
     let insert = records.store.add_invitation(&invitation, &hashed, &author);
     records.store.in_time(insert).await??;
     Ok(admin::CreateInvitationResponse { invitation: Some(invitation.to_wire()), code })
 }
 
-pub async fn invitations(
+pub async fn list_vault_invitations(
     records: &Records,
     caller: &Caller,
     request: admin::ListInvitationsRequest,
 ) -> Result<admin::ListInvitationsResponse, Refusal> {
     let vault = find(records, caller, &request.vault).await?;
-    let invitations = records.store.in_time(records.store.invitations(&vault.id)).await?;
+    let invitations = records.store.in_time(records.store.list_open_invitations(&vault.id)).await?;
     let invitations = invitations.iter().map(Invitation::to_wire).collect();
     Ok(admin::ListInvitationsResponse { invitations })
 }
@@ -174,13 +174,13 @@ pub async fn delete_invitation(
     }
 }
 
-pub async fn accept(
+pub async fn redeem_invitation(
     records: &Records,
     caller: &Caller,
     request: admin::AcceptInvitationRequest,
 ) -> Result<admin::AcceptInvitationResponse, Refusal> {
     let recipient = ops::secrets::recipient_or_none(request.recipient)?;
-    let (hash, author) = (hash_code(&request.code), caller.author());
+    let (hash, author) = (hash_invitation_code(&request.code), caller.author());
     let invitee = (&caller.key.id, recipient.as_str());
     let acceptance = records.store.accept_invitation(&hash, invitee, &author);
     let accepted = records.store.in_time(acceptance).await?.map_err(Refusal::from);
@@ -255,7 +255,7 @@ async fn find_member_key(
 
 fn parse_role(number: i32) -> Result<Role, Refusal> {
     let problem = "is missing or invalid; use viewer, contributor or owner";
-    Role::of(number.into()).ok_or_else(|| Refusal::invalid("role", problem))
+    Role::from_number(number.into()).ok_or_else(|| Refusal::invalid("role", problem))
 }
 
 /// Validates a membership's expiry, which must not be later than the caller's own access. The caller's own membership
@@ -270,7 +270,7 @@ async fn membership_expiry(
     if requested_ms > 0 && requested_ms <= now_ms() {
         return Err(Refusal::invalid("until_ms", "is in the past"));
     }
-    let membership_expiry_ms = match caller.owns(vault) {
+    let membership_expiry_ms = match caller.has_full_access(vault) {
         true => 0,
         false => caller.membership(&records.store, vault).await?.map_or(0, |it| it.until_ms),
     };
@@ -298,7 +298,7 @@ fn invitation_expiry(now_ms: u64, requested_ms: u64) -> Result<u64, Refusal> {
 }
 
 /// Hashes an invitation code for storage, ignoring case and surrounding whitespace.
-fn hash_code(code: &str) -> [u8; 32] {
+fn hash_invitation_code(code: &str) -> [u8; 32] {
     blake3::derive_key(INVITATION_HASH_CONTEXT, code.trim().to_ascii_lowercase().as_bytes())
 }
 
@@ -321,7 +321,7 @@ mod tests {
 
     #[test]
     fn a_code_is_known_however_it_was_copied() {
-        assert_eq!(hash_code(" 4F8K2M\n"), hash_code("4f8k2m"));
-        assert_ne!(hash_code("4f8k2m"), hash_code("4f8k2n"));
+        assert_eq!(hash_invitation_code(" 4F8K2M\n"), hash_invitation_code("4f8k2m"));
+        assert_ne!(hash_invitation_code("4f8k2m"), hash_invitation_code("4f8k2n"));
     }
 }

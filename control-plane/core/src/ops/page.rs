@@ -9,31 +9,31 @@ use crate::refusal::Refusal;
 const DEFAULT_PAGE_SIZE: u32 = 100;
 const MAX_PAGE_SIZE: u32 = 1_000;
 
-/// Maximum size of a page, as measured by [`size_of`]. It fits 1,000 ordinary files, and is half the default message limit of gRPC
+/// Maximum size of a page, as measured by [`estimate_response_size`]. It fits 1,000 ordinary files, and is half the default message limit of gRPC
 /// clients. A page always has at least one row, however large.
-pub(crate) const MAX_BYTES: usize = 2 << 20;
+pub(crate) const MAX_PAGE_BYTES: usize = 2 << 20;
 
 /// Rows in the first query, when their size is not known yet, and the most in any later query.
-const FIRST_BATCH: u32 = 16;
-const MAX_BATCH: u32 = 100;
+const FIRST_BATCH_ROWS: u32 = 16;
+const MAX_BATCH_ROWS: u32 = 100;
 
 /// A page that is being filled.
 ///
 /// Rows are loaded in batches that are sized by the largest row so far, so that a list of large rows loads little more than it
-/// returns. Call [`Self::extend`] with the rows after [`Self::cursor`] until [`Self::next_batch`] returns `None`.
+/// returns. Call [`Self::extend`] with the rows after [`Self::cursor`] until [`Self::next_batch_size`] returns `None`.
 #[derive(Debug)]
-pub(crate) struct Page<T> {
+pub(crate) struct PageBuilder<T> {
     items: Vec<T>,
     /// Sort key of the last item, or the decoded token while there is none.
     cursor: Vec<u8>,
     rows_left: u32,
     bytes_left: usize,
     largest: Option<usize>,
-    state: State,
+    state: PageState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum PageState {
     Filling,
     /// A row did not fit, so another page follows.
     Full,
@@ -41,16 +41,16 @@ enum State {
     Last,
 }
 
-impl<T: Message> Page<T> {
+impl<T: Message> PageBuilder<T> {
     /// Starts the page that a request asks for.
     pub(crate) fn new(size: u32, token: &str) -> Result<Self, Refusal> {
         Ok(Self {
             items: Vec::new(),
             cursor: URL_SAFE_NO_PAD.decode(token).map_err(|_| invalid_token())?,
             rows_left: if size == 0 { DEFAULT_PAGE_SIZE } else { size.min(MAX_PAGE_SIZE) },
-            bytes_left: MAX_BYTES,
+            bytes_left: MAX_PAGE_BYTES,
             largest: None,
-            state: State::Filling,
+            state: PageState::Filling,
         })
     }
 
@@ -66,29 +66,29 @@ impl<T: Message> Page<T> {
     }
 
     /// Returns how many rows to load next, or `None` once the page is complete. One extra row shows whether another page follows.
-    pub(crate) fn next_batch(&self) -> Option<u32> {
+    pub(crate) fn next_batch_size(&self) -> Option<u32> {
         let rows = batch_size(self.bytes_left, self.largest).min(self.rows_left + 1);
-        (self.state == State::Filling).then_some(rows)
+        (self.state == PageState::Filling).then_some(rows)
     }
 
-    /// Adds a batch of items, each with its sort key. A batch that is shorter than [`Self::next_batch`] ends the list.
+    /// Adds a batch of items, each with its sort key. A batch that is shorter than [`Self::next_batch_size`] ends the list.
     pub(crate) fn extend(&mut self, batch: impl ExactSizeIterator<Item = (Vec<u8>, T)>) {
-        let is_last = self.next_batch().is_some_and(|rows| batch.len() < rows as usize);
+        let is_last = self.next_batch_size().is_some_and(|rows| batch.len() < rows as usize);
         for (key, item) in batch {
             if !self.push(key, item) {
                 return;
             }
         }
         if is_last {
-            self.end();
+            self.mark_last();
         }
     }
 
     /// Adds one item. Returns false if it does not fit, which completes the page.
     pub(crate) fn push(&mut self, key: Vec<u8>, item: T) -> bool {
-        let size = size_of(&item);
+        let size = estimate_response_size(&item);
         if self.rows_left == 0 || (size > self.bytes_left && !self.items.is_empty()) {
-            self.state = State::Full;
+            self.state = PageState::Full;
             return false;
         }
         self.rows_left -= 1;
@@ -105,13 +105,13 @@ impl<T: Message> Page<T> {
     }
 
     /// Marks this page as the last one.
-    pub(crate) fn end(&mut self) {
-        self.state = State::Last;
+    pub(crate) fn mark_last(&mut self) {
+        self.state = PageState::Last;
     }
 
     /// Returns the items and the token of the next page, which is empty on the last page.
     pub(crate) fn finish(self) -> (Vec<T>, String) {
-        let next = if self.state == State::Last { &[][..] } else { &self.cursor };
+        let next = if self.state == PageState::Last { &[][..] } else { &self.cursor };
         (self.items, URL_SAFE_NO_PAD.encode(next))
     }
 }
@@ -123,13 +123,13 @@ pub(crate) fn invalid_token() -> Refusal {
 
 /// Returns how many rows to load in order to pass `bytes`, given the size of the largest row seen.
 pub(crate) fn batch_size(bytes: usize, largest: Option<usize>) -> u32 {
-    largest.map_or(FIRST_BATCH, |largest| {
-        u32::try_from(bytes / largest.max(1) + 1).unwrap_or(u32::MAX).min(MAX_BATCH)
+    largest.map_or(FIRST_BATCH_ROWS, |largest| {
+        u32::try_from(bytes / largest.max(1) + 1).unwrap_or(u32::MAX).min(MAX_BATCH_ROWS)
     })
 }
 
 /// Estimates the size of an item in a response: its protobuf encoding, plus the escapes that JSON needs for the same bytes.
-pub(crate) fn size_of(item: &impl Message) -> usize {
+pub(crate) fn estimate_response_size(item: &impl Message) -> usize {
     let escaped = |byte: u8| match byte {
         ..b' ' => r"\u0000".len(),
         b'"' | b'\\' => 2,
@@ -146,8 +146,8 @@ mod tests {
 
     /// Reads one page of `rows`. Returns its items, its token and the number of rows that were loaded.
     fn read(rows: &[String], size: u32, token: &str) -> (Vec<String>, String, usize) {
-        let (mut page, mut loaded) = (Page::new(size, token).unwrap(), 0);
-        while let Some(count) = page.next_batch() {
+        let (mut page, mut loaded) = (PageBuilder::new(size, token).unwrap(), 0);
+        while let Some(count) = page.next_batch_size() {
             let start = page.cursor().try_into().map_or(0, |key| usize::from_be_bytes(key) + 1);
             let batch = rows.iter().enumerate().skip(start).take(count as usize);
             loaded += batch.len();
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_row_above_the_limit_gets_its_own_page() {
-        let rows = ["x".repeat(MAX_BYTES + 1), "y".to_owned()];
+        let rows = ["x".repeat(MAX_PAGE_BYTES + 1), "y".to_owned()];
         let (first, token, _) = read(&rows, 0, "");
         let (second, last_token, _) = read(&rows, 0, &token);
         assert_eq!((first.len(), second, last_token), (1, vec!["y".to_owned()], String::new()));

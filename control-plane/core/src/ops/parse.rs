@@ -17,8 +17,8 @@ use wcdn_tusky::Dialect;
 use wcdn_walrus::BaseUrl;
 
 pub use self::files::{
-    content_filter, display_name, epochs, file_name, metadata, replaced_metadata, replaced_tags,
-    search_terms, selector, tag_count, tags,
+    check_tag_count, content_filter, display_name, epochs, file_name, metadata, replaced_metadata,
+    replaced_tags, search_terms, selector, tags,
 };
 use crate::refusal::{Refusal, Violation};
 

@@ -12,7 +12,7 @@ use wcdn_proto::KeyId;
 
 use crate::{
     auth,
-    auth::{Access, Caller},
+    auth::{AccessControl, Caller},
     lifecycle::Lifecycle,
     limits::concurrency::{ConcurrencyLimits, Permit},
     metrics::Metrics,
@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Maximum concurrent replays and snapshots. Each holds a few megabytes.
-const MAX_READS: usize = 16;
+const MAX_CONCURRENT_LOG_READS: usize = 16;
 
 /// Number of messages buffered for the client.
 const BUFFER_SIZE: usize = 16;
@@ -30,13 +30,13 @@ const BUFFER_SIZE: usize = 16;
 const FINAL_ERROR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The receiving end of a response stream.
-pub type Responses<T> = ReceiverStream<Result<T, Refusal>>;
+pub type ResponseReceiver<T> = ReceiverStream<Result<T, Refusal>>;
 
 /// Factory for response streams that enforces their concurrency limits.
 #[derive(Debug)]
-pub struct Streams {
+pub struct StreamFactory {
     records: Records,
-    access: Arc<Access>,
+    access: Arc<AccessControl>,
     metrics: Arc<Metrics>,
     lifecycle: Lifecycle,
     /// How long a client may go without reading a message.
@@ -56,17 +56,17 @@ pub struct StreamPermit {
 
 /// The sending end of a response stream.
 #[derive(Debug)]
-pub struct Sender<T> {
+pub struct ResponseSender<T> {
     sender: mpsc::Sender<Result<T, Refusal>>,
     stall_timeout: Duration,
     metrics: Arc<Metrics>,
 }
 
-impl Streams {
+impl StreamFactory {
     /// Creates a factory with no open streams.
     pub fn new(
         records: Records,
-        access: Arc<Access>,
+        access: Arc<AccessControl>,
         metrics: Arc<Metrics>,
         lifecycle: Lifecycle,
         limits: &Limits,
@@ -79,12 +79,12 @@ impl Streams {
             stall_timeout: limits.stall_timeout.duration(),
             watch_permits: Arc::new(Semaphore::new(limits.max_watches)),
             watches_per_key: ConcurrencyLimits::new(limits.max_watches_per_key),
-            read_permits: Arc::new(Semaphore::new(MAX_READS)),
+            read_permits: Arc::new(Semaphore::new(MAX_CONCURRENT_LOG_READS)),
         }
     }
 
     /// Acquires a permit for an event, receipt, pin or preload stream.
-    pub fn permit(&self, caller: &Caller) -> Result<StreamPermit, Refusal> {
+    pub fn acquire_permit(&self, caller: &Caller) -> Result<StreamPermit, Refusal> {
         let key_permit = self.watches_per_key.acquire(caller.key.id.clone());
         let key_permit =
             key_permit.ok_or(Refusal::Full { what: "open streams for this API key" })?;
@@ -95,15 +95,15 @@ impl Streams {
     }
 
     /// Acquires a permit for a replay or snapshot.
-    pub fn read_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
+    pub fn acquire_read_permit(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let permit = Arc::clone(&self.read_permits).try_acquire_owned();
         permit.map_err(|_| Refusal::Full { what: "concurrent replays and snapshots" })
     }
 
     /// Creates both ends of a stream.
-    pub fn channel<T>(&self) -> (Sender<T>, Responses<T>) {
+    pub fn channel<T>(&self) -> (ResponseSender<T>, ResponseReceiver<T>) {
         let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
-        let sender = Sender {
+        let sender = ResponseSender {
             sender,
             stall_timeout: self.stall_timeout,
             metrics: Arc::clone(&self.metrics),
@@ -112,30 +112,30 @@ impl Streams {
     }
 
     /// Starts an operator stream. Besides the usual conditions, it ends when the caller is no longer authorized.
-    pub fn begin<T, W>(
+    pub fn spawn_operator_stream<T, W>(
         &self,
         permit: StreamPermit,
         caller: &Caller,
-        work: impl FnOnce(Arc<Sender<T>>) -> W,
-    ) -> Responses<T>
+        work: impl FnOnce(Arc<ResponseSender<T>>) -> W,
+    ) -> ResponseReceiver<T>
     where
         T: Send + 'static,
         W: Future<Output = Result<(), Refusal>> + Send + 'static,
     {
         let (access, records) = (Arc::clone(&self.access), self.records.clone());
         let expired = auth::expired(access, records, caller.clone());
-        self.begin_until(permit, caller.deadline, expired, work)
+        self.spawn_with_deadline(permit, caller.deadline, expired, work)
     }
 
     /// Starts a stream that `work` writes. It ends when `work` finishes, the client disconnects, `deadline` passes,
     /// `reason` resolves or the process shuts down.
-    pub fn begin_until<T, W>(
+    pub fn spawn_with_deadline<T, W>(
         &self,
         permit: impl Send + 'static,
         deadline: Option<Instant>,
         reason: impl Future<Output = Refusal> + Send + 'static,
-        work: impl FnOnce(Arc<Sender<T>>) -> W,
-    ) -> Responses<T>
+        work: impl FnOnce(Arc<ResponseSender<T>>) -> W,
+    ) -> ResponseReceiver<T>
     where
         T: Send + 'static,
         W: Future<Output = Result<(), Refusal>> + Send + 'static,
@@ -154,7 +154,7 @@ impl Streams {
                 result = work => result,
             };
             if let (Err(refusal), Some(sender)) = (result, Arc::into_inner(sender)) {
-                sender.end(refusal).await;
+                sender.end_with_error(refusal).await;
             }
             drop(permit);
         });
@@ -162,7 +162,7 @@ impl Streams {
     }
 }
 
-impl<T> Sender<T> {
+impl<T> ResponseSender<T> {
     /// Sends a message, waiting for buffer space.
     ///
     /// # Errors
@@ -175,7 +175,7 @@ impl<T> Sender<T> {
     }
 
     /// Ends the stream with an error.
-    pub async fn end(self, refusal: Refusal) {
+    pub async fn end_with_error(self, refusal: Refusal) {
         self.metrics.refused(refusal.reason());
         let last = self.sender.send(Err(refusal));
         // A client that does not read it in time is treated as gone.

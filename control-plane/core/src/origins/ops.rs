@@ -9,7 +9,9 @@ use wcdn_proto::{
         edge::v1::OriginPool,
     },
 };
-use wcdn_store::{log::model::Action, origins::model::fault::with_causes, revision::Replaces};
+use wcdn_store::{
+    log::model::Action, origins::model::fault::with_causes, revision::RevisionPrecondition,
+};
 use wcdn_walrus::Operators;
 
 use super::{
@@ -37,7 +39,7 @@ pub async fn set(
     request: admin::SetOriginsRequest,
 ) -> Result<admin::SetOriginsResponse, Refusal> {
     let revision = request.pool.as_ref().map_or(0, |pool| pool.revision);
-    set_if(records, health, caller, request.pool, Replaces::only(revision)).await
+    set_if(records, health, caller, request.pool, RevisionPrecondition::only(revision)).await
 }
 
 /// The same of one of these revisions, whatever the pool says itself.
@@ -46,7 +48,7 @@ pub async fn set_if(
     health: &Monitor,
     caller: &Caller,
     pool: Option<OriginPool>,
-    replaces: Replaces,
+    replaces: RevisionPrecondition,
 ) -> Result<admin::SetOriginsResponse, Refusal> {
     let pool = parse::pool(pool)?;
     let action = Action::Origins { pool: pool.clone(), replaces };

@@ -7,10 +7,10 @@ use wcdn_proto::pb::edge::v1::OriginPool;
 use wcdn_store::{
     audit::author::Author,
     log::{
-        Refused,
+        LogRequestRefused,
         model::{Action, CommittedChange, Request},
     },
-    revision::Replaces,
+    revision::RevisionPrecondition,
 };
 
 use crate::log::{Log, LogError};
@@ -58,11 +58,13 @@ impl Pools {
             if !change(&mut pool)? {
                 return Ok(None);
             }
-            let replaces = Replaces::only(pool.revision);
+            let replaces = RevisionPrecondition::only(pool.revision);
             let action = Action::Origins { pool, replaces };
             let request = Request { action, by: by.clone(), token: None };
             match self.log.append(request).await {
-                Err(LogError::Refused(Refused::PoolChanged { .. })) if tries > 1 => tries -= 1,
+                Err(LogError::Refused(LogRequestRefused::PoolChanged { .. })) if tries > 1 => {
+                    tries -= 1
+                }
                 done => return Ok(Some(done?)),
             }
         }

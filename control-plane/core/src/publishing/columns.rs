@@ -9,17 +9,17 @@ use wcdn_walrus::{
 };
 
 /// The files of a quilt, each as its first column, its exclusive end column and the BLAKE3 digest of its content.
-pub(super) type Digests = Vec<((u16, u16), [u8; 32])>;
+pub(super) type PatchDigests = Vec<((u16, u16), [u8; 32])>;
 
 /// A quilt in a local file, with its index.
 #[derive(Debug)]
 pub(super) struct SpooledQuilt {
-    columns: Columns,
+    columns: ColumnReader,
     index: QuiltIndex,
 }
 
 #[derive(Debug)]
-struct Columns {
+struct ColumnReader {
     file: File,
     encoding: Encoding,
     shape: Shape,
@@ -41,16 +41,24 @@ impl SpooledQuilt {
     pub(super) fn open(encoding: Encoding, file: File, length: u64) -> io::Result<Option<Self>> {
         let Ok(shape) = Shape::of(encoding, length) else { return Ok(None) };
         let symbol_size = shape.column_len() / usize::from(encoding.rows());
-        let mut columns =
-            Columns { file, encoding, shape, symbol_size, buffered: Vec::new(), first_buffered: 0 };
-        let Ok(count) = quilt::columns_of_index(shape, &columns.get(0)?) else { return Ok(None) };
-        let list = (0..count).map(|n| columns.get(n)).collect::<io::Result<Vec<_>>>()?;
+        let mut columns = ColumnReader {
+            file,
+            encoding,
+            shape,
+            symbol_size,
+            buffered: Vec::new(),
+            first_buffered: 0,
+        };
+        let Ok(count) = quilt::columns_of_index(shape, &columns.read_column(0)?) else {
+            return Ok(None);
+        };
+        let list = (0..count).map(|n| columns.read_column(n)).collect::<io::Result<Vec<_>>>()?;
         let index = QuiltIndex::read_columns(encoding, shape, &list).ok();
         Ok(index.map(|index| Self { columns, index }))
     }
 
     /// Computes the digest of each file, and skips malformed patches.
-    pub(super) fn digests(&mut self) -> io::Result<Digests> {
+    pub(super) fn compute_digests(&mut self) -> io::Result<PatchDigests> {
         let mut digests = Vec::new();
         for patch in self.index.patches() {
             if let Some(digest) = self.columns.digest(patch)? {
@@ -61,10 +69,10 @@ impl SpooledQuilt {
     }
 
     /// Extracts the files. Returns `None` unless a publisher would rebuild the identical quilt from them.
-    pub(super) fn parts(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
+    pub(super) fn extract_parts(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
         let mut parts = Vec::new();
         for patch in self.index.patches() {
-            let columns = (patch.start..patch.end).map(|n| self.columns.get(n));
+            let columns = (patch.start..patch.end).map(|n| self.columns.read_column(n));
             let columns = columns.collect::<io::Result<Vec<_>>>()?;
             let file = quilt::read_columns(self.columns.shape, &columns, patch.end - patch.start);
             let Ok(quilt::Patch { identifier, tags, data }) = file else { return Ok(None) };
@@ -84,9 +92,9 @@ impl SpooledQuilt {
     }
 }
 
-impl Columns {
+impl ColumnReader {
     /// Returns one column. Sequential access is the cheapest.
-    fn get(&mut self, number: u16) -> io::Result<Bytes> {
+    fn read_column(&mut self, number: u16) -> io::Result<Bytes> {
         let number = usize::from(number);
         if let Some(column) =
             number.checked_sub(self.first_buffered).and_then(|n| self.buffered.get(n))
@@ -115,7 +123,7 @@ impl Columns {
     fn digest(&mut self, patch: &QuiltPatch) -> io::Result<Option<[u8; 32]>> {
         let (mut hasher, mut head, mut remaining) = (blake3::Hasher::new(), Vec::new(), None);
         for number in patch.start..patch.end {
-            let column = self.get(number)?;
+            let column = self.read_column(number)?;
             let mut content = &column[..];
             let mut rest = match remaining {
                 Some(rest) => rest,
@@ -187,7 +195,7 @@ mod tests {
     #[test]
     fn each_file_is_known_by_its_place_whatever_its_length() {
         let built = quilt::build(ENCODING, files()).unwrap();
-        let digests = open(&built.blob).unwrap().digests().unwrap();
+        let digests = open(&built.blob).unwrap().compute_digests().unwrap();
         let expected = files().into_iter().map(|file| {
             let patch = built.index.find(&file.identifier).unwrap();
             ((patch.start, patch.end), *blake3::hash(&file.data).as_bytes())
@@ -199,11 +207,11 @@ mod tests {
     #[test]
     fn a_quilt_is_taken_apart_only_if_it_will_be_the_same_again() {
         let blob = quilt::build(ENCODING, files()).unwrap().blob;
-        let parts = open(&blob).unwrap().parts().unwrap().unwrap();
+        let parts = open(&blob).unwrap().extract_parts().unwrap().unwrap();
         assert_eq!(parts.len(), 4);
         // Others may leave something behind a file.
         let mut other = blob.to_vec();
         *other.last_mut().unwrap() = 1;
-        assert!(open(&other).unwrap().parts().unwrap().is_none());
+        assert!(open(&other).unwrap().extract_parts().unwrap().is_none());
     }
 }

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use tokio::{sync::OnceCell, time::timeout};
 
-use crate::committee::Committees;
+use crate::committee::CommitteeTracker;
 
 /// A converter from expiry times to Walrus end epochs.
 #[derive(Debug)]
 pub struct EndEpochResolver {
-    committees: Committees,
+    committees: CommitteeTracker,
     /// Set once the initial wait for the current epoch is over.
     initial_wait: OnceCell<()>,
 }
@@ -21,16 +21,16 @@ const EPOCH_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_EPOCHS: u32 = 53;
 
 /// Tolerated error in another service's idea of when an epoch starts.
-const TOLERANCE_MS: u64 = 3_600_000;
+const EPOCH_TOLERANCE_MS: u64 = 3_600_000;
 
 impl EndEpochResolver {
-    pub fn new(committees: Committees) -> Self {
+    pub fn new(committees: CommitteeTracker) -> Self {
         Self { committees, initial_wait: OnceCell::new() }
     }
 
     /// Returns the current epoch, or `None` if no source reports it.
     pub(super) async fn current_epoch(&self) -> Option<u32> {
-        self.initial_wait.get_or_init(|| self.wait()).await;
+        self.initial_wait.get_or_init(|| self.wait_for_epoch()).await;
         self.committees.epoch()
     }
 
@@ -45,8 +45,8 @@ impl EndEpochResolver {
         epoch_at(expires_at_ms, current, begins_at_ms)
     }
 
-    async fn wait(&self) {
-        let mut updates = self.committees.watch();
+    async fn wait_for_epoch(&self) {
+        let mut updates = self.committees.watch_committee();
         let waiting =
             async { while self.committees.epoch().is_none() && updates.changed().await.is_ok() {} };
         let _timed_out = timeout(EPOCH_WAIT_TIMEOUT, waiting).await.is_err();
@@ -56,7 +56,7 @@ impl EndEpochResolver {
 /// Converts a time to an epoch, rounding down. With an epoch that is too late, the blob would expire before its warning
 /// or renewal.
 fn epoch_at(at_ms: u64, current: u32, begins_at_ms: impl Fn(u32) -> u64) -> u32 {
-    let has_begun = |epoch: &u32| begins_at_ms(*epoch) <= at_ms.saturating_add(TOLERANCE_MS);
+    let has_begun = |epoch: &u32| begins_at_ms(*epoch) <= at_ms.saturating_add(EPOCH_TOLERANCE_MS);
     let (next, last) = (current.saturating_add(1), current.saturating_add(MAX_EPOCHS));
     if has_begun(&last.saturating_add(1)) {
         // The source of this time uses a different epoch length.

@@ -16,7 +16,7 @@ use wcdn_walrus::{HttpClient, HttpOptions};
 use super::publishers::CONNECT_TIMEOUT;
 
 /// API keys of Tusky endpoints, by endpoint name.
-pub(crate) type TuskyKeys = HashMap<OriginName, Key>;
+pub(crate) type TuskyApiKeys = HashMap<OriginName, Key>;
 
 /// All configured Tusky endpoints. Clones share the same state.
 #[derive(Debug, Clone)]
@@ -33,7 +33,7 @@ pub struct TuskyAccount<'a> {
 }
 
 impl TuskyEndpoints {
-    pub fn new(config: &Config, keys: &TuskyKeys) -> Self {
+    pub fn new(config: &Config, keys: &TuskyApiKeys) -> Self {
         let options = HttpOptions { connect_timeout: CONNECT_TIMEOUT, ..HttpOptions::default() };
         let http = HttpClient::new(options);
         let account = |publisher: &OriginConfig| {
@@ -60,7 +60,7 @@ impl TuskyEndpoints {
     }
 
     /// Returns the HTTP client that the endpoints share.
-    pub fn http(&self) -> &HttpClient {
+    pub fn http_client(&self) -> &HttpClient {
         &self.http
     }
 }

@@ -5,21 +5,21 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 use wcdn_store::{
     audit::author::Author,
-    files::log_change::Deletion,
+    files::log_change::FileDeletion,
     now_ms,
     publishing::expiry::{ExpiringFiles, ExpiryCounts, ExpiryTotals, PAGE_ROWS, UpcomingExpiry},
-    purge::bulk::model::Job,
+    purge::bulk::model::BulkJob,
 };
 
-use super::{AUTHOR, PublishingLeader};
+use super::{AUDIT_AUTHOR, PublishingLeader};
 
 /// Interval between checks. A new epoch triggers one earlier.
-const CHECK_INTERVAL: Duration = Duration::from_secs(600);
+const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 
 const DAY_MS: u64 = 86_400_000;
 
 /// Days before expiry on which a warning is sent, with the last warning first.
-const WARNING_DAYS: [u32; 2] = [1, 14];
+const EXPIRY_WARNING_DAYS: [u32; 2] = [1, 14];
 
 /// Retention of files in the trash.
 const TRASH_RETENTION_MS: u64 = 30 * DAY_MS;
@@ -36,18 +36,18 @@ const RENEWAL_GRACE_MS: u64 = 3_600_000;
 impl PublishingLeader {
     /// Expires blobs and empties the trash periodically, while this control plane is the leader.
     pub(super) async fn run_expiry_loop(&self) {
-        let mut epochs = self.shared.committees.watch();
+        let mut epochs = self.shared.committees.watch_committee();
         loop {
             epochs.mark_unchanged();
             if let Some(current_epoch) = self.shared.committees.epoch() {
-                self.expire(current_epoch).await;
+                self.mark_expired_blobs(current_epoch).await;
             }
             self.empty_trash().await;
-            drop(timeout(CHECK_INTERVAL, epochs.changed()).await);
+            drop(timeout(EXPIRY_CHECK_INTERVAL, epochs.changed()).await);
         }
     }
 
-    async fn expire(&self, current_epoch: u32) {
+    async fn mark_expired_blobs(&self, current_epoch: u32) {
         // This may take many transactions, each of them short.
         match self.store().expire_blobs(self.fence, current_epoch).await {
             Ok(0) => {}
@@ -65,7 +65,7 @@ impl PublishingLeader {
 
     /// Counts the files that expire soon, and warns their vaults, while this control plane is the leader.
     pub(super) async fn check_expiry(&self) {
-        let mut epochs = self.shared.committees.watch();
+        let mut epochs = self.shared.committees.watch_committee();
         loop {
             epochs.mark_unchanged();
             let (started, current_epoch) = (Instant::now(), self.shared.committees.epoch());
@@ -77,7 +77,7 @@ impl PublishingLeader {
                 .await;
                 self.shared.metrics.set_expiry(counts);
             }
-            let pause = CHECK_INTERVAL.max(started.elapsed() * CHECK_PAUSE_FACTOR);
+            let pause = EXPIRY_CHECK_INTERVAL.max(started.elapsed() * CHECK_PAUSE_FACTOR);
             let next_epoch = async {
                 while self.shared.committees.epoch() == current_epoch
                     && epochs.changed().await.is_ok()
@@ -95,7 +95,7 @@ impl PublishingLeader {
         {
             let Some(at_ms) = committees.begins_at_ms(epoch) else { break };
             let is_near = |days: &u32| at_ms <= now.saturating_add(u64::from(*days) * DAY_MS);
-            let Some(days) = WARNING_DAYS.into_iter().find(is_near) else { break };
+            let Some(days) = EXPIRY_WARNING_DAYS.into_iter().find(is_near) else { break };
             let last_epoch_ms = committees.begins_at_ms(epoch - 1).unwrap_or(at_ms);
             let overdue_before_ms = overdue_before_ms(last_epoch_ms, at_ms, now);
             let mut totals =
@@ -147,8 +147,12 @@ impl PublishingLeader {
         if files == 0 {
             return;
         }
-        let job = Job::deletion(Author::internal(AUTHOR), Deletion::LongTrashed(before), now_ms());
-        match self.shared.records.log.submit(self.store(), job).await {
+        let job = BulkJob::for_deletion(
+            Author::internal(AUDIT_AUTHOR),
+            FileDeletion::LongTrashed(before),
+            now_ms(),
+        );
+        match self.shared.records.log.submit_bulk_job(self.store(), job).await {
             Ok(_) => {
                 tracing::info!(files, "deleting files that have been in the trash for 30 days")
             }

@@ -11,7 +11,7 @@ use tokio::{
 use wcdn_proto::{BlobId, CertifiedBlob};
 use wcdn_walrus::{Aggregator, AggregatorError, BaseUrl, BlobResponse, BodyError, QuiltPart};
 
-use super::{PublishingLeader, columns::SpooledQuilt, request::Content};
+use super::{PublishingLeader, columns::SpooledQuilt, request::PublishContent};
 use crate::{
     fleet::tracker::State,
     refusal::Refusal,
@@ -20,7 +20,7 @@ use crate::{
 
 /// A downloaded blob. It stays in the spool until it is explicitly removed.
 #[derive(Debug)]
-pub(super) struct Fetched {
+pub(super) struct FetchedBlob {
     pub(super) spool_name: String,
     pub(super) info: CertifiedBlob,
 }
@@ -69,15 +69,15 @@ impl PublishingLeader {
         &self,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
-    ) -> Option<(CertifiedBlob, Content)> {
-        let Fetched { spool_name, info } = self.fetch_blob(blob, digest).await?;
+    ) -> Option<(CertifiedBlob, PublishContent)> {
+        let FetchedBlob { spool_name, info } = self.fetch_blob(blob, digest).await?;
         let parts = match digest {
             Some(_) => None,
             None => self.unpack_quilt(&spool_name, info.length).await,
         };
-        let Some(parts) = parts else { return Some((info, Content::Spooled(spool_name))) };
+        let Some(parts) = parts else { return Some((info, PublishContent::Spooled(spool_name))) };
         self.remove_from_spool(&spool_name).await;
-        Some((info, Content::Files(parts)))
+        Some((info, PublishContent::Files(parts)))
     }
 
     async fn unpack_quilt(&self, spool_name: &str, length: u64) -> Option<Vec<QuiltPart>> {
@@ -85,12 +85,12 @@ impl PublishingLeader {
         if length > shared.batching.max_bytes.saturating_add(MAX_QUILT_PADDING) {
             return None;
         }
-        let file = shared.spool.file(spool_name).await.ok()?;
+        let file = shared.spool.open_entry(spool_name).await.ok()?;
         // Unpacking and checking a quilt needs several times its size in memory.
         let _guard = self.unpack_lock.lock().await;
         let encoding = shared.encoding;
         let task = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
-            Some(mut quilt) => quilt.parts(),
+            Some(mut quilt) => quilt.extract_parts(),
             None => Ok(None),
         });
         // After a read error here, sending the blob fails too, and reports the error.
@@ -102,11 +102,11 @@ impl PublishingLeader {
         &self,
         blob: &BlobId,
         digest: Option<[u8; 32]>,
-    ) -> Option<Fetched> {
-        for source in self.sources() {
+    ) -> Option<FetchedBlob> {
+        for source in self.pick_download_sources() {
             let spool_name = Spool::new_entry_name();
-            match self.fetch_into(&spool_name, &source, blob, digest).await {
-                Ok(info) => return Some(Fetched { spool_name, info }),
+            match self.fetch_into_spool(&spool_name, &source, blob, digest).await {
+                Ok(info) => return Some(FetchedBlob { spool_name, info }),
                 Err(error) => {
                     tracing::debug!(%blob, error = &error as &dyn std::error::Error, "cannot fetch a blob from this source");
                     self.remove_from_spool(&spool_name).await;
@@ -116,7 +116,7 @@ impl PublishingLeader {
         None
     }
 
-    async fn fetch_into(
+    async fn fetch_into_spool(
         &self,
         spool_name: &str,
         source: &Aggregator,
@@ -149,7 +149,7 @@ impl PublishingLeader {
         let is_valid = match digest {
             Some(digest) => actual == digest,
             None => {
-                let identifying = self.shared.hasher.identify(spool, spool_name, offset);
+                let identifying = self.shared.hasher.hash_spooled_file(spool, spool_name, offset);
                 identifying.await.map_err(FetchError::Verification)?.id == *blob
             }
         };
@@ -159,7 +159,7 @@ impl PublishingLeader {
 
     /// Picks a few edges, whose caches are free to read, and then a few aggregators. The choice is random in each
     /// round, so that no download waits for every source.
-    fn sources(&self) -> Vec<Aggregator> {
+    fn pick_download_sources(&self) -> Vec<Aggregator> {
         let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
         let mut edges = BTreeMap::new();
         for node in nodes.iter().filter(|node| matches!(node.state, State::Live)) {
@@ -169,7 +169,7 @@ impl PublishingLeader {
         }
         let mut edges: Vec<BaseUrl> = edges.into_values().collect();
         edges.shuffle(&mut rand::rng());
-        self.shared.publishers.sources(edges.into_iter().take(MAX_EDGE_SOURCES))
+        self.shared.publishers.download_sources(edges.into_iter().take(MAX_EDGE_SOURCES))
     }
 
     /// Deletes a downloaded blob from the spool.

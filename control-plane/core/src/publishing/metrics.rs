@@ -36,10 +36,10 @@ struct FailureLabels {
 }
 
 /// Histogram buckets in seconds, from a small blob at an idle publisher to a large blob.
-const BUCKETS: [f64; 10] = [1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 80.0, 160.0, 600.0, 3_600.0];
+const DURATION_BUCKETS: [f64; 10] = [1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 80.0, 160.0, 600.0, 3_600.0];
 
-fn histogram() -> Histogram {
-    Histogram::new(BUCKETS)
+fn duration_histogram() -> Histogram {
+    Histogram::new(DURATION_BUCKETS)
 }
 
 impl Default for PublishingMetrics {
@@ -51,7 +51,7 @@ impl Default for PublishingMetrics {
             renewals_overdue: Gauge::default(),
             failures: Family::default(),
             cost_frost: Family::default(),
-            duration: Family::new_with_constructor(histogram),
+            duration: Family::new_with_constructor(duration_histogram),
             failing: Family::default(),
         }
     }

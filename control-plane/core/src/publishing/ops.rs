@@ -8,7 +8,7 @@ use crate::{auth::Caller, files, records::Records, refusal::Refusal, vaults};
 ///
 /// # Errors
 /// [`Refusal::NotRetained`] if the file has failed and its bytes are gone.
-pub async fn uploads(
+pub async fn requeue_retained_uploads(
     records: &Records,
     caller: &Caller,
     request: admin::RetryUploadsRequest,

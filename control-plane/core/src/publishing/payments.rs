@@ -6,8 +6,8 @@ use wcdn_proto::{BlobId, OriginName};
 use wcdn_store::{
     now_ms,
     publishing::{
-        attempts::{Outcome, UnconfirmedPurchase},
-        pending::Attempt,
+        attempts::{FailedAttemptCost, UnconfirmedPurchase},
+        pending::PublishAttempt,
     },
 };
 use wcdn_walrus::BlobStatus;
@@ -15,7 +15,7 @@ use wcdn_walrus::BlobStatus;
 use super::{
     PublishingLeader,
     classify::{ClassifiedFailure, PaymentState},
-    request::{Certificate, PublishRequest},
+    request::{PublishConfirmation, PublishRequest},
 };
 
 /// Number of retries sent to the same publisher before failing over. It may already have paid for the blob; another would pay again.
@@ -26,9 +26,9 @@ const TIMEOUT_MARGIN: Duration = Duration::from_secs(60);
 
 /// The purchases of one blob that publishers may have made, the latest first.
 #[derive(Debug)]
-pub(super) struct Purchases(Vec<UnconfirmedPurchase>);
+pub(super) struct UnconfirmedPurchases(Vec<UnconfirmedPurchase>);
 
-impl Purchases {
+impl UnconfirmedPurchases {
     /// Returns the publisher that may have paid and has retries left.
     pub(super) fn sticky_publisher(&self) -> Option<&str> {
         let sticky = self.0.iter().find(|it| it.frost > 0 && it.attempts <= STICKY_RETRIES);
@@ -41,7 +41,7 @@ impl Purchases {
     }
 
     /// Checks whether an earlier request for the blob may have been paid by this publisher.
-    pub(super) fn includes(&self, publisher: &OriginName) -> bool {
+    pub(super) fn has_publisher(&self, publisher: &OriginName) -> bool {
         self.for_publisher(publisher.as_str()).is_some()
     }
 
@@ -51,17 +51,17 @@ impl Purchases {
 }
 
 impl PublishingLeader {
-    pub(super) async fn purchases(&self, upload: &PublishRequest) -> Purchases {
+    pub(super) async fn load_purchases(&self, upload: &PublishRequest) -> UnconfirmedPurchases {
         let listing = || self.store().unconfirmed_purchases(&upload.blob, &upload.payer);
-        Purchases(self.retry_forever("list purchases", listing).await)
+        UnconfirmedPurchases(self.retry_forever("list purchases", listing).await)
     }
 
     /// Describes the next request to a publisher, with its expected cost.
-    pub(super) fn attempt<'a>(
+    pub(super) fn describe_attempt<'a>(
         &self,
         upload: &'a PublishRequest,
         publisher: &'a OriginName,
-    ) -> Attempt<'a> {
+    ) -> PublishAttempt<'a> {
         let shared = &*self.shared;
         // Intake has rejected blobs that are too large to encode.
         let encoded = shared.encoding.encoded_len(upload.length).unwrap_or(u64::MAX);
@@ -69,7 +69,7 @@ impl PublishingLeader {
         let timeout_ms =
             u64::try_from((self.publish_timeout(upload.length) + TIMEOUT_MARGIN).as_millis())
                 .unwrap_or(u64::MAX);
-        Attempt {
+        PublishAttempt {
             blob: upload.blob,
             uploads: &upload.uploads,
             payer: &upload.payer,
@@ -85,8 +85,8 @@ impl PublishingLeader {
     /// Records a failed attempt. Returns whether to retry at the same publisher before any other is tried.
     pub(super) async fn record_failure(
         &self,
-        attempt: &Attempt<'_>,
-        earlier: &Purchases,
+        attempt: &PublishAttempt<'_>,
+        earlier: &UnconfirmedPurchases,
         failure: &ClassifiedFailure,
     ) -> bool {
         let previous = earlier.for_publisher(attempt.publisher);
@@ -95,14 +95,16 @@ impl PublishingLeader {
         // A publisher that was found not to have paid gets no second series of retries: it would keep the others from being tried.
         let may_fail_over = !has_retries || previous.is_some_and(|purchase| purchase.frost == 0);
         let (outcome, is_sticky) = match failure.payment {
-            PaymentState::Unpaid if maybe_paid.is_none() => (Outcome::Unpaid, false),
-            PaymentState::Unpaid => (Outcome::RetryRejected, has_retries && failure.is_retryable),
-            PaymentState::OtherBlob => (Outcome::Unknown, false),
-            PaymentState::ThisBlob => (Outcome::Unknown, has_retries),
-            PaymentState::Unknown if may_fail_over && self.is_unregistered(&attempt.blob).await => {
-                (Outcome::NotRegistered, false)
+            PaymentState::Unpaid if maybe_paid.is_none() => (FailedAttemptCost::Unpaid, false),
+            PaymentState::Unpaid => {
+                (FailedAttemptCost::RetryRejected, has_retries && failure.is_retryable)
             }
-            PaymentState::Unknown => (Outcome::ServerError, has_retries),
+            PaymentState::OtherBlob => (FailedAttemptCost::Unknown, false),
+            PaymentState::ThisBlob => (FailedAttemptCost::Unknown, has_retries),
+            PaymentState::Unknown if may_fail_over && self.is_unregistered(&attempt.blob).await => {
+                (FailedAttemptCost::NotRegistered, false)
+            }
+            PaymentState::Unknown => (FailedAttemptCost::ServerError, has_retries),
         };
         self.retry_forever("record failure", || {
             self.store().fail_attempt(self.fence, attempt, outcome)
@@ -112,17 +114,17 @@ impl PublishingLeader {
     }
 
     /// Adds the estimated cost of unconfirmed purchases to the cost that a publisher reported.
-    pub(super) async fn add_estimates(
+    pub(super) async fn add_estimated_costs(
         &self,
         upload: &PublishRequest,
-        earlier: &Purchases,
-        certificate: &mut Certificate,
+        earlier: &UnconfirmedPurchases,
+        certificate: &mut PublishConfirmation,
     ) {
         let publisher = certificate.publisher.as_str();
         let reused = earlier
             .for_publisher(publisher)
             .filter(|it| is_reuse(certificate.cost_frost, it.frost));
-        let all = self.purchases(upload).await;
+        let all = self.load_purchases(upload).await;
         let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
         for purchase in others.chain(reused) {
             self.shared.metrics.record_cost(&purchase.publisher, purchase.frost);

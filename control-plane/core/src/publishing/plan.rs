@@ -8,7 +8,7 @@ use wcdn_walrus::Encoding;
 
 /// A unit of work for a publishing worker.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Job {
+pub(super) enum PublishJob {
     /// Store one blob, or the quilt that already holds it on Walrus.
     Single(PendingBlob),
     /// Build a quilt from small files, and store it.
@@ -21,7 +21,7 @@ pub(super) enum Job {
 
 /// The limits for batching files into quilts.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Batching {
+pub(super) struct BatchingLimits {
     /// The time that a file waits for others to join it.
     pub(super) delay_ms: u64,
     /// Maximum total size of a quilt's files, and therefore also of a single one.
@@ -35,14 +35,14 @@ pub(super) struct Batching {
 
 /// Files being collected for one quilt.
 #[derive(Debug, Default)]
-struct Group {
+struct QuiltBatch {
     files: Vec<PendingBlob>,
     bytes: u64,
     /// The size of the largest file.
     max_file_size: u64,
 }
 
-impl Job {
+impl PublishJob {
     /// Returns the keys that mark this job as in progress.
     pub(super) fn lock_keys(&self) -> Vec<BlobKey> {
         match self {
@@ -57,16 +57,16 @@ impl Job {
     }
 }
 
-impl Batching {
+impl BatchingLimits {
     /// Plans jobs for the due blobs, in their order, and skips those that are already in progress.
     pub(super) fn plan(
         &self,
         due: Vec<PendingBlob>,
         in_flight: &BTreeSet<BlobKey>,
         now_ms: u64,
-    ) -> Vec<Job> {
+    ) -> Vec<PublishJob> {
         let (mut jobs, mut quilts) = (Vec::new(), BTreeSet::new());
-        let mut groups: BTreeMap<(String, u32), Group> = BTreeMap::new();
+        let mut groups: BTreeMap<(String, u32), QuiltBatch> = BTreeMap::new();
         for blob in due {
             let is_quilted = blob.backend.is_empty() && self.is_small(&blob);
             let target = blob.quilt.or((!is_quilted).then_some(blob.id.blob()));
@@ -75,33 +75,33 @@ impl Batching {
                 continue;
             }
             if !blob.backend.is_empty() {
-                jobs.push(Job::Tusky(blob));
+                jobs.push(PublishJob::Tusky(blob));
                 continue;
             }
             if let Some(quilt) = blob.quilt {
                 if quilts.insert(quilt) {
                     let is_certified = blob.end_epoch.is_some();
                     jobs.push(if is_certified {
-                        Job::Single(blob)
+                        PublishJob::Single(blob)
                     } else {
-                        Job::PlannedQuilt(quilt)
+                        PublishJob::PlannedQuilt(quilt)
                     });
                 }
                 continue;
             }
             if !is_quilted {
-                jobs.push(Job::Single(blob));
+                jobs.push(PublishJob::Single(blob));
                 continue;
             }
             // A patch ID opens its whole quilt, so a quilt holds files of one vault only.
-            let key = (blob.vault.clone(), blob.epochs.or(self.default_epochs));
+            let key = (blob.vault.clone(), blob.epochs.longest_with_default(self.default_epochs));
             let group = groups.entry(key).or_default();
             // A move can bring a second row of the same bytes into a vault. Identifiers in a quilt must differ.
             if group.files.iter().any(|file| file.id.blob() == blob.id.blob()) {
                 continue;
             }
             if !self.fits(group, &blob) {
-                jobs.push(Job::NewQuilt(std::mem::take(group).files));
+                jobs.push(PublishJob::NewQuilt(std::mem::take(group).files));
             }
             group.bytes += blob.length;
             group.max_file_size = group.max_file_size.max(blob.length);
@@ -109,12 +109,12 @@ impl Batching {
         }
         let has_waited = |blob: &PendingBlob| now_ms >= blob.received_at_ms + self.delay_ms;
         let ready = groups.into_values().filter(|group| group.files.iter().any(has_waited));
-        jobs.extend(ready.map(|group| Job::NewQuilt(group.files)));
+        jobs.extend(ready.map(|group| PublishJob::NewQuilt(group.files)));
         jobs
     }
 
     /// Returns whether one more file fits into the group.
-    fn fits(&self, group: &Group, blob: &PendingBlob) -> bool {
+    fn fits(&self, group: &QuiltBatch, blob: &PendingBlob) -> bool {
         let (files, bytes) = (group.files.len() + 1, group.bytes + blob.length);
         let is_small = bytes <= self.max_bytes && files <= self.max_files;
         is_small && !self.is_wasteful(files as u64, bytes, group.max_file_size.max(blob.length))
@@ -146,11 +146,11 @@ pub(super) fn covers_term(end_epoch: u32, current_epoch: u32, requested_epochs: 
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use wcdn_store::publishing::Epochs;
+    use wcdn_store::publishing::RequestedEpochs;
 
     use super::*;
 
-    const BATCHING: Batching = Batching {
+    const BATCHING: BatchingLimits = BatchingLimits {
         delay_ms: 5_000,
         max_bytes: 1_000,
         max_files: 10,
@@ -168,7 +168,7 @@ mod tests {
             is_legacy: false,
             media_type: String::new(),
             spool: "place".to_owned(),
-            epochs: Epochs::exactly(5),
+            epochs: RequestedEpochs::exactly(5),
             is_batchable: batches,
             quilt: None,
             end_epoch: None,
@@ -180,7 +180,7 @@ mod tests {
         }
     }
 
-    fn plan(due: Vec<PendingBlob>, now_ms: u64) -> Vec<Job> {
+    fn plan(due: Vec<PendingBlob>, now_ms: u64) -> Vec<PublishJob> {
         BATCHING.plan(due, &BTreeSet::new(), now_ms)
     }
 
@@ -188,10 +188,10 @@ mod tests {
     fn small_files_wait_for_others_and_then_go_together() {
         let small = |count: u32| (0..count).map(|n| blob(n, 50, true)).collect::<Vec<_>>();
         assert!(plan(small(3), 4_999).is_empty());
-        assert_eq!(plan(small(3), 5_000), [Job::NewQuilt(small(3))]);
-        assert_eq!(plan(small(1), 5_000), [Job::NewQuilt(small(1))], "one alone, too");
-        assert_eq!(plan(small(12), 1), [Job::NewQuilt(small(10))], "ten need not wait");
-        let long = PendingBlob { epochs: Epochs::exactly(6), ..blob(9, 50, true) };
+        assert_eq!(plan(small(3), 5_000), [PublishJob::NewQuilt(small(3))]);
+        assert_eq!(plan(small(1), 5_000), [PublishJob::NewQuilt(small(1))], "one alone, too");
+        assert_eq!(plan(small(12), 1), [PublishJob::NewQuilt(small(10))], "ten need not wait");
+        let long = PendingBlob { epochs: RequestedEpochs::exactly(6), ..blob(9, 50, true) };
         assert_eq!(plan([small(2), vec![long]].concat(), 5_000).len(), 2);
         let of_another = PendingBlob { vault: "private".to_owned(), ..blob(9, 50, true) };
         assert_eq!(plan([small(2), vec![of_another]].concat(), 5_000).len(), 2);
@@ -199,7 +199,7 @@ mod tests {
 
     #[test]
     fn a_long_file_is_not_among_so_many_short_ones_that_two_quilts_cost_less() {
-        let batching = Batching { max_bytes: 16 << 20, max_files: 600, ..BATCHING };
+        let batching = BatchingLimits { max_bytes: 16 << 20, max_files: 600, ..BATCHING };
         let quilts = |short: u32, long: u64| {
             let short = (1..=short).map(|n| blob(n, 1_000, true));
             let files: Vec<_> = short.chain([blob(0, long, true)]).collect();
@@ -213,9 +213,12 @@ mod tests {
     #[test]
     fn what_is_large_or_wants_to_be_alone_goes_alone_at_once() {
         let due = vec![blob(1, 1_001, true), blob(2, 50, false)];
-        assert_eq!(plan(due.clone(), 0), due.into_iter().map(Job::Single).collect::<Vec<_>>());
+        assert_eq!(
+            plan(due.clone(), 0),
+            due.into_iter().map(PublishJob::Single).collect::<Vec<_>>()
+        );
         let there = PendingBlob { end_epoch: Some(7), ..blob(3, 50, true) };
-        assert_eq!(plan(vec![there.clone()], 0), [Job::Single(there)]);
+        assert_eq!(plan(vec![there.clone()], 0), [PublishJob::Single(there)]);
     }
 
     #[test]
@@ -228,21 +231,21 @@ mod tests {
         assert!(BATCHING.plan(vec![second(false)], &under_way, 5_000).is_empty());
         assert_eq!(BATCHING.plan(vec![second(true)], &under_way, 5_000).len(), 1);
         let duplicates = vec![blob(1, 50, true), second(true)];
-        assert_eq!(plan(duplicates, 5_000), [Job::NewQuilt(vec![blob(1, 50, true)])]);
+        assert_eq!(plan(duplicates, 5_000), [PublishJob::NewQuilt(vec![blob(1, 50, true)])]);
     }
 
     #[test]
     fn what_tusky_is_to_store_is_in_no_quilt_of_ours() {
         let theirs = |n| PendingBlob { backend: "tusky".to_owned(), ..blob(n, 50, true) };
         let jobs = plan(vec![theirs(1), theirs(2)], 0);
-        assert_eq!(jobs, [theirs(1), theirs(2)].map(Job::Tusky));
+        assert_eq!(jobs, [theirs(1), theirs(2)].map(PublishJob::Tusky));
     }
 
     #[test]
     fn a_quilt_that_was_made_is_stored_as_it_is_unless_somebody_is_at_it() {
         let quilt = BlobId::from_bytes([7; 32]);
         let of = |n| PendingBlob { quilt: Some(quilt), ..blob(n, 50, true) };
-        assert_eq!(plan(vec![of(1), of(2)], 0), [Job::PlannedQuilt(quilt)]);
+        assert_eq!(plan(vec![of(1), of(2)], 0), [PublishJob::PlannedQuilt(quilt)]);
         let under_way = BTreeSet::from([quilt.into(), blob(3, 0, false).id]);
         assert!(BATCHING.plan(vec![of(1), blob(3, 50, false)], &under_way, 0).is_empty());
     }
@@ -252,7 +255,7 @@ mod tests {
         let quilt = BlobId::from_bytes([7; 32]);
         let of = |n| PendingBlob { quilt: Some(quilt), end_epoch: Some(35), ..blob(n, 50, true) };
         let jobs = plan(vec![of(1), of(2)], 0);
-        assert_eq!(jobs, [Job::Single(of(1))]);
+        assert_eq!(jobs, [PublishJob::Single(of(1))]);
         assert_eq!(jobs[0].lock_keys(), [of(1).id, quilt.into()]);
     }
 
@@ -270,13 +273,13 @@ mod tests {
             let files = (0..).zip(files).map(|(n, (length, batches))| blob(n, length, batches));
             let files: Vec<_> = files.collect();
             let jobs = plan(files.clone(), 5_000);
-            let mut named: Vec<BlobKey> = jobs.iter().flat_map(Job::lock_keys).collect();
+            let mut named: Vec<BlobKey> = jobs.iter().flat_map(PublishJob::lock_keys).collect();
             let mut all: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
             named.sort_unstable();
             all.sort_unstable();
             prop_assert_eq!(named, all);
             for job in jobs {
-                if let Job::NewQuilt(files) = job {
+                if let PublishJob::NewQuilt(files) = job {
                     let bytes = files.iter().map(|file| file.length).sum::<u64>();
                     prop_assert!(bytes <= BATCHING.max_bytes && files.len() <= BATCHING.max_files);
                 }

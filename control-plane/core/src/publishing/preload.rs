@@ -16,8 +16,8 @@ use wcdn_store::now_ms;
 
 pub(super) use self::queue::PreloadQueues;
 use self::{
-    budget::Budget,
-    queue::{MissingBlobs, Queue},
+    budget::PreloadBudget,
+    queue::{MissingBlobs, PreloadQueue},
     stall::StallDetector,
 };
 use super::PublishingLeader;
@@ -52,7 +52,7 @@ const LOG_SYNC_POLL_INTERVAL: Duration = Duration::from_millis(5);
 const RESCAN_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Blobs of one owner that may wait for preloading. Further ones are fetched on demand.
-const MAX_BACKLOG: usize = 1_000;
+const MAX_BACKLOG_PER_OWNER: usize = 1_000;
 
 /// Blobs that are admitted, or marked as served without a preload, in one step.
 const ADMIT_BATCH_SIZE: usize = 100;
@@ -63,18 +63,18 @@ impl PublishingLeader {
         let since = now_ms().saturating_sub(RECENT_WINDOW_MS);
         let recent = self
             .retry_forever("certified since", || {
-                self.store().certified_since(since, MAX_RECENT_BLOBS)
+                self.store().blobs_certified_since(since, MAX_RECENT_BLOBS)
             })
             .await;
         tokio::join!(
             self.resume_preloads(recent),
-            self.admit(),
-            self.preload(&self.preloads.skipped, ADMIT_BATCH_SIZE),
+            self.admit_uploads(),
+            self.run_preload_queue(&self.preloads.skipped, ADMIT_BATCH_SIZE),
             join_all(
                 (0..CONCURRENT_PRELOADS)
-                    .map(|_| self.preload(&self.preloads.new, PRELOAD_BATCH_SIZE))
+                    .map(|_| self.run_preload_queue(&self.preloads.new, PRELOAD_BATCH_SIZE))
             ),
-            self.preload(&self.preloads.retry, RETRY_BATCH_SIZE),
+            self.run_preload_queue(&self.preloads.retry, RETRY_BATCH_SIZE),
             self.requeue_unserved(),
         );
     }
@@ -85,7 +85,9 @@ impl PublishingLeader {
         for blob in recent {
             let uploader =
                 self.retry_forever("uploader of", || self.store().uploader_of(&blob)).await;
-            if uploader.is_some_and(|(owner, bytes)| budget.take(&owner, bytes, Instant::now())) {
+            if uploader
+                .is_some_and(|(owner, bytes)| budget.try_consume(&owner, bytes, Instant::now()))
+            {
                 admitted.push(blob);
             }
         }
@@ -93,29 +95,29 @@ impl PublishingLeader {
     }
 
     /// Decides for each new upload whether it is preloaded or fetched on demand.
-    async fn admit(&self) {
+    async fn admit_uploads(&self) {
         let mut budget = self.preload_budget();
         loop {
-            for queued in self.preloads.submitted.take(ADMIT_BATCH_SIZE).await {
+            for queued in self.preloads.submitted.wait_for_batch(ADMIT_BATCH_SIZE).await {
                 let uploader = self
                     .retry_forever("uploader of", || self.store().uploader_of(&queued.blob))
                     .await;
                 let Some((owner, bytes)) = uploader else { continue };
                 if self.shared.config.preload
-                    && self.preloads.backlog(&owner) < MAX_BACKLOG
-                    && budget.take(&owner, bytes, Instant::now())
+                    && self.preloads.owner_backlog(&owner) < MAX_BACKLOG_PER_OWNER
+                    && budget.try_consume(&owner, bytes, Instant::now())
                 {
                     self.preloads.add(queued.blob, &owner);
                 } else {
                     self.shared.metrics.preloads_skipped.inc();
-                    self.preloads.skip(queued.blob, &owner);
+                    self.preloads.add_on_demand(queued.blob, &owner);
                 }
             }
         }
     }
 
-    fn preload_budget(&self) -> Budget {
-        Budget::new(self.shared.config.preload_per_hour.bytes())
+    fn preload_budget(&self) -> PreloadBudget {
+        PreloadBudget::new(self.shared.config.preload_per_hour.bytes())
     }
 
     /// Periodically queues the blobs that a region still lacks, however long ago they were certified.
@@ -133,9 +135,9 @@ impl PublishingLeader {
     }
 
     /// Preloads the blobs of one queue, `batch_size` at a time.
-    async fn preload(&self, queue: &Queue, batch_size: usize) {
+    async fn run_preload_queue(&self, queue: &PreloadQueue, batch_size: usize) {
         loop {
-            let queued = queue.take(batch_size).await;
+            let queued = queue.wait_for_batch(batch_size).await;
             let blobs: Vec<BlobId> = queued.iter().map(|queued| queued.blob).collect();
             // Deleted blobs have been purged from the edges, and must not come back.
             let blobs = self
@@ -155,7 +157,7 @@ impl PublishingLeader {
     }
 
     /// Preloads blobs into every region, and records which regions have them. Returns those that a region lacks.
-    async fn preload_batch(&self, blobs: &[BlobId], queue: &Queue) -> MissingBlobs {
+    async fn preload_batch(&self, blobs: &[BlobId], queue: &PreloadQueue) -> MissingBlobs {
         self.wait_for_log_sync().await;
         let (preloads, started) = (&self.shared.nodes.preloads, Instant::now());
         let job_result = preloads.lock().begin(blobs, Vec::new(), started, now_ms());
@@ -196,7 +198,7 @@ impl PublishingLeader {
             drop(timeout(POLL_INTERVAL, updates.changed()).await);
         }
         preloads.lock().forget(&job);
-        self.finish(blobs, &recorded, missing).await
+        self.record_served_blobs(blobs, &recorded, missing).await
     }
 
     /// Marks blobs as served, without fetching them, in each region that has received their certification.
@@ -212,11 +214,11 @@ impl PublishingLeader {
             })
             .await;
         }
-        self.finish(blobs, &ready, MissingBlobs::default()).await
+        self.record_served_blobs(blobs, &ready, MissingBlobs::default()).await
     }
 
     /// Records the blobs that every region now serves, given the `recorded` regions. Returns the others.
-    async fn finish(
+    async fn record_served_blobs(
         &self,
         blobs: &[BlobId],
         recorded: &BTreeSet<String>,
@@ -228,7 +230,7 @@ impl PublishingLeader {
             missing.not_attempted.extend(blobs);
         }
         let everywhere: Vec<BlobId> =
-            blobs.iter().filter(|blob| !missing.has(blob)).copied().collect();
+            blobs.iter().filter(|blob| !missing.contains_blob(blob)).copied().collect();
         if !everywhere.is_empty() {
             let record = || self.store().mark_served_everywhere(self.fence, &active, &everywhere);
             self.retry_forever("record regions", record).await;

@@ -7,7 +7,7 @@ const WRITE_FROST_PER_MIB: u64 = 2 * 20_000;
 
 /// A cost model based on the most recent purchase.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Price {
+pub struct PriceModel {
     observed: Option<ObservedPrice>,
 }
 
@@ -19,11 +19,11 @@ struct ObservedPrice {
 }
 
 /// Returns the number of billed storage units for a blob of `encoded` bytes.
-fn units(encoded: u64) -> u64 {
+fn billed_storage_units(encoded: u64) -> u64 {
     encoded.div_ceil(1 << 20).max(1)
 }
 
-impl Price {
+impl PriceModel {
     /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
     pub(super) fn upper_bound(self, encoded: u64, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));
@@ -35,7 +35,7 @@ impl Price {
             Some(observed) if epochs <= observed.epochs => observed.frost,
             Some(observed) => observed.frost.saturating_mul(epochs).div_ceil(observed.epochs),
         };
-        units(encoded).saturating_mul(unit_price)
+        billed_storage_units(encoded).saturating_mul(unit_price)
     }
 
     /// Estimates the actual cost in FROST, without the safety margin of [`Self::upper_bound`].
@@ -47,14 +47,14 @@ impl Price {
         let unit_price = self.observed.map_or(base_price, |observed| {
             base_price.saturating_mul(observed.frost).div_ceil(list_price(observed.epochs))
         });
-        units(encoded).saturating_mul(unit_price)
+        billed_storage_units(encoded).saturating_mul(unit_price)
     }
 
     /// Updates the model from a purchase.
     pub(super) fn record_purchase(&mut self, frost: u64, encoded: u64, epochs: u32) {
         // A publisher that reuses storage it already owns reports no cost.
         if frost > 0 {
-            let frost = frost.div_ceil(units(encoded));
+            let frost = frost.div_ceil(billed_storage_units(encoded));
             self.observed = Some(ObservedPrice { frost, epochs: u64::from(epochs.max(1)) });
         }
     }
@@ -73,9 +73,9 @@ mod tests {
             (first, then) in ((1_u64..1 << 34, 1_u32..54), (1_u64..1 << 34, 1_u32..54)),
         ) {
             let cost = |(encoded, epochs): (u64, u32)| {
-                units(encoded) * (storage * u64::from(epochs) + write)
+                billed_storage_units(encoded) * (storage * u64::from(epochs) + write)
             };
-            let mut price = Price::default();
+            let mut price = PriceModel::default();
             price.record_purchase(cost(first), first.0, first.1);
             price.record_purchase(0, 1, 1);
             prop_assert!(price.upper_bound(then.0, then.1) >= cost(then));
@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn an_estimate_follows_the_last_price_for_any_term() {
-        let mut price = Price::default();
+        let mut price = PriceModel::default();
         assert_eq!(price.estimate(66_034_000, 26), 63 * 2_620_000);
         price.record_purchase(63 * 1_310_000, 66_034_000, 26);
         assert_eq!(price.estimate(66_034_000, 1), 63 * 60_000);
@@ -94,6 +94,6 @@ mod tests {
     #[test]
     fn until_something_was_paid_the_last_known_prices_count_double() {
         // 17 bytes for a year on mainnet.
-        assert_eq!(Price::default().upper_bound(66_034_000, 26), 2 * 63 * 2_620_000);
+        assert_eq!(PriceModel::default().upper_bound(66_034_000, 26), 2 * 63 * 2_620_000);
     }
 }

@@ -8,15 +8,15 @@ use tokio::{
     time::{Instant, timeout},
 };
 use wcdn_proto::OriginName;
-use wcdn_store::publishing::pending::AttemptStart;
+use wcdn_store::publishing::pending::BeginAttemptOutcome;
 use wcdn_walrus::{Pieces, PublisherError, StoreOptions, Stored};
 
 use super::{
     PublishingLeader,
     classify::{ClassifiedFailure, PaymentState, REASON_SPOOL_READ, REASON_TOO_LARGE},
     payments::{STICKY_RETRIES, is_reuse},
-    publishers::Candidate,
-    request::{Certificate, Content, PublishRequest},
+    publishers::PublisherCandidate,
+    request::{PublishConfirmation, PublishContent, PublishRequest},
 };
 use crate::uploads::spool::{Spool, SpoolError};
 
@@ -61,11 +61,11 @@ impl PublishingLeader {
     pub(super) async fn publish(
         &self,
         upload: &PublishRequest,
-    ) -> Result<Certificate, PublishFailure> {
+    ) -> Result<PublishConfirmation, PublishFailure> {
         let shared = &*self.shared;
         // Sorted by name, so that the same errors give the same message whichever publisher was tried first.
         let (mut errors, mut tried, mut failures) = (BTreeMap::new(), 0, 0);
-        let earlier = self.purchases(upload).await;
+        let earlier = self.load_purchases(upload).await;
         // Attempts made by an older control plane have recorded only their publisher.
         let is_recent =
             (1..=STICKY_RETRIES).contains(&upload.attempts) && !upload.last_publisher.is_empty();
@@ -73,23 +73,23 @@ impl PublishingLeader {
             earlier.sticky_publisher().or(is_recent.then_some(upload.last_publisher.as_str()));
         // An upload of the same bytes that was given up may have left a purchase to reuse.
         let preferred = preferred.or(earlier.latest_publisher().filter(|_| upload.attempts == 0));
-        let candidates = shared.publishers.candidates(&shared.records, preferred).await;
+        let candidates = shared.publishers.ranked_candidates(&shared.records, preferred).await;
         let mut has_fallback = false;
         for (index, publisher) in candidates.iter().enumerate() {
-            let attempt = self.attempt(upload, &publisher.name);
+            let attempt = self.describe_attempt(upload, &publisher.name);
             match self
                 .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
                 .await
             {
-                AttemptStart::Started => {}
-                AttemptStart::OverBudget => return Err(PublishFailure::over_budget()),
-                AttemptStart::Deleted => return Err(PublishFailure::file_deleted()),
+                BeginAttemptOutcome::Started => {}
+                BeginAttemptOutcome::OverBudget => return Err(PublishFailure::over_budget()),
+                BeginAttemptOutcome::Deleted => return Err(PublishFailure::file_deleted()),
             }
             // An earlier upload of the same bytes may have paid, too.
-            let is_retry = upload.attempts + tried > 0 || earlier.includes(&publisher.name);
+            let is_retry = upload.attempts + tried > 0 || earlier.has_publisher(&publisher.name);
             match self.publish_to(publisher, upload, is_retry).await {
                 Ok(mut certificate) => {
-                    self.add_estimates(upload, &earlier, &mut certificate).await;
+                    self.add_estimated_costs(upload, &earlier, &mut certificate).await;
                     return Ok(certificate);
                 }
                 Err(classified) => {
@@ -113,25 +113,28 @@ impl PublishingLeader {
         failure.needs_operator &= !has_fallback;
         let is_too_large = errors.values().any(|classified| classified.reason == REASON_TOO_LARGE);
         Err(match failure.retry {
-            RetrySchedule::Refused if is_too_large => failure.with_remedy(upload.content.remedy()),
+            RetrySchedule::Refused if is_too_large => {
+                failure.with_advice(upload.content.too_large_advice())
+            }
             _ => failure,
         })
     }
 
     async fn publish_to(
         &self,
-        publisher: &Candidate,
+        publisher: &PublisherCandidate,
         upload: &PublishRequest,
         is_retry: bool,
-    ) -> Result<Certificate, ClassifiedFailure> {
-        let Candidate { name, .. } = publisher;
+    ) -> Result<PublishConfirmation, ClassifiedFailure> {
+        let PublisherCandidate { name, .. } = publisher;
         let (shared, started, request_timeout) =
             (&*self.shared, Instant::now(), self.publish_timeout(upload.length));
         let result =
-            timeout(request_timeout, Box::pin(self.send(publisher, upload, is_retry))).await;
+            timeout(request_timeout, Box::pin(self.send_to_publisher(publisher, upload, is_retry)))
+                .await;
         let classified = match result {
             Ok(Ok(stored)) if stored.blob_id() == upload.blob => {
-                let certificate = Certificate::from_stored(name.clone(), stored);
+                let certificate = PublishConfirmation::from_stored(name.clone(), stored);
                 let cost = certificate.cost_frost;
                 let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
                 let estimate = shared.price.lock().estimate(encoded, upload.epochs);
@@ -162,9 +165,9 @@ impl PublishingLeader {
         Err(classified)
     }
 
-    async fn send(
+    async fn send_to_publisher(
         &self,
-        Candidate { client, .. }: &Candidate,
+        PublisherCandidate { client, .. }: &PublisherCandidate,
         upload: &PublishRequest,
         is_again: bool,
     ) -> Result<Stored, SendError> {
@@ -176,7 +179,7 @@ impl PublishingLeader {
             ..StoreOptions::default()
         };
         match &upload.content {
-            Content::Spooled(name) => {
+            PublishContent::Spooled(name) => {
                 let (sender, pieces) = Pieces::new(upload.length);
                 let storing = client.store_pieces(pieces, options);
                 let reading = stream_from_spool(&self.shared.spool, name, 0..upload.length, sender);
@@ -184,7 +187,9 @@ impl PublishingLeader {
                 read?;
                 Ok(stored?)
             }
-            Content::Files(files) => Ok(client.store_quilt(files.clone(), options).await?.stored),
+            PublishContent::Files(files) => {
+                Ok(client.store_quilt(files.clone(), options).await?.stored)
+            }
         }
     }
 
@@ -231,7 +236,7 @@ pub(super) async fn stream_from_spool(
     Ok(())
 }
 
-impl Content {
+impl PublishContent {
     /// Returns the name of the spool entry, if the content is in one.
     pub(super) fn spool_name(&self) -> Option<String> {
         match self {
@@ -241,7 +246,7 @@ impl Content {
     }
 
     /// Returns advice for content that is too large for every publisher.
-    fn remedy(&self) -> &'static str {
+    fn too_large_advice(&self) -> &'static str {
         match self {
             Self::Spooled(_) => {
                 "raise a publisher's --max-body-size, or add a publisher that accepts larger files"
@@ -253,7 +258,7 @@ impl Content {
     }
 }
 
-impl Certificate {
+impl PublishConfirmation {
     fn from_stored(publisher: OriginName, stored: Stored) -> Self {
         match stored {
             Stored::NewlyCreated { object, end_epoch, cost, .. } => {
@@ -277,13 +282,13 @@ impl PublishFailure {
     ) -> Self {
         let mut failure = Self::default();
         for (publisher, classified) in errors {
-            failure.add(publisher, classified);
+            failure.add_publisher_error(publisher, classified);
         }
         failure
     }
 
     /// Appends advice to the message.
-    fn with_remedy(mut self, remedy: &str) -> Self {
+    fn with_advice(mut self, remedy: &str) -> Self {
         self.problem.push_str("; ");
         self.problem.push_str(remedy);
         self
@@ -314,7 +319,7 @@ impl PublishFailure {
     }
 
     /// Adds the error of one more publisher.
-    fn add(&mut self, publisher: &OriginName, classified: &ClassifiedFailure) {
+    fn add_publisher_error(&mut self, publisher: &OriginName, classified: &ClassifiedFailure) {
         let retry = match classified {
             ClassifiedFailure { is_retryable: false, .. } => RetrySchedule::Refused,
             ClassifiedFailure { payment: PaymentState::Unpaid | PaymentState::Unknown, .. } => {
@@ -357,7 +362,7 @@ mod tests {
         let next = |verdicts: &[(bool, PaymentState)]| {
             let mut failure = PublishFailure::default();
             for (may_pass, paid) in verdicts {
-                failure.add(&"one".parse().unwrap(), &verdict(*may_pass, *paid));
+                failure.add_publisher_error(&"one".parse().unwrap(), &verdict(*may_pass, *paid));
             }
             assert_eq!(failure.problem.matches("one says no").count(), verdicts.len());
             let all_refuse = verdicts.iter().all(|(may_pass, _)| !may_pass);

@@ -50,7 +50,7 @@ pub(super) struct Publishers {
 
 /// A publisher to try, with its client.
 #[derive(Debug)]
-pub(super) struct Candidate {
+pub(super) struct PublisherCandidate {
     pub(super) name: OriginName,
     pub(super) client: Publisher,
 }
@@ -77,7 +77,7 @@ struct HealthCache {
 
 /// A publisher's sort key. The lowest is tried first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Rank {
+struct PublisherRank {
     is_ejected: bool,
     /// Whether a different publisher was tried last, and may have paid.
     is_not_sticky: bool,
@@ -91,7 +91,7 @@ struct Rank {
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time for which a publisher ranks lower after one failure, and after repeated failures.
-const BACKOFF: Duration = Duration::from_secs(30);
+const SHORT_BACKOFF: Duration = Duration::from_secs(30);
 const LONG_BACKOFF: Duration = Duration::from_secs(600);
 
 /// Number of aggregators tried when downloading a stored blob.
@@ -132,19 +132,23 @@ impl Publishers {
     }
 
     /// Returns all publishers, best first. If `last` is given, that publisher comes before the others.
-    pub(super) async fn candidates(&self, records: &Records, last: Option<&str>) -> Vec<Candidate> {
+    pub(super) async fn ranked_candidates(
+        &self,
+        records: &Records,
+        last: Option<&str>,
+    ) -> Vec<PublisherCandidate> {
         self.refresh_health(records).await;
         let (now, history) = (Instant::now(), self.history.lock().clone());
         let targets = Target::all(&self.health.pools.now()).into_iter();
         let publishers = targets.filter(|target| target.key.kind == Kind::Publisher);
         let publishers = publishers.filter(|target| !self.is_tusky(target));
-        let mut ranked: Vec<(Rank, Target)> = {
+        let mut ranked: Vec<(PublisherRank, Target)> = {
             let levels = self.levels.lock();
             let rank = |(position, target): (usize, Target)| {
                 let name = &target.key.name;
                 let record = history.get(name).copied().unwrap_or_default();
                 let level = levels.levels.get(name).copied().unwrap_or_default();
-                let rank = Rank {
+                let rank = PublisherRank {
                     is_ejected: target.origin.ejected,
                     is_not_sticky: last.is_some_and(|last| last != name.as_str()),
                     has_just_failed: record.is_backing_off(now),
@@ -156,14 +160,14 @@ impl Publishers {
             publishers.enumerate().map(rank).collect()
         };
         ranked.sort_by_key(|(rank, _)| *rank);
-        ranked.into_iter().map(|(_, target)| self.candidate(target)).collect()
+        ranked.into_iter().map(|(_, target)| self.build_candidate(target)).collect()
     }
 
     fn is_tusky(&self, target: &Target) -> bool {
         !target.origin.dialect.is_empty() || self.tusky.contains(&target.key.name)
     }
 
-    fn candidate(&self, target: Target) -> Candidate {
+    fn build_candidate(&self, target: Target) -> PublisherCandidate {
         let Target { key, url, .. } = target;
         // Changing the pool must not give access to the control plane's private network (SSRF).
         let is_configured = self.configured_urls.get(&key.name) == Some(&url);
@@ -177,12 +181,12 @@ impl Publishers {
             Some(secret) => client.with_secret(secret.clone()),
             None => client,
         };
-        Candidate { name: key.name, client }
+        PublisherCandidate { name: key.name, client }
     }
 
     /// Returns the sources for downloading a stored blob: these edges, then a random few of the aggregators that are
     /// not ejected.
-    pub(super) fn sources(&self, edges: impl Iterator<Item = BaseUrl>) -> Vec<Aggregator> {
+    pub(super) fn download_sources(&self, edges: impl Iterator<Item = BaseUrl>) -> Vec<Aggregator> {
         let edges = edges.map(|url| Aggregator::new(self.trusted_client.clone(), url));
         let mut aggregators = Target::all(&self.health.pools.now());
         aggregators.retain(|it| it.key.kind == Kind::Aggregator && !it.origin.ejected);
@@ -233,8 +237,12 @@ impl Publishers {
         records: &Records,
         metrics: &PublishingMetrics,
     ) {
-        let payment_failures =
-            self.history.lock().entry(name.clone()).or_default().fail(reason, Instant::now());
+        let payment_failures = self
+            .history
+            .lock()
+            .entry(name.clone())
+            .or_default()
+            .add_failure(reason, Instant::now());
         if let Some(payment_failures) = payment_failures {
             metrics.set_failing(name, true);
             tracing::warn!(
@@ -253,7 +261,7 @@ impl Publishers {
 
 impl FailureHistory {
     /// Records a failure. Returns the number of consecutive payment failures if an alert is due.
-    fn fail(&mut self, reason: &str, now: Instant) -> Option<u32> {
+    fn add_failure(&mut self, reason: &str, now: Instant) -> Option<u32> {
         self.last_failure_at = Some(now);
         self.failures += u32::from(reason != REASON_BUSY);
         let is_payment_failure = [REASON_INTERNAL, REASON_QUOTA].contains(&reason);
@@ -270,7 +278,7 @@ impl FailureHistory {
 
     /// Returns whether the publisher is backing off, so that others are tried first.
     fn is_backing_off(&self, now: Instant) -> bool {
-        let backoff = if self.failures > 1 { LONG_BACKOFF } else { BACKOFF };
+        let backoff = if self.failures > 1 { LONG_BACKOFF } else { SHORT_BACKOFF };
         self.last_failure_at.is_some_and(|failed_at| now < failed_at + backoff)
     }
 }
@@ -297,8 +305,9 @@ mod tests {
     #[test]
     fn an_empty_wallet_is_told_of_again_for_as_long_as_it_is_empty() {
         let (mut record, began) = (FailureHistory::default(), Instant::now());
-        let mut fail =
-            |reason, minute: u64| record.fail(reason, began + Duration::from_secs(60 * minute));
+        let mut fail = |reason, minute: u64| {
+            record.add_failure(reason, began + Duration::from_secs(60 * minute))
+        };
         let told = [0, 1, 2, 3, 21, 22, 52].map(|minute| fail(REASON_INTERNAL, minute));
         assert_eq!(told, [None, None, Some(3), None, None, Some(6), Some(7)]);
         assert_eq!([fail(REASON_BUSY, 90), fail(REASON_INTERNAL, 91)], [None, None]);
@@ -306,7 +315,7 @@ mod tests {
 
     #[test]
     fn one_that_was_asked_before_comes_first_and_one_that_is_ejected_last() {
-        let best = Rank {
+        let best = PublisherRank {
             is_ejected: false,
             is_not_sticky: true,
             has_just_failed: false,
@@ -314,13 +323,13 @@ mod tests {
             position: 0,
         };
         let mut ranks = [
-            Rank { is_ejected: true, is_not_sticky: false, ..best },
-            Rank { has_just_failed: true, position: 1, ..best },
-            Rank { is_worse_than_healthy: true, position: 2, ..best },
-            Rank { position: 3, ..best },
-            Rank { position: 4, ..best },
+            PublisherRank { is_ejected: true, is_not_sticky: false, ..best },
+            PublisherRank { has_just_failed: true, position: 1, ..best },
+            PublisherRank { is_worse_than_healthy: true, position: 2, ..best },
+            PublisherRank { position: 3, ..best },
+            PublisherRank { position: 4, ..best },
             // It may have paid for what it is to store.
-            Rank { is_not_sticky: false, has_just_failed: true, position: 5, ..best },
+            PublisherRank { is_not_sticky: false, has_just_failed: true, position: 5, ..best },
         ];
         ranks.sort_unstable();
         assert_eq!(ranks.map(|rank| rank.position), [5, 3, 4, 2, 1, 0]);

@@ -21,12 +21,12 @@ use wcdn_walrus::{
 use super::{
     PublishingLeader,
     publish::{PublishFailure, RetrySchedule},
-    request::{Content, PublishRequest},
+    request::{PublishContent, PublishRequest},
 };
 use crate::uploads::spool::SpoolError;
 
 /// A locally built quilt, with the IDs that it will have on Walrus.
-struct Quilt {
+struct BuiltQuilt {
     blob: CertifiedBlob,
     files: Vec<Certified>,
 }
@@ -75,14 +75,17 @@ impl PublishingLeader {
         .await;
     }
 
-    async fn publish_quilt(&self, files: &[PendingBlob], parts: Vec<QuiltPart>, quilt: Quilt) {
-        let epochs = files.iter().map(|file| file.epochs.or(self.shared.config.epochs)).max();
+    async fn publish_quilt(&self, files: &[PendingBlob], parts: Vec<QuiltPart>, quilt: BuiltQuilt) {
+        let epochs = files
+            .iter()
+            .map(|file| file.epochs.longest_with_default(self.shared.config.epochs))
+            .max();
         let most_attempted = files.iter().max_by_key(|file| file.attempts);
         let upload = PublishRequest {
             blob: quilt.blob.id,
             length: quilt.blob.length,
             epochs: epochs.unwrap_or(self.shared.config.epochs),
-            content: Content::Files(parts),
+            content: PublishContent::Files(parts),
             uploads: files.iter().map(|file| file.id).collect(),
             payer: files.first().map(|file| file.vault.clone()).unwrap_or_default(),
             attempts: most_attempted.map_or(0, |file| file.attempts),
@@ -93,8 +96,14 @@ impl PublishingLeader {
         let files: Vec<&PendingBlob> = files.iter().collect();
         match self.publish(&upload).await {
             Ok(certificate) => {
-                self.certify(quilt.blob, quilt.files, &upload.payer, upload.epochs, certificate)
-                    .await;
+                self.mark_certified(
+                    quilt.blob,
+                    quilt.files,
+                    &upload.payer,
+                    upload.epochs,
+                    certificate,
+                )
+                .await;
                 self.release_spooled(&files).await;
             }
             Err(failure) => self.retry_or_give_up(&upload.blob, &files, &failure).await,
@@ -103,11 +112,11 @@ impl PublishingLeader {
 
     /// Builds the request parts and the resulting quilt. An unreadable file is postponed, and the others later proceed
     /// without it.
-    async fn assemble_quilt(&self, files: &[PendingBlob]) -> Option<(Vec<QuiltPart>, Quilt)> {
+    async fn assemble_quilt(&self, files: &[PendingBlob]) -> Option<(Vec<QuiltPart>, BuiltQuilt)> {
         let mut parts = Vec::with_capacity(files.len());
         for file in files {
-            match self.read(file).await {
-                Ok(content) => parts.push(part(file, content)),
+            match self.read_spooled_file(file).await {
+                Ok(content) => parts.push(to_quilt_part(file, content)),
                 Err(error) => {
                     tracing::error!(blob = %file.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                     let problem = "cannot read the file from the spool".to_owned();
@@ -126,7 +135,7 @@ impl PublishingLeader {
         add_salt(files, &mut parts);
         let (encoding, ids) = (self.shared.encoding, files.iter().map(|file| file.id).collect());
         let sent = parts.clone();
-        let building = spawn_blocking(move || build(encoding, ids, sent));
+        let building = spawn_blocking(move || build_quilt(encoding, ids, sent));
         match building.await.ok()? {
             Ok(quilt) => Some((parts, quilt)),
             Err(problem) => {
@@ -143,7 +152,7 @@ impl PublishingLeader {
         }
     }
 
-    async fn read(&self, file: &PendingBlob) -> Result<Bytes, SpoolError> {
+    async fn read_spooled_file(&self, file: &PendingBlob) -> Result<Bytes, SpoolError> {
         let length = usize::try_from(file.length).unwrap_or(usize::MAX);
         let mut bytes = BytesMut::with_capacity(length);
         while bytes.len() < length {
@@ -159,7 +168,7 @@ impl PublishingLeader {
 }
 
 /// Converts a file to a quilt part. Its ID is the identifier, because file names can collide and change.
-fn part(file: &PendingBlob, content: Bytes) -> QuiltPart {
+fn to_quilt_part(file: &PendingBlob, content: Bytes) -> QuiltPart {
     let media = Some(&file.media_type).filter(|media| !media.is_empty());
     let tags = media.map(|media| ("content-type".to_owned(), media.clone()));
     QuiltPart { identifier: file.id.to_string(), content, tags: BTreeMap::from_iter(tags) }
@@ -176,7 +185,11 @@ fn add_salt(files: &[PendingBlob], parts: &mut [QuiltPart]) {
 }
 
 /// Lays the files out as a publisher does, and computes the IDs. An error explains why they cannot form a quilt.
-fn build(encoding: Encoding, ids: Vec<BlobKey>, parts: Vec<QuiltPart>) -> Result<Quilt, String> {
+fn build_quilt(
+    encoding: Encoding,
+    ids: Vec<BlobKey>,
+    parts: Vec<QuiltPart>,
+) -> Result<BuiltQuilt, String> {
     let patch = |part| {
         let QuiltPart { identifier, content, tags } = part;
         NewPatch { identifier, tags, data: content }
@@ -191,7 +204,7 @@ fn build(encoding: Encoding, ids: Vec<BlobKey>, parts: Vec<QuiltPart>) -> Result
         Ok::<_, String>(Certified { id: file, content: ContentId::Patch(patch.id(id)) })
     };
     let files = ids.into_iter().map(to_certified).collect::<Result<_, _>>()?;
-    Ok(Quilt { blob: CertifiedBlob { id, length, digest }, files })
+    Ok(BuiltQuilt { blob: CertifiedBlob { id, length, digest }, files })
 }
 
 #[cfg(test)]
@@ -212,8 +225,9 @@ mod tests {
             tags: BTreeMap::from([("content-type".to_owned(), "text/css".to_owned())]),
         });
         let parts: Vec<_> = parts.collect();
-        let quilt = build(encoding, ids.clone(), parts.clone()).unwrap();
-        let again = build(encoding, ids.clone(), parts.iter().rev().cloned().collect()).unwrap();
+        let quilt = build_quilt(encoding, ids.clone(), parts.clone()).unwrap();
+        let again =
+            build_quilt(encoding, ids.clone(), parts.iter().rev().cloned().collect()).unwrap();
         assert_eq!(quilt.blob, again.blob, "whatever their order");
         let patches = parts.into_iter().map(|part| NewPatch {
             identifier: part.identifier,

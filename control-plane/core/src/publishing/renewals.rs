@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use wcdn_proto::BlobId;
 use wcdn_store::{
     now_ms,
-    publishing::expiry::{PAGE_ROWS, Renewal},
+    publishing::expiry::{DueRenewal, PAGE_ROWS},
 };
 
 use super::{PublishingLeader, request::PublishRequest};
@@ -23,28 +23,28 @@ const STATUS_DEADLINE_MS: u64 = 6 * 3_600_000;
 
 impl PublishingLeader {
     /// Renews blobs that expire after the current epoch, if their vault enables renewal. Runs while the lease is held.
-    pub(super) async fn renew(&self) {
-        let mut epochs = self.shared.committees.watch();
+    pub(super) async fn run_renewal_loop(&self) {
+        let mut epochs = self.shared.committees.watch_committee();
         loop {
             epochs.mark_unchanged();
             if let Some(current_epoch) = self.shared.committees.epoch() {
                 let next_epoch = current_epoch.saturating_add(1);
-                self.renew_all(next_epoch, next_epoch).await;
-                self.renew_all(0, next_epoch).await;
+                self.renew_expiring_blobs(next_epoch, next_epoch).await;
+                self.renew_expiring_blobs(0, next_epoch).await;
             }
             drop(timeout(SCAN_INTERVAL, epochs.changed()).await);
         }
     }
 
     /// Renews the blobs that end at `end_epoch`; 0 stands for links whose end is unknown.
-    async fn renew_all(&self, end_epoch: u32, next_epoch: u32) {
+    async fn renew_expiring_blobs(&self, end_epoch: u32, next_epoch: u32) {
         let mut last = None;
         loop {
             let read_page = || self.store().expiry_page(end_epoch, last.as_ref(), PAGE_ROWS);
             let page = self.retry_forever("read", read_page).await;
             let renewals = page.renewals(self.shared.config.epochs);
             // Renew concurrently, so that one slow blob cannot delay the others until they expire.
-            let renewing = |renewal| Box::pin(self.renew_one(renewal, end_epoch > 0, next_epoch));
+            let renewing = |renewal| Box::pin(self.renew_blob(renewal, end_epoch > 0, next_epoch));
             stream::iter(renewals).for_each_concurrent(self.shared.config.at_once, renewing).await;
             last = page.last;
             if last.is_none() {
@@ -53,10 +53,10 @@ impl PublishingLeader {
         }
     }
 
-    async fn renew_one(&self, renewal: Renewal, has_end: bool, next_epoch: u32) {
-        let Renewal { blob, .. } = &renewal;
+    async fn renew_blob(&self, renewal: DueRenewal, has_end: bool, next_epoch: u32) {
+        let DueRenewal { blob, .. } = &renewal;
         // A concurrent upload of the same content stores it for at least as long.
-        let Some(_claim) = self.claim(vec![*blob]) else { return };
+        let Some(_claim) = self.try_claim_blobs(vec![*blob]) else { return };
         if !has_end && !self.is_link_due(blob, next_epoch).await {
             return;
         }
@@ -79,7 +79,7 @@ impl PublishingLeader {
         match self.publish(&upload).await {
             Ok(certificate) => {
                 let files =
-                    self.retry_forever("certified in", || self.store().certified_in(blob)).await;
+                    self.retry_forever("certified in", || self.store().uploads_in_blob(blob)).await;
                 // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
                 self.record_certificate(info, files, &upload.payer, upload.epochs, certificate)
                     .await;

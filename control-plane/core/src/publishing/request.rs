@@ -11,7 +11,7 @@ pub(super) struct PublishRequest {
     pub(super) blob: BlobId,
     pub(super) length: u64,
     pub(super) epochs: u32,
-    pub(super) content: Content,
+    pub(super) content: PublishContent,
     /// The pending uploads that are complete once this is stored.
     pub(super) uploads: Vec<BlobKey>,
     /// The ID of the vault that pays.
@@ -23,7 +23,7 @@ pub(super) struct PublishRequest {
 
 /// The source of the bytes to publish.
 #[derive(Debug)]
-pub(super) enum Content {
+pub(super) enum PublishContent {
     /// The spool entry with this name.
     Spooled(String),
     /// The files of a quilt.
@@ -32,7 +32,7 @@ pub(super) enum Content {
 
 /// A publisher's confirmation that it stored a blob.
 #[derive(Debug)]
-pub(super) struct Certificate {
+pub(super) struct PublishConfirmation {
     pub(super) publisher: OriginName,
     /// The Sui object; empty if Walrus had the blob already.
     pub(super) object: String,

@@ -28,14 +28,14 @@ use wcdn_tusky::{Dialect, RemoteFile, RemoteId, Status, TuskyError, with_timeout
 use self::{
     backoff::EndpointBackoffs,
     lookup_cache::LookupCache,
-    verify::{PatchCheck, VerifiedQuilt},
+    verify::{PatchVerdict, VerifiedQuilt},
 };
 use super::{
     PublishingLeader,
     classify::{ClassifiedFailure, REASON_SPOOL_READ},
     endpoints::TuskyAccount,
     publish::{PublishFailure, RetrySchedule},
-    request::Certificate,
+    request::PublishConfirmation,
     worker::MIN_ATTEMPTS,
 };
 use crate::uploads::spool::SpoolError;
@@ -66,7 +66,7 @@ enum TuskyProgress {
 
 /// An error that stopped an upload to Tusky from progressing.
 #[derive(Debug, thiserror::Error)]
-enum RemoteError {
+enum TuskyUploadError {
     #[error(transparent)]
     Tusky(#[from] TuskyError),
     #[error(transparent)]
@@ -127,7 +127,7 @@ impl PublishingLeader {
                 let elapsed = Duration::from_millis(now_ms().saturating_sub(blob.received_at_ms));
                 self.shared.publishers.record_success(account.name, &self.shared.metrics);
                 self.shared.metrics.record_success(account.name, elapsed, 0);
-                let certificate = Certificate {
+                let certificate = PublishConfirmation {
                     publisher: account.name.clone(),
                     object: String::new(),
                     end_epoch,
@@ -135,9 +135,9 @@ impl PublishingLeader {
                     cost_frost: 0,
                     estimated_cost_frost: 0,
                 };
-                let epochs = blob.epochs.or(self.shared.config.epochs);
+                let epochs = blob.epochs.longest_with_default(self.shared.config.epochs);
                 let blobs = vec![Certified { id: blob.id, content }];
-                self.certify(info, blobs, &blob.vault, epochs, certificate).await;
+                self.mark_certified(info, blobs, &blob.vault, epochs, certificate).await;
                 self.release_spooled(&[&blob]).await;
             }
         }
@@ -148,7 +148,7 @@ impl PublishingLeader {
         &self,
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
-    ) -> Result<TuskyProgress, RemoteError> {
+    ) -> Result<TuskyProgress, TuskyUploadError> {
         let remote_id = remote_id_at(&blob.remote, account.name);
         let file = match &remote_id {
             Some(id) => match with_timeout(REQUEST_TIMEOUT, account.tusky.file(id)).await {
@@ -176,12 +176,12 @@ impl PublishingLeader {
         &self,
         blob: &PendingBlob,
         file: &RemoteFile,
-    ) -> Result<TuskyProgress, RemoteError> {
+    ) -> Result<TuskyProgress, TuskyUploadError> {
         // For a file in a quilt, some endpoints report the quilt's blob ID.
         let file_blob_id =
             file.blob.filter(|id| file.patch.is_none_or(|patch| patch.quilt() != *id));
         if let Some(other) = file_blob_id.filter(|id| *id != blob.id.blob()) {
-            return Err(RemoteError::Mismatch(ClassifiedFailure::blob_id_mismatch(
+            return Err(TuskyUploadError::Mismatch(ClassifiedFailure::blob_id_mismatch(
                 &other,
                 &blob.id.blob(),
             )));
@@ -192,17 +192,17 @@ impl PublishingLeader {
         let info = match content {
             ContentId::Blob(id) => CertifiedBlob { id, length: blob.length, digest: blob.digest },
             ContentId::Patch(patch) => match self.verify_patch(&patch, &blob.digest).await {
-                PatchCheck::Unavailable => {
+                PatchVerdict::Unavailable => {
                     return Ok(TuskyProgress::Received(NOT_VERIFIED_MESSAGE));
                 }
-                PatchCheck::InFlight => return Ok(TuskyProgress::Busy(NOT_VERIFIED_MESSAGE)),
-                PatchCheck::Mismatch => {
-                    return Err(RemoteError::Mismatch(ClassifiedFailure::patch_mismatch(
+                PatchVerdict::InFlight => return Ok(TuskyProgress::Busy(NOT_VERIFIED_MESSAGE)),
+                PatchVerdict::Mismatch => {
+                    return Err(TuskyUploadError::Mismatch(ClassifiedFailure::patch_mismatch(
                         &patch,
                         &blob.id.blob(),
                     )));
                 }
-                PatchCheck::Verified(quilt) => quilt,
+                PatchVerdict::Verified(quilt) => quilt,
             },
         };
         let (epoch, at_ms) = (file.end_epoch.unwrap_or(0), file.expires_ms.unwrap_or(0));
@@ -248,19 +248,24 @@ impl PublishingLeader {
         *count
     }
 
-    async fn handle_tusky_error(&self, name: &OriginName, blob: &PendingBlob, error: RemoteError) {
+    async fn handle_tusky_error(
+        &self,
+        name: &OriginName,
+        blob: &PendingBlob,
+        error: TuskyUploadError,
+    ) {
         let classified = match error {
-            RemoteError::Tusky(error) => ClassifiedFailure::from_tusky_error(&error),
-            RemoteError::Spool(error) => {
+            TuskyUploadError::Tusky(error) => ClassifiedFailure::from_tusky_error(&error),
+            TuskyUploadError::Spool(error) => {
                 tracing::error!(blob = %blob.id, error = &error as &dyn std::error::Error, "cannot read an upload from the spool");
                 ClassifiedFailure::spool_read_failed()
             }
-            RemoteError::Mismatch(classified) => {
+            TuskyUploadError::Mismatch(classified) => {
                 let clear = || self.store().clear_remote_file(self.fence, &blob.id);
                 self.retry_forever("delete", clear).await;
                 classified
             }
-            RemoteError::NoDestination => {
+            TuskyUploadError::NoDestination => {
                 // Any vault that still has the file uses another backend, which the next scan will find.
                 let problem =
                     "the file is no longer in a vault that uploads to this Tusky storage service"

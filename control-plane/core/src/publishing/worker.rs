@@ -9,7 +9,7 @@ use wcdn_store::{
     base32,
     files::log_change::{Certification, Certified},
     log::{
-        Refused,
+        LogRequestRefused,
         model::{Action, Request},
     },
     now_ms,
@@ -20,19 +20,19 @@ use wcdn_store::{
 };
 
 use super::{
-    AUTHOR, PublishingLeader, RETRY_DELAY,
-    plan::{Job, covers_term},
+    AUDIT_AUTHOR, PublishingLeader, RETRY_DELAY,
+    plan::{PublishJob, covers_term},
     publish::{PublishFailure, RetrySchedule},
-    request::{Certificate, Content, PublishRequest},
+    request::{PublishConfirmation, PublishContent, PublishRequest},
 };
 use crate::log::LogError;
 
 /// Pending jobs from the most recent plan.
 #[derive(Debug, Default)]
-pub(super) struct JobQueue(VecDeque<Job>);
+pub(super) struct JobQueue(VecDeque<PublishJob>);
 
 /// A guard that gives exclusive access to a set of blobs until it is dropped.
-pub(super) struct Claim<'a> {
+pub(super) struct BlobClaim<'a> {
     leader: &'a PublishingLeader,
     keys: Vec<BlobKey>,
 }
@@ -41,7 +41,7 @@ pub(super) struct Claim<'a> {
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Maximum number of uploads per scan. Larger than the number of files in a quilt.
-const SCAN_LIMIT: u32 = 1_000;
+const MAX_UPLOADS_PER_SCAN: u32 = 1_000;
 
 /// Maximum delay between retries.
 const MAX_BACKOFF: Duration = Duration::from_secs(30 * 60);
@@ -52,7 +52,7 @@ const COSTLY_BACKOFF_FACTOR: u32 = 12;
 /// Minimum attempts before giving up, regardless of age. An upload may have waited for others, or for a control plane.
 pub(super) const MIN_ATTEMPTS: u32 = 3;
 
-impl Drop for Claim<'_> {
+impl Drop for BlobClaim<'_> {
     fn drop(&mut self) {
         let mut in_flight = self.leader.in_flight.lock();
         for key in &self.keys {
@@ -67,27 +67,27 @@ impl PublishingLeader {
         loop {
             let (job, _claim) = self.next_job(kind).await;
             match job {
-                Job::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
-                Job::NewQuilt(files) => Box::pin(self.store_as_quilt(files)).await,
-                Job::PlannedQuilt(quilt) => Box::pin(self.store_quilt(quilt)).await,
-                Job::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
+                PublishJob::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
+                PublishJob::NewQuilt(files) => Box::pin(self.store_as_quilt(files)).await,
+                PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_quilt(quilt)).await,
+                PublishJob::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
             }
         }
     }
 
     /// Claims exclusive access to these blobs. Returns `None` if any of them is already claimed.
-    pub(super) fn claim(&self, keys: Vec<impl Into<BlobKey>>) -> Option<Claim<'_>> {
+    pub(super) fn try_claim_blobs(&self, keys: Vec<impl Into<BlobKey>>) -> Option<BlobClaim<'_>> {
         let keys: Vec<BlobKey> = keys.into_iter().map(Into::into).collect();
         let mut in_flight = self.in_flight.lock();
         if keys.iter().any(|key| in_flight.contains(key)) {
             return None;
         }
         in_flight.extend(&keys);
-        Some(Claim { leader: self, keys })
+        Some(BlobClaim { leader: self, keys })
     }
 
     /// Returns the next job. One worker scans for jobs while the others wait on the queue's lock.
-    async fn next_job(&self, kind: BackendKind) -> (Job, Claim<'_>) {
+    async fn next_job(&self, kind: BackendKind) -> (PublishJob, BlobClaim<'_>) {
         let mut queue = self.queues[kind as usize].lock().await;
         loop {
             while let Some(job) = queue.0.pop_front() {
@@ -97,12 +97,14 @@ impl PublishingLeader {
                     break;
                 }
                 // Skip a blob that is being renewed; a later scan picks it up.
-                if let Some(claim) = self.claim(job.lock_keys()) {
+                if let Some(claim) = self.try_claim_blobs(job.lock_keys()) {
                     return (job, claim);
                 }
             }
             let due = self
-                .retry_forever("due blobs", || self.store().due_blobs(kind, now_ms(), SCAN_LIMIT))
+                .retry_forever("due blobs", || {
+                    self.store().due_blobs(kind, now_ms(), MAX_UPLOADS_PER_SCAN)
+                })
                 .await;
             let in_flight = self.in_flight.lock().clone();
             let due = self.postpone_backed_off(due, &in_flight).await;
@@ -115,7 +117,7 @@ impl PublishingLeader {
 
     /// Stores an upload as its own blob or, if it is already in a quilt, stores that quilt again.
     async fn store_single_blob(&self, blob: PendingBlob) {
-        let epochs = blob.epochs.or(self.shared.config.epochs);
+        let epochs = blob.epochs.longest_with_default(self.shared.config.epochs);
         if let Some(end) = blob.end_epoch {
             // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long
             // enough.
@@ -126,7 +128,7 @@ impl PublishingLeader {
         }
         let info = CertifiedBlob { id: blob.id.blob(), length: blob.length, digest: blob.digest };
         let (info, content, fetched) = match &blob.quilt {
-            None => (info, Content::Spooled(blob.spool.clone()), None),
+            None => (info, PublishContent::Spooled(blob.spool.clone()), None),
             // A patch ID contains the quilt ID. Extend the whole quilt, so that the file keeps its ID.
             Some(quilt) => match self.fetch_for_renewal(quilt, None).await {
                 Some((info, content)) => {
@@ -162,11 +164,11 @@ impl PublishingLeader {
                 let blobs = match &blob.quilt {
                     None => vec![Certified { id: blob.id, content: ContentId::Blob(info.id) }],
                     Some(quilt) => {
-                        self.retry_forever("certified in", || self.store().certified_in(quilt))
+                        self.retry_forever("certified in", || self.store().uploads_in_blob(quilt))
                             .await
                     }
                 };
-                self.certify(info, blobs, &blob.vault, epochs, certificate).await;
+                self.mark_certified(info, blobs, &blob.vault, epochs, certificate).await;
                 self.release_spooled(&[&blob]).await;
             }
             Err(failure) => self.retry_or_give_up(&upload.blob, &[&blob], &failure).await,
@@ -174,13 +176,13 @@ impl PublishingLeader {
     }
 
     /// Records that Walrus has stored an upload, and submits it for preloading.
-    pub(super) async fn certify(
+    pub(super) async fn mark_certified(
         &self,
         announced: CertifiedBlob,
         blobs: Vec<Certified>,
         payer: &str,
         epochs: u32,
-        certificate: Certificate,
+        certificate: PublishConfirmation,
     ) {
         self.record_certificate(announced, blobs, payer, epochs, certificate).await;
         self.preloads.submit(announced.id);
@@ -193,9 +195,9 @@ impl PublishingLeader {
         blobs: Vec<Certified>,
         payer: &str,
         epochs: u32,
-        certificate: Certificate,
+        certificate: PublishConfirmation,
     ) {
-        let Certificate { publisher, object, end_epoch, cost_frost, estimated_cost_frost } =
+        let PublishConfirmation { publisher, object, end_epoch, cost_frost, estimated_cost_frost } =
             certificate;
         let certification = Certification {
             blobs,
@@ -212,13 +214,13 @@ impl PublishingLeader {
         };
         let request = Request {
             action: Action::Certify(certification.into()),
-            by: Author::internal(AUTHOR),
+            by: Author::internal(AUDIT_AUTHOR),
             token: Some(base32::encode(&rand::random::<[u8; 15]>())),
         };
         loop {
             let error = match self.shared.records.log.append(request.clone()).await {
                 Ok(_) => break,
-                Err(LogError::Refused(Refused::Superseded)) => {
+                Err(LogError::Refused(LogRequestRefused::Superseded)) => {
                     // The new lease holder will retry and learn that the blob is already stored.
                     pending().await
                 }

@@ -14,7 +14,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class, Outcome},
+        model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome},
     },
     log::{model, model::Action},
 };
@@ -109,8 +109,11 @@ pub async fn append(
 /// What was not done is remembered, too.
 pub(crate) fn note_refused(records: &Records, action: AuditAction, by: Author, refusal: &Refusal) {
     let target = refusal.reason().to_owned();
-    let outcome =
-        if matches!(refusal, Refusal::StoreFailed) { Outcome::Failed } else { Outcome::Refused };
-    let draft = AuditDraft::done(Class::Operation, action, by);
+    let outcome = if matches!(refusal, Refusal::StoreFailed) {
+        AuditOutcome::Failed
+    } else {
+        AuditOutcome::Refused
+    };
+    let draft = AuditDraft::done(AuditCategory::Operation, action, by);
     records.audit.note_often(AuditDraft { outcome, target, ..draft }, Instant::now());
 }

@@ -98,7 +98,7 @@ impl Refusal {
                  cluster.key_file holds the same key on the edge and the control plane"
                     .into()
             }
-            Self::Invalid { violations } => summary(violations),
+            Self::Invalid { violations } => summarize_violations(violations),
             Self::TokenReused { change } => format!(
                 "the idempotency token was already used for a different request, which created the change \
                  {change}; use a new token"
@@ -133,7 +133,7 @@ impl Refusal {
                 "the request would exceed the limit of {most} active API keys; revoke some, or raise \
                  limits.max_keys"
             ),
-            Self::Pinned { spared } => pinned(spared),
+            Self::Pinned { spared } => pinned_blobs_message(spared),
             Self::NotPinned { id } => format!("{id} is not pinned"),
             Self::NoPreload { id } => format!(
                 "preload {id:?} not found; only the control plane that started a preload keeps its status, \
@@ -332,7 +332,7 @@ impl Refusal {
     }
 }
 
-fn pinned(Spared { some, count }: &Spared) -> String {
+fn pinned_blobs_message(Spared { some, count }: &Spared) -> String {
     let mut named: Vec<String> = some.iter().map(ToString::to_string).collect();
     let others = count.saturating_sub(named.len() as u64);
     if others > 0 && !some.is_empty() {
@@ -347,7 +347,7 @@ fn pinned(Spared { some, count }: &Spared) -> String {
 }
 
 /// Summarizes the first few violations. The error details list all of them.
-fn summary(violations: &[Violation]) -> String {
+fn summarize_violations(violations: &[Violation]) -> String {
     let mut messages: Vec<String> = violations
         .iter()
         .take(3)

@@ -6,7 +6,7 @@ use wcdn_store::{
     audit::Forgotten,
     files::FileRefused,
     keys::KeyRefused,
-    log::Refused,
+    log::LogRequestRefused,
     vaults::{VaultRefused, model::TUSKY_SETTINGS_CONFLICT},
 };
 
@@ -20,17 +20,21 @@ impl From<LogError> for Refusal {
             LogError::Closed => Self::Draining,
             // The log has told of it.
             LogError::Store(_) => Self::StoreFailed,
-            LogError::Refused(Refused::BlocksFull { most }) => Self::BlocksFull { most },
-            LogError::Refused(Refused::PinsFull { most }) => Self::PinsFull { most },
-            LogError::Refused(Refused::Pinned(spared)) => Self::Pinned { spared },
-            LogError::Refused(Refused::TokenReused { change }) => Self::TokenReused { change },
-            LogError::Refused(Refused::PoolChanged { revision }) => Self::PoolChanged { revision },
-            LogError::Refused(Refused::Key(refused)) => refused.into(),
-            LogError::Refused(Refused::TooManyJobs) => {
+            LogError::Refused(LogRequestRefused::BlocksFull { most }) => Self::BlocksFull { most },
+            LogError::Refused(LogRequestRefused::PinsFull { most }) => Self::PinsFull { most },
+            LogError::Refused(LogRequestRefused::Pinned(spared)) => Self::Pinned { spared },
+            LogError::Refused(LogRequestRefused::TokenReused { change }) => {
+                Self::TokenReused { change }
+            }
+            LogError::Refused(LogRequestRefused::PoolChanged { revision }) => {
+                Self::PoolChanged { revision }
+            }
+            LogError::Refused(LogRequestRefused::Key(refused)) => refused.into(),
+            LogError::Refused(LogRequestRefused::TooManyJobs) => {
                 Self::Full { what: "purges and deletions running for this API key" }
             }
             // No call asks for what only one does.
-            LogError::Refused(Refused::Superseded) => Self::StoreFailed,
+            LogError::Refused(LogRequestRefused::Superseded) => Self::StoreFailed,
         }
     }
 }

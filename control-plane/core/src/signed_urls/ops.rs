@@ -11,15 +11,15 @@ use wcdn_proto::{
     pb::admin::v1 as admin,
 };
 use wcdn_store::{
-    audit::model::{AuditAction, AuditDraft, Class},
+    audit::model::{AuditAction, AuditCategory, AuditDraft},
     files::model::FileName,
     now_ms,
-    signed_urls::{LinkKeyRefused, model::MAX_LINK_KEYS},
+    signed_urls::{SigningKeyRefused, model::MAX_LINK_KEYS},
     vaults::model::Vault,
 };
 
 use crate::{
-    auth::{Access, Caller, Operation},
+    auth::{AccessControl, Caller, Operation},
     files::ops::{FileView, encode_path},
     keys::ops,
     records::Records,
@@ -37,7 +37,7 @@ const MAX_UNREVOCABLE_TTL: Duration = Duration::from_secs(86_400 + 300);
 
 pub async fn create(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     view: &FileView,
     caller: &Caller,
     request: admin::CreateLinkRequest,
@@ -46,7 +46,7 @@ pub async fn create(
     let (path, covers) = parse_path(&request.path)?;
     let network: Option<IpNet> = match request.network.as_str() {
         "" => None,
-        text => Some(ops::network("network", text)?),
+        text => Some(ops::parse_network("network", text)?),
     };
     let can_revoke =
         caller.is_owner(&records.store, &vault).await? && caller.needs(Scope::FilesWrite).is_ok();
@@ -62,13 +62,13 @@ pub async fn create(
     let path = signed_url_path(&signed, vault_segment(&vault, &request.vault), &path, covers);
     record_audit(records, caller, const { Operation::CreateLink.audit_action() }, &vault);
     let url = |(region, base): (String, String)| (region, format!("{base}{path}"));
-    let urls = view.regions().into_iter().map(url).collect();
+    let urls = view.region_urls().into_iter().map(url).collect();
     Ok(admin::CreateLinkResponse { path, urls, until_ms: expires_at_s.saturating_mul(1_000) })
 }
 
-pub async fn secret(
+pub async fn get_signing_secret(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::GetLinkSecretRequest,
 ) -> Result<admin::GetLinkSecretResponse, Refusal> {
@@ -79,7 +79,7 @@ pub async fn secret(
     Ok(admin::GetLinkSecretResponse { secret, number })
 }
 
-pub async fn rotate(
+pub async fn rotate_signing_key(
     records: &Records,
     caller: &Caller,
     request: admin::RotateLinkKeyRequest,
@@ -88,12 +88,12 @@ pub async fn rotate(
     // No signed URL is valid for longer.
     let grace_ms = request.grace_s.saturating_mul(1_000).min(millis(MAX_TTL));
     let author = caller.author();
-    let rotation = records.store.rotate_link_key(&vault.id, grace_ms, &author);
+    let rotation = records.store.rotate_url_signing_key(&vault.id, grace_ms, &author);
     let rotated = records.store.in_time(rotation).await?;
     let number = rotated.map_err(|error| match error {
         // The vault was deleted concurrently.
-        LinkKeyRefused::NoVault => Refusal::NoVault { vault: vault.name },
-        LinkKeyRefused::Full => {
+        SigningKeyRefused::NoVault => Refusal::NoVault { vault: vault.name },
+        SigningKeyRefused::Full => {
             let problem = format!(
                 "cannot be set while {MAX_LINK_KEYS} signing keys are still valid; wait for one to expire, or \
                  omit the grace period to revoke all signed URLs now"
@@ -107,10 +107,10 @@ pub async fn rotate(
 /// Returns the number and secret of the vault's current signing key.
 async fn current_signing_key(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     vault: &Vault,
 ) -> Result<(u32, LinkSecret), Refusal> {
-    let keys = records.store.in_time(records.store.link_keys(&vault.id)).await?;
+    let keys = records.store.in_time(records.store.url_signing_keys(&vault.id)).await?;
     // The vault was deleted concurrently.
     let not_found = || Refusal::NoVault { vault: vault.name.clone() };
     let number = keys.last().ok_or_else(not_found)?.number;
@@ -120,7 +120,7 @@ async fn current_signing_key(
 
 /// Records in the audit log who issued a signed URL or read the secret, because using the URL needs no API key.
 fn record_audit(records: &Records, caller: &Caller, action: AuditAction, vault: &Vault) {
-    let draft = AuditDraft::done(Class::Operation, action, caller.author());
+    let draft = AuditDraft::done(AuditCategory::Operation, action, caller.author());
     let target = vault.id.to_string();
     records.audit.note_often(AuditDraft { target, ..draft }, Instant::now());
 }
@@ -147,7 +147,7 @@ fn parse_path(text: &str) -> Result<(String, Covers), Refusal> {
 
 /// Returns when the caller's own read access to the vault is currently due to expire, in Unix milliseconds.
 async fn access_expiry(records: &Records, caller: &Caller, vault: &Vault) -> Result<u64, Refusal> {
-    let membership_expiry_ms = match caller.owns(vault) {
+    let membership_expiry_ms = match caller.has_full_access(vault) {
         true => 0,
         false => caller.membership(&records.store, vault).await?.map_or(0, |it| it.until_ms),
     };

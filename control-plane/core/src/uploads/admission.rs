@@ -12,13 +12,13 @@ use wcdn_store::{
 
 use super::{
     Intake, UploadSpec,
-    identity::{HashTask, Identity},
+    identity::{ContentHashes, HashTask},
     media,
 };
 use crate::refusal::Refusal;
 
 /// Bytes read at once to check the encoding of a text file.
-const SCAN_CHUNK: usize = 1 << 20;
+const ENCODING_SCAN_CHUNK_SIZE: usize = 1 << 20;
 
 impl Intake {
     /// Checks the spooled file `name` and adds it to its vault. The spooled data is kept only if it is still needed. A
@@ -27,7 +27,7 @@ impl Intake {
     /// # Errors
     /// The reason for the rejection. The caller must then remove the data, except after a database failure, when the
     /// version may still have been added.
-    pub(super) async fn admit(
+    pub(super) async fn admit_spooled_file(
         &self,
         spec: &UploadSpec,
         name: &str,
@@ -36,11 +36,12 @@ impl Intake {
         lease: Option<&UploadLease>,
     ) -> Result<File, Refusal> {
         self.check_size_limits(&spec.vault, spec.max_file, length)?;
-        self.check_share(&spec.vault, length).await?;
-        let media_type = Box::pin(self.media_type(spec, name, length)).await?;
+        self.check_spool_share(&spec.vault, length).await?;
+        let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
         let identity =
-            Box::pin(self.0.hasher.resume_identify(&self.0.spool, name, length, hash_task));
-        let ((), Identity { id, digest, cid }) = tokio::try_join!(self.scan(name), identity)?;
+            Box::pin(self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task));
+        let ((), ContentHashes { id, digest, cid }) =
+            tokio::try_join!(self.scan_for_viruses(name), identity)?;
         let version = NewVersion {
             vault: spec.vault.id.clone(),
             name: spec.name.clone(),
@@ -69,20 +70,20 @@ impl Intake {
         if is_kept {
             (self.0.on_ingested)();
         } else {
-            self.remove(name).await;
+            self.remove_spooled(name).await;
         }
         Ok(file)
     }
 
-    async fn scan(&self, name: &str) -> Result<(), Refusal> {
+    async fn scan_for_viruses(&self, name: &str) -> Result<(), Refusal> {
         match &self.0.scanner {
-            Some(scanner) => scanner.admit(&self.0.spool, name).await,
+            Some(scanner) => scanner.check_file(&self.0.spool, name).await,
             None => Ok(()),
         }
     }
 
     /// Checks the type of the spooled file, and returns the value to store.
-    async fn media_type(
+    async fn resolve_media_type(
         &self,
         spec: &UploadSpec,
         name: &str,
@@ -91,15 +92,15 @@ impl Intake {
         let prefix = self.read_prefix(name).await?;
         let detected = self.check_media_type(spec, &prefix)?;
         let encoding = match detected.needs_encoding() {
-            true => self.text_encoding(name, &prefix, length).await?,
+            true => self.detect_text_encoding(name, &prefix, length).await?,
             false => TextEncoding::Other,
         };
         let file_name = if spec.vault.settings.is_encrypted { "" } else { spec.name.as_str() };
-        Ok(detected.stored(&prefix, encoding, file_name))
+        Ok(detected.stored_value(&prefix, encoding, file_name))
     }
 
     /// Reads the spooled file after `prefix`, up to its first byte that is not UTF-8.
-    async fn text_encoding(
+    async fn detect_text_encoding(
         &self,
         name: &str,
         prefix: &[u8],
@@ -108,7 +109,9 @@ impl Intake {
         let (mut scan, mut offset) = (EncodingScan::default(), prefix.len() as u64);
         scan.update(prefix);
         while offset < length && !scan.is_settled() {
-            let max_len = usize::try_from(length - offset).unwrap_or(usize::MAX).min(SCAN_CHUNK);
+            let max_len = usize::try_from(length - offset)
+                .unwrap_or(usize::MAX)
+                .min(ENCODING_SCAN_CHUNK_SIZE);
             let chunk = self.0.spool.read(name, offset, max_len).await?;
             if chunk.is_empty() {
                 break;

@@ -51,7 +51,7 @@ impl EarlyHashing {
 
 impl PausedHashers {
     /// Keeps the task for the next request if it has seen only acknowledged bytes. Other bytes may still be replaced.
-    pub(super) fn keep(&self, name: &str, hash_task: HashTask, received: u64) {
+    pub(super) fn pause(&self, name: &str, hash_task: HashTask, received: u64) {
         let mut paused = self.0.lock();
         paused.retain(|_, hash_task| !hash_task.is_finished());
         if hash_task.bytes_reported() == received {
@@ -60,7 +60,7 @@ impl PausedHashers {
     }
 
     /// Returns the state with which an upload resumes at offset `received`.
-    pub(super) fn take(&self, name: &str, received: u64) -> EarlyHashing {
+    pub(super) fn resume_at(&self, name: &str, received: u64) -> EarlyHashing {
         match self.0.lock().remove(name) {
             Some(hash_task) if hash_task.bytes_reported() == received => {
                 EarlyHashing::Running(hash_task)

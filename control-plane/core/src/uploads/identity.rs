@@ -22,7 +22,7 @@ use wcdn_walrus::{BlobTooLarge, Encoding, Hashing, SliverHashes, Turn};
 
 pub(super) use self::hash_task::{HashTask, UploadProgress};
 use self::{disk::DiskBudget, progress::HashProgress, sequential::SequentialHasher};
-use super::spool::{Spool, SpoolError, blocking};
+use super::spool::{Spool, SpoolError, run_blocking};
 use crate::refusal::Refusal;
 
 /// Computes content IDs on blocking threads, at most one per core. Clones share the limit.
@@ -38,7 +38,7 @@ pub struct ContentHasher {
 
 /// The hashes that identify a file's content.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub(crate) struct ContentHashes {
     pub(crate) id: BlobId,
     /// BLAKE3 digest.
     pub(crate) digest: [u8; 32],
@@ -47,7 +47,7 @@ pub(crate) struct Identity {
 }
 
 /// Largest file that is hashed in memory.
-const MAX_IN_MEMORY: u64 = 8 << 20;
+const MAX_IN_MEMORY_BYTES: u64 = 8 << 20;
 
 /// Total memory budget of all threads. Each uses a fifteenth of its file's size.
 const MEMORY_BUDGET: u64 = 256 << 20;
@@ -65,28 +65,28 @@ impl ContentHasher {
     ///
     /// # Errors
     /// The file is too large for Walrus, or cannot be read.
-    pub(crate) async fn identify(
+    pub(crate) async fn hash_spooled_file(
         &self,
         spool: &Spool,
         name: &str,
         length: u64,
-    ) -> Result<Identity, Refusal> {
-        self.resume_identify(spool, name, length, None).await
+    ) -> Result<ContentHashes, Refusal> {
+        self.resume_hashing(spool, name, length, None).await
     }
 
     /// Computes the identity of a spooled file, continuing from the progress of `hash_task` if given.
-    pub(super) async fn resume_identify(
+    pub(super) async fn resume_hashing(
         &self,
         spool: &Spool,
         name: &str,
         length: u64,
         hash_task: Option<HashTask>,
-    ) -> Result<Identity, Refusal> {
-        if length <= MAX_IN_MEMORY {
-            return self.identify_in_memory(spool, name, length).await;
+    ) -> Result<ContentHashes, Refusal> {
+        if length <= MAX_IN_MEMORY_BYTES {
+            return self.hash_in_memory(spool, name, length).await;
         }
         let progress = match hash_task {
-            Some(hash_task) => hash_task.end().await,
+            Some(hash_task) => hash_task.stop().await,
             None => None,
         };
         let progress = match progress {
@@ -96,19 +96,19 @@ impl ContentHasher {
                 HashProgress::begin(spool, name, self.encoding, disk).await?
             }
         };
-        progress.fill(length).await?;
+        progress.fill_local_file(length).await?;
         let mut threads = vec![self.acquire_thread(length).await];
         // Also use any idle cores.
         threads.extend(std::iter::from_fn(|| self.try_acquire_thread(length)));
         progress.finish(length, threads.len()).await
     }
 
-    async fn identify_in_memory(
+    async fn hash_in_memory(
         &self,
         spool: &Spool,
         name: &str,
         length: u64,
-    ) -> Result<Identity, Refusal> {
+    ) -> Result<ContentHashes, Refusal> {
         let _thread = self.acquire_thread(length).await;
         let (mut chunks, mut offset) = (Vec::new(), 0);
         while offset < length {
@@ -121,7 +121,7 @@ impl ContentHasher {
             chunks.push(chunk);
         }
         let encoding = self.encoding;
-        let task = blocking(move || {
+        let task = run_blocking(move || {
             let mut sequential = SequentialHasher::default();
             chunks.iter().for_each(|chunk| sequential.update(chunk));
             Ok(wcdn_walrus::blob_id(encoding, &chunks).map(|id| sequential.finish(id)))
@@ -130,19 +130,19 @@ impl ContentHasher {
     }
 
     /// Returns the number of permits per thread: more than one if it needs more than one core's share of memory.
-    fn permits(&self, length: u64) -> u32 {
+    fn permits_per_thread(&self, length: u64) -> u32 {
         let share = (MEMORY_BUDGET / u64::from(self.cores)).max(1);
         let needed = u32::try_from((length / 15).div_ceil(share)).unwrap_or(u32::MAX);
         needed.clamp(1, self.cores)
     }
 
     async fn acquire_thread(&self, length: u64) -> OwnedSemaphorePermit {
-        let acquire = Arc::clone(&self.threads).acquire_many_owned(self.permits(length));
+        let acquire = Arc::clone(&self.threads).acquire_many_owned(self.permits_per_thread(length));
         acquire.await.expect("nobody closes it")
     }
 
     fn try_acquire_thread(&self, length: u64) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.threads).try_acquire_many_owned(self.permits(length)).ok()
+        Arc::clone(&self.threads).try_acquire_many_owned(self.permits_per_thread(length)).ok()
     }
 }
 
@@ -158,7 +158,7 @@ async fn compute_sliver_hashes(
     loop {
         let workers = (0..threads).map(|_| {
             let hashing = Arc::clone(&hashing);
-            blocking(move || Ok(run_steps(&hashing)))
+            run_blocking(move || Ok(run_steps(&hashing)))
         });
         if let Some(hashes) = try_join_all(workers).await?.into_iter().flatten().next() {
             return Ok(hashes);

@@ -26,9 +26,9 @@ pub(super) struct DetectedType {
     sniffed: Option<MediaType>,
 }
 
-const BINARY: &str = "application/octet-stream";
-const TEXT: &str = "text/plain; charset=utf-8";
-const JSON: &str = "application/json";
+const BINARY_MEDIA_TYPE: &str = "application/octet-stream";
+const TEXT_PLAIN: &str = "text/plain; charset=utf-8";
+const APPLICATION_JSON: &str = "application/json";
 
 /// First elements that make browsers treat text as HTML (WHATWG MIME Sniffing §7.1).
 const HTML_TAGS: [&str; 15] = [
@@ -48,7 +48,7 @@ impl MediaRules {
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
-    pub(super) fn admit(
+    pub(super) fn choose_type(
         &self,
         prefix: &[u8],
         declared: &str,
@@ -61,7 +61,7 @@ impl MediaRules {
         });
         let by_name = of_extension(name, is_text).and_then(MediaType::declared);
         // The bytes of plain text do not show which kind of text it is.
-        let is_plain = prefix.is_empty() || [TEXT, JSON].contains(&detected);
+        let is_plain = prefix.is_empty() || [TEXT_PLAIN, APPLICATION_JSON].contains(&detected);
         let kind = |media: &&MediaType| is_plain && is_kind_of_text(media.essence());
         let allowed_by_name = by_name.as_ref().filter(|it| self.permits(it.as_str()));
         let checked = declared.as_ref().filter(kind).or(allowed_by_name.filter(kind));
@@ -70,7 +70,7 @@ impl MediaRules {
             let media = if self.denies(detected) { detected } else { checked };
             return Err(Refusal::MediaRefused { media: media.to_owned() });
         }
-        self.admit_name(if declared.is_some() { checked } else { detected }, name)?;
+        self.check_type_for_name(if declared.is_some() { checked } else { detected }, name)?;
         if let Some(media) = declared.clone().filter(|media| self.permits(media.as_str())) {
             return Ok(DetectedType { media, sniffed: None });
         }
@@ -82,16 +82,16 @@ impl MediaRules {
         let media =
             media.unwrap_or_else(|| parse(if self.permits(&named) { &named } else { detected }));
         // A rename must not turn a file into a kind of text that the rules exclude.
-        let sniffed = (!is_text || self.permits(TEXT)).then(|| parse(detected));
+        let sniffed = (!is_text || self.permits(TEXT_PLAIN)).then(|| parse(detected));
         Ok(DetectedType { media, sniffed })
     }
 
     fn denies(&self, media: &str) -> bool {
-        covers(&self.deny, media)
+        matches_any_range(&self.deny, media)
     }
 
     fn permits(&self, media: &str) -> bool {
-        let is_allowed = self.allow.is_empty() || covers(&self.allow, media);
+        let is_allowed = self.allow.is_empty() || matches_any_range(&self.allow, media);
         is_allowed && !self.denies(media)
     }
 
@@ -99,8 +99,13 @@ impl MediaRules {
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
-    pub(super) fn admit_rename(&self, media: &str, from: &str, to: &str) -> Result<(), Refusal> {
-        self.admit_name(media, to)?;
+    pub(super) fn check_renamed_type(
+        &self,
+        media: &str,
+        from: &str,
+        to: &str,
+    ) -> Result<(), Refusal> {
+        self.check_type_for_name(media, to)?;
         let served = media_type::for_name(media, to);
         // An imported file may have no type.
         let is_changed = !served.is_empty() && served != media_type::for_name(media, from);
@@ -114,21 +119,21 @@ impl MediaRules {
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
-    fn admit_name(&self, media: &str, name: &str) -> Result<(), Refusal> {
+    fn check_type_for_name(&self, media: &str, name: &str) -> Result<(), Refusal> {
         let media = media_type::for_name(media, name);
         if self.denies(&media) { Err(Refusal::MediaRefused { media }) } else { Ok(()) }
     }
 }
 
 impl DetectedType {
-    /// Whether [`Self::stored`] depends on the encoding of the whole file.
+    /// Whether [`Self::stored_value`] depends on the encoding of the whole file.
     pub(super) fn needs_encoding(&self) -> bool {
         let is_text = |media: &MediaType| is_kind_of_text(media.essence());
         self.media.takes_charset() || self.sniffed.as_ref().is_some_and(is_text)
     }
 
     /// Returns the value to store for a version called `name`. See [`media_type::for_name`].
-    pub(super) fn stored(&self, prefix: &[u8], encoding: TextEncoding, name: &str) -> String {
+    pub(super) fn stored_value(&self, prefix: &[u8], encoding: TextEncoding, name: &str) -> String {
         let media = self.media.with_charset_for(prefix, encoding);
         // A type that comes from the extension is not stored if possible, so that it follows a rename.
         let from_bytes = self.sniffed.iter().flat_map(|sniffed| {
@@ -138,12 +143,12 @@ impl DetectedType {
         });
         let mut candidates =
             from_bytes.filter(|it| media_type::for_name(it, name) == media.as_str());
-        candidates.next().unwrap_or_else(|| media_type::exact(media.as_str(), name))
+        candidates.next().unwrap_or_else(|| media_type::to_exact_type(media.as_str(), name))
     }
 }
 
 /// Whether one of the ranges matches a type. WOFF fonts also match by their name from before RFC 8081.
-fn covers(ranges: &[MediaRange], media: &str) -> bool {
+fn matches_any_range(ranges: &[MediaRange], media: &str) -> bool {
     let is_woff = matches!(media.split(';').next(), Some("font/woff" | "font/woff2"));
     ranges
         .iter()
@@ -153,13 +158,13 @@ fn covers(ranges: &[MediaRange], media: &str) -> bool {
 fn is_kind_of_text(essence: &str) -> bool {
     essence.starts_with("text/")
         || essence.ends_with("+json")
-        || [JSON, "application/javascript"].contains(&essence)
+        || [APPLICATION_JSON, "application/javascript"].contains(&essence)
 }
 
 /// Detects the media type from the first bytes. Markup is checked first, because it must not be missed.
 fn sniff(prefix: &[u8]) -> &'static str {
     let prefix = &prefix[..prefix.len().min(SNIFF_LEN)];
-    if let Some(detected) = markup(prefix) {
+    if let Some(detected) = sniff_markup(prefix) {
         return detected;
     }
     if let Some(detected) = of_signature(prefix) {
@@ -171,17 +176,17 @@ fn sniff(prefix: &[u8]) -> &'static str {
         Err(error) if error.error_len().is_none() => {
             std::str::from_utf8(&prefix[..error.valid_up_to()]).unwrap_or_default()
         }
-        Err(_) => return BINARY,
+        Err(_) => return BINARY_MEDIA_TYPE,
     };
     let is_binary = |c: char| c.is_ascii_control() && !"\t\n\r\x0C\x1B".contains(c);
     if text.is_empty() || text.contains(is_binary) {
-        return BINARY;
+        return BINARY_MEDIA_TYPE;
     }
-    if text.trim_start().starts_with(['{', '[']) { JSON } else { TEXT }
+    if text.trim_start().starts_with(['{', '[']) { APPLICATION_JSON } else { TEXT_PLAIN }
 }
 
 /// Detects SVG, XML or HTML from the first element.
-fn markup(prefix: &[u8]) -> Option<&'static str> {
+fn sniff_markup(prefix: &[u8]) -> Option<&'static str> {
     let text = prefix.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(prefix).trim_ascii_start();
     let is_xml = text.get(..5).is_some_and(|start| start.eq_ignore_ascii_case(b"<?xml"));
     let name = match first_element(text) {

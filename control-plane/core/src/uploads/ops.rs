@@ -18,14 +18,14 @@ use wcdn_proto::{
 use wcdn_store::{
     base32,
     files::model::{File, FileName},
-    uploads::{Kind, Upload},
+    uploads::{Upload, UploadConcatRole},
     vaults::{model::Vault, normalize_nfc},
 };
 
 pub use self::{
     accepted::AcceptedFiles,
-    head::read as read_head,
-    parts::{UploadParams, append_part, begin, concatenate, find, remove},
+    head::parse_upload_spec as read_head,
+    parts::{UploadParams, append_part, concatenate, get_upload, start_upload, terminate_upload},
     wait::until_served,
 };
 use super::{Intake, NewUpload, UploadSpec, UploadStream};
@@ -60,7 +60,7 @@ pub async fn ingest(
     })
 }
 
-pub async fn stream(
+pub async fn upload_stream(
     records: &Records,
     intake: &Intake,
     view: &FileView,
@@ -68,9 +68,9 @@ pub async fn stream(
     messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<admin::UploadFileResponse, Refusal> {
     let (records, task_intake, task_caller) = (records.clone(), intake.clone(), caller.clone());
-    let work = async move { receive(&records, &task_intake, &task_caller, messages).await };
+    let work = async move { receive_upload(&records, &task_intake, &task_caller, messages).await };
     let (spec, file) = intake.run_detached(work).await?;
-    let (file, terms) = (Some(uploader_view(view, caller, &file)), Some(view.terms(&spec)));
+    let (file, terms) = (Some(uploader_view(view, caller, &file)), Some(view.upload_terms(&spec)));
     Ok(admin::UploadFileResponse { file, terms })
 }
 
@@ -94,8 +94,9 @@ pub async fn get(
     request: admin::GetUploadRequest,
 ) -> Result<admin::GetUploadResponse, Refusal> {
     let token = parse::token(request.token)?.ok_or(Refusal::NoUpload)?;
-    let upload =
-        intake.upload(&token_upload_id(&caller.key.id, &token), caller.key.id.as_str()).await?;
+    let upload = intake
+        .find_upload(&token_upload_id(&caller.key.id, &token), caller.key.id.as_str())
+        .await?;
     let file = match &upload.version {
         Some(_) => Some(finished_file(records, intake, caller, &upload).await?),
         None => None,
@@ -123,7 +124,7 @@ async fn finished_file(
 ///
 /// # Errors
 /// [`Refusal::NoUpload`] if the file is being deleted, was deleted, trashed, renamed or moved, has another current version, or is not stored.
-pub async fn check_current(
+pub async fn check_file_is_current(
     records: &Records,
     caller: &Caller,
     upload: &Upload,
@@ -165,14 +166,15 @@ fn matches_upload(file: &File, description: &admin::UploadHead) -> bool {
     is_in_vault && name_matches && file.trashed_at_ms == 0 && !is_lost
 }
 
-async fn receive(
+async fn receive_upload(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
     mut messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<(UploadSpec, File), Refusal> {
     let first = timeout(intake.stall_timeout(), messages.message()).await;
-    let first = first.map_err(|_| Refusal::UploadBroken)?.map_err(|status| read_error(&status))?;
+    let first =
+        first.map_err(|_| Refusal::UploadBroken)?.map_err(|status| stream_read_refusal(&status))?;
     let Some(Message::Head(description)) = first.and_then(|first| first.part) else {
         return Err(Refusal::invalid(
             "head",
@@ -180,7 +182,7 @@ async fn receive(
         ));
     };
     let (token, offset) = (parse::token(description.token.clone())?, description.offset);
-    let spec = head::read(records, caller, description.clone()).await?;
+    let spec = head::parse_upload_spec(records, caller, description.clone()).await?;
     let bytes = pin!(stream::unfold(messages, |mut messages| async move {
         next_bytes(&mut messages).await.transpose().map(|next| (next, messages))
     }));
@@ -209,7 +211,9 @@ async fn receive(
 async fn next_bytes(
     messages: &mut Streaming<admin::UploadFileRequest>,
 ) -> Result<Option<Bytes>, Refusal> {
-    while let Some(message) = messages.message().await.map_err(|status| read_error(&status))? {
+    while let Some(message) =
+        messages.message().await.map_err(|status| stream_read_refusal(&status))?
+    {
         let Some(Message::Bytes(bytes)) = message.part else {
             return Err(Refusal::invalid("head", "must be sent once, before any data"));
         };
@@ -222,8 +226,8 @@ async fn next_bytes(
 }
 
 /// Returns the refusal for a message of an upload that could not be read.
-fn read_error(status: &Status) -> Refusal {
-    parse::entries::from_status(status).unwrap_or(Refusal::UploadBroken)
+fn stream_read_refusal(status: &Status) -> Refusal {
+    parse::entries::refusal_from_status(status).unwrap_or(Refusal::UploadBroken)
 }
 
 /// Resumes the upload with this token, or starts it.
@@ -238,7 +242,7 @@ async fn receive_resumable(
 ) -> Result<File, Refusal> {
     let (id, key) = (token_upload_id(&caller.key.id, token), caller.key.id.as_str());
     let max_file = caller.key.settings.max_file;
-    let existing = match intake.upload(&id, key).await {
+    let existing = match intake.find_upload(&id, key).await {
         Ok(upload) if upload.version.is_some() => {
             match finished_file(records, intake, caller, &upload).await {
                 Err(Refusal::NoUpload) => None,
@@ -259,17 +263,18 @@ async fn receive_resumable(
                 "belongs to the upload of another file; use a new token",
             ));
         }
-        Some(upload) => intake.resume(&upload.id, max_file).await?,
+        Some(upload) => intake.resume_upload(&upload.id, max_file).await?,
         None => {
             head::check_fits_quota(vault, description.size)?;
-            let (length, metadata, kind) = (description.size, String::new(), Kind::Whole);
+            let (length, metadata, kind) =
+                (description.size, String::new(), UploadConcatRole::Whole);
             let key = key.to_owned();
             let new_upload =
                 NewUpload { id, key, head: description, metadata, length, kind, max_file };
-            intake.begin(new_upload).await?.ok_or(Refusal::UploadBusy)?
+            intake.create_resumable(new_upload).await?.ok_or(Refusal::UploadBusy)?
         }
     };
-    let part = uploads::Part { offset, is_last: true, ..uploads::Part::default() };
+    let part = uploads::PartParams { offset, is_last: true, ..uploads::PartParams::default() };
     match append_part(records, caller, writer, part, bytes).await? {
         // Return the file as stored: another client may already have uploaded a newer version.
         (_, Some(file)) => Ok(file),

@@ -8,7 +8,9 @@ use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     files::model::File,
     now_ms,
-    uploads::{CreateUploadOutcome, Kind, SpoolCapacity, Upload, UploadLease, UploadedVersion},
+    uploads::{
+        CreateUploadOutcome, SpoolCapacity, Upload, UploadConcatRole, UploadLease, UploadedVersion,
+    },
 };
 
 use super::{
@@ -32,15 +34,15 @@ pub struct NewUpload {
     /// The metadata as it appeared in the request header.
     pub metadata: String,
     pub length: Option<u64>,
-    /// [`Kind::Whole`] or [`Kind::Part`].
-    pub kind: Kind,
+    /// [`UploadConcatRole::Whole`] or [`UploadConcatRole::Part`].
+    pub kind: UploadConcatRole,
     /// See [`UploadSpec::max_file`].
     pub max_file: u64,
 }
 
 /// Parameters of one request that appends to an upload.
 #[derive(Default)]
-pub struct Part {
+pub struct PartParams {
     /// Offset of the first byte.
     pub offset: u64,
     /// Total length of the upload, if this request declares it.
@@ -74,7 +76,10 @@ impl Intake {
     ///
     /// # Errors
     /// If the upload is too large, or the spool has no space for it.
-    pub async fn begin(&self, new_upload: NewUpload) -> Result<Option<UploadWriter>, Refusal> {
+    pub async fn create_resumable(
+        &self,
+        new_upload: NewUpload,
+    ) -> Result<Option<UploadWriter>, Refusal> {
         let NewUpload { id, key, head, metadata, length, kind, max_file } = new_upload;
         self.check_file_size(max_file, length.unwrap_or(0))?;
         let upload = Upload {
@@ -86,7 +91,7 @@ impl Intake {
             received: 0,
             kind,
             spool: Spool::new_entry_name(),
-            expires_at_ms: self.expiry(),
+            expires_at_ms: self.next_expiry_ms(),
             version: None,
         };
         let space = SpoolCapacity {
@@ -97,7 +102,7 @@ impl Intake {
         };
         match self.0.store.in_time(self.0.store.add_upload(&upload, Some(space))).await? {
             CreateUploadOutcome::Created(lease) => {
-                self.write(lease, upload, max_file).await.map(Some)
+                self.open_writer(lease, upload, max_file).await.map(Some)
             }
             CreateUploadOutcome::AlreadyExists => Ok(None),
             CreateUploadOutcome::NoSpace => Err(Refusal::SpoolFull),
@@ -108,20 +113,20 @@ impl Intake {
     ///
     /// # Errors
     /// [`Refusal::UploadBusy`] if another live writer holds the lease.
-    pub async fn resume(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
-        let acquire = self.0.store.acquire_upload_lease(id, self.expiry());
+    pub async fn resume_upload(&self, id: &str, max_file: u64) -> Result<UploadWriter, Refusal> {
+        let acquire = self.0.store.acquire_upload_lease(id, self.next_expiry_ms());
         let (lease, upload) = self.0.store.in_time(acquire).await?.ok_or(Refusal::UploadBusy)?;
-        let mut writer = self.write(lease, upload, max_file).await?;
+        let mut writer = self.open_writer(lease, upload, max_file).await?;
         let Upload { spool, received, version: became, .. } = &writer.upload;
         if became.is_none() {
             let received = self.0.spool.truncate(&writer.lease, spool, *received).await?;
-            writer.early_hashing = self.0.paused_hashers.take(spool, received);
+            writer.early_hashing = self.0.paused_hashers.resume_at(spool, received);
             writer.upload.received = received;
         }
         Ok(writer)
     }
 
-    async fn write(
+    async fn open_writer(
         &self,
         lease: UploadLease,
         upload: Upload,
@@ -142,8 +147,8 @@ impl Intake {
     ///
     /// # Errors
     /// [`Refusal::NoUpload`], [`Refusal::UploadExpired`].
-    pub async fn upload(&self, id: &str, key: &str) -> Result<Upload, Refusal> {
-        let found = self.0.store.in_time(self.0.store.upload(id, key)).await?;
+    pub async fn find_upload(&self, id: &str, key: &str) -> Result<Upload, Refusal> {
+        let found = self.0.store.in_time(self.0.store.find_upload(id, key)).await?;
         let upload = found.ok_or(Refusal::NoUpload)?;
         if upload.expires_at_ms > now_ms() {
             return Ok(upload);
@@ -154,7 +159,7 @@ impl Intake {
 
     /// Records an upload that was concatenated from partial uploads and is already a file.
     pub(crate) async fn record_concatenated(&self, upload: Upload) -> Result<Upload, Refusal> {
-        let upload = Upload { expires_at_ms: self.expiry(), ..upload };
+        let upload = Upload { expires_at_ms: self.next_expiry_ms(), ..upload };
         self.0.store.in_time(self.0.store.add_upload(&upload, None)).await?;
         Ok(upload)
     }
@@ -172,7 +177,7 @@ impl Intake {
     /// Deletes an upload, unless another writer holds a lease other than `lease`.
     async fn delete_upload_as(&self, id: &str, lease: Option<&UploadLease>) -> Result<(), Refusal> {
         if let Some(name) = self.0.store.in_time(self.0.store.remove_upload(id, lease)).await? {
-            self.remove(&name).await;
+            self.remove_spooled(&name).await;
         }
         Ok(())
     }
@@ -186,7 +191,7 @@ impl Intake {
     }
 
     /// Returns the expiry time of an upload that is written to now, as Unix time in milliseconds.
-    fn expiry(&self) -> u64 {
+    fn next_expiry_ms(&self) -> u64 {
         let after = self.0.config.expire_after.duration().as_millis();
         now_ms().saturating_add(u64::try_from(after).unwrap_or(u64::MAX))
     }
@@ -208,13 +213,13 @@ impl UploadWriter {
     ///
     /// # Errors
     /// If the part is rejected or incomplete.
-    pub async fn receive(
+    pub async fn receive_part(
         &mut self,
-        part: Part,
+        part: PartParams,
         mut bytes: UploadStream<'_>,
     ) -> Result<(), Refusal> {
-        let _permit = self.intake.acquire_slot()?;
-        let Part { offset, length, is_last, mut checksum } = part;
+        let _permit = self.intake.acquire_upload_permit()?;
+        let PartParams { offset, length, is_last, mut checksum } = part;
         if offset != self.upload.received {
             return Err(Refusal::UploadOffset { offset: self.upload.received });
         }
@@ -241,16 +246,16 @@ impl UploadWriter {
                 break Err(refusal);
             }
             writer.buffer(&chunk);
-            if let Err(error) = writer.write().await {
+            if let Err(error) = writer.flush_if_full().await {
                 break Err(error.into());
             }
-            self.notify_hasher(writer.written());
+            self.notify_hasher(writer.written_bytes());
             if last_checkpoint.elapsed() >= LEASE_RENEW_INTERVAL {
                 // Do not checkpoint bytes that may still fail the checksum.
                 if checksum.is_none() {
                     writer.flush().await?;
                     spool.sync(&name).await?;
-                    self.upload.received = writer.written();
+                    self.upload.received = writer.written_bytes();
                 }
                 self.save_progress(true).await?;
                 last_checkpoint = Instant::now();
@@ -267,9 +272,9 @@ impl UploadWriter {
                 return outcome.and(Err(Refusal::ChecksumDiffers));
             }
         }
-        self.notify_hasher(writer.written());
+        self.notify_hasher(writer.written_bytes());
         spool.sync(&name).await?;
-        self.upload.received = writer.written();
+        self.upload.received = writer.written_bytes();
         if is_last && outcome.is_ok() && self.upload.length.is_none() {
             self.upload.length = Some(self.upload.received);
         }
@@ -284,11 +289,12 @@ impl UploadWriter {
     pub async fn finish(mut self, spec: &UploadSpec) -> Result<(Upload, File), Refusal> {
         let hash_task = self.early_hashing.take();
         let Upload { spool, received, .. } = &self.upload;
-        let admission = self.intake.admit(spec, spool, *received, hash_task, Some(&self.lease));
+        let admission =
+            self.intake.admit_spooled_file(spec, spool, *received, hash_task, Some(&self.lease));
         let admitted = self.with_lease(admission).await;
         match admitted {
             Ok(file) => {
-                let (spool, became) = (String::new(), Some(UploadedVersion::of(&file)));
+                let (spool, became) = (String::new(), Some(UploadedVersion::from_file(&file)));
                 Ok((Upload { spool, version: became, ..self.upload }, file))
             }
             Err(refusal)
@@ -309,7 +315,7 @@ impl UploadWriter {
         self.save_progress(false).await?;
         // The next writer waits for this one's slot, so it will find the paused hasher.
         if let Some(hash_task) = self.early_hashing.take() {
-            self.intake.0.paused_hashers.keep(&self.upload.spool, hash_task, self.upload.received);
+            self.intake.0.paused_hashers.pause(&self.upload.spool, hash_task, self.upload.received);
         }
         Ok(self.upload)
     }
@@ -318,7 +324,7 @@ impl UploadWriter {
     /// needs an ID.
     fn notify_hasher(&mut self, written: u64) {
         let Upload { kind, spool, length, .. } = &self.upload;
-        if *kind == Kind::Whole {
+        if *kind == UploadConcatRole::Whole {
             let max_length = self.intake.size_limit(self.max_file);
             self.early_hashing.on_progress(
                 &self.intake,
@@ -335,16 +341,16 @@ impl UploadWriter {
         loop {
             tokio::select! {
                 output = work.as_mut() => return output,
-                () = self.renew() => {}
+                () = self.wait_and_renew_lease() => {}
             }
         }
     }
 
     /// Waits one interval, then renews the lease.
-    async fn renew(&self) {
+    async fn wait_and_renew_lease(&self) {
         sleep(LEASE_RENEW_INTERVAL).await;
         let store = &self.intake.0.store;
-        let upload = Upload { expires_at_ms: self.intake.expiry(), ..self.upload.clone() };
+        let upload = Upload { expires_at_ms: self.intake.next_expiry_ms(), ..self.upload.clone() };
         // Errors are ignored: a writer that has taken over reaches the same result.
         drop(store.in_time(store.save_upload_progress(&self.lease, &upload, true)).await);
     }
@@ -383,7 +389,7 @@ impl UploadWriter {
     /// Saves the upload's progress. Releases the lease unless `keep_lease` is set.
     async fn save_progress(&mut self, keep_lease: bool) -> Result<(), Refusal> {
         let store = &self.intake.0.store;
-        self.upload.expires_at_ms = self.intake.expiry();
+        self.upload.expires_at_ms = self.intake.next_expiry_ms();
         let save = store.save_upload_progress(&self.lease, &self.upload, keep_lease);
         if store.in_time(save).await? { Ok(()) } else { Err(Refusal::UploadBusy) }
     }

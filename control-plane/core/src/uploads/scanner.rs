@@ -21,7 +21,7 @@ use crate::refusal::Refusal;
 
 /// A virus scanner's address and timeout.
 #[derive(Debug)]
-pub(super) struct Scanner {
+pub(super) struct VirusScanner {
     address: config::Scanner,
     timeout: Duration,
 }
@@ -47,22 +47,22 @@ const CHUNK_SIZE: usize = 1 << 20;
 const MAX_REPLY_BYTES: u64 = 4 << 10;
 
 /// Prefix of the reply for a file that is too large.
-const TOO_LARGE: &str = "INSTREAM size limit exceeded";
+const TOO_LARGE_REPLY_PREFIX: &str = "INSTREAM size limit exceeded";
 
 /// Prefix of the finding that clamd reports for skipped content when `AlertExceedsMax` is set.
-const LIMIT_EXCEEDED: &str = "Heuristics.Limits.Exceeded";
+const LIMIT_EXCEEDED_PREFIX: &str = "Heuristics.Limits.Exceeded";
 
 /// Largest file that ClamAV scans, whatever its configuration. It skips larger files.
-pub(super) const MAX_SCANNABLE: u64 = (2 << 30) - 3;
+pub(super) const MAX_SCANNABLE_BYTES: u64 = (2 << 30) - 3;
 
-impl Scanner {
+impl VirusScanner {
     /// Returns the configured scanner, if any.
     pub(super) fn new(config: &Uploads) -> Option<Self> {
         let address = config.scanner.clone()?;
-        if config.max_file.bytes() > MAX_SCANNABLE {
+        if config.max_file.bytes() > MAX_SCANNABLE_BYTES {
             tracing::warn!(
                 max_file = %config.max_file,
-                limit_bytes = MAX_SCANNABLE,
+                limit_bytes = MAX_SCANNABLE_BYTES,
                 "uploads.max_file exceeds what ClamAV can scan; files above the limit are rejected"
             );
         }
@@ -73,7 +73,7 @@ impl Scanner {
     ///
     /// # Errors
     /// [`Refusal::Infected`], [`Refusal::Unscannable`], [`Refusal::TooLargeToScan`], or a scanner failure.
-    pub(super) async fn admit(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
+    pub(super) async fn check_file(&self, spool: &Spool, name: &str) -> Result<(), Refusal> {
         let result = timeout(self.timeout, self.connect_and_scan(spool, name)).await;
         let failed = |problem: &dyn std::fmt::Display| {
             tracing::error!(scanner = %self.address, %problem, "virus scan failed");
@@ -153,14 +153,14 @@ fn parse_reply(reply: &str) -> ScanVerdict {
     match (verdict, verdict.and_then(|text| text.strip_suffix(" FOUND"))) {
         (_, Some(found)) => {
             let found: String = found.chars().filter(|c| !c.is_control()).collect();
-            if found.starts_with(LIMIT_EXCEEDED) {
+            if found.starts_with(LIMIT_EXCEEDED_PREFIX) {
                 ScanVerdict::LimitExceeded(found)
             } else {
                 ScanVerdict::Infected(found)
             }
         }
         (Some("OK"), None) => ScanVerdict::Clean,
-        (None, _) if text.starts_with(TOO_LARGE) => ScanVerdict::TooLarge,
+        (None, _) if text.starts_with(TOO_LARGE_REPLY_PREFIX) => ScanVerdict::TooLarge,
         (_, None) => ScanVerdict::Unrecognized(text.chars().take(200).collect()),
     }
 }

@@ -10,13 +10,17 @@ impl Intake {
     ///
     /// # Errors
     /// [`Refusal::SpoolFull`] if it does not. An owner without stuck uploads always passes.
-    pub(crate) async fn check_share(&self, vault: &Vault, length: u64) -> Result<(), Refusal> {
+    pub(crate) async fn check_spool_share(
+        &self,
+        vault: &Vault,
+        length: u64,
+    ) -> Result<(), Refusal> {
         let share = self.0.config.max_spool.bytes() / 2;
         if self.0.spool.free_bytes().await? > share.saturating_add(length) {
             return Ok(());
         }
         let store = &self.0.store;
-        let stuck = store.in_time(store.stuck_bytes(&vault.settings.owner)).await?;
+        let stuck = store.in_time(store.stuck_spool_bytes(&vault.settings.owner)).await?;
         if stuck > 0 && stuck.saturating_add(length) > share {
             return Err(Refusal::SpoolFull);
         }

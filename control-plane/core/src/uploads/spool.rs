@@ -13,8 +13,8 @@ use tokio::task::spawn_blocking;
 use wcdn_config::Uploads;
 use wcdn_store::{Location, Store, StoreError, base32, now_ms, uploads::UploadLease};
 
-pub use self::folder::directory_of;
-use self::{folder::Folder, rows::TableSpool};
+pub use self::folder::spool_directory;
+use self::{folder::DirectorySpool, rows::TableSpool};
 
 /// Storage for pending uploads. Clones share it.
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ pub struct Spool {
 
 #[derive(Debug, Clone)]
 enum SpoolBackend {
-    Folder(Arc<Folder>),
+    Folder(Arc<DirectorySpool>),
     Table(Arc<TableSpool>),
 }
 
@@ -63,7 +63,7 @@ impl Spool {
     pub async fn open(config: &Uploads, location: &Location, store: &Store) -> io::Result<Self> {
         let max_bytes = config.max_spool.bytes();
         let backend = match location.file() {
-            Ok(path) => SpoolBackend::Folder(Arc::new(Folder::open(path, max_bytes)?)),
+            Ok(path) => SpoolBackend::Folder(Arc::new(DirectorySpool::open(path, max_bytes)?)),
             Err(_) => SpoolBackend::Table(Arc::new(TableSpool::new(store.clone(), max_bytes))),
         };
         let spool = Self { backend, store: store.clone() };
@@ -76,8 +76,8 @@ impl Spool {
 
     /// Reconciles the database with the directory. One may have been restored without the other, and a killed process
     /// may have left files behind.
-    async fn reconcile(&self, folder: &Folder) -> Result<(), SpoolError> {
-        let on_disk = folder.files()?.into_iter().collect();
+    async fn reconcile(&self, folder: &DirectorySpool) -> Result<(), SpoolError> {
+        let on_disk = folder.list_files()?.into_iter().collect();
         let gone = self.store.in_time(self.store.reconcile_spool(&on_disk)).await?;
         if gone > 0 {
             tracing::warn!(
@@ -85,7 +85,7 @@ impl Spool {
                 "uploads were lost from the spool before they were stored on Walrus; upload the files again"
             );
         }
-        for name in self.orphans(u64::MAX).await? {
+        for name in self.list_orphans(u64::MAX).await? {
             self.remove(&name).await?;
         }
         Ok(())
@@ -98,7 +98,7 @@ impl Spool {
 
     /// Appends bytes to an entry whose current length is `offset`.
     pub async fn append(&self, name: &str, offset: u64, bytes: Bytes) -> Result<(), SpoolError> {
-        self.add(name, offset, bytes, None).await
+        self.append_to_backend(name, offset, bytes, None).await
     }
 
     /// Appends bytes to a resumable upload, provided that the writer still holds its lease.
@@ -112,10 +112,10 @@ impl Spool {
         offset: u64,
         bytes: Bytes,
     ) -> Result<(), SpoolError> {
-        self.add(name, offset, bytes, Some(lease)).await
+        self.append_to_backend(name, offset, bytes, Some(lease)).await
     }
 
-    async fn add(
+    async fn append_to_backend(
         &self,
         name: &str,
         offset: u64,
@@ -126,7 +126,7 @@ impl Spool {
             // Only one process uses the directory, and it serializes its own writers.
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.append(&name, offset, &bytes)).await
+                run_blocking(move || folder.append(&name, offset, &bytes)).await
             }
             SpoolBackend::Table(rows) => rows.append(name, offset, &bytes, lease).await,
         }
@@ -137,7 +137,7 @@ impl Spool {
         match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.sync(&name)).await
+                run_blocking(move || folder.sync(&name)).await
             }
             // Committed rows are already durable.
             SpoolBackend::Table(_) => Ok(()),
@@ -149,7 +149,7 @@ impl Spool {
         match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.read(&name, offset, max_len)).await
+                run_blocking(move || folder.read(&name, offset, max_len)).await
             }
             SpoolBackend::Table(rows) => rows.read(name, offset, max_len).await,
         }
@@ -169,7 +169,7 @@ impl Spool {
         match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.truncate(&name, offset)).await
+                run_blocking(move || folder.truncate(&name, offset)).await
             }
             SpoolBackend::Table(rows) => rows.truncate(name, offset, Some(lease)).await,
         }
@@ -180,7 +180,7 @@ impl Spool {
         match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.remove(&name)).await
+                run_blocking(move || folder.remove(&name)).await
             }
             SpoolBackend::Table(rows) => rows.truncate(name, 0, None).await.map(drop),
         }
@@ -195,9 +195,9 @@ impl Spool {
     }
 
     /// Returns a whole entry as a file, for random access.
-    pub async fn file(&self, name: &str) -> Result<File, SpoolError> {
+    pub async fn open_entry(&self, name: &str) -> Result<File, SpoolError> {
         let file = self.open_growing(name).await?;
-        self.fill(name, &file, 0..u64::MAX).await?;
+        self.fill_range(name, &file, 0..u64::MAX).await?;
         Ok(file)
     }
 
@@ -207,14 +207,14 @@ impl Spool {
         match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
-                blocking(move || folder.file(&name)).await
+                run_blocking(move || folder.open_entry(&name)).await
             }
             SpoolBackend::Table(_) => self.temp_file().await,
         }
     }
 
     /// Ensures that a file from [`Self::open_growing`] contains this byte range, up to the end of the entry.
-    pub(crate) async fn fill(
+    pub(crate) async fn fill_range(
         &self,
         name: &str,
         file: &File,
@@ -222,7 +222,7 @@ impl Spool {
     ) -> Result<(), SpoolError> {
         match &self.backend {
             SpoolBackend::Folder(_) => Ok(()),
-            SpoolBackend::Table(rows) => rows.copy(name, bytes, file).await,
+            SpoolBackend::Table(rows) => rows.copy_range_to_file(name, bytes, file).await,
         }
     }
 
@@ -232,18 +232,18 @@ impl Spool {
             SpoolBackend::Folder(folder) => folder.path().to_owned(),
             SpoolBackend::Table(_) => std::env::temp_dir(),
         };
-        blocking(move || Ok(folder::temp_file(&folder)?)).await
+        run_blocking(move || Ok(folder::temp_file(&folder)?)).await
     }
 
     /// Lists entries created before `before_ms` that no upload or pending blob refers to.
-    pub(crate) async fn orphans(&self, before_ms: u64) -> Result<Vec<String>, SpoolError> {
+    pub(crate) async fn list_orphans(&self, before_ms: u64) -> Result<Vec<String>, SpoolError> {
         let before = encode_entry_name(before_ms, [0; 14]);
         let mut names = match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let folder = Arc::clone(folder);
-                blocking(move || folder.names(&before)).await?
+                run_blocking(move || folder.list_names_before(&before)).await?
             }
-            SpoolBackend::Table(rows) => rows.names(&before).await?,
+            SpoolBackend::Table(rows) => rows.list_names_before(&before).await?,
         };
         if !names.is_empty() {
             let needed = self.store.in_time(self.store.needed_in_spool(&names)).await?;
@@ -261,7 +261,7 @@ fn encode_entry_name(now_ms: u64, random: [u8; 14]) -> String {
 }
 
 /// Runs file I/O on the blocking thread pool.
-pub(crate) async fn blocking<T: Send + 'static>(
+pub(crate) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, SpoolError> + Send + 'static,
 ) -> Result<T, SpoolError> {
     spawn_blocking(work).await.unwrap_or_else(|error| Err(io::Error::other(error).into()))

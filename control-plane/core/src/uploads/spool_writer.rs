@@ -15,7 +15,7 @@ pub type UploadStream<'a> = Pin<&'a mut (dyn Stream<Item = Result<Bytes, Refusal
 
 /// Buffered size at which a chunk is written, and the maximum size of a chunk.
 const FLUSH_THRESHOLD: usize = 256 << 10;
-const MAX_CHUNK: usize = 1 << 20;
+const MAX_CHUNK_BYTES: usize = 1 << 20;
 
 /// Buffered writer for one spooled file.
 pub(super) struct SpoolWriter<'a> {
@@ -57,7 +57,7 @@ impl<'a> SpoolWriter<'a> {
     }
 
     /// Returns the number of bytes written to the spool.
-    pub(super) fn written(&self) -> u64 {
+    pub(super) fn written_bytes(&self) -> u64 {
         self.written
     }
 
@@ -80,14 +80,14 @@ impl<'a> SpoolWriter<'a> {
     }
 
     /// Writes the buffer if it holds a full chunk.
-    pub(super) async fn write(&mut self) -> Result<(), SpoolError> {
+    pub(super) async fn flush_if_full(&mut self) -> Result<(), SpoolError> {
         if self.buffered.len() < FLUSH_THRESHOLD { Ok(()) } else { self.flush().await }
     }
 
     /// Writes all buffered bytes. This also creates the file if it is empty.
     pub(super) async fn flush(&mut self) -> Result<(), SpoolError> {
         while !self.buffered.is_empty() || self.written == 0 {
-            let chunk = self.buffered.split_to(self.buffered.len().min(MAX_CHUNK)).freeze();
+            let chunk = self.buffered.split_to(self.buffered.len().min(MAX_CHUNK_BYTES)).freeze();
             let (name, offset, count) = (self.name, self.written, chunk.len() as u64);
             let added = match self.lease {
                 Some(lease) => self.spool.append_with_lease(lease, name, offset, chunk).await,
@@ -119,9 +119,9 @@ mod tests {
         let spool = Spool::open(&config, &fresh.location, &store).await.unwrap();
         let name = Spool::new_entry_name();
         let mut inlet = SpoolWriter::new(&spool, &name, None, 0);
-        inlet.buffer(&vec![7; MAX_CHUNK + 9]);
-        assert!(matches!(inlet.write().await, Err(SpoolError::Full)));
+        inlet.buffer(&vec![7; MAX_CHUNK_BYTES + 9]);
+        assert!(matches!(inlet.flush_if_full().await, Err(SpoolError::Full)));
         inlet.flush().await.unwrap();
-        assert_eq!((inlet.written(), spool.free_bytes().await.unwrap()), (0, 9));
+        assert_eq!((inlet.written_bytes(), spool.free_bytes().await.unwrap()), (0, 9));
     }
 }

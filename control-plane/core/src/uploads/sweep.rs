@@ -16,7 +16,7 @@ const ORPHAN_GRACE_MS: u64 = 24 * 3_600 * 1_000;
 
 impl Intake {
     /// Sweeps periodically. Every control plane sweeps all uploads; no other depends on what one deletes.
-    pub(super) async fn sweep(self) {
+    pub(super) async fn run_sweep_loop(self) {
         let mut ticks = interval(SWEEP_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -41,10 +41,10 @@ impl Intake {
                 break;
             }
         }
-        for name in store.in_time(store.release_retained()).await? {
+        for name in store.in_time(store.release_retained_uploads()).await? {
             spool.remove(&name).await?;
         }
-        for name in spool.orphans(now_ms.saturating_sub(ORPHAN_GRACE_MS)).await? {
+        for name in spool.list_orphans(now_ms.saturating_sub(ORPHAN_GRACE_MS)).await? {
             spool.remove(&name).await?;
         }
         Ok(())

@@ -9,10 +9,10 @@ use tokio_util::sync::CancellationToken;
 
 /// The active writer of each upload.
 #[derive(Debug, Default)]
-pub(super) struct Writers(Mutex<HashMap<String, Writer>>);
+pub(super) struct ActiveWriters(Mutex<HashMap<String, ActiveWriter>>);
 
 #[derive(Debug, Clone, Default)]
-struct Writer {
+struct ActiveWriter {
     /// Cancelled to ask the writer to stop.
     stop: CancellationToken,
     /// Cancelled once the writer has stopped.
@@ -22,18 +22,18 @@ struct Writer {
 /// Exclusive write access to an upload, released on drop.
 #[derive(Debug)]
 pub(super) struct WriterGuard {
-    writers: Arc<Writers>,
+    writers: Arc<ActiveWriters>,
     upload: String,
-    writer: Writer,
+    writer: ActiveWriter,
 }
 
 /// How long to wait for the previous writer to stop. It first finishes any write in progress.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Writers {
+impl ActiveWriters {
     /// Stops the upload's current writer and takes over. Returns `None` if it does not stop in time.
     pub(super) async fn take_over(self: &Arc<Self>, upload: &str) -> Option<WriterGuard> {
-        let writer = Writer::default();
+        let writer = ActiveWriter::default();
         let previous = self.0.lock().insert(upload.to_owned(), writer.clone());
         let guard = WriterGuard { writers: Arc::clone(self), upload: upload.to_owned(), writer };
         if let Some(previous) = previous {
@@ -73,7 +73,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn whoever_comes_later_waits_until_the_one_before_has_left() {
-        let writers = Arc::new(Writers::default());
+        let writers = Arc::new(ActiveWriters::default());
         let first = writers.take_over("a").await.unwrap();
         let _other = writers.take_over("b").await.unwrap();
         assert!(first.preempted().now_or_never().is_none());

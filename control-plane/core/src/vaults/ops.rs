@@ -4,13 +4,13 @@ pub mod reserved_names;
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
-    files::log_change::Deletion,
+    files::log_change::FileDeletion,
     now_ms,
     vaults::{
         VaultQuery,
         change::VaultChange,
-        folded,
-        model::{Access, TUSKY_SETTINGS_CONFLICT, Vault, VaultId, VaultSettings},
+        fold_for_search,
+        model::{TUSKY_SETTINGS_CONFLICT, Vault, VaultAccessPolicy, VaultId, VaultSettings},
         normalize_nfc,
     },
 };
@@ -18,7 +18,7 @@ use wcdn_store::{
 use crate::{
     auth::Caller,
     files::ops::names,
-    ops::{page::Page, parse},
+    ops::{page::PageBuilder, parse},
     publishing::TuskyEndpoints,
     purge::ops::bulk,
     records::Records,
@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// Largest storable quota. Higher values are clamped to it, which is effectively unlimited.
-const MAX_BYTES: u64 = i64::MAX as u64;
+const MAX_QUOTA_BYTES: u64 = i64::MAX as u64;
 
 /// Maximum `max-age`: one year, as for immutable content.
 const MAX_AGE_S: u32 = 365 * 86_400;
@@ -65,7 +65,7 @@ pub async fn create(
 ) -> Result<admin::CreateVaultResponse, Refusal> {
     let name = parse_name(request.name)?;
     let access = match request.access {
-        0 => Access::default(),
+        0 => VaultAccessPolicy::default(),
         number => parse_access(number)?,
     };
     let now = now_ms();
@@ -75,11 +75,11 @@ pub async fn create(
         epochs: parse::epochs(request.epochs)?,
         renews: request.renew,
         batches: request.batch,
-        max_bytes: request.max_bytes.min(MAX_BYTES),
+        max_bytes: request.max_bytes.min(MAX_QUOTA_BYTES),
         backend: request.backend,
         is_encrypted: request.encrypted,
         access,
-        max_age_s: max_age(request.max_age_s)?,
+        max_age_s: parse_max_age(request.max_age_s)?,
         is_site: request.site,
     };
     if settings.conflicts_with_tusky() {
@@ -115,7 +115,7 @@ pub async fn list(
     caller: &Caller,
     request: admin::ListVaultsRequest,
 ) -> Result<admin::ListVaultsResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     parse::search_terms([
         ("query", &request.query),
         ("owner", &request.owner),
@@ -123,11 +123,11 @@ pub async fn list(
     ])?;
     let query = VaultQuery {
         scope: caller.accessible_vaults(&records.store).await?,
-        text: folded(&request.query),
+        text: fold_for_search(&request.query),
         owner: request.owner,
         tag: request.tag,
     };
-    while let Some(rows) = page.next_batch() {
+    while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
         let vaults = records.store.in_time(records.store.list_vaults(&query, &after, rows)).await?;
         page.extend(vaults.iter().map(|vault| (vault.name.clone().into_bytes(), vault.to_wire())));
@@ -163,10 +163,10 @@ pub async fn update(
         epochs: request.epochs.map(parse::epochs).transpose()?,
         renews: request.renew,
         batches: request.batch,
-        max_bytes: request.max_bytes.map(|bytes| bytes.min(MAX_BYTES)),
+        max_bytes: request.max_bytes.map(|bytes| bytes.min(MAX_QUOTA_BYTES)),
         backend: request.backend,
         access: request.access.map(parse_access).transpose()?,
-        max_age_s: request.max_age_s.map(max_age).transpose()?,
+        max_age_s: request.max_age_s.map(parse_max_age).transpose()?,
         is_site: request.site,
     };
     let author = caller.author();
@@ -194,7 +194,7 @@ pub(crate) async fn try_notify_edges(records: &Records, caller: &Caller) -> Opti
     }
 }
 
-pub async fn empty(
+pub async fn empty_vault_contents(
     records: &Records,
     caller: &Caller,
     request: admin::EmptyVaultRequest,
@@ -237,7 +237,7 @@ async fn delete_all_files(
         return Ok(Vec::new());
     }
     let (deletion, vault_to_delete) =
-        (Deletion::OfVault(vault.id.clone()), removes_vault.then(|| vault.id.clone()));
+        (FileDeletion::OfVault(vault.id.clone()), removes_vault.then(|| vault.id.clone()));
     Ok(vec![bulk::delete_files(records, caller, deletion, vault_to_delete).await?])
 }
 
@@ -271,12 +271,13 @@ fn parse_name(text: String) -> Result<String, Refusal> {
     Ok(name)
 }
 
-fn parse_access(number: i32) -> Result<Access, Refusal> {
+fn parse_access(number: i32) -> Result<VaultAccessPolicy, Refusal> {
     let problem = || format!("is {number}; use 1 (public), 2 (key) or 3 (private)");
-    Access::of(number.into()).ok_or_else(|| Refusal::invalid("access", problem()))
+    VaultAccessPolicy::from_number(number.into())
+        .ok_or_else(|| Refusal::invalid("access", problem()))
 }
 
-fn max_age(seconds: u32) -> Result<u32, Refusal> {
+fn parse_max_age(seconds: u32) -> Result<u32, Refusal> {
     if seconds <= MAX_AGE_S {
         return Ok(seconds);
     }

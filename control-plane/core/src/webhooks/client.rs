@@ -149,7 +149,7 @@ impl OutboundClient {
             status: head.status,
             body: read_body_prefix(body, deadline).await,
             latency,
-            retry_after: retry_after(&head.headers, now_ms()),
+            retry_after: parse_retry_after(&head.headers, now_ms()),
             location: location.map(str::to_owned),
         })
     }
@@ -181,7 +181,7 @@ async fn read_body_prefix(mut body: Body, deadline: Instant) -> String {
 }
 
 /// Parses `Retry-After`, which is in seconds or a date (RFC 9110 §10.2.3).
-fn retry_after(headers: &HeaderMap, now_ms: u64) -> Option<Duration> {
+fn parse_retry_after(headers: &HeaderMap, now_ms: u64) -> Option<Duration> {
     let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = text.parse() {
         return Some(Duration::from_secs(seconds));

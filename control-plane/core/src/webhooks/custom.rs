@@ -23,7 +23,7 @@ impl CustomEventQueue {
     /// Returns the queue and its writer task, which the caller must spawn.
     pub(super) fn new(store: Store) -> (Self, impl Future<Output = ()> + Send + 'static) {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
-        (Self(sender), write(store, receiver))
+        (Self(sender), run_event_writer(store, receiver))
     }
 
     /// Waits until the event is written, and returns the number of webhooks that will receive it.
@@ -38,7 +38,7 @@ impl CustomEventQueue {
     }
 }
 
-async fn write(store: Store, mut receiver: mpsc::Receiver<PendingEvent>) {
+async fn run_event_writer(store: Store, mut receiver: mpsc::Receiver<PendingEvent>) {
     let mut batch = Vec::new();
     while receiver.recv_many(&mut batch, MAX_BATCH_EVENTS).await > 0 {
         // A caller that stopped waiting has already been given an error.

@@ -8,16 +8,19 @@ use serde_json::value::RawValue;
 use tokio::time::Instant;
 use wcdn_proto::{Scope, Span, pb::admin::v1 as admin};
 use wcdn_store::{
-    audit::model::{AuditDraft, Class},
+    audit::model::{AuditCategory, AuditDraft},
     now_ms,
     vaults::model::VaultId,
     webhooks::{
         WebhookChange, WebhookRefused,
-        model::{Event, Origin, Url, Webhook, WebhookId, events, events::Pattern, message_from},
+        model::{
+            CustomEventSource, Event, Url, Webhook, WebhookId, build_payload_with_source, events,
+            events::EventPattern,
+        },
     },
 };
 
-pub use self::deliveries::{list as list_deliveries, resend, test};
+pub use self::deliveries::{list as list_deliveries, resend, send_test};
 use super::WebhookSender;
 use crate::{
     auth::{Caller, Operation},
@@ -31,8 +34,8 @@ use crate::{
 const MAX_FILTER_ENTRIES: usize = 100;
 
 /// Default and maximum time for which the previous secret also signs deliveries after a rotation.
-const DEFAULT_GRACE: Duration = Duration::from_secs(86_400);
-const MAX_GRACE: Duration = Duration::from_secs(30 * 86_400);
+const DEFAULT_ROTATION_GRACE: Duration = Duration::from_secs(86_400);
+const MAX_ROTATION_GRACE: Duration = Duration::from_secs(30 * 86_400);
 
 /// Maximum size of a custom event's payload, in bytes.
 const MAX_DATA_BYTES: usize = 16 << 10;
@@ -64,7 +67,7 @@ pub async fn create(
     let author = caller.author();
     let inserted = records.store.in_time(records.store.add_webhook(&webhook, &author)).await?;
     inserted.map_err(|error| to_refusal(error, &webhook))?;
-    let secret = sender.secret(&webhook);
+    let secret = sender.signing_secret(&webhook);
     Ok(admin::CreateWebhookResponse { webhook: Some(webhook.to_wire()), secret })
 }
 
@@ -127,7 +130,7 @@ pub async fn delete(
     }
 }
 
-pub async fn rotate(
+pub async fn rotate_secret(
     records: &Records,
     sender: &WebhookSender,
     caller: &Caller,
@@ -135,18 +138,19 @@ pub async fn rotate(
 ) -> Result<admin::RotateWebhookSecretResponse, Refusal> {
     let webhook = find(records, caller, &request.webhook).await?;
     check_event_scopes(caller, &webhook)?;
-    let grace_ms = request.grace_ms.unwrap_or_else(|| millis(DEFAULT_GRACE));
-    if grace_ms > millis(MAX_GRACE) {
-        let [grace, max] = [grace_ms, millis(MAX_GRACE)].map(Span::millis);
+    let grace_ms = request.grace_ms.unwrap_or_else(|| millis(DEFAULT_ROTATION_GRACE));
+    if grace_ms > millis(MAX_ROTATION_GRACE) {
+        let [grace, max] = [grace_ms, millis(MAX_ROTATION_GRACE)].map(Span::millis);
         let problem = format!("is {grace}; the maximum is {max}");
         return Err(Refusal::invalid("grace_ms", problem));
     }
     let author = caller.author();
     let previous_secret_until_ms = now_ms().saturating_add(grace_ms);
-    let rotation = records.store.rotate_webhook(&webhook.id, previous_secret_until_ms, &author);
+    let rotation =
+        records.store.rotate_webhook_secret(&webhook.id, previous_secret_until_ms, &author);
     let rotated = records.store.in_time(rotation).await?;
     let webhook = rotated.ok_or_else(|| not_found(&request.webhook))?;
-    Ok(admin::RotateWebhookSecretResponse { secret: sender.secret(&webhook) })
+    Ok(admin::RotateWebhookSecretResponse { secret: sender.signing_secret(&webhook) })
 }
 
 pub async fn send_event(
@@ -155,7 +159,7 @@ pub async fn send_event(
     caller: &Caller,
     request: admin::SendEventRequest,
 ) -> Result<admin::SendEventResponse, Refusal> {
-    let kind = events::custom(&request.name).ok_or_else(|| {
+    let kind = events::custom_event_type(&request.name).ok_or_else(|| {
         Refusal::invalid("name", "must be 1 to 60 characters from a-z, 0-9, \"_\" and \".\"")
     })?;
     if request.data.len() > MAX_DATA_BYTES {
@@ -177,15 +181,15 @@ pub async fn send_event(
         "" => None,
         name => Some(ops::find(records, caller, name).await?),
     };
-    let origin = Origin {
+    let origin = CustomEventSource {
         vault: vault.as_ref().map(|vault| vault.name.as_str()),
         vault_id: vault.as_ref().map(|vault| vault.id.as_str()),
         sender: &caller.key.name,
         sender_id: caller.key.id.as_str(),
     };
-    let body = message_from(Some(origin), &kind, now_ms(), &data);
+    let body = build_payload_with_source(Some(origin), &kind, now_ms(), &data);
     let draft = AuditDraft::done(
-        Class::Operation,
+        AuditCategory::Operation,
         const { Operation::SendEvent.audit_action() },
         caller.author(),
     );
@@ -256,12 +260,12 @@ fn parse_url(sender: &WebhookSender, text: &str) -> Result<Url, Refusal> {
 }
 
 /// Parses event patterns and checks that the caller may see those events. A key always receives events about itself.
-fn parse_patterns(caller: &Caller, texts: &[String]) -> Result<Vec<Pattern>, Refusal> {
+fn parse_patterns(caller: &Caller, texts: &[String]) -> Result<Vec<EventPattern>, Refusal> {
     check_count("events", texts.len())?;
     let pattern = |(n, text): (usize, &String)| {
         let invalid =
             |error| Refusal::invalid(format!("events[{n}]"), format!("is invalid: {error}"));
-        let pattern: Pattern = text.parse().map_err(invalid)?;
+        let pattern: EventPattern = text.parse().map_err(invalid)?;
         match pattern.required_scope().filter(|scope| *scope != Scope::KeysAdmin) {
             Some(scope) => caller.needs(scope).map(|()| pattern),
             None => Ok(pattern),

@@ -11,25 +11,25 @@ use wcdn_store::webhooks::{
 use super::{OutboundResponse, SendError};
 
 /// Backoff after each failed attempt: about three days in total.
-const BACKOFF: [Duration; 9] = [
+const BACKOFF_SCHEDULE: [Duration; 9] = [
     Duration::from_secs(5),
     Duration::from_secs(5 * 60),
     Duration::from_secs(30 * 60),
-    Duration::from_secs(2 * HOUR),
-    Duration::from_secs(5 * HOUR),
-    Duration::from_secs(10 * HOUR),
-    Duration::from_secs(14 * HOUR),
-    Duration::from_secs(20 * HOUR),
-    Duration::from_secs(20 * HOUR),
+    Duration::from_secs(2 * HOUR_S),
+    Duration::from_secs(5 * HOUR_S),
+    Duration::from_secs(10 * HOUR_S),
+    Duration::from_secs(14 * HOUR_S),
+    Duration::from_secs(20 * HOUR_S),
+    Duration::from_secs(20 * HOUR_S),
 ];
 
-const HOUR: u64 = 3_600;
+const HOUR_S: u64 = 3_600;
 
 /// Upper limit on a receiver's `Retry-After`.
-const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * HOUR);
+const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * HOUR_S);
 
 /// A webhook that has failed continuously for this long is disabled.
-const DISABLE_AFTER_MS: u64 = 3 * 24 * HOUR * 1_000;
+const DISABLE_AFTER_MS: u64 = 3 * 24 * HOUR_S * 1_000;
 
 /// Builds the record of a delivery attempt.
 pub(super) fn attempt_record(
@@ -72,8 +72,9 @@ pub(super) fn retry_decision(
     if attempt.problem.is_empty() {
         return DeliveryOutcome::Delivered;
     }
-    let backoff =
-        usize::try_from(prior_attempts).ok().and_then(|prior_attempts| BACKOFF.get(prior_attempts));
+    let backoff = usize::try_from(prior_attempts)
+        .ok()
+        .and_then(|prior_attempts| BACKOFF_SCHEDULE.get(prior_attempts));
     match backoff {
         Some(backoff) if attempt.status != StatusCode::GONE.as_u16() => {
             let backoff = backoff
@@ -155,7 +156,7 @@ mod tests {
             waited_ms += at_ms - 1_000;
             tries += 1;
         }
-        let hours = waited_ms / 1_000 / HOUR;
+        let hours = waited_ms / 1_000 / HOUR_S;
         assert_eq!((tries, hours), (9, 71));
     }
 

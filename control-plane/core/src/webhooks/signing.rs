@@ -6,17 +6,17 @@ use wcdn_store::{
     webhooks::model::{Delivery, Webhook, WebhookId},
 };
 
-const ID: HeaderName = HeaderName::from_static("webhook-id");
-const TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
-const SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature");
+const ID_HEADER: HeaderName = HeaderName::from_static("webhook-id");
+const TIMESTAMP_HEADER: HeaderName = HeaderName::from_static("webhook-timestamp");
+const SIGNATURE_HEADER: HeaderName = HeaderName::from_static("webhook-signature");
 
 /// Derives version `number` of a webhook's signing secret.
-pub(super) fn secret(root: &Root, webhook: &WebhookId, number: u32) -> Secret {
+pub(super) fn derive_secret(root: &Root, webhook: &WebhookId, number: u32) -> Secret {
     root.named(&format!("{webhook} {number}"))
 }
 
 /// Builds the headers of a delivery sent at `now_ms`. During a secret rotation there are two signatures.
-pub(super) fn headers(
+pub(super) fn signed_headers(
     root: &Root,
     webhook: &Webhook,
     delivery: &Delivery,
@@ -27,14 +27,15 @@ pub(super) fn headers(
         webhook.secret_version > 1 && webhook.previous_secret_until_ms > now_ms;
     let versions =
         [Some(webhook.secret_version), has_previous_secret.then(|| webhook.secret_version - 1)];
-    let sign =
-        |number| secret(root, &webhook.id, number).sign(id, &timestamp, delivery.body.as_bytes());
+    let sign = |number| {
+        derive_secret(root, &webhook.id, number).sign(id, &timestamp, delivery.body.as_bytes())
+    };
     let signatures: Vec<String> = versions.into_iter().flatten().map(sign).collect();
     let value = |text: &str| HeaderValue::from_str(text).expect("ids and base64 are visible ASCII");
     HeaderMap::from_iter([
         (CONTENT_TYPE, HeaderValue::from_static("application/json")),
-        (ID, value(id)),
-        (TIMESTAMP, value(&timestamp)),
-        (SIGNATURE, value(&signatures.join(" "))),
+        (ID_HEADER, value(id)),
+        (TIMESTAMP_HEADER, value(&timestamp)),
+        (SIGNATURE_HEADER, value(&signatures.join(" "))),
     ])
 }

@@ -35,7 +35,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Maximum concurrent requests per webhook, and the number of failures after which it drops to one.
-const MAX_IN_FLIGHT: usize = 32;
+const MAX_IN_FLIGHT_DELIVERIES: usize = 32;
 const UNHEALTHY_AFTER_FAILURES: u32 = 10;
 
 /// Maximum size of a batch for one webhook, and how long the batch starts new requests. After a failover, deliveries
@@ -47,7 +47,7 @@ const BATCH_WINDOW: Duration = Duration::from_secs(1);
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Retention period of deliveries.
-const RETENTION_MS: u64 = 30 * 86_400 * 1_000;
+const DELIVERY_RETENTION_MS: u64 = 30 * 86_400 * 1_000;
 
 /// Maximum number of pending deliveries per webhook.
 const MAX_PENDING_DELIVERIES: u64 = 1_000_000;
@@ -57,11 +57,15 @@ const STORE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl DeliveryWorker {
     pub(super) async fn run(self) {
-        tokio::join!(Box::pin(self.fan_out()), Box::pin(self.send()), Box::pin(self.clean_up()));
+        tokio::join!(
+            Box::pin(self.run_fan_out()),
+            Box::pin(self.send_due_deliveries()),
+            Box::pin(self.clean_up_deliveries())
+        );
     }
 
     /// Fans events out to the subscribed webhooks, in order.
-    async fn fan_out(&self) {
+    async fn run_fan_out(&self) {
         loop {
             if !self.retry_forever("fan out events", || self.store.fan_out_events(self.fence)).await
             {
@@ -71,7 +75,7 @@ impl DeliveryWorker {
     }
 
     /// Sends due deliveries to all webhooks concurrently.
-    async fn send(&self) {
+    async fn send_due_deliveries(&self) {
         let (mut in_flight, mut active) = (FuturesUnordered::new(), BTreeSet::new());
         let mut poll = interval(POLL_INTERVAL);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -95,8 +99,9 @@ impl DeliveryWorker {
     /// Sends one webhook's due deliveries until none are left.
     async fn drain_webhook(&self, id: WebhookId) -> WebhookId {
         loop {
-            let webhook =
-                self.retry_forever("live webhook", || self.store.live_webhook(&id, now_ms())).await;
+            let webhook = self
+                .retry_forever("live webhook", || self.store.active_webhook(&id, now_ms()))
+                .await;
             let Some(webhook) = webhook else { return id };
             let limit =
                 if webhook.failures < UNHEALTHY_AFTER_FAILURES { MAX_BATCH_DELIVERIES } else { 1 };
@@ -127,11 +132,11 @@ impl DeliveryWorker {
             (due.into_iter(), FuturesUnordered::new(), Vec::new());
         loop {
             while all_succeeded
-                && in_flight.len() < MAX_IN_FLIGHT
+                && in_flight.len() < MAX_IN_FLIGHT_DELIVERIES
                 && Instant::now() < deadline
                 && let Some(delivery) = due.next()
             {
-                in_flight.push(self.attempt(webhook, delivery));
+                in_flight.push(self.attempt_delivery(webhook, delivery));
             }
             let Some(result) = in_flight.next().await else { return results };
             all_succeeded &= result.0.attempt.problem.is_empty();
@@ -139,7 +144,7 @@ impl DeliveryWorker {
         }
     }
 
-    async fn attempt(
+    async fn attempt_delivery(
         &self,
         webhook: &Webhook,
         delivery: Delivery,
@@ -155,9 +160,9 @@ impl DeliveryWorker {
     }
 
     /// Deletes old deliveries, and disables webhooks whose backlog is too large.
-    async fn clean_up(&self) {
+    async fn clean_up_deliveries(&self) {
         loop {
-            let before_ms = now_ms().saturating_sub(RETENTION_MS);
+            let before_ms = now_ms().saturating_sub(DELIVERY_RETENTION_MS);
             let prune = || self.store.prune_webhook_deliveries(self.fence, before_ms);
             while self.retry_forever("delete", prune).await {}
             let disable_full =

@@ -18,7 +18,7 @@ use wcdn_core::{
     },
     ops::{
         parse,
-        streams::{Responses, Sender},
+        streams::{ResponseReceiver, ResponseSender},
     },
     refusal::Refusal,
     services::Services,
@@ -70,7 +70,7 @@ struct Session {
     /// The last outcome that was known when it registered.
     last_outcome: u64,
     up: Streaming<edge::SessionRequest>,
-    down: Sender<edge::SessionResponse>,
+    down: ResponseSender<edge::SessionResponse>,
     pools: watch::Receiver<OriginPool>,
     committees: watch::Receiver<CommitteeState>,
     heads: watch::Receiver<Position>,
@@ -85,7 +85,7 @@ struct Session {
 pub(crate) async fn open(
     services: &Arc<Services>,
     request: Request<Streaming<edge::SessionRequest>>,
-) -> Result<Responses<edge::SessionResponse>, Refusal> {
+) -> Result<ResponseReceiver<edge::SessionResponse>, Refusal> {
     admit::edge(&request)?;
     let mut up = request.into_inner();
     let first = timeout(REGISTER, up.message()).await.map_err(|_| Refusal::Deadline)?;
@@ -122,7 +122,7 @@ pub(crate) async fn open(
         up,
         down,
         pools: services.records.log.pools(),
-        committees: services.committees.watch(),
+        committees: services.committees.watch_committee(),
         heads: services.records.log.heads(),
         preloads: services.nodes.preloads.lock().updates(),
         pending: HashMap::new(),
@@ -152,7 +152,7 @@ impl Session {
             Ok(()) => tracing::info!(%node, "edge disconnected"),
             Err(refusal) => {
                 tracing::info!(%node, reason = refusal.reason(), "edge session closed");
-                down.end(refusal).await;
+                down.end_with_error(refusal).await;
             }
         }
     }
@@ -339,7 +339,7 @@ impl Session {
 
     fn stopped(&self) {
         let (node, now) = (&self.who.node, Instant::now());
-        if self.services.nodes.tracker.lock().stopped(node, self.entered.number, now) {
+        if self.services.nodes.tracker.lock().record_stopped(node, self.entered.number, now) {
             tracing::info!(%node, "edge stopped cleanly");
             let draft = AuditDraft::system(AuditAction::NODE_STOPPED, node.to_string(), json!({}));
             self.services.records.audit.note_often(draft, now);

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use tonic::Request;
 use wcdn_core::{
     log::Log,
-    ops::streams::{Responses, Sender},
+    ops::streams::{ResponseReceiver, ResponseSender},
     refusal::Refusal,
     services::Services,
 };
@@ -23,19 +23,22 @@ const IDS: usize = 4_096;
 pub(crate) fn get(
     services: &Services,
     request: Request<edge::GetSnapshotRequest>,
-) -> Result<Responses<edge::GetSnapshotResponse>, Refusal> {
+) -> Result<ResponseReceiver<edge::GetSnapshotResponse>, Refusal> {
     admit::edge(&request)?;
     // Each holds a copy of what is not zero in the table: 12 MiB at most, and the ids withheld or
     // pinned.
-    let room = services.streams.read_permit()?;
+    let room = services.streams.acquire_read_permit()?;
     let deadline = admit::deadline(request.metadata());
     let log = services.records.log.clone();
-    Ok(services
-        .streams
-        .begin_until(room, deadline, pending(), |sender| async move { send(&log, &sender).await }))
+    Ok(services.streams.spawn_with_deadline(room, deadline, pending(), |sender| async move {
+        send(&log, &sender).await
+    }))
 }
 
-async fn send(log: &Log, sender: &Sender<edge::GetSnapshotResponse>) -> Result<(), Refusal> {
+async fn send(
+    log: &Log,
+    sender: &ResponseSender<edge::GetSnapshotResponse>,
+) -> Result<(), Refusal> {
     let Copied { head, removed, blocked, pinned } = copy(log);
     part(sender, edge::get_snapshot_response::Part::Head(head)).await?;
     for removed in removed.chunks(SLOTS) {
@@ -76,7 +79,7 @@ fn copy(log: &Log) -> Copied {
 }
 
 async fn part(
-    sender: &Sender<edge::GetSnapshotResponse>,
+    sender: &ResponseSender<edge::GetSnapshotResponse>,
     part: edge::get_snapshot_response::Part,
 ) -> Result<(), Refusal> {
     sender.send(edge::GetSnapshotResponse { part: Some(part) }).await

@@ -6,7 +6,7 @@ use http::request::Parts;
 use tokio::time::Instant;
 use tonic::{Request, metadata::MetadataMap};
 use wcdn_core::{
-    auth::{Access, Caller, Operation},
+    auth::{AccessControl, Caller, Operation},
     refusal::Refusal,
     services::Services,
 };
@@ -32,13 +32,13 @@ pub(crate) async fn recognise_operator(
 }
 
 /// From where a call comes, by the word of a trusted proxy if one brings it.
-pub(crate) fn address(access: &Access, head: &Parts) -> Option<IpAddr> {
+pub(crate) fn address(access: &AccessControl, head: &Parts) -> Option<IpAddr> {
     let ConnectionInfo { peer, .. } = *head.extensions.get()?;
-    Some(access.address(peer, &head.headers))
+    Some(access.client_address(peer, &head.headers))
 }
 
 /// Recognises an edge: by the cluster's token, or by a certificate that the handshake has checked.
-pub(crate) fn recognise_edge(access: &Access, head: &Parts) -> Result<Member, Refusal> {
+pub(crate) fn recognise_edge(access: &AccessControl, head: &Parts) -> Result<Member, Refusal> {
     let has_certificate =
         head.extensions.get().is_some_and(|it: &ConnectionInfo| it.has_certificate);
     let has_token = || bearer(&head.headers).is_some_and(|text| access.tokens.admit(text));

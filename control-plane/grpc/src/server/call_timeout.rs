@@ -13,11 +13,11 @@ use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 use wcdn_proto::pb::admin::v1::file_service_server::FileServiceServer;
 
-use super::handlers::Handlers;
+use super::handlers::GrpcHandlers;
 
 /// Middleware that applies the call timeout to every service on the port.
 #[derive(Debug, Clone)]
-pub(crate) struct CallTimeout<S> {
+pub(crate) struct CallTimeoutMiddleware<S> {
     limit: Duration,
     inner: S,
 }
@@ -25,13 +25,13 @@ pub(crate) struct CallTimeout<S> {
 /// Name of the method that is exempt from the timeout.
 const UPLOAD_METHOD: &str = "UploadFile";
 
-impl<S> CallTimeout<S> {
+impl<S> CallTimeoutMiddleware<S> {
     pub(crate) fn new(limit: Duration, inner: S) -> Self {
         Self { limit, inner }
     }
 }
 
-impl<S> Service<Request<Body>> for CallTimeout<S>
+impl<S> Service<Request<Body>> for CallTimeoutMiddleware<S>
 where
     S: Service<Request<Body>, Response = Response<Body>>,
     S::Future: Send + 'static,
@@ -46,7 +46,7 @@ where
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let path = request.uri().path().strip_prefix('/').and_then(|path| path.split_once('/'));
-        let is_upload = path == Some((FileServiceServer::<Handlers>::NAME, UPLOAD_METHOD));
+        let is_upload = path == Some((FileServiceServer::<GrpcHandlers>::NAME, UPLOAD_METHOD));
         let (limit, response) = (self.limit, self.inner.call(request));
         if is_upload {
             return Box::pin(response);

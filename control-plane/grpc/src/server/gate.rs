@@ -27,7 +27,7 @@ use wcdn_proto::pb::{
     edge::v1::edge_service_server::EdgeServiceServer,
 };
 
-use super::{admit, handlers::Handlers, response::refuse};
+use super::{admit, handlers::GrpcHandlers, response::refusal_to_status};
 
 /// Stands before every service of the port.
 #[derive(Debug, Clone)]
@@ -70,12 +70,12 @@ where
             };
             let mut response = match passed {
                 Ok(()) => inner.call(Request::from_parts(head, body)).await?,
-                Err(refusal) => refuse(&services.metrics, refusal).into_http(),
+                Err(refusal) => refusal_to_status(&services.metrics, refusal).into_http(),
             };
             // The codec cannot add the error details that every other refusal has.
             let status = response.extensions().get::<Status>();
-            if let Some(refusal) = status.and_then(entries::from_status) {
-                response = refuse(&services.metrics, refusal).into_http();
+            if let Some(refusal) = status.and_then(entries::refusal_from_status) {
+                response = refusal_to_status(&services.metrics, refusal).into_http();
             }
             if let Some(budget) = budget {
                 budget.tell(response.headers_mut());
@@ -88,19 +88,19 @@ where
 /// Whether a service needs an API key.
 fn is_of_operators(service: &str) -> bool {
     let services = [
-        AdminServiceServer::<Handlers>::NAME,
-        AlertServiceServer::<Handlers>::NAME,
-        AnalyticsServiceServer::<Handlers>::NAME,
-        DoctorServiceServer::<Handlers>::NAME,
-        KeyServiceServer::<Handlers>::NAME,
-        LinkServiceServer::<Handlers>::NAME,
-        AuditServiceServer::<Handlers>::NAME,
-        HookServiceServer::<Handlers>::NAME,
-        WebhookServiceServer::<Handlers>::NAME,
-        ImportServiceServer::<Handlers>::NAME,
-        VaultServiceServer::<Handlers>::NAME,
-        MemberServiceServer::<Handlers>::NAME,
-        FileServiceServer::<Handlers>::NAME,
+        AdminServiceServer::<GrpcHandlers>::NAME,
+        AlertServiceServer::<GrpcHandlers>::NAME,
+        AnalyticsServiceServer::<GrpcHandlers>::NAME,
+        DoctorServiceServer::<GrpcHandlers>::NAME,
+        KeyServiceServer::<GrpcHandlers>::NAME,
+        LinkServiceServer::<GrpcHandlers>::NAME,
+        AuditServiceServer::<GrpcHandlers>::NAME,
+        HookServiceServer::<GrpcHandlers>::NAME,
+        WebhookServiceServer::<GrpcHandlers>::NAME,
+        ImportServiceServer::<GrpcHandlers>::NAME,
+        VaultServiceServer::<GrpcHandlers>::NAME,
+        MemberServiceServer::<GrpcHandlers>::NAME,
+        FileServiceServer::<GrpcHandlers>::NAME,
     ];
     services.contains(&service)
 }
@@ -111,11 +111,11 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
     if is_of_operators(service) {
         let operator = admit::recognise_operator(services, head).await?;
         head.extensions.insert(operator);
-    } else if service == EdgeServiceServer::<Handlers>::NAME {
+    } else if service == EdgeServiceServer::<GrpcHandlers>::NAME {
         let member = admit::recognise_edge(&services.access, head)?;
         head.extensions.insert(member);
     } else {
-        services.access.limit_anonymous(admit::address(&services.access, head)).await?;
+        services.access.check_anonymous_rate_limit(admit::address(&services.access, head)).await?;
     }
     Ok(())
 }

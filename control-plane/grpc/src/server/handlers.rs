@@ -7,4 +7,4 @@ use wcdn_core::services::Services;
 /// The handlers of all services. They share one type because the compiler proves again for each implementing type that
 /// [`Services`] is `Send` and `Sync`, which takes over a second.
 #[derive(Debug)]
-pub(crate) struct Handlers(pub(crate) Arc<Services>);
+pub(crate) struct GrpcHandlers(pub(crate) Arc<Services>);

@@ -9,18 +9,18 @@ use tower::ServiceExt as _;
 use wcdn_core::services::Services;
 
 use super::{
-    admit::deadline, call_timeout::CallTimeout, connections::ConnectionInfo, gate::Gate,
+    admit::deadline, call_timeout::CallTimeoutMiddleware, connections::ConnectionInfo, gate::Gate,
     operator_routes,
 };
 
 /// The `wcdn.admin.v1` services, with the same authentication, limits and call timeout as on the gRPC port.
 #[derive(Clone)]
-pub struct OperatorApi(CallTimeout<Gate<Routes>>);
+pub struct OperatorApi(CallTimeoutMiddleware<Gate<Routes>>);
 
 impl OperatorApi {
     pub fn new(services: &Arc<Services>) -> Self {
         let gate = Gate::new(Arc::clone(services), operator_routes(services).prepare());
-        Self(CallTimeout::new(services.limits.call_timeout.duration(), gate))
+        Self(CallTimeoutMiddleware::new(services.limits.call_timeout.duration(), gate))
     }
 
     /// Handles one call that arrived on a connection from `peer`.

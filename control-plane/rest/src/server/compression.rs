@@ -11,16 +11,16 @@ use tower_http::compression::{CompressionLayer, Predicate};
 const MIN_COMPRESSED_LEN: u64 = 1_400;
 
 /// Returns the layer that compresses large JSON responses.
-pub(crate) fn layer() -> CompressionLayer<LargeJson> {
-    CompressionLayer::new().compress_when(LargeJson)
+pub(crate) fn layer() -> CompressionLayer<LargeJsonPredicate> {
+    CompressionLayer::new().compress_when(LargeJsonPredicate)
 }
 
 /// A predicate that selects large JSON responses. It skips streams, which have no length, and responses with an ETag,
 /// which identifies the uncompressed bytes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct LargeJson;
+pub(crate) struct LargeJsonPredicate;
 
-impl Predicate for LargeJson {
+impl Predicate for LargeJsonPredicate {
     fn should_compress<B: HttpBody>(&self, response: &Response<B>) -> bool {
         let headers = response.headers();
         response.body().size_hint().exact().is_some_and(|length| length >= MIN_COMPRESSED_LEN)

@@ -20,7 +20,7 @@ use http::{
 use tokio::time::Instant;
 use wcdn_core::{fleet::Nodes, services::Services};
 
-use self::file::File;
+use self::file::StaticFile;
 use super::{
     assets::EmbeddedFile,
     docs::{HTML, guard},
@@ -29,7 +29,7 @@ use super::{
 };
 
 /// The entry point of the single-page app.
-const INDEX: &str = "index.html";
+const INDEX_PAGE: &str = "index.html";
 
 const MISSING_DASHBOARD_HTML: &str = include_str!("dashboard/missing.html");
 
@@ -37,12 +37,12 @@ const MISSING_DASHBOARD_HTML: &str = include_str!("dashboard/missing.html");
 const MAX_CSP_EDGES: usize = 50;
 
 /// Returns routes for the static files, with the index page as the fallback.
-pub(crate) fn pages(files: &[EmbeddedFile]) -> Router<Arc<Services>> {
+pub(crate) fn static_routes(files: &[EmbeddedFile]) -> Router<Arc<Services>> {
     let mut router = Router::new();
     let mut index = None;
     for embedded in files {
-        let file = Arc::new(File::of(embedded));
-        if file.name == INDEX {
+        let file = Arc::new(StaticFile::from_embedded(embedded));
+        if file.name == INDEX_PAGE {
             index = Some(file);
             continue;
         }
@@ -71,7 +71,7 @@ pub(crate) fn pages(files: &[EmbeddedFile]) -> Router<Arc<Services>> {
 }
 
 /// Serves the index page, with a policy that allows requests only to this control plane and its edges.
-async fn serve_index(call: ApiCall, index: Option<&File>) -> Result<Response, Problem> {
+async fn serve_index(call: ApiCall, index: Option<&StaticFile>) -> Result<Response, Problem> {
     call.anybody().await?;
     let mut response = match index {
         Some(index) => index.respond(&call.head.headers),
@@ -96,11 +96,11 @@ fn is_navigation(Parts { method, uri, headers, .. }: &Parts) -> bool {
 /// Returns the public URL origins of the edges, for the Content Security Policy.
 fn edge_origins(nodes: &Nodes) -> BTreeSet<String> {
     let node_list = nodes.tracker.lock().nodes(Instant::now());
-    node_list.iter().filter_map(|node| origin(&node.who.edge_url)).take(MAX_CSP_EDGES).collect()
+    node_list.iter().filter_map(|node| url_origin(&node.who.edge_url)).take(MAX_CSP_EDGES).collect()
 }
 
 /// Returns the scheme, host and port of a URL. Nodes report their own URLs, so this validates them for use in a header.
-fn origin(url: &str) -> Option<String> {
+fn url_origin(url: &str) -> Option<String> {
     let url: Uri = url.parse().ok()?;
     let (scheme, authority) = (url.scheme_str()?, url.authority()?.as_str());
     let is_safe_byte = |byte: u8| byte.is_ascii_alphanumeric() || b"-.:[]".contains(&byte);
@@ -140,11 +140,14 @@ mod tests {
 
     #[test]
     fn a_node_cannot_write_into_the_policy() {
-        assert_eq!(origin("https://eu.example.com/x").as_deref(), Some("https://eu.example.com"));
-        assert_eq!(origin("http://[::1]:4510").as_deref(), Some("http://[::1]:4510"));
+        assert_eq!(
+            url_origin("https://eu.example.com/x").as_deref(),
+            Some("https://eu.example.com")
+        );
+        assert_eq!(url_origin("http://[::1]:4510").as_deref(), Some("http://[::1]:4510"));
         for url in ["", "eu-west", "https://a;script-src *", "https://*", "ftp://a", "https://u@a"]
         {
-            assert_eq!(origin(url), None, "{url}");
+            assert_eq!(url_origin(url), None, "{url}");
         }
     }
 

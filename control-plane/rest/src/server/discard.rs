@@ -25,7 +25,7 @@ use wcdn_core::lifecycle::Lifecycle;
 /// Time limits for draining: in total, in total for file uploads, and while the client is idle.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const UPLOAD_DRAIN_TIMEOUT: Duration = Duration::from_secs(10 * 60);
-const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+const DRAIN_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Time limit for draining over HTTP/2, where dropping the body resets the stream. Some clients, such as curl 7.88,
 /// lose a response that arrives together with the reset, so the reset is delayed.
@@ -68,7 +68,7 @@ impl UnreadBody {
     pub(crate) fn discard(&self, lifecycle: &Lifecycle) {
         let Some(mut remainder) = self.remainder.lock().take() else { return };
         let drain = async move {
-            while let Ok(Some(Ok(_))) = timeout(IDLE_TIMEOUT, remainder.frame()).await {}
+            while let Ok(Some(Ok(_))) = timeout(DRAIN_IDLE_TIMEOUT, remainder.frame()).await {}
         };
         let drain = timeout(self.drain_timeout, drain);
         let drain = lifecycle.close_connections.clone().run_until_cancelled_owned(drain);

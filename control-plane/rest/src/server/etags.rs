@@ -6,7 +6,7 @@ use http::{
     header::{ETAG, IF_MATCH, IF_NONE_MATCH},
 };
 use wcdn_core::refusal::Refusal;
-use wcdn_store::revision::Replaces;
+use wcdn_store::revision::RevisionPrecondition;
 
 use super::error::Problem;
 
@@ -35,7 +35,7 @@ pub(crate) fn unless_known(
 ///
 /// # Errors
 /// [`Problem::PreconditionMissing`], or what it is not.
-pub(crate) fn if_match(headers: &HeaderMap) -> Result<Replaces, Problem> {
+pub(crate) fn if_match(headers: &HeaderMap) -> Result<RevisionPrecondition, Problem> {
     if headers.contains_key(IF_MATCH) {
         allowed(headers)
     } else {
@@ -47,14 +47,14 @@ pub(crate) fn if_match(headers: &HeaderMap) -> Result<Replaces, Problem> {
 ///
 /// # Errors
 /// What it is not.
-pub(crate) fn if_match_is_sent(headers: &HeaderMap) -> Result<Replaces, Problem> {
-    if headers.contains_key(IF_MATCH) { allowed(headers) } else { Ok(Replaces::Any) }
+pub(crate) fn if_match_is_sent(headers: &HeaderMap) -> Result<RevisionPrecondition, Problem> {
+    if headers.contains_key(IF_MATCH) { allowed(headers) } else { Ok(RevisionPrecondition::Any) }
 }
 
-fn allowed(headers: &HeaderMap) -> Result<Replaces, Problem> {
+fn allowed(headers: &HeaderMap) -> Result<RevisionPrecondition, Problem> {
     let text = whole(headers, &IF_MATCH);
     if text.trim() == "*" {
-        return Ok(Replaces::Any);
+        return Ok(RevisionPrecondition::Any);
     }
     let Some(tags) = listed(&text) else {
         let shown: String = text.chars().take(60).collect();
@@ -74,7 +74,7 @@ fn allowed(headers: &HeaderMap) -> Result<Replaces, Problem> {
                 "If-Match does not match the resource's ETag; fetch the resource again and retry"
                     .to_owned(),
         }),
-        false => Ok(Replaces::OneOf(revisions)),
+        false => Ok(RevisionPrecondition::OneOf(revisions)),
     }
 }
 
@@ -126,16 +126,16 @@ mod tests {
         HeaderMap::from_iter([(name, text.parse().unwrap())])
     }
 
-    fn allows(text: &str) -> Result<Replaces, Problem> {
+    fn allows(text: &str) -> Result<RevisionPrecondition, Problem> {
         if_match(&headers(IF_MATCH, text))
     }
 
     #[test]
     fn a_revision_comes_as_it_was_told() {
-        let these = |revisions: &[u64]| Replaces::OneOf(revisions.to_vec());
+        let these = |revisions: &[u64]| RevisionPrecondition::OneOf(revisions.to_vec());
         assert_eq!(allows(&tag(7)).unwrap(), these(&[7]));
         assert_eq!(allows("\"r0\"").unwrap(), these(&[0]), "it is a revision as others are");
-        assert_eq!(allows(" * ").unwrap(), Replaces::Any);
+        assert_eq!(allows(" * ").unwrap(), RevisionPrecondition::Any);
         assert_eq!(allows("\"r1\", W/\"r2\" ,\"x,y\",\"r3\"").unwrap(), these(&[1, 3]));
         for other in ["\"7\"", "W/\"r7\"", "\"r\"", "\"\"", "\"r99999999999999999999\""] {
             assert!(matches!(allows(other), Err(Problem::PreconditionFailed { .. })), "{other}");
@@ -144,7 +144,7 @@ mod tests {
             assert!(matches!(allows(none), Err(Problem::Refused(_))), "{none}");
         }
         assert!(matches!(if_match(&HeaderMap::new()), Err(Problem::PreconditionMissing)));
-        assert_eq!(if_match_is_sent(&HeaderMap::new()).unwrap(), Replaces::Any);
+        assert_eq!(if_match_is_sent(&HeaderMap::new()).unwrap(), RevisionPrecondition::Any);
     }
 
     #[test]
@@ -154,7 +154,7 @@ mod tests {
         for (name, line) in lines {
             headers.append(name, line);
         }
-        assert_eq!(if_match(&headers).unwrap(), Replaces::OneOf(vec![1, 2]));
+        assert_eq!(if_match(&headers).unwrap(), RevisionPrecondition::OneOf(vec![1, 2]));
     }
 
     #[test]

@@ -15,16 +15,16 @@ use http::{Version, header::CONTENT_TYPE};
 use wcdn_core::services::Services;
 use wcdn_grpc::server::OperatorApi;
 
-use super::peer::Peer;
+use super::peer::PeerAddress;
 
 /// Routes operator gRPC calls to their services, and every other request to `rest`.
-pub(crate) fn add_to(rest: Router, services: &Arc<Services>) -> Router {
-    rest.layer(middleware::from_fn_with_state(OperatorApi::new(services), dispatch))
+pub(crate) fn add_to_router(rest: Router, services: &Arc<Services>) -> Router {
+    rest.layer(middleware::from_fn_with_state(OperatorApi::new(services), dispatch_grpc_call))
 }
 
-async fn dispatch(
+async fn dispatch_grpc_call(
     State(api): State<OperatorApi>,
-    Extension(Peer(peer)): Extension<Peer>,
+    Extension(PeerAddress(peer)): Extension<PeerAddress>,
     request: Request,
     rest: Next,
 ) -> Response {

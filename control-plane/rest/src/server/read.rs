@@ -16,7 +16,7 @@ use serde::{Deserialize, de::DeserializeOwned};
 use wcdn_core::{ops::parse::entries, refusal::Refusal};
 use wcdn_proto::written;
 
-use self::serde_text::{names_field, query_problem, simplify_type_names, to_problem};
+use self::serde_text::{message_names_field, query_problem, simplify_type_names, to_problem};
 use super::{bodies::BudgetSpent, error::Problem};
 
 /// Bytes of a body, where nothing else is said.
@@ -174,7 +174,7 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
         let (path, cause) =
             (error.path().to_string(), simplify_type_names(&error.inner().to_string()));
         // Of what no field is known, the text tells which.
-        let is_named = path != "." && !path.ends_with('?') && !names_field(&cause);
+        let is_named = path != "." && !path.ends_with('?') && !message_names_field(&cause);
         if is_named {
             Problem::from(Refusal::invalid(path, format!("is invalid: {cause}")))
         } else {

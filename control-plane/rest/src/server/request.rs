@@ -25,7 +25,7 @@ use http::{
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 use wcdn_core::{
-    auth::{Access, Caller, Operation, request_id},
+    auth::{AccessControl, Caller, Operation, request_id},
     limits::{Decision, whole_seconds},
     metrics::Metrics,
     refusal::Refusal,
@@ -39,7 +39,7 @@ use super::{
     discard::UnreadBody,
     error::Problem,
     paths,
-    peer::Peer,
+    peer::PeerAddress,
     read,
     read::Nothing,
     timeouts::UnderWay,
@@ -124,7 +124,9 @@ impl ApiCall {
     /// # Errors
     /// [`Refusal::RateLimited`].
     pub(crate) async fn anybody(&self) -> Result<(), Problem> {
-        if let Some(budget) = self.services.access.limit_anonymous(self.context.address).await? {
+        if let Some(budget) =
+            self.services.access.check_anonymous_rate_limit(self.context.address).await?
+        {
             drop(self.context.budget.set(budget));
         }
         Ok(())
@@ -257,7 +259,7 @@ fn with_problem(
 }
 
 /// From where a request comes, by the word of a trusted proxy if one brings it.
-fn address(access: &Access, request: &Request) -> Option<IpAddr> {
-    let Peer(peer) = *request.extensions().get::<Peer>()?;
-    Some(access.address(peer, request.headers()))
+fn address(access: &AccessControl, request: &Request) -> Option<IpAddr> {
+    let PeerAddress(peer) = *request.extensions().get::<PeerAddress>()?;
+    Some(access.client_address(peer, request.headers()))
 }

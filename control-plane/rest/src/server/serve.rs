@@ -27,7 +27,7 @@ use wcdn_daemon::{line_ends::LineEnds, listen};
 use super::{
     Assets, Cors, grpc_calls,
     paths::HOME,
-    peer::Peer,
+    peer::PeerAddress,
     router,
     stalls::StallTimer,
     timeouts::{TimedStream, UnderWay},
@@ -86,7 +86,7 @@ pub async fn serve(
     let room = Arc::new(Semaphore::new(services.limits.max_connections));
     let most = services.limits.max_connections_per_client;
     let clients = Arc::new(ConnectionLimits::new(services.access.proxies.clone(), most));
-    let app = grpc_calls::add_to(router(&services, cors, assets), &services);
+    let app = grpc_calls::add_to_router(router(&services, cors, assets), &services);
     let admit = |stream, permit| {
         let connection = Connection {
             services: Arc::clone(&services),
@@ -173,7 +173,7 @@ impl Connection {
         let timed = TimedStream::new(stream, stall.duration(), under_way.clone());
         let noted = MapRequestLayer::new(move |mut request: http::Request<_>| {
             has_asked.cancel();
-            request.extensions_mut().insert(Peer(peer));
+            request.extensions_mut().insert(PeerAddress(peer));
             request.extensions_mut().insert(under_way.clone());
             leave_out_last_slash(request.uri_mut());
             request

@@ -9,7 +9,7 @@ use base64::{
 use wcdn_core::refusal::Refusal;
 use wcdn_proto::pb::admin::v1 as admin;
 
-const HEADER: &str = "Upload-Metadata";
+const METADATA_HEADER: &str = "Upload-Metadata";
 
 /// Some clients omit the padding.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
@@ -19,29 +19,29 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 
 /// Aliases that clients use for each field. The first non-empty one wins, except that all tags are merged. Other names
 /// become file metadata.
-const VAULT: [&str; 2] = ["vault", "vaultId"];
-const NAME: [&str; 2] = ["filename", "name"];
-const FOLDER: [&str; 1] = ["relativePath"];
-const MEDIA: [&str; 3] = ["filetype", "contentType", "type"];
-const TAGS: [&str; 2] = ["tags", "tag"];
-const EPOCHS: [&str; 1] = ["epochs"];
+const VAULT_KEYS: [&str; 2] = ["vault", "vaultId"];
+const FILE_NAME_KEYS: [&str; 2] = ["filename", "name"];
+const FOLDER_KEYS: [&str; 1] = ["relativePath"];
+const MEDIA_TYPE_KEYS: [&str; 3] = ["filetype", "contentType", "type"];
+const TAG_KEYS: [&str; 2] = ["tags", "tag"];
+const EPOCHS_KEYS: [&str; 1] = ["epochs"];
 
 /// Parses the header.
 ///
 /// # Errors
 /// If the header is malformed.
-pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
-    let mut fields = pairs(header)?;
+pub(super) fn parse_upload_metadata(header: &str) -> Result<admin::UploadHead, Refusal> {
+    let mut fields = parse_pairs(header)?;
     // Uppy sends "null" for missing values.
     let is_present = |value: &String| !["", "null", "undefined"].contains(&value.as_str());
-    let tags = TAGS.iter().filter_map(|name| fields.remove(*name)).filter(is_present);
+    let tags = TAG_KEYS.iter().filter_map(|name| fields.remove(*name)).filter(is_present);
     let tags = tags.collect::<Vec<_>>().join(",");
     let mut first = |names: &[&str]| {
         let found = names.iter().filter_map(|name| fields.remove(*name)).collect::<Vec<_>>();
         found.into_iter().find(is_present)
     };
-    let (name, folder) = (first(&NAME).unwrap_or_default(), first(&FOLDER));
-    let epochs = match first(&EPOCHS) {
+    let (name, folder) = (first(&FILE_NAME_KEYS).unwrap_or_default(), first(&FOLDER_KEYS));
+    let epochs = match first(&EPOCHS_KEYS) {
         None => 0,
         Some(text) => {
             let invalid =
@@ -50,9 +50,9 @@ pub(super) fn read(header: &str) -> Result<admin::UploadHead, Refusal> {
         }
     };
     Ok(admin::UploadHead {
-        vault: first(&VAULT).unwrap_or_default(),
+        vault: first(&VAULT_KEYS).unwrap_or_default(),
         name: prepend_folders(folder.as_deref(), name),
-        media_type: first(&MEDIA).unwrap_or_default(),
+        media_type: first(&MEDIA_TYPE_KEYS).unwrap_or_default(),
         tags: tags
             .split(',')
             .map(str::trim)
@@ -75,13 +75,14 @@ fn prepend_folders(path: Option<&str>, name: String) -> String {
     }
 }
 
-fn pairs(header: &str) -> Result<BTreeMap<String, String>, Refusal> {
+fn parse_pairs(header: &str) -> Result<BTreeMap<String, String>, Refusal> {
     let mut pairs = BTreeMap::new();
     for pair in header.split(',').map(str::trim).filter(|pair| !pair.is_empty()) {
         let (name, value) = pair.split_once(' ').unwrap_or((pair, ""));
         let truncated: String = name.chars().take(80).collect();
-        let invalid =
-            |problem: &str| Refusal::invalid(HEADER, format!("has {truncated:?}, {problem}"));
+        let invalid = |problem: &str| {
+            Refusal::invalid(METADATA_HEADER, format!("has {truncated:?}, {problem}"))
+        };
         let bytes =
             BASE64.decode(value.trim()).map_err(|_| invalid("whose value is not valid base64"))?;
         let value =
@@ -107,7 +108,7 @@ mod tests {
 
     #[test]
     fn what_clients_call_differently_is_the_same() {
-        let head = |pairs: &[(&str, &str)]| read(&written(pairs)).unwrap();
+        let head = |pairs: &[(&str, &str)]| parse_upload_metadata(&written(pairs)).unwrap();
         let of_tusky =
             head(&[("vaultId", "photos"), ("filename", "a.png"), ("filetype", "image/png")]);
         assert_eq!((of_tusky.vault.as_str(), of_tusky.name.as_str()), ("photos", "a.png"));
@@ -122,7 +123,7 @@ mod tests {
         let ours = head(&[("tags", "summer, 2026"), ("tag", "new"), ("epochs", "5")]);
         assert_eq!(ours.tags, ["summer", "2026", "new"]);
         assert_eq!(ours.epochs, 5);
-        assert!(read(&written(&[("epochs", "many")])).is_err());
+        assert!(parse_upload_metadata(&written(&[("epochs", "many")])).is_err());
     }
 
     #[test]
@@ -133,7 +134,8 @@ mod tests {
             ("a.png", "b.png", "b.png"),
             ("summer/a.png", "", "summer/a.png"),
         ] {
-            let head = read(&written(&[("relativePath", path), ("name", name)])).unwrap();
+            let head =
+                parse_upload_metadata(&written(&[("relativePath", path), ("name", name)])).unwrap();
             assert_eq!(head.name, expected);
         }
     }
@@ -141,10 +143,10 @@ mod tests {
     #[test]
     fn what_is_no_metadata_is_refused() {
         for wrong in ["name !", "name YQ==,name YQ==", "name /w=="] {
-            assert!(read(wrong).is_err(), "{wrong}");
+            assert!(parse_upload_metadata(wrong).is_err(), "{wrong}");
         }
-        assert_eq!(read("").unwrap(), admin::UploadHead::default());
-        assert_eq!(read("name YQ, is_private").unwrap().name, "a");
+        assert_eq!(parse_upload_metadata("").unwrap(), admin::UploadHead::default());
+        assert_eq!(parse_upload_metadata("name YQ, is_private").unwrap().name, "a");
     }
 
     proptest! {
@@ -153,13 +155,13 @@ mod tests {
             pairs in prop::collection::btree_map("x-[a-z]{1,9}", "\\PC{0,40}", 0..6),
         ) {
             let listed: Vec<_> = pairs.iter().map(|(a, b)| (a.as_str(), b.as_str())).collect();
-            let read: BTreeMap<_, _> = read(&written(&listed)).unwrap().metadata.into_iter().collect();
+            let read: BTreeMap<_, _> = parse_upload_metadata(&written(&listed)).unwrap().metadata.into_iter().collect();
             prop_assert_eq!(read, pairs);
         }
 
         #[test]
         fn any_text_is_read_or_refused(text in "[ -~]{0,80}", pair in "([a-z]{1,8} [A-Za-z0-9+/=]{0,9},?)*") {
-            let _read_or_refused = (read(&text).is_ok(), read(&pair).is_ok());
+            let _read_or_refused = (parse_upload_metadata(&text).is_ok(), parse_upload_metadata(&pair).is_ok());
         }
     }
 }

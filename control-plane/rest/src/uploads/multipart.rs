@@ -22,11 +22,11 @@ use tokio::time::timeout;
 use wcdn_core::{ops::parse::entries, refusal::Refusal};
 use wcdn_proto::codec::MAX_ENTRIES;
 
-use self::disposition::Disposition;
+use self::disposition::ContentDisposition;
 use crate::server::error::Problem;
 
 /// A streaming reader of a multipart form.
-pub(crate) struct Form {
+pub(crate) struct MultipartReader {
     body: BodyDataStream,
     /// Idle timeout for reading the body.
     idle_timeout: Duration,
@@ -79,7 +79,7 @@ enum ParseEvent {
 
 /// A syntax error in the form.
 #[derive(Debug, PartialEq, Eq)]
-struct Malformed(&'static str);
+struct MalformedForm(&'static str);
 
 /// Maximum size in bytes of a part's headers, and of a text field.
 const MAX_HEADER_BYTES: usize = 8 << 10;
@@ -88,9 +88,9 @@ const MAX_TEXT_BYTES: usize = 8 << 10;
 /// Maximum boundary length (RFC 2046 §5.1.1).
 const MAX_BOUNDARY_LEN: usize = 70;
 
-const FORM: &str = "multipart/form-data";
+const FORM_CONTENT_TYPE: &str = "multipart/form-data";
 
-impl Form {
+impl MultipartReader {
     /// Starts reading a request body as a form.
     ///
     /// # Errors
@@ -104,8 +104,9 @@ impl Form {
             return Err(Problem::Packed);
         }
         let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-        let boundary =
-            content_type.and_then(parse_boundary).ok_or(Problem::MediaType { wanted: FORM })?;
+        let boundary = content_type
+            .and_then(parse_boundary)
+            .ok_or(Problem::MediaType { wanted: FORM_CONTENT_TYPE })?;
         Ok(Self {
             body: body.into_data_stream(),
             idle_timeout,
@@ -117,9 +118,9 @@ impl Form {
     /// Returns the next part, or `None` after the last. Skips any unread bytes of the previous part.
     pub(crate) async fn next_part(&mut self) -> Result<Option<FormPart>, Refusal> {
         loop {
-            match self.next().await? {
+            match self.read_event().await? {
                 ParseEvent::Part(part) if self.part_count == MAX_ENTRIES => {
-                    return Err(entries::too_many(&part.name));
+                    return Err(entries::too_many_entries(&part.name));
                 }
                 ParseEvent::Part(part) => {
                     self.part_count += 1;
@@ -132,9 +133,9 @@ impl Form {
     }
 
     /// Streams the body of the current part.
-    pub(super) fn bytes(&mut self) -> impl Stream<Item = Result<Bytes, Refusal>> + Send + '_ {
+    pub(super) fn stream_part(&mut self) -> impl Stream<Item = Result<Bytes, Refusal>> + Send + '_ {
         stream::unfold(self, |form| async move {
-            match form.next().await {
+            match form.read_event().await {
                 Ok(ParseEvent::Bytes(bytes)) => Some((Ok(bytes), form)),
                 Ok(_) => None,
                 Err(refusal) => Some((Err(refusal), form)),
@@ -143,9 +144,9 @@ impl Form {
     }
 
     /// Reads the current part as text.
-    pub(crate) async fn text(&mut self, name: &str) -> Result<String, Refusal> {
+    pub(crate) async fn read_part_text(&mut self, name: &str) -> Result<String, Refusal> {
         let mut text = Vec::new();
-        while let ParseEvent::Bytes(bytes) = self.next().await? {
+        while let ParseEvent::Bytes(bytes) = self.read_event().await? {
             text.extend_from_slice(&bytes);
             if text.len() > MAX_TEXT_BYTES {
                 let problem = format!(
@@ -158,12 +159,12 @@ impl Form {
     }
 
     /// Reads input until the parser yields something other than [`ParseEvent::NeedMore`].
-    async fn next(&mut self) -> Result<ParseEvent, Refusal> {
+    async fn read_event(&mut self) -> Result<ParseEvent, Refusal> {
         loop {
-            match self.parser.next() {
+            match self.parser.parse_event() {
                 Ok(ParseEvent::NeedMore) => {}
                 Ok(next) => return Ok(next),
-                Err(Malformed(problem)) => return Err(Refusal::invalid("body", problem)),
+                Err(MalformedForm(problem)) => return Err(Refusal::invalid("body", problem)),
             }
             match timeout(self.idle_timeout, self.body.next()).await {
                 Ok(Some(Ok(bytes))) => self.parser.buffer.extend_from_slice(&bytes),
@@ -176,7 +177,7 @@ impl Form {
 /// Extracts the boundary from a `Content-Type` value.
 fn parse_boundary(content_type: &str) -> Option<String> {
     let (essence, parameters) = content_type.split_once(';')?;
-    if !essence.trim().eq_ignore_ascii_case(FORM) {
+    if !essence.trim().eq_ignore_ascii_case(FORM_CONTENT_TYPE) {
         return None;
     }
     let boundary = parameters.split(';').find_map(|parameter| {
@@ -197,7 +198,7 @@ impl Parser {
         }
     }
 
-    fn next(&mut self) -> Result<ParseEvent, Malformed> {
+    fn parse_event(&mut self) -> Result<ParseEvent, MalformedForm> {
         loop {
             match self.state {
                 ParserState::Preamble if self.is_at_boundary() => self.skip_boundary(),
@@ -258,7 +259,7 @@ impl Parser {
     }
 
     /// Determines whether a boundary starts a part or ends the form.
-    fn state_after_boundary(&mut self) -> Result<Option<ParserState>, Malformed> {
+    fn state_after_boundary(&mut self) -> Result<Option<ParserState>, MalformedForm> {
         if self.buffer.starts_with(b"--") {
             return Ok(Some(ParserState::End));
         }
@@ -270,19 +271,19 @@ impl Parser {
                 Ok(Some(ParserState::Headers))
             }
             None if self.buffer.len() <= MAX_HEADER_BYTES => Ok(None),
-            _ => Err(Malformed(
+            _ => Err(MalformedForm(
                 "is not a valid multipart form: a line break is missing after a boundary",
             )),
         }
     }
 }
 
-const HEADERS_TOO_LONG: Malformed = Malformed("has a part whose headers are too long");
+const HEADERS_TOO_LONG: MalformedForm = MalformedForm("has a part whose headers are too long");
 
 /// Parses the headers of a part.
-fn parse_part_headers(head: &[u8]) -> Result<FormPart, Malformed> {
+fn parse_part_headers(head: &[u8]) -> Result<FormPart, MalformedForm> {
     let head = std::str::from_utf8(head).map_err(|_| {
-        Malformed("has a part whose headers are not valid UTF-8; file names must be UTF-8")
+        MalformedForm("has a part whose headers are not valid UTF-8; file names must be UTF-8")
     })?;
     let value = |header_name: &str| {
         head.split("\r\n").find_map(|line| {
@@ -290,8 +291,9 @@ fn parse_part_headers(head: &[u8]) -> Result<FormPart, Malformed> {
             name.trim().eq_ignore_ascii_case(header_name).then(|| value.trim())
         })
     };
-    let disposition = value("content-disposition").map(Disposition::read).unwrap_or_default();
-    let name = disposition.name.ok_or(Malformed("has a part without a name"))?;
+    let disposition =
+        value("content-disposition").map(ContentDisposition::from_header).unwrap_or_default();
+    let name = disposition.name.ok_or(MalformedForm("has a part without a name"))?;
     let media_type = value("content-type").unwrap_or_default().to_owned();
     Ok(FormPart { name, file_name: disposition.file_name, media_type })
 }

@@ -14,7 +14,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use crate::server::error::Problem;
 
 /// Responses up to this size are sent in one piece, with a `Content-Length`.
-const MAX_BUFFERED: usize = 1 << 20;
+const MAX_BUFFERED_RESPONSE_BYTES: usize = 1 << 20;
 
 /// The uploaded files, in the order of the form.
 #[derive(ToSchema)]
@@ -24,7 +24,7 @@ pub(crate) struct UploadedFiles {
 }
 
 /// Returns 201 with the files as [`UploadedFiles`].
-pub(super) async fn created(
+pub(super) async fn created_response(
     files: impl Stream<Item = Result<admin::File, Refusal>> + Send + 'static,
 ) -> Result<Response, Problem> {
     let entries = files.enumerate().map(|(n, file)| {
@@ -39,7 +39,7 @@ pub(super) async fn created(
             Some(entry) => buffered.extend(entry),
             None => break Body::from(buffered),
         }
-        if buffered.len() > MAX_BUFFERED {
+        if buffered.len() > MAX_BUFFERED_RESPONSE_BYTES {
             let rest = rest.map_err(|refusal| refusal.message());
             break Body::from_stream(stream::iter([Ok(buffered)]).chain(rest));
         }

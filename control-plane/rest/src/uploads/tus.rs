@@ -25,23 +25,23 @@ use wcdn_core::{
     auth::{Caller, Operation},
     refusal::Refusal,
     services::Services,
-    uploads::{Checksum, Part, UploadWriter, ops, ops::UploadParams},
+    uploads::{Checksum, PartParams, UploadWriter, ops, ops::UploadParams},
 };
-use wcdn_store::uploads::{Kind, Upload};
+use wcdn_store::uploads::{Upload, UploadConcatRole};
 
 use self::headers::{
-    Concat, TUS_CHECKSUM_ALGORITHM, TUS_EXTENSION, TUS_MAX_SIZE, TUS_RESUMABLE, TUS_VERSION,
+    ConcatRole, TUS_CHECKSUM_ALGORITHM, TUS_EXTENSION, TUS_MAX_SIZE, TUS_RESUMABLE, TUS_VERSION,
     UPLOAD_CONCAT, UPLOAD_DEFER_LENGTH, UPLOAD_EXPIRES, UPLOAD_LENGTH, UPLOAD_METADATA,
     UPLOAD_OFFSET,
 };
 use super::metadata;
 use crate::server::{error::Problem, id::Id, paths::HOME, request::ApiCall};
 
-const EXTENSIONS: &str = "creation,creation-with-upload,creation-defer-length,expiration,checksum,\
+const SUPPORTED_EXTENSIONS: &str = "creation,creation-with-upload,creation-defer-length,expiration,checksum,\
     termination,concatenation";
 
 /// The methods allowed on an upload's URL.
-const METHODS: HeaderValue = HeaderValue::from_static("GET,HEAD,PATCH,DELETE,OPTIONS");
+const ALLOWED_METHODS: HeaderValue = HeaderValue::from_static("GET,HEAD,PATCH,DELETE,OPTIONS");
 
 /// Handles `OPTIONS`: lists the supported version, extensions and limits.
 pub(crate) async fn options(call: ApiCall) -> Response {
@@ -50,8 +50,8 @@ pub(crate) async fn options(call: ApiCall) -> Response {
         let mut response = StatusCode::NO_CONTENT.into_response();
         let headers = response.headers_mut();
         headers.insert(TUS_VERSION, headers::VERSION);
-        headers.insert(TUS_EXTENSION, HeaderValue::from_static(EXTENSIONS));
-        headers.insert(TUS_MAX_SIZE, call.services.intake.max_file().into());
+        headers.insert(TUS_EXTENSION, HeaderValue::from_static(SUPPORTED_EXTENSIONS));
+        headers.insert(TUS_MAX_SIZE, call.services.intake.max_file_bytes().into());
         let algorithms = HeaderValue::from_static(Checksum::ALGORITHMS);
         headers.insert(TUS_CHECKSUM_ALGORITHM, algorithms);
         Ok(response)
@@ -88,7 +88,7 @@ pub(crate) async fn method_override(call: ApiCall, upload: Id, body: Body) -> Re
         b"HEAD" => upload_status(&call, upload).await,
         _ => {
             let mut response = with_tus_headers(Err(Problem::Method));
-            response.headers_mut().insert(ALLOW, METHODS);
+            response.headers_mut().insert(ALLOW, ALLOWED_METHODS);
             return response;
         }
     };
@@ -111,24 +111,24 @@ async fn create_upload(call: &ApiCall, body: Body) -> Result<Response, Problem> 
     let caller = call.admit(Operation::UploadFile).await?;
     let headers = &call.head.headers;
     headers::check_version(headers)?;
-    let concat = headers::concat(headers)?;
-    let text = headers::text(headers, &UPLOAD_METADATA)?;
-    let is_part = matches!(concat, Concat::Partial);
+    let concat = headers::parse_upload_concat(headers)?;
+    let text = headers::header_text(headers, &UPLOAD_METADATA)?;
+    let is_part = matches!(concat, ConcatRole::Partial);
     let mut params = UploadParams { metadata: text.to_owned(), is_part, ..UploadParams::default() };
-    params.head = metadata::read(text)?;
+    params.head = metadata::parse_upload_metadata(text)?;
     let services = Arc::clone(&call.services);
-    let upload = if let Concat::Final(parts) = concat {
+    let upload = if let ConcatRole::Final(parts) = concat {
         let work = async move {
             ops::concatenate(&services.records, &services.intake, &caller, params, parts).await
         };
         call.services.intake.run_detached(work).await?
     } else {
-        params.length = headers::length(headers)?;
-        let checksum = headers::checksum(headers)?;
+        params.length = headers::parse_upload_length(headers)?;
+        let checksum = headers::parse_upload_checksum(headers)?;
         // An empty file is complete immediately.
         let has_data = headers::has_upload_body(headers)? || params.length == Some(0);
-        let part = has_data.then(|| Part { checksum, ..Part::default() });
-        let work = async move { begin(&services, &caller, params, part, body).await };
+        let part = has_data.then(|| PartParams { checksum, ..PartParams::default() });
+        let work = async move { begin_upload(&services, &caller, params, part, body).await };
         call.services.intake.run_detached(work).await?
     };
     let location = format!("{HOME}/uploads/{}", upload.id);
@@ -137,14 +137,14 @@ async fn create_upload(call: &ApiCall, body: Body) -> Result<Response, Problem> 
     Ok(response)
 }
 
-async fn begin(
+async fn begin_upload(
     services: &Services,
     caller: &Caller,
     params: UploadParams,
-    part: Option<Part>,
+    part: Option<PartParams>,
     body: Body,
 ) -> Result<Upload, Refusal> {
-    let writer = ops::begin(&services.records, &services.intake, caller, params).await?;
+    let writer = ops::start_upload(&services.records, &services.intake, caller, params).await?;
     match part {
         Some(part) => append_part(services, caller, writer, part, body).await,
         None => writer.release().await,
@@ -155,7 +155,7 @@ async fn append_part(
     services: &Services,
     caller: &Caller,
     writer: UploadWriter,
-    part: Part,
+    part: PartParams,
     body: Body,
 ) -> Result<Upload, Refusal> {
     let bytes = body.into_data_stream().map(|chunk| chunk.map_err(|_| Refusal::UploadBroken));
@@ -170,8 +170,8 @@ async fn upload_status(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
     let Services { records, intake, .. } = &*call.services;
     let id = upload.read()?;
     let lookup = async {
-        let upload = ops::find(records, intake, &caller, &id).await?;
-        ops::check_current(records, &caller, &upload).await.map(|()| upload)
+        let upload = ops::get_upload(records, intake, &caller, &id).await?;
+        ops::check_file_is_current(records, &caller, &upload).await.map(|()| upload)
     };
     let found = Box::pin(lookup).await;
     // Clients restart the upload after any error other than "busy", so report retryable errors as that.
@@ -185,9 +185,9 @@ async fn upload_status(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
         None => headers.insert(UPLOAD_DEFER_LENGTH, HeaderValue::from_static("1")),
     };
     let concat = match &upload.kind {
-        Kind::Whole => String::new(),
-        Kind::Part => "partial".to_owned(),
-        Kind::Concatenated(parts) => {
+        UploadConcatRole::Whole => String::new(),
+        UploadConcatRole::Part => "partial".to_owned(),
+        UploadConcatRole::Concatenated(parts) => {
             let urls: Vec<_> = parts.iter().map(|id| format!("{HOME}/uploads/{id}")).collect();
             format!("final;{}", urls.join(" "))
         }
@@ -207,20 +207,22 @@ async fn patch_upload(call: &ApiCall, upload: Id, body: Body) -> Result<Response
     if !headers::has_upload_body(headers)? {
         return Err(Problem::MediaType { wanted: headers::UPLOAD_CONTENT_TYPE });
     }
-    let at = headers::number(headers, &UPLOAD_OFFSET)?;
+    let at = headers::parse_u64_header(headers, &UPLOAD_OFFSET)?;
     let at = at.ok_or_else(|| Refusal::invalid("Upload-Offset", "is missing"))?;
-    let (length, checksum) =
-        (headers::number(headers, &UPLOAD_LENGTH)?, headers::checksum(headers)?);
-    let part = Part { offset: at, length, checksum, ..Part::default() };
-    let upload = call.services.intake.upload(&upload.read()?, caller.key.id.as_str()).await?;
-    ops::check_current(&call.services.records, &caller, &upload).await?;
-    if let Kind::Concatenated(_) = upload.kind {
+    let (length, checksum) = (
+        headers::parse_u64_header(headers, &UPLOAD_LENGTH)?,
+        headers::parse_upload_checksum(headers)?,
+    );
+    let part = PartParams { offset: at, length, checksum, ..PartParams::default() };
+    let upload = call.services.intake.find_upload(&upload.read()?, caller.key.id.as_str()).await?;
+    ops::check_file_is_current(&call.services.records, &caller, &upload).await?;
+    if let UploadConcatRole::Concatenated(_) = upload.kind {
         return Err(Refusal::UploadJoined.into());
     }
     let services = Arc::clone(&call.services);
     let work = async move {
         let max_file = caller.key.settings.max_file;
-        let writer = services.intake.resume(&upload.id, max_file).await?;
+        let writer = services.intake.resume_upload(&upload.id, max_file).await?;
         append_part(&services, &caller, writer, part, body).await
     };
     let upload = call.services.intake.run_detached(work).await?;
@@ -232,7 +234,7 @@ async fn patch_upload(call: &ApiCall, upload: Id, body: Body) -> Result<Response
 async fn delete_upload(call: &ApiCall, upload: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::UploadFile).await?;
     headers::check_version(&call.head.headers)?;
-    ops::remove(&call.services.intake, &caller, &upload.read()?).await?;
+    ops::terminate_upload(&call.services.intake, &caller, &upload.read()?).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
@@ -240,7 +242,8 @@ async fn delete_upload(call: &ApiCall, upload: Id) -> Result<Response, Problem> 
 fn set_progress_headers(upload: &Upload, headers: &mut HeaderMap) {
     headers.insert(UPLOAD_OFFSET, upload.received.into());
     let is_complete = upload.length == Some(upload.received);
-    if let Some(expires) = headers::date(upload.expires_at_ms).filter(|_| !is_complete) {
+    if let Some(expires) = headers::format_http_date(upload.expires_at_ms).filter(|_| !is_complete)
+    {
         headers.insert(UPLOAD_EXPIRES, expires);
     }
 }

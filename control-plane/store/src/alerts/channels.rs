@@ -3,7 +3,7 @@
 use serde_json::json;
 use wcdn_proto::pb::admin::v1::{ChannelKind, Severity};
 
-use super::{RowLimitReached, append_audit, deliveries::DELIVERED};
+use super::{RowLimitReached, append_audit, deliveries::OUTCOME_DELIVERED};
 use crate::{
     Store, StoreError,
     audit::{author::Author, model::AuditAction},
@@ -16,7 +16,7 @@ const MAX_CHANNELS: i64 = 50;
 
 /// A stored alert channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Channel {
+pub struct StoredAlertChannel {
     /// Unique.
     pub name: String,
     pub kind: ChannelKind,
@@ -47,10 +47,10 @@ from_row! {
 }
 
 impl Row {
-    fn channel(self) -> Result<Channel, StoreError> {
+    fn into_channel(self) -> Result<StoredAlertChannel, StoreError> {
         let damaged = || StoreError::Damaged { what: "channel" };
         let (kind, min_severity) = (i32::try_from(self.kind).ok(), i32::try_from(self.least).ok());
-        Ok(Channel {
+        Ok(StoredAlertChannel {
             name: self.name,
             kind: kind.and_then(|kind| kind.try_into().ok()).ok_or_else(damaged)?,
             settings: self.settings,
@@ -67,20 +67,20 @@ impl Row {
 
 impl Store {
     /// Lists all channels, sorted by name.
-    pub async fn channels(&self) -> Result<Vec<Channel>, StoreError> {
+    pub async fn list_alert_channels(&self) -> Result<Vec<StoredAlertChannel>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT name, kind, settings, least, enabled, failing_since_ms, problem, created_by \
              FROM alert_channels ORDER BY name",
         )
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(Row::channel).collect()
+        rows.into_iter().map(Row::into_channel).collect()
     }
 
     /// Creates a channel, or replaces the one with the same name and resets its health.
     pub async fn set_channel(
         &self,
-        channel: &Channel,
+        channel: &StoredAlertChannel,
         author: &Author,
     ) -> Result<Result<(), RowLimitReached>, StoreError> {
         let mut tx = self.write().await?;
@@ -107,7 +107,7 @@ impl Store {
         // Rejections and throttling applied to the old settings.
         sqlx::query("DELETE FROM alert_deliveries WHERE channel = $1 AND outcome <> $2")
             .bind(&channel.name)
-            .bind(DELIVERED)
+            .bind(OUTCOME_DELIVERED)
             .execute(&mut *tx)
             .await?;
         let detail = json!({
@@ -123,7 +123,7 @@ impl Store {
     /// Stores re-encrypted settings, unless the channel's settings have changed since `before` was read.
     pub async fn reseal_channel(
         &self,
-        before: &Channel,
+        before: &StoredAlertChannel,
         settings: &[u8],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;

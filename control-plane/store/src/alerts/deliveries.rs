@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::{
-    model::{AlertTimes, Delivery, Outcome},
-    notices::queue,
+    model::{AlertDeliveryAttempt, AlertDeliveryOutcome, AlertWriteTimestamps},
+    notices::enqueue_notice,
 };
 use crate::{Store, StoreError, Tx, db::row::from_row, jobs::Fence, number, sql};
 
 /// Values of the `outcome` column.
-pub(crate) const DELIVERED: i64 = 1;
-const FAILED: i64 = 2;
-const RETRY: i64 = 3;
-const THROTTLED: i64 = 4;
+pub(crate) const OUTCOME_DELIVERED: i64 = 1;
+const OUTCOME_FAILED: i64 = 2;
+const OUTCOME_RETRY: i64 = 3;
+const OUTCOME_THROTTLED: i64 = 4;
 
 from_row! {
     struct DeliveryRow {
@@ -25,13 +25,13 @@ from_row! {
     }
 }
 
-impl From<DeliveryRow> for Delivery {
+impl From<DeliveryRow> for AlertDeliveryAttempt {
     fn from(row: DeliveryRow) -> Self {
         let outcome = match row.outcome {
-            DELIVERED => Outcome::Delivered,
-            FAILED => Outcome::Failed,
-            THROTTLED => Outcome::ThrottledUntil(number(row.retry_at_ms)),
-            _ => Outcome::RetryAt(number(row.retry_at_ms)),
+            OUTCOME_DELIVERED => AlertDeliveryOutcome::Delivered,
+            OUTCOME_FAILED => AlertDeliveryOutcome::Failed,
+            OUTCOME_THROTTLED => AlertDeliveryOutcome::ThrottledUntil(number(row.retry_at_ms)),
+            _ => AlertDeliveryOutcome::RetryAt(number(row.retry_at_ms)),
         };
         Self {
             alert: row.alert,
@@ -45,7 +45,10 @@ impl From<DeliveryRow> for Delivery {
 
 impl Store {
     /// Returns the recorded attempts for the alerts that are queued for a channel.
-    pub async fn alert_deliveries(&self, channel: &str) -> Result<Vec<Delivery>, StoreError> {
+    pub async fn alert_deliveries(
+        &self,
+        channel: &str,
+    ) -> Result<Vec<AlertDeliveryAttempt>, StoreError> {
         let rows: Vec<DeliveryRow> = sqlx::query_as(
             "SELECT alert, recipient, resolved, outcome, attempts, retry_at_ms FROM alert_deliveries \
              WHERE channel = $1 ORDER BY alert, recipient",
@@ -53,25 +56,25 @@ impl Store {
         .bind(channel)
         .fetch_all(&self.readers)
         .await?;
-        Ok(rows.into_iter().map(Delivery::from).collect())
+        Ok(rows.into_iter().map(AlertDeliveryAttempt::from).collect())
     }
 
     /// Records the results of one request.
     pub async fn record_alert_deliveries(
         &self,
         channel: &str,
-        deliveries: &[Delivery],
-        times: AlertTimes,
+        deliveries: &[AlertDeliveryAttempt],
+        times: AlertWriteTimestamps,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for delivery in deliveries {
             let (outcome, retry_at_ms) = match delivery.outcome {
-                Outcome::Delivered => (DELIVERED, 0),
-                Outcome::Failed => (FAILED, 0),
-                Outcome::RetryAt(at_ms) => (RETRY, at_ms),
-                Outcome::ThrottledUntil(at_ms) => (THROTTLED, at_ms),
+                AlertDeliveryOutcome::Delivered => (OUTCOME_DELIVERED, 0),
+                AlertDeliveryOutcome::Failed => (OUTCOME_FAILED, 0),
+                AlertDeliveryOutcome::RetryAt(at_ms) => (OUTCOME_RETRY, at_ms),
+                AlertDeliveryOutcome::ThrottledUntil(at_ms) => (OUTCOME_THROTTLED, at_ms),
             };
             sqlx::query(
                 "INSERT INTO alert_deliveries (channel, alert, recipient, resolved, outcome, attempts, \
@@ -90,7 +93,8 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         }
-        let delivered = deliveries.iter().filter(|it| it.outcome == Outcome::Delivered);
+        let delivered =
+            deliveries.iter().filter(|it| it.outcome == AlertDeliveryOutcome::Delivered);
         let alerts: BTreeMap<_, _> = delivered.map(|it| (&it.alert, it.is_resolved)).collect();
         for (alert, is_resolved) in alerts {
             mark_notified(&mut tx, channel, alert, is_resolved, times).await?;
@@ -106,7 +110,7 @@ async fn mark_notified(
     channel: &str,
     alert: &str,
     sent_as_resolved: bool,
-    times: AlertTimes,
+    times: AlertWriteTimestamps,
 ) -> Result<(), StoreError> {
     let row: Option<(String, i64)> =
         sqlx::query_as("SELECT told, ended_at_ms FROM alerts WHERE id = $1")
@@ -122,7 +126,7 @@ async fn mark_notified(
             .await?;
     }
     if ended_at_ms > 0 && !sent_as_resolved {
-        queue(tx, channel, alert, true, times).await?;
+        enqueue_notice(tx, channel, alert, true, times).await?;
     }
     Ok(())
 }

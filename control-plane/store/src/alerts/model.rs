@@ -43,7 +43,7 @@ pub struct ResolvedAlert {
 
 /// A notification queued for one channel.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Notice {
+pub struct QueuedNotification {
     /// The alert's state when the notification was loaded.
     pub alert: admin::Alert,
     /// Whether the notification reports the alert as resolved rather than firing.
@@ -54,7 +54,7 @@ pub struct Notice {
 
 /// Timestamps for writing alert changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AlertTimes {
+pub struct AlertWriteTimestamps {
     /// Unix time in milliseconds.
     pub now_ms: u64,
     /// When notifications are due. Until then, further alerts can join the same message.
@@ -72,7 +72,7 @@ pub enum NoticeDisposition {
 
 /// The latest attempt to deliver an alert to one recipient of a channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Delivery {
+pub struct AlertDeliveryAttempt {
     /// The alert's id.
     pub alert: String,
     /// A phone number or an e-mail address. Empty for a channel with a single destination.
@@ -80,12 +80,12 @@ pub struct Delivery {
     /// Whether the message reported the alert as resolved.
     pub is_resolved: bool,
     pub attempts: u32,
-    pub outcome: Outcome,
+    pub outcome: AlertDeliveryOutcome,
 }
 
 /// The result of a delivery attempt. Times are Unix time in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
+pub enum AlertDeliveryOutcome {
     Delivered,
     /// Rejected permanently, or out of retries.
     Failed,

@@ -10,7 +10,10 @@ use serde_json::json;
 
 use super::{
     AlertRow,
-    model::{AlertChanges, AlertTimes, Notice, NoticeDisposition, ResolvedAlert, RuleSubject},
+    model::{
+        AlertChanges, AlertWriteTimestamps, NoticeDisposition, QueuedNotification, ResolvedAlert,
+        RuleSubject,
+    },
 };
 use crate::{
     Store, StoreError, Tx, audit,
@@ -49,7 +52,7 @@ impl Store {
     pub async fn save_alert_changes(
         &self,
         changes: &AlertChanges,
-        times: AlertTimes,
+        times: AlertWriteTimestamps,
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
@@ -79,14 +82,14 @@ impl Store {
             .fetch_optional(&mut *tx)
             .await?;
             for channel in notified.iter().flat_map(|notified| notified.lines()) {
-                queue(&mut tx, channel, id, true, times).await?;
+                enqueue_notice(&mut tx, channel, id, true, times).await?;
             }
             let detail = json!({"rule": watched.rule, "subject": watched.subject, "why": why});
             drafts.push(AuditDraft::system(AuditAction::ALERT_END, id.clone(), detail));
         }
         for (alert, channels) in &changes.channels {
             for channel in channels {
-                queue(&mut tx, channel, alert, false, times).await?;
+                enqueue_notice(&mut tx, channel, alert, false, times).await?;
             }
         }
         audit::append(&mut tx, &drafts).await?;
@@ -97,7 +100,7 @@ impl Store {
     pub async fn due_notices(
         &self,
         now_ms: u64,
-    ) -> Result<BTreeMap<String, Vec<Notice>>, StoreError> {
+    ) -> Result<BTreeMap<String, Vec<QueuedNotification>>, StoreError> {
         let rows: Vec<NoticeRow> = sqlx::query_as(
             "SELECT n.channel, n.ended, n.queued_at_ms, a.alert, a.ended_at_ms, a.told \
              FROM alert_notices n JOIN alerts a ON a.id = n.alert WHERE n.channel IN \
@@ -108,10 +111,10 @@ impl Store {
         .bind(MAX_NOTICES_PER_READ)
         .fetch_all(&self.readers)
         .await?;
-        let mut due: BTreeMap<String, Vec<Notice>> = BTreeMap::new();
+        let mut due: BTreeMap<String, Vec<QueuedNotification>> = BTreeMap::new();
         for NoticeRow { channel, ended, queued_at_ms, alert, ended_at_ms, told } in rows {
-            let notice = Notice {
-                alert: AlertRow { alert, ended_at_ms, told }.alert()?,
+            let notice = QueuedNotification {
+                alert: AlertRow { alert, ended_at_ms, told }.into_alert()?,
                 is_resolved: ended != 0,
                 queued_at_ms: number(queued_at_ms),
             };
@@ -124,14 +127,14 @@ impl Store {
     pub async fn settle_notices(
         &self,
         channel: &str,
-        notices: &[(Notice, NoticeDisposition)],
+        notices: &[(QueuedNotification, NoticeDisposition)],
         fence: Fence,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for (notice, disposition) in notices {
             if let NoticeDisposition::RetryAt(next_at_ms) = disposition {
-                reschedule(&mut tx, channel, notice, *next_at_ms).await?;
+                reschedule_notice(&mut tx, channel, notice, *next_at_ms).await?;
                 continue;
             }
             sqlx::query(
@@ -183,12 +186,12 @@ async fn save_rule_state(
     Ok(())
 }
 
-pub(crate) async fn queue(
+pub(crate) async fn enqueue_notice(
     tx: &mut Tx,
     channel: &str,
     alert: &str,
     is_end: bool,
-    times: AlertTimes,
+    times: AlertWriteTimestamps,
 ) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO alert_notices (channel, alert, ended, queued_at_ms, next_at_ms, tries) \
@@ -204,10 +207,10 @@ pub(crate) async fn queue(
     Ok(())
 }
 
-async fn reschedule(
+async fn reschedule_notice(
     tx: &mut Tx,
     channel: &str,
-    notice: &Notice,
+    notice: &QueuedNotification,
     next_at_ms: u64,
 ) -> Result<(), StoreError> {
     sqlx::query(

@@ -6,13 +6,13 @@ use wcdn_proto::pb::admin::v1::{Alert, AlertRule, ChannelKind, Severity, Silence
 
 use super::{
     model::{
-        AlertChanges, AlertTimes, Delivery, Notice, NoticeDisposition, Outcome, ResolvedAlert,
-        RuleSubject,
+        AlertChanges, AlertDeliveryAttempt, AlertDeliveryOutcome, AlertWriteTimestamps,
+        NoticeDisposition, QueuedNotification, ResolvedAlert, RuleSubject,
     },
     *,
 };
 use crate::{
-    fleet::cordons::model::{Cause, Cordon},
+    fleet::cordons::model::{Cordon, CordonCause},
     jobs::Fence,
     testing::{Backend, on_both},
 };
@@ -31,8 +31,8 @@ async fn turn(store: &Store) -> Fence {
 }
 
 /// Whoever is to hear of it hears half a minute later.
-fn at(now_ms: u64) -> AlertTimes {
-    AlertTimes { now_ms, notify_at_ms: now_ms + 30_000 }
+fn at(now_ms: u64) -> AlertWriteTimestamps {
+    AlertWriteTimestamps { now_ms, notify_at_ms: now_ms + 30_000 }
 }
 
 fn watched() -> RuleSubject {
@@ -72,19 +72,23 @@ async fn due(store: &Store, now_ms: u64) -> Vec<(String, bool)> {
     notices.collect()
 }
 
-fn delivery(recipient: &str, is_resolved: bool, outcome: Outcome) -> Delivery {
+fn delivery(
+    recipient: &str,
+    is_resolved: bool,
+    outcome: AlertDeliveryOutcome,
+) -> AlertDeliveryAttempt {
     let (alert, recipient) = ("alr_1".to_owned(), recipient.to_owned());
-    Delivery { alert, recipient, is_resolved, attempts: 1, outcome }
+    AlertDeliveryAttempt { alert, recipient, is_resolved, attempts: 1, outcome }
 }
 
 /// All that is due of a channel comes to this. Notices that are done were delivered.
 async fn settle(store: &Store, fence: Fence, channel: &str, now_ms: u64, fate: NoticeDisposition) {
     let due = store.due_notices(now_ms).await.unwrap().remove(channel).unwrap();
     if fate == NoticeDisposition::Done {
-        let sent = [delivery("", due[0].alert.ended_at_ms > 0, Outcome::Delivered)];
+        let sent = [delivery("", due[0].alert.ended_at_ms > 0, AlertDeliveryOutcome::Delivered)];
         store.record_alert_deliveries(channel, &sent, at(now_ms), fence).await.unwrap();
     }
-    let fates: Vec<(Notice, NoticeDisposition)> =
+    let fates: Vec<(QueuedNotification, NoticeDisposition)> =
         due.into_iter().map(|notice| (notice, fate)).collect();
     store.settle_notices(channel, &fates, fence).await.unwrap();
 }
@@ -96,10 +100,10 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
     let first = turn(&store).await;
     begin(&store, first, 0, &["sms"]).await;
     let attempts = [
-        delivery("1", false, Outcome::Delivered),
-        delivery("2", false, Outcome::Failed),
-        delivery("3", false, Outcome::RetryAt(900_000)),
-        delivery("4", false, Outcome::ThrottledUntil(950_000)),
+        delivery("1", false, AlertDeliveryOutcome::Delivered),
+        delivery("2", false, AlertDeliveryOutcome::Failed),
+        delivery("3", false, AlertDeliveryOutcome::RetryAt(900_000)),
+        delivery("4", false, AlertDeliveryOutcome::ThrottledUntil(950_000)),
     ];
     store.record_alert_deliveries("sms", &attempts, at(30_000), first).await.unwrap();
     settle(&store, first, "sms", 30_000, NoticeDisposition::RetryAt(900_000)).await;
@@ -114,7 +118,7 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
     assert_eq!(due(&store, 70_000).await, [("sms".to_owned(), false), ("sms".to_owned(), true)]);
     settle(&store, second, "sms", 70_000, NoticeDisposition::Done).await;
     assert!(store.alert_deliveries("sms").await.unwrap().is_empty());
-    assert_eq!(store.alerts(true, "", 9).await.unwrap()[0].told, ["sms"]);
+    assert_eq!(store.query_alerts(true, "", 9).await.unwrap()[0].told, ["sms"]);
 }
 
 async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(backend: Backend) {
@@ -132,12 +136,12 @@ async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(ba
     assert_eq!(due(&store, 70_000).await, [("mail".to_owned(), true)], "pager heard of both");
     settle(&store, fence, "mail", 70_000, NoticeDisposition::Done).await;
     assert!(due(&store, 9_000_000).await.is_empty());
-    assert!(store.alerts(false, "", 9).await.unwrap().is_empty());
-    let alerts = store.alerts(true, "", 9).await.unwrap();
+    assert!(store.query_alerts(false, "", 9).await.unwrap().is_empty());
+    let alerts = store.query_alerts(true, "", 9).await.unwrap();
     assert_eq!(alerts[0].told, ["mail", "pager"]);
     assert_eq!(alerts[0].ended_at_ms, 40_000);
     store.prune_alerts(40_001, fence).await.unwrap();
-    assert!(store.alerts(true, "", 9).await.unwrap().is_empty());
+    assert!(store.query_alerts(true, "", 9).await.unwrap().is_empty());
 }
 
 async fn an_end_is_told_even_if_it_came_while_the_beginning_was_sent(backend: Backend) {
@@ -146,9 +150,9 @@ async fn an_end_is_told_even_if_it_came_while_the_beginning_was_sent(backend: Ba
     begin(&store, fence, 0, &["mail"]).await;
     let sent = store.due_notices(30_000).await.unwrap().remove("mail").unwrap();
     end(&store, fence, 31_000).await;
-    let firing = [delivery("", false, Outcome::Delivered)];
+    let firing = [delivery("", false, AlertDeliveryOutcome::Delivered)];
     store.record_alert_deliveries("mail", &firing, at(32_000), fence).await.unwrap();
-    let told: Vec<(Notice, NoticeDisposition)> =
+    let told: Vec<(QueuedNotification, NoticeDisposition)> =
         sent.into_iter().map(|notice| (notice, NoticeDisposition::Done)).collect();
     store.settle_notices("mail", &told, fence).await.unwrap();
     assert_eq!(due(&store, 62_000).await, [("mail".to_owned(), true)]);
@@ -179,18 +183,18 @@ async fn a_node_that_somebody_cordoned_is_not_returned_by_itself(backend: Backen
         Cordon { node: node.clone(), cause, reason, created_by: by, since_ms: 7 }
     };
     let causes = async || {
-        let cordons = store.cordons().await.unwrap();
+        let cordons = store.list_cordons().await.unwrap();
         cordons.into_iter().map(|cordon| cordon.cause).collect::<Vec<_>>()
     };
-    store.cordon(&cordon(Cause::Errors), &ann, Some(fence)).await.unwrap();
-    assert_eq!(causes().await, [Cause::Errors]);
-    store.cordon(&cordon(Cause::Manual), &ann, None).await.unwrap();
-    let again = Cordon { reason: String::new(), since_ms: 9, ..cordon(Cause::Manual) };
-    store.cordon(&again, &ann, None).await.unwrap();
-    store.cordon(&cordon(Cause::ColdCache), &ann, Some(fence)).await.unwrap();
-    store.uncordon(&node, "", &ann, Some(fence)).await.unwrap();
-    assert_eq!(store.cordons().await.unwrap(), [cordon(Cause::Manual)]);
-    store.uncordon(&node, "", &ann, None).await.unwrap();
+    store.set_cordon(&cordon(CordonCause::Errors), &ann, Some(fence)).await.unwrap();
+    assert_eq!(causes().await, [CordonCause::Errors]);
+    store.set_cordon(&cordon(CordonCause::Manual), &ann, None).await.unwrap();
+    let again = Cordon { reason: String::new(), since_ms: 9, ..cordon(CordonCause::Manual) };
+    store.set_cordon(&again, &ann, None).await.unwrap();
+    store.set_cordon(&cordon(CordonCause::ColdCache), &ann, Some(fence)).await.unwrap();
+    store.lift_cordon(&node, "", &ann, Some(fence)).await.unwrap();
+    assert_eq!(store.list_cordons().await.unwrap(), [cordon(CordonCause::Manual)]);
+    store.lift_cordon(&node, "", &ann, None).await.unwrap();
     assert!(causes().await.is_empty());
     let hour = Duration::from_secs(3_600);
     let counted = store.count_audit_entries("node.cordon", hour, now_ms()).await.unwrap();
@@ -215,10 +219,10 @@ async fn what_was_set_is_listed_until_it_is_removed(backend: Backend) {
         |id: &str, until_ms| Silence { id: id.to_owned(), until_ms, ..Silence::default() };
     store.add_silence(&silence("over", 1), &ann).await.unwrap().unwrap();
     store.add_silence(&silence("sil", until_ms), &ann).await.unwrap().unwrap();
-    assert_eq!(store.silences().await.unwrap(), [silence("sil", until_ms)]);
+    assert_eq!(store.list_active_silences().await.unwrap(), [silence("sil", until_ms)]);
     assert!(store.remove_silence("sil", &ann).await.unwrap());
 
-    let channel = Channel {
+    let channel = StoredAlertChannel {
         name: "mail".to_owned(),
         kind: ChannelKind::Email,
         settings: vec![1, 2],
@@ -233,10 +237,11 @@ async fn what_was_set_is_listed_until_it_is_removed(backend: Backend) {
     let figures = store.alert_metrics(now_ms()).await.unwrap();
     assert_eq!(figures.channels, [("mail".to_owned(), true)]);
     store.reseal_channel(&channel, &[3]).await.unwrap();
-    let listed = store.channels().await.unwrap();
+    let listed = store.list_alert_channels().await.unwrap();
     let problem = "no way".to_owned();
-    let expected = Channel { settings: vec![3], failing_since_ms: 5, problem, ..channel };
+    let expected =
+        StoredAlertChannel { settings: vec![3], failing_since_ms: 5, problem, ..channel };
     assert_eq!(listed, [expected]);
     assert!(store.remove_channel("mail", &ann).await.unwrap());
-    assert!(store.channels().await.unwrap().is_empty());
+    assert!(store.list_alert_channels().await.unwrap().is_empty());
 }

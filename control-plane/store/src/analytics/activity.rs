@@ -6,7 +6,7 @@
 use prost::Message as _;
 use wcdn_proto::KeyId;
 
-use super::{buckets::Subject, rows::Increments, tally::Tally};
+use super::{buckets::TrafficDimension, rows::PendingIncrements, tally::BucketCounters};
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
     db::{row::from_row, statement::Statement},
@@ -18,16 +18,16 @@ use crate::{
 };
 
 /// Number of queued rows aggregated per transaction.
-const BATCH_SIZE: i64 = 1_000;
+const AGGREGATION_BATCH_SIZE: i64 = 1_000;
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "analytics update" };
+const CORRUPT_ACTIVITY_ERROR: StoreError = StoreError::Damaged { what: "analytics update" };
 
 /// Activity of one subject that is yet to be added to the analytics.
-struct Activity {
-    subject: Subject,
+struct PendingActivity {
+    subject: TrafficDimension,
     name: String,
     owner: String,
-    tally: Tally,
+    tally: BucketCounters,
 }
 
 from_row! {
@@ -47,9 +47,14 @@ pub(crate) async fn record_upload(
     bytes: u64,
 ) -> Result<(), StoreError> {
     let label = vault.name.clone();
-    let tally = Tally { uploads: 1, upload_bytes: bytes, label, ..Tally::default() };
+    let tally =
+        BucketCounters { uploads: 1, upload_bytes: bytes, label, ..BucketCounters::default() };
     let (name, owner) = (vault.id.to_string(), vault.settings.owner.clone());
-    enqueue_activity(tx, vec![Activity { subject: Subject::Vault, name, owner, tally }]).await
+    enqueue_activity(
+        tx,
+        vec![PendingActivity { subject: TrafficDimension::Vault, name, owner, tally }],
+    )
+    .await
 }
 
 /// Bills a purchase to the vault that ordered it.
@@ -77,10 +82,16 @@ pub(crate) async fn record_cost(
             .fetch_optional(&mut **tx)
             .await?;
     let Some((label, owner)) = found else { return Ok(()) };
-    let tally = Tally { cost_frost, estimated_cost_frost, label, ..Tally::default() };
+    let tally =
+        BucketCounters { cost_frost, estimated_cost_frost, label, ..BucketCounters::default() };
     enqueue_activity(
         tx,
-        vec![Activity { subject: Subject::Vault, name: vault.to_owned(), owner, tally }],
+        vec![PendingActivity {
+            subject: TrafficDimension::Vault,
+            name: vault.to_owned(),
+            owner,
+            tally,
+        }],
     )
     .await
 }
@@ -91,20 +102,29 @@ pub(crate) async fn record_api_calls(
     uses: &[(&KeyId, &Use)],
 ) -> Result<(), StoreError> {
     let to_activity = |(key, used): &(&KeyId, &Use)| {
-        let tally = Tally { api_calls: used.count, label: used.name.clone(), ..Tally::default() };
-        Activity { subject: Subject::Key, name: key.to_string(), owner: String::new(), tally }
+        let tally = BucketCounters {
+            api_calls: used.count,
+            label: used.name.clone(),
+            ..BucketCounters::default()
+        };
+        PendingActivity {
+            subject: TrafficDimension::Key,
+            name: key.to_string(),
+            owner: String::new(),
+            tally,
+        }
     };
     enqueue_activity(tx, uses.iter().map(to_activity).collect()).await
 }
 
-async fn enqueue_activity(tx: &mut Tx, activities: Vec<Activity>) -> Result<(), StoreError> {
+async fn enqueue_activity(tx: &mut Tx, activities: Vec<PendingActivity>) -> Result<(), StoreError> {
     let now = sql(now_ms());
     for activities in activities.chunks(ROWS) {
         let mut insert = Statement::new(
             tx,
             "INSERT INTO traffic_news (id, at_ms, subject, name, owner, figures) VALUES ",
         );
-        insert.rows(activities, |row, Activity { subject, name, owner, tally }| {
+        insert.rows(activities, |row, PendingActivity { subject, name, owner, tally }| {
             row.bind(base32::encode(&rand::random::<[u8; 15]>()))
                 .bind(now)
                 .bind(subject.code())
@@ -137,19 +157,19 @@ impl Store {
             "DELETE FROM traffic_news WHERE id IN (SELECT id FROM traffic_news LIMIT $1) \
              RETURNING at_ms, subject, name, owner, figures",
         )
-        .bind(BATCH_SIZE)
+        .bind(AGGREGATION_BATCH_SIZE)
         .fetch_all(&mut *tx)
         .await?;
-        let mut increments = Increments::default();
+        let mut increments = PendingIncrements::default();
         for Row { at_ms, subject, name, owner, figures } in &rows {
-            let subject = Subject::from_code(*subject).ok_or(DAMAGED)?;
-            let tally = Tally::decode(&figures[..]).map_err(|_| DAMAGED)?;
-            increments.count(subject, (name, owner), number(*at_ms), &tally);
-            let all = Tally { label: String::new(), ..tally };
-            increments.count(Subject::Region, ("", ""), number(*at_ms), &all);
+            let subject = TrafficDimension::from_code(*subject).ok_or(CORRUPT_ACTIVITY_ERROR)?;
+            let tally = BucketCounters::decode(&figures[..]).map_err(|_| CORRUPT_ACTIVITY_ERROR)?;
+            increments.add_activity(subject, (name, owner), number(*at_ms), &tally);
+            let all = BucketCounters { label: String::new(), ..tally };
+            increments.add_activity(TrafficDimension::Region, ("", ""), number(*at_ms), &all);
         }
-        increments.add(&mut tx).await?;
+        increments.apply_to_store(&mut tx).await?;
         tx.commit().await?;
-        Ok(number(BATCH_SIZE) == rows.len() as u64)
+        Ok(number(AGGREGATION_BATCH_SIZE) == rows.len() as u64)
     }
 }

@@ -7,7 +7,7 @@ use crate::{db::statement::Row, sql};
 /// The length of a time bucket. Buckets are aligned to UTC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i32)]
-pub enum Step {
+pub enum BucketSize {
     Minute = 1,
     Hour = 2,
     Day = 3,
@@ -17,7 +17,7 @@ pub enum Step {
 /// The kind of entity that an analytics row describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i32)]
-pub enum Subject {
+pub enum TrafficDimension {
     /// A region. Control plane activity is recorded under the region with an empty name.
     Region = 1,
     /// A node. The row's owner is the node's region.
@@ -38,7 +38,7 @@ pub enum Subject {
 
 /// A table with one row for each content or file of a recent hour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Table {
+pub(super) enum RecentTrafficTable {
     /// Requests by blob ID.
     Contents,
     /// Requests whose URL names a vault, with a row for each vault.
@@ -47,7 +47,7 @@ pub(super) enum Table {
     Names,
 }
 
-impl Table {
+impl RecentTrafficTable {
     pub(super) const ALL: [Self; 3] = [Self::Contents, Self::VaultContents, Self::Names];
 
     pub(super) fn name(self) -> &'static str {
@@ -59,10 +59,10 @@ impl Table {
     }
 
     /// Returns the subject that the table's rows are compacted into.
-    pub(super) fn subject(self) -> Subject {
+    pub(super) fn compacted_dimension(self) -> TrafficDimension {
         match self {
-            Self::Contents | Self::VaultContents => Subject::RegionContents,
-            Self::Names => Subject::RegionNames,
+            Self::Contents | Self::VaultContents => TrafficDimension::RegionContents,
+            Self::Names => TrafficDimension::RegionNames,
         }
     }
 }
@@ -70,17 +70,17 @@ impl Table {
 /// The primary key of an analytics row.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BucketKey {
-    pub(crate) step: Step,
-    pub(crate) subject: Subject,
+    pub(crate) step: BucketSize,
+    pub(crate) subject: TrafficDimension,
     /// The start of the bucket, in Unix milliseconds like all times here.
     pub(crate) at_ms: u64,
     pub(crate) name: String,
     pub(crate) owner: String,
 }
 
-impl Step {
+impl BucketSize {
     /// Returns the bucket length in milliseconds. A month counts as 31 days.
-    pub fn millis(self) -> u64 {
+    pub fn length_ms(self) -> u64 {
         match self {
             Self::Minute => 60_000,
             Self::Hour => 3_600_000,
@@ -93,7 +93,7 @@ impl Step {
     pub fn bucket_start(self, at_ms: u64) -> u64 {
         match self {
             Self::Month => month_start(at_ms),
-            _ => at_ms - at_ms % self.millis(),
+            _ => at_ms - at_ms % self.length_ms(),
         }
     }
 
@@ -102,7 +102,7 @@ impl Step {
     }
 }
 
-impl Subject {
+impl TrafficDimension {
     pub(super) const ALL: [Self; 8] = [
         Self::Region,
         Self::Node,
@@ -123,17 +123,19 @@ impl Subject {
     }
 
     /// Returns the bucket sizes that are stored for this subject.
-    pub fn steps(self) -> &'static [Step] {
+    pub fn bucket_sizes(self) -> &'static [BucketSize] {
         match self {
-            Self::Region | Self::Node => &[Step::Minute, Step::Hour, Step::Day],
-            Self::Key | Self::RegionContents | Self::RegionNames => &[Step::Hour, Step::Day],
-            Self::Vault => &[Step::Hour, Step::Day, Step::Month],
-            Self::VaultContents | Self::VaultNames => &[Step::Day],
+            Self::Region | Self::Node => &[BucketSize::Minute, BucketSize::Hour, BucketSize::Day],
+            Self::Key | Self::RegionContents | Self::RegionNames => {
+                &[BucketSize::Hour, BucketSize::Day]
+            }
+            Self::Vault => &[BucketSize::Hour, BucketSize::Day, BucketSize::Month],
+            Self::VaultContents | Self::VaultNames => &[BucketSize::Day],
         }
     }
 
     /// Maps a region's top list to the matching top list of a vault. Other subjects are unchanged.
-    pub(super) fn of_vault(self) -> Self {
+    pub(super) fn to_vault_top_list(self) -> Self {
         match self {
             Self::RegionContents => Self::VaultContents,
             Self::RegionNames => Self::VaultNames,
@@ -147,10 +149,10 @@ impl Subject {
     }
 
     /// Returns the tables that hold this top list's uncompacted rows.
-    pub(super) fn recent_tables(self) -> &'static [Table] {
+    pub(super) fn recent_tables(self) -> &'static [RecentTrafficTable] {
         match self {
-            Self::RegionNames | Self::VaultNames => &[Table::Names],
-            _ => &[Table::Contents, Table::VaultContents],
+            Self::RegionNames | Self::VaultNames => &[RecentTrafficTable::Names],
+            _ => &[RecentTrafficTable::Contents, RecentTrafficTable::VaultContents],
         }
     }
 
@@ -188,10 +190,10 @@ mod tests {
         let at = |text: &str| parse_time_ms(text).unwrap();
         let moment = at("2028-02-29T13:14:15Z");
         for (step, begin) in [
-            (Step::Minute, "2028-02-29T13:14:00Z"),
-            (Step::Hour, "2028-02-29T13:00:00Z"),
-            (Step::Day, "2028-02-29"),
-            (Step::Month, "2028-02-01"),
+            (BucketSize::Minute, "2028-02-29T13:14:00Z"),
+            (BucketSize::Hour, "2028-02-29T13:00:00Z"),
+            (BucketSize::Day, "2028-02-29"),
+            (BucketSize::Month, "2028-02-01"),
         ] {
             assert_eq!(step.bucket_start(moment), at(begin), "{step:?}");
             assert_eq!(step.bucket_start(at(begin)), at(begin), "{step:?}");
@@ -201,7 +203,7 @@ mod tests {
     proptest! {
         #[test]
         fn any_moment_has_a_beginning_before_it(at_ms: u64) {
-            for step in [Step::Minute, Step::Hour, Step::Day, Step::Month] {
+            for step in [BucketSize::Minute, BucketSize::Hour, BucketSize::Day, BucketSize::Month] {
                 prop_assert!(step.bucket_start(at_ms) <= at_ms);
             }
         }

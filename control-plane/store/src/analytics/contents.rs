@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 
 pub(super) use self::compaction::trim_finished_day;
 use super::{
-    buckets::Table,
+    buckets::RecentTrafficTable,
     rows::{self, TrafficFilter, TrafficRow},
-    tally::Tally,
+    tally::BucketCounters,
     top_lists::{ContentTraffic, TopList},
 };
 use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number, sql};
@@ -25,16 +25,16 @@ const MAX_QUERIED_ROWS: i64 = 2_000;
 
 /// Reported traffic per content and per name, grouped by hour and region.
 #[derive(Debug, Default)]
-pub(super) struct RecentTraffic(BTreeMap<(Table, u64, String), HourCounts>);
+pub(super) struct RecentTraffic(BTreeMap<(RecentTrafficTable, u64, String), HourCounts>);
 
 /// Requests and bytes of one hour, by content and vault.
 type HourCounts = BTreeMap<(Vec<u8>, String), (u64, u64)>;
 
 impl RecentTraffic {
-    /// Adds to a row. Except in [`Table::VaultContents`], a content must have the same vault in every call.
-    pub(super) fn count(
+    /// Adds to a row. Except in [`RecentTrafficTable::VaultContents`], a content must have the same vault in every call.
+    pub(super) fn add_counts(
         &mut self,
-        table: Table,
+        table: RecentTrafficTable,
         (hour, region): (u64, &str),
         traffic: &ContentTraffic,
         vault: &str,
@@ -46,7 +46,7 @@ impl RecentTraffic {
 }
 
 /// Adds reported traffic to the uncompacted rows.
-pub(super) async fn add(
+pub(super) async fn write_recent_traffic(
     tx: &mut Tx,
     RecentTraffic(hours): RecentTraffic,
     open_ms: u64,
@@ -74,8 +74,12 @@ pub(super) async fn add(
                     .bind(sql(*bytes));
             });
             upsert.push(match table {
-                Table::VaultContents => " ON CONFLICT (batch, hour, region, content, vault)",
-                Table::Contents | Table::Names => " ON CONFLICT (batch, hour, region, content)",
+                RecentTrafficTable::VaultContents => {
+                    " ON CONFLICT (batch, hour, region, content, vault)"
+                }
+                RecentTrafficTable::Contents | RecentTrafficTable::Names => {
+                    " ON CONFLICT (batch, hour, region, content)"
+                }
             });
             upsert.push(
                 " DO UPDATE SET vault = excluded.vault, requests = young.requests + excluded.requests, \
@@ -95,7 +99,7 @@ impl Store {
         by_bytes: bool,
     ) -> Result<Vec<ContentTraffic>, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let compacted = rows::range::<TopList>(&mut tx, filter).await?;
+        let compacted = rows::query_time_range::<TopList>(&mut tx, filter).await?;
         let mut select = Statement::new(
             &tx,
             "SELECT content, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT), named FROM ",
@@ -119,13 +123,13 @@ impl Store {
     }
 
     /// Returns one content's traffic per time bucket, for the buckets in which it was among the top entries.
-    pub async fn content_by_time(
+    pub async fn content_time_series(
         &self,
         filter: &TrafficFilter,
         content: &[u8],
-    ) -> Result<BTreeMap<u64, Tally>, StoreError> {
+    ) -> Result<BTreeMap<u64, BucketCounters>, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let compacted = rows::range::<TopList>(&mut tx, filter).await?;
+        let compacted = rows::query_time_range::<TopList>(&mut tx, filter).await?;
         let mut select = Statement::new(
             &tx,
             "SELECT hour, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT) FROM ",
@@ -143,9 +147,9 @@ impl Store {
         let recent = recent.into_iter().map(|(hour, requests, bytes)| {
             (filter.step.bucket_start(number(hour)), number(requests), number(bytes))
         });
-        let mut sums: BTreeMap<u64, Tally> = BTreeMap::new();
+        let mut sums: BTreeMap<u64, BucketCounters> = BTreeMap::new();
         for (at_ms, requests, bytes) in compacted.chain(recent) {
-            let traffic = Tally { requests, bytes, ..Tally::default() };
+            let traffic = BucketCounters { requests, bytes, ..BucketCounters::default() };
             sums.entry(at_ms).or_default().add(&traffic);
         }
         Ok(sums)
@@ -158,7 +162,7 @@ fn push_recent_rows(select: &mut Statement, filter: &TrafficFilter) {
     for (n, table) in filter.subject.recent_tables().iter().enumerate() {
         select.push(if n == 0 { "(" } else { " UNION ALL " });
         select.push("SELECT hour, content, requests, bytes, ");
-        select.push(if *table == Table::VaultContents { "vault" } else { "''" });
+        select.push(if *table == RecentTrafficTable::VaultContents { "vault" } else { "''" });
         select.push(" AS named FROM ").push(table.name());
         select.push(" WHERE batch >= (SELECT packed_ms FROM traffic_head) AND hour >= ");
         select.bind(sql(filter.from_ms)).push(" AND hour < ").bind(sql(filter.until_ms));

@@ -4,7 +4,7 @@ use serde_json::Value;
 use wcdn_config as config;
 
 use super::{
-    buckets::{Step, Subject},
+    buckets::{BucketSize, TrafficDimension},
     contents::trim_finished_day,
 };
 use crate::{
@@ -21,22 +21,28 @@ const PRUNE_BATCH_SIZE: i64 = 1_000;
 const SERIES_RETENTION_MS: u64 = 90 * 86_400_000;
 
 /// Returns the retention of analytics rows in milliseconds, or `None` if they are kept forever.
-pub fn retention_ms(retention: &config::Analytics, step: Step, subject: Subject) -> Option<u64> {
+pub fn retention_ms(
+    retention: &config::Analytics,
+    step: BucketSize,
+    subject: TrafficDimension,
+) -> Option<u64> {
     let span = match (step, subject) {
-        (Step::Month, _) => return None,
-        (Step::Minute, _) => retention.minutes,
-        (Step::Hour, Subject::Region | Subject::Node) => retention.hours,
+        (BucketSize::Month, _) => return None,
+        (BucketSize::Minute, _) => retention.minutes,
+        (BucketSize::Hour, TrafficDimension::Region | TrafficDimension::Node) => retention.hours,
         // These rows are either numerous (one per vault) or large.
-        (Step::Hour, _) => retention.minutes,
-        (Step::Day, Subject::VaultContents | Subject::VaultNames) => retention.hours,
-        (Step::Day, _) => retention.days,
+        (BucketSize::Hour, _) => retention.minutes,
+        (BucketSize::Day, TrafficDimension::VaultContents | TrafficDimension::VaultNames) => {
+            retention.hours
+        }
+        (BucketSize::Day, _) => retention.days,
     };
     Some(u64::try_from(span.duration().as_millis()).unwrap_or(u64::MAX))
 }
 
 impl Store {
     /// Returns the start time of the last reported day, or 0.
-    pub async fn reported_day(&self) -> Result<u64, StoreError> {
+    pub async fn last_reported_day(&self) -> Result<u64, StoreError> {
         let day: Option<i64> = sqlx::query_scalar("SELECT day_ms FROM traffic_head")
             .fetch_optional(&self.readers)
             .await?;
@@ -44,7 +50,7 @@ impl Store {
     }
 
     /// Writes the report for a finished day to the audit log, unless it is already there.
-    pub async fn report_day(
+    pub async fn write_daily_report(
         &self,
         day_ms: u64,
         day: &str,
@@ -80,11 +86,11 @@ impl Store {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         let mut has_more = false;
-        for subject in Subject::ALL {
-            for step in subject.steps().iter().copied() {
+        for subject in TrafficDimension::ALL {
+            for step in subject.bucket_sizes().iter().copied() {
                 let Some(keep_ms) = retention_ms(retention, step, subject) else { continue };
                 // A bucket that is partly within the retention period is kept.
-                let before_ms = now_ms.saturating_sub(keep_ms).saturating_sub(step.millis());
+                let before_ms = now_ms.saturating_sub(keep_ms).saturating_sub(step.length_ms());
                 let deleted = sqlx::query(
                     "DELETE FROM traffic WHERE step = $1 AND subject = $2 AND at_ms < $3 \
                      AND at_ms <= COALESCE((SELECT at_ms FROM traffic WHERE step = $1 \

@@ -6,11 +6,11 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 use wcdn_proto::{KeyId, NodeId, Region};
 
 use super::{
-    buckets::{Step, Subject, Table},
+    buckets::{BucketSize, RecentTrafficTable, TrafficDimension},
     contents::{self, RecentTraffic},
-    owners::Attribution,
-    rows::Increments,
-    tally::Tally,
+    owners::ContentAttribution,
+    rows::PendingIncrements,
+    tally::BucketCounters,
     top_lists::ContentTraffic,
 };
 use crate::{Store, StoreError, Tx, number, sql};
@@ -28,19 +28,19 @@ pub struct NodeTrafficReport {
     /// Identifies this sequence of record numbers. A node that loses its state starts a new one.
     pub series: u64,
     /// The records, in ascending order of number.
-    pub records: Vec<Record>,
+    pub records: Vec<IntervalTraffic>,
 }
 
 /// A node's traffic in one interval, which lies within a single minute.
 #[derive(Debug, Clone)]
-pub struct Record {
+pub struct IntervalTraffic {
     pub number: u64,
     /// The time that the traffic is attributed to.
     pub at_ms: u64,
     pub until_ms: u64,
     /// Whether the node reported an implausible time.
     pub is_clock_skewed: bool,
-    pub tally: Tally,
+    pub tally: BucketCounters,
     /// An entry without a content stands for many contents of its vault.
     pub contents: Vec<ContentTraffic>,
     /// Whether `contents` has the vault of each request by name. Older edges do not report it.
@@ -48,7 +48,7 @@ pub struct Record {
     /// The part of that traffic that was requested by name, per file.
     pub names: Vec<ContentTraffic>,
     /// Traffic per API key that viewers presented.
-    pub keys: Vec<(KeyId, Tally)>,
+    pub keys: Vec<(KeyId, BucketCounters)>,
 }
 
 /// The acknowledgement of a node's report.
@@ -70,7 +70,7 @@ pub(super) struct QueuedReport {
 /// The increments accumulated from one batch of reports.
 #[derive(Debug, Default)]
 struct BatchTotals {
-    increments: Increments,
+    increments: PendingIncrements,
     recent: RecentTraffic,
 }
 
@@ -112,7 +112,7 @@ impl Store {
         mut queued: Vec<QueuedReport>,
         now_ms: u64,
     ) -> Result<(), StoreError> {
-        let legacy_files = distinct(
+        let legacy_files = distinct_ids(
             &queued,
             |it| &it.names,
             |record, file| (!record.has_vaults).then_some(&file.content[..]),
@@ -120,17 +120,17 @@ impl Store {
         let current = self.current_contents(&legacy_files).await?;
         let records = queued.iter_mut().flat_map(|it| &mut it.report.records);
         records.filter(|it| !it.has_vaults).for_each(|it| derive_vaults(it, &current));
-        let contents = distinct(
+        let contents = distinct_ids(
             &queued,
             |it| &it.contents,
             |_, traffic| traffic.vault.is_empty().then_some(&traffic.content[..]),
         );
-        let vaults = distinct(
+        let vaults = distinct_ids(
             &queued,
             |it| &it.contents,
             |_, traffic| (!traffic.vault.is_empty()).then_some(traffic.vault.as_bytes()),
         );
-        let files = distinct(&queued, |it| &it.names, |_, file| Some(&file.content[..]));
+        let files = distinct_ids(&queued, |it| &it.names, |_, file| Some(&file.content[..]));
         // IDs of contents, files and vaults never collide.
         let mut attributions = self.content_owners(&contents).await?;
         attributions.extend(self.file_owners(&files).await?);
@@ -143,8 +143,8 @@ impl Store {
                 ingest_report(&mut tx, &report, &attributions, &mut totals, now_ms).await?,
             ));
         }
-        totals.increments.add(&mut tx).await?;
-        contents::add(&mut tx, totals.recent, head.open_ms).await?;
+        totals.increments.apply_to_store(&mut tx).await?;
+        contents::write_recent_traffic(&mut tx, totals.recent, head.open_ms).await?;
         tx.commit().await?;
         for (reply, ack) in replies {
             // A node that has disconnected resends its report, and is acknowledged then.
@@ -164,10 +164,10 @@ impl Store {
 }
 
 /// Collects the distinct IDs that `id` selects from one list of every record.
-fn distinct(
+fn distinct_ids(
     queued: &[QueuedReport],
-    list: fn(&Record) -> &Vec<ContentTraffic>,
-    id: for<'a> fn(&Record, &'a ContentTraffic) -> Option<&'a [u8]>,
+    list: fn(&IntervalTraffic) -> &Vec<ContentTraffic>,
+    id: for<'a> fn(&IntervalTraffic, &'a ContentTraffic) -> Option<&'a [u8]>,
 ) -> Vec<Vec<u8>> {
     let records = queued.iter().flat_map(|it| &it.report.records);
     let ids = records.flat_map(|record| list(record).iter().filter_map(move |it| id(record, it)));
@@ -176,7 +176,7 @@ fn distinct(
 
 /// Moves an older edge's requests by name to the vaults of their files, as far as the record counts them for the files' current
 /// contents. The rest counts as requested by blob ID. `current` maps a file ID to its content and vault.
-fn derive_vaults(record: &mut Record, current: &HashMap<Vec<u8>, (Vec<u8>, String)>) {
+fn derive_vaults(record: &mut IntervalTraffic, current: &HashMap<Vec<u8>, (Vec<u8>, String)>) {
     let mut totals: HashMap<&[u8], &mut ContentTraffic> = HashMap::new();
     let wanted: BTreeSet<&[u8]> = current.values().map(|(content, _)| &content[..]).collect();
     for traffic in &mut record.contents {
@@ -217,39 +217,45 @@ fn next_batch(queued: &mut Vec<QueuedReport>) -> Vec<QueuedReport> {
 async fn ingest_report(
     tx: &mut Tx,
     report: &NodeTrafficReport,
-    attributions: &HashMap<Vec<u8>, Attribution>,
+    attributions: &HashMap<Vec<u8>, ContentAttribution>,
     BatchTotals { increments, recent }: &mut BatchTotals,
     now_ms: u64,
 ) -> Result<ReportAck, StoreError> {
     let (last, was_off) = last_record(tx, report).await?;
-    let new: Vec<&Record> = report.records.iter().filter(|it| it.number > last).collect();
+    let new: Vec<&IntervalTraffic> = report.records.iter().filter(|it| it.number > last).collect();
     let Some(latest) = new.last() else {
         return Ok(ReportAck { number: last, became_skewed: false });
     };
     let (region, node) = (report.region.as_str(), report.node.as_str());
-    for Record { at_ms, tally, contents, names, keys, .. } in &new {
-        increments.count(Subject::Region, (region, ""), *at_ms, tally);
-        increments.count(Subject::Node, (node, region), *at_ms, tally);
+    for IntervalTraffic { at_ms, tally, contents, names, keys, .. } in &new {
+        increments.add_activity(TrafficDimension::Region, (region, ""), *at_ms, tally);
+        increments.add_activity(TrafficDimension::Node, (node, region), *at_ms, tally);
         for (key, tally) in keys {
-            increments.count(Subject::Key, (key.as_str(), ""), *at_ms, tally);
+            increments.add_activity(TrafficDimension::Key, (key.as_str(), ""), *at_ms, tally);
         }
-        for (Attribution { vault, owner, .. }, tally) in sum_by_vault(contents, attributions) {
-            increments.count(Subject::Vault, (vault, owner), *at_ms, &tally);
+        for (ContentAttribution { vault, owner, .. }, tally) in sum_by_vault(contents, attributions)
+        {
+            increments.add_activity(TrafficDimension::Vault, (vault, owner), *at_ms, &tally);
         }
-        let place = (Step::Hour.bucket_start(*at_ms), region);
+        let place = (BucketSize::Hour.bucket_start(*at_ms), region);
         for traffic in contents.iter().filter(|traffic| !traffic.content.is_empty()) {
             if traffic.vault.is_empty() {
                 let vault = attributions.get(&traffic.content).map_or("", |it| &it.vault);
-                recent.count(Table::Contents, place, traffic, vault);
+                recent.add_counts(RecentTrafficTable::Contents, place, traffic, vault);
             } else {
-                recent.count(Table::VaultContents, place, traffic, &traffic.vault);
+                recent.add_counts(
+                    RecentTrafficTable::VaultContents,
+                    place,
+                    traffic,
+                    &traffic.vault,
+                );
             }
         }
         // A file that was deleted in the meantime no longer has a name.
         for (traffic, of) in
             names.iter().filter_map(|it| Some((it, attributions.get(&it.content)?)))
         {
-            recent.count(Table::Names, place, traffic, &of.vault);
+            recent.add_counts(RecentTrafficTable::Names, place, traffic, &of.vault);
         }
     }
     let is_off = new.iter().any(|record| record.is_clock_skewed);
@@ -260,14 +266,14 @@ async fn ingest_report(
 /// Sums the traffic per vault.
 fn sum_by_vault<'a>(
     contents: &[ContentTraffic],
-    attributions: &'a HashMap<Vec<u8>, Attribution>,
-) -> Vec<(&'a Attribution, Tally)> {
-    let mut sums: BTreeMap<(&str, &str), (&Attribution, Tally)> = BTreeMap::new();
+    attributions: &'a HashMap<Vec<u8>, ContentAttribution>,
+) -> Vec<(&'a ContentAttribution, BucketCounters)> {
+    let mut sums: BTreeMap<(&str, &str), (&ContentAttribution, BucketCounters)> = BTreeMap::new();
     for ContentTraffic { content, requests, bytes, vault } in contents {
         let id = if vault.is_empty() { content } else { vault.as_bytes() };
         let Some(attribution) = attributions.get(id) else { continue };
         let label = attribution.vault_name.clone();
-        let init = || (attribution, Tally { label, ..Tally::default() });
+        let init = || (attribution, BucketCounters { label, ..BucketCounters::default() });
         let (_, sum) = sums.entry((&attribution.vault, &attribution.owner)).or_insert_with(init);
         sum.requests = sum.requests.saturating_add(*requests);
         sum.bytes = sum.bytes.saturating_add(*bytes);
@@ -289,7 +295,7 @@ async fn last_record(tx: &mut Tx, report: &NodeTrafficReport) -> Result<(u64, bo
 async fn save_position(
     tx: &mut Tx,
     report: &NodeTrafficReport,
-    latest: &Record,
+    latest: &IntervalTraffic,
     is_clock_skewed: bool,
     now_ms: u64,
 ) -> Result<(), StoreError> {
@@ -319,12 +325,12 @@ mod tests {
     /// A node that tells of so many contents.
     fn waiting(contents: usize) -> QueuedReport {
         let taken = ContentTraffic { requests: 1, bytes: 1, ..ContentTraffic::default() };
-        let record = Record {
+        let record = IntervalTraffic {
             number: 1,
             at_ms: 0,
             until_ms: 0,
             is_clock_skewed: false,
-            tally: Tally::default(),
+            tally: BucketCounters::default(),
             contents: vec![taken; contents],
             has_vaults: true,
             names: Vec::new(),

@@ -12,7 +12,7 @@ use crate::{
 
 /// The vault and file that some content is attributed to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Attribution {
+pub struct ContentAttribution {
     /// The vault's ID.
     pub vault: String,
     pub vault_name: String,
@@ -43,7 +43,7 @@ impl Row {
 }
 
 /// Selects the rows of some contents, each with one of its files.
-const SELECT: &str = "SELECT b.content AS id, f.name AS file, v.id AS vault, v.name AS vault_name, \
+const SELECT_CONTENT_OWNERS: &str = "SELECT b.content AS id, f.name AS file, v.id AS vault, v.name AS vault_name, \
     v.owner, b.digest, \
     (SELECT MIN(r.created_at_ms) FROM versions r WHERE r.blob = b.id) AS held_since_ms FROM blobs b \
     JOIN files f ON f.id = COALESCE( \
@@ -57,16 +57,16 @@ impl Store {
     pub async fn content_owners(
         &self,
         contents: &[Vec<u8>],
-    ) -> Result<HashMap<Vec<u8>, Attribution>, StoreError> {
+    ) -> Result<HashMap<Vec<u8>, ContentAttribution>, StoreError> {
         let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
         for ids in contents.chunks(ROWS) {
-            let mut select = Statement::new(&connection, SELECT);
+            let mut select = Statement::new(&connection, SELECT_CONTENT_OWNERS);
             select.list(ids.iter().cloned());
             let mut rows: Vec<Row> = select.build_as().fetch_all(&mut *connection).await?;
             rows.sort_by_key(|row| Reverse(row.precedence()));
             for Row { id, file, vault, vault_name, owner, .. } in rows {
                 let file = String::from_utf8_lossy(&file).into_owned();
-                found.insert(id, Attribution { vault, vault_name, owner, file });
+                found.insert(id, ContentAttribution { vault, vault_name, owner, file });
             }
         }
         Ok(found)
@@ -76,7 +76,7 @@ impl Store {
     pub async fn file_owners(
         &self,
         files: &[Vec<u8>],
-    ) -> Result<HashMap<Vec<u8>, Attribution>, StoreError> {
+    ) -> Result<HashMap<Vec<u8>, ContentAttribution>, StoreError> {
         let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
         for ids in files.chunks(ROWS) {
             let mut select = Statement::new(
@@ -89,7 +89,8 @@ impl Store {
                 select.build_as().fetch_all(&mut *connection).await?;
             for (id, name, vault, vault_name, owner) in rows {
                 let file = String::from_utf8_lossy(&name).into_owned();
-                found.insert(id.into_bytes(), Attribution { vault, vault_name, owner, file });
+                found
+                    .insert(id.into_bytes(), ContentAttribution { vault, vault_name, owner, file });
             }
         }
         Ok(found)

@@ -7,8 +7,8 @@ use sqlx::AnyConnection;
 use wcdn_proto::pb::admin::v1::Figures;
 
 use super::{
-    buckets::{BucketKey, Step, Subject},
-    tally::Tally,
+    buckets::{BucketKey, BucketSize, TrafficDimension},
+    tally::BucketCounters,
 };
 use crate::{
     ROWS, Store, StoreError, Tx,
@@ -17,17 +17,17 @@ use crate::{
     vaults::{model::VaultScope, restrict_to_scope},
 };
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "analytics" };
+const CORRUPT_ANALYTICS_ERROR: StoreError = StoreError::Damaged { what: "analytics" };
 
 /// Pending increments, by row.
 #[derive(Debug, Default)]
-pub(super) struct Increments(BTreeMap<BucketKey, Tally>);
+pub(super) struct PendingIncrements(BTreeMap<BucketKey, BucketCounters>);
 
 /// A filter for analytics rows.
 #[derive(Debug, Clone)]
 pub struct TrafficFilter {
-    pub subject: Subject,
-    pub step: Step,
+    pub subject: TrafficDimension,
+    pub step: BucketSize,
     /// Selects the buckets that start in `from_ms..until_ms`.
     pub from_ms: u64,
     pub until_ms: u64,
@@ -57,16 +57,16 @@ from_row! {
     }
 }
 
-impl Increments {
+impl PendingIncrements {
     /// Adds activity at `at_ms` to every bucket size that is stored for the subject.
-    pub(super) fn count(
+    pub(super) fn add_activity(
         &mut self,
-        subject: Subject,
+        subject: TrafficDimension,
         (name, owner): (&str, &str),
         at_ms: u64,
-        tally: &Tally,
+        tally: &BucketCounters,
     ) {
-        for step in subject.steps().iter().copied() {
+        for step in subject.bucket_sizes().iter().copied() {
             let (name, owner) = (name.to_owned(), owner.to_owned());
             let key = BucketKey { step, subject, at_ms: step.bucket_start(at_ms), name, owner };
             self.0.entry(key).or_default().add(&tally.stored_part(step, subject));
@@ -74,17 +74,17 @@ impl Increments {
     }
 
     /// Adds the increments to the stored rows. The transaction must hold the traffic write lock.
-    pub(super) async fn add(self, tx: &mut Tx) -> Result<(), StoreError> {
-        let (keys, increments): (Vec<BucketKey>, Vec<Tally>) = self.0.into_iter().unzip();
-        let mut sums: Vec<Tally> = read(tx, &keys).await?;
+    pub(super) async fn apply_to_store(self, tx: &mut Tx) -> Result<(), StoreError> {
+        let (keys, increments): (Vec<BucketKey>, Vec<BucketCounters>) = self.0.into_iter().unzip();
+        let mut sums: Vec<BucketCounters> = read_rows(tx, &keys).await?;
         sums.iter_mut().zip(&increments).for_each(|(sum, increments)| sum.add(increments));
-        write(tx, &keys, &sums).await
+        upsert_rows(tx, &keys, &sums).await
     }
 }
 
 impl TrafficFilter {
     /// Selects all rows of one subject kind and bucket size in a time range.
-    pub fn all(subject: Subject, step: Step, from_ms: u64, until_ms: u64) -> Self {
+    pub fn all(subject: TrafficDimension, step: BucketSize, from_ms: u64, until_ms: u64) -> Self {
         let (name, owner, scope) = (None, None, VaultScope::All);
         Self { subject, step, from_ms, until_ms, name, owner, scope }
     }
@@ -96,16 +96,20 @@ impl Store {
         &self,
         filter: &TrafficFilter,
     ) -> Result<Vec<TrafficRow<T>>, StoreError> {
-        range(&mut *self.readers.acquire().await?, filter).await
+        query_time_range(&mut *self.readers.acquire().await?, filter).await
     }
 
     /// Returns whether a subject has any analytics. Checks the daily rows, which are kept longest and start with the
     /// first record.
-    pub async fn has_traffic(&self, subject: Subject, name: &str) -> Result<bool, StoreError> {
+    pub async fn has_traffic(
+        &self,
+        subject: TrafficDimension,
+        name: &str,
+    ) -> Result<bool, StoreError> {
         let day: Option<i64> = sqlx::query_scalar(
             "SELECT at_ms FROM traffic WHERE step = $1 AND subject = $2 AND name = $3 LIMIT 1",
         )
-        .bind(Step::Day.code())
+        .bind(BucketSize::Day.code())
         .bind(subject.code())
         .bind(name)
         .fetch_optional(&self.readers)
@@ -121,8 +125,9 @@ impl Store {
         region: Option<&str>,
         node: Option<&str>,
     ) -> Result<Vec<(u64, Figures)>, StoreError> {
-        let subject = if node.is_some() { Subject::Node } else { Subject::Region };
-        let all = TrafficFilter::all(subject, Step::Hour, from_ms, until_ms);
+        let subject =
+            if node.is_some() { TrafficDimension::Node } else { TrafficDimension::Region };
+        let all = TrafficFilter::all(subject, BucketSize::Hour, from_ms, until_ms);
         let name = node.or(region).map(str::to_owned);
         let owner = region.filter(|_| node.is_some()).map(str::to_owned);
         let hours = sum_by_time(self.traffic_rows(&TrafficFilter { name, owner, ..all }).await?);
@@ -131,8 +136,8 @@ impl Store {
 }
 
 /// Sums the rows of all subjects per time bucket.
-pub fn sum_by_time(rows: Vec<TrafficRow<Tally>>) -> BTreeMap<u64, Tally> {
-    let mut sums: BTreeMap<u64, Tally> = BTreeMap::new();
+pub fn sum_by_time(rows: Vec<TrafficRow<BucketCounters>>) -> BTreeMap<u64, BucketCounters> {
+    let mut sums: BTreeMap<u64, BucketCounters> = BTreeMap::new();
     for row in rows {
         sums.entry(row.at_ms).or_default().add(&row.counters);
     }
@@ -140,7 +145,7 @@ pub fn sum_by_time(rows: Vec<TrafficRow<Tally>>) -> BTreeMap<u64, Tally> {
 }
 
 /// Reads the rows with these keys, in the same order. A missing row yields the default value.
-pub(super) async fn read<T: Message + Default>(
+pub(super) async fn read_rows<T: Message + Default>(
     connection: &mut AnyConnection,
     keys: &[BucketKey],
 ) -> Result<Vec<T>, StoreError> {
@@ -162,14 +167,14 @@ pub(super) async fn read<T: Message + Default>(
         let rows: Vec<(i64, Vec<u8>)> = select.build_as().fetch_all(&mut *connection).await?;
         for (index, encoded) in rows {
             let key = usize::try_from(index).ok().and_then(|index| found.get_mut(index));
-            *key.ok_or(DAMAGED)? = decoded(&encoded)?;
+            *key.ok_or(CORRUPT_ANALYTICS_ERROR)? = decode_message(&encoded)?;
         }
     }
     Ok(found)
 }
 
 /// Inserts or replaces the rows with these keys.
-pub(super) async fn write<T: Message>(
+pub(super) async fn upsert_rows<T: Message>(
     tx: &mut Tx,
     keys: &[BucketKey],
     counters: &[T],
@@ -192,7 +197,7 @@ pub(super) async fn write<T: Message>(
 }
 
 /// Returns the rows that match a query, in time order.
-pub(super) async fn range<T: Message + Default>(
+pub(super) async fn query_time_range<T: Message + Default>(
     connection: &mut AnyConnection,
     filter: &TrafficFilter,
 ) -> Result<Vec<TrafficRow<T>>, StoreError> {
@@ -225,7 +230,7 @@ pub(super) async fn range<T: Message + Default>(
     select.push(" ORDER BY at_ms, name, owner");
     let rows: Vec<Row> = select.build_as().fetch_all(connection).await?;
     let to_row = |Row { at_ms, name, owner, figures }| {
-        Ok(TrafficRow { at_ms: number(at_ms), name, owner, counters: decoded(&figures)? })
+        Ok(TrafficRow { at_ms: number(at_ms), name, owner, counters: decode_message(&figures)? })
     };
     rows.into_iter().map(to_row).collect()
 }
@@ -237,6 +242,6 @@ pub(super) fn filter_by_scope(select: &mut Statement, column: &'static str, scop
     select.push(")");
 }
 
-fn decoded<T: Message + Default>(bytes: &[u8]) -> Result<T, StoreError> {
-    T::decode(bytes).map_err(|_| DAMAGED)
+fn decode_message<T: Message + Default>(bytes: &[u8]) -> Result<T, StoreError> {
+    T::decode(bytes).map_err(|_| CORRUPT_ANALYTICS_ERROR)
 }

@@ -8,7 +8,7 @@ use wcdn_proto::{
 };
 
 use super::{
-    buckets::{Step, Subject},
+    buckets::{BucketSize, TrafficDimension},
     viewers,
 };
 
@@ -17,7 +17,7 @@ const MAX_SAMPLES_PER_KIND: usize = 200;
 
 /// The counters of one time bucket.
 #[derive(Clone, PartialEq, prost::Message)]
-pub struct Tally {
+pub struct BucketCounters {
     #[prost(uint64, tag = "1")]
     pub requests: u64,
     #[prost(uint64, tag = "2")]
@@ -63,12 +63,12 @@ pub struct Tally {
     #[prost(bytes = "vec", tag = "18")]
     pub viewers: Vec<u8>,
     #[prost(message, repeated, tag = "19")]
-    pub samples: Vec<Sample>,
+    pub samples: Vec<SampledCount>,
 }
 
 /// The number of requests that share a value, estimated from a sample.
 #[derive(Clone, PartialEq, prost::Message)]
-pub struct Sample {
+pub struct SampledCount {
     /// The numeric value of a `TopKind`.
     #[prost(int32, tag = "1")]
     pub kind: i32,
@@ -78,7 +78,7 @@ pub struct Sample {
     pub requests: u64,
 }
 
-impl Tally {
+impl BucketCounters {
     /// Merges other counters into these.
     pub fn add(&mut self, other: &Self) {
         for (sum, other) in [
@@ -106,7 +106,7 @@ impl Tally {
             self.add_latencies(other);
         }
         if !other.viewers.is_empty() {
-            self.viewers = viewers::merge(&self.viewers, &other.viewers);
+            self.viewers = viewers::merge_sketches(&self.viewers, &other.viewers);
         }
         if !other.samples.is_empty() {
             self.add_samples(&other.samples);
@@ -114,9 +114,9 @@ impl Tally {
     }
 
     /// Returns the part that is stored for a subject. Sketches and samples are large, so only regions keep them.
-    pub(super) fn stored_part(&self, step: Step, subject: Subject) -> Self {
-        let has_viewers = subject == Subject::Region;
-        let has_samples = has_viewers && step != Step::Minute;
+    pub(super) fn stored_part(&self, step: BucketSize, subject: TrafficDimension) -> Self {
+        let has_viewers = subject == TrafficDimension::Region;
+        let has_samples = has_viewers && step != BucketSize::Minute;
         Self {
             viewers: if has_viewers { self.viewers.clone() } else { Vec::new() },
             samples: if has_samples { self.samples.clone() } else { Vec::new() },
@@ -146,7 +146,7 @@ impl Tally {
             uploads: self.uploads,
             upload_bytes: self.upload_bytes,
             api_calls: self.api_calls,
-            viewers: viewers::count(&self.viewers),
+            viewers: viewers::estimate_distinct(&self.viewers),
         }
     }
 
@@ -166,14 +166,14 @@ impl Tally {
         (self.latency_classes, self.latency_counts) = nonzero.unzip();
     }
 
-    fn add_samples(&mut self, other: &[Sample]) {
+    fn add_samples(&mut self, other: &[SampledCount]) {
         let mut sums: BTreeMap<(i32, String), u64> = BTreeMap::new();
         let all = mem::take(&mut self.samples).into_iter().chain(other.iter().cloned());
-        for Sample { kind, name, requests } in all {
+        for SampledCount { kind, name, requests } in all {
             let sum = sums.entry((kind, name)).or_default();
             *sum = sum.saturating_add(requests);
         }
-        let sample = |((kind, name), requests)| Sample { kind, name, requests };
+        let sample = |((kind, name), requests)| SampledCount { kind, name, requests };
         self.samples = sums.into_iter().map(sample).collect();
         self.samples.sort_by_key(|sample| (sample.kind, Reverse(sample.requests)));
         let (mut last, mut rank) = (None, 0);
@@ -192,16 +192,16 @@ mod tests {
     use super::*;
 
     /// What took so long, and was asked for from there.
-    fn tally(times: &[u64], country: &str) -> Tally {
-        let mut sum = Tally::default();
+    fn tally(times: &[u64], country: &str) -> BucketCounters {
+        let mut sum = BucketCounters::default();
         for micros in times {
-            sum.add(&Tally {
+            sum.add(&BucketCounters {
                 requests: 1,
                 bytes: *micros,
                 latency_classes: vec![u32::try_from(latency::class(*micros)).unwrap()],
                 latency_counts: vec![1],
-                samples: vec![Sample { kind: 5, name: country.to_owned(), requests: 1 }],
-                ..Tally::default()
+                samples: vec![SampledCount { kind: 5, name: country.to_owned(), requests: 1 }],
+                ..BucketCounters::default()
             });
         }
         sum
@@ -223,10 +223,11 @@ mod tests {
 
     #[test]
     fn of_many_names_those_of_most_requests_stay() {
-        let sample = |kind, n: u64| Sample { kind, name: format!("{n}.example"), requests: n };
-        let mut sum = Tally::default();
+        let sample =
+            |kind, n: u64| SampledCount { kind, name: format!("{n}.example"), requests: n };
+        let mut sum = BucketCounters::default();
         let samples = (1..=300).map(|n| sample(4, n)).chain([sample(5, 1)]).collect();
-        sum.add(&Tally { samples, ..Tally::default() });
+        sum.add(&BucketCounters { samples, ..BucketCounters::default() });
         assert_eq!(sum.samples.len(), MAX_SAMPLES_PER_KIND + 1);
         assert_eq!((sum.samples[0].requests, sum.samples[MAX_SAMPLES_PER_KIND].kind), (300, 5));
     }

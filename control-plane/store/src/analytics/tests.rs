@@ -35,11 +35,15 @@ fn noon() -> u64 {
 }
 
 /// Everything that is known of a kind in stretches of a length.
-async fn all(store: &Store, subject: Subject, step: Step) -> Vec<TrafficRow<Tally>> {
+async fn all(
+    store: &Store,
+    subject: TrafficDimension,
+    step: BucketSize,
+) -> Vec<TrafficRow<BucketCounters>> {
     store.traffic_rows(&TrafficFilter::all(subject, step, 0, u64::MAX)).await.unwrap()
 }
 
-async fn requests(store: &Store, subject: Subject, step: Step) -> u64 {
+async fn requests(store: &Store, subject: TrafficDimension, step: BucketSize) -> u64 {
     all(store, subject, step).await.iter().map(|line| line.counters.requests).sum()
 }
 
@@ -54,12 +58,12 @@ async fn a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody(on: Backe
     assert_eq!(tell(u64::MAX, &[7]).await, 7, "what is between is nowhere any more");
     assert_eq!(tell(u64::MAX, &[5, 6]).await, 7);
     assert_eq!(tell(u64::MAX, &[]).await, 7);
-    assert_eq!(requests(&store, Subject::Node, Step::Minute).await, 40);
+    assert_eq!(requests(&store, TrafficDimension::Node, BucketSize::Minute).await, 40);
     assert_eq!(tell(1, &[1]).await, 1, "the node lost its state, and begins anew");
-    assert_eq!(requests(&store, Subject::Region, Step::Day).await, 50);
+    assert_eq!(requests(&store, TrafficDimension::Region, BucketSize::Day).await, 50);
     assert_eq!(store.reported_until().await.unwrap()["a"], noon() + MINUTE);
 
-    let off = |number| Record { is_clock_skewed: true, ..record(number, noon(), &[]) };
+    let off = |number| IntervalTraffic { is_clock_skewed: true, ..record(number, noon(), &[]) };
     let went_off = async |records| {
         store.add_traffic(told("a", 1, records), noon()).await.unwrap().became_skewed
     };
@@ -71,7 +75,7 @@ async fn a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody(on: Backe
 
 async fn minutes_hours_and_days_are_what_came_in(on: Backend) {
     let (_fresh, store) = on.store().await;
-    let mut sum = Tally::default();
+    let mut sum = BucketCounters::default();
     for number in 1..=29 {
         // Two hours apart, and the later first.
         let at_ms = noon() - number * 2 * HOUR - number * MINUTE;
@@ -82,15 +86,15 @@ async fn minutes_hours_and_days_are_what_came_in(on: Backend) {
         store.add_traffic(told("a", 1, vec![one]), noon()).await.unwrap();
         store.add_traffic(told("b", 1, vec![other]), noon()).await.unwrap();
     }
-    for step in [Step::Minute, Step::Hour, Step::Day] {
-        let stretches = sum_by_time(all(&store, Subject::Region, step).await);
-        let mut found = Tally::default();
+    for step in [BucketSize::Minute, BucketSize::Hour, BucketSize::Day] {
+        let stretches = sum_by_time(all(&store, TrafficDimension::Region, step).await);
+        let mut found = BucketCounters::default();
         stretches.values().for_each(|tally| found.add(tally));
         assert_eq!(found.to_metrics(), sum.to_metrics(), "{step:?}");
         assert!(stretches.keys().all(|at_ms| step.bucket_start(*at_ms) == *at_ms));
-        assert_eq!(requests(&store, Subject::Node, step).await, sum.requests);
+        assert_eq!(requests(&store, TrafficDimension::Node, step).await, sum.requests);
     }
-    let days = all(&store, Subject::Region, Step::Day).await;
+    let days = all(&store, TrafficDimension::Region, BucketSize::Day).await;
     assert_eq!(days.len(), 3);
     assert_eq!(days.iter().map(|day| day.counters.samples[0].requests).sum::<u64>(), sum.requests);
     let hours = async |region: Option<&str>, node: Option<&str>| {
@@ -109,8 +113,8 @@ async fn what_is_old_is_forgotten_and_days_stay(on: Backend) {
     store.add_traffic(told("a", 1, records), noon()).await.unwrap();
     let (fence, keeps) = (turn(&store).await, config::Analytics::default());
     while store.prune_analytics(&keeps, noon(), fence).await.unwrap() {}
-    for (step, left) in [(Step::Minute, 2), (Step::Hour, 3), (Step::Day, 4)] {
-        assert_eq!(requests(&store, Subject::Region, step).await, left, "{step:?}");
+    for (step, left) in [(BucketSize::Minute, 2), (BucketSize::Hour, 3), (BucketSize::Day, 4)] {
+        assert_eq!(requests(&store, TrafficDimension::Region, step).await, left, "{step:?}");
     }
     store.add_traffic(told("a", 1, vec![record(6, noon(), &[])]), noon()).await.unwrap();
     store.prune_analytics(&keeps, noon() + 91 * DAY, fence).await.unwrap();
@@ -160,7 +164,7 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
     while store.aggregate_activity(fence).await.unwrap() {}
     store.snapshot_stored_bytes(now, fence).await.unwrap();
 
-    let month = Step::Month.bucket_start(now);
+    let month = BucketSize::Month.bucket_start(now);
     // As of now, and as it will be known later.
     for seen_ms in [now, now + 40 * DAY] {
         let usage = store.usage(month, seen_ms, &VaultScope::All).await.unwrap();
@@ -174,15 +178,16 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
     }
     let reach = VaultScope::Only { owners: vec!["bob".to_owned()], vaults: Vec::new() };
     assert_eq!(store.usage(month, now, &reach).await.unwrap().len(), 1);
-    let all = sum_by_time(all(&store, Subject::Region, Step::Day).await);
+    let all = sum_by_time(all(&store, TrafficDimension::Region, BucketSize::Day).await);
     assert_eq!(all.values().map(|day| (day.requests, day.uploads)).collect::<Vec<_>>(), [(81, 2)]);
 }
 
 async fn of_contents_the_first_stay_when_their_hour_is_over(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = turn(&store).await;
-    let count = async |step: Step| {
-        let asked = TrafficFilter::all(Subject::RegionContents, step, noon() - DAY, noon() + DAY);
+    let count = async |step: BucketSize| {
+        let asked =
+            TrafficFilter::all(TrafficDimension::RegionContents, step, noon() - DAY, noon() + DAY);
         let mut taken = store.top_contents(&asked, false).await.unwrap();
         taken.sort_by_key(|taken| taken.content.clone());
         taken.into_iter().map(|taken| (taken.content[0], taken.requests)).collect::<Vec<_>>()
@@ -193,20 +198,28 @@ async fn of_contents_the_first_stay_when_their_hour_is_over(on: Backend) {
     };
     tell(1, noon(), &[(1, 5), (2, 7)]).await;
     store.compact_contents(noon() + 30 * MINUTE, fence).await.unwrap();
-    assert_eq!(count(Step::Hour).await, [(1, 5), (2, 7)], "the hour goes on");
+    assert_eq!(count(BucketSize::Hour).await, [(1, 5), (2, 7)], "the hour goes on");
     tell(2, noon() + 31 * MINUTE, &[(1, 1)]).await;
     store.compact_contents(noon() + 71 * MINUTE, fence).await.unwrap();
-    for step in [Step::Hour, Step::Day] {
+    for step in [BucketSize::Hour, BucketSize::Day] {
         assert_eq!(count(step).await, [(1, 6), (2, 7)], "{step:?}");
     }
     // What comes late is added to what is packed.
     tell(3, noon() + 59 * MINUTE, &[(2, 10), (3, 1)]).await;
     let all = [(1, 6), (2, 17), (3, 1)];
-    assert_eq!(count(Step::Day).await, all);
+    assert_eq!(count(BucketSize::Day).await, all);
     store.compact_contents(noon() + 131 * MINUTE, fence).await.unwrap();
-    assert_eq!((count(Step::Hour).await, count(Step::Day).await), (all.to_vec(), all.to_vec()));
-    let asked = TrafficFilter::all(Subject::RegionContents, Step::Hour, noon(), noon() + DAY);
-    let hours = store.content_by_time(&asked, &[2; 32]).await.unwrap();
+    assert_eq!(
+        (count(BucketSize::Hour).await, count(BucketSize::Day).await),
+        (all.to_vec(), all.to_vec())
+    );
+    let asked = TrafficFilter::all(
+        TrafficDimension::RegionContents,
+        BucketSize::Hour,
+        noon(),
+        noon() + DAY,
+    );
+    let hours = store.content_time_series(&asked, &[2; 32]).await.unwrap();
     assert_eq!(
         hours.into_iter().map(|(at, it)| (at, it.bytes)).collect::<Vec<_>>(),
         [(noon(), 170)]
@@ -229,17 +242,17 @@ async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
         vault: String::new(),
     };
     let names = vec![taken(&file), taken(b"fil_that_was_deleted")];
-    let records = vec![Record { names, ..record(1, noon(), &[(1, 9)]) }];
+    let records = vec![IntervalTraffic { names, ..record(1, noon(), &[(1, 9)]) }];
     store.add_traffic(told("a", 1, records), noon()).await.unwrap();
     let of = |owner: &str| VaultScope::Only { owners: vec![owner.to_owned()], vaults: Vec::new() };
     for hours in [0, 2] {
         store.compact_contents(noon() + hours * HOUR, fence).await.unwrap();
         for (subject, reach, found) in [
-            (Subject::RegionNames, VaultScope::All, vec![taken(&file)]),
-            (Subject::VaultNames, of("ann"), vec![taken(&file)]),
-            (Subject::VaultNames, of("bob"), vec![]),
+            (TrafficDimension::RegionNames, VaultScope::All, vec![taken(&file)]),
+            (TrafficDimension::VaultNames, of("ann"), vec![taken(&file)]),
+            (TrafficDimension::VaultNames, of("bob"), vec![]),
         ] {
-            let day = TrafficFilter::all(subject, Step::Day, noon() - DAY, noon() + DAY);
+            let day = TrafficFilter::all(subject, BucketSize::Day, noon() - DAY, noon() + DAY);
             let asked = TrafficFilter { scope: reach, ..day };
             assert_eq!(store.top_contents(&asked, false).await.unwrap(), found, "{asked:?}");
         }
@@ -251,13 +264,13 @@ async fn names_are_of_their_vaults_whether_they_are_packed_or_not(on: Backend) {
 async fn a_day_is_told_of_once(on: Backend) {
     let (_fresh, store) = on.store().await;
     let fence = turn(&store).await;
-    let day = Step::Day.bucket_start(noon());
-    assert_eq!(store.reported_day().await.unwrap(), 0);
+    let day = BucketSize::Day.bucket_start(noon());
+    assert_eq!(store.last_reported_day().await.unwrap(), 0);
     for _ in 0..2 {
         let detail = serde_json::json!({"requests": 7});
-        store.report_day(day, "2026-12-22", detail, fence).await.unwrap();
+        store.write_daily_report(day, "2026-12-22", detail, fence).await.unwrap();
     }
-    assert_eq!(store.reported_day().await.unwrap(), day);
+    assert_eq!(store.last_reported_day().await.unwrap(), day);
     let filter =
         crate::audit::Filter { action: Some("report.daily".to_owned()), ..Default::default() };
     let latest = crate::audit::Order::LatestBefore(u64::MAX);

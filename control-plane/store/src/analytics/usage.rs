@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use sqlx::AnyConnection;
 
 use super::{
-    buckets::{BucketKey, Step, Subject},
+    buckets::{BucketKey, BucketSize, TrafficDimension},
     rows::{self, TrafficFilter},
-    tally::Tally,
+    tally::BucketCounters,
 };
 use crate::{
     Store, StoreError,
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Usage by vault ID and owner.
-type Usages = BTreeMap<(String, String), Tally>;
+type UsageByVault = BTreeMap<(String, String), BucketCounters>;
 
 from_row! {
     struct Row {
@@ -37,9 +37,9 @@ impl Store {
         month_ms: u64,
         now_ms: u64,
         scope: &VaultScope,
-    ) -> Result<Usages, StoreError> {
+    ) -> Result<UsageByVault, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let usages = match Step::Month.bucket_start(now_ms) == month_ms {
+        let usages = match BucketSize::Month.bucket_start(now_ms) == month_ms {
             true => live_usage(&mut tx, month_ms, scope).await?,
             false => recorded_usage(&mut tx, month_ms, scope).await?,
         };
@@ -53,20 +53,20 @@ impl Store {
         self.in_time(async {
             let (mut tx, _) = self.begin_traffic_write().await?;
             fence.hold(&mut tx).await?;
-            let at_ms = Step::Month.bucket_start(now_ms);
+            let at_ms = BucketSize::Month.bucket_start(now_ms);
             let recorded = recorded_usage(&mut tx, at_ms, &VaultScope::All).await?;
             let mut usages = live_usage(&mut tx, at_ms, &VaultScope::All).await?;
             usages.retain(|key, tally| recorded.get(key) != Some(&*tally));
             let bucket_key = |(name, owner)| BucketKey {
-                step: Step::Month,
-                subject: Subject::Vault,
+                step: BucketSize::Month,
+                subject: TrafficDimension::Vault,
                 at_ms,
                 name,
                 owner,
             };
-            let (keys, tallies): (Vec<_>, Vec<Tally>) = usages.into_iter().unzip();
+            let (keys, tallies): (Vec<_>, Vec<BucketCounters>) = usages.into_iter().unzip();
             let bucket_keys: Vec<BucketKey> = keys.into_iter().map(bucket_key).collect();
-            rows::write(&mut tx, &bucket_keys, &tallies).await?;
+            rows::upsert_rows(&mut tx, &bucket_keys, &tallies).await?;
             Ok(tx.commit().await?)
         })
         .await
@@ -77,10 +77,11 @@ async fn recorded_usage(
     connection: &mut AnyConnection,
     month_ms: u64,
     scope: &VaultScope,
-) -> Result<Usages, StoreError> {
-    let all = TrafficFilter::all(Subject::Vault, Step::Month, month_ms, month_ms + 1);
+) -> Result<UsageByVault, StoreError> {
+    let all =
+        TrafficFilter::all(TrafficDimension::Vault, BucketSize::Month, month_ms, month_ms + 1);
     let month_rows =
-        rows::range(connection, &TrafficFilter { scope: scope.clone(), ..all }).await?;
+        rows::query_time_range(connection, &TrafficFilter { scope: scope.clone(), ..all }).await?;
     Ok(month_rows.into_iter().map(|row| ((row.name, row.owner), row.counters)).collect())
 }
 
@@ -90,7 +91,7 @@ async fn live_usage(
     connection: &mut AnyConnection,
     month_ms: u64,
     scope: &VaultScope,
-) -> Result<Usages, StoreError> {
+) -> Result<UsageByVault, StoreError> {
     let mut usages = recorded_usage(connection, month_ms, scope).await?;
     usages.values_mut().for_each(|tally| tally.stored_bytes = 0);
     let mut select = Statement::new(

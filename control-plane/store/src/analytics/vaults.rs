@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::owners::Attribution;
+use super::owners::ContentAttribution;
 use crate::{ROWS, Store, StoreError, db::statement::Statement};
 
 impl Store {
@@ -10,7 +10,7 @@ impl Store {
     pub(super) async fn vault_owners(
         &self,
         vaults: &[Vec<u8>],
-    ) -> Result<HashMap<Vec<u8>, Attribution>, StoreError> {
+    ) -> Result<HashMap<Vec<u8>, ContentAttribution>, StoreError> {
         let (mut connection, mut found) = (self.readers.acquire().await?, HashMap::new());
         for (query, order) in [
             ("SELECT id, name, owner FROM vaults WHERE id IN ", ""),
@@ -22,12 +22,15 @@ impl Store {
             let missing: Vec<_> = vaults.iter().filter(|id| !found.contains_key(*id)).collect();
             for ids in missing.chunks(ROWS) {
                 let mut select = Statement::new(&connection, query);
-                select.list(ids.iter().map(|id| text(id))).push(order);
+                select.list(ids.iter().map(|id| bytes_to_string(id))).push(order);
                 let rows: Vec<(String, String, String)> =
                     select.build_as().fetch_all(&mut *connection).await?;
                 for (vault, vault_name, owner) in rows {
                     let id = vault.clone().into_bytes();
-                    found.insert(id, Attribution { vault, vault_name, owner, file: String::new() });
+                    found.insert(
+                        id,
+                        ContentAttribution { vault, vault_name, owner, file: String::new() },
+                    );
                 }
             }
         }
@@ -47,7 +50,7 @@ impl Store {
                  JOIN versions r ON r.file = f.id AND r.number = f.current \
                  JOIN blobs b ON b.id = r.blob WHERE f.id IN ",
             );
-            select.list(ids.iter().map(|id| text(id)));
+            select.list(ids.iter().map(|id| bytes_to_string(id)));
             let rows: Vec<(String, Vec<u8>, String)> =
                 select.build_as().fetch_all(&mut *connection).await?;
             found
@@ -61,7 +64,7 @@ impl Store {
         &self,
         vault: &str,
         content: &[u8],
-    ) -> Result<Option<Attribution>, StoreError> {
+    ) -> Result<Option<ContentAttribution>, StoreError> {
         let row: Option<(Vec<u8>, String, String)> = sqlx::query_as(
             "SELECT f.name, v.name AS vault_name, v.owner FROM blobs b CROSS JOIN versions r \
              CROSS JOIN files f CROSS JOIN vaults v WHERE b.content = $1 AND r.blob = b.id \
@@ -72,16 +75,16 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let vault = vault.to_owned();
-        Ok(row.map(|(name, vault_name, owner)| Attribution {
+        Ok(row.map(|(name, vault_name, owner)| ContentAttribution {
             vault,
             vault_name,
             owner,
-            file: text(&name),
+            file: bytes_to_string(&name),
         }))
     }
 }
 
-fn text(bytes: &[u8]) -> String {
+fn bytes_to_string(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 

@@ -4,29 +4,29 @@
 //! register, with its index and value. The length identifies the form.
 
 /// Number of registers. It determines the standard error of the estimate, 1.6%.
-pub const REGISTERS: usize = 4_096;
+pub const SKETCH_REGISTERS: usize = 4_096;
 
 /// Size of a dense sketch in bytes, at six bits per register.
-const DENSE_BYTES: usize = REGISTERS * 6 / 8;
+const DENSE_SKETCH_BYTES: usize = SKETCH_REGISTERS * 6 / 8;
 
 /// Returns whether the bytes are a valid sketch from a node.
 pub fn is_sketch(bytes: &[u8]) -> bool {
-    bytes.is_empty() || bytes.len() == DENSE_BYTES
+    bytes.is_empty() || bytes.len() == DENSE_SKETCH_BYTES
 }
 
 /// Returns the union of two sketches.
-pub(super) fn merge(one: &[u8], other: &[u8]) -> Vec<u8> {
-    let mut merged = decode(one);
-    for (register, other) in merged.iter_mut().zip(decode(other)) {
+pub(super) fn merge_sketches(one: &[u8], other: &[u8]) -> Vec<u8> {
+    let mut merged = decode_sketch(one);
+    for (register, other) in merged.iter_mut().zip(decode_sketch(other)) {
         *register = other.max(*register);
     }
-    encode(&merged)
+    encode_sketch(&merged)
 }
 
 /// Estimates the number of distinct networks in a sketch.
-pub(super) fn count(sketch: &[u8]) -> u64 {
-    const ALL: f64 = REGISTERS as f64;
-    let registers = decode(sketch);
+pub(super) fn estimate_distinct(sketch: &[u8]) -> u64 {
+    const ALL: f64 = SKETCH_REGISTERS as f64;
+    let registers = decode_sketch(sketch);
     let sum: f64 = registers.iter().map(|register| 0.5_f64.powi((*register).into())).sum();
     let zero_registers = registers.iter().filter(|register| **register == 0).count() as f64;
     let raw = 0.7213 / (1.0 + 1.079 / ALL) * ALL * ALL / sum;
@@ -45,10 +45,10 @@ pub(super) fn count(sketch: &[u8]) -> u64 {
     count
 }
 
-fn decode(sketch: &[u8]) -> [u8; REGISTERS] {
-    let mut registers = [0; REGISTERS];
+fn decode_sketch(sketch: &[u8]) -> [u8; SKETCH_REGISTERS] {
+    let mut registers = [0; SKETCH_REGISTERS];
     let triples = sketch.chunks_exact(3).filter_map(|triple| <[u8; 3]>::try_from(triple).ok());
-    if sketch.len() != DENSE_BYTES {
+    if sketch.len() != DENSE_SKETCH_BYTES {
         for [low, high, value] in triples {
             if let Some(register) = registers.get_mut(usize::from(u16::from_le_bytes([low, high])))
             {
@@ -66,9 +66,9 @@ fn decode(sketch: &[u8]) -> [u8; REGISTERS] {
     registers
 }
 
-pub fn encode(registers: &[u8; REGISTERS]) -> Vec<u8> {
+pub fn encode_sketch(registers: &[u8; SKETCH_REGISTERS]) -> Vec<u8> {
     let nonzero = registers.iter().enumerate().filter(|(_, register)| **register > 0);
-    if nonzero.clone().count() < DENSE_BYTES / 3 {
+    if nonzero.clone().count() < DENSE_SKETCH_BYTES / 3 {
         let pack = |(n, register): (usize, &u8)| {
             let [low, high, ..] = n.to_le_bytes();
             [low, high, *register]
@@ -93,26 +93,26 @@ mod tests {
     #[test]
     fn network_seen_twice_counts_once() {
         for count in [0, 1, 100, 3_000, 40_000, 200_000] {
-            let joined = merge(&of(0..count), &of(count / 2..count));
-            let told = super::count(&joined);
+            let joined = merge_sketches(&of(0..count), &of(count / 2..count));
+            let told = super::estimate_distinct(&joined);
             assert!(told.abs_diff(count) * 10 <= count, "{count}: {told}");
         }
-        assert_eq!(super::count(&[]), 0);
+        assert_eq!(super::estimate_distinct(&[]), 0);
     }
 
     proptest! {
         #[test]
-        fn a_sketch_is_read_as_it_was_written(few in prop::collection::vec((0..REGISTERS, 1..64_u8), 0..2_000)) {
-            let mut registers = [0; REGISTERS];
+        fn a_sketch_is_read_as_it_was_written(few in prop::collection::vec((0..SKETCH_REGISTERS, 1..64_u8), 0..2_000)) {
+            let mut registers = [0; SKETCH_REGISTERS];
             few.into_iter().for_each(|(n, value)| registers[n] = value);
-            let bytes = encode(&registers);
-            prop_assert!(bytes.len() <= DENSE_BYTES);
-            prop_assert_eq!(decode(&bytes), registers);
+            let bytes = encode_sketch(&registers);
+            prop_assert!(bytes.len() <= DENSE_SKETCH_BYTES);
+            prop_assert_eq!(decode_sketch(&bytes), registers);
         }
 
         #[test]
         fn any_bytes_are_a_sketch(one: Vec<u8>, other: Vec<u8>) {
-            let _some_number = super::count(&merge(&one, &other));
+            let _some_number = super::estimate_distinct(&merge_sketches(&one, &other));
         }
     }
 }

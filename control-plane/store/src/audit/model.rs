@@ -12,9 +12,9 @@ use crate::webhooks::model::AffectedFile;
 /// An audit entry that has not been written yet.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AuditDraft {
-    pub class: Class,
+    pub class: AuditCategory,
     pub action: AuditAction,
-    pub outcome: Outcome,
+    pub outcome: AuditOutcome,
     pub author: Author,
     /// The object of the action.
     pub target: String,
@@ -28,7 +28,7 @@ pub struct AuditDraft {
 
 /// The category of an audit entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Class {
+pub enum AuditCategory {
     /// A caller presented an API key.
     Authentication,
     /// A caller requested an operation.
@@ -39,13 +39,13 @@ pub enum Class {
 
 /// The result of an audited action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Outcome {
+pub enum AuditOutcome {
     Done,
     Refused,
     Failed,
 }
 
-impl Class {
+impl AuditCategory {
     /// Returns the lowercase name.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -56,7 +56,7 @@ impl Class {
     }
 }
 
-impl Outcome {
+impl AuditOutcome {
     /// Returns the lowercase name.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -69,11 +69,11 @@ impl Outcome {
 
 impl AuditDraft {
     /// Creates an entry for a successful action.
-    pub fn done(class: Class, action: AuditAction, author: Author) -> Self {
+    pub fn done(class: AuditCategory, action: AuditAction, author: Author) -> Self {
         Self {
             class,
             action,
-            outcome: Outcome::Done,
+            outcome: AuditOutcome::Done,
             author,
             target: String::new(),
             count: 1,
@@ -84,7 +84,7 @@ impl AuditDraft {
 
     /// Creates an entry for an action of the control plane itself.
     pub fn system(action: AuditAction, target: impl Into<String>, detail: Value) -> Self {
-        let done = Self::done(Class::System, action, Author::internal("control-plane"));
+        let done = Self::done(AuditCategory::System, action, Author::internal("control-plane"));
         Self { target: target.into(), detail, ..done }
     }
 }

@@ -51,7 +51,7 @@ pub async fn restore(from: &Path, store: &Path) -> Result<Option<PathBuf>, Store
         return Err(missing(from));
     }
     let _claim = StoreLock::take(store).await?;
-    validate::complete(from).await?;
+    validate::check_complete(from).await?;
     install(from, store).await
 }
 

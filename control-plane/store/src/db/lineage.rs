@@ -24,7 +24,7 @@ const START_TIME: &str = "'started ' || \
 /// SQLSTATEs of a function that cannot be used: `insufficient_privilege`, `undefined_function`, `feature_not_supported`, and
 /// `object_not_in_prerequisite_state` (Aurora, unless `wal_level` is `logical`). Other errors may be transient and never select
 /// the fallback.
-const UNAVAILABLE: [&str; 4] = ["42501", "42883", "0A000", "55000"];
+const UNAVAILABLE_SQLSTATES: [&str; 4] = ["42501", "42883", "0A000", "55000"];
 
 /// Queries for the log head. Both return the epoch, the sequence number, the database's time, the stored marker and the current
 /// marker.
@@ -53,12 +53,12 @@ impl HeadQueries {
     }
 
     /// Returns the query that also locks the head until the transaction ends.
-    pub(crate) fn lock(&self) -> AssertSqlSafe<Arc<str>> {
+    pub(crate) fn locking_query(&self) -> AssertSqlSafe<Arc<str>> {
         AssertSqlSafe(Arc::clone(&self.lock))
     }
 
     /// Returns the query that takes no lock.
-    pub(crate) fn read(&self) -> AssertSqlSafe<Arc<str>> {
+    pub(crate) fn non_locking_query(&self) -> AssertSqlSafe<Arc<str>> {
         AssertSqlSafe(Arc::clone(&self.read))
     }
 }
@@ -90,7 +90,7 @@ async fn try_marker(pool: &AnyPool, marker: &str) -> Result<Result<(), sqlx::Err
     let query = sqlx::query(AssertSqlSafe(format!("SELECT {marker}")));
     let Err(error) = query.execute(pool).await else { return Ok(Ok(())) };
     let code = error.as_database_error().and_then(|error| error.code());
-    let is_unavailable = code.is_some_and(|code| UNAVAILABLE.contains(&&*code));
+    let is_unavailable = code.is_some_and(|code| UNAVAILABLE_SQLSTATES.contains(&&*code));
     if is_unavailable { Ok(Err(error)) } else { Err(error) }
 }
 

@@ -13,7 +13,7 @@ macro_rules! files {
     };
 }
 
-const FILES: &[(&str, &str)] = &files! {
+const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0001_start"
     "0002_leases"
     "0003_replicas"
@@ -49,7 +49,7 @@ const FILES: &[(&str, &str)] = &files! {
 
 /// Returns all migrations, with the version and description parsed from each file name.
 pub(crate) fn all() -> impl Iterator<Item = Migration> {
-    FILES.iter().map(|&(name, sql)| {
+    MIGRATION_FILES.iter().map(|&(name, sql)| {
         let (number, name) = name.split_once('_').expect("a file has a number and a name");
         let number = number.parse().expect("a number comes first");
         let name = name.replace('_', " ").into();
@@ -69,7 +69,8 @@ mod tests {
             .map(|file| file.unwrap().file_name().into_string().unwrap())
             .collect();
         files.sort();
-        let listed: Vec<_> = FILES.iter().map(|(name, _)| format!("{name}.sql")).collect();
+        let listed: Vec<_> =
+            MIGRATION_FILES.iter().map(|(name, _)| format!("{name}.sql")).collect();
         assert_eq!(files, listed);
     }
 }

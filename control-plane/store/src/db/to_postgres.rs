@@ -22,10 +22,10 @@ const MARKER: &str = "wcdn_migration_incomplete";
 
 /// Lineage of a source that was migrated. It matches no database, so a control plane that opens the file again begins a new
 /// epoch, and the two copies of the log never give one position to different events.
-const MIGRATED: &str = "migrated";
+const MIGRATED_LINEAGE: &str = "migrated";
 
 /// Key of the advisory lock that serializes migrations to one database: "wcdn" in ASCII.
-const LOCK: i64 = 0x7763_646e;
+const MIGRATION_LOCK_KEY: i64 = 0x7763_646e;
 
 /// The result of a migration.
 #[derive(Debug, Default)]
@@ -159,15 +159,15 @@ pub async fn to_postgres(
     let mut source = open_source(file).await?;
     let failed = |cause| StoreError::Open { place: target.to_string(), cause };
     let mut postgres = connect(server).await.map_err(failed)?;
-    claim(&mut postgres, target).await?;
+    claim_target(&mut postgres, target).await?;
     upgrade_schema(target).await?;
     upgrade_schema(&Location::File(file.to_owned())).await?;
 
     // The write lock keeps out `create-key`, which does not take the store's lock.
     let mut from = source.begin_with("BEGIN IMMEDIATE").await?;
     let mut to = postgres.begin().await?;
-    let tables = tables::discover(&mut from, &mut to).await?;
-    let names: Vec<_> = tables.iter().map(|table| tables::quote(&table.name)).collect();
+    let tables = tables::discover_tables(&mut from, &mut to).await?;
+    let names: Vec<_> = tables.iter().map(|table| tables::quote_identifier(&table.name)).collect();
     let names = names.join(", ");
     to.execute(AssertSqlSafe(format!("LOCK TABLE {names}"))).await?;
     // Versions that ignore the marker may have started on the database since it was claimed.
@@ -185,7 +185,7 @@ pub async fn to_postgres(
     let lineage = sqlx::query_scalar("SELECT COALESCE(lineage, '') FROM head");
     let lineage: String = lineage.fetch_one(&mut *from).await?;
     report.keeps_epoch = lineage.is_empty();
-    sqlx::query("UPDATE head SET lineage = $1").bind(MIGRATED).execute(&mut *from).await?;
+    sqlx::query("UPDATE head SET lineage = $1").bind(MIGRATED_LINEAGE).execute(&mut *from).await?;
     from.commit().await?;
     source.close().await?;
     to.commit().await?;
@@ -236,15 +236,21 @@ async fn connect(server: &Server) -> Result<PgConnection, sqlx::Error> {
 }
 
 /// Marks the target as incomplete. It must be empty, or left over from an interrupted migration.
-async fn claim(postgres: &mut PgConnection, target: &Location) -> Result<(), MigrationError> {
-    sqlx::query("SELECT pg_advisory_lock($1)").bind(LOCK).execute(&mut *postgres).await?;
+async fn claim_target(
+    postgres: &mut PgConnection,
+    target: &Location,
+) -> Result<(), MigrationError> {
+    sqlx::query("SELECT pg_advisory_lock($1)")
+        .bind(MIGRATION_LOCK_KEY)
+        .execute(&mut *postgres)
+        .await?;
     // Tables of extensions hold no data of the user.
     let tables: Vec<String> = sqlx::query_scalar(
         "SELECT CAST(c.relname AS TEXT) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
          WHERE n.nspname = current_schema() AND c.relkind IN ('r', 'p') AND c.relname <> $1 \
          AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE objid = c.oid AND deptype = 'e') ORDER BY 1",
     )
-    .bind(tables::SCHEMA_HISTORY)
+    .bind(tables::SCHEMA_HISTORY_TABLE)
     .fetch_all(&mut *postgres)
     .await?;
     let is_repeat = tables.iter().any(|table| table == MARKER);
@@ -260,7 +266,7 @@ async fn ensure_empty(
     table: &str,
     target: &Location,
 ) -> Result<(), MigrationError> {
-    let query = format!("SELECT 1 FROM {} LIMIT 1", tables::quote(table));
+    let query = format!("SELECT 1 FROM {} LIMIT 1", tables::quote_identifier(table));
     if sqlx::query(AssertSqlSafe(query)).fetch_optional(postgres).await?.is_none() {
         return Ok(());
     }
@@ -276,7 +282,7 @@ async fn upgrade_schema(location: &Location) -> Result<(), StoreError> {
 }
 
 /// Fails unless a query for one number returns `expected` in PostgreSQL.
-async fn verify(
+async fn verify_count(
     postgres: &mut PgConnection,
     query: &str,
     what: String,

@@ -11,7 +11,7 @@ use super::statement::Statement;
 use crate::{Store, StoreError, Tx, vaults::model::VaultId};
 
 /// Maximum number of attempts of one transaction.
-const ATTEMPTS: u32 = 5;
+const MAX_TRANSACTION_ATTEMPTS: u32 = 5;
 
 /// Planner settings under which PostgreSQL follows indexes, and joins tables in the written order. Estimates are poor for a vault or
 /// an epoch that is much larger than the others, and a wrong guess would read a whole table for each page.
@@ -37,7 +37,7 @@ where
     F: Future<Output = Result<T, StoreError>> + Send,
 {
     Box::pin(async move {
-        for attempt in 1..ATTEMPTS {
+        for attempt in 1..MAX_TRANSACTION_ATTEMPTS {
             match transaction().await {
                 Err(error) if error.is_deadlock() => {
                     tracing::warn!(attempt, "transaction aborted by a deadlock; retrying");

@@ -6,13 +6,13 @@ use serde_json::json;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
-    FileRefused, load_existing, media_type,
+    FileRefused, bump_revision, load_existing, media_type,
     model::{File, FileId, MAX_FIELDS, MAX_TAGS, NewVersion},
-    names, tags, touch,
+    names, tags,
 };
 use crate::{
     Store, StoreError, Tx, analytics, audit,
-    audit::model::{AuditAction, AuditDraft, Class},
+    audit::model::{AuditAction, AuditCategory, AuditDraft},
     db::transaction::retry_deadlocks,
     imports,
     imports::model::LinkedContent,
@@ -59,7 +59,7 @@ struct ExistingFile {
 impl ExistingFile {
     /// Checks the limits on tags and metadata after a merge with those of `new`. A file that is already above a limit can be
     /// uploaded again as long as nothing is added.
-    fn exceeded_by(&self, new: &NewVersion) -> Option<FileRefused> {
+    fn check_merged_limits(&self, new: &NewVersion) -> Option<FileRefused> {
         let tags = new.tags.iter().filter(|tag| !self.tags.contains(tag)).count();
         let fields = new.metadata.keys().filter(|name| !self.metadata.contains_key(*name)).count();
         [
@@ -79,7 +79,7 @@ impl Store {
         &self,
         new: &NewVersion,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        self.add(new, VersionSource::Direct, None).await
+        self.add_version_from_source(new, VersionSource::Direct, None).await
     }
 
     /// Adds a version on behalf of a singleton job, checking its fence.
@@ -88,7 +88,7 @@ impl Store {
         new: &NewVersion,
         fence: Fence,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        self.add(new, VersionSource::Direct, Some(fence)).await
+        self.add_version_from_source(new, VersionSource::Direct, Some(fence)).await
     }
 
     /// Adds a version from a resumable upload, and marks the upload as complete in the same transaction.
@@ -97,7 +97,7 @@ impl Store {
         new: &NewVersion,
         lease: &UploadLease,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        self.add(new, VersionSource::Resumable(lease), None).await
+        self.add_version_from_source(new, VersionSource::Resumable(lease), None).await
     }
 
     /// Adds a version whose content is already on Walrus. A singleton job passes its fence.
@@ -107,19 +107,19 @@ impl Store {
         link: &LinkedContent,
         fence: Option<Fence>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        self.add(new, VersionSource::Linked(link), fence).await
+        self.add_version_from_source(new, VersionSource::Linked(link), fence).await
     }
 
-    async fn add(
+    async fn add_version_from_source(
         &self,
         new: &NewVersion,
         source: VersionSource<'_>,
         fence: Option<Fence>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_add(new, source, fence)).await
+        retry_deadlocks(|| self.try_add_version(new, source, fence)).await
     }
 
-    async fn try_add(
+    async fn try_add_version(
         &self,
         new: &NewVersion,
         source: VersionSource<'_>,
@@ -129,17 +129,19 @@ impl Store {
         if let Some(fence) = fence {
             fence.hold(&mut tx).await?;
         }
-        let Some(vault) = vaults::locked(&mut tx, &new.vault).await? else {
+        let Some(vault) = vaults::load_and_lock(&mut tx, &new.vault).await? else {
             return Ok(Err(FileRefused::NoVault));
         };
         let mut existing = find_existing(&mut tx, new).await?;
         if let Some(file) = &existing
             && bulk::is_being_deleted(&mut tx, &file.id).await?
         {
-            release_name(&mut tx, &file.id, new).await?;
+            trash_to_free_name(&mut tx, &file.id, new).await?;
             existing = None;
         }
-        if let Some(refused) = existing.as_ref().and_then(|existing| existing.exceeded_by(new)) {
+        if let Some(refused) =
+            existing.as_ref().and_then(|existing| existing.check_merged_limits(new))
+        {
             return Ok(Err(refused));
         }
         let is_same_content =
@@ -151,16 +153,17 @@ impl Store {
         }
         // A quilt or Tusky stores the type with the bytes, where no file name completes it.
         let name = new.name.as_str().as_bytes();
-        let media_type = media_type::served(&new.media_type, name, vault.settings.is_encrypted);
+        let media_type =
+            media_type::served_type(&new.media_type, name, vault.settings.is_encrypted);
         let blob_version = &NewVersion { media_type, ..new.clone() };
         let current = existing.as_ref().filter(|_| is_same_content).map(|existing| existing.blob);
-        let key = scope::row_for(&mut tx, &vault, blob_version, current).await?;
+        let key = scope::ensure_blob_row(&mut tx, &vault, blob_version, current).await?;
         let needs_spool = match source {
             VersionSource::Linked(link) => {
                 record_linked_blob(&mut tx, key, link).await.map(|()| false)?
             }
             VersionSource::Direct | VersionSource::Resumable(_) => {
-                publishing::receive(&mut tx, key, &vault, blob_version).await?
+                publishing::enqueue_received_blob(&mut tx, key, &vault, blob_version).await?
             }
         };
         // Linked content is not preloaded, so nothing waits for it to be served.
@@ -173,7 +176,8 @@ impl Store {
             }
             None => create_file(&mut tx, key, new, served_at_ms).await?,
         };
-        let is_retyped = is_same_content && retype(&mut tx, &id, &new.media_type).await?;
+        let is_retyped =
+            is_same_content && update_media_type(&mut tx, &id, &new.media_type).await?;
         vaults::adjust_counters(
             &mut tx,
             vault.id.as_str(),
@@ -189,7 +193,7 @@ impl Store {
         }
         if added_bytes > 0
             && let Some(max_bytes) =
-                keys::usage::add(&mut tx, &new.author.name, added_bytes).await?
+                keys::usage::add_upload_usage(&mut tx, &new.author.name, added_bytes).await?
         {
             return Ok(Err(FileRefused::KeyQuotaExceeded { max_bytes }));
         }
@@ -215,7 +219,7 @@ async fn record_linked_blob(
     link: &LinkedContent,
 ) -> Result<(), StoreError> {
     let was_lost = certify::is_lost(tx, key).await?;
-    imports::link(tx, key, link).await?;
+    imports::mark_linked_blob_certified(tx, key, link).await?;
     if was_lost {
         names::enqueue_for_blobs(tx, &[key.to_vec()]).await?;
     }
@@ -235,22 +239,26 @@ async fn find_existing(tx: &mut Tx, new: &NewVersion) -> Result<Option<ExistingF
     .await?;
     let existing = |(id, blob, latest, current, tags, metadata): Found| {
         Ok(ExistingFile {
-            id: id.parse().map_err(|()| super::DAMAGED)?,
-            blob: BlobKey::parse(&blob).ok_or(super::DAMAGED)?,
+            id: id.parse().map_err(|()| super::CORRUPT_FILE_ERROR)?,
+            blob: BlobKey::parse(&blob).ok_or(super::CORRUPT_FILE_ERROR)?,
             latest,
             is_latest: current == latest,
             tags: tags::decode(&tags),
-            metadata: serde_json::from_str(&metadata).map_err(|_| super::DAMAGED)?,
+            metadata: serde_json::from_str(&metadata).map_err(|_| super::CORRUPT_FILE_ERROR)?,
         })
     };
     found.map(existing).transpose()
 }
 
 /// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
-async fn release_name(tx: &mut Tx, file: &FileId, new: &NewVersion) -> Result<(), StoreError> {
+async fn trash_to_free_name(
+    tx: &mut Tx,
+    file: &FileId,
+    new: &NewVersion,
+) -> Result<(), StoreError> {
     let (now, trash) = (now_ms(), sqlx::query("UPDATE files SET trashed_at_ms = $1 WHERE id = $2"));
     trash.bind(sql(now)).bind(file.as_str()).execute(&mut **tx).await?;
-    touch(tx, file, now).await?;
+    bump_revision(tx, file, now).await?;
     names::enqueue_file(tx, new.vault.as_str(), new.name.as_str().as_bytes()).await
 }
 
@@ -269,14 +277,14 @@ async fn create_file(
     .bind(id.as_str())
     .bind(new.vault.as_str())
     .bind(new.name.as_str().as_bytes())
-    .bind(new.name.folded())
+    .bind(new.name.to_search_form())
     .bind(tags::encode(&new.tags))
     .bind(json!(new.metadata).to_string())
     .bind(sql(now))
     .execute(&mut **tx)
     .await?;
-    tags::set(tx, id.as_str(), &new.tags).await?;
-    insert(tx, &id, 1, key, new, served_at_ms).await?;
+    tags::replace_tags(tx, id.as_str(), &new.tags).await?;
+    insert_version(tx, &id, 1, key, new, served_at_ms).await?;
     Ok(id)
 }
 
@@ -301,21 +309,25 @@ async fn add_to_existing(
         .bind(id.as_str())
         .execute(&mut **tx)
         .await?;
-    tags::set(tx, id.as_str(), &tags).await?;
+    tags::replace_tags(tx, id.as_str(), &tags).await?;
     if !is_same_content {
-        insert(tx, &id, latest + 1, key, new, served_at_ms).await?;
+        insert_version(tx, &id, latest + 1, key, new, served_at_ms).await?;
         sqlx::query("UPDATE files SET current = $1, latest = $1 WHERE id = $2")
             .bind(latest + 1)
             .bind(id.as_str())
             .execute(&mut **tx)
             .await?;
     }
-    touch(tx, &id, now_ms()).await?;
+    bump_revision(tx, &id, now_ms()).await?;
     Ok(id)
 }
 
 /// Gives the current version the type of a repeated upload, if that has one. Returns whether the type changed.
-async fn retype(tx: &mut Tx, file: &FileId, media_type: &str) -> Result<bool, StoreError> {
+async fn update_media_type(
+    tx: &mut Tx,
+    file: &FileId,
+    media_type: &str,
+) -> Result<bool, StoreError> {
     let update = sqlx::query(
         "UPDATE versions SET media_type = $1 WHERE file = $2 AND media_type <> $1 AND $1 <> '' \
          AND number = (SELECT f.current FROM files f WHERE f.id = $2)",
@@ -324,7 +336,7 @@ async fn retype(tx: &mut Tx, file: &FileId, media_type: &str) -> Result<bool, St
     Ok(updated.rows_affected() > 0)
 }
 
-async fn insert(
+async fn insert_version(
     tx: &mut Tx,
     file: &FileId,
     number: i64,
@@ -360,7 +372,7 @@ fn audit_draft(
             (AuditAction::FILE_UPLOAD, new.blob.id.to_string())
         }
     };
-    let draft = AuditDraft::done(Class::Operation, action, new.author.clone());
+    let draft = AuditDraft::done(AuditCategory::Operation, action, new.author.clone());
     let detail = json!({
         "vault": vault.name,
         "name": file.name.as_str(),

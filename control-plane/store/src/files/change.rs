@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{
-    FileRefused, load_existing,
+    FileRefused, bump_revision, load_existing,
     model::{File, FileId, FileName},
-    names, tags, touch,
+    names, tags,
 };
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::transaction::{lock_vaults_of, retry_deadlocks},
     now_ms, number,
@@ -75,13 +75,15 @@ impl Store {
         )
         .bind(vault.as_str())
         .bind(name.as_str().as_bytes())
-        .bind(name.folded())
+        .bind(name.to_search_form())
         .bind(tags::encode(&tags))
         .bind(json!(metadata).to_string())
         .bind(id.as_str())
         .execute(&mut *tx)
         .await?;
-        if vault != before.vault && !scope::follow_move(&mut tx, id, &before.vault, &vault).await? {
+        if vault != before.vault
+            && !scope::transfer_rows_after_move(&mut tx, id, &before.vault, &vault).await?
+        {
             return Ok(Err(FileRefused::QuiltShared));
         }
         // A job that is emptying the destination keeps only files that were created after its request.
@@ -89,8 +91,8 @@ impl Store {
             let renew = sqlx::query("UPDATE files SET created_at_ms = $1 WHERE id = $2");
             renew.bind(sql(now_ms())).bind(id.as_str()).execute(&mut *tx).await?;
         }
-        tags::set(&mut tx, id.as_str(), &tags).await?;
-        touch(&mut tx, id, now_ms()).await?;
+        tags::replace_tags(&mut tx, id.as_str(), &tags).await?;
+        bump_revision(&mut tx, id, now_ms()).await?;
         let after = load_existing(&mut tx, id).await?;
         if (&before.vault, &before.name) != (&after.vault, &after.name) {
             queue_name_change(&mut tx, &before).await?;
@@ -104,16 +106,16 @@ impl Store {
     }
 
     /// Sets a file's current version.
-    pub async fn use_version(
+    pub async fn set_current_version(
         &self,
         id: &FileId,
         number: u32,
         author: &Author,
     ) -> Result<Result<File, FileRefused>, StoreError> {
-        retry_deadlocks(|| self.try_use_version(id, number, author)).await
+        retry_deadlocks(|| self.try_set_current_version(id, number, author)).await
     }
 
-    async fn try_use_version(
+    async fn try_set_current_version(
         &self,
         id: &FileId,
         number: u32,
@@ -137,7 +139,7 @@ impl Store {
             .bind(id.as_str())
             .execute(&mut *tx)
             .await?;
-        touch(&mut tx, id, now_ms()).await?;
+        bump_revision(&mut tx, id, now_ms()).await?;
         let after = load_existing(&mut tx, id).await?;
         if before.current.number != number {
             queue_name_change(&mut tx, &after).await?;
@@ -182,7 +184,7 @@ impl Store {
             .bind(id.as_str())
             .execute(&mut *tx)
             .await?;
-        touch(&mut tx, id, now).await?;
+        bump_revision(&mut tx, id, now).await?;
         names::enqueue_file(&mut tx, file.vault.as_str(), file.name.as_str().as_bytes()).await?;
         let action = if is_trashed { AuditAction::FILE_TRASH } else { AuditAction::FILE_RESTORE };
         let detail = json!({"vault": file.vault_name, "name": file.name.as_str()});
@@ -210,7 +212,7 @@ async fn lock_and_load(
     destination: Option<&VaultId>,
 ) -> Result<Option<File>, StoreError> {
     lock_vaults_of(tx, &[id.to_string()], destination).await?;
-    super::by_id(&mut *tx, id.as_str()).await
+    super::find_file_by_id(&mut *tx, id.as_str()).await
 }
 
 /// Queues a name change for the edges, unless the file is in the trash, where its name does not resolve.
@@ -245,7 +247,9 @@ async fn transfer_usage(
     from: &VaultId,
     to: &VaultId,
 ) -> Result<Result<(), FileRefused>, StoreError> {
-    let Some(vault) = vaults::locked(tx, to).await? else { return Ok(Err(FileRefused::NoVault)) };
+    let Some(vault) = vaults::load_and_lock(tx, to).await? else {
+        return Ok(Err(FileRefused::NoVault));
+    };
     let bytes: i64 = sqlx::query_scalar(
         "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT) FROM versions r \
          JOIN blobs b ON b.id = r.blob WHERE r.file = $1",
@@ -272,6 +276,6 @@ fn audit_snapshot(file: &File) -> Value {
 }
 
 fn audit_draft(action: AuditAction, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
-    let draft = AuditDraft::done(Class::Operation, action, author.clone());
+    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }

@@ -5,21 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use wcdn_proto::BlobId;
 
 use super::{
-    log_change::Deletion,
-    selected::sharing::{self, Released},
+    log_change::FileDeletion,
+    selected::sharing::{self, ReleasedContent},
 };
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{statement::Statement, transaction::lock_vaults_of},
     keys,
-    purge::bulk::model::{BATCH_FILES, FilePath, Task},
+    purge::bulk::model::{FilePath, MAX_FILES_PER_BATCH, RemainingWork},
     sql, vaults,
     webhooks::model::AffectedFile,
 };
 
 /// The result of deleting a batch of files.
 #[derive(Debug, Default)]
-pub(crate) struct Deleted {
+pub(crate) struct DeletedFiles {
     /// Blobs to purge.
     pub(crate) blobs: Vec<BlobId>,
     /// Number of blobs that the files released, including those that stay cached for other files.
@@ -32,54 +32,62 @@ pub(crate) struct Deleted {
 
 impl Store {
     /// Whether a deletion has few enough versions to run in the log's own transaction.
-    pub async fn is_small(&self, deletion: &Deletion) -> Result<bool, StoreError> {
+    pub async fn is_small_deletion(&self, deletion: &FileDeletion) -> Result<bool, StoreError> {
         let mut tx = self.read_at_once().await?;
-        let ids = page(&mut tx, deletion, None, &[], BATCH_FILES + 1).await?;
-        if ids.is_empty() || ids.len() > BATCH_FILES {
+        let ids = read_file_page(&mut tx, deletion, None, &[], MAX_FILES_PER_BATCH + 1).await?;
+        if ids.is_empty() || ids.len() > MAX_FILES_PER_BATCH {
             return Ok(ids.is_empty());
         }
         let mut overflow = Statement::new(&tx, "SELECT number FROM versions WHERE file IN ");
         overflow.list(ids.into_iter().map(|(id, _)| id));
-        overflow.push(" ORDER BY file LIMIT 1 OFFSET ").bind(sql(BATCH_FILES as u64));
+        overflow.push(" ORDER BY file LIMIT 1 OFFSET ").bind(sql(MAX_FILES_PER_BATCH as u64));
         Ok(overflow.build_scalar::<i64>().fetch_optional(&mut *tx).await?.is_none())
     }
 }
 
 /// Deletes the first batch of files, with all their versions.
-pub(crate) async fn files(tx: &mut Tx, deletion: &Deletion) -> Result<Deleted, StoreError> {
+pub(crate) async fn delete_first_batch(
+    tx: &mut Tx,
+    deletion: &FileDeletion,
+) -> Result<DeletedFiles, StoreError> {
     let (deletion, from) = (deletion.clone(), Vec::new());
-    next_batch(tx, &mut Task::Delete { deletion, created_until_ms: None, from }).await
+    delete_next_batch(tx, &mut RemainingWork::Delete { deletion, created_until_ms: None, from })
+        .await
 }
 
 /// Deletes the next batch of files and advances the task.
-pub(crate) async fn next_batch(tx: &mut Tx, task: &mut Task) -> Result<Deleted, StoreError> {
-    let Task::Delete { deletion, created_until_ms, from } = task else {
-        return Ok(Deleted::default());
+pub(crate) async fn delete_next_batch(
+    tx: &mut Tx,
+    task: &mut RemainingWork,
+) -> Result<DeletedFiles, StoreError> {
+    let RemainingWork::Delete { deletion, created_until_ms, from } = task else {
+        return Ok(DeletedFiles::default());
     };
-    let mut page = page(tx, deletion, *created_until_ms, from, BATCH_FILES).await?;
+    let mut page =
+        read_file_page(tx, deletion, *created_until_ms, from, MAX_FILES_PER_BATCH).await?;
     let ids: Vec<String> = page.iter().map(|(id, _)| id.clone()).collect();
-    let deleted = delete(tx, &ids, deletion, *created_until_ms).await?;
-    if let Deletion::Files(files) = deletion {
+    let deleted = delete_matching_files(tx, &ids, deletion, *created_until_ms).await?;
+    if let FileDeletion::Files(files) = deletion {
         files.drain(..ids.len());
     }
-    match page.pop().filter(|_| ids.len() == BATCH_FILES) {
+    match page.pop().filter(|_| ids.len() == MAX_FILES_PER_BATCH) {
         Some((_, name)) => *from = name,
         // A file may have been renamed to a name that the scan had passed.
         None if !from.is_empty() => from.clear(),
-        None => *task = Task::Flush,
+        None => *task = RemainingWork::Flush,
     }
     Ok(deleted)
 }
 
 /// Returns the IDs and names of the next files, in the order of an index.
-async fn page(
+async fn read_file_page(
     tx: &mut Tx,
-    deletion: &Deletion,
+    deletion: &FileDeletion,
     created_until_ms: Option<u64>,
     from: &[u8],
     limit: usize,
 ) -> Result<Vec<(String, Vec<u8>)>, StoreError> {
-    if let Deletion::Files(ids) = deletion {
+    if let FileDeletion::Files(ids) = deletion {
         return Ok(ids.iter().take(limit).map(|id| (id.to_string(), Vec::new())).collect());
     }
     let select = page_statement(tx, deletion, created_until_ms, from, limit);
@@ -88,7 +96,7 @@ async fn page(
 
 pub(super) fn page_statement(
     tx: &Tx,
-    deletion: &Deletion,
+    deletion: &FileDeletion,
     created_until_ms: Option<u64>,
     from: &[u8],
     limit: usize,
@@ -96,7 +104,7 @@ pub(super) fn page_statement(
     let mut select = Statement::new(tx, "SELECT f.id, f.name FROM files f WHERE ");
     push_delete_condition(&mut select, deletion, created_until_ms);
     match deletion {
-        Deletion::OfVault(_) => {
+        FileDeletion::OfVault(_) => {
             select.push(" AND f.name >= ").bind(from.to_vec()).push(" ORDER BY f.name")
         }
         _ => select.push(" ORDER BY f.trashed_at_ms"),
@@ -108,13 +116,13 @@ pub(super) fn page_statement(
 /// Adds the condition that file `f` is still to be deleted.
 fn push_delete_condition(
     select: &mut Statement,
-    deletion: &Deletion,
+    deletion: &FileDeletion,
     created_until_ms: Option<u64>,
 ) {
     match deletion {
-        Deletion::Files(_) => select.push("1 = 1"),
-        Deletion::OfVault(vault) => select.push("f.vault = ").bind(vault.to_string()),
-        Deletion::LongTrashed(before_ms) => {
+        FileDeletion::Files(_) => select.push("1 = 1"),
+        FileDeletion::OfVault(vault) => select.push("f.vault = ").bind(vault.to_string()),
+        FileDeletion::LongTrashed(before_ms) => {
             select.push("f.trashed_at_ms > 0 AND f.trashed_at_ms < ").bind(sql(*before_ms))
         }
     };
@@ -124,14 +132,14 @@ fn push_delete_condition(
 }
 
 /// Deletes those of these files that are still to be deleted.
-async fn delete(
+async fn delete_matching_files(
     tx: &mut Tx,
     ids: &[String],
-    deletion: &Deletion,
+    deletion: &FileDeletion,
     created_until_ms: Option<u64>,
-) -> Result<Deleted, StoreError> {
+) -> Result<DeletedFiles, StoreError> {
     if ids.is_empty() {
-        return Ok(Deleted::default());
+        return Ok(DeletedFiles::default());
     }
     lock_vaults_of(tx, ids, None).await?;
     // A file may have been restored, moved or replaced before the lock. As a column, the condition cannot make the planner
@@ -144,7 +152,7 @@ async fn delete(
     let ids: Vec<String> =
         ids.into_iter().filter(|(_, matches)| *matches == 1).map(|(id, _)| id).collect();
     if ids.is_empty() {
-        return Ok(Deleted::default());
+        return Ok(DeletedFiles::default());
     }
     let mut select = Statement::new(
         tx,
@@ -168,7 +176,7 @@ async fn delete(
         vaults::adjust_counters(tx, vault, -files, -bytes).await?;
     }
     for (key, bytes) in bytes_by_key {
-        keys::usage::remove(tx, key, bytes).await?;
+        keys::usage::subtract_usage(tx, key, bytes).await?;
     }
     for text in ["DELETE FROM tagged WHERE subject IN ", "DELETE FROM versions WHERE file IN "] {
         let mut delete = Statement::new(tx, text);
@@ -191,17 +199,22 @@ async fn delete(
     };
     let files = deleted_rows.into_iter().map(file).collect();
     let owners = found.into_iter().map(|(_, _, blob, .., owner)| (blob, owner)).collect();
-    let released = release(tx, &owners).await?;
+    let released = release_unreferenced_blobs(tx, &owners).await?;
     let count = released.iter().map(|it| it.content.blob()).collect::<BTreeSet<_>>().len();
-    Ok(Deleted { blobs: sharing::unused(tx, &released).await?, released: count, names, files })
+    Ok(DeletedFiles {
+        blobs: sharing::find_unused_blobs(tx, &released).await?,
+        released: count,
+        names,
+        files,
+    })
 }
 
 /// Deletes the rows of `blobs` that no version refers to any more, and returns those that edges may have cached.
 /// `owners` maps each row's key to the owner of the file that was deleted.
-async fn release(
+async fn release_unreferenced_blobs(
     tx: &mut Tx,
     owners: &BTreeMap<Vec<u8>, String>,
-) -> Result<Vec<Released>, StoreError> {
+) -> Result<Vec<ReleasedContent>, StoreError> {
     let (keys, mut released) = (Vec::from_iter(owners.keys()), Vec::new());
     for keys in keys.chunks(ROWS) {
         let keys = || keys.iter().map(|key| (*key).clone());
@@ -221,8 +234,8 @@ async fn release(
             delete.build_as().fetch_all(&mut **tx).await?;
         for (key, content, digest, received_at_ms) in deleted_rows {
             if !content.is_empty() {
-                released.push(Released {
-                    content: content[..].try_into().map_err(|_| super::DAMAGED)?,
+                released.push(ReleasedContent {
+                    content: content[..].try_into().map_err(|_| super::CORRUPT_FILE_ERROR)?,
                     owner: owners.get(&key).cloned().unwrap_or_default(),
                     uploaded_at_ms: (digest > 0).then_some(received_at_ms),
                 });

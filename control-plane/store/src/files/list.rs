@@ -5,8 +5,8 @@ mod scan;
 
 use wcdn_proto::ContentId;
 
-pub use self::folders::Entry;
-use self::scan::{BUDGET, Budget, Scan};
+pub use self::folders::FolderEntry;
+use self::scan::{DEFAULT_ROW_BUDGET, FileScan, RowBudget};
 use super::{
     Row,
     model::{File, FileId},
@@ -94,27 +94,27 @@ impl Store {
         after: &ListPosition,
         limit: u32,
     ) -> Result<FileBatch, StoreError> {
-        self.list_within(query, after, limit, BUDGET).await
+        self.list_within_budget(query, after, limit, DEFAULT_ROW_BUDGET).await
     }
 
-    async fn list_within(
+    async fn list_within_budget(
         &self,
         query: &FileQuery,
         after: &ListPosition,
         limit: u32,
-        budget: Budget,
+        budget: RowBudget,
     ) -> Result<FileBatch, StoreError> {
         let mut tx = self.read_by_index().await?;
-        let scan = Scan { query, budget, after: after.clone(), remaining: limit };
+        let scan = FileScan { query, budget, after: after.clone(), remaining: limit };
         let (ids, resume) = Box::pin(scan.run(&mut tx)).await?;
-        let files = load(&mut tx, &ids).await?;
+        let files = load_files_by_id(&mut tx, &ids).await?;
         tx.rollback().await?;
         Ok(FileBatch { files, resume })
     }
 }
 
 /// Loads the files with these IDs, in the same order.
-async fn load(tx: &mut Tx, ids: &[String]) -> Result<Vec<File>, StoreError> {
+async fn load_files_by_id(tx: &mut Tx, ids: &[String]) -> Result<Vec<File>, StoreError> {
     if ids.is_empty() {
         return Ok(Vec::new());
     }
@@ -125,11 +125,11 @@ async fn load(tx: &mut Tx, ids: &[String]) -> Result<Vec<File>, StoreError> {
     select.list(ids.iter().cloned());
     let mut rows: Vec<Row> = select.build_as().fetch_all(&mut **tx).await?;
     rows.sort_by_cached_key(|row| ids.iter().position(|id| *id == row.id));
-    rows.into_iter().map(Row::file).collect()
+    rows.into_iter().map(Row::into_file).collect()
 }
 
 /// Returns an `ORDER BY` clause that matches the index. Trashed files can share a name, so the ID breaks ties.
-fn order(query: &FileQuery) -> &'static str {
+fn order_by_clause(query: &FileQuery) -> &'static str {
     match (&query.vault, query.trashed) {
         (Some(_), false) => " ORDER BY f.name",
         (Some(_), true) => " ORDER BY f.name, f.id",

@@ -14,7 +14,7 @@ use crate::{
 
 /// A set of files to delete permanently, with all their versions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Deletion {
+pub enum FileDeletion {
     /// The files with these IDs.
     Files(Vec<FileId>),
     /// The files of a vault. One transaction deletes one batch of them.

@@ -2,7 +2,7 @@
 
 use wcdn_site::media_type::of_extension;
 
-/// Parameter of a stored type that the file's name must not override. Only [`exact`] writes it.
+/// Parameter of a stored type that the file's name must not override. Only [`to_exact_type`] writes it.
 const EXACT: &str = "; exact=1";
 
 /// Returns the media type that a version is served with under `name`.
@@ -27,12 +27,12 @@ pub fn for_name(stored: &str, name: &str) -> String {
 }
 
 /// Like [`for_name`], except that the name of an encrypted file reveals nothing about its bytes.
-pub fn served(stored: &str, name: &[u8], is_encrypted: bool) -> String {
+pub fn served_type(stored: &str, name: &[u8], is_encrypted: bool) -> String {
     for_name(stored, &if is_encrypted { "".into() } else { String::from_utf8_lossy(name) })
 }
 
 /// Returns the value to store so that a version called `name` is served as exactly `media`.
-pub fn exact(media: &str, name: &str) -> String {
+pub fn to_exact_type(media: &str, name: &str) -> String {
     if for_name(media, name) == media { media.to_owned() } else { format!("{media}{EXACT}") }
 }
 

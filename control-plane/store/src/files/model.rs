@@ -57,12 +57,12 @@ pub struct Version {
     pub media_type: String,
     pub created_at_ms: u64,
     pub created_by: String,
-    pub stored: StoredState,
+    pub stored: BlobStorageStatus,
 }
 
 /// Storage status of uploaded bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoredState {
+pub struct BlobStorageStatus {
     pub state: VersionState,
     /// The ID that edges serve the bytes under; `None` while a small file waits for its quilt.
     pub content: Option<ContentId>,

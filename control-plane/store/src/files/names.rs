@@ -66,7 +66,7 @@ macro_rules! select {
 }
 
 impl Row {
-    fn file(self) -> Option<NamedFile> {
+    fn into_file(self) -> Option<NamedFile> {
         let media_type = match self.encrypted {
             0 => media_type::for_name(&self.media_type, &String::from_utf8_lossy(&self.name)),
             // The control plane cannot know what an encrypted file contains.
@@ -83,7 +83,7 @@ impl Row {
     /// Returns the name's target. A corrupt row has none, because an error would block log writes forever.
     fn into_target(self) -> Option<LeadsTo> {
         let file = self.file.clone();
-        let target = self.file().map(LeadsTo::File);
+        let target = self.into_file().map(LeadsTo::File);
         if target.is_none() {
             tracing::error!(
                 file,
@@ -164,17 +164,20 @@ fn enqueue_for_blobs_statement(connection: &AnyConnection, blobs: &[Vec<u8>]) ->
 }
 
 /// Returns the event for a file name without a target, for example because the file was deleted.
-pub(crate) fn without_target(vault: &str, name: &[u8]) -> Name {
+pub(crate) fn event_without_target(vault: &str, name: &[u8]) -> Name {
     Name { key: NameKey::of_file(vault, &String::from_utf8_lossy(name)), leads_to: None }
 }
 
 /// Dequeues pending names, newest first, and returns their current targets.
-pub(crate) async fn take(tx: &mut Tx, cause: NameChangeCause) -> Result<Vec<Name>, StoreError> {
-    take_at_most(tx, cause, MAX_CALLER_NAMES).await
+pub(crate) async fn dequeue_names(
+    tx: &mut Tx,
+    cause: NameChangeCause,
+) -> Result<Vec<Name>, StoreError> {
+    dequeue_names_up_to(tx, cause, MAX_CALLER_NAMES).await
 }
 
-/// Like [`take`], with a limit.
-pub(crate) async fn take_at_most(
+/// Like [`dequeue_names`], with a limit.
+pub(crate) async fn dequeue_names_up_to(
     tx: &mut Tx,
     cause: NameChangeCause,
     limit: u32,
@@ -194,12 +197,12 @@ pub(crate) async fn take_at_most(
     let changed = |key| Name { key, leads_to: Some(LeadsTo::ChangedVault) };
     let mut names: Vec<Name> = keys.into_iter().map(changed).collect();
     // This statement runs after the dequeue, so it sees everything that was committed with those rows.
-    names.extend(resolve(tx, files).await?);
+    names.extend(resolve_targets(tx, files).await?);
     Ok(names)
 }
 
 /// Returns the current target of each file name.
-pub(crate) async fn resolve(
+pub(crate) async fn resolve_targets(
     tx: &mut Tx,
     files: Vec<VaultAndName>,
 ) -> Result<Vec<Name>, StoreError> {
@@ -207,7 +210,7 @@ pub(crate) async fn resolve(
     let (mut found, mut names) = (find_targets(tx, &files).await?, Vec::new());
     for key in files {
         let target = found.remove(&key);
-        names.push(Name { leads_to: target, ..without_target(&key.0, &key.1) });
+        names.push(Name { leads_to: target, ..event_without_target(&key.0, &key.1) });
     }
     Ok(names)
 }
@@ -286,7 +289,7 @@ impl Store {
     }
 
     /// Resolves paths in a vault, in the given order. A path that is not a valid file name has no target.
-    pub async fn named_files(
+    pub async fn resolve_file_paths(
         &self,
         vault: &VaultId,
         paths: &[String],
@@ -310,7 +313,7 @@ impl Store {
     }
 
     /// Resolves one version of a file. It has a target only if the file is in this vault and the version is certified.
-    pub async fn named_version(
+    pub async fn resolve_file_version(
         &self,
         vault: &VaultId,
         file: &FileId,

@@ -7,56 +7,59 @@ pub mod tests;
 
 use sqlx::AnyConnection;
 
-use self::sharing::Claims;
-use super::{blob, list::prefix_upper_bound, log_change::Selector};
+use self::sharing::ClaimedBlobs;
+use super::{list::prefix_upper_bound, log_change::Selector, parse_blob_id};
 use crate::{
     ROWS, Store, StoreError,
     db::statement::Statement,
-    purge::bulk::model::Cursor,
+    purge::bulk::model::FileScanCursor,
     vaults::{escape_like, model::VaultScope, normalize_nfc, restrict_to_scope},
 };
 
 /// Number of files examined per page, whether they match or not.
-const PAGE: u16 = 240;
+const FILES_PER_PAGE: u16 = 240;
 
 /// A tag with more subjects than this is found by scanning vaults instead of the tag index.
-const MAX_TAGGED: i64 = 50_000;
+const MAX_TAG_INDEX_SUBJECTS: i64 = 50_000;
 
 /// A file's ID and name, and 1 if the selector matches it.
-type Examined = (String, Vec<u8>, i64);
+type ExaminedFile = (String, Vec<u8>, i64);
 
 impl Store {
     /// Returns the blobs of all versions of the matching files on the next page, and advances the cursor. A page may be empty
-    /// before the cursor reaches [`Cursor::End`].
+    /// before the cursor reaches [`FileScanCursor::End`].
     pub async fn select_page(
         &self,
         selector: &Selector,
-        cursor: &mut Cursor,
-    ) -> Result<Claims, StoreError> {
+        cursor: &mut FileScanCursor,
+    ) -> Result<ClaimedBlobs, StoreError> {
         let connection = &mut *self.read_by_index().await?;
         let files;
         (files, *cursor) = match &*cursor {
-            Cursor::Start => (Vec::new(), start(connection, selector).await?),
-            Cursor::Tagged { after } => tagged(connection, selector, after).await?,
-            Cursor::NextVault { after, only_tagged } => {
+            FileScanCursor::Start => (Vec::new(), initial_cursor(connection, selector).await?),
+            FileScanCursor::Tagged { after } => {
+                examine_tagged_files(connection, selector, after).await?
+            }
+            FileScanCursor::NextVault { after, only_tagged } => {
                 (Vec::new(), next_vault(connection, selector, after, *only_tagged).await?)
             }
-            Cursor::InVault { id, from, only_tagged } => {
-                let (files, from) = in_vault(connection, selector, id, from).await?;
+            FileScanCursor::InVault { id, from, only_tagged } => {
+                let (files, from) = examine_vault_files(connection, selector, id, from).await?;
                 let (id, only_tagged) = (id.clone(), *only_tagged);
                 match from {
-                    Some(from) => (files, Cursor::InVault { id, from, only_tagged }),
-                    None => (files, Cursor::NextVault { after: id, only_tagged }),
+                    Some(from) => (files, FileScanCursor::InVault { id, from, only_tagged }),
+                    None => (files, FileScanCursor::NextVault { after: id, only_tagged }),
                 }
             }
-            Cursor::End => (Vec::new(), Cursor::End),
+            FileScanCursor::End => (Vec::new(), FileScanCursor::End),
         };
         let ids: Vec<String> = files.into_iter().filter(|it| it.2 == 1).map(|it| it.0).collect();
-        let mut claims = Claims::new();
+        let mut claims = ClaimedBlobs::new();
         for ids in ids.chunks(ROWS) {
-            let select = contents(connection, &selector.reach, ids).build_as::<(Vec<u8>, i64)>();
+            let select =
+                contents_statement(connection, &selector.reach, ids).build_as::<(Vec<u8>, i64)>();
             for (id, since) in select.fetch_all(&mut *connection).await? {
-                claims.insert(blob(&id)?, since);
+                claims.insert(parse_blob_id(&id)?, since);
             }
         }
         Ok(claims)
@@ -71,7 +74,7 @@ impl Store {
              JOIN versions r ON r.file = f.id JOIN blobs b ON b.id = r.blob \
              WHERE length(b.content) > 0 AND f.vault IN (SELECT v.id FROM vaults v WHERE 1 = 1",
         );
-        vault_matches(&mut count, selector);
+        push_vault_conditions(&mut count, selector);
         count.push(")");
         exclude_linked_content(&mut count, &selector.reach);
         if let Some(tag) = &selector.tag {
@@ -81,52 +84,58 @@ impl Store {
             );
             count.bind(tag.clone()).push(")");
         }
-        name_matches(&mut count, selector);
+        push_name_conditions(&mut count, selector);
         let count: i64 = count.build_scalar().fetch_one(&mut *readers).await?;
         Ok(crate::number(count))
     }
 }
 
 /// Chooses the shorter scan: the subjects of the tag, or the files of the vaults.
-async fn start(connection: &mut AnyConnection, selector: &Selector) -> Result<Cursor, StoreError> {
-    let by_vault = Cursor::NextVault { after: String::new(), only_tagged: false };
+async fn initial_cursor(
+    connection: &mut AnyConnection,
+    selector: &Selector,
+) -> Result<FileScanCursor, StoreError> {
+    let by_vault = FileScanCursor::NextVault { after: String::new(), only_tagged: false };
     let Some(tag) = &selector.tag else { return Ok(by_vault) };
     let mut files = Statement::new(
         connection,
         "SELECT CAST(COALESCE(SUM(v.files), 0) AS BIGINT) FROM vaults v WHERE 1 = 1",
     );
-    vault_matches(&mut files, selector);
+    push_vault_conditions(&mut files, selector);
     let files: i64 = files.build_scalar().fetch_one(&mut *connection).await?;
     let overflow: Option<String> = sqlx::query_scalar(
         "SELECT subject FROM tagged WHERE tag = $1 ORDER BY subject LIMIT 1 OFFSET $2",
     )
     .bind(tag)
-    .bind(files.clamp(0, MAX_TAGGED))
+    .bind(files.clamp(0, MAX_TAG_INDEX_SUBJECTS))
     .fetch_optional(connection)
     .await?;
-    Ok(if overflow.is_some() { by_vault } else { Cursor::Tagged { after: String::new() } })
+    Ok(if overflow.is_some() { by_vault } else { FileScanCursor::Tagged { after: String::new() } })
 }
 
 /// Examines the next files that have the tag themselves.
-async fn tagged(
+async fn examine_tagged_files(
     connection: &mut AnyConnection,
     selector: &Selector,
     after: &str,
-) -> Result<(Vec<Examined>, Cursor), StoreError> {
+) -> Result<(Vec<ExaminedFile>, FileScanCursor), StoreError> {
     let subjects: Vec<String> = sqlx::query_scalar(
         "SELECT subject FROM tagged WHERE tag = $1 AND subject > $2 ORDER BY subject LIMIT $3",
     )
     .bind(selector.tag.as_deref().unwrap_or_default())
     .bind(after)
-    .bind(i64::from(PAGE))
+    .bind(i64::from(FILES_PER_PAGE))
     .fetch_all(&mut *connection)
     .await?;
     let Some(after) = subjects.last().cloned() else {
-        return Ok((Vec::new(), Cursor::NextVault { after: String::new(), only_tagged: true }));
+        return Ok((
+            Vec::new(),
+            FileScanCursor::NextVault { after: String::new(), only_tagged: true },
+        ));
     };
-    let mut select = examine(connection, selector);
+    let mut select = begin_examine_statement(connection, selector);
     select.push("f.id IN ").list(subjects);
-    Ok((select.build_as().fetch_all(connection).await?, Cursor::Tagged { after }))
+    Ok((select.build_as().fetch_all(connection).await?, FileScanCursor::Tagged { after }))
 }
 
 async fn next_vault(
@@ -134,10 +143,10 @@ async fn next_vault(
     selector: &Selector,
     after: &str,
     only_tagged: bool,
-) -> Result<Cursor, StoreError> {
+) -> Result<FileScanCursor, StoreError> {
     let mut select = Statement::new(connection, "SELECT v.id FROM vaults v WHERE v.id > ");
     select.bind(after.to_owned());
-    vault_matches(&mut select, selector);
+    push_vault_conditions(&mut select, selector);
     if let Some(tag) = selector.tag.as_ref().filter(|_| only_tagged) {
         select.push(" AND (SELECT 1 FROM tagged t WHERE t.subject = v.id AND t.tag = ");
         select.bind(tag.clone()).push(") = 1");
@@ -145,26 +154,26 @@ async fn next_vault(
     select.push(" ORDER BY v.id LIMIT 1");
     let id: Option<String> = select.build_scalar().fetch_optional(connection).await?;
     let from = selector.prefix.clone().unwrap_or_default().into_bytes();
-    Ok(id.map_or(Cursor::End, |id| Cursor::InVault { id, from, only_tagged }))
+    Ok(id.map_or(FileScanCursor::End, |id| FileScanCursor::InVault { id, from, only_tagged }))
 }
 
 /// Examines the next files of a vault. Also returns where the page after it starts, if there may be one.
-async fn in_vault(
+async fn examine_vault_files(
     connection: &mut AnyConnection,
     selector: &Selector,
     vault: &str,
     from: &[u8],
-) -> Result<(Vec<Examined>, Option<Vec<u8>>), StoreError> {
+) -> Result<(Vec<ExaminedFile>, Option<Vec<u8>>), StoreError> {
     let page = vault_page(connection, selector, vault, from).build_as();
-    let mut files: Vec<Examined> = page.fetch_all(&mut *connection).await?;
-    let Some((_, last, _)) = files.get(usize::from(PAGE) - 1).cloned() else {
+    let mut files: Vec<ExaminedFile> = page.fetch_all(&mut *connection).await?;
+    let Some((_, last, _)) = files.get(usize::from(FILES_PER_PAGE) - 1).cloned() else {
         return Ok((files, None));
     };
     // Files in the trash can share a name, and the limit may have split them.
-    let mut rest = examine(connection, selector);
+    let mut rest = begin_examine_statement(connection, selector);
     rest.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name = ").bind(last.clone());
     files.retain(|(_, name, _)| *name != last);
-    files.extend(rest.build_as::<Examined>().fetch_all(connection).await?);
+    files.extend(rest.build_as::<ExaminedFile>().fetch_all(connection).await?);
     Ok((files, Some([&last[..], &[0]].concat())))
 }
 
@@ -174,30 +183,34 @@ fn vault_page(
     vault: &str,
     from: &[u8],
 ) -> Statement {
-    let mut select = examine(connection, selector);
+    let mut select = begin_examine_statement(connection, selector);
     select.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name >= ").bind(from.to_vec());
     if let Some(end) =
         selector.prefix.as_ref().and_then(|prefix| prefix_upper_bound(prefix.as_bytes()))
     {
         select.push(" AND f.name < ").bind(end);
     }
-    select.push(" ORDER BY f.name LIMIT ").bind(i64::from(PAGE));
+    select.push(" ORDER BY f.name LIMIT ").bind(i64::from(FILES_PER_PAGE));
     select
 }
 
-/// Starts a statement that returns [`Examined`] rows. The selector is a column, not a condition, so the cost of a page does not
+/// Starts a statement that returns [`ExaminedFile`] rows. The selector is a column, not a condition, so the cost of a page does not
 /// depend on how many files match.
-fn examine(connection: &AnyConnection, selector: &Selector) -> Statement {
+fn begin_examine_statement(connection: &AnyConnection, selector: &Selector) -> Statement {
     let mut select = Statement::new(
         connection,
         "SELECT f.id, f.name, (SELECT COUNT(*) FROM vaults v WHERE v.id = f.vault",
     );
-    file_matches(&mut select, selector);
+    push_file_conditions(&mut select, selector);
     select.push(") FROM files f WHERE ");
     select
 }
 
-fn contents(connection: &AnyConnection, scope: &VaultScope, files: &[String]) -> Statement {
+fn contents_statement(
+    connection: &AnyConnection,
+    scope: &VaultScope,
+    files: &[String],
+) -> Statement {
     let mut select = Statement::new(
         connection,
         "SELECT substr(b.content, 1, 32), b.received_at_ms FROM versions r \
@@ -209,9 +222,9 @@ fn contents(connection: &AnyConnection, scope: &VaultScope, files: &[String]) ->
 }
 
 /// Adds the conditions on file `f` in vault `v`.
-fn file_matches(select: &mut Statement, selector: &Selector) {
-    vault_matches(select, selector);
-    name_matches(select, selector);
+fn push_file_conditions(select: &mut Statement, selector: &Selector) {
+    push_vault_conditions(select, selector);
+    push_name_conditions(select, selector);
     if let Some(tag) = &selector.tag {
         select.push(
             " AND (SELECT COUNT(*) FROM tagged t WHERE t.subject IN (f.id, f.vault) AND t.tag = ",
@@ -221,7 +234,7 @@ fn file_matches(select: &mut Statement, selector: &Selector) {
 }
 
 /// Adds the conditions on vault `v`.
-fn vault_matches(select: &mut Statement, selector: &Selector) {
+fn push_vault_conditions(select: &mut Statement, selector: &Selector) {
     if let Some(vault) = &selector.vault {
         select.push(" AND (v.id = ").bind(vault.clone());
         // The name may be in composed or decomposed Unicode form.
@@ -234,7 +247,7 @@ fn vault_matches(select: &mut Statement, selector: &Selector) {
 }
 
 /// Adds the conditions on the name of file `f`.
-fn name_matches(select: &mut Statement, selector: &Selector) {
+fn push_name_conditions(select: &mut Statement, selector: &Selector) {
     if let Some(prefix) = &selector.prefix {
         select.push(" AND f.name >= ").bind(prefix.as_bytes().to_vec());
         if let Some(end) = prefix_upper_bound(prefix.as_bytes()) {

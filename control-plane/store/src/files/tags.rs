@@ -13,7 +13,11 @@ pub(crate) fn decode(tags: &str) -> Vec<String> {
 }
 
 /// Replaces a subject's tags in the lookup table.
-pub(crate) async fn set(tx: &mut Tx, subject: &str, tags: &[String]) -> Result<(), StoreError> {
+pub(crate) async fn replace_tags(
+    tx: &mut Tx,
+    subject: &str,
+    tags: &[String],
+) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM tagged WHERE subject = $1").bind(subject).execute(&mut **tx).await?;
     if tags.is_empty() {
         return Ok(());

@@ -5,12 +5,12 @@ pub mod model;
 use serde_json::json;
 use wcdn_proto::NodeId;
 
-use self::model::{Cause, Cordon};
+use self::model::{Cordon, CordonCause};
 use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
     jobs::Fence,
@@ -28,11 +28,11 @@ from_row! {
 }
 
 impl Row {
-    fn cordon(self) -> Result<Cordon, StoreError> {
+    fn into_cordon(self) -> Result<Cordon, StoreError> {
         let damaged = || StoreError::Damaged { what: "cordon" };
         Ok(Cordon {
             node: self.node.parse().map_err(|_| damaged())?,
-            cause: Cause::read(self.cause).ok_or_else(damaged)?,
+            cause: CordonCause::from_db_value(self.cause).ok_or_else(damaged)?,
             reason: self.reason,
             created_by: self.created_by,
             since_ms: number(self.created_at_ms),
@@ -42,24 +42,24 @@ impl Row {
 
 impl Store {
     /// Lists all cordons.
-    pub async fn cordons(&self) -> Result<Vec<Cordon>, StoreError> {
+    pub async fn list_cordons(&self) -> Result<Vec<Cordon>, StoreError> {
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT node, cause, reason, created_by, created_at_ms FROM cordons ORDER BY node",
         )
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(Row::cordon).collect()
+        rows.into_iter().map(Row::into_cordon).collect()
     }
 
     /// Cordons a node. An existing manual cordon is replaced only by another manual cordon that gives a reason; an
     /// automatic cordon is always replaced.
-    pub async fn cordon(
+    pub async fn set_cordon(
         &self,
         cordon: &Cordon,
         author: &Author,
         job_fence: Option<Fence>,
     ) -> Result<(), StoreError> {
-        let mut tx = begin(self, job_fence).await?;
+        let mut tx = begin_transaction(self, job_fence).await?;
         let has_reason = !cordon.reason.is_empty();
         let reason = if has_reason { cordon.reason.as_str() } else { "manual" };
         let result = sqlx::query(
@@ -70,7 +70,7 @@ impl Store {
              WHERE cordons.cause <> 1 OR (excluded.cause = 1 AND $6 = 1)",
         )
         .bind(cordon.node.as_str())
-        .bind(cordon.cause.stored())
+        .bind(cordon.cause.to_db_value())
         .bind(reason)
         .bind(&cordon.created_by)
         .bind(sql(cordon.since_ms))
@@ -85,14 +85,14 @@ impl Store {
     }
 
     /// Lifts a node's cordon. An automatic job, which passes a fence, cannot lift a manual cordon.
-    pub async fn uncordon(
+    pub async fn lift_cordon(
         &self,
         node: &NodeId,
         reason: &str,
         author: &Author,
         job_fence: Option<Fence>,
     ) -> Result<(), StoreError> {
-        let mut tx = begin(self, job_fence).await?;
+        let mut tx = begin_transaction(self, job_fence).await?;
         let result = sqlx::query("DELETE FROM cordons WHERE node = $1 AND (cause <> 1 OR $2 = 1)")
             .bind(node.as_str())
             .bind(i64::from(job_fence.is_none()))
@@ -112,7 +112,7 @@ impl Store {
     }
 }
 
-async fn begin(store: &Store, job_fence: Option<Fence>) -> Result<Tx, StoreError> {
+async fn begin_transaction(store: &Store, job_fence: Option<Fence>) -> Result<Tx, StoreError> {
     let mut tx = store.write().await?;
     if let Some(fence) = job_fence {
         fence.hold(&mut tx).await?;
@@ -127,7 +127,8 @@ async fn append_audit(
     detail: serde_json::Value,
     author: &Author,
 ) -> Result<(), StoreError> {
-    let class = if author.key_id.is_empty() { Class::System } else { Class::Operation };
+    let class =
+        if author.key_id.is_empty() { AuditCategory::System } else { AuditCategory::Operation };
     let draft = AuditDraft::done(class, action, author.clone());
     audit::append(tx, &[AuditDraft { target: node.to_string(), detail, ..draft }]).await
 }

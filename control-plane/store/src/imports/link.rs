@@ -2,7 +2,7 @@
 
 use wcdn_proto::{ContentId, pb::admin::v1::VersionState};
 
-use super::{DAMAGED, model::LinkedContent};
+use super::{CORRUPT_IMPORT_ERROR, model::LinkedContent};
 use crate::{
     Store, StoreError, Tx,
     files::model::{FileId, FileName},
@@ -14,7 +14,7 @@ use crate::{
 
 /// Marks a blob as certified, in the transaction that adds the version. The digest stays unknown: code that needs it
 /// reads the bytes and verifies them against the ID. An existing row for the same bytes is kept, unless they were lost.
-pub(crate) async fn link(
+pub(crate) async fn mark_linked_blob_certified(
     tx: &mut Tx,
     key: BlobKey,
     link: &LinkedContent,
@@ -51,6 +51,6 @@ impl Store {
         .bind(content.to_vec())
         .fetch_optional(&self.readers)
         .await?;
-        id.map(|id| id.parse().map_err(|()| DAMAGED)).transpose()
+        id.map(|id| id.parse().map_err(|()| CORRUPT_IMPORT_ERROR)).transpose()
     }
 }

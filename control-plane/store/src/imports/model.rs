@@ -35,12 +35,12 @@ pub struct Import {
     pub started_at_ms: u64,
     pub ended_at_ms: u64,
     pub author: Author,
-    pub counts: Counts,
+    pub counts: ImportCounts,
 }
 
 /// File and byte counts of an import, by outcome.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Counts(BTreeMap<ImportOutcome, (u64, u64)>);
+pub struct ImportCounts(BTreeMap<ImportOutcome, (u64, u64)>);
 
 /// A file in the source account, and its local destination.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,7 +87,7 @@ pub struct LinkedContent {
 /// Key derivation context for the IDs of quilt patches whose own blob ID was never computed.
 const PATCH_ID_CONTEXT: &str = "wcdn 2026 linked file of a quilt";
 
-impl Counts {
+impl ImportCounts {
     /// Adds files and bytes to an outcome's totals.
     pub fn add(&mut self, outcome: ImportOutcome, files: u64, bytes: u64) {
         let count = self.0.entry(outcome).or_default();
@@ -95,7 +95,7 @@ impl Counts {
     }
 
     /// Returns the totals for one outcome.
-    pub fn of(&self, outcome: ImportOutcome) -> admin::ImportCount {
+    pub fn for_outcome(&self, outcome: ImportOutcome) -> admin::ImportCount {
         let (files, bytes) = self.0.get(&outcome).copied().unwrap_or_default();
         admin::ImportCount { files, bytes }
     }
@@ -103,7 +103,7 @@ impl Counts {
 
 impl Import {
     pub fn to_wire(&self) -> admin::Import {
-        let count = |outcome| Some(self.counts.of(outcome));
+        let count = |outcome| Some(self.counts.for_outcome(outcome));
         admin::Import {
             id: self.id.to_string(),
             publisher: self.publisher.clone(),

@@ -10,7 +10,7 @@ use sqlx::AnyConnection;
 use wcdn_proto::{ContentId, pb::admin::v1::ImportOutcome};
 
 use super::{
-    DAMAGED,
+    CORRUPT_IMPORT_ERROR,
     model::{FileImportResult, Import, ImportFile, ImportId},
 };
 use crate::{
@@ -22,11 +22,11 @@ use crate::{
 };
 
 /// Error message for a file whose name is already in use.
-const NAME_CONFLICT: &str =
+const NAME_CONFLICT_MESSAGE: &str =
     "a file with this name already exists; rename it, or import with --vault-prefix";
 
 /// Stored outcome of a file that is in progress. It is reported as remaining.
-const IN_PROGRESS: i64 = 0;
+const OUTCOME_IN_PROGRESS: i64 = 0;
 
 from_row! {
     struct Row {
@@ -56,25 +56,27 @@ macro_rules! select {
 }
 
 impl Row {
-    fn file(self) -> Result<ImportFile, StoreError> {
+    fn into_import_file(self) -> Result<ImportFile, StoreError> {
         let name = std::str::from_utf8(&self.name).ok().and_then(|it| FileName::parse(it).ok());
         let metadata: BTreeMap<String, String> =
-            serde_json::from_str(&self.metadata).map_err(|_| DAMAGED)?;
+            serde_json::from_str(&self.metadata).map_err(|_| CORRUPT_IMPORT_ERROR)?;
         let content = match self.content.is_empty() {
             true => None,
-            false => Some(ContentId::try_from(&self.content[..]).map_err(|_| DAMAGED)?),
+            false => {
+                Some(ContentId::try_from(&self.content[..]).map_err(|_| CORRUPT_IMPORT_ERROR)?)
+            }
         };
         Ok(ImportFile {
             remote_id: self.remote,
             vault: self.vault,
-            name: name.ok_or(DAMAGED)?,
+            name: name.ok_or(CORRUPT_IMPORT_ERROR)?,
             media_type: self.media_type,
             bytes: number(self.bytes),
             content,
             metadata,
             created_at_ms: number(self.created_at_ms),
             expires_at_ms: number(self.expires_at_ms),
-            end_epoch: u32::try_from(self.end_epoch).map_err(|_| DAMAGED)?,
+            end_epoch: u32::try_from(self.end_epoch).map_err(|_| CORRUPT_IMPORT_ERROR)?,
             outcome: decode_outcome(self.outcome)?,
             problem: self.problem,
         })
@@ -83,11 +85,11 @@ impl Row {
 
 /// Decodes a stored outcome.
 pub(super) fn decode_outcome(stored: i64) -> Result<ImportOutcome, StoreError> {
-    if stored == IN_PROGRESS {
+    if stored == OUTCOME_IN_PROGRESS {
         return Ok(ImportOutcome::Left);
     }
     let outcome = i32::try_from(stored).ok().and_then(|it| ImportOutcome::try_from(it).ok());
-    outcome.ok_or(DAMAGED)
+    outcome.ok_or(CORRUPT_IMPORT_ERROR)
 }
 
 fn encode_outcome(outcome: ImportOutcome) -> i64 {
@@ -220,7 +222,7 @@ impl Store {
             let (outcome, problem) = match file.outcome {
                 _ if already_imported.contains(&file.remote_id) => (ImportOutcome::Known, ""),
                 ImportOutcome::Failed => (ImportOutcome::Failed, file.problem.as_str()),
-                _ if has_conflict(file) => (ImportOutcome::Failed, NAME_CONFLICT),
+                _ if has_conflict(file) => (ImportOutcome::Failed, NAME_CONFLICT_MESSAGE),
                 outcome => (outcome, ""),
             };
             row.bind(import.id.to_string()).bind(file.remote_id.clone()).bind(file.vault.clone());
@@ -251,7 +253,7 @@ impl Store {
             let rows: Vec<Row> =
                 select_in_progress(&tx, import).build_as().fetch_all(&mut *tx).await?;
             if !rows.is_empty() {
-                return rows.into_iter().map(Row::file).collect();
+                return rows.into_iter().map(Row::into_import_file).collect();
             }
             let next: Vec<(String, String, Vec<u8>)> =
                 select_remaining(&tx, import, limit).build_as().fetch_all(&mut *tx).await?;
@@ -271,8 +273,8 @@ impl Store {
                 let conflicts: Option<Vec<u8>> =
                     conflicts.build_scalar().fetch_optional(&mut *tx).await?;
                 let (outcome, problem) = match conflicts {
-                    Some(_) => (encode_outcome(ImportOutcome::Failed), NAME_CONFLICT),
-                    None => (IN_PROGRESS, ""),
+                    Some(_) => (encode_outcome(ImportOutcome::Failed), NAME_CONFLICT_MESSAGE),
+                    None => (OUTCOME_IN_PROGRESS, ""),
                 };
                 update_outcome(&tx, import, &remote, outcome, problem)
                     .build()
@@ -323,18 +325,18 @@ impl Store {
         list.bind(id.to_string()).push(" AND remote > ").bind(after.to_owned());
         if let Some(outcome) = outcome {
             let last = encode_outcome(outcome);
-            let first = if outcome == ImportOutcome::Left { IN_PROGRESS } else { last };
+            let first = if outcome == ImportOutcome::Left { OUTCOME_IN_PROGRESS } else { last };
             list.push(" AND outcome BETWEEN ").bind(first).push(" AND ").bind(last);
         }
         list.push(" ORDER BY remote LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;
-        rows.into_iter().map(Row::file).collect()
+        rows.into_iter().map(Row::into_import_file).collect()
     }
 }
 
 /// Returns each import statement with the index that SQLite must use for it.
 #[cfg(test)]
-pub(super) fn expected_plans(
+pub(super) fn expected_query_plans(
     connection: &AnyConnection,
     import: &Import,
 ) -> [(Statement, &'static str); 5] {

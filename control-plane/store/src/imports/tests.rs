@@ -12,7 +12,7 @@ use crate::{
     db::query_plan::explain,
     files::{
         delete,
-        log_change::{Deletion, Selector},
+        log_change::{FileDeletion, Selector},
         model::{FileId, FileName, NewVersion, ReceivedBlob},
     },
     publishing::pending::BackendKind,
@@ -70,7 +70,7 @@ fn new_import(is_dry: bool) -> Import {
         started_at_ms: now_ms(),
         ended_at_ms: 0,
         author: Author::internal("test"),
-        counts: Counts::default(),
+        counts: ImportCounts::default(),
     }
 }
 
@@ -131,10 +131,10 @@ impl Scene {
         self.store.record_import_outcomes(self.fence, import, &moved).await.unwrap();
     }
 
-    async fn end(&self, import: &Import) -> Counts {
+    async fn end(&self, import: &Import) -> ImportCounts {
         let (id, state) = (&import.id, ImportState::Done);
         assert!(self.store.set_import_state(self.fence, id, state, "").await.unwrap());
-        self.store.import(id).await.unwrap().unwrap().counts
+        self.store.find_import(id).await.unwrap().unwrap().counts
     }
 }
 
@@ -146,17 +146,18 @@ async fn what_came_comes_no_second_time_and_what_is_new_does(on: Backend) {
     let id = scene.add("a.txt", 1).await;
     scene.note(&first, "a", FileImportResult::Copied(id)).await;
     assert!(scene.next(&first).await.is_empty());
-    assert_eq!(scene.end(&first).await.of(ImportOutcome::Copied).files, 1);
+    assert_eq!(scene.end(&first).await.for_outcome(ImportOutcome::Copied).files, 1);
 
     let second = scene.begin().await;
     assert_ne!(second.id, first.id);
     while scene.store.prune_old_imports(scene.fence, &second).await.unwrap() {}
-    assert_eq!(scene.store.imports().await.unwrap().len(), 1);
+    assert_eq!(scene.store.list_recent_imports().await.unwrap().len(), 1);
     scene.plan(&second, &[file("a", "a.txt", 1), file("b", "b.txt", 1)]).await;
     assert_eq!(scene.next(&second).await, ["b"]);
     scene.note(&second, "b", FileImportResult::Failed("gone".to_owned())).await;
     let counts = scene.end(&second).await;
-    let [known, failed] = [ImportOutcome::Known, ImportOutcome::Failed].map(|it| counts.of(it));
+    let [known, failed] =
+        [ImportOutcome::Known, ImportOutcome::Failed].map(|it| counts.for_outcome(it));
     assert_eq!((known.files, known.bytes, failed.files), (1, 7, 1));
 }
 
@@ -234,7 +235,7 @@ async fn what_went_from_here_to_the_account_is_known(on: Backend) {
     let import = scene.begin().await;
     scene.plan(&import, &[file("991f", "a.txt", 1)]).await;
     assert!(scene.next(&import).await.is_empty());
-    assert_eq!(scene.end(&import).await.of(ImportOutcome::Known).files, 1);
+    assert_eq!(scene.end(&import).await.for_outcome(ImportOutcome::Known).files, 1);
 }
 
 async fn files_of_an_account_get_into_no_vault_of_somebody_else(on: Backend) {
@@ -270,15 +271,16 @@ async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) 
     };
     let removed = async |file: FileId| {
         let mut tx = scene.store.write().await.unwrap();
-        let removed = delete::files(&mut tx, &Deletion::Files(vec![file])).await.unwrap();
+        let removed =
+            delete::delete_first_batch(&mut tx, &FileDeletion::Files(vec![file])).await.unwrap();
         tx.commit().await.unwrap();
         removed.blobs
     };
     let (of_ann, of_ben) = (link(&scene.vault, 1).await, link(&others, 2).await);
     let reach = VaultScope::Only { owners: vec!["ben".to_owned()], vaults: Vec::new() };
-    assert!(scene.store.claims(&Selector::all(reach), &[quilt]).await.unwrap().is_empty());
+    assert!(scene.store.claimed_blobs(&Selector::all(reach), &[quilt]).await.unwrap().is_empty());
     assert_eq!(
-        scene.store.claims(&Selector::all(VaultScope::All), &[quilt]).await.unwrap().len(),
+        scene.store.claimed_blobs(&Selector::all(VaultScope::All), &[quilt]).await.unwrap().len(),
         1
     );
     assert!(removed(of_ben).await.is_empty(), "something of ann's lies there, too");
@@ -299,7 +301,7 @@ async fn no_step_of_an_import_looks_through_all_of_its_files(on: Backend) {
             sqlx::query(statement).execute(&mut *writer).await.unwrap();
         }
     }
-    for (statement, by) in plan::expected_plans(&writer, &import) {
+    for (statement, by) in plan::expected_query_plans(&writer, &import) {
         let plan = explain(&mut writer, statement).await;
         if let Backend::Postgres = on {
             plan.assert_reads_at_most(300, &by);

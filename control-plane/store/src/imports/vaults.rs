@@ -16,7 +16,7 @@ impl Store {
         if !import.is_dry_run {
             let mut tx = self.write().await?;
             fence.hold(&mut tx).await?;
-            if vaults::add(&mut tx, new, &import.author).await?.is_ok() {
+            if vaults::insert_vault(&mut tx, new, &import.author).await?.is_ok() {
                 tx.commit().await?;
                 return Ok(true);
             }
@@ -27,7 +27,7 @@ impl Store {
             }
             Some(_) => Ok(true),
             None => {
-                let reserved_for = self.reserved_for(&new.name).await?;
+                let reserved_for = self.reserved_name_owner(&new.name).await?;
                 Ok(reserved_for.is_none_or(|owner| owner == new.settings.owner))
             }
         }

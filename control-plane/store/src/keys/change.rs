@@ -6,7 +6,7 @@ use super::{
     bytes,
     model::{KeyChange, KeyHashes, NewKey, Settings},
     rotation,
-    row::{bound_to, networks},
+    row::{encode_binding, encode_networks},
 };
 use crate::{StoreError, Tx, audit::author::Author, members, number, purge::hooks, sql, webhooks};
 
@@ -69,13 +69,13 @@ pub(crate) async fn change(
         KeyChange::Update { replaces, .. }
         | KeyChange::Rotate { replaces, .. }
         | KeyChange::Revoke { replaces, .. }
-            if !replaces.admits(revision) =>
+            if !replaces.allows_revision(revision) =>
         {
             return Ok(Err(KeyRefused::Changed { revision }));
         }
         KeyChange::Update { settings, .. } => {
             update(tx, id, settings).await?;
-            rotation::set(tx, id, settings, now).await?;
+            rotation::update_deadline(tx, id, settings, now).await?;
         }
         KeyChange::Rotate { text, until_ms, .. } => {
             forget_texts(tx, id, now).await?;
@@ -167,9 +167,9 @@ pub(super) async fn insert(
     .bind(now)
     .bind(&by.name)
     .bind(settings.scopes.to_string())
-    .bind(bound_to(settings))
+    .bind(encode_binding(settings))
     .bind(settings.owners.join("\n"))
-    .bind(networks(&settings.networks))
+    .bind(encode_networks(&settings.networks))
     .bind(i64::from(settings.per_minute))
     .bind(sql(settings.expires_at_ms))
     .bind(sql(settings.max_file))
@@ -179,7 +179,7 @@ pub(super) async fn insert(
     if done.rows_affected() == 0 {
         return Ok(false);
     }
-    rotation::set(tx, id, settings, now).await?;
+    rotation::update_deadline(tx, id, settings, now).await?;
     Ok(true)
 }
 
@@ -189,9 +189,9 @@ async fn update(tx: &mut Tx, id: &KeyId, settings: &Settings) -> Result<(), Stor
          expires_at_ms = $6, max_file = $7, max_bytes = $8 WHERE id = $9",
     )
     .bind(settings.scopes.to_string())
-    .bind(bound_to(settings))
+    .bind(encode_binding(settings))
     .bind(settings.owners.join("\n"))
-    .bind(networks(&settings.networks))
+    .bind(encode_networks(&settings.networks))
     .bind(i64::from(settings.per_minute))
     .bind(sql(settings.expires_at_ms))
     .bind(sql(settings.max_file))

@@ -8,7 +8,7 @@ use wcdn_proto::{KeyId, Scopes, pb::admin::v1 as admin, written::is_invisible};
 use super::api_key::{ApiKeyHash, Pepper};
 use crate::{
     audit::{author, model::AuditAction},
-    revision::Replaces,
+    revision::RevisionPrecondition,
 };
 
 /// A key as it is stored: never its text.
@@ -109,11 +109,11 @@ pub enum KeyChange {
     /// It begins.
     Create(Box<NewKey>),
     /// It may do something else.
-    Update { id: KeyId, replaces: Replaces, settings: Settings },
+    Update { id: KeyId, replaces: RevisionPrecondition, settings: Settings },
     /// Its text is another one.
     Rotate {
         id: KeyId,
-        replaces: Replaces,
+        replaces: RevisionPrecondition,
         text: KeyHashes,
         /// Until when the text before is good.
         until_ms: u64,
@@ -121,7 +121,7 @@ pub enum KeyChange {
     /// It ends.
     Revoke {
         id: KeyId,
-        replaces: Replaces,
+        replaces: RevisionPrecondition,
         /// For people.
         reason: String,
     },

@@ -23,7 +23,7 @@ const DAY_MS: i64 = 86_400_000;
 const WARNING_DAYS: [i64; 3] = [0, 1, 14];
 
 /// Updates a key's rotation deadline after its settings were written. A changed interval restarts the period.
-pub(super) async fn set(
+pub(super) async fn update_deadline(
     tx: &mut Tx,
     id: &KeyId,
     settings: &Settings,

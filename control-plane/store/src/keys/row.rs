@@ -8,7 +8,7 @@ use crate::{StoreError, Tx, db::row::from_row, number};
 
 /// What stands among the vaults of a key that touches only what is shared with it. It is none, so that the version before, which
 /// knows nothing of members, lets the key touch nothing, and not everything.
-const MEMBER_ONLY: &str = "(members only)";
+const MEMBER_ONLY_SENTINEL: &str = "(members only)";
 
 from_row! {
     pub(super) struct Row {
@@ -57,7 +57,7 @@ macro_rules! select {
 pub(super) use select;
 
 impl Row {
-    pub(super) fn key(self) -> Result<Key, StoreError> {
+    pub(super) fn into_key(self) -> Result<Key, StoreError> {
         let damaged = StoreError::Damaged { what: "API key" };
         let networks: Result<Vec<IpNet>, _> =
             self.networks.split_whitespace().map(str::parse).collect();
@@ -68,7 +68,7 @@ impl Row {
         }
         let Ok(networks) = networks else { return Err(damaged) };
         let (marks, vaults): (Vec<&str>, Vec<&str>) =
-            self.vaults.lines().partition(|line| *line == MEMBER_ONLY);
+            self.vaults.lines().partition(|line| *line == MEMBER_ONLY_SENTINEL);
         let settings = Settings {
             scopes,
             member_only: !marks.is_empty(),
@@ -103,8 +103,8 @@ impl Row {
 }
 
 /// What a key is bound to, as it is stored.
-pub(super) fn bound_to(settings: &Settings) -> String {
-    let mark = settings.member_only.then_some(MEMBER_ONLY);
+pub(super) fn encode_binding(settings: &Settings) -> String {
+    let mark = settings.member_only.then_some(MEMBER_ONLY_SENTINEL);
     mark.into_iter()
         .chain(settings.vaults.iter().map(String::as_str))
         .collect::<Vec<_>>()
@@ -112,15 +112,15 @@ pub(super) fn bound_to(settings: &Settings) -> String {
 }
 
 /// A key as it is in a transaction.
-pub(crate) async fn present(tx: &mut Tx, id: &KeyId) -> Result<Option<Key>, StoreError> {
+pub(crate) async fn load_key(tx: &mut Tx, id: &KeyId) -> Result<Option<Key>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!("WHERE k.id = $1"))
         .bind(id.as_str())
         .fetch_optional(&mut **tx)
         .await?;
-    row.map(Row::key).transpose()
+    row.map(Row::into_key).transpose()
 }
 
 /// As they are stored.
-pub(crate) fn networks(networks: &[IpNet]) -> String {
+pub(crate) fn encode_networks(networks: &[IpNet]) -> String {
     networks.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
 }

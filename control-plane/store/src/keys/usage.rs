@@ -7,7 +7,11 @@
 use crate::{StoreError, Tx, number, sql};
 
 /// Adds an upload to a key's usage. Returns the quota if it is now exceeded; the transaction must then be rolled back.
-pub(crate) async fn add(tx: &mut Tx, key: &str, bytes: u64) -> Result<Option<u64>, StoreError> {
+pub(crate) async fn add_upload_usage(
+    tx: &mut Tx,
+    key: &str,
+    bytes: u64,
+) -> Result<Option<u64>, StoreError> {
     adjust_usage(tx, key, false, sql(bytes)).await?;
     let exceeded: Option<i64> = sqlx::query_scalar(
         "SELECT k.max_bytes FROM api_keys k WHERE k.name = $1 AND k.max_bytes > 0 \
@@ -20,7 +24,7 @@ pub(crate) async fn add(tx: &mut Tx, key: &str, bytes: u64) -> Result<Option<u64
 }
 
 /// Subtracts deleted versions from a key's usage.
-pub(crate) async fn remove(tx: &mut Tx, key: &str, bytes: i64) -> Result<(), StoreError> {
+pub(crate) async fn subtract_usage(tx: &mut Tx, key: &str, bytes: i64) -> Result<(), StoreError> {
     adjust_usage(tx, key, true, -bytes).await
 }
 
@@ -64,11 +68,11 @@ mod tests {
         }
         store.run("UPDATE api_keys SET max_bytes = 15 WHERE name = 'web'").await;
         let mut tx = store.write().await.unwrap();
-        assert_eq!(add(&mut tx, "web", 10).await.unwrap(), None);
-        assert_eq!(add(&mut tx, "other", 100).await.unwrap(), None);
-        assert_eq!(add(&mut tx, "web", 6).await.unwrap(), Some(15));
-        remove(&mut tx, "web", 10).await.unwrap();
-        assert_eq!(add(&mut tx, "web", 9).await.unwrap(), None);
+        assert_eq!(add_upload_usage(&mut tx, "web", 10).await.unwrap(), None);
+        assert_eq!(add_upload_usage(&mut tx, "other", 100).await.unwrap(), None);
+        assert_eq!(add_upload_usage(&mut tx, "web", 6).await.unwrap(), Some(15));
+        subtract_usage(&mut tx, "web", 10).await.unwrap();
+        assert_eq!(add_upload_usage(&mut tx, "web", 9).await.unwrap(), None);
         tx.commit().await.unwrap();
         assert_eq!(store.key("web").await.unwrap().unwrap().uploaded_bytes, 15);
     }

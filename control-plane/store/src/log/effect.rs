@@ -8,7 +8,7 @@ use wcdn_proto::{
 };
 
 use super::{
-    Batch, Refused,
+    Batch, LogRequestRefused,
     model::{Action, Request},
     read,
 };
@@ -32,7 +32,7 @@ const MAX_CERTIFIED_NAMES: u32 = 2_000;
 
 /// The consequences of a change, beyond what its request names.
 #[derive(Debug, Default)]
-pub(crate) struct Effect {
+pub(crate) struct ChangeEffect {
     /// The key state to send to nodes.
     pub(crate) key: Option<KeyState>,
     /// Content that is blocked because the same bytes are blocked under another ID.
@@ -47,9 +47,9 @@ pub(crate) struct Effect {
     pub(crate) files: Vec<AffectedFile>,
 }
 
-impl Effect {
+impl ChangeEffect {
     /// Returns the number of IDs that the change covers.
-    pub(crate) fn ids(&self, action: &Action) -> usize {
+    pub(crate) fn id_count(&self, action: &Action) -> usize {
         match action {
             Action::MoveNames => self.names.len(),
             Action::Batch(batch) => {
@@ -62,7 +62,7 @@ impl Effect {
 
     /// Converts the effect to events. Edges receive a block before the blob's certification, the certification before a
     /// name points to the blob, and a name's new target before its old blob is purged.
-    pub(crate) fn changes(self, action: &Action) -> Vec<Change> {
+    pub(crate) fn into_events(self, action: &Action) -> Vec<Change> {
         let Self { key, blocked, removed, names, .. } = self;
         let mut changes = frame::split(Change::Block(blocked));
         if !matches!(action, Action::DeleteFiles(_) | Action::Batch(_) | Action::MoveNames) {
@@ -119,31 +119,35 @@ impl Batch {
     pub(crate) async fn check_admission(
         &mut self,
         action: &Action,
-    ) -> Result<Option<Refused>, StoreError> {
+    ) -> Result<Option<LogRequestRefused>, StoreError> {
         Ok(match action {
             Action::Origins { pool: OriginPool { revision, .. }, replaces } => {
                 let revision = *revision;
-                (!replaces.admits(revision)).then_some(Refused::PoolChanged { revision })
+                (!replaces.allows_revision(revision))
+                    .then_some(LogRequestRefused::PoolChanged { revision })
             }
             Action::Block { ids, .. } => {
                 let ids = ids.iter().map(|(id, _)| id.id().to_vec());
                 let has_capacity = self.blocks.takes(&mut self.tx, ids).await?;
-                (!has_capacity).then_some(Refused::BlocksFull { most: self.blocks.most() })
+                (!has_capacity)
+                    .then_some(LogRequestRefused::BlocksFull { most: self.blocks.most() })
             }
             Action::Pin { ids, .. } => {
                 let ids = ids.iter().map(|id| id.as_bytes().to_vec());
                 let has_capacity = self.pins.takes(&mut self.tx, ids).await?;
-                (!has_capacity).then_some(Refused::PinsFull { most: self.pins.most() })
+                (!has_capacity).then_some(LogRequestRefused::PinsFull { most: self.pins.most() })
             }
-            Action::Purge(purge) => self.pinned_in_purge(purge).await?.map(Refused::Pinned),
+            Action::Purge(purge) => {
+                self.pinned_in_purge(purge).await?.map(LogRequestRefused::Pinned)
+            }
             Action::PurgeContent { content, force: false } => {
                 let purge = Purge::Ids(Removable::cache_ids(content));
-                self.pinned_in_purge(&purge).await?.map(Refused::Pinned)
+                self.pinned_in_purge(&purge).await?.map(LogRequestRefused::Pinned)
             }
             Action::Batch(batch) if !batch.unless_pinned.is_empty() => self
                 .pinned_in_purge(&Purge::Ids(batch.unless_pinned.clone()))
                 .await?
-                .map(Refused::Pinned),
+                .map(LogRequestRefused::Pinned),
             Action::ForcedPurge(_)
             | Action::PurgeContent { .. }
             | Action::Unblock(_)
@@ -174,8 +178,8 @@ impl Batch {
     pub(crate) async fn apply_effect(
         &mut self,
         request: &Request,
-    ) -> Result<Result<Effect, Refused>, StoreError> {
-        let mut effect = Effect::default();
+    ) -> Result<Result<ChangeEffect, LogRequestRefused>, StoreError> {
+        let mut effect = ChangeEffect::default();
         let (tx, by, now) = (&mut self.tx, &request.by.name, sql(self.now_ms));
         match &request.action {
             Action::Block { ids, .. } => blocks::insert(tx, ids, by, now).await?,
@@ -186,13 +190,13 @@ impl Batch {
                 let changed = keys::change(tx, change, &request.by, now, self.max_keys).await?;
                 match changed {
                     Ok(key) => effect.key = Some(key),
-                    Err(refused) => return Ok(Err(Refused::Key(refused))),
+                    Err(refused) => return Ok(Err(LogRequestRefused::Key(refused))),
                 }
             }
             Action::DeleteFiles(deletion) => {
-                let deleted = delete::files(tx, deletion).await?;
+                let deleted = delete::delete_first_batch(tx, deletion).await?;
                 let unresolved = |(vault, name): &(String, String)| {
-                    names::without_target(vault, name.as_bytes())
+                    names::event_without_target(vault, name.as_bytes())
                 };
                 effect.names = deleted.names.iter().map(unresolved).collect();
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
@@ -200,17 +204,19 @@ impl Batch {
             }
             Action::Batch(batch) => {
                 if let Some(lease) = &batch.completes
-                    && !bulk::complete(tx, lease).await?
+                    && !bulk::complete_job(tx, lease).await?
                 {
-                    return Ok(Err(Refused::Superseded));
+                    return Ok(Err(LogRequestRefused::Superseded));
                 }
                 let paths = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
-                effect.names = names::resolve(tx, paths.collect()).await?;
+                effect.names = names::resolve_targets(tx, paths.collect()).await?;
                 effect.removed.clone_from(&batch.blobs);
             }
             Action::Certify(certified) => match certify::mark_certified(tx, certified, now).await {
                 // The other requests in this transaction need not fail.
-                Err(StoreError::Superseded { .. }) => return Ok(Err(Refused::Superseded)),
+                Err(StoreError::Superseded { .. }) => {
+                    return Ok(Err(LogRequestRefused::Superseded));
+                }
                 // The newest pending names of a kind are taken first, so these are included.
                 result => {
                     let (moved, blobs) = result?;
@@ -229,19 +235,22 @@ impl Batch {
                             .saturating_add(NAME_BATCH_SIZE);
                         let limit = limit.min(MAX_CERTIFIED_NAMES);
                         effect.names =
-                            names::take_at_most(tx, NameChangeCause::BlobState, limit).await?;
+                            names::dequeue_names_up_to(tx, NameChangeCause::BlobState, limit)
+                                .await?;
                     }
                 }
             },
             Action::MoveNames if !request.is_noted() => {
                 for moved in [NameChangeCause::Caller, NameChangeCause::BlobState] {
-                    effect.names.extend(names::take_at_most(tx, moved, NAME_BATCH_SIZE).await?);
+                    effect
+                        .names
+                        .extend(names::dequeue_names_up_to(tx, moved, NAME_BATCH_SIZE).await?);
                 }
             }
             Action::MoveNames => {
                 // Callers changed their names before this transaction, so publishing once covers them all.
                 if !std::mem::replace(&mut self.has_told_names, true) {
-                    effect.names = names::take(tx, NameChangeCause::Caller).await?;
+                    effect.names = names::dequeue_names(tx, NameChangeCause::Caller).await?;
                 }
             }
             Action::Purge(_)
@@ -264,7 +273,7 @@ impl Batch {
                 Before { pool: Some(pool).filter(|pool| pool.revision > 0), key: None }
             }
             Action::Key(change) => {
-                Before { key: keys::row::present(&mut self.tx, change.id()).await?, pool: None }
+                Before { key: keys::row::load_key(&mut self.tx, change.id()).await?, pool: None }
             }
             _ => Before::default(),
         })

@@ -11,10 +11,10 @@ use wcdn_proto::{
 use crate::{
     audit::{author::Author, model::AuditAction},
     base32,
-    files::log_change::{Certification, Deletion, Selector},
+    files::log_change::{Certification, FileDeletion, Selector},
     keys::model::KeyChange,
-    purge::bulk::batch::Batch,
-    revision::Replaces,
+    purge::bulk::batch::BulkBatch,
+    revision::RevisionPrecondition,
 };
 
 /// What digests of requests begin with, so that they are none of a former version.
@@ -68,14 +68,14 @@ pub enum Action {
         /// By this one; its revision is that of the one that is replaced, as soon as that is known.
         pool: OriginPool,
         /// Which may be replaced.
-        replaces: Replaces,
+        replaces: RevisionPrecondition,
     },
     /// Make, change or end an API key.
     Key(KeyChange),
     /// One batch of a bulk operation.
-    Batch(Box<Batch>),
+    Batch(Box<BulkBatch>),
     /// End files, and remove their content.
-    DeleteFiles(Deletion),
+    DeleteFiles(FileDeletion),
     /// Walrus has what was uploaded.
     Certify(Box<Certification>),
     /// Tell where names lead that moved, as far as nobody has. Nothing, if somebody has: whoever hears that has heard of them.
@@ -167,10 +167,10 @@ impl Action {
             Self::Block { ids, .. } => ids.len(),
             Self::Unblock(ids) | Self::PurgeContent { content: ids, .. } => ids.len(),
             Self::Pin { ids, .. } | Self::Unpin(ids) => ids.len(),
-            Self::DeleteFiles(Deletion::Files(files)) => files.len(),
+            Self::DeleteFiles(FileDeletion::Files(files)) => files.len(),
             Self::Certify(_) => 1,
             Self::Batch(batch) => batch.blobs.len(),
-            Self::DeleteFiles(Deletion::OfVault(_) | Deletion::LongTrashed(_))
+            Self::DeleteFiles(FileDeletion::OfVault(_) | FileDeletion::LongTrashed(_))
             | Self::Origins { .. }
             | Self::Key(_)
             | Self::MoveNames

@@ -4,7 +4,7 @@ use crate::{fleet::pins::Spared, keys::KeyRefused};
 
 /// Why one request of a transaction was not done; the others were.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Refused {
+pub enum LogRequestRefused {
     /// The token is of another request.
     TokenReused {
         /// What that became.

@@ -7,19 +7,20 @@ use sqlx::AnyConnection;
 
 use crate::{
     Store, StoreError, Tx,
-    keys::{model::Key, row::present},
+    keys::{model::Key, row::load_key},
     vaults::model::VaultId,
 };
 
 /// The value of `members.consent` in rows that an older control plane wrote.
-const UNDETERMINED: i64 = -1;
+const CONSENT_UNDETERMINED: i64 = -1;
 
 /// Allowance for the audit log and a control plane using different clocks.
 const CLOCK_SKEW_MS: i64 = 60_000;
 
 /// Whether being added by the key `adder` counts as consent of `member`: an operator or the same tenant added it. Both are key IDs.
 pub(super) async fn is_implied(tx: &mut Tx, adder: &str, member: &str) -> Result<bool, StoreError> {
-    let (Some(adder), Some(member)) = (key(tx, adder).await?, key(tx, member).await?) else {
+    let (Some(adder), Some(member)) = (find_key(tx, adder).await?, find_key(tx, member).await?)
+    else {
         // Only the control plane itself acts without a key.
         return Ok(true);
     };
@@ -36,7 +37,7 @@ pub(crate) async fn is_given(
     member: &str,
     stored: i64,
 ) -> Result<bool, StoreError> {
-    if stored != UNDETERMINED {
+    if stored != CONSENT_UNDETERMINED {
         return Ok(stored > 0);
     }
     let adder: Option<String> = sqlx::query_scalar(
@@ -55,7 +56,7 @@ pub(crate) async fn is_given(
     .bind(i64::from(is_given))
     .bind(vault)
     .bind(member)
-    .bind(UNDETERMINED)
+    .bind(CONSENT_UNDETERMINED)
     .execute(&mut **tx)
     .await?;
     Ok(is_given)
@@ -73,7 +74,7 @@ impl Store {
         .bind(vault.as_str())
         .fetch_all(&self.readers)
         .await?;
-        if rows.iter().all(|(_, stored)| *stored != UNDETERMINED) {
+        if rows.iter().all(|(_, stored)| *stored != CONSENT_UNDETERMINED) {
             return Ok(rows.into_iter().map(|(member, _)| member).collect());
         }
         let (mut tx, mut members) = (self.write().await?, Vec::new());
@@ -87,9 +88,9 @@ impl Store {
     }
 }
 
-async fn key(tx: &mut Tx, id: &str) -> Result<Option<Key>, StoreError> {
+async fn find_key(tx: &mut Tx, id: &str) -> Result<Option<Key>, StoreError> {
     let Ok(id) = id.parse() else { return Ok(None) };
-    present(tx, &id).await
+    load_key(tx, &id).await
 }
 
 /// Whether the audit log shows that the member accepted an invitation during its current membership.

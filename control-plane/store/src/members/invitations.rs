@@ -4,7 +4,7 @@ use serde_json::json;
 use wcdn_proto::KeyId;
 
 use super::{
-    DAMAGED, MemberRefused, audit_detail, audit_entry, find_member,
+    CORRUPT_MEMBER_ERROR, MemberRefused, audit_detail, audit_entry, find_member,
     model::{Invitation, InvitationId, Member, Role},
     secrets::delete_sealed_copies,
     upsert_member,
@@ -15,7 +15,7 @@ use crate::{
     db::row::from_row,
     now_ms, number, sql,
     vaults::{
-        locked,
+        load_and_lock,
         model::{Vault, VaultId},
     },
 };
@@ -49,14 +49,14 @@ macro_rules! select {
 }
 
 impl Row {
-    fn invitation(self) -> Result<Invitation, StoreError> {
+    fn into_invitation(self) -> Result<Invitation, StoreError> {
         Ok(Invitation {
-            id: self.id.parse().map_err(|()| DAMAGED)?,
-            vault: self.vault.parse().map_err(|()| DAMAGED)?,
-            role: Role::of(self.role).ok_or(DAMAGED)?,
+            id: self.id.parse().map_err(|()| CORRUPT_MEMBER_ERROR)?,
+            vault: self.vault.parse().map_err(|()| CORRUPT_MEMBER_ERROR)?,
+            role: Role::from_number(self.role).ok_or(CORRUPT_MEMBER_ERROR)?,
             until_ms: number(self.until_ms),
             expires_at_ms: number(self.expires_at_ms),
-            uses: u32::try_from(self.uses).map_err(|_| DAMAGED)?,
+            uses: u32::try_from(self.uses).map_err(|_| CORRUPT_MEMBER_ERROR)?,
             recipient: self.recipient,
             created_at_ms: number(self.created_at_ms),
             created_by: self.created_by,
@@ -100,7 +100,7 @@ impl Store {
         author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
-        if locked(&mut tx, &new.vault).await?.is_none() {
+        if load_and_lock(&mut tx, &new.vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
         let expired: Vec<String> = sqlx::query_scalar(
@@ -129,7 +129,7 @@ impl Store {
         .bind(new.id.as_str())
         .bind(&hash[..])
         .bind(new.vault.as_str())
-        .bind(i64::from(i32::from(new.role.wire())))
+        .bind(i64::from(i32::from(new.role.to_proto())))
         .bind(sql(new.until_ms))
         .bind(sql(new.expires_at_ms))
         .bind(i64::from(new.uses))
@@ -149,14 +149,17 @@ impl Store {
     }
 
     /// Returns a vault's open invitations, newest last.
-    pub async fn invitations(&self, vault: &VaultId) -> Result<Vec<Invitation>, StoreError> {
+    pub async fn list_open_invitations(
+        &self,
+        vault: &VaultId,
+    ) -> Result<Vec<Invitation>, StoreError> {
         let rows: Vec<Row> =
             sqlx::query_as(select!("vault = $1 AND uses > 0 AND expires_at_ms > $2 ORDER BY id"))
                 .bind(vault.as_str())
                 .bind(sql(now_ms()))
                 .fetch_all(&self.readers)
                 .await?;
-        rows.into_iter().map(Row::invitation).collect()
+        rows.into_iter().map(Row::into_invitation).collect()
     }
 
     /// Deletes an invitation and the secrets sealed to its code. Returns false if there is no such invitation.
@@ -167,7 +170,7 @@ impl Store {
         author: &Author,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
-        if locked(&mut tx, vault).await?.is_none() {
+        if load_and_lock(&mut tx, vault).await?.is_none() {
             return Ok(false);
         }
         let removed: Option<String> = sqlx::query_scalar(
@@ -208,8 +211,8 @@ impl Store {
             .await?;
         let Some(row) = row else { return Ok(Err(MemberRefused::NoInvitation)) };
         let is_repeat = row.accepted_by.lines().any(|it| it == key.as_str());
-        let invitation = row.invitation()?;
-        let Some(vault) = locked(&mut tx, &invitation.vault).await? else {
+        let invitation = row.into_invitation()?;
+        let Some(vault) = load_and_lock(&mut tx, &invitation.vault).await? else {
             return Ok(Err(MemberRefused::NoInvitation));
         };
         let existing = find_member(&mut tx, &vault.id, key).await?;
@@ -252,7 +255,7 @@ impl Store {
             let limit = super::MAX_MEMBERS;
             return Ok(Err(MemberRefused::LimitReached { resource: "members", limit }));
         }
-        let member = find_member(&mut tx, &vault.id, key).await?.ok_or(DAMAGED)?;
+        let member = find_member(&mut tx, &vault.id, key).await?.ok_or(CORRUPT_MEMBER_ERROR)?;
         audit::append(
             &mut tx,
             &[audit_entry(

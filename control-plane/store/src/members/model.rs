@@ -79,7 +79,7 @@ pub struct VaultSecret {
 
 /// A vault's private key, encrypted to one recipient's public key.
 #[derive(Clone, PartialEq, Eq)]
-pub struct SealedCopy {
+pub struct SealedPrivateKey {
     pub number: u32,
     pub recipient: String,
     pub sealed: Vec<u8>,
@@ -92,7 +92,7 @@ pub fn is_sealed(prefix: &[u8]) -> bool {
 
 impl Role {
     /// Parses the role number used in messages and in the database.
-    pub fn of(number: i64) -> Option<Self> {
+    pub fn from_number(number: i64) -> Option<Self> {
         match MemberRole::try_from(i32::try_from(number).ok()?).ok()? {
             MemberRole::Unspecified => None,
             MemberRole::Viewer => Some(Self::Viewer),
@@ -102,7 +102,7 @@ impl Role {
     }
 
     /// Converts to the protobuf enum.
-    pub fn wire(self) -> MemberRole {
+    pub fn to_proto(self) -> MemberRole {
         match self {
             Self::Viewer => MemberRole::Viewer,
             Self::Contributor => MemberRole::Contributor,
@@ -125,7 +125,7 @@ impl Member {
         admin::Member {
             key_id: self.key.to_string(),
             key: self.name.clone(),
-            role: self.role.wire().into(),
+            role: self.role.to_proto().into(),
             until_ms: self.until_ms,
             recipient: self.recipient.clone(),
             created_at_ms: self.created_at_ms,
@@ -138,7 +138,7 @@ impl Invitation {
     pub fn to_wire(&self) -> admin::Invitation {
         admin::Invitation {
             id: self.id.to_string(),
-            role: self.role.wire().into(),
+            role: self.role.to_proto().into(),
             until_ms: self.until_ms,
             expires_at_ms: self.expires_at_ms,
             uses: self.uses,
@@ -163,7 +163,7 @@ impl VaultSecret {
     }
 
     /// Converts to the API message for upload-only callers, who need just the public keys.
-    pub fn to_uploaders(&self) -> admin::VaultSecret {
+    pub fn to_wire_for_uploaders(&self) -> admin::VaultSecret {
         admin::VaultSecret {
             number: self.number,
             recipient: self.recipient.clone(),
@@ -173,7 +173,7 @@ impl VaultSecret {
     }
 }
 
-impl std::fmt::Debug for SealedCopy {
+impl std::fmt::Debug for SealedPrivateKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "SealedCopy({} to {})", self.number, self.recipient)
     }
@@ -187,8 +187,11 @@ mod tests {
     fn each_role_may_what_those_before_it_may_and_is_stored_as_it_travels() {
         assert!(Role::Viewer < Role::Contributor && Role::Contributor < Role::Owner);
         for role in [Role::Viewer, Role::Contributor, Role::Owner] {
-            assert_eq!(Role::of(i64::from(i32::from(role.wire()))), Some(role));
+            assert_eq!(Role::from_number(i64::from(i32::from(role.to_proto()))), Some(role));
         }
-        assert_eq!((Role::of(0), Role::of(4), Role::of(i64::MAX)), (None, None, None));
+        assert_eq!(
+            (Role::from_number(0), Role::from_number(4), Role::from_number(i64::MAX)),
+            (None, None, None)
+        );
     }
 }

@@ -5,15 +5,15 @@ use std::collections::{BTreeSet, HashMap};
 use serde_json::json;
 
 use super::{
-    DAMAGED, MemberRefused, audit_entry,
-    model::{SealedCopy, VaultSecret},
+    CORRUPT_MEMBER_ERROR, MemberRefused, audit_entry,
+    model::{SealedPrivateKey, VaultSecret},
 };
 use crate::{
     ROWS, Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     db::{row::from_row, statement::Statement},
     now_ms, number, sql,
-    vaults::{locked, model::VaultId},
+    vaults::{load_and_lock, model::VaultId},
 };
 
 /// Maximum number of secrets per vault.
@@ -21,7 +21,7 @@ const MAX_SECRETS: i64 = 1_000;
 
 /// A vault's secrets, as seen by one recipient.
 #[derive(Debug, Default)]
-pub struct Secrets {
+pub struct RecipientSecrets {
     /// All secrets, newest first, each with the copy sealed to the caller.
     pub all: Vec<(VaultSecret, Option<Vec<u8>>)>,
     /// The recipients that the latest secret is sealed to.
@@ -39,9 +39,9 @@ from_row! {
 }
 
 impl Row {
-    fn secret(self) -> Result<VaultSecret, StoreError> {
+    fn into_secret(self) -> Result<VaultSecret, StoreError> {
         Ok(VaultSecret {
-            number: u32::try_from(self.number).map_err(|_| DAMAGED)?,
+            number: u32::try_from(self.number).map_err(|_| CORRUPT_MEMBER_ERROR)?,
             recipient: self.recipient,
             recovery: self.recovery,
             created_at_ms: number(self.created_at_ms),
@@ -57,20 +57,20 @@ async fn latest_secret_number(tx: &mut Tx, vault: &VaultId) -> Result<u32, Store
             .bind(vault.as_str())
             .fetch_one(&mut **tx)
             .await?;
-    u32::try_from(latest).map_err(|_| DAMAGED)
+    u32::try_from(latest).map_err(|_| CORRUPT_MEMBER_ERROR)
 }
 
 /// Stores sealed copies. Existing copies for the same public keys are kept unless `may_replace` is set.
 async fn store_sealed_copies(
     tx: &mut Tx,
     vault: &VaultId,
-    copies: &[SealedCopy],
+    copies: &[SealedPrivateKey],
     may_replace: bool,
 ) -> Result<(), StoreError> {
     // An upsert must not contain the same row twice.
-    let unique: HashMap<(u32, &str), &SealedCopy> =
+    let unique: HashMap<(u32, &str), &SealedPrivateKey> =
         copies.iter().map(|copy| ((copy.number, copy.recipient.as_str()), copy)).collect();
-    let unique: Vec<&SealedCopy> = unique.into_values().collect();
+    let unique: Vec<&SealedPrivateKey> = unique.into_values().collect();
     for copies in unique.chunks(ROWS) {
         let mut upsert = Statement::new(
             tx,
@@ -109,7 +109,11 @@ pub(super) async fn delete_sealed_copies(
 
 impl Store {
     /// Returns a vault's secrets with the copies sealed to `recipient`. An expired invitation gets no copies.
-    pub async fn secrets(&self, vault: &VaultId, recipient: &str) -> Result<Secrets, StoreError> {
+    pub async fn secrets_for_recipient(
+        &self,
+        vault: &VaultId,
+        recipient: &str,
+    ) -> Result<RecipientSecrets, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT number, recipient, recovery, created_at_ms, created_by FROM vault_secrets \
@@ -119,7 +123,7 @@ impl Store {
         .fetch_all(&mut *readers)
         .await?;
         let Some(latest) = rows.first().map(|row| row.number) else {
-            return Ok(Secrets::default());
+            return Ok(RecipientSecrets::default());
         };
         let sealed_to: Vec<String> = sqlx::query_scalar(
             "SELECT recipient FROM sealed_copies WHERE vault = $1 AND number = $2 ORDER BY recipient",
@@ -141,10 +145,10 @@ impl Store {
         let mut copies: HashMap<i64, Vec<u8>> = copies.into_iter().collect();
         let with_copy = |row: Row| {
             let copy = copies.remove(&row.number);
-            Ok((row.secret()?, copy))
+            Ok((row.into_secret()?, copy))
         };
         let all: Result<Vec<_>, StoreError> = rows.into_iter().map(with_copy).collect();
-        Ok(Secrets { all: all?, sealed_to })
+        Ok(RecipientSecrets { all: all?, sealed_to })
     }
 
     /// Adds a secret and its sealed copies. Its number must follow that of the latest secret.
@@ -152,11 +156,11 @@ impl Store {
         &self,
         vault: &VaultId,
         secret: &VaultSecret,
-        copies: &[SealedCopy],
+        copies: &[SealedPrivateKey],
         author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
-        if locked(&mut tx, vault).await?.is_none() {
+        if load_and_lock(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
         let latest = latest_secret_number(&mut tx, vault).await?;
@@ -193,12 +197,12 @@ impl Store {
     pub async fn seal_secrets(
         &self,
         vault: &VaultId,
-        copies: &[SealedCopy],
+        copies: &[SealedPrivateKey],
         may_replace: bool,
         author: &Author,
     ) -> Result<Result<(), MemberRefused>, StoreError> {
         let mut tx = self.write().await?;
-        if locked(&mut tx, vault).await?.is_none() {
+        if load_and_lock(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
         let latest = latest_secret_number(&mut tx, vault).await?;

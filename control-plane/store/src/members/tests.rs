@@ -1,14 +1,14 @@
 use wcdn_proto::Scopes;
 
 use super::{
-    model::{Invitation, InvitationId, SealedCopy, VaultSecret},
+    model::{Invitation, InvitationId, SealedPrivateKey, VaultSecret},
     *,
 };
 use crate::{
     fixtures::upload,
     keys,
     keys::{api_key::ApiKey, model::KeyChange},
-    revision::Replaces,
+    revision::RevisionPrecondition,
     testing::{Backend, on_both},
     uploads::tests::whole,
     vaults::model::Vault,
@@ -51,13 +51,13 @@ async fn whoever_is_a_member_is_one_until_its_end_or_it_is_taken_away(on: Backen
     // The public key that is known stays.
     let again = set(&Member { recipient: String::new(), ..member(&ann, Role::Owner, 0) }).await;
     assert_eq!((again.recipient.as_str(), again.role), ("age1a", Role::Owner));
-    assert_eq!(store.memberships(&ann).await.unwrap()[0].vault, vault);
+    assert_eq!(store.list_memberships(&ann).await.unwrap()[0].vault, vault);
     set(&member(&ann, Role::Owner, 1)).await;
-    assert!(store.memberships(&ann).await.unwrap().is_empty(), "it has ended");
-    assert!(store.members(&vault).await.unwrap().is_empty());
+    assert!(store.list_memberships(&ann).await.unwrap().is_empty(), "it has ended");
+    assert!(store.list_vault_members(&vault).await.unwrap().is_empty());
     set(&member(&ann, Role::Viewer, 0)).await;
     assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
-    assert!(store.memberships(&ann).await.unwrap().is_empty());
+    assert!(store.list_memberships(&ann).await.unwrap().is_empty());
     assert!(!store.remove_member(&vault, &ann, &by).await.unwrap());
 }
 
@@ -86,9 +86,9 @@ async fn accept(store: &Store, hash: u8, key: &KeyId) -> Result<(Vault, Member),
 }
 
 /// A copy that says what it is of, and to whom.
-fn copy(number: u32, recipient: &str) -> SealedCopy {
+fn copy(number: u32, recipient: &str) -> SealedPrivateKey {
     let sealed = format!("{number} {recipient}").into_bytes();
-    SealedCopy { number, recipient: recipient.to_owned(), sealed }
+    SealedPrivateKey { number, recipient: recipient.to_owned(), sealed }
 }
 
 /// The next secret of a vault, sealed to `age1a` and to the recovery code.
@@ -112,8 +112,8 @@ async fn an_invitation_makes_as_many_members_as_it_may(on: Backend) {
         assert_eq!((&joined.id, &member.key, member.role), (&vault, key, Role::Contributor));
     }
     assert_eq!(accept(&store, 2, &cem).await, Err(MemberRefused::NoInvitation), "it is used up");
-    assert!(store.invitations(&vault).await.unwrap().is_empty());
-    assert_eq!(store.members(&vault).await.unwrap().len(), 2);
+    assert!(store.list_open_invitations(&vault).await.unwrap().is_empty());
+    assert_eq!(store.list_vault_members(&vault).await.unwrap().len(), 2);
 }
 
 async fn who_is_taken_away_comes_back_by_no_invitation(on: Backend) {
@@ -128,19 +128,19 @@ async fn who_is_taken_away_comes_back_by_no_invitation(on: Backend) {
         accept(&store, hash, &ann).await.unwrap();
     }
     assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
-    let left = store.invitations(&vault).await.unwrap();
+    let left = store.list_open_invitations(&vault).await.unwrap();
     assert_eq!(left.iter().map(|it| it.created_by.as_str()).collect::<Vec<_>>(), ["bob", "test"]);
     for hash in [1, 2, 3] {
         let other = accept(&store, hash, &bob).await;
         assert_eq!(other, Err(MemberRefused::NoInvitation), "{hash}");
     }
     // A key that is revoked takes its invitations along.
-    let (replaces, reason) = (Replaces::Any, String::new());
+    let (replaces, reason) = (RevisionPrecondition::Any, String::new());
     let revoke = KeyChange::Revoke { id: bob, replaces, reason };
     let mut tx = store.write().await.unwrap();
     keys::change(&mut tx, &revoke, &by, 1, 9).await.unwrap().unwrap();
     tx.commit().await.unwrap();
-    assert_eq!(store.invitations(&vault).await.unwrap().len(), 1);
+    assert_eq!(store.list_open_invitations(&vault).await.unwrap().len(), 1);
 }
 
 async fn an_invitation_gives_nobody_back_what_an_owner_took(on: Backend) {
@@ -162,7 +162,7 @@ async fn what_came_with_an_invitation_goes_with_it(on: Backend) {
     add_secret(&store, &vault, 1).await.unwrap();
     let (open, ended) = (invitation(&vault, 1, u64::MAX, "test"), invitation(&vault, 2, 1, "test"));
     let opens = async |guest: &str| {
-        let secrets = store.secrets(&vault, guest).await.unwrap();
+        let secrets = store.secrets_for_recipient(&vault, guest).await.unwrap();
         secrets.all.into_iter().any(|(_, sealed)| sealed.is_some())
     };
     for (hash, new) in [(1, &open), (2, &ended)] {
@@ -175,7 +175,10 @@ async fn what_came_with_an_invitation_goes_with_it(on: Backend) {
     assert!(!opens(&open.recipient).await);
     // The next one that is made takes away what has ended.
     invite(&store, 3, &invitation(&vault, 3, u64::MAX, "test")).await;
-    assert_eq!(store.secrets(&vault, "").await.unwrap().sealed_to, ["age1a", "age1r"]);
+    assert_eq!(
+        store.secrets_for_recipient(&vault, "").await.unwrap().sealed_to,
+        ["age1a", "age1r"]
+    );
 }
 
 async fn what_others_need_is_neither_replaced_nor_deleted_with_a_member(on: Backend) {
@@ -187,9 +190,9 @@ async fn what_others_need_is_neither_replaced_nor_deleted_with_a_member(on: Back
     let recipient = "age1r".to_owned();
     let claims = Member { recipient, ..member(&ann, Role::Viewer, 0) };
     store.set_member(&vault, &claims, &by).await.unwrap().unwrap();
-    let junk = SealedCopy { sealed: b"junk".to_vec(), ..copy(1, "age1r") };
+    let junk = SealedPrivateKey { sealed: b"junk".to_vec(), ..copy(1, "age1r") };
     let sealed = async || {
-        let mut secrets = store.secrets(&vault, "age1r").await.unwrap();
+        let mut secrets = store.secrets_for_recipient(&vault, "age1r").await.unwrap();
         secrets.all.remove(0).1
     };
     store.seal_secrets(&vault, std::slice::from_ref(&junk), false, &by).await.unwrap().unwrap();
@@ -209,7 +212,7 @@ async fn a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it(on: Back
     assert_eq!(add(2).await, Err(MemberRefused::SecretMismatch { latest: 0 }));
     assert_eq!((add(1).await, add(2).await), (Ok(()), Ok(())));
     assert_eq!(add(2).await, Err(MemberRefused::SecretMismatch { latest: 2 }));
-    let found = store.secrets(&vault, "age1a").await.unwrap();
+    let found = store.secrets_for_recipient(&vault, "age1a").await.unwrap();
     let copies: Vec<_> =
         found.all.into_iter().map(|(secret, copy)| (secret.number, copy)).collect();
     assert_eq!(copies, [(2, Some(b"2 age1a".to_vec())), (1, Some(b"1 age1a".to_vec()))]);
@@ -218,5 +221,8 @@ async fn a_secret_follows_the_latest_and_each_gets_what_is_sealed_to_it(on: Back
     assert_eq!(wrong, Err(MemberRefused::SecretMismatch { latest: 2 }));
     store.seal_secrets(&vault, &[copy(2, "age1b")], true, &by).await.unwrap().unwrap();
     assert!(store.remove_member(&vault, &ann, &by).await.unwrap());
-    assert_eq!(store.secrets(&vault, "").await.unwrap().sealed_to, ["age1b", "age1r"]);
+    assert_eq!(
+        store.secrets_for_recipient(&vault, "").await.unwrap().sealed_to,
+        ["age1b", "age1r"]
+    );
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wcdn_ipfs::Cid;
 use wcdn_proto::{BlobId, ContentId, Removable};
 
-use super::{DAMAGED, blob_key::BlobKey};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
 use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number};
 
 /// Bytes that are stored on Walrus as a standalone blob, with their IPFS CID.
@@ -50,13 +50,15 @@ pub(crate) async fn all_ids_of(
         select.list(cids.iter().cloned());
         let rows: Vec<(Vec<u8>, Vec<u8>, String)> = select.build_as().fetch_all(&mut **tx).await?;
         for (key, content, cid) in rows {
-            let blob = BlobKey::parse(&key).ok_or(DAMAGED)?.blob();
-            let ipfs = Removable::Ipfs(cid.parse().map_err(|_| DAMAGED)?);
+            let blob = BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?.blob();
+            let ipfs = Removable::Ipfs(cid.parse().map_err(|_| CORRUPT_BLOB_ERROR)?);
             let names = found.entry(cid).or_default();
             names.extend([ipfs, ContentId::Blob(blob).into()]);
             // A file that is waiting for a quilt has no content ID yet.
             if !content.is_empty() {
-                names.insert(ContentId::try_from(&content[..]).map_err(|_| DAMAGED)?.into());
+                names.insert(
+                    ContentId::try_from(&content[..]).map_err(|_| CORRUPT_BLOB_ERROR)?.into(),
+                );
             }
         }
     }
@@ -67,7 +69,7 @@ pub(crate) async fn all_ids_of(
 async fn cids_of(tx: &mut Tx, contents: &[ContentId]) -> Result<Vec<String>, StoreError> {
     let mut select = Statement::new(tx, "WITH sought (id, upper_id) AS (VALUES ");
     select.rows(contents, |row, content| {
-        row.bind(content.to_vec()).bind(BlobKey::range(&content.blob()).1);
+        row.bind(content.to_vec()).bind(BlobKey::key_range(&content.blob()).1);
     });
     select.push(
         ") SELECT COALESCE( \
@@ -102,8 +104,8 @@ impl Store {
 
 fn decode_row((id, cid, length): Row) -> Result<BlobWithCid, StoreError> {
     Ok(BlobWithCid {
-        blob: BlobId::try_from(&id[..]).map_err(|_| DAMAGED)?,
-        cid: cid.parse().map_err(|_| DAMAGED)?,
+        blob: BlobId::try_from(&id[..]).map_err(|_| CORRUPT_BLOB_ERROR)?,
+        cid: cid.parse().map_err(|_| CORRUPT_BLOB_ERROR)?,
         length: number(length),
     })
 }

@@ -9,7 +9,7 @@ use crate::{
 
 /// An attempt to store a blob on Walrus.
 #[derive(Debug)]
-pub struct Attempt<'a> {
+pub struct PublishAttempt<'a> {
     /// The resulting blob ID: that of the single upload in `uploads`, or of their quilt.
     pub blob: BlobId,
     /// The pending uploads in this attempt; empty if they are already stored.
@@ -28,12 +28,12 @@ pub struct Attempt<'a> {
     pub estimated_cost_frost: u64,
 }
 
-pub(super) fn ids(blobs: &[BlobKey]) -> impl Iterator<Item = Vec<u8>> {
+pub(super) fn encode_blob_keys(blobs: &[BlobKey]) -> impl Iterator<Item = Vec<u8>> {
     blobs.iter().map(|id| id.to_vec())
 }
 
 /// Retention of rows whose blob is never stored, for example because its file was deleted.
-const RETENTION_MS: u64 = 30 * 86_400_000;
+const UNCONFIRMED_RETENTION_MS: u64 = 30 * 86_400_000;
 
 /// A purchase of one blob that a publisher may have made.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,13 +41,13 @@ pub struct UnconfirmedPurchase {
     pub publisher: String,
     /// Requests to the publisher, starting with the first one that may have been paid.
     pub attempts: u32,
-    /// The estimated cost; 0 after [`Outcome::NotRegistered`], and once it has been added to the cost of a file.
+    /// The estimated cost; 0 after [`FailedAttemptCost::NotRegistered`], and once it has been added to the cost of a file.
     pub frost: u64,
 }
 
 /// What a failed attempt means for the daily budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
+pub enum FailedAttemptCost {
     /// Neither this attempt nor an earlier one at this publisher was paid.
     Unpaid,
     /// This attempt was not paid, but an earlier one may have been.
@@ -87,25 +87,25 @@ impl Store {
     pub async fn fail_attempt(
         &self,
         fence: Fence,
-        attempt: &Attempt<'_>,
-        outcome: Outcome,
+        attempt: &PublishAttempt<'_>,
+        outcome: FailedAttemptCost,
     ) -> Result<(), StoreError> {
-        let Attempt { blob, payer, publisher, max_cost_frost: frost, .. } = attempt;
+        let PublishAttempt { blob, payer, publisher, max_cost_frost: frost, .. } = attempt;
         let (mut tx, now) = (self.write().await?, now_ms());
         fence.hold(&mut tx).await?;
-        let counted = if outcome == Outcome::Unknown { *frost } else { 0 };
-        budget::settle(&mut tx, blob, counted, now).await?;
+        let counted = if outcome == FailedAttemptCost::Unknown { *frost } else { 0 };
+        budget::settle_reservation(&mut tx, blob, counted, now).await?;
         let statement = match outcome {
-            Outcome::RetryRejected | Outcome::Unknown => None,
-            Outcome::ServerError => {
-                budget::hold(&mut tx, blob, publisher, *frost, now).await?;
+            FailedAttemptCost::RetryRejected | FailedAttemptCost::Unknown => None,
+            FailedAttemptCost::ServerError => {
+                budget::place_hold(&mut tx, blob, publisher, *frost, now).await?;
                 None
             }
-            Outcome::Unpaid => {
+            FailedAttemptCost::Unpaid => {
                 Some("DELETE FROM unconfirmed_purchases WHERE blob = $1 AND publisher = $2")
             }
-            Outcome::NotRegistered => {
-                budget::release(&mut tx, blob, publisher).await?;
+            FailedAttemptCost::NotRegistered => {
+                budget::release_hold(&mut tx, blob, publisher).await?;
                 Some(
                     "UPDATE unconfirmed_purchases SET frost = 0 WHERE blob = $1 AND publisher = $2",
                 )
@@ -131,7 +131,7 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        write_off(&mut tx, quilt, payer, files).await?;
+        write_off_unconfirmed(&mut tx, quilt, payer, files).await?;
         Ok(tx.commit().await?)
     }
 }
@@ -142,8 +142,11 @@ fn ledger_key(blob: &BlobId, payer: &str) -> Vec<u8> {
 }
 
 /// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
-pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, StoreError> {
-    let Attempt {
+pub(super) async fn reserve_for_attempt(
+    tx: &mut Tx,
+    attempt: &PublishAttempt<'_>,
+) -> Result<bool, StoreError> {
+    let PublishAttempt {
         blob,
         payer,
         publisher,
@@ -153,7 +156,7 @@ pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, 
         ..
     } = attempt;
     let now = now_ms();
-    let needed = frost.saturating_sub(budget::held(tx, blob, publisher, now).await?);
+    let needed = frost.saturating_sub(budget::held_amount(tx, blob, publisher, now).await?);
     if !budget::reserve(tx, blob, needed, *max_frost_per_day, now).await? {
         return Ok(false);
     }
@@ -185,7 +188,11 @@ pub(super) async fn reserve(tx: &mut Tx, attempt: &Attempt<'_>) -> Result<bool, 
 }
 
 /// Deletes the unconfirmed purchases of a blob.
-pub(super) async fn clear(tx: &mut Tx, blob: &BlobId, payer: &str) -> Result<(), StoreError> {
+pub(super) async fn clear_unconfirmed(
+    tx: &mut Tx,
+    blob: &BlobId,
+    payer: &str,
+) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM unconfirmed_purchases WHERE blob = $1")
         .bind(ledger_key(blob, payer))
         .execute(&mut **tx)
@@ -196,7 +203,7 @@ pub(super) async fn clear(tx: &mut Tx, blob: &BlobId, payer: &str) -> Result<(),
 /// Adds the unconfirmed purchases of a blob that is given up to the cost of its files.
 ///
 /// The rows stay, without a cost, so that another upload of the same bytes reuses the purchase.
-pub(super) async fn write_off(
+pub(super) async fn write_off_unconfirmed(
     tx: &mut Tx,
     blob: &BlobId,
     payer: &str,
@@ -218,15 +225,15 @@ pub(super) async fn write_off(
     let share = sql(frost / files.len() as u64);
     let mut update = Statement::new(tx, "UPDATE blobs SET cost_frost = cost_frost + ");
     update.bind(share).push(", estimated_cost_frost = estimated_cost_frost + ").bind(share);
-    update.push(" WHERE id IN ").list(ids(files));
+    update.push(" WHERE id IN ").list(encode_blob_keys(files));
     update.build().execute(&mut **tx).await?;
     analytics::record_cost(tx, payer, frost, frost).await
 }
 
-/// Deletes the rows that have outlived [`RETENTION_MS`].
-pub(super) async fn prune(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
+/// Deletes the rows that have outlived [`UNCONFIRMED_RETENTION_MS`].
+pub(super) async fn prune_unconfirmed(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM unconfirmed_purchases WHERE at_ms < $1")
-        .bind(sql(now_ms.saturating_sub(RETENTION_MS)))
+        .bind(sql(now_ms.saturating_sub(UNCONFIRMED_RETENTION_MS)))
         .execute(&mut **tx)
         .await?;
     Ok(())

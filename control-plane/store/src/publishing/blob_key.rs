@@ -31,7 +31,7 @@ impl BlobKey {
     }
 
     /// Returns the bounds of all stored keys of a blob: the first is inclusive, the second exclusive.
-    pub fn range(blob: &BlobId) -> (Vec<u8>, Vec<u8>) {
+    pub fn key_range(blob: &BlobId) -> (Vec<u8>, Vec<u8>) {
         (blob.as_bytes().to_vec(), [&blob.as_bytes()[..], &[u8::MAX; 9]].concat())
     }
 
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn stored_keys_parse_and_sort_within_the_range_of_their_blob() {
         let blob = BlobId::from_bytes([7; 32]);
-        let (from, before) = BlobKey::range(&blob);
+        let (from, before) = BlobKey::key_range(&blob);
         for key in
             [blob.into(), BlobKey::random(blob), BlobKey { blob, suffix: Some(NonZeroU64::MAX) }]
         {

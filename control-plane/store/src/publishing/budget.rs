@@ -30,23 +30,23 @@ pub(super) async fn reserve(
     if daily_limit > 0 && number(spent).saturating_add(frost) > daily_limit {
         return Ok(false);
     }
-    add(tx, blob.to_string(), frost, now_ms).await?;
+    add_spending(tx, blob.to_string(), frost, now_ms).await?;
     Ok(true)
 }
 
 /// Counts a purchase that a publisher may have made before it returned 500.
-pub(super) async fn hold(
+pub(super) async fn place_hold(
     tx: &mut Tx,
     blob: &BlobId,
     publisher: &str,
     frost: u64,
     now_ms: u64,
 ) -> Result<(), StoreError> {
-    add(tx, hold_id(blob, publisher), frost, now_ms).await
+    add_spending(tx, hold_id(blob, publisher), frost, now_ms).await
 }
 
 /// Returns the amount of a hold that still counts against the budget; 0 if there is none.
-pub(super) async fn held(
+pub(super) async fn held_amount(
     tx: &mut Tx,
     blob: &BlobId,
     publisher: &str,
@@ -62,7 +62,11 @@ pub(super) async fn held(
 }
 
 /// Returns a hold to the budget.
-pub(super) async fn release(tx: &mut Tx, blob: &BlobId, publisher: &str) -> Result<(), StoreError> {
+pub(super) async fn release_hold(
+    tx: &mut Tx,
+    blob: &BlobId,
+    publisher: &str,
+) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM spent WHERE id = $1")
         .bind(hold_id(blob, publisher))
         .execute(&mut **tx)
@@ -86,7 +90,7 @@ pub(super) async fn charge_all_reservations(tx: &mut Tx, now_ms: u64) -> Result<
 
 /// Replaces a reservation with the actual cost, which is 0 if nothing was bought. Also deletes rows older than two
 /// days.
-pub(super) async fn settle(
+pub(super) async fn settle_reservation(
     tx: &mut Tx,
     blob: &BlobId,
     frost: u64,
@@ -101,10 +105,10 @@ pub(super) async fn settle(
         return Ok(());
     }
     // Two publishers can fail within one millisecond.
-    add(tx, format!("{blob} {now_ms} {}", rand::random::<u32>()), frost, now_ms).await
+    add_spending(tx, format!("{blob} {now_ms} {}", rand::random::<u32>()), frost, now_ms).await
 }
 
-async fn add(tx: &mut Tx, id: String, frost: u64, now_ms: u64) -> Result<(), StoreError> {
+async fn add_spending(tx: &mut Tx, id: String, frost: u64, now_ms: u64) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO spent (id, at_ms, frost) VALUES ($1, $2, $3) \
          ON CONFLICT (id) DO UPDATE SET at_ms = excluded.at_ms, frost = excluded.frost",

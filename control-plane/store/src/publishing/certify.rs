@@ -24,16 +24,16 @@ pub(crate) async fn mark_certified(
     now: i64,
 ) -> Result<(u64, Vec<Vec<u8>>), StoreError> {
     certification.fence.hold(tx).await?;
-    let certified_before = already_certified(tx, &certification.blobs).await?;
+    let certified_before = find_already_certified(tx, &certification.blobs).await?;
     // The budget has counted the estimated part already, when its attempts failed.
     let reported = certification.cost_frost.saturating_sub(certification.estimated_cost_frost);
     let id = &certification.announced.id;
-    budget::settle(tx, id, reported, number(now)).await?;
+    budget::settle_reservation(tx, id, reported, number(now)).await?;
     if reported > 0 && certification.estimated_cost_frost == 0 {
         // The publisher had no earlier purchase to reuse.
-        budget::release(tx, id, &certification.publisher).await?;
+        budget::release_hold(tx, id, &certification.publisher).await?;
     }
-    attempts::clear(tx, id, &certification.payer).await?;
+    attempts::clear_unconfirmed(tx, id, &certification.payer).await?;
     let billed = billed_rows(tx, certification).await?;
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
@@ -96,7 +96,7 @@ async fn billed_rows(
 }
 
 /// Returns the key and content ID of the rows that were already certified. Only the holder of the fence changes that.
-async fn already_certified(
+async fn find_already_certified(
     tx: &mut Tx,
     blobs: &[Certified],
 ) -> Result<BTreeSet<(Vec<u8>, Vec<u8>)>, StoreError> {

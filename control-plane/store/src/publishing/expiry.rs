@@ -5,8 +5,8 @@ mod page;
 use serde_json::json;
 use wcdn_proto::BlobId;
 
-pub use self::page::{ExpiryCounts, ExpiryTotals, PAGE_ROWS, Renewal};
-use super::DAMAGED;
+pub use self::page::{DueRenewal, ExpiryCounts, ExpiryTotals, PAGE_ROWS};
+use super::CORRUPT_BLOB_ERROR;
 use crate::{
     Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft},
@@ -52,7 +52,7 @@ impl Store {
             .fetch_optional(&self.readers)
             .await?;
             let Some(next) = next else { return Ok(epochs) };
-            epochs.push(u32::try_from(next).map_err(|_| DAMAGED)?);
+            epochs.push(u32::try_from(next).map_err(|_| CORRUPT_BLOB_ERROR)?);
         }
     }
 
@@ -187,7 +187,7 @@ impl Store {
         .bind(&blob.as_bytes()[..])
         .fetch_optional(&self.readers)
         .await?;
-        digest.map(|digest| digest[..].try_into().map_err(|_| DAMAGED)).transpose()
+        digest.map(|digest| digest[..].try_into().map_err(|_| CORRUPT_BLOB_ERROR)).transpose()
     }
 }
 

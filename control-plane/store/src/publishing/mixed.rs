@@ -2,12 +2,12 @@
 
 use wcdn_proto::BlobId;
 
-use super::{DAMAGED, content_upper_bound};
+use super::{CORRUPT_BLOB_ERROR, content_upper_bound};
 use crate::{Store, StoreError, number};
 
 /// A quilt whose patch IDs open private files across vaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MixedQuilt {
+pub struct CrossVaultQuilt {
     pub id: BlobId,
     /// Ordered by name.
     pub vaults: Vec<VaultInQuilt>,
@@ -32,11 +32,11 @@ macro_rules! patches {
 
 impl Store {
     /// Searches about `rows` contents after the cursor, which starts empty. Returns the findings and the next cursor, if any.
-    pub async fn mixed_quilts(
+    pub async fn find_cross_vault_quilts(
         &self,
         after: &[u8],
         rows: u32,
-    ) -> Result<(Vec<MixedQuilt>, Option<Vec<u8>>), StoreError> {
+    ) -> Result<(Vec<CrossVaultQuilt>, Option<Vec<u8>>), StoreError> {
         let last: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT SUBSTR(content, 1, 32) FROM blobs WHERE content > $1 ORDER BY content \
              LIMIT 1 OFFSET $2",
@@ -46,7 +46,8 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         // A page ends after a whole quilt.
-        let next = last.map(|id| parse(&id)).transpose()?.map(|id| content_upper_bound(&id));
+        let next =
+            last.map(|id| parse_blob_id(&id)).transpose()?.map(|id| content_upper_bound(&id));
         let ids: Vec<Vec<u8>> = sqlx::query_scalar(concat!(
             "SELECT SUBSTR(b.content, 1, 32)",
             patches!(),
@@ -58,13 +59,13 @@ impl Store {
         .await?;
         let mut found = Vec::new();
         for id in ids {
-            let id = parse(&id)?;
-            found.push(MixedQuilt { id, vaults: self.vaults_in(&id).await? });
+            let id = parse_blob_id(&id)?;
+            found.push(CrossVaultQuilt { id, vaults: self.vaults_in_quilt(&id).await? });
         }
         Ok((found, next))
     }
 
-    async fn vaults_in(&self, quilt: &BlobId) -> Result<Vec<VaultInQuilt>, StoreError> {
+    async fn vaults_in_quilt(&self, quilt: &BlobId) -> Result<Vec<VaultInQuilt>, StoreError> {
         let rows: Vec<(String, i64, i64)> = sqlx::query_as(concat!(
             "SELECT v.name, v.access, COUNT(DISTINCT f.id)",
             patches!(),
@@ -83,6 +84,6 @@ impl Store {
     }
 }
 
-fn parse(id: &[u8]) -> Result<BlobId, StoreError> {
-    BlobId::try_from(id).map_err(|_| DAMAGED)
+fn parse_blob_id(id: &[u8]) -> Result<BlobId, StoreError> {
+    BlobId::try_from(id).map_err(|_| CORRUPT_BLOB_ERROR)
 }

@@ -3,8 +3,11 @@
 use serde_json::{Value, json};
 use wcdn_proto::{BlobId, ContentId, pb::admin::v1::VersionState};
 
-pub use super::attempts::Attempt;
-use super::{DAMAGED, Epochs, attempts, attempts::ids, blob_key::BlobKey, budget, state_code};
+pub use super::attempts::PublishAttempt;
+use super::{
+    CORRUPT_BLOB_ERROR, RequestedEpochs, attempts, attempts::encode_blob_keys, blob_key::BlobKey,
+    budget, state_code,
+};
 use crate::{
     Store, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
@@ -29,7 +32,7 @@ pub struct PendingBlob {
     pub media_type: String,
     /// The name of the spool entry.
     pub spool: String,
-    pub epochs: Epochs,
+    pub epochs: RequestedEpochs,
     /// Whether the upload may join a quilt.
     pub is_batchable: bool,
     /// The quilt that holds or will hold the upload, if known.
@@ -59,7 +62,7 @@ pub enum BackendKind {
 
 /// The result of trying to start an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AttemptStart {
+pub enum BeginAttemptOutcome {
     Started,
     /// The attempt could exceed the daily budget.
     OverBudget,
@@ -117,26 +120,26 @@ macro_rules! select {
 }
 
 impl Row {
-    fn blob(self) -> Result<PendingBlob, StoreError> {
+    fn into_pending_blob(self) -> Result<PendingBlob, StoreError> {
         let content = match self.content.is_empty() {
             true => None,
-            false => Some(ContentId::try_from(&self.content[..]).map_err(|_| DAMAGED)?),
+            false => Some(ContentId::try_from(&self.content[..]).map_err(|_| CORRUPT_BLOB_ERROR)?),
         };
         let quilt = match content {
             Some(ContentId::Patch(patch)) => Some(patch.quilt()),
             Some(ContentId::Blob(_)) | None => None,
         };
         let is_certified = self.state == state_code(VersionState::Certified);
-        let end_epoch = u32::try_from(self.end_epoch).map_err(|_| DAMAGED)?;
+        let end_epoch = u32::try_from(self.end_epoch).map_err(|_| CORRUPT_BLOB_ERROR)?;
         Ok(PendingBlob {
-            id: BlobKey::parse(&self.id).ok_or(DAMAGED)?,
+            id: BlobKey::parse(&self.id).ok_or(CORRUPT_BLOB_ERROR)?,
             length: number(self.length),
-            digest: self.digest[..].try_into().map_err(|_| DAMAGED)?,
+            digest: self.digest[..].try_into().map_err(|_| CORRUPT_BLOB_ERROR)?,
             vault: self.vault,
             is_legacy: self.legacy_vaults > 0,
             media_type: self.media_type,
             spool: self.spool,
-            epochs: Epochs(self.epochs),
+            epochs: RequestedEpochs(self.epochs),
             // Bytes that several vaults share stay out of quilts.
             is_batchable: self.batches != 0 && self.legacy_vaults <= 1,
             quilt,
@@ -175,7 +178,7 @@ impl Store {
             .bind(i64::from(limit))
             .fetch_all(&self.readers)
             .await?;
-        rows.into_iter().map(Row::blob).collect()
+        rows.into_iter().map(Row::into_pending_blob).collect()
     }
 
     /// Returns the pending members of a quilt that is not certified yet, whether due or not, unordered.
@@ -190,7 +193,7 @@ impl Store {
         .bind(&quilt.as_bytes()[..])
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(Row::blob).collect()
+        rows.into_iter().map(Row::into_pending_blob).collect()
     }
 
     /// Returns the number of pending blobs.
@@ -207,7 +210,7 @@ impl Store {
         fence.hold(&mut tx).await?;
         let now = now_ms();
         budget::charge_all_reservations(&mut tx, now).await?;
-        attempts::prune(&mut tx, now).await?;
+        attempts::prune_unconfirmed(&mut tx, now).await?;
         sqlx::query("UPDATE blobs SET next_at_ms = $1 WHERE spool <> '' AND next_at_ms > $1")
             .bind(sql(now))
             .execute(&mut *tx)
@@ -219,17 +222,19 @@ impl Store {
     pub async fn begin_attempt(
         &self,
         fence: Fence,
-        attempt: &Attempt<'_>,
-    ) -> Result<AttemptStart, StoreError> {
-        let Attempt { blob, uploads, publisher, deadline_ms, .. } = attempt;
+        attempt: &PublishAttempt<'_>,
+    ) -> Result<BeginAttemptOutcome, StoreError> {
+        let PublishAttempt { blob, uploads, publisher, deadline_ms, .. } = attempt;
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        if !attempts::reserve(&mut tx, attempt).await? {
-            return Ok(AttemptStart::OverBudget);
+        if !attempts::reserve_for_attempt(&mut tx, attempt).await? {
+            return Ok(BeginAttemptOutcome::OverBudget);
         }
         if !uploads.is_empty() {
             let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE attempts = 0 ");
-            select.push("AND state <> 3 AND spool <> '' AND id IN ").list(ids(uploads));
+            select
+                .push("AND state <> 3 AND spool <> '' AND id IN ")
+                .list(encode_blob_keys(uploads));
             let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
             let mut update = Statement::new(&tx, "UPDATE blobs SET attempts = ");
             update
@@ -242,9 +247,9 @@ impl Store {
             update
                 .bind(state_code(VersionState::Storing))
                 .push(" END WHERE spool <> '' AND id IN ");
-            update.list(ids(uploads));
+            update.list(encode_blob_keys(uploads));
             if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
-                return Ok(AttemptStart::Deleted);
+                return Ok(BeginAttemptOutcome::Deleted);
             }
             audit_blobs(
                 &mut tx,
@@ -256,7 +261,7 @@ impl Store {
             .await?;
         }
         tx.commit().await?;
-        Ok(AttemptStart::Started)
+        Ok(BeginAttemptOutcome::Started)
     }
 
     /// Schedules a retry, and records the reason and whether it needs action from an operator.
@@ -270,7 +275,7 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        postpone(&mut tx, blobs, problem, needs_operator, next_at_ms).await?;
+        schedule_retry(&mut tx, blobs, problem, needs_operator, next_at_ms).await?;
         Ok(tx.commit().await?)
     }
 
@@ -288,9 +293,9 @@ impl Store {
         fence.hold(&mut tx).await?;
         let mut select = Statement::new(&tx, "SELECT id FROM blobs WHERE problem <> ");
         select.bind(problem.to_owned()).push(" AND state <> 3 AND spool <> '' AND id IN ");
-        select.list(ids(blobs));
+        select.list(encode_blob_keys(blobs));
         let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
-        postpone(&mut tx, blobs, problem, true, next_at_ms).await?;
+        schedule_retry(&mut tx, blobs, problem, true, next_at_ms).await?;
         let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
         audit_blobs(&mut tx, AuditAction::FILE_DELAY, blob, to_audit, detail).await?;
         Ok(tx.commit().await?)
@@ -305,7 +310,8 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        budget::settle(&mut tx, &blob.quilt.unwrap_or(blob.id.blob()), 0, now_ms()).await?;
+        budget::settle_reservation(&mut tx, &blob.quilt.unwrap_or(blob.id.blob()), 0, now_ms())
+            .await?;
         sqlx::query("UPDATE blobs SET spool = '' WHERE id = $1 AND spool = $2 AND epochs = $3")
             .bind(blob.id.to_vec())
             .bind(&blob.spool)
@@ -344,7 +350,7 @@ impl Store {
 }
 
 /// Schedules a retry. A certified blob keeps its state.
-async fn postpone(
+async fn schedule_retry(
     tx: &mut Tx,
     blobs: &[BlobKey],
     problem: &str,
@@ -356,7 +362,7 @@ async fn postpone(
     update.push(", problem = CASE WHEN state = 3 THEN '' ELSE ");
     update.bind(problem.to_owned()).push(" END, state = CASE WHEN state = 3 THEN 3 ELSE ");
     update.bind(state_code(VersionState::Received)).push(" END WHERE spool <> '' AND id IN ");
-    update.list(ids(blobs));
+    update.list(encode_blob_keys(blobs));
     update.build().execute(&mut **tx).await?;
     Ok(())
 }

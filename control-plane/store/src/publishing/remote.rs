@@ -2,7 +2,7 @@
 
 use wcdn_proto::pb::admin::v1::VersionState;
 
-use super::{DAMAGED, blob_key::BlobKey, state_code};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, state_code};
 use crate::{
     Store, StoreError, db::row::from_row, files::model::FileId, imports, jobs::Fence, sql,
 };
@@ -44,7 +44,7 @@ impl Store {
         let to_destination = |row: Row| {
             Ok(RemoteDestination {
                 vault: row.vault,
-                file: row.file.parse().map_err(|()| DAMAGED)?,
+                file: row.file.parse().map_err(|()| CORRUPT_BLOB_ERROR)?,
                 name: String::from_utf8_lossy(&row.name).into_owned(),
             })
         };

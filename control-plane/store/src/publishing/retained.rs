@@ -3,12 +3,15 @@
 use serde_json::json;
 use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 
-use super::{attempts, attempts::ids, blob_key::BlobKey, budget, pending::audit_blobs, state_code};
+use super::{
+    attempts, attempts::encode_blob_keys, blob_key::BlobKey, budget, pending::audit_blobs,
+    state_code,
+};
 use crate::{
     Store, StoreError, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::statement::Statement,
     files::model::FileId,
@@ -31,22 +34,22 @@ impl Store {
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        budget::settle(&mut tx, blob, 0, now_ms()).await?;
-        attempts::write_off(&mut tx, blob, payer, blobs).await?;
+        budget::settle_reservation(&mut tx, blob, 0, now_ms()).await?;
+        attempts::write_off_unconfirmed(&mut tx, blob, payer, blobs).await?;
         // The metric for recent failures counts by `received_at_ms`.
         let mut update =
             Statement::new(&tx, "UPDATE blobs SET retained = spool, spool = '', received_at_ms = ");
         update.bind(sql(now_ms())).push(", problem = ").bind(problem.to_owned());
         update.push(", state = CASE WHEN state = 3 THEN 3 ELSE ");
         update.bind(state_code(VersionState::Failed)).push(" END WHERE spool <> '' AND id IN ");
-        update.list(ids(blobs)).push(" RETURNING id, state");
+        update.list(encode_blob_keys(blobs)).push(" RETURNING id, state");
         let rows: Vec<(Vec<u8>, i64)> = update.build_as().fetch_all(&mut *tx).await?;
         let mut insert = Statement::new(
             &tx,
             "INSERT INTO retained_spool (name) SELECT DISTINCT retained FROM blobs \
              WHERE retained <> '' AND id IN ",
         );
-        insert.list(ids(blobs)).push(" ON CONFLICT DO NOTHING");
+        insert.list(encode_blob_keys(blobs)).push(" ON CONFLICT DO NOTHING");
         insert.build().execute(&mut *tx).await?;
         let failed =
             rows.into_iter().filter(|(_, state)| *state == state_code(VersionState::Failed));
@@ -81,7 +84,8 @@ impl Store {
         let queued = update.build().execute(&mut *tx).await?.rows_affected();
         if queued > 0 {
             let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
-            let draft = AuditDraft::done(Class::Operation, AuditAction::FILE_RETRY, author.clone());
+            let draft =
+                AuditDraft::done(AuditCategory::Operation, AuditAction::FILE_RETRY, author.clone());
             let detail = json!({"uploads": queued});
             audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
         }
@@ -93,7 +97,7 @@ impl Store {
     ///
     /// Where there are other owners, a delayed upload counts like a failed one: the spool must not fill with uploads that will
     /// all be retained.
-    pub async fn stuck_bytes(&self, owner: &str) -> Result<u64, StoreError> {
+    pub async fn stuck_spool_bytes(&self, owner: &str) -> Result<u64, StoreError> {
         let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) = sqlx::query_as(
             "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), COUNT(NULLIF(b.retained, '')), \
              COUNT(NULLIF(b.problem, '')), \
@@ -111,7 +115,7 @@ impl Store {
     }
 
     /// Returns the spool names of retained uploads that have been deleted or replaced, each only once.
-    pub async fn release_retained(&self) -> Result<Vec<String>, StoreError> {
+    pub async fn release_retained_uploads(&self) -> Result<Vec<String>, StoreError> {
         let mut tx = self.write().await?;
         let names = sqlx::query_scalar(
             "DELETE FROM retained_spool WHERE NOT EXISTS (SELECT 1 FROM blobs b \

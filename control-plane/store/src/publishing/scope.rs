@@ -4,28 +4,28 @@
 
 use wcdn_proto::BlobId;
 
-use super::{DAMAGED, blob_key::BlobKey};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
 use crate::{
     StoreError, Tx,
     files::model::{FileId, NewVersion},
     now_ms, sql, vaults,
-    vaults::model::{Access, Vault, VaultId},
+    vaults::model::{Vault, VaultAccessPolicy, VaultId},
 };
 
 /// Returns the vault's row for the bytes of a new version, creating it if necessary.
 ///
 /// `current` is the row of the file's current version, if that has the same bytes. A new row is expired until
 /// the caller updates it, unless the same owner has the bytes on Walrus as a blob of their own.
-pub(crate) async fn row_for(
+pub(crate) async fn ensure_blob_row(
     tx: &mut Tx,
     vault: &Vault,
     new: &NewVersion,
     current: Option<BlobKey>,
 ) -> Result<BlobKey, StoreError> {
     if let Some(key) = current {
-        return adopt(tx, key, vault).await;
+        return adopt_blob_row(tx, key, vault).await;
     }
-    let (start, end) = BlobKey::range(&new.blob.id);
+    let (start, end) = BlobKey::key_range(&new.blob.id);
     // An older row of another owner is not reused: its content may be a patch of that owner's quilt.
     let existing: Option<Vec<u8>> = sqlx::query_scalar(
         "SELECT b.id FROM blobs b WHERE b.id >= $1 AND b.id < $2 AND (b.vault = $3 \
@@ -40,14 +40,20 @@ pub(crate) async fn row_for(
     .fetch_optional(&mut **tx)
     .await?;
     match existing {
-        Some(key) => adopt(tx, BlobKey::parse(&key).ok_or(DAMAGED)?, vault).await,
-        None => create(tx, vault, new).await,
+        Some(key) => {
+            adopt_blob_row(tx, BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?, vault).await
+        }
+        None => create_blob_row(tx, vault, new).await,
     }
 }
 
-async fn create(tx: &mut Tx, vault: &Vault, new: &NewVersion) -> Result<BlobKey, StoreError> {
+async fn create_blob_row(
+    tx: &mut Tx,
+    vault: &Vault,
+    new: &NewVersion,
+) -> Result<BlobKey, StoreError> {
     let plain = BlobKey::from(new.blob.id);
-    let (start, end) = BlobKey::range(&new.blob.id);
+    let (start, end) = BlobKey::key_range(&new.blob.id);
     let others: Option<i64> =
         sqlx::query_scalar("SELECT state FROM blobs WHERE id >= $1 AND id < $2 LIMIT 1")
             .bind(start)
@@ -55,19 +61,19 @@ async fn create(tx: &mut Tx, vault: &Vault, new: &NewVersion) -> Result<BlobKey,
             .fetch_optional(&mut **tx)
             .await?;
     // The plain ID is preferred because older control planes can read it.
-    if others.is_none() && insert(tx, plain, vault, new).await? {
+    if others.is_none() && insert_expired_row(tx, plain, vault, new).await? {
         return Ok(plain);
     }
     let key = BlobKey::random(new.blob.id);
-    if !insert(tx, key, vault, new).await? {
-        return Err(DAMAGED);
+    if !insert_expired_row(tx, key, vault, new).await? {
+        return Err(CORRUPT_BLOB_ERROR);
     }
     reuse_owners_blob(tx, key, vault).await?;
     Ok(key)
 }
 
 /// Inserts an expired row. Returns false if the key is taken.
-async fn insert(
+async fn insert_expired_row(
     tx: &mut Tx,
     key: BlobKey,
     vault: &Vault,
@@ -124,7 +130,7 @@ async fn reuse_owners_blob(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<(
 }
 
 /// Gives a vault its own row for the versions that refer to `key`, copying the row if other vaults use it too.
-async fn adopt(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, StoreError> {
+async fn adopt_blob_row(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, StoreError> {
     let row_vault: String =
         sqlx::query_scalar("UPDATE blobs SET state = state WHERE id = $1 RETURNING vault")
             .bind(key.to_vec())
@@ -185,16 +191,16 @@ async fn adopt(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, Stor
 ///
 /// Returns false if the move would expose other private files, because a patch ID opens its whole quilt. The caller
 /// must then roll back.
-pub(crate) async fn follow_move(
+pub(crate) async fn transfer_rows_after_move(
     tx: &mut Tx,
     file: &FileId,
     from: &VaultId,
     to: &VaultId,
 ) -> Result<bool, StoreError> {
-    let from = vaults::locked(tx, from).await?.ok_or(DAMAGED)?;
-    let to = vaults::locked(tx, to).await?.ok_or(DAMAGED)?;
-    let widens_access = from.settings.access != Access::Public
-        && (to.settings.access == Access::Public
+    let from = vaults::load_and_lock(tx, from).await?.ok_or(CORRUPT_BLOB_ERROR)?;
+    let to = vaults::load_and_lock(tx, to).await?.ok_or(CORRUPT_BLOB_ERROR)?;
+    let widens_access = from.settings.access != VaultAccessPolicy::Public
+        && (to.settings.access == VaultAccessPolicy::Public
             || to.settings.owner != from.settings.owner
             || has_other_readers(tx, &to, &from).await?);
     let keys: Vec<Vec<u8>> =
@@ -203,7 +209,7 @@ pub(crate) async fn follow_move(
             .fetch_all(&mut **tx)
             .await?;
     for key in keys {
-        let key = adopt(tx, BlobKey::parse(&key).ok_or(DAMAGED)?, &to).await?;
+        let key = adopt_blob_row(tx, BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?, &to).await?;
         if widens_access && has_private_neighbour(tx, key, &from).await? {
             return Ok(false);
         }

@@ -6,7 +6,7 @@ use serde_json::json;
 use sqlx::AnyConnection;
 use wcdn_proto::{BlobId, ContentId};
 
-use super::{DAMAGED, blob_key::BlobKey};
+use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
 use crate::{
     Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft, detail::NAMED},
@@ -24,7 +24,7 @@ pub(crate) fn content_upper_bound(blob: &BlobId) -> Vec<u8> {
 
 /// Selects the blobs of versions that a region may lack. The time condition makes SQLite use the index of those
 /// versions.
-pub(super) fn unserved(conn: &AnyConnection, limit: u32) -> Statement {
+pub(super) fn select_unserved(conn: &AnyConnection, limit: u32) -> Statement {
     let mut select = Statement::new(
         conn,
         "SELECT SUBSTR(b.content, 1, 32) AS blob FROM versions r JOIN blobs b ON b.id = r.blob \
@@ -37,7 +37,11 @@ pub(super) fn unserved(conn: &AnyConnection, limit: u32) -> Statement {
 
 impl Store {
     /// Returns the blobs and quilts certified since `at_ms`, newest first.
-    pub async fn certified_since(&self, at_ms: u64, limit: u32) -> Result<Vec<BlobId>, StoreError> {
+    pub async fn blobs_certified_since(
+        &self,
+        at_ms: u64,
+        limit: u32,
+    ) -> Result<Vec<BlobId>, StoreError> {
         let rows: Vec<(Vec<u8>, i64)> = sqlx::query_as(
             "SELECT SUBSTR(content, 1, 32) AS blob, MAX(certified_at_ms) AS latest FROM blobs \
              WHERE state = 3 AND certified_at_ms >= $1 GROUP BY SUBSTR(content, 1, 32) \
@@ -47,7 +51,8 @@ impl Store {
         .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
-        let blob = |(id, _): (Vec<u8>, i64)| BlobId::try_from(&id[..]).map_err(|_| DAMAGED);
+        let blob =
+            |(id, _): (Vec<u8>, i64)| BlobId::try_from(&id[..]).map_err(|_| CORRUPT_BLOB_ERROR);
         rows.into_iter().map(blob).collect()
     }
 
@@ -115,9 +120,9 @@ impl Store {
     /// not starve the others.
     pub async fn unserved_blobs(&self, limit: u32) -> Result<Vec<BlobId>, StoreError> {
         let mut readers = self.readers.acquire().await?;
-        let select = unserved(&readers, limit);
+        let select = select_unserved(&readers, limit);
         let rows: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *readers).await?;
-        let blob = |id: Vec<u8>| BlobId::try_from(&id[..]).map_err(|_| DAMAGED);
+        let blob = |id: Vec<u8>| BlobId::try_from(&id[..]).map_err(|_| CORRUPT_BLOB_ERROR);
         rows.into_iter().map(blob).collect()
     }
 
@@ -161,7 +166,7 @@ impl Store {
     }
 
     /// Returns the uploads in a blob: the blob itself, or the files of a quilt.
-    pub async fn certified_in(&self, blob: &BlobId) -> Result<Vec<Certified>, StoreError> {
+    pub async fn uploads_in_blob(&self, blob: &BlobId) -> Result<Vec<Certified>, StoreError> {
         let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(
             "SELECT id, content FROM blobs WHERE state = 3 AND content >= $1 AND content < $2",
         )
@@ -171,8 +176,8 @@ impl Store {
         .await?;
         let certified = |(id, content): (Vec<u8>, Vec<u8>)| {
             Ok(Certified {
-                id: BlobKey::parse(&id).ok_or(DAMAGED)?,
-                content: ContentId::try_from(&content[..]).map_err(|_| DAMAGED)?,
+                id: BlobKey::parse(&id).ok_or(CORRUPT_BLOB_ERROR)?,
+                content: ContentId::try_from(&content[..]).map_err(|_| CORRUPT_BLOB_ERROR)?,
             })
         };
         rows.into_iter().map(certified).collect()

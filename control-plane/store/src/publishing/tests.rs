@@ -16,8 +16,8 @@ use std::{collections::BTreeMap, time::Duration};
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId, QuiltPatchId};
 
 use super::{
-    attempts::Outcome,
-    pending::{Attempt, AttemptStart, BackendKind, PendingBlob},
+    attempts::FailedAttemptCost,
+    pending::{BackendKind, BeginAttemptOutcome, PendingBlob, PublishAttempt},
     *,
 };
 use crate::{
@@ -118,7 +118,7 @@ impl Scene {
         self.store.due_blobs(at, now_ms(), 100).await.unwrap()
     }
 
-    async fn begin(&self, n: u8, frost: u64) -> AttemptStart {
+    async fn begin(&self, n: u8, frost: u64) -> BeginAttemptOutcome {
         let of = [key(n)];
         self.store
             .begin_attempt(self.fence, &attempts::attempt(self, &of, "one", frost))
@@ -177,7 +177,7 @@ impl Scene {
 
     async fn version(&self, name: &str) -> Version {
         let name = FileName::parse(name).unwrap();
-        self.store.file_named("photos", &name).await.unwrap().unwrap().current
+        self.store.find_file_by_name("photos", &name).await.unwrap().unwrap().current
     }
 }
 
@@ -188,7 +188,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     let open = scene.open().await;
     assert_eq!((open.len(), open[0].spool.as_str()), (1, "place of a"));
     assert_eq!((open[0].media_type.as_str(), open[0].end_epoch), ("text/plain", None));
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
+    assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
     assert!(scene.open().await.is_empty(), "somebody is at it");
     assert_eq!(scene.version("a").await.stored.state, VersionState::Storing);
     let ids = [key(1)];
@@ -209,7 +209,7 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
 
     assert!(scene.upload("c", 1, 0).await, "it may end too early");
     assert_eq!(scene.open().await[0].end_epoch, Some(40));
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
+    assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
     scene.give_up(1, "no").await;
     assert_eq!(scene.version("a").await.stored.state, VersionState::Certified);
@@ -222,19 +222,23 @@ async fn bytes_are_open_until_walrus_has_them_and_again_when_they_come_again(on:
     assert!(scene.upload("e", 2, 0).await, "it is tried anew");
     assert_eq!(scene.version("d").await.stored.state, VersionState::Received);
     let gone = scene.begin(9, 0).await;
-    assert_eq!(gone, AttemptStart::Deleted);
+    assert_eq!(gone, BeginAttemptOutcome::Deleted);
 }
 
 async fn what_is_wanted_for_the_longest_time_counts(on: Backend) {
     let scene = scene(on, false, false).await;
-    let wanted = async || scene.open().await[0].epochs.or(26);
+    let wanted = async || scene.open().await[0].epochs.longest_with_default(26);
     scene.upload("a", 1, 3).await;
     assert_eq!(wanted().await, 3);
     scene.upload("b", 1, 0).await;
     assert_eq!(wanted().await, 5, "as the vault has it");
     scene.upload("c", 1, 4).await;
     assert_eq!(wanted().await, 5);
-    assert_eq!([Epochs(0), Epochs(-30), Epochs(-5)].map(|epochs| epochs.or(26)), [26, 30, 26]);
+    assert_eq!(
+        [RequestedEpochs(0), RequestedEpochs(-30), RequestedEpochs(-5)]
+            .map(|epochs| epochs.longest_with_default(26)),
+        [26, 30, 26]
+    );
 }
 
 async fn what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again(on: Backend) {
@@ -242,11 +246,14 @@ async fn what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again(on: 
     let content = [(1, ContentId::Blob(blob(1)))];
     scene.upload("staging", 1, 1).await;
     let before = scene.open().await.remove(0);
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
+    assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
     assert!(!scene.upload("production", 1, 7).await);
     scene.certify_for(1, 1, &content, 35, 0).await;
     let open = scene.open().await.remove(0);
-    assert_eq!((open.end_epoch, open.attempts, open.epochs.or(26)), (Some(35), 0, 7));
+    assert_eq!(
+        (open.end_epoch, open.attempts, open.epochs.longest_with_default(26)),
+        (Some(35), 0, 7)
+    );
     // Who knows no more than before does not end it.
     scene.store.finish_already_stored(scene.fence, &before).await.unwrap();
     let needed = scene.store.needed_in_spool(std::slice::from_ref(&open.spool)).await.unwrap();
@@ -267,18 +274,22 @@ async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) 
     for n in 1..=3 {
         scene.upload(&n.to_string(), n, 0).await;
     }
-    assert_eq!(scene.begin(1, 60).await, AttemptStart::Started);
-    assert_eq!(scene.begin(2, 60).await, AttemptStart::OverBudget);
-    assert_eq!(scene.begin(1, 70).await, AttemptStart::Started, "the same is tried again");
+    assert_eq!(scene.begin(1, 60).await, BeginAttemptOutcome::Started);
+    assert_eq!(scene.begin(2, 60).await, BeginAttemptOutcome::OverBudget);
+    assert_eq!(scene.begin(1, 70).await, BeginAttemptOutcome::Started, "the same is tried again");
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 30).await;
-    assert_eq!(scene.begin(2, 60).await, AttemptStart::Started, "it was cheaper");
-    scene.fail(2, "one", 60, Outcome::Unknown).await;
-    assert_eq!(scene.begin(2, 60).await, AttemptStart::OverBudget, "it may have been paid for");
-    assert_eq!(scene.begin(3, 10).await, AttemptStart::Started);
+    assert_eq!(scene.begin(2, 60).await, BeginAttemptOutcome::Started, "it was cheaper");
+    scene.fail(2, "one", 60, FailedAttemptCost::Unknown).await;
+    assert_eq!(
+        scene.begin(2, 60).await,
+        BeginAttemptOutcome::OverBudget,
+        "it may have been paid for"
+    );
+    assert_eq!(scene.begin(3, 10).await, BeginAttemptOutcome::Started);
     // Whoever takes over does not know what became of that.
     scene.store.take_over_storing(scene.fence).await.unwrap();
     assert_eq!(scene.open().await.len(), 2);
-    assert_eq!(scene.begin(3, 1).await, AttemptStart::OverBudget);
+    assert_eq!(scene.begin(3, 1).await, BeginAttemptOutcome::OverBudget);
 
     scene.store.run("INSERT INTO spent (id, at_ms, frost) VALUES ('old', 1, 5)").await;
     scene.give_up(3, "no").await;
@@ -319,7 +330,7 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
         "it is made already"
     );
     assert_eq!(scene.store.digest_of(&blob(9)).await.unwrap(), None);
-    let inside = scene.store.certified_in(&blob(9)).await.unwrap();
+    let inside = scene.store.uploads_in_blob(&blob(9)).await.unwrap();
     assert_eq!(inside, [Certified { id: key(1), content: patch(1) }]);
 }
 
@@ -336,9 +347,9 @@ async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
     assert!(scene.version("2").await.stored.served_regions.is_empty());
     let there = scene.store.referenced_blobs(&[blob(1), blob(9)]).await.unwrap();
     assert_eq!(there, [blob(1)]);
-    let recent = scene.store.certified_since(now_ms() - DAY_MS, 10).await.unwrap();
+    let recent = scene.store.blobs_certified_since(now_ms() - DAY_MS, 10).await.unwrap();
     assert_eq!(recent.len(), 2);
-    assert!(scene.store.certified_since(now_ms() + DAY_MS, 10).await.unwrap().is_empty());
+    assert!(scene.store.blobs_certified_since(now_ms() + DAY_MS, 10).await.unwrap().is_empty());
 }
 
 async fn whoever_lost_the_turn_writes_nothing(on: Backend) {

@@ -10,21 +10,21 @@ use serde_json::json;
 use sqlx::AnyConnection;
 use wcdn_proto::BlobId;
 
-use self::model::{Job, Lease};
+use self::model::{BulkJob, BulkJobLease};
 use super::receipts::Found;
 use crate::{
     ROWS, Store, StoreError, Tx, audit,
-    audit::model::{AuditDraft, Class},
+    audit::model::{AuditCategory, AuditDraft},
     db::statement::Statement,
     files::{delete, model::FileId},
-    log::{model::CommittedChange, refused::Refused},
+    log::{model::CommittedChange, refused::LogRequestRefused},
     number,
 };
 
 /// Maximum number of running jobs of one API key.
-const MAX_JOBS: i64 = 32;
+const MAX_JOBS_PER_KEY: i64 = 32;
 
-const DAMAGED: StoreError = StoreError::Damaged { what: "bulk job" };
+const CORRUPT_BULK_JOB_ERROR: StoreError = StoreError::Damaged { what: "bulk job" };
 
 /// The database's clock, in Unix milliseconds.
 macro_rules! now {
@@ -41,13 +41,13 @@ macro_rules! lease_end {
 }
 
 /// ID, holder, state and blobs.
-type Row = (String, String, String, Vec<u8>);
+type JobRow = (String, String, String, Vec<u8>);
 
 /// The result of submitting a job.
 #[derive(Debug)]
-pub enum Submitted {
+pub enum SubmitJobOutcome {
     /// The caller holds the lease and must run the job.
-    Leased(Box<Job>),
+    Leased(Box<BulkJob>),
     /// The same request is already running under this ID.
     Running(String),
 }
@@ -55,11 +55,14 @@ pub enum Submitted {
 impl Store {
     /// Stores a job. A repeated purge joins the running job. A repeated deletion takes it over and restarts its scan, so that it
     /// also covers files added in between.
-    pub async fn submit_job(&self, mut job: Job) -> Result<Result<Submitted, Refused>, StoreError> {
-        let (mut tx, subject) = (self.write().await?, job.subject());
-        let (state, blobs) = encode(&job);
+    pub async fn submit_job(
+        &self,
+        mut job: BulkJob,
+    ) -> Result<Result<SubmitJobOutcome, LogRequestRefused>, StoreError> {
+        let (mut tx, subject) = (self.write().await?, job.deduplication_key());
+        let (state, blobs) = encode_job(&job);
         // The no-op update locks and returns the row of a running job.
-        let row: Row = sqlx::query_as(concat!(
+        let row: JobRow = sqlx::query_as(concat!(
             "INSERT INTO bulk_jobs (id, asked_by, subject, state, blobs, holder, until_ms) \
              VALUES ($1, $2, $3, $4, $5, $6, ",
             lease_end!(),
@@ -77,15 +80,15 @@ impl Store {
         if row.0 == job.lease.job {
             let count = sqlx::query_scalar("SELECT COUNT(*) FROM bulk_jobs WHERE asked_by = $1");
             let count: i64 = count.bind(&job.by.name).fetch_one(&mut *tx).await?;
-            if count > MAX_JOBS {
-                return Ok(Err(Refused::TooManyJobs));
+            if count > MAX_JOBS_PER_KEY {
+                return Ok(Err(LogRequestRefused::TooManyJobs));
             }
         } else {
-            let running = decode(row)?;
+            let running = decode_job(row)?;
             if !job.summary.is_deletion {
                 return Ok(match running.summary.digest == job.summary.digest {
-                    true => Ok(Submitted::Running(running.lease.job)),
-                    false => Err(Refused::TokenReused { change: running.lease.job }),
+                    true => Ok(SubmitJobOutcome::Running(running.lease.job)),
+                    false => Err(LogRequestRefused::TokenReused { change: running.lease.job }),
                 });
             }
             (job.lease.job, job.summary.ids) = (running.lease.job, running.summary.ids);
@@ -93,47 +96,47 @@ impl Store {
             job.removes = job.removes.or(running.removes);
             let takeover = sqlx::query("UPDATE bulk_jobs SET holder = $1 WHERE id = $2");
             takeover.bind(&job.lease.holder).bind(&job.lease.job).execute(&mut *tx).await?;
-            save(&mut tx, &job).await?;
+            write_job(&mut tx, &job).await?;
         }
         tx.commit().await?;
-        Ok(Ok(Submitted::Leased(job.into())))
+        Ok(Ok(SubmitJobOutcome::Leased(job.into())))
     }
 
     /// Takes over the jobs whose lease has expired, or all jobs if `all` is set.
-    pub async fn claim_jobs(&self, all: bool) -> Result<Vec<Job>, StoreError> {
+    pub async fn claim_jobs(&self, all: bool) -> Result<Vec<BulkJob>, StoreError> {
         let any = sqlx::query_scalar::<_, String>("SELECT id FROM bulk_jobs LIMIT 1");
         if any.fetch_optional(&self.readers).await?.is_none() {
             return Ok(Vec::new());
         }
         let mut tx = self.write().await?;
-        let rows: Vec<Row> = sqlx::query_as(concat!(
+        let rows: Vec<JobRow> = sqlx::query_as(concat!(
             "UPDATE bulk_jobs SET holder = $1, until_ms = ",
             lease_end!(),
             " WHERE $2 = 1 OR until_ms < ",
             now!(),
             " RETURNING id, holder, state, blobs"
         ))
-        .bind(Lease::new(String::new()).holder)
+        .bind(BulkJobLease::new(String::new()).holder)
         .bind(i64::from(all))
         .fetch_all(&mut *tx)
         .await?;
         tx.commit().await?;
         let readable = |row| {
-            decode(row).inspect_err(|_| tracing::error!("skipping an unreadable bulk job")).ok()
+            decode_job(row).inspect_err(|_| tracing::error!("skipping an unreadable bulk job")).ok()
         };
         Ok(rows.into_iter().filter_map(readable).collect())
     }
 
     /// Saves a job's progress and renews its lease. Returns false if the job was taken over.
-    pub async fn save_job(&self, job: &Job) -> Result<bool, StoreError> {
+    pub async fn save_job(&self, job: &BulkJob) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
-        let is_held = save(&mut tx, job).await?;
+        let is_held = write_job(&mut tx, job).await?;
         tx.commit().await?;
         Ok(is_held)
     }
 
     /// Renews those of these leases that were not taken over.
-    pub async fn renew_leases(&self, leases: &[Lease]) -> Result<(), StoreError> {
+    pub async fn renew_leases(&self, leases: &[BulkJobLease]) -> Result<(), StoreError> {
         for leases in leases.chunks(ROWS) {
             let mut tx = self.write().await?;
             let mut renew = Statement::new(&tx, "UPDATE bulk_jobs SET until_ms = ");
@@ -154,7 +157,7 @@ impl Store {
     }
 
     /// Returns a job that has not finished.
-    pub async fn running_job(&self, id: &str) -> Result<Option<Job>, StoreError> {
+    pub async fn running_job(&self, id: &str) -> Result<Option<BulkJob>, StoreError> {
         if id.contains('\0') {
             return Ok(None);
         }
@@ -163,7 +166,7 @@ impl Store {
                 .bind(id)
                 .fetch_optional(&self.readers)
                 .await?;
-        row.map(|(id, state)| decode((id, String::new(), state, Vec::new()))).transpose()
+        row.map(|(id, state)| decode_job((id, String::new(), state, Vec::new()))).transpose()
     }
 
     /// Returns the change that `by` committed under an idempotency token, and the digest of its request.
@@ -179,7 +182,7 @@ impl Store {
     /// Deletes a job's next batch of files and adds their events to the job. Returns false if the job was taken over.
     ///
     /// After false or an error, `job` may be ahead of the store and must be dropped.
-    pub async fn delete_batch(&self, job: &mut Job) -> Result<bool, StoreError> {
+    pub async fn delete_batch(&self, job: &mut BulkJob) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         let hold =
             sqlx::query("UPDATE bulk_jobs SET holder = holder WHERE id = $1 AND holder = $2");
@@ -187,18 +190,21 @@ impl Store {
         if held.rows_affected() == 0 {
             return Ok(false);
         }
-        let deleted = delete::next_batch(&mut tx, &mut job.task).await?;
+        let deleted = delete::delete_next_batch(&mut tx, &mut job.task).await?;
         job.deleted += deleted.files.len() as u64;
         job.names.extend(deleted.names);
         job.blobs.extend(deleted.blobs);
         job.summary.ids += deleted.released as u64;
-        save(&mut tx, job).await?;
+        write_job(&mut tx, job).await?;
         if !deleted.files.is_empty() {
             let mut detail = job.summary.detail.clone();
             detail["change"] = json!(job.lease.job);
             detail["deleted"] = json!(deleted.files.len());
-            let draft =
-                AuditDraft::done(Class::Operation, job.summary.audit_action(), job.by.clone());
+            let draft = AuditDraft::done(
+                AuditCategory::Operation,
+                job.summary.audit_action(),
+                job.by.clone(),
+            );
             let draft =
                 AuditDraft { target: job.lease.job.clone(), detail, files: deleted.files, ..draft };
             audit::append(&mut tx, &[draft]).await?;
@@ -222,20 +228,20 @@ pub(crate) async fn is_being_deleted(
     .fetch_all(connection)
     .await?;
     Ok(jobs.iter().any(|(state, vault, created_at_ms)| {
-        serde_json::from_str::<Job>(state)
-            .is_ok_and(|job| job.task.deletes(file, vault, number(*created_at_ms)))
+        serde_json::from_str::<BulkJob>(state)
+            .is_ok_and(|job| job.task.will_delete_file(file, vault, number(*created_at_ms)))
     }))
 }
 
 /// Deletes a finished job. Returns false if it was taken over.
-pub(crate) async fn complete(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
+pub(crate) async fn complete_job(tx: &mut Tx, lease: &BulkJobLease) -> Result<bool, StoreError> {
     let delete = sqlx::query("DELETE FROM bulk_jobs WHERE id = $1 AND holder = $2");
     let deleted = delete.bind(&lease.job).bind(&lease.holder).execute(&mut **tx).await?;
     Ok(deleted.rows_affected() == 1)
 }
 
-async fn save(tx: &mut Tx, job: &Job) -> Result<bool, StoreError> {
-    let (state, blobs) = encode(job);
+async fn write_job(tx: &mut Tx, job: &BulkJob) -> Result<bool, StoreError> {
+    let (state, blobs) = encode_job(job);
     let saved = sqlx::query(concat!(
         "UPDATE bulk_jobs SET state = $1, blobs = $2, until_ms = ",
         lease_end!(),
@@ -250,12 +256,16 @@ async fn save(tx: &mut Tx, job: &Job) -> Result<bool, StoreError> {
     Ok(saved.rows_affected() == 1)
 }
 
-fn encode(job: &Job) -> (String, Vec<u8>) {
+fn encode_job(job: &BulkJob) -> (String, Vec<u8>) {
     (json!(job).to_string(), job.blobs.iter().flat_map(|id| *id.as_bytes()).collect())
 }
 
-fn decode((id, holder, state, blobs): Row) -> Result<Job, StoreError> {
-    let job: Job = serde_json::from_str(&state).map_err(|_| DAMAGED)?;
-    let blobs = blobs.chunks(32).map(|id| BlobId::try_from(id).map_err(|_| DAMAGED));
-    Ok(Job { lease: Lease { job: id, holder }, blobs: blobs.collect::<Result<_, _>>()?, ..job })
+fn decode_job((id, holder, state, blobs): JobRow) -> Result<BulkJob, StoreError> {
+    let job: BulkJob = serde_json::from_str(&state).map_err(|_| CORRUPT_BULK_JOB_ERROR)?;
+    let blobs = blobs.chunks(32).map(|id| BlobId::try_from(id).map_err(|_| CORRUPT_BULK_JOB_ERROR));
+    Ok(BulkJob {
+        lease: BulkJobLease { job: id, holder },
+        blobs: blobs.collect::<Result<_, _>>()?,
+        ..job
+    })
 }

@@ -9,10 +9,10 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
-    keys::{api_key::ApiKeyHash, row::networks},
+    keys::{api_key::ApiKeyHash, row::encode_networks},
     now_ms, number, sql,
 };
 
@@ -150,7 +150,7 @@ impl Store {
         .bind(i64::from(hook.force))
         .bind(sql(hook.created_at_ms))
         .bind(&hook.created_by)
-        .bind(networks(&hook.bounds.networks))
+        .bind(encode_networks(&hook.bounds.networks))
         .bind(i64::from(hook.bounds.per_minute))
         .bind(sql(hook.bounds.expires_at_ms))
         .execute(&mut *tx)
@@ -195,6 +195,6 @@ impl Store {
 }
 
 fn draft(action: AuditAction, id: &str, detail: serde_json::Value, by: &Author) -> AuditDraft {
-    let done = AuditDraft::done(Class::Operation, action, by.clone());
+    let done = AuditDraft::done(AuditCategory::Operation, action, by.clone());
     AuditDraft { target: id.to_owned(), detail, ..done }
 }

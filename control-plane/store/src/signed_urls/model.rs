@@ -7,7 +7,7 @@ use std::{
 
 /// A signing key of a vault. Its secret is derived from its number and never stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LinkKey {
+pub struct UrlSigningKey {
     /// Starts at 1.
     pub number: u32,
     /// Expiry of URLs signed with this key, as Unix time in milliseconds; 0 for no expiry.
@@ -16,14 +16,14 @@ pub struct LinkKey {
 
 /// A vault's signing keys. The last one has no expiry and signs new URLs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct LinkKeys(Vec<LinkKey>);
+pub(crate) struct UrlSigningKeys(Vec<UrlSigningKey>);
 
 /// Maximum number of signing keys per vault. Edges receive all of them.
 pub const MAX_LINK_KEYS: usize = 8;
 
-impl LinkKeys {
+impl UrlSigningKeys {
     /// Returns the keys, oldest first.
-    pub(crate) fn into_vec(self) -> Vec<LinkKey> {
+    pub(crate) fn into_vec(self) -> Vec<UrlSigningKey> {
         self.0
     }
 
@@ -31,23 +31,23 @@ impl LinkKeys {
     /// is earlier; expired keys are dropped. Returns `None` if there would be more than [`MAX_LINK_KEYS`].
     pub(crate) fn rotated(&self, now_ms: u64, grace_ms: u64) -> Option<Self> {
         let grace_end_ms = now_ms.saturating_add(grace_ms);
-        let with_expiry = |key: &LinkKey| {
+        let with_expiry = |key: &UrlSigningKey| {
             let until_ms =
                 if key.until_ms == 0 { grace_end_ms } else { key.until_ms.min(grace_end_ms) };
-            LinkKey { until_ms, ..*key }
+            UrlSigningKey { until_ms, ..*key }
         };
         let next = self.0.last()?.number.checked_add(1)?;
-        let mut keys: Vec<LinkKey> =
+        let mut keys: Vec<UrlSigningKey> =
             self.0.iter().map(with_expiry).filter(|key| key.until_ms > now_ms).collect();
-        keys.push(LinkKey { number: next, until_ms: 0 });
+        keys.push(UrlSigningKey { number: next, until_ms: 0 });
         (keys.len() <= MAX_LINK_KEYS).then_some(Self(keys))
     }
 }
 
 /// The stored form: one key per line.
-impl fmt::Display for LinkKeys {
+impl fmt::Display for UrlSigningKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (n, LinkKey { number, until_ms }) in self.0.iter().enumerate() {
+        for (n, UrlSigningKey { number, until_ms }) in self.0.iter().enumerate() {
             if n > 0 {
                 f.write_char('\n')?;
             }
@@ -57,15 +57,15 @@ impl fmt::Display for LinkKeys {
     }
 }
 
-impl FromStr for LinkKeys {
+impl FromStr for UrlSigningKeys {
     type Err = ();
 
     fn from_str(text: &str) -> Result<Self, ()> {
         let key = |line: &str| {
             let (number, until_ms) = line.split_once(' ')?;
-            Some(LinkKey { number: number.parse().ok()?, until_ms: until_ms.parse().ok()? })
+            Some(UrlSigningKey { number: number.parse().ok()?, until_ms: until_ms.parse().ok()? })
         };
-        let keys: Vec<LinkKey> = text.lines().map(key).collect::<Option<_>>().ok_or(())?;
+        let keys: Vec<UrlSigningKey> = text.lines().map(key).collect::<Option<_>>().ok_or(())?;
         let has_latest = keys.last().is_some_and(|latest| latest.until_ms == 0);
         if has_latest { Ok(Self(keys)) } else { Err(()) }
     }
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     /// Those of a vault that was just made, or of before there were links.
-    fn first() -> LinkKeys {
+    fn first() -> UrlSigningKeys {
         "1 0".parse().unwrap()
     }
 
@@ -106,7 +106,7 @@ mod tests {
     #[test]
     fn keys_without_one_to_sign_under_are_none() {
         for text in ["", "1", "1 5", "1 0\n\n2 0", "x 0", "1 0\n2 7"] {
-            assert!(text.parse::<LinkKeys>().is_err(), "{text:?}");
+            assert!(text.parse::<UrlSigningKeys>().is_err(), "{text:?}");
         }
     }
 
@@ -117,7 +117,7 @@ mod tests {
             for (pause, grace) in times {
                 now += pause;
                 keys = keys.rotated(now, grace).unwrap();
-                prop_assert_eq!(keys.to_string().parse::<LinkKeys>(), Ok(keys.clone()));
+                prop_assert_eq!(keys.to_string().parse::<UrlSigningKeys>(), Ok(keys.clone()));
             }
         }
     }

@@ -8,7 +8,7 @@ use wcdn_proto::audit::{AuditChain, AuditLink};
 use super::*;
 use crate::audit::{
     Ends, Filter, Order,
-    model::{AuditDraft, Class},
+    model::{AuditAction, AuditCategory, AuditDraft},
 };
 
 on_both!(
@@ -20,7 +20,7 @@ on_both!(
 
 fn draft(action: &'static str, name: &str) -> AuditDraft {
     let author = Author { key_id: "0123456789".to_owned(), ..Author::internal(name) };
-    let done = AuditDraft::done(Class::Operation, action.into(), author);
+    let done = AuditDraft::done(AuditCategory::Operation, AuditAction::unlisted(action), author);
     AuditDraft { target: "t".to_owned(), detail: json!({"a": [1, "é\"\n"]}), ..done }
 }
 

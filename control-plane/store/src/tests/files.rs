@@ -8,11 +8,11 @@ use super::*;
 use crate::{
     files::{
         AddedVersion, FileChange, FileQuery, FileRefused, ListPosition,
-        log_change::{Certification, Certified, Deletion, Selector},
+        log_change::{Certification, Certified, FileDeletion, Selector},
         model::{File, FileName, NewVersion, ReceivedBlob},
     },
-    log::Refused,
-    purge::bulk::model::Cursor,
+    log::LogRequestRefused,
+    purge::bulk::model::FileScanCursor,
     vaults::{
         VaultQuery, VaultRefused,
         change::VaultChange,
@@ -75,7 +75,7 @@ async fn upload(store: &Store, vault: &Vault, name: &str, n: u8) -> AddedVersion
     store.add_version(&new(vault, name, n)).await.unwrap().unwrap()
 }
 
-async fn change(store: &Store, action: Action) -> Result<CommittedChange, Refused> {
+async fn change(store: &Store, action: Action) -> Result<CommittedChange, LogRequestRefused> {
     let request = Request { action, by: author(), token: None };
     store.append(&key(), MOST, &[request]).await.unwrap().outcomes.remove(0)
 }
@@ -112,16 +112,16 @@ async fn a_new_upload_of_a_name_is_a_version_and_the_same_bytes_are_none(on: Bac
     let other = upload(&store, &vault, "c.txt", 1).await;
     assert!(!other.needs_spool);
     let numbers: Vec<u32> = store
-        .versions(&first.file.id, 0, 10)
+        .list_file_versions(&first.file.id, 0, 10)
         .await
         .unwrap()
         .iter()
         .map(|version| version.number)
         .collect();
     assert_eq!(numbers, [2, 1]);
-    let used = store.use_version(&first.file.id, 1, &author()).await.unwrap().unwrap();
+    let used = store.set_current_version(&first.file.id, 1, &author()).await.unwrap().unwrap();
     assert_eq!((used.current.blob, used.versions), (blob(1), 2));
-    let none = store.use_version(&first.file.id, 3, &author()).await.unwrap();
+    let none = store.set_current_version(&first.file.id, 3, &author()).await.unwrap();
     assert_eq!(none.unwrap_err(), FileRefused::NoVersion { number: 3 });
     let vault = store.vault("photos").await.unwrap().unwrap();
     assert_eq!((vault.files, vault.bytes), (2, 30));
@@ -147,14 +147,14 @@ async fn what_nobody_refers_to_any_more_is_removed_from_edges(on: Backend) {
     let other = upload(&store, &vault, "b", 2).await.file;
     certify(&store, 1).await;
     certify(&store, 2).await;
-    let deleted = change(&store, Action::DeleteFiles(Deletion::Files(vec![file.id.clone()])));
+    let deleted = change(&store, Action::DeleteFiles(FileDeletion::Files(vec![file.id.clone()])));
     let deleted = deleted.await.unwrap();
     assert_eq!((deleted.kind.as_str(), deleted.ids), ("file.delete", 1));
     let removed: Vec<(u32, u64)> = store.fold().await.unwrap().removed().collect();
     assert_eq!(removed, [(wcdn_proto::removal_slot(&blob(1)), deleted.last.seq)]);
     assert!(store.file(&file.id).await.unwrap().is_none());
     assert_eq!(store.file(&other.id).await.unwrap().unwrap().current.blob, blob(2));
-    let of_vault = change(&store, Action::DeleteFiles(Deletion::OfVault(vault.id.clone())));
+    let of_vault = change(&store, Action::DeleteFiles(FileDeletion::OfVault(vault.id.clone())));
     of_vault.await.unwrap();
     let vault = store.vault("v").await.unwrap().unwrap();
     assert_eq!((vault.files, vault.bytes), (0, 0));
@@ -191,13 +191,13 @@ async fn files_are_found_by_what_they_have_in_common(on: Backend) {
         (Selector { pattern: some("*.png"), reach: bound.clone(), ..none.clone() }, 1),
         (Selector { tag: some("no"), ..none.clone() }, 0),
     ] {
-        let (mut cursor, mut found) = (Cursor::Start, BTreeMap::new());
-        while cursor != Cursor::End {
+        let (mut cursor, mut found) = (FileScanCursor::Start, BTreeMap::new());
+        while cursor != FileScanCursor::End {
             found.extend(store.select_page(&selector, &mut cursor).await.unwrap());
         }
         assert_eq!(found.len() as u64, count, "{selector:?}");
         assert_eq!(store.count_selected(&selector).await.unwrap(), count, "{selector:?}");
-        let claims = store.claims(&selector, &[blob(1), blob(2), blob(3), blob(9)]).await;
+        let claims = store.claimed_blobs(&selector, &[blob(1), blob(2), blob(3), blob(9)]).await;
         assert_eq!(claims.unwrap(), found, "{selector:?}");
     }
 }
@@ -291,7 +291,7 @@ async fn a_file_goes_into_the_trash_and_out_of_it_unless_its_name_is_taken(on: B
     let (one, two) = (vault(&store, "one", "ann").await, vault(&store, "two", "ann").await);
     let file = upload(&store, &one, "a", 1).await.file;
     store.set_trashed(&file.id, true, &author()).await.unwrap().unwrap();
-    assert!(store.file_named("one", &file.name).await.unwrap().is_none());
+    assert!(store.find_file_by_name("one", &file.name).await.unwrap().is_none());
     assert_eq!(store.count_trashed_before(u64::MAX).await.unwrap(), 1);
     let next = upload(&store, &one, "a", 2).await.file;
     assert_ne!(next.id, file.id);
@@ -334,7 +334,7 @@ async fn a_file_that_is_restored_while_the_trash_is_emptied_stays() {
             }
         }
     };
-    let emptying = change(&store, Action::DeleteFiles(Deletion::LongTrashed(u64::MAX)));
+    let emptying = change(&store, Action::DeleteFiles(FileDeletion::LongTrashed(u64::MAX)));
     let (emptied, ()) = tokio::join!(emptying, restoring);
     emptied.unwrap();
     assert!(store.file(&kept.file.id).await.unwrap().is_some());

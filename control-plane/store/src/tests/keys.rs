@@ -6,8 +6,8 @@ use crate::{
         KeyRefused,
         model::{KeyChange, KeyHashes, NewKey},
     },
-    log::Refused,
-    revision::Replaces,
+    log::LogRequestRefused,
+    revision::RevisionPrecondition,
     testing::StoreExt as _,
 };
 
@@ -34,7 +34,7 @@ fn request(action: Action, token: Option<&str>) -> Request {
     Request { action, by: Author::internal("test"), token: token.map(str::to_owned) }
 }
 
-async fn ask(store: &Store, request: Request) -> Result<CommittedChange, Refused> {
+async fn ask(store: &Store, request: Request) -> Result<CommittedChange, LogRequestRefused> {
     store.append(&key(), MOST, &[request]).await.unwrap().outcomes.remove(0)
 }
 
@@ -48,13 +48,13 @@ async fn there_are_as_many_keys_as_there_may_be_and_ended_ones_make_room(on: Bac
         ask(&store, create).await.unwrap();
         ids.push(id);
     }
-    let full = Err(Refused::Key(KeyRefused::Full { most: 3 }));
+    let full = Err(LogRequestRefused::Key(KeyRefused::Full { most: 3 }));
     let (_, one_more) = created(&store, "d", 0).await;
     assert_eq!(ask(&store, one_more).await.map(drop), full);
     let settings = Settings::unrestricted();
     let revive = || KeyChange::Update {
         id: old.clone(),
-        replaces: Replaces::Any,
+        replaces: RevisionPrecondition::Any,
         settings: settings.clone(),
     };
     assert_eq!(ask(&store, request(Action::Key(revive()), None)).await.map(drop), full);
@@ -66,8 +66,11 @@ async fn there_are_as_many_keys_as_there_may_be_and_ended_ones_make_room(on: Bac
     told.sort();
     ids.sort();
     assert_eq!(told, ids);
-    let revoke =
-        KeyChange::Revoke { id: ids[0].clone(), replaces: Replaces::Any, reason: String::new() };
+    let revoke = KeyChange::Revoke {
+        id: ids[0].clone(),
+        replaces: RevisionPrecondition::Any,
+        reason: String::new(),
+    };
     ask(&store, request(Action::Key(revoke), None)).await.unwrap();
     ask(&store, request(Action::Key(revive()), None)).await.unwrap();
 }
@@ -81,7 +84,7 @@ async fn another_reason_under_the_same_token_is_refused(on: Backend) {
     let first = ask(&store, request(block("spam"), Some("once"))).await.unwrap();
     assert_eq!(ask(&store, request(block("spam"), Some("once"))).await.unwrap(), first);
     let other = ask(&store, request(block("a court's order"), Some("once"))).await;
-    assert_eq!(other, Err(Refused::TokenReused { change: first.id }));
+    assert_eq!(other, Err(LogRequestRefused::TokenReused { change: first.id }));
 }
 
 async fn a_token_of_before_an_upgrade_is_good(on: Backend) {

@@ -10,11 +10,11 @@ use super::UploadLease;
 use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number, sql};
 
 /// Error message for a file whose data was lost before it reached Walrus.
-const DATA_LOST: &str = "the uploaded data was lost; upload the file again";
+const DATA_LOST_MESSAGE: &str = "the uploaded data was lost; upload the file again";
 
 impl Store {
     /// Adds a chunk. Returns false, and adds nothing, if another writer has taken over the upload.
-    pub async fn add_spooled(
+    pub async fn add_spool_chunk(
         &self,
         name: &str,
         start: u64,
@@ -41,7 +41,7 @@ impl Store {
     }
 
     /// Reads from `offset` to the end of its chunk. The result is empty past the last chunk.
-    pub async fn read_spooled(&self, name: &str, offset: u64) -> Result<Bytes, StoreError> {
+    pub async fn read_spool_chunk(&self, name: &str, offset: u64) -> Result<Bytes, StoreError> {
         let chunk: Option<(i64, Vec<u8>)> = sqlx::query_as(
             "SELECT start, bytes FROM spool WHERE name = $1 AND start <= $2 \
              ORDER BY start DESC LIMIT 1",
@@ -141,7 +141,7 @@ impl Store {
                 "UPDATE blobs SET spool = '', state = CASE WHEN state = 3 THEN 3 ELSE 4 END, \
                  problem = CASE WHEN state = 3 THEN '' ELSE ",
             );
-            update.bind(DATA_LOST.to_owned()).push(" END WHERE spool <> '' AND spool IN ");
+            update.bind(DATA_LOST_MESSAGE.to_owned()).push(" END WHERE spool <> '' AND spool IN ");
             update.list(names.iter().cloned());
             update.build().execute(&mut *tx).await?;
         }
@@ -151,7 +151,7 @@ impl Store {
                 "UPDATE blobs SET retained = '', problem = CASE WHEN state = 3 THEN '' ELSE $1 END \
                  WHERE retained <> '' AND retained = $2",
             )
-            .bind(DATA_LOST)
+            .bind(DATA_LOST_MESSAGE)
             .bind(name)
             .execute(&mut *tx)
             .await?;
@@ -203,13 +203,13 @@ mod tests {
     async fn pieces_are_read_from_any_byte_on_and_cut_where_they_begin(on: Backend) {
         let (_fresh, store) = on.store().await;
         for (start, bytes) in [(0, "one"), (3, "two"), (6, "three")] {
-            assert!(store.add_spooled("a", start, bytes.as_bytes(), None).await.unwrap());
+            assert!(store.add_spool_chunk("a", start, bytes.as_bytes(), None).await.unwrap());
         }
-        assert!(store.add_spooled("b", 0, b"other", None).await.unwrap());
-        assert_eq!(store.read_spooled("a", 0).await.unwrap(), "one");
-        assert_eq!(store.read_spooled("a", 4).await.unwrap(), "wo");
-        assert_eq!(store.read_spooled("a", 11).await.unwrap(), "");
-        assert_eq!(store.read_spooled("none", 0).await.unwrap(), "");
+        assert!(store.add_spool_chunk("b", 0, b"other", None).await.unwrap());
+        assert_eq!(store.read_spool_chunk("a", 0).await.unwrap(), "one");
+        assert_eq!(store.read_spool_chunk("a", 4).await.unwrap(), "wo");
+        assert_eq!(store.read_spool_chunk("a", 11).await.unwrap(), "");
+        assert_eq!(store.read_spool_chunk("none", 0).await.unwrap(), "");
         assert_eq!(store.spool_size_bytes().await.unwrap(), 16);
         assert_eq!(store.truncate_spooled("a", 11, None).await.unwrap(), Some(11));
         assert_eq!(store.truncate_spooled("a", 3, None).await.unwrap(), Some(3));
@@ -218,7 +218,7 @@ mod tests {
             Some(3),
             "the rest is gone"
         );
-        assert_eq!(store.read_spooled("a", 3).await.unwrap(), "");
+        assert_eq!(store.read_spool_chunk("a", 3).await.unwrap(), "");
         let names = store.spooled_names("b").await.unwrap();
         assert_eq!(names, ["a"]);
         assert!(store.needed_in_spool(&names).await.unwrap().is_empty());
@@ -233,14 +233,14 @@ mod tests {
         begin(&store, &upload("three")).await;
         let there = [("place-one", 10), ("place-two", 5)].map(|(name, n)| (name.to_owned(), n));
         assert_eq!(store.reconcile_spool(&BTreeMap::from(there)).await.unwrap(), 0);
-        assert!(store.upload("two", "k1").await.unwrap().is_some());
+        assert!(store.find_upload("two", "k1").await.unwrap().is_some());
         let short = BTreeMap::from([("place-one".to_owned(), 9)]);
         assert_eq!(store.reconcile_spool(&short).await.unwrap(), 1);
         let stored = store.file(&file.id).await.unwrap().unwrap().current.stored;
         assert_eq!(stored.state, VersionState::Failed);
         assert_eq!(stored.problem, "the uploaded data was lost; upload the file again");
-        assert!(store.upload("two", "k1").await.unwrap().is_none());
-        assert!(store.upload("three", "k1").await.unwrap().is_some(), "none of it had come");
+        assert!(store.find_upload("two", "k1").await.unwrap().is_none());
+        assert!(store.find_upload("three", "k1").await.unwrap().is_some(), "none of it had come");
         let again = store.add_version(&new).await.unwrap().unwrap();
         assert!(again.needs_spool);
         assert_eq!(again.file.current.stored.state, VersionState::Received);

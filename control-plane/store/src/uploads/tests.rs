@@ -31,9 +31,9 @@ async fn an_upload_is_of_the_key_that_began_it(on: Backend) {
         store.add_upload(&one, None).await.unwrap(),
         CreateUploadOutcome::AlreadyExists
     ));
-    assert_eq!(store.upload("one", "k1").await.unwrap(), Some(one));
-    assert_eq!(store.upload("one", "k2").await.unwrap(), None);
-    assert_eq!(store.upload("two", "k1").await.unwrap(), None);
+    assert_eq!(store.find_upload("one", "k1").await.unwrap(), Some(one));
+    assert_eq!(store.find_upload("one", "k2").await.unwrap(), None);
+    assert_eq!(store.find_upload("two", "k1").await.unwrap(), None);
 }
 
 async fn one_writes_at_a_time_and_whoever_lost_the_turn_changes_nothing(on: Backend) {
@@ -45,15 +45,15 @@ async fn one_writes_at_a_time_and_whoever_lost_the_turn_changes_nothing(on: Back
     let (second, seen) = store.acquire_upload_lease("one", 8).await.unwrap().unwrap();
     changed.expires_at_ms = 8;
     assert_eq!(seen, changed);
-    assert!(store.add_spooled("a", 0, b"words", Some(&second)).await.unwrap());
+    assert!(store.add_spool_chunk("a", 0, b"words", Some(&second)).await.unwrap());
     changed.received = 6;
     assert!(!store.save_upload_progress(&first, &changed, true).await.unwrap());
-    assert!(!store.add_spooled("a", 0, b"x", Some(&first)).await.unwrap());
+    assert!(!store.add_spool_chunk("a", 0, b"x", Some(&first)).await.unwrap());
     assert_eq!(store.truncate_spooled("a", 0, Some(&first)).await.unwrap(), None);
     assert_eq!(store.remove_upload("one", Some(&first)).await.unwrap(), None);
-    assert_eq!(store.read_spooled("a", 0).await.unwrap(), "words");
+    assert_eq!(store.read_spool_chunk("a", 0).await.unwrap(), "words");
     assert!(store.acquire_upload_lease("one", 8).await.unwrap().is_none());
-    assert_eq!(store.upload("one", "k1").await.unwrap().unwrap().received, 5);
+    assert_eq!(store.find_upload("one", "k1").await.unwrap().unwrap().received, 5);
     let kept = store.remove_upload("one", Some(&second)).await.unwrap();
     assert_eq!(kept.as_deref(), Some("place-one"));
 }
@@ -66,8 +66,8 @@ async fn what_is_over_is_forgotten_with_its_place(on: Backend) {
     assert_eq!(store.needed_in_spool(&names).await.unwrap().len(), 2);
     assert_eq!(store.expire_uploads(6).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.expire_uploads(8).await.unwrap(), ["place-one"]);
-    assert_eq!(store.upload("one", "k1").await.unwrap(), None);
-    assert!(store.upload("two", "k1").await.unwrap().is_some());
+    assert_eq!(store.find_upload("one", "k1").await.unwrap(), None);
+    assert!(store.find_upload("two", "k1").await.unwrap().is_some());
 }
 
 /// All that came under an upload's name, for a new vault.
@@ -120,10 +120,10 @@ async fn what_an_upload_became_has_its_bytes_whatever_becomes_of_the_upload(on: 
     let (_next, seen) =
         store.acquire_upload_lease("one", 8).await.unwrap().expect("the turn is over");
     assert_eq!((seen.spool.as_str(), seen.length, seen.received), ("", Some(10), 10));
-    assert_eq!(seen.version, Some(UploadedVersion::of(&added.file)));
+    assert_eq!(seen.version, Some(UploadedVersion::from_file(&added.file)));
     // Whoever asked for its end before that does not end what it became.
     assert_eq!(store.remove_upload("one", None).await.unwrap(), None);
-    assert_eq!(store.upload("one", "k1").await.unwrap(), None);
+    assert_eq!(store.find_upload("one", "k1").await.unwrap(), None);
     assert_eq!(store.needed_in_spool(std::slice::from_ref(&one.spool)).await.unwrap().len(), 1);
 }
 
@@ -136,7 +136,7 @@ async fn whoever_lost_the_turn_adds_no_version(on: Backend) {
     store.acquire_upload_lease("one", 8).await.unwrap().unwrap();
     let refused = store.add_version_from_upload(&new, &first).await.unwrap();
     assert_eq!(refused.unwrap_err(), FileRefused::Superseded);
-    assert!(store.file_named("a", &new.name).await.unwrap().is_none());
+    assert!(store.find_file_by_name("a", &new.name).await.unwrap().is_none());
     assert_eq!(store.vault("a").await.unwrap().unwrap().bytes, 0);
 }
 

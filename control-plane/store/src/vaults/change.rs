@@ -3,8 +3,9 @@
 use serde_json::json;
 
 use super::{
-    VaultRefused, audit_detail, audit_entry, find_by_normalized_name, folded, locked,
-    model::{Access, Vault, VaultId, VaultScope, VaultSettings},
+    VaultRefused, audit_detail, audit_entry, find_by_normalized_name, fold_for_search,
+    load_and_lock,
+    model::{Vault, VaultAccessPolicy, VaultId, VaultScope, VaultSettings},
     normalize_nfc, reserved, size_limit,
 };
 use crate::{
@@ -25,7 +26,7 @@ pub struct VaultChange {
     pub batches: Option<bool>,
     pub max_bytes: Option<u64>,
     pub backend: Option<String>,
-    pub access: Option<Access>,
+    pub access: Option<VaultAccessPolicy>,
     pub max_age_s: Option<u32>,
     pub is_site: Option<bool>,
 }
@@ -62,7 +63,7 @@ impl Store {
             self.reserve_freed_names().await?;
         }
         let mut tx = self.write().await?;
-        let Some(before) = locked(&mut tx, id).await? else {
+        let Some(before) = load_and_lock(&mut tx, id).await? else {
             return Ok(Err(VaultRefused::NotFound));
         };
         if revision != 0 && revision != before.revision {
@@ -81,7 +82,9 @@ impl Store {
             let current = before.settings.max_bytes;
             if caller == VaultScope::All {
                 operator_limit = requested;
-            } else if let Err(refused) = size_limit::check(former_limit, current, requested) {
+            } else if let Err(refused) =
+                size_limit::check_limit_change(former_limit, current, requested)
+            {
                 return Ok(Err(refused));
             }
         }
@@ -90,7 +93,7 @@ impl Store {
             return Ok(Err(VaultRefused::UnsupportedByBackend));
         }
         let mut after = Vault { name, settings, revision: before.revision + 1, ..before.clone() };
-        if let Err(error) = write(&mut tx, &after).await {
+        if let Err(error) = write_vault(&mut tx, &after).await {
             // Another vault may have taken the name concurrently.
             let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
             let refused = || Ok(Err(VaultRefused::NameTaken(after.name.clone())));
@@ -98,16 +101,17 @@ impl Store {
         }
         let is_renamed = normalize_nfc(&after.name) != normalize_nfc(&before.name);
         if is_renamed {
-            let inherited = match reserved::claim(&mut tx, &after, &caller).await? {
+            let inherited = match reserved::claim_name(&mut tx, &after, &caller).await? {
                 Ok(limit) => limit,
                 Err(refused) => return Ok(Err(refused)),
             };
-            operator_limit = size_limit::stricter(operator_limit, inherited);
-            after.settings.max_bytes = size_limit::stricter(after.settings.max_bytes, inherited);
-            reserved::reserve(&mut tx, &before, former_limit).await?;
+            operator_limit = size_limit::stricter_limit(operator_limit, inherited);
+            after.settings.max_bytes =
+                size_limit::stricter_limit(after.settings.max_bytes, inherited);
+            reserved::reserve_old_name(&mut tx, &before, former_limit).await?;
         }
-        size_limit::save(&mut tx, &after, operator_limit).await?;
-        tags::set(&mut tx, id.as_str(), &after.settings.tags).await?;
+        size_limit::save_limits(&mut tx, &after, operator_limit).await?;
+        tags::replace_tags(&mut tx, id.as_str(), &after.settings.tags).await?;
         if after.needs_edge_update(&before) {
             let aliases = [id.as_str(), &before.name, &after.name];
             names::enqueue_vault(&mut tx, &aliases).await?;
@@ -134,15 +138,15 @@ impl Store {
     ) -> Result<Result<(), VaultRefused>, StoreError> {
         self.reserve_freed_names().await?;
         let mut tx = self.write().await?;
-        let Some(vault) = locked(&mut tx, id).await? else {
+        let Some(vault) = load_and_lock(&mut tx, id).await? else {
             return Ok(Err(VaultRefused::NotFound));
         };
         if vault.files > 0 {
             return Ok(Err(VaultRefused::NotEmpty { files: vault.files }));
         }
         let operator_limit = size_limit::operator_limit(&mut tx, &vault).await?;
-        reserved::reserve(&mut tx, &vault, operator_limit).await?;
-        tags::set(&mut tx, id.as_str(), &[]).await?;
+        reserved::reserve_old_name(&mut tx, &vault, operator_limit).await?;
+        tags::replace_tags(&mut tx, id.as_str(), &[]).await?;
         members::delete_for_vault(&mut tx, id).await?;
         sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
         names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
@@ -155,7 +159,7 @@ impl Store {
     }
 }
 
-async fn write(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
+async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     let VaultSettings {
         owner,
         tags,
@@ -175,7 +179,7 @@ async fn write(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
          revision = revision + 1 WHERE id = $13",
     )
     .bind(&vault.name)
-    .bind(folded(&vault.name))
+    .bind(fold_for_search(&vault.name))
     .bind(owner)
     .bind(tags::encode(tags))
     .bind(i64::from(*epochs))
@@ -183,7 +187,7 @@ async fn write(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     .bind(i64::from(*batches))
     .bind(sql(*max_bytes))
     .bind(backend)
-    .bind(access.number())
+    .bind(access.to_number())
     .bind(i64::from(*max_age_s))
     .bind(i64::from(*is_site))
     .bind(vault.id.as_str())

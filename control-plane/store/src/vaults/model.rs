@@ -89,7 +89,7 @@ pub struct VaultSettings {
     /// Whether clients encrypt files before upload. Fixed at creation.
     pub is_encrypted: bool,
     /// Access policy for named URLs.
-    pub access: Access,
+    pub access: VaultAccessPolicy,
     /// Browser cache TTL of named URLs in seconds; 0 to revalidate every time.
     pub max_age_s: u32,
     /// Whether the vault is served as a website, with index pages and site rules.
@@ -98,7 +98,7 @@ pub struct VaultSettings {
 
 /// Access policy for named URLs. Blob URLs are always public, because Walrus is public.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Access {
+pub enum VaultAccessPolicy {
     /// No credentials are required.
     #[default]
     Public,
@@ -118,9 +118,9 @@ impl VaultSettings {
     }
 }
 
-impl Access {
+impl VaultAccessPolicy {
     /// Parses the number used in messages and in the database.
-    pub fn of(number: i64) -> Option<Self> {
+    pub fn from_number(number: i64) -> Option<Self> {
         match VaultAccess::try_from(i32::try_from(number).ok()?).ok()? {
             VaultAccess::Unspecified => None,
             VaultAccess::Public => Some(Self::Public),
@@ -130,7 +130,7 @@ impl Access {
     }
 
     /// Returns the number used in messages and in the database.
-    pub fn number(self) -> i64 {
+    pub fn to_number(self) -> i64 {
         i64::from(i32::from(VaultAccess::from(self)))
     }
 
@@ -144,22 +144,22 @@ impl Access {
     }
 }
 
-impl From<Access> for VaultAccess {
-    fn from(access: Access) -> Self {
+impl From<VaultAccessPolicy> for VaultAccess {
+    fn from(access: VaultAccessPolicy) -> Self {
         match access {
-            Access::Public => Self::Public,
-            Access::Key => Self::Key,
-            Access::Private => Self::Private,
+            VaultAccessPolicy::Public => Self::Public,
+            VaultAccessPolicy::Key => Self::Key,
+            VaultAccessPolicy::Private => Self::Private,
         }
     }
 }
 
-impl From<Access> for edge::Access {
-    fn from(access: Access) -> Self {
+impl From<VaultAccessPolicy> for edge::Access {
+    fn from(access: VaultAccessPolicy) -> Self {
         match access {
-            Access::Public => Self::Public,
-            Access::Key => Self::Key,
-            Access::Private => Self::Private,
+            VaultAccessPolicy::Public => Self::Public,
+            VaultAccessPolicy::Key => Self::Key,
+            VaultAccessPolicy::Private => Self::Private,
         }
     }
 }
@@ -173,7 +173,7 @@ pub enum VaultScope {
 
 impl VaultScope {
     /// Returns the scope of an API key with these settings.
-    pub fn of(settings: &Settings) -> Self {
+    pub fn from_key_settings(settings: &Settings) -> Self {
         if !settings.is_bound() {
             return Self::All;
         }
@@ -250,21 +250,33 @@ mod tests {
     fn a_key_reaches_vaults_by_their_ids_and_none_by_a_name() {
         let id = VaultId::new(1);
         let bound = |text: &str| {
-            VaultScope::of(&Settings { vaults: vec![text.to_owned()], ..Settings::unrestricted() })
+            VaultScope::from_key_settings(&Settings {
+                vaults: vec![text.to_owned()],
+                ..Settings::unrestricted()
+            })
         };
         let only = |vaults| VaultScope::Only { owners: Vec::new(), vaults };
         assert_eq!(bound(id.as_str()), only(vec![id]));
         assert_eq!(bound("photos"), only(Vec::new()));
-        assert_eq!(VaultScope::of(&Settings::unrestricted()), VaultScope::All);
+        assert_eq!(VaultScope::from_key_settings(&Settings::unrestricted()), VaultScope::All);
     }
 
     #[test]
     fn who_gets_files_by_name_is_stored_as_it_travels_to_both_sides() {
-        for access in [Access::Public, Access::Key, Access::Private] {
-            assert_eq!(Access::of(access.number()), Some(access));
-            assert_eq!(i64::from(i32::from(edge::Access::from(access))), access.number());
+        for access in
+            [VaultAccessPolicy::Public, VaultAccessPolicy::Key, VaultAccessPolicy::Private]
+        {
+            assert_eq!(VaultAccessPolicy::from_number(access.to_number()), Some(access));
+            assert_eq!(i64::from(i32::from(edge::Access::from(access))), access.to_number());
         }
-        assert_eq!((Access::of(0), Access::of(4), Access::of(i64::MAX)), (None, None, None));
-        assert_eq!(VaultSettings::default().access, Access::Public);
+        assert_eq!(
+            (
+                VaultAccessPolicy::from_number(0),
+                VaultAccessPolicy::from_number(4),
+                VaultAccessPolicy::from_number(i64::MAX)
+            ),
+            (None, None, None)
+        );
+        assert_eq!(VaultSettings::default().access, VaultAccessPolicy::Public);
     }
 }

@@ -12,23 +12,23 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{
         author::Author,
-        model::{AuditAction, AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::statement::Statement,
     now_ms, number, sql,
 };
 
 /// Number of reserved names at which an owner's keys can only reuse those names.
-pub(super) const MAX_PER_OWNER: i64 = 1_000;
+pub(super) const MAX_RESERVED_NAMES_PER_OWNER: i64 = 1_000;
 
 /// The field of an audit entry that holds the name which the change reserved.
 pub(super) const AUDIT_FIELD: &str = "reservedName";
 
 /// Audit entries that one transaction checks for freed names.
-const REPLAY_PAGE: i64 = 200;
+const AUDIT_REPLAY_PAGE_SIZE: i64 = 200;
 
 /// Reserves the name that `vault` had until now.
-pub(super) async fn reserve(
+pub(super) async fn reserve_old_name(
     tx: &mut Tx,
     vault: &Vault,
     operator_limit: u64,
@@ -39,14 +39,14 @@ pub(super) async fn reserve(
         vault_id: vault.id.to_string(),
         reserved_at_ms: now_ms(),
     };
-    insert(tx, &name, operator_limit).await
+    insert_reserved_name(tx, &name, operator_limit).await
 }
 
 /// Claims the new name of `vault` for a caller with this scope. Returns the operator's size limit that the vault inherits
 /// from the name's previous vault, or 0. After a refusal the transaction must be rolled back.
 ///
 /// Call it after writing the vault's row: that write waits for a concurrent transaction that frees the name.
-pub(super) async fn claim(
+pub(super) async fn claim_name(
     tx: &mut Tx,
     vault: &Vault,
     caller: &VaultScope,
@@ -73,9 +73,9 @@ pub(super) async fn claim(
                     .bind(&vault.settings.owner)
                     .fetch_one(&mut **tx)
                     .await?;
-            match count < MAX_PER_OWNER {
+            match count < MAX_RESERVED_NAMES_PER_OWNER {
                 true => Ok(0),
-                false => Err(VaultRefused::TooManyReserved { limit: MAX_PER_OWNER }),
+                false => Err(VaultRefused::TooManyReserved { limit: MAX_RESERVED_NAMES_PER_OWNER }),
             }
         }
     })
@@ -112,7 +112,10 @@ impl Store {
     }
 
     /// Returns the owner for whom a name is reserved.
-    pub(crate) async fn reserved_for(&self, name: &str) -> Result<Option<String>, StoreError> {
+    pub(crate) async fn reserved_name_owner(
+        &self,
+        name: &str,
+    ) -> Result<Option<String>, StoreError> {
         let select = sqlx::query_scalar("SELECT owner FROM reserved_names WHERE name = $1");
         Ok(select.bind(normalize_nfc(name)).fetch_optional(&self.readers).await?)
     }
@@ -128,8 +131,11 @@ impl Store {
                 .await?;
         let Some((owner, target)) = released else { return Ok(false) };
         let detail = json!({"name": name, "owner": owner});
-        let draft =
-            AuditDraft::done(Class::Operation, AuditAction::VAULT_RELEASE_NAME, author.clone());
+        let draft = AuditDraft::done(
+            AuditCategory::Operation,
+            AuditAction::VAULT_RELEASE_NAME,
+            author.clone(),
+        );
         audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
         tx.commit().await?;
         Ok(true)
@@ -148,11 +154,12 @@ impl Store {
                  AND action IN ('vault.delete', 'vault.update') ORDER BY seq LIMIT $2",
             )
             .bind(head)
-            .bind(REPLAY_PAGE)
+            .bind(AUDIT_REPLAY_PAGE_SIZE)
             .fetch_all(&self.readers)
             .await?;
             let Some((last, ..)) = entries.last() else { return Ok(()) };
-            let is_last_page = i64::try_from(entries.len()).is_ok_and(|count| count < REPLAY_PAGE);
+            let is_last_page =
+                i64::try_from(entries.len()).is_ok_and(|count| count < AUDIT_REPLAY_PAGE_SIZE);
             let mut tx = self.write().await?;
             let advanced = sqlx::query(
                 "INSERT INTO reserved_names_head (one, seq) VALUES (1, $1) ON CONFLICT (one) \
@@ -174,7 +181,7 @@ impl Store {
                 {
                     let name =
                         ReservedName { name, owner, vault_id, reserved_at_ms: number(at_ms) };
-                    insert(&mut tx, &name, 0).await?;
+                    insert_reserved_name(&mut tx, &name, 0).await?;
                 }
             }
             tx.commit().await?;
@@ -217,7 +224,11 @@ async fn freed_name(
     Ok(former.filter(|_| is_renamed).zip(owner(&detail["before"])))
 }
 
-async fn insert(tx: &mut Tx, name: &ReservedName, operator_limit: u64) -> Result<(), StoreError> {
+async fn insert_reserved_name(
+    tx: &mut Tx,
+    name: &ReservedName,
+    operator_limit: u64,
+) -> Result<(), StoreError> {
     sqlx::query(
         "INSERT INTO reserved_names (name, owner, vault, operator_max_bytes, reserved_at_ms) \
          VALUES ($1, $2, $3, $4, $5) ON CONFLICT (name) DO UPDATE SET owner = excluded.owner, \

@@ -6,7 +6,7 @@ use super::{
     VaultRefused,
     model::{Vault, VaultScope},
 };
-use crate::{StoreError, Tx, audit::model::AuditAction, keys::row::present, number, sql};
+use crate::{StoreError, Tx, audit::model::AuditAction, keys::row::load_key, number, sql};
 
 /// Audit entries of one vault that are searched for the operator's last change.
 const MAX_AUDIT_ENTRIES: i64 = 1_000;
@@ -14,17 +14,23 @@ const MAX_AUDIT_ENTRIES: i64 = 1_000;
 /// Returns the vaults that the key with this ID can access. The control plane itself has no key, and counts as an operator.
 pub(super) async fn scope_of_key(tx: &mut Tx, key_id: &str) -> Result<VaultScope, StoreError> {
     let Ok(id) = key_id.parse() else { return Ok(VaultScope::All) };
-    Ok(present(tx, &id).await?.map_or(VaultScope::All, |key| VaultScope::of(&key.settings)))
+    Ok(load_key(tx, &id)
+        .await?
+        .map_or(VaultScope::All, |key| VaultScope::from_key_settings(&key.settings)))
 }
 
 /// Returns the stricter of two limits, where 0 means no limit.
-pub(super) fn stricter(one: u64, other: u64) -> u64 {
+pub(super) fn stricter_limit(one: u64, other: u64) -> u64 {
     if one == 0 || other == 0 { one.max(other) } else { one.min(other) }
 }
 
 /// Checks that a tenant can change a vault's limit from `current` to `requested`. Lowering a limit is always allowed.
-pub(super) fn check(operator: u64, current: u64, requested: u64) -> Result<(), VaultRefused> {
-    let is_within = |limit| stricter(limit, requested) == requested;
+pub(super) fn check_limit_change(
+    operator: u64,
+    current: u64,
+    requested: u64,
+) -> Result<(), VaultRefused> {
+    let is_within = |limit| stricter_limit(limit, requested) == requested;
     match is_within(operator) || is_within(current) {
         true => Ok(()),
         false => Err(VaultRefused::OperatorLimit { limit: operator }),
@@ -64,11 +70,15 @@ pub(super) async fn operator_limit(tx: &mut Tx, vault: &Vault) -> Result<u64, St
         }
     }
     // The history is incomplete, so an operator may have set it.
-    Ok(stricter(recorded, current))
+    Ok(stricter_limit(recorded, current))
 }
 
 /// Stores the vault's limit together with the operator's.
-pub(super) async fn save(tx: &mut Tx, vault: &Vault, operator: u64) -> Result<(), StoreError> {
+pub(super) async fn save_limits(
+    tx: &mut Tx,
+    vault: &Vault,
+    operator: u64,
+) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE vaults SET max_bytes = $1, checked_max_bytes = $1, operator_max_bytes = $2 \
          WHERE id = $3",

@@ -25,7 +25,7 @@ async fn a_vault_is_found_however_its_name_is_written(on: Backend) {
     let vault = whole(&store, &upload("one")).await.vault;
     let found = async |text: &str| {
         let (owner, tag) = Default::default();
-        let query = VaultQuery { scope: VaultScope::All, text: folded(text), owner, tag };
+        let query = VaultQuery { scope: VaultScope::All, text: fold_for_search(text), owner, tag };
         store.list_vaults(&query, "", 9).await.unwrap().len()
     };
     assert_eq!((found("A").await, found("b").await), (1, 0));
@@ -81,7 +81,7 @@ async fn edges_hear_of_what_they_know_of_a_vault(on: Backend) {
     let unknown = VaultChange { epochs: Some(7), tags: Some(vec![]), ..VaultChange::default() };
     assert!(update(unknown).await.is_empty());
     let changes = [
-        VaultChange { access: Some(Access::Key), ..VaultChange::default() },
+        VaultChange { access: Some(VaultAccessPolicy::Key), ..VaultChange::default() },
         VaultChange { max_age_s: Some(60), ..VaultChange::default() },
         VaultChange { is_site: Some(true), ..VaultChange::default() },
         // Whoever may touch the vaults of an owner may read them.
@@ -94,7 +94,7 @@ async fn edges_hear_of_what_they_know_of_a_vault(on: Backend) {
     rename(&store, &id, "u\u{308}").await.unwrap();
     assert_eq!(news(&store).await, ["a", "u\u{308}", id.as_str()]);
     let there = store.vault("\u{fc}").await.unwrap().unwrap().settings;
-    assert_eq!((there.access, there.max_age_s, there.is_site), (Access::Key, 60, true));
+    assert_eq!((there.access, there.max_age_s, there.is_site), (VaultAccessPolicy::Key, 60, true));
     store.remove_vault(&id, &author()).await.unwrap().unwrap();
     assert_eq!(news(&store).await, ["u\u{308}", id.as_str()]);
 }

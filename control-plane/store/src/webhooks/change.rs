@@ -3,8 +3,9 @@
 use serde_json::json;
 
 use super::{
-    DAMAGED, WebhookRefused, audit_detail, audit_entry, find, lines,
-    model::{Url, Webhook, WebhookId, events::Pattern},
+    CORRUPT_WEBHOOK_ERROR, WebhookRefused, audit_detail, audit_entry, encode_lines,
+    find_by_id_or_name,
+    model::{Url, Webhook, WebhookId, events::EventPattern},
     update_subscriptions,
 };
 use crate::{
@@ -22,7 +23,7 @@ use crate::{
 pub struct WebhookChange {
     pub name: Option<String>,
     pub url: Option<Url>,
-    pub events: Option<Vec<Pattern>>,
+    pub events: Option<Vec<EventPattern>>,
     pub vaults: Option<Vec<VaultId>>,
     pub enabled: Option<bool>,
 }
@@ -31,7 +32,11 @@ pub struct WebhookChange {
 const KEY_INVALID_REASON: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
 
 /// Disables a webhook that cannot continue, and emits an event about it.
-pub(super) async fn disable(tx: &mut Tx, id: &WebhookId, reason: &str) -> Result<(), StoreError> {
+pub(super) async fn disable_webhook(
+    tx: &mut Tx,
+    id: &WebhookId,
+    reason: &str,
+) -> Result<(), StoreError> {
     let found: Option<(String, String)> = sqlx::query_as(
         "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE id = $2 AND enabled = 1 \
          RETURNING name, created_by",
@@ -82,7 +87,7 @@ impl Store {
             .bind(id.as_str())
             .execute(&mut *tx)
             .await?;
-        let Some(before) = find(&mut tx, id.as_str()).await? else {
+        let Some(before) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
             return Ok(Err(WebhookRefused::NotFound));
         };
         let is_reenabled = change.enabled == Some(true) && !before.enabled;
@@ -97,7 +102,7 @@ impl Store {
             enabled: change.enabled.unwrap_or(before.enabled),
             ..before.clone()
         };
-        if let Err(error) = write(&mut tx, &after).await {
+        if let Err(error) = write_webhook(&mut tx, &after).await {
             let is_taken = error.as_database_error().is_some_and(|it| it.is_unique_violation());
             return if is_taken { Ok(Err(WebhookRefused::NameTaken)) } else { Err(error.into()) };
         }
@@ -116,14 +121,14 @@ impl Store {
         audit::append(&mut tx, &[audit_entry(AuditAction::WEBHOOK_UPDATE, id, detail, author)])
             .await?;
         update_subscriptions(&mut tx).await?;
-        let after = find(&mut tx, id.as_str()).await?.ok_or(DAMAGED)?;
+        let after = find_by_id_or_name(&mut tx, id.as_str()).await?.ok_or(CORRUPT_WEBHOOK_ERROR)?;
         tx.commit().await?;
         Ok(Ok(after))
     }
 
     /// Rotates a webhook's secret. The previous secret also signs until `former_until_ms`. Returns `None` if the
     /// webhook does not exist.
-    pub async fn rotate_webhook(
+    pub async fn rotate_webhook_secret(
         &self,
         id: &WebhookId,
         former_until_ms: u64,
@@ -135,7 +140,9 @@ impl Store {
             .bind(id.as_str())
             .execute(&mut *tx)
             .await?;
-        let Some(webhook) = find(&mut tx, id.as_str()).await? else { return Ok(None) };
+        let Some(webhook) = find_by_id_or_name(&mut tx, id.as_str()).await? else {
+            return Ok(None);
+        };
         let detail = json!({"name": webhook.name, "formerUntilMs": former_until_ms});
         audit::append(&mut tx, &[audit_entry(AuditAction::WEBHOOK_ROTATE, id, detail, author)])
             .await?;
@@ -180,7 +187,7 @@ async fn is_key_valid(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
     Ok(found.is_some())
 }
 
-async fn write(tx: &mut Tx, webhook: &Webhook) -> Result<(), sqlx::Error> {
+async fn write_webhook(tx: &mut Tx, webhook: &Webhook) -> Result<(), sqlx::Error> {
     // Disabling a webhook manually records no reason.
     sqlx::query(
         "UPDATE webhooks SET name = $1, url = $2, events = $3, vaults = $4, enabled = $5, \
@@ -188,8 +195,8 @@ async fn write(tx: &mut Tx, webhook: &Webhook) -> Result<(), sqlx::Error> {
     )
     .bind(&webhook.name)
     .bind(webhook.url.to_string())
-    .bind(lines(&webhook.events))
-    .bind(lines(&webhook.vaults))
+    .bind(encode_lines(&webhook.events))
+    .bind(encode_lines(&webhook.vaults))
     .bind(i64::from(webhook.enabled))
     .bind(webhook.id.as_str())
     .execute(&mut **tx)

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    DAMAGED, Row as WebhookRow,
-    change::disable,
+    CORRUPT_WEBHOOK_ERROR, Row as WebhookRow,
+    change::disable_webhook,
     model::{AttemptRecord, Delivery, DeliveryId, DeliveryState, Webhook, WebhookId},
     select,
 };
@@ -80,14 +80,14 @@ macro_rules! deliveries {
 const PRUNE_BATCH_SIZE: i64 = 5_000;
 
 impl Row {
-    fn delivery(self) -> Result<Delivery, StoreError> {
+    fn into_delivery(self) -> Result<Delivery, StoreError> {
         let to_u32 = |number: i64| u32::try_from(number).unwrap_or(u32::MAX);
         Ok(Delivery {
-            id: self.id.parse().map_err(|()| DAMAGED)?,
-            webhook: self.webhook.parse().map_err(|()| DAMAGED)?,
+            id: self.id.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)?,
+            webhook: self.webhook.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)?,
             kind: self.kind,
             subject: self.subject,
-            state: DeliveryState::of(self.state).ok_or(DAMAGED)?,
+            state: DeliveryState::from_db_number(self.state).ok_or(CORRUPT_WEBHOOK_ERROR)?,
             attempts: to_u32(self.tries),
             created_at_ms: number(self.created_at_ms),
             next_attempt_at_ms: number(self.next_at_ms),
@@ -115,11 +115,11 @@ impl Store {
         .bind(sql(now_ms))
         .fetch_all(&self.readers)
         .await?;
-        ids.into_iter().map(|id| id.parse().map_err(|()| DAMAGED)).collect()
+        ids.into_iter().map(|id| id.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)).collect()
     }
 
     /// Returns a webhook, unless it is disabled or paused, or the key that created it is no longer valid.
-    pub async fn live_webhook(
+    pub async fn active_webhook(
         &self,
         id: &WebhookId,
         now_ms: u64,
@@ -133,7 +133,7 @@ impl Store {
         .bind(sql(now_ms))
         .fetch_optional(&self.readers)
         .await?;
-        row.map(WebhookRow::webhook).transpose()
+        row.map(WebhookRow::into_webhook).transpose()
     }
 
     /// Returns a webhook's due deliveries, longest overdue first.
@@ -152,7 +152,7 @@ impl Store {
         .bind(i64::from(limit))
         .fetch_all(&self.readers)
         .await?;
-        rows.into_iter().map(Row::delivery).collect()
+        rows.into_iter().map(Row::into_delivery).collect()
     }
 
     /// Records the results of a batch, and unblocks the deliveries that were queued behind it.
@@ -187,13 +187,13 @@ impl Store {
         .execute(&mut *tx)
         .await?;
         if let Some(reason) = disable_reason {
-            disable(&mut tx, &webhook.id, reason).await?;
+            disable_webhook(&mut tx, &webhook.id, reason).await?;
         }
         Ok(tx.commit().await?)
     }
 
     /// Lists a webhook's deliveries before the ID `before`, newest first.
-    pub async fn deliveries(
+    pub async fn list_webhook_deliveries(
         &self,
         webhook: &WebhookId,
         state: Option<DeliveryState>,
@@ -215,21 +215,21 @@ impl Store {
         }
         list.push(" ORDER BY d.id DESC LIMIT ").bind(i64::from(limit));
         let rows: Vec<Row> = list.build_as().fetch_all(&mut *readers).await?;
-        rows.into_iter().map(Row::delivery).collect()
+        rows.into_iter().map(Row::into_delivery).collect()
     }
 
     /// Returns the delivery with this ID.
-    pub async fn delivery(&self, id: &DeliveryId) -> Result<Option<Delivery>, StoreError> {
+    pub async fn find_delivery(&self, id: &DeliveryId) -> Result<Option<Delivery>, StoreError> {
         let row: Option<Row> = sqlx::query_as(deliveries!("WHERE d.id = $1"))
             .bind(id.as_str())
             .fetch_optional(&self.readers)
             .await?;
-        row.map(Row::delivery).transpose()
+        row.map(Row::into_delivery).transpose()
     }
 
     /// Schedules an immediate redelivery under the same ID. A delivery that is queued behind another about the same
     /// subject keeps waiting.
-    pub async fn resend(&self, id: &DeliveryId) -> Result<(), StoreError> {
+    pub async fn schedule_redelivery(&self, id: &DeliveryId) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
             "UPDATE deliveries SET state = 1, next_at_ms = $1 WHERE id = $2 \
@@ -253,7 +253,7 @@ impl Store {
         .bind(delivery.webhook.as_str())
         .bind(&delivery.kind)
         .bind(&delivery.body)
-        .bind(delivery.state.number())
+        .bind(delivery.state.to_number())
         .bind(sql(delivery.created_at_ms))
         .execute(&mut *tx)
         .await?;
@@ -311,7 +311,8 @@ impl Store {
         fence.hold(&mut tx).await?;
         let reason = format!("more than {max_pending} deliveries are pending");
         for (id, _) in &full {
-            disable(&mut tx, &id.parse().map_err(|()| DAMAGED)?, &reason).await?;
+            disable_webhook(&mut tx, &id.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)?, &reason)
+                .await?;
         }
         tx.commit().await?;
         Ok(full.into_iter().map(|(_, name)| name).collect())
@@ -334,7 +335,7 @@ async fn save_results(tx: &mut Tx, results: &[DeliveryResult]) -> Result<(), Sto
                 DeliveryOutcome::Failed => (DeliveryState::Failed, 0),
             };
             row.bind(id.to_string())
-                .bind(state.number())
+                .bind(state.to_number())
                 .bind(sql(next_at_ms))
                 .bind(sql(attempt.at_ms))
                 .bind(i64::from(attempt.duration_ms))

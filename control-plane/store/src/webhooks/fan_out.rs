@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    listeners::{self, Listener},
+    listeners::{self, ActiveWebhook},
     model::{DeliveryId, DeliveryState, Event},
     outbox,
 };
@@ -43,7 +43,7 @@ struct NewDelivery<'a> {
 const MAX_DELIVERIES_PER_TX: usize = 5_000;
 
 impl Row {
-    fn event(self) -> (i64, Event) {
+    fn into_numbered_event(self) -> (i64, Event) {
         let Self { number, kind, subject, vault, owner, key, body } = self;
         (number, Event { kind, subject, vault, owner, key, body })
     }
@@ -59,13 +59,14 @@ impl Store {
         .bind(i64::try_from(ROWS).unwrap_or(i64::MAX))
         .fetch_all(&self.readers)
         .await?;
-        let mut events: Vec<(i64, Event)> = rows.into_iter().map(Row::event).collect();
+        let mut events: Vec<(i64, Event)> =
+            rows.into_iter().map(Row::into_numbered_event).collect();
         if events.is_empty() {
             return Ok(false);
         }
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        let listeners = listeners::all(&mut tx).await?;
+        let listeners = listeners::load_active_webhooks(&mut tx).await?;
         events.truncate((MAX_DELIVERIES_PER_TX / listeners.len().max(1)).max(1));
         let mut pending = pending_subjects(&mut tx, &events, &listeners).await?;
         let mut new = Vec::new();
@@ -77,7 +78,7 @@ impl Store {
                 new.push(NewDelivery { webhook, number: *number, event, is_blocked });
             }
         }
-        insert(&mut tx, &new).await?;
+        insert_deliveries(&mut tx, &new).await?;
         let last = events.last().map_or(0, |(number, _)| *number);
         sqlx::query("DELETE FROM outbox WHERE number <= $1").bind(last).execute(&mut *tx).await?;
         tx.commit().await?;
@@ -87,7 +88,7 @@ impl Store {
     /// Queues events that have no audit entry. Returns the number of webhooks that will receive each.
     pub async fn send_events(&self, events: Vec<Event>) -> Result<Vec<u32>, StoreError> {
         let mut tx = self.write().await?;
-        let listeners = listeners::all(&mut tx).await?;
+        let listeners = listeners::load_active_webhooks(&mut tx).await?;
         let count_listeners =
             |event: &Event| listeners.iter().filter(|listener| listener.accepts(event)).count();
         let counts: Vec<usize> = events.iter().map(count_listeners).collect();
@@ -103,7 +104,7 @@ impl Store {
 async fn pending_subjects(
     tx: &mut Tx,
     events: &[(i64, Event)],
-    listeners: &[Listener],
+    listeners: &[ActiveWebhook],
 ) -> Result<BTreeSet<(String, String)>, StoreError> {
     let subjects: BTreeSet<&String> = events.iter().map(|(_, event)| &event.subject).collect();
     let subjects: Vec<String> = subjects.into_iter().filter(|it| !it.is_empty()).cloned().collect();
@@ -120,7 +121,7 @@ async fn pending_subjects(
     Ok(pending.into_iter().collect())
 }
 
-async fn insert(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<(), StoreError> {
+async fn insert_deliveries(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<(), StoreError> {
     let now = now_ms();
     for new in new.chunks(ROWS) {
         let mut insert = Statement::new(
@@ -135,7 +136,7 @@ async fn insert(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<(), StoreError> 
                 .bind(&event.kind)
                 .bind(&event.subject)
                 .bind(&event.body)
-                .bind(DeliveryState::Waiting.number())
+                .bind(DeliveryState::Waiting.to_number())
                 .bind(sql(now))
                 .bind(if *is_blocked { 0 } else { sql(now) });
         });

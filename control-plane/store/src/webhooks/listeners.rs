@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use super::{
-    DAMAGED, Row,
+    CORRUPT_WEBHOOK_ERROR, Row,
     model::{
         Event, Webhook, WebhookId,
-        events::{Pattern, required_scope},
+        events::{EventPattern, required_scope},
     },
     select,
 };
@@ -18,7 +18,7 @@ use crate::{
 
 /// An active webhook, with the permissions that filter its events.
 #[derive(Debug)]
-pub(super) struct Listener {
+pub(super) struct ActiveWebhook {
     webhook: Webhook,
     /// The API key that created the webhook. `scope` holds the vaults that it may access.
     creator: Key,
@@ -26,7 +26,7 @@ pub(super) struct Listener {
 }
 
 /// Returns all enabled webhooks whose key is valid.
-pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
+pub(super) async fn load_active_webhooks(tx: &mut Tx) -> Result<Vec<ActiveWebhook>, StoreError> {
     let rows: Vec<Row> =
         sqlx::query_as(select!("WHERE w.enabled = 1")).fetch_all(&mut **tx).await?;
     if rows.is_empty() {
@@ -37,22 +37,22 @@ pub(super) async fn all(tx: &mut Tx) -> Result<Vec<Listener>, StoreError> {
     let memberships = memberships_of(tx, &creators).await?;
     let mut listeners = Vec::with_capacity(rows.len());
     for row in rows {
-        let webhook = row.webhook()?;
+        let webhook = row.into_webhook()?;
         let Some(creator) = creators.iter().find(|key| key.name == webhook.created_by) else {
             continue;
         };
-        let mut scope = VaultScope::of(&creator.settings);
+        let mut scope = VaultScope::from_key_settings(&creator.settings);
         if let VaultScope::Only { vaults, .. } = &mut scope {
             for (_, vault, consents) in memberships.iter().filter(|it| it.0 == creator.id.as_str())
             {
-                let vault = vault.parse().map_err(|()| DAMAGED)?;
+                let vault = vault.parse().map_err(|()| CORRUPT_WEBHOOK_ERROR)?;
                 // Naming the vault in a webhook is consent for that webhook.
                 if *consents || webhook.vaults.contains(&vault) {
                     vaults.push(vault);
                 }
             }
         }
-        listeners.push(Listener { webhook, creator: creator.clone(), scope });
+        listeners.push(ActiveWebhook { webhook, creator: creator.clone(), scope });
     }
     Ok(listeners)
 }
@@ -82,7 +82,7 @@ async fn memberships_of(
     Ok(memberships)
 }
 
-impl Listener {
+impl ActiveWebhook {
     pub(super) fn id(&self) -> &WebhookId {
         &self.webhook.id
     }
@@ -91,7 +91,7 @@ impl Listener {
     pub(super) fn accepts(&self, event: &Event) -> bool {
         let Webhook { events, vaults, .. } = &self.webhook;
         let is_subscribed = match events.is_empty() {
-            true => Pattern::is_matched_by_wildcard(&event.kind),
+            true => EventPattern::is_matched_by_wildcard(&event.kind),
             false => events.iter().any(|pattern| pattern.matches(&event.kind)),
         };
         let matches_vault =

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use wcdn_proto::pb::admin::v1 as admin;
 
-use self::events::Pattern;
+use self::events::EventPattern;
 use crate::vaults::model::{VaultId, id};
 
 id! {
@@ -30,7 +30,7 @@ pub struct Webhook {
     pub name: String,
     pub url: Url,
     /// Event filter; empty matches all events.
-    pub events: Vec<Pattern>,
+    pub events: Vec<EventPattern>,
     /// Vault filter; empty matches all vaults.
     pub vaults: Vec<VaultId>,
     pub enabled: bool,
@@ -128,19 +128,19 @@ pub struct AttemptRecord {
 
 /// The request body, in the Standard Webhooks format.
 #[derive(Serialize)]
-struct Message<'a> {
+struct PayloadEnvelope<'a> {
     #[serde(rename = "type")]
     kind: &'a str,
     timestamp: String,
     #[serde(flatten)]
-    origin: Option<Origin<'a>>,
+    origin: Option<CustomEventSource<'a>>,
     data: &'a RawValue,
 }
 
 /// The vault and sender of a custom event. They are outside `data`, which the sender controls.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Origin<'a> {
+pub struct CustomEventSource<'a> {
     pub vault: Option<&'a str>,
     pub vault_id: Option<&'a str>,
     /// The name of the API key.
@@ -210,25 +210,33 @@ impl std::fmt::Debug for Url {
 }
 
 /// Builds the JSON body of an event that occurred at `at_ms`. `data` is embedded verbatim.
-pub fn message(kind: &str, at_ms: u64, data: &RawValue) -> String {
-    message_from(None, kind, at_ms, data)
+pub fn build_payload(kind: &str, at_ms: u64, data: &RawValue) -> String {
+    build_payload_with_source(None, kind, at_ms, data)
 }
 
-/// Like [`message`], with the origin of a custom event.
-pub fn message_from(origin: Option<Origin<'_>>, kind: &str, at_ms: u64, data: &RawValue) -> String {
+/// Like [`build_payload`], with the origin of a custom event.
+pub fn build_payload_with_source(
+    origin: Option<CustomEventSource<'_>>,
+    kind: &str,
+    at_ms: u64,
+    data: &RawValue,
+) -> String {
     let at = i64::try_from(at_ms).ok().and_then(|at| jiff::Timestamp::from_millisecond(at).ok());
     let timestamp = format!("{:.3}", at.unwrap_or_default());
-    serde_json::to_string(&Message { kind, timestamp, origin, data }).expect("texts are JSON")
+    serde_json::to_string(&PayloadEnvelope { kind, timestamp, origin, data })
+        .expect("texts are JSON")
 }
 
 impl DeliveryState {
     /// Parses the number stored in the database.
-    pub fn of(number: i64) -> Option<Self> {
-        [Self::Waiting, Self::Delivered, Self::Failed].into_iter().find(|it| it.number() == number)
+    pub fn from_db_number(number: i64) -> Option<Self> {
+        [Self::Waiting, Self::Delivered, Self::Failed]
+            .into_iter()
+            .find(|it| it.to_number() == number)
     }
 
     /// Returns the number used both in the database and in messages.
-    pub fn number(self) -> i64 {
+    pub fn to_number(self) -> i64 {
         i64::from(i32::from(self.wire()))
     }
 
@@ -312,7 +320,7 @@ mod tests {
     #[test]
     fn what_is_said_of_an_event_goes_out_as_it_was_written() {
         let data = RawValue::from_string("{\"b\": 1.10, \"a\": 12345678901234567890}".into());
-        let message = message("custom.sold", 1_700_000_000_123, &data.unwrap());
+        let message = build_payload("custom.sold", 1_700_000_000_123, &data.unwrap());
         let expected = "{\"type\":\"custom.sold\",\"timestamp\":\"2023-11-14T22:13:20.123Z\",\
             \"data\":{\"b\": 1.10, \"a\": 12345678901234567890}}";
         assert_eq!(message, expected);
@@ -320,7 +328,7 @@ mod tests {
 
     #[test]
     fn states_are_stored_as_they_travel() {
-        let numbers = [0, 1, 2, 3, 4].map(DeliveryState::of);
+        let numbers = [0, 1, 2, 3, 4].map(DeliveryState::from_db_number);
         let [waiting, delivered, failed] =
             [DeliveryState::Waiting, DeliveryState::Delivered, DeliveryState::Failed].map(Some);
         assert_eq!(numbers, [None, waiting, delivered, failed, None]);

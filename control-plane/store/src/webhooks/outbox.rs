@@ -8,10 +8,10 @@ mod files;
 use serde_json::{Value, json, value::to_raw_value};
 
 use self::files::VersionSnapshot;
-use super::model::{AffectedFile, Event, events::of_action, message};
+use super::model::{AffectedFile, Event, build_payload, events::types_for_action};
 use crate::{
     ROWS, StoreError, Tx,
-    audit::model::{AuditAction, AuditDraft, Outcome},
+    audit::model::{AuditAction, AuditDraft, AuditOutcome},
     db::statement::Statement,
     number,
 };
@@ -23,11 +23,11 @@ pub(crate) async fn enqueue_for_audit(
     subscriptions: &str,
     at_ms: i64,
 ) -> Result<(), StoreError> {
-    let subscriptions = super::patterns(subscriptions);
+    let subscriptions = super::parse_event_patterns(subscriptions);
     let is_subscribed = |kind: &str| subscriptions.iter().any(|pattern| pattern.matches(kind));
     let mut events = Vec::new();
-    for draft in drafts.iter().filter(|draft| draft.outcome == Outcome::Done) {
-        if of_action(draft.action).iter().any(|kind| is_subscribed(kind)) {
+    for draft in drafts.iter().filter(|draft| draft.outcome == AuditOutcome::Done) {
+        if types_for_action(draft.action).iter().any(|kind| is_subscribed(kind)) {
             events.extend(events_for_entry(tx, draft).await?);
         }
     }
@@ -84,13 +84,13 @@ impl EventDraft {
     fn into_event(self, at_ms: u64) -> Result<Event, StoreError> {
         let Self { event, data } = self;
         let data = to_raw_value(&data).map_err(|_| StoreError::Damaged { what: "event" })?;
-        Ok(Event { body: message(&event.kind, at_ms, &data), ..event })
+        Ok(Event { body: build_payload(&event.kind, at_ms, &data), ..event })
     }
 }
 
 /// Converts an audit entry to its webhook events.
 async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDraft>, StoreError> {
-    let kinds = of_action(draft.action);
+    let kinds = types_for_action(draft.action);
     let kind = kinds.first().copied().unwrap_or_default();
     let class = draft.action.as_str().split('.').next().unwrap_or_default();
     Ok(match (class, draft.action) {
@@ -128,7 +128,7 @@ async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDr
             vec![key_event(tx, kind, creator, draft).await?]
         }
         (_, AuditAction::ORIGINS) => origin_events(draft),
-        _ => vec![EventDraft::new(kind, subject(draft), audit_payload(draft))],
+        _ => vec![EventDraft::new(kind, ordering_subject(draft), audit_payload(draft))],
     })
 }
 
@@ -147,7 +147,7 @@ fn audit_payload(draft: &AuditDraft) -> Value {
 
 /// Returns the subject by which an event is ordered. Events about one node, alert, region or single blob are delivered
 /// in order.
-fn subject(draft: &AuditDraft) -> &str {
+fn ordering_subject(draft: &AuditDraft) -> &str {
     match draft.action.as_str() {
         action
             if ["node.", "alert.", "region."].iter().any(|prefix| action.starts_with(prefix)) =>

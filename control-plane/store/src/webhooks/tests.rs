@@ -8,6 +8,7 @@ use super::{
     *,
 };
 use crate::{
+    audit::model::AuditAction,
     jobs::Fence,
     keys::api_key::ApiKey,
     now_ms,
@@ -59,7 +60,9 @@ async fn make(store: &Store, name: &str, events: &[&str]) -> Webhook {
 /// Writes down that something happened to a node.
 async fn happen(store: &Store, action: &'static str, node: &str) {
     let mut tx = store.write().await.unwrap();
-    audit::append(&mut tx, &[AuditDraft::system(action, node, json!({}))]).await.unwrap();
+    audit::append(&mut tx, &[AuditDraft::system(AuditAction::unlisted(action), node, json!({}))])
+        .await
+        .unwrap();
     tx.commit().await.unwrap();
 }
 
@@ -195,7 +198,7 @@ async fn what_is_old_is_forgotten(on: Backend) {
     let webhook = make(&store, "a", &["system.*"]).await;
     happen(&store, "node.lost", "eu-1").await;
     spread(&store, fence).await;
-    let list = async || store.deliveries(&webhook.id, None, "", 10).await.unwrap();
+    let list = async || store.list_webhook_deliveries(&webhook.id, None, "", 10).await.unwrap();
     assert!(!store.prune_webhook_deliveries(fence, now_ms() - 60_000).await.unwrap());
     let kept = list().await;
     assert_eq!((kept.len(), kept[0].state), (1, DeliveryState::Waiting));

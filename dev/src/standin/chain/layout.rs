@@ -8,9 +8,9 @@ use super::{ChainNode, STAKING_OBJECT, State, node_id};
 const FILLER: [u8; 32] = [0x0f; 32];
 
 #[derive(Debug, Default)]
-struct Writer(Vec<u8>);
+struct BcsWriter(Vec<u8>);
 
-impl Writer {
+impl BcsWriter {
     fn put(&mut self, bytes: impl AsRef<[u8]>) -> &mut Self {
         self.0.extend_from_slice(bytes.as_ref());
         self
@@ -33,7 +33,7 @@ impl Writer {
     }
 
     /// Appends a length as ULEB128.
-    fn length(&mut self, length: usize) -> &mut Self {
+    fn put_length(&mut self, length: usize) -> &mut Self {
         let mut rest = length;
         while rest >= 0x80 {
             self.u8(rest.to_le_bytes()[0] | 0x80);
@@ -43,15 +43,15 @@ impl Writer {
     }
 
     fn bytes(&mut self, bytes: &[u8]) -> &mut Self {
-        self.length(bytes.len()).put(bytes)
+        self.put_length(bytes.len()).put(bytes)
     }
 
-    fn committee(&mut self, members: &[usize], n_shards: u16) -> &mut Self {
-        self.length(members.len());
+    fn put_committee(&mut self, members: &[usize], n_shards: u16) -> &mut Self {
+        self.put_length(members.len());
         for (index, member) in members.iter().enumerate() {
             let is_own = |shard: &u16| usize::from(*shard) % members.len() == index;
             let shards: Vec<_> = (0..n_shards).filter(is_own).collect();
-            self.put(node_id(*member).as_bytes()).length(shards.len());
+            self.put(node_id(*member).as_bytes()).put_length(shards.len());
             for shard in shards {
                 self.u16(shard);
             }
@@ -61,22 +61,23 @@ impl Writer {
 }
 
 /// Encodes `staking::Staking`: ID, version, package and optional new package.
-pub(super) fn staking(state: &State) -> Vec<u8> {
-    let mut out = Writer::default();
+pub(super) fn encode_staking(state: &State) -> Vec<u8> {
+    let mut out = BcsWriter::default();
     out.put(STAKING_OBJECT.as_bytes()).u64(state.contract).put(FILLER).u8(0);
     out.0
 }
 
 /// Encodes `dynamic_field::Field<u64, staking_inner::StakingInnerV1>`.
-pub(super) fn field(state: &State, id: &ObjectId) -> Vec<u8> {
+pub(super) fn encode_staking_field(state: &State, id: &ObjectId) -> Vec<u8> {
     let duration = u64::try_from(state.epoch_duration.as_millis()).unwrap_or(u64::MAX);
-    let mut out = Writer::default();
+    let mut out = BcsWriter::default();
     out.put(id.as_bytes()).u64(state.contract).u16(state.n_shards).u64(duration);
     // Start of the first epoch, pool table, epoch, active set.
     out.u64(1).put(FILLER).u64(state.nodes.len() as u64).u32(state.epoch).put(FILLER);
     // In the first half of an epoch there is no next committee yet.
     out.u8(0);
-    out.committee(&state.committee, state.n_shards).committee(&state.previous, state.n_shards);
+    out.put_committee(&state.committee, state.n_shards)
+        .put_committee(&state.previous, state.n_shards);
     // Prices and capacity of the next epoch.
     out.u8(1).u64(1).u64(2).u64(3);
     match state.is_changing {
@@ -89,8 +90,8 @@ pub(super) fn field(state: &State, id: &ObjectId) -> Vec<u8> {
 }
 
 /// Encodes `staking_pool::StakingPool`, whose ID is also the node's ID.
-pub(super) fn node(id: &ObjectId, node: &ChainNode) -> Vec<u8> {
-    let mut out = Writer::default();
+pub(super) fn encode_staking_pool(id: &ObjectId, node: &ChainNode) -> Vec<u8> {
+    let mut out = BcsWriter::default();
     out.put(id.as_bytes());
     // State (active), activation time, stake, rewards.
     out.u8(0).u64(1).u64(2).u64(3);

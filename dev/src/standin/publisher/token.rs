@@ -41,34 +41,34 @@ pub(super) struct Claims {
 }
 
 #[derive(Deserialize)]
-struct Header {
+struct JwtHeader {
     alg: String,
 }
 
-const INVALID_TOKEN: Aip = precondition("INVALID_TOKEN", "the token cannot be read");
-const INCONSISTENT: Aip =
-    precondition("INCONSISTENT_TOKEN", "the token has both an exact value and a maximum");
-const INVALID_EPOCHS: Aip = precondition("INVALID_EPOCHS", "the token is for other epochs");
-const INVALID_SIZE: Aip = precondition("INVALID_SIZE", "the token is for another size");
+const INVALID_TOKEN: Aip = precondition_error("INVALID_TOKEN", "the token cannot be read");
+const INCONSISTENT_CLAIMS_ERROR: Aip =
+    precondition_error("INCONSISTENT_TOKEN", "the token has both an exact value and a maximum");
+const INVALID_EPOCHS: Aip = precondition_error("INVALID_EPOCHS", "the token is for other epochs");
+const INVALID_SIZE: Aip = precondition_error("INVALID_SIZE", "the token is for another size");
 const INVALID_OWNER: Aip =
-    precondition("INVALID_SEND_OBJECT_TO", "the token is for another owner of the object");
+    precondition_error("INVALID_SEND_OBJECT_TO", "the token is for another owner of the object");
 const INVALID_SIGNATURE: Aip = Aip {
     status: StatusCode::UNAUTHORIZED,
     word: "UNAUTHENTICATED",
-    ..precondition("INVALID_SIGNATURE", "the signature of the token is invalid")
+    ..precondition_error("INVALID_SIGNATURE", "the signature of the token is invalid")
 };
-const EXPIRED: Aip = Aip {
+const TOKEN_EXPIRED_ERROR: Aip = Aip {
     status: StatusCode::GATEWAY_TIMEOUT,
     word: "DEADLINE_EXCEEDED",
-    ..precondition("EXPIRED_SIGNATURE", "the token has expired")
+    ..precondition_error("EXPIRED_SIGNATURE", "the token has expired")
 };
-const USED: Aip = Aip {
+const TOKEN_REUSED_ERROR: Aip = Aip {
     status: StatusCode::TOO_MANY_REQUESTS,
     word: "RESOURCE_EXHAUSTED",
-    ..precondition("TOKEN_ALREADY_USED", "the token was used before")
+    ..precondition_error("TOKEN_ALREADY_USED", "the token was used before")
 };
 
-const fn precondition(reason: &'static str, message: &'static str) -> Aip {
+const fn precondition_error(reason: &'static str, message: &'static str) -> Aip {
     Aip {
         status: StatusCode::BAD_REQUEST,
         word: "FAILED_PRECONDITION",
@@ -94,7 +94,7 @@ impl Daemon {
                 Some(Some(_)) | None => Ok(Claims::default()),
             };
         };
-        let Some(token) = token else { return Err(no_token().into()) };
+        let Some(token) = token else { return Err(missing_token_error().into()) };
         let (text, signature) = token.rsplit_once('.').ok_or(INVALID_TOKEN)?;
         let claims = parse_claims(token).ok_or(INVALID_TOKEN)?;
         let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
@@ -102,11 +102,11 @@ impl Daemon {
         hmac::verify(&key, text.as_bytes(), &signature).map_err(|_| INVALID_SIGNATURE)?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
         if claims.exp.ok_or(INVALID_TOKEN)? < now {
-            return Err(EXPIRED.into());
+            return Err(TOKEN_EXPIRED_ERROR.into());
         }
         let token_id = claims.jti.clone().ok_or(INVALID_TOKEN)?;
         if !self.memory.tokens.used.lock().insert(token_id) {
-            return Err(USED.into());
+            return Err(TOKEN_REUSED_ERROR.into());
         }
         Ok(Claims { is_compared: faults.jwt_verify, ..claims })
     }
@@ -117,14 +117,18 @@ impl Claims {
     ///
     /// # Errors
     /// Returns the error response for the first claim that does not match.
-    pub(super) fn permit(&self, parameters: &Parameters, length: usize) -> Result<(), Refusal> {
+    pub(super) fn check_request(
+        &self,
+        parameters: &Parameters,
+        length: usize,
+    ) -> Result<(), Refusal> {
         if !self.is_compared {
             return Ok(());
         }
         let Self { epochs, max_epochs, size, max_size, send_object_to, .. } = self;
         let (requested_epochs, length) = (parameters.epochs, length as u64);
         if (epochs.is_some() && max_epochs.is_some()) || (size.is_some() && max_size.is_some()) {
-            return Err(INCONSISTENT.into());
+            return Err(INCONSISTENT_CLAIMS_ERROR.into());
         }
         if epochs.is_some_and(|it| requested_epochs != it)
             || max_epochs.is_some_and(|max| requested_epochs > max)
@@ -144,7 +148,7 @@ impl Claims {
 /// Parses a token's claims without verifying its signature.
 fn parse_claims(token: &str) -> Option<Claims> {
     let mut parts = token.split('.');
-    let header: Header = decode_segment(parts.next()?)?;
+    let header: JwtHeader = decode_segment(parts.next()?)?;
     let claims = decode_segment(parts.next()?)?;
     let has_three_parts = parts.next().is_some() && parts.next().is_none();
     (has_three_parts && header.alg == "HS256").then_some(claims)
@@ -155,7 +159,7 @@ fn decode_segment<T: DeserializeOwned>(text: &str) -> Option<T> {
 }
 
 /// Returns the error that the real publisher's header library gives for a missing token.
-fn no_token() -> Response {
+fn missing_token_error() -> Response {
     let text = "Header of type `authorization` was missing";
     (StatusCode::BAD_REQUEST, text).into_response()
 }

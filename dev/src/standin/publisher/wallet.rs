@@ -41,7 +41,7 @@ const WRITE_PRICE: u64 = 20_000;
 
 impl Wallets {
     /// Consumes the registration of a blob that is now certified.
-    pub(super) fn certified(&self, id: &BlobId, purchase: &Purchase) {
+    pub(super) fn consume_registration(&self, id: &BlobId, purchase: &Purchase) {
         self.registered.lock().remove(&(purchase.wallet, *id));
     }
 }
@@ -51,7 +51,7 @@ impl Daemon {
     ///
     /// # Errors
     /// Returns 500 if the balance is too low.
-    pub(super) fn buy(
+    pub(super) fn buy_storage(
         &self,
         id: &BlobId,
         length: usize,

@@ -16,12 +16,12 @@ use crate::causes::with_causes;
 
 /// Wraps the JSON format of `tracing-subscriber`, which writes only an error's own message, and appends the
 /// error's sources to that message.
-pub(super) struct Json<F>(pub(super) F);
+pub(super) struct JsonFormatter<F>(pub(super) F);
 
 /// Visitor that completes each error field in a formatted line.
-struct AppendSources(String);
+struct ErrorSourceVisitor(String);
 
-impl<S, N, F> FormatEvent<S, N> for Json<F>
+impl<S, N, F> FormatEvent<S, N> for JsonFormatter<F>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
@@ -33,14 +33,14 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let mut line = AppendSources(String::new());
+        let mut line = ErrorSourceVisitor(String::new());
         self.0.format_event(context, Writer::new(&mut line.0), event)?;
         event.record(&mut line);
         writer.write_str(&line.0)
     }
 }
 
-impl Visit for AppendSources {
+impl Visit for ErrorSourceVisitor {
     fn record_error(&mut self, field: &Field, error: &(dyn Error + 'static)) {
         // Quotes inside JSON strings are escaped, so this cannot match within another value.
         let member = |text: String| format!("\"{field}\":{}", Value::from(text));
@@ -64,7 +64,7 @@ mod tests {
         let error: &(dyn Error + 'static) = error.as_ref();
         let file = tempfile::NamedTempFile::new().unwrap();
         let lines = tracing_subscriber::fmt().with_writer(Arc::new(file.reopen().unwrap()));
-        let subscriber = lines.json().flatten_event(true).map_event_format(Json).finish();
+        let subscriber = lines.json().flatten_event(true).map_event_format(JsonFormatter).finish();
         let decoy = r#""error":"cannot connect""#;
         tracing::subscriber::with_default(subscriber, || tracing::warn!(decoy, error, "failed"));
         let line: Value = serde_json::from_slice(&fs::read(file.path()).unwrap()).unwrap();

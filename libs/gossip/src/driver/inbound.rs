@@ -19,14 +19,14 @@ use crate::{
 };
 
 /// Number of datagrams to read before yielding to other tasks.
-const BATCH: usize = 64;
+const MAX_DATAGRAMS_PER_BATCH: usize = 64;
 
 /// Delay after a receive error, so that a persistent error does not cause a busy loop.
-const ERROR_PAUSE: Duration = Duration::from_millis(10);
+const RECEIVE_ERROR_DELAY: Duration = Duration::from_millis(10);
 
 /// A message received on the event plane.
 #[derive(Debug)]
-pub(crate) struct Received {
+pub(crate) struct ReceivedMessage {
     /// Source address.
     pub(crate) from: SocketAddr,
     /// The unsealed payload.
@@ -35,7 +35,7 @@ pub(crate) struct Received {
 
 /// The task that reads, opens and dispatches datagrams.
 #[derive(Debug)]
-pub(crate) struct Inbound {
+pub(crate) struct DatagramReceiver {
     /// The socket to read from.
     pub(crate) socket: Arc<SealedSocket>,
     /// Opens sealed datagrams.
@@ -43,12 +43,12 @@ pub(crate) struct Inbound {
     /// Destination for fragments of chitchat messages.
     pub(crate) membership: Deliverer,
     /// Destination for event plane messages.
-    pub(crate) events: mpsc::Sender<Received>,
+    pub(crate) events: mpsc::Sender<ReceivedMessage>,
     /// Counters for received and rejected datagrams.
     pub(crate) metrics: Arc<GossipMetrics>,
 }
 
-impl Inbound {
+impl DatagramReceiver {
     /// Reads datagrams until `shutdown`.
     pub(crate) async fn run(mut self, shutdown: CancellationToken) {
         // One extra byte reveals an oversized datagram, which would otherwise be silently truncated.
@@ -69,13 +69,13 @@ impl Inbound {
 
     /// Reads up to `BATCH` pending datagrams.
     async fn drain(&mut self, socket: &SealedSocket, buffer: &mut [u8]) {
-        for _ in 0..BATCH {
+        for _ in 0..MAX_DATAGRAMS_PER_BATCH {
             match socket.try_receive(buffer) {
-                Ok((length, from)) => self.receive(&mut buffer[..length], from),
+                Ok((length, from)) => self.handle_datagram(&mut buffer[..length], from),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
                 Err(error) => {
                     debug!(%error, "cannot receive a gossip datagram");
-                    return sleep(ERROR_PAUSE).await;
+                    return sleep(RECEIVE_ERROR_DELAY).await;
                 }
             }
         }
@@ -83,7 +83,7 @@ impl Inbound {
         yield_now().await;
     }
 
-    fn receive(&mut self, datagram: &mut [u8], from: SocketAddr) {
+    fn handle_datagram(&mut self, datagram: &mut [u8], from: SocketAddr) {
         if let Err(reason) = self.dispatch(datagram, from) {
             self.metrics.reject(reason);
         }
@@ -97,7 +97,7 @@ impl Inbound {
             Plane::Membership => self.membership.deliver(opened.sender, opened.payload, from),
             Plane::Event => {
                 let payload = Bytes::copy_from_slice(opened.payload);
-                let received = Received { from, payload };
+                let received = ReceivedMessage { from, payload };
                 self.events.try_send(received).map_err(|_| Rejection::Overflow)
             }
         }

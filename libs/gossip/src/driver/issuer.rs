@@ -16,7 +16,7 @@ use wcdn_types::Position;
 
 use super::{
     PlaneSettings, clock,
-    inbound::Received,
+    inbound::ReceivedMessage,
     wiring::{BATCH, Up, Wiring, until},
 };
 use crate::{
@@ -266,7 +266,7 @@ impl<H: Head> Driver<H> {
         }
     }
 
-    async fn hear(&mut self, datagrams: &mut Vec<Received>) {
+    async fn hear(&mut self, datagrams: &mut Vec<ReceivedMessage>) {
         for datagram in datagrams.drain(..) {
             if let Some((from, message)) = self.wiring.decode(datagram) {
                 self.take(Input::Received { from, message }).await;
@@ -275,7 +275,7 @@ impl<H: Head> Driver<H> {
     }
 
     /// Takes what has come, before timers find that it has not.
-    async fn hear_waiting(&mut self, datagrams: &mut Vec<Received>) {
+    async fn hear_waiting(&mut self, datagrams: &mut Vec<ReceivedMessage>) {
         let waiting = std::iter::from_fn(|| self.wiring.events.try_recv().ok());
         datagrams.extend(waiting.take(ACKS));
         self.hear(datagrams).await;

@@ -13,7 +13,7 @@ use wcdn_types::Position;
 
 use super::{
     PlaneSettings, clock,
-    inbound::{Inbound, Received},
+    inbound::{DatagramReceiver, ReceivedMessage},
 };
 use crate::{
     member::Role,
@@ -40,7 +40,7 @@ const _: () = assert!(MAX_MESSAGE <= MAX_PAYLOAD, "a message fits a sealed datag
 #[derive(Debug)]
 pub(super) struct Wiring {
     pub(super) socket: Arc<SealedSocket>,
-    pub(super) events: mpsc::Receiver<Received>,
+    pub(super) events: mpsc::Receiver<ReceivedMessage>,
     pub(super) members: watch::Receiver<Members>,
     pub(super) head_hint: watch::Receiver<Position>,
     pub(super) metrics: Arc<GossipMetrics>,
@@ -85,7 +85,7 @@ impl Wiring {
         let socket = Arc::new(SealedSocket::new(socket, sealer, metrics.clone()));
         let transport = SealedTransport::new(socket.clone(), tasks.clone());
         let (events_in, events) = mpsc::channel(MAX_WAITING);
-        let inbound = Inbound {
+        let inbound = DatagramReceiver {
             socket: socket.clone(),
             opener: Opener::new(keys, &membership.cluster),
             membership: transport.deliverer(),
@@ -109,7 +109,7 @@ impl Wiring {
     }
 
     /// What a datagram holds, unless it is malformed.
-    pub(super) fn decode(&self, received: Received) -> Option<(SocketAddr, Message)> {
+    pub(super) fn decode(&self, received: ReceivedMessage) -> Option<(SocketAddr, Message)> {
         let from = received.from;
         Message::decode(received.payload)
             .inspect_err(|error| {

@@ -17,7 +17,7 @@ const CAR: &str = "\
 type Blocks = Vec<(Cid, Bytes)>;
 
 fn bytes() -> Vec<u8> {
-    base::decode(b'f', CAR.as_bytes()).unwrap()
+    base::decode_multibase(b'f', CAR.as_bytes()).unwrap()
 }
 
 /// The folder and its blocks, in the order of the CAR.
@@ -82,13 +82,16 @@ fn what_is_no_stream_of_blocks_is_refused() {
     let behind_header =
         |bytes: &[u8]| read([&header(&blocks()[0].0)[..], bytes]).expect_err("it is no block");
     let mut announced = Vec::new();
-    varint::put(&mut announced, MAX_SECTION as u64 + 1);
+    varint::write_varint(&mut announced, MAX_SECTION_BYTES as u64 + 1);
     assert_eq!(behind_header(&announced), InvalidCar::Length, "before any of it comes");
     assert_eq!(behind_header(&[0]), InvalidCar::Length);
     assert_eq!(behind_header(&[0xff; varint::MAX_BYTES]), InvalidCar::Length);
     let large = vec![0; MAX_BLOCK + 1];
-    assert_eq!(behind_header(&section(&Cid::of(Codec::Raw, &large), &large)), InvalidCar::Length);
-    let cid = Cid::of(Codec::Raw, b"one");
+    assert_eq!(
+        behind_header(&section(&Cid::from_block(Codec::Raw, &large), &large)),
+        InvalidCar::Length
+    );
+    let cid = Cid::from_block(Codec::Raw, b"one");
     assert_eq!(behind_header(&section(&cid, b"two")), InvalidCar::OtherBlock(cid));
     assert_eq!(behind_header(&[2, 1, 0x55]), InvalidCar::Cid(InvalidCid::Length));
     // A page, and the first bytes of version 2.
@@ -101,7 +104,7 @@ fn what_is_no_stream_of_blocks_is_refused() {
 #[test]
 fn the_largest_block_passes() {
     let largest = vec![7; MAX_BLOCK];
-    let cid = Cid::of(Codec::Raw, &largest);
+    let cid = Cid::from_block(Codec::Raw, &largest);
     let bytes = [header(&cid), section(&cid, &largest)].concat();
     let (blocks, is_at_boundary) = read(bytes.chunks(10_000)).unwrap();
     assert!(is_at_boundary && blocks == [(cid, Bytes::from(largest))]);

@@ -43,9 +43,12 @@ fn both_versions_are_equal_and_are_written_as_they_were() {
         (&new, VERSION_1.to_owned(), new.to_bytes())
     );
     assert_eq!(old.codec(), Codec::DagPb);
-    assert_eq!(new.as_written(), new.to_bytes());
-    assert_eq!((old.as_written().len(), &old.as_written()[..2]), (34, &[0x12, 0x20][..]));
-    assert_eq!(Cid::try_from(&old.as_written()[..]), Ok(new));
+    assert_eq!(new.to_original_bytes(), new.to_bytes());
+    assert_eq!(
+        (old.to_original_bytes().len(), &old.to_original_bytes()[..2]),
+        (34, &[0x12, 0x20][..])
+    );
+    assert_eq!(Cid::try_from(&old.to_original_bytes()[..]), Ok(new));
 }
 
 #[test]
@@ -90,7 +93,7 @@ fn what_is_almost_a_cid_is_refused() {
         assert!(!Cid::is_text(text), "{text}");
     }
     assert_eq!([inline(128), inline(129)], [None, Some(InvalidCid::Digest { bytes: 129 })]);
-    assert_eq!("b".repeat(MAX_TEXT + 1).parse::<Cid>(), Err(InvalidCid::Text));
+    assert_eq!("b".repeat(MAX_TEXT_LEN + 1).parse::<Cid>(), Err(InvalidCid::Text));
 }
 
 #[test]
@@ -129,7 +132,7 @@ proptest! {
         let whole = [&[1, codec, function, length][..], &digest].concat();
         for bytes in [&whole[..], &digest] {
             if let Ok(cid) = Cid::try_from(bytes) {
-                prop_assert_eq!(cid.as_written(), bytes);
+                prop_assert_eq!(cid.to_original_bytes(), bytes);
                 prop_assert_eq!(cid.to_string().parse::<Cid>(), Ok(cid));
             }
         }

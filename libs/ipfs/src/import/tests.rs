@@ -155,7 +155,7 @@ proptest! {
     ) {
         let mut blocks = Blocks::new();
         let mut keep = |cid, block| drop(blocks.insert(cid, block));
-        let cid = chunked(&bytes, chunk, max_links, &mut keep);
+        let cid = import_chunked(&bytes, chunk, max_links, &mut keep);
         let (one, other) = (one.index(bytes.len() + 1), other.index(bytes.len() + 1));
         let range = one.min(other)..one.max(other);
         let read_range = read(&blocks, &cid, range.start as u64..range.end as u64);
@@ -168,7 +168,7 @@ proptest! {
         extra in 0_usize..300_000,
         cut in 1_usize..300_000,
     ) {
-        let bytes = pattern(CHUNK + extra);
+        let bytes = pattern(CHUNK_BYTES + extra);
         prop_assert_eq!(hashed(bytes.chunks(cut)), file(&bytes, &mut |_, _| ()));
     }
 

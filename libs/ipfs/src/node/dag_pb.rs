@@ -2,7 +2,7 @@
 
 use super::{
     InvalidNode, MAX_LINKS,
-    protobuf::{Fields, Value, put_bytes, put_number},
+    protobuf::{FieldReader, FieldValue, put_bytes, put_number},
 };
 use crate::Cid;
 
@@ -18,37 +18,41 @@ pub struct Entry {
 }
 
 /// Field numbers of a node.
-const DATA: u64 = 1;
-const LINK: u64 = 2;
+const DATA_FIELD: u64 = 1;
+const LINK_FIELD: u64 = 2;
 
 /// Field numbers of a link.
-const HASH: u64 = 1;
-const NAME: u64 = 2;
-const SIZE: u64 = 3;
+const LINK_HASH_FIELD: u64 = 1;
+const LINK_NAME_FIELD: u64 = 2;
+const LINK_SIZE_FIELD: u64 = 3;
 
 /// Parses a block into links and data. Rejects unknown fields and a repeated data field, as other IPFS implementations
 /// do.
-pub(super) fn read(block: &[u8]) -> Result<(Vec<Entry>, &[u8]), InvalidNode> {
-    let (mut links, mut data, mut fields) = (Vec::new(), None, Fields::of(block));
+pub(super) fn decode_node(block: &[u8]) -> Result<(Vec<Entry>, &[u8]), InvalidNode> {
+    let (mut links, mut data, mut fields) = (Vec::new(), None, FieldReader::from_message(block));
     while let Some(field) = fields.next()? {
         match field {
-            (DATA, Value::Bytes(bytes)) if data.is_none() => data = Some(bytes),
-            (LINK, Value::Bytes(_)) if links.len() == MAX_LINKS => return Err(InvalidNode::Links),
-            (LINK, Value::Bytes(link)) => links.push(read_link(link)?),
+            (DATA_FIELD, FieldValue::Bytes(bytes)) if data.is_none() => data = Some(bytes),
+            (LINK_FIELD, FieldValue::Bytes(_)) if links.len() == MAX_LINKS => {
+                return Err(InvalidNode::Links);
+            }
+            (LINK_FIELD, FieldValue::Bytes(link)) => links.push(decode_link(link)?),
             _ => return Err(InvalidNode::Malformed),
         }
     }
     Ok((links, data.ok_or(InvalidNode::Malformed)?))
 }
 
-fn read_link(link: &[u8]) -> Result<Entry, InvalidNode> {
+fn decode_link(link: &[u8]) -> Result<Entry, InvalidNode> {
     let (mut cid, mut name, mut size) = (None, Box::<str>::default(), 0);
-    let mut fields = Fields::of(link);
+    let mut fields = FieldReader::from_message(link);
     while let Some(field) = fields.next()? {
         match field {
-            (HASH, Value::Bytes(hash)) => cid = Some(Cid::from_link(hash)?),
-            (NAME, Value::Bytes(text)) => name = String::from_utf8_lossy(text).into(),
-            (SIZE, Value::Number(number)) => size = number,
+            (LINK_HASH_FIELD, FieldValue::Bytes(hash)) => cid = Some(Cid::from_link(hash)?),
+            (LINK_NAME_FIELD, FieldValue::Bytes(text)) => {
+                name = String::from_utf8_lossy(text).into()
+            }
+            (LINK_SIZE_FIELD, FieldValue::Number(number)) => size = number,
             _ => return Err(InvalidNode::Malformed),
         }
     }
@@ -56,15 +60,15 @@ fn read_link(link: &[u8]) -> Result<Entry, InvalidNode> {
 }
 
 /// Encodes a block from links, in the given order, and data.
-pub(crate) fn write(links: &[Entry], data: &[u8]) -> Vec<u8> {
+pub(crate) fn encode_node(links: &[Entry], data: &[u8]) -> Vec<u8> {
     let (mut block, mut inner) = (Vec::new(), Vec::new());
     for link in links {
         inner.clear();
-        put_bytes(&mut inner, HASH, &link.cid.as_written());
-        put_bytes(&mut inner, NAME, link.name.as_bytes());
-        put_number(&mut inner, SIZE, link.size);
-        put_bytes(&mut block, LINK, &inner);
+        put_bytes(&mut inner, LINK_HASH_FIELD, &link.cid.to_original_bytes());
+        put_bytes(&mut inner, LINK_NAME_FIELD, link.name.as_bytes());
+        put_number(&mut inner, LINK_SIZE_FIELD, link.size);
+        put_bytes(&mut block, LINK_FIELD, &inner);
     }
-    put_bytes(&mut block, DATA, data);
+    put_bytes(&mut block, DATA_FIELD, data);
     block
 }

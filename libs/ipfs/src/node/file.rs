@@ -44,7 +44,7 @@ pub enum Piece {
 }
 
 impl FileNode {
-    pub(super) fn raw(block: Bytes) -> Self {
+    pub(super) fn from_raw_block(block: Bytes) -> Self {
         Self { size: block.len() as u64, data: block, parts: Vec::new() }
     }
 

@@ -4,7 +4,7 @@ use super::InvalidNode;
 use crate::varint;
 
 /// The value of a field.
-pub(super) enum Value<'a> {
+pub(super) enum FieldValue<'a> {
     Number(u64),
     Bytes(&'a [u8]),
     /// A fixed-width value of four or eight bytes, which this crate does not use.
@@ -12,37 +12,37 @@ pub(super) enum Value<'a> {
 }
 
 /// The unread fields of a message.
-pub(super) struct Fields<'a>(&'a [u8]);
+pub(super) struct FieldReader<'a>(&'a [u8]);
 
-impl<'a> Fields<'a> {
-    pub(super) fn of(message: &'a [u8]) -> Self {
+impl<'a> FieldReader<'a> {
+    pub(super) fn from_message(message: &'a [u8]) -> Self {
         Self(message)
     }
 
     /// Returns the next field's number and value, or `None` at the end.
-    pub(super) fn next(&mut self) -> Result<Option<(u64, Value<'a>)>, InvalidNode> {
+    pub(super) fn next(&mut self) -> Result<Option<(u64, FieldValue<'a>)>, InvalidNode> {
         if self.0.is_empty() {
             return Ok(None);
         }
-        self.take().map(Some).ok_or(InvalidNode::Malformed)
+        self.read_field().map(Some).ok_or(InvalidNode::Malformed)
     }
 
-    fn take(&mut self) -> Option<(u64, Value<'a>)> {
-        let key = varint::take(&mut self.0)?;
+    fn read_field(&mut self) -> Option<(u64, FieldValue<'a>)> {
+        let key = varint::read_varint(&mut self.0)?;
         let value = match key & 7 {
-            0 => Value::Number(varint::take(&mut self.0)?),
-            1 => self.bytes(8).map(|_| Value::Fixed)?,
+            0 => FieldValue::Number(varint::read_varint(&mut self.0)?),
+            1 => self.read_bytes(8).map(|_| FieldValue::Fixed)?,
             2 => {
-                let length = varint::take(&mut self.0)?;
-                Value::Bytes(self.bytes(length)?)
+                let length = varint::read_varint(&mut self.0)?;
+                FieldValue::Bytes(self.read_bytes(length)?)
             }
-            5 => self.bytes(4).map(|_| Value::Fixed)?,
+            5 => self.read_bytes(4).map(|_| FieldValue::Fixed)?,
             _ => return None,
         };
         Some((key >> 3, value))
     }
 
-    fn bytes(&mut self, count: u64) -> Option<&'a [u8]> {
+    fn read_bytes(&mut self, count: u64) -> Option<&'a [u8]> {
         let (taken, rest) = self.0.split_at_checked(usize::try_from(count).ok()?)?;
         self.0 = rest;
         Some(taken)
@@ -50,12 +50,12 @@ impl<'a> Fields<'a> {
 }
 
 pub(super) fn put_number(out: &mut Vec<u8>, field: u64, number: u64) {
-    varint::put(out, field << 3);
-    varint::put(out, number);
+    varint::write_varint(out, field << 3);
+    varint::write_varint(out, number);
 }
 
 pub(super) fn put_bytes(out: &mut Vec<u8>, field: u64, bytes: &[u8]) {
-    varint::put(out, field << 3 | 2);
-    varint::put(out, bytes.len() as u64);
+    varint::write_varint(out, field << 3 | 2);
+    varint::write_varint(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }

@@ -52,7 +52,7 @@ impl Shard {
         let bits = fanout.trailing_zeros();
         let mut shard = Self { bits, entries: Vec::new(), children: Vec::new() };
         for link in links {
-            let (slot, name) = split(&link.name, bits).ok_or(InvalidNode::Malformed)?;
+            let (slot, name) = split_slot_prefix(&link.name, bits).ok_or(InvalidNode::Malformed)?;
             if name.is_empty() {
                 shard.children.push((slot, link.cid));
             } else {
@@ -73,7 +73,7 @@ impl Shard {
     }
 }
 
-fn split(name: &str, bits: u32) -> Option<(u64, &str)> {
+fn split_slot_prefix(name: &str, bits: u32) -> Option<(u64, &str)> {
     let width = usize::try_from(bits.div_ceil(4)).ok()?;
     let (slot, name) = name.split_at_checked(width)?;
     let slot = u64::from_str_radix(slot, 16).ok()?;

@@ -13,13 +13,13 @@ fn read(block: impl Into<Bytes>) -> Result<Node, InvalidNode> {
 }
 
 fn link(name: &str) -> Entry {
-    Entry { name: name.into(), cid: Cid::of(Codec::Raw, name.as_bytes()), size: 1 }
+    Entry { name: name.into(), cid: Cid::from_block(Codec::Raw, name.as_bytes()), size: 1 }
 }
 
 /// A block with links of these names.
 fn block(names: &[&str], said: &UnixFs<'_>) -> Vec<u8> {
     let links: Vec<_> = names.iter().map(|name| link(name)).collect();
-    dag_pb::write(&links, &said.write())
+    dag_pb::encode_node(&links, &said.encode_message())
 }
 
 fn file(size: u64, parts: &[u64]) -> UnixFs<'static> {
@@ -34,7 +34,7 @@ fn shard(fanout: u64) -> UnixFs<'static> {
 fn data(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     let mut data = Vec::new();
     write(&mut data);
-    dag_pb::write(&[], &data)
+    dag_pb::encode_node(&[], &data)
 }
 
 #[test]
@@ -68,8 +68,8 @@ fn folders_and_symlinks_are_read_in_any_order_of_fields() {
     let folder = UnixFs::new(Kind::Folder);
     let expected = Node::Folder(names.map(link).to_vec());
     assert_eq!(read(block(&names, &folder)), Ok(expected.clone()));
-    let mut other_way_round = dag_pb::write(&[], &folder.write());
-    other_way_round.extend(dag_pb::write(&names.map(link), &[]));
+    let mut other_way_round = dag_pb::encode_node(&[], &folder.encode_message());
+    other_way_round.extend(dag_pb::encode_node(&names.map(link), &[]));
     // The second block ends with data of no bytes, which is there twice then.
     other_way_round.truncate(other_way_round.len() - 2);
     assert_eq!(read(other_way_round), Ok(expected));
@@ -88,7 +88,7 @@ fn modes_times_and_packed_sizes_are_understood() {
     // Two fields of the future, of four and of eight bytes.
     data.extend([&[0x7d][..], &[0; 4], &[0x79], &[0; 8]].concat());
     put_number(&mut data, 1, 2);
-    let Ok(Node::File(file)) = read(dag_pb::write(&[link(""), link("")], &data)) else {
+    let Ok(Node::File(file)) = read(dag_pb::encode_node(&[link(""), link("")], &data)) else {
         panic!("it is a file")
     };
     assert_eq!((file.size, file.parts[0].size, file.parts[1].size), (130, 2, 128));
@@ -133,7 +133,7 @@ fn a_link_with_an_unsupported_hash_is_kept_and_never_verifies() {
 
 #[test]
 fn blocks_and_their_lists_have_limits() {
-    let raw = Cid::of(Codec::Raw, &[]);
+    let raw = Cid::from_block(Codec::Raw, &[]);
     assert!(Node::read(&raw, vec![0_u8; MAX_BLOCK].into()).is_ok());
     let bytes = MAX_BLOCK + 1;
     assert_eq!(Node::read(&raw, vec![0_u8; bytes].into()), Err(InvalidNode::TooLarge { bytes }));
@@ -220,7 +220,7 @@ proptest! {
 
     #[test]
     fn any_bytes_are_a_node_or_none(bytes: Vec<u8>, is_data: bool) {
-        let block = if is_data { dag_pb::write(&[], &bytes) } else { bytes };
+        let block = if is_data { dag_pb::encode_node(&[], &bytes) } else { bytes };
         if let Ok(node) = read(block) {
             prop_assert!(is_sound(&node), "{node:?}");
         }

@@ -2,7 +2,7 @@
 
 use super::{
     InvalidNode, MAX_LINKS,
-    protobuf::{Fields, Value, put_bytes, put_number},
+    protobuf::{FieldReader, FieldValue, put_bytes, put_number},
 };
 use crate::varint;
 
@@ -34,12 +34,12 @@ pub(crate) struct UnixFs<'a> {
 pub(crate) const MURMUR3: u64 = 0x22;
 
 /// Field numbers.
-const TYPE: u64 = 1;
-const DATA: u64 = 2;
-const FILE_SIZE: u64 = 3;
-const BLOCK_SIZES: u64 = 4;
-const HASH_TYPE: u64 = 5;
-const FANOUT: u64 = 6;
+const TYPE_FIELD: u64 = 1;
+const DATA_FIELD: u64 = 2;
+const FILE_SIZE_FIELD: u64 = 3;
+const BLOCK_SIZES_FIELD: u64 = 4;
+const HASH_TYPE_FIELD: u64 = 5;
+const FANOUT_FIELD: u64 = 6;
 
 impl<'a> UnixFs<'a> {
     pub(crate) fn new(kind: Kind) -> Self {
@@ -47,22 +47,24 @@ impl<'a> UnixFs<'a> {
     }
 
     /// Parses a message, ignoring modes, timestamps and unknown fields.
-    pub(super) fn read(message: &'a [u8]) -> Result<Self, InvalidNode> {
-        let (mut unixfs, mut kind, mut fields) = (Self::new(Kind::File), None, Fields::of(message));
+    pub(super) fn decode_message(message: &'a [u8]) -> Result<Self, InvalidNode> {
+        let (mut unixfs, mut kind, mut fields) =
+            (Self::new(Kind::File), None, FieldReader::from_message(message));
         while let Some(field) = fields.next()? {
             match field {
-                (TYPE, Value::Number(number)) => kind = Some(Kind::from_number(number)?),
-                (DATA, Value::Bytes(data)) => unixfs.data = data,
-                (FILE_SIZE, Value::Number(size)) => unixfs.size = size,
-                (BLOCK_SIZES, Value::Number(size)) => unixfs.add_part(size)?,
-                (BLOCK_SIZES, Value::Bytes(mut packed)) => {
+                (TYPE_FIELD, FieldValue::Number(number)) => kind = Some(Kind::from_number(number)?),
+                (DATA_FIELD, FieldValue::Bytes(data)) => unixfs.data = data,
+                (FILE_SIZE_FIELD, FieldValue::Number(size)) => unixfs.size = size,
+                (BLOCK_SIZES_FIELD, FieldValue::Number(size)) => unixfs.add_part(size)?,
+                (BLOCK_SIZES_FIELD, FieldValue::Bytes(mut packed)) => {
                     while !packed.is_empty() {
-                        let size = varint::take(&mut packed).ok_or(InvalidNode::Malformed)?;
+                        let size =
+                            varint::read_varint(&mut packed).ok_or(InvalidNode::Malformed)?;
                         unixfs.add_part(size)?;
                     }
                 }
-                (HASH_TYPE, Value::Number(hash)) => unixfs.hash = hash,
-                (FANOUT, Value::Number(fanout)) => unixfs.fanout = fanout,
+                (HASH_TYPE_FIELD, FieldValue::Number(hash)) => unixfs.hash = hash,
+                (FANOUT_FIELD, FieldValue::Number(fanout)) => unixfs.fanout = fanout,
                 _ => (),
             }
         }
@@ -79,15 +81,15 @@ impl<'a> UnixFs<'a> {
     }
 
     /// Encodes the message as Kubo does.
-    pub(crate) fn write(&self) -> Vec<u8> {
+    pub(crate) fn encode_message(&self) -> Vec<u8> {
         let mut message = Vec::new();
-        put_number(&mut message, TYPE, self.kind.number());
+        put_number(&mut message, TYPE_FIELD, self.kind.to_number());
         if !self.data.is_empty() {
-            put_bytes(&mut message, DATA, self.data);
+            put_bytes(&mut message, DATA_FIELD, self.data);
         }
-        let size = [(FILE_SIZE, self.size)].into_iter().filter(|(_, size)| *size > 0);
-        let parts = self.block_sizes.iter().map(|part| (BLOCK_SIZES, *part));
-        let shard = [(HASH_TYPE, self.hash), (FANOUT, self.fanout)];
+        let size = [(FILE_SIZE_FIELD, self.size)].into_iter().filter(|(_, size)| *size > 0);
+        let parts = self.block_sizes.iter().map(|part| (BLOCK_SIZES_FIELD, *part));
+        let shard = [(HASH_TYPE_FIELD, self.hash), (FANOUT_FIELD, self.fanout)];
         let shard = shard.into_iter().filter(|(_, number)| *number > 0);
         for (field, number) in size.chain(parts).chain(shard) {
             put_number(&mut message, field, number);
@@ -108,7 +110,7 @@ impl Kind {
         }
     }
 
-    fn number(self) -> u64 {
+    fn to_number(self) -> u64 {
         match self {
             Self::File => 2,
             Self::Folder => 1,

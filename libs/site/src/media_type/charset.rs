@@ -29,7 +29,7 @@ impl TextEncoding {
     }
 
     /// Scans the beginning of a file, which may end inside a character.
-    pub(super) fn of_beginning(beginning: &[u8]) -> Self {
+    pub(super) fn detect_from_prefix(beginning: &[u8]) -> Self {
         let mut scan = EncodingScan::default();
         scan.update(beginning);
         scan.encoding
@@ -44,10 +44,10 @@ impl EncodingScan {
         {
             let mut character = std::mem::take(&mut self.partial);
             character.push(*byte);
-            self.check(&character);
+            self.scan_bytes(&character);
             chunk = rest;
         }
-        self.check(chunk);
+        self.scan_bytes(chunk);
     }
 
     /// Whether further bytes can no longer change the result.
@@ -60,7 +60,7 @@ impl EncodingScan {
         if self.partial.is_empty() { self.encoding } else { TextEncoding::Other }
     }
 
-    fn check(&mut self, bytes: &[u8]) {
+    fn scan_bytes(&mut self, bytes: &[u8]) {
         if self.is_settled() || bytes.is_ascii() {
             return;
         }
@@ -76,7 +76,7 @@ impl EncodingScan {
 
 /// Chooses the charset of a text: by its byte order mark, else the declared one unless the bytes contradict it, else
 /// UTF-8 if the bytes are that and the document names no other encoding.
-pub(super) fn choose<'a>(
+pub(super) fn choose_charset<'a>(
     essence: &str,
     declared: Option<&'a str>,
     beginning: &[u8],
@@ -110,11 +110,11 @@ fn names_other_encoding(essence: &str, beginning: &[u8]) -> bool {
         return false;
     }
     let text = String::from_utf8_lossy(beginning).to_ascii_lowercase();
-    let in_xml = text.strip_prefix("<?xml").and_then(|tag| attribute(tag, "encoding"));
+    let in_xml = text.strip_prefix("<?xml").and_then(|tag| attribute_value(tag, "encoding"));
     let label = match essence {
         "text/css" => text.strip_prefix("@charset \"").and_then(|rest| rest.split('"').next()),
         "text/html" => {
-            text.split("<meta").skip(1).find_map(|tag| attribute(tag, "charset")).or(in_xml)
+            text.split("<meta").skip(1).find_map(|tag| attribute_value(tag, "charset")).or(in_xml)
         }
         _ => in_xml,
     };
@@ -123,7 +123,7 @@ fn names_other_encoding(essence: &str, beginning: &[u8]) -> bool {
 }
 
 /// Returns the value of `name=` within the tag that `tag` continues.
-fn attribute<'t>(tag: &'t str, name: &str) -> Option<&'t str> {
+fn attribute_value<'t>(tag: &'t str, name: &str) -> Option<&'t str> {
     let (_, rest) = tag.split('>').next()?.split_once(name)?;
     let value = rest.trim_start().strip_prefix('=')?.trim_start_matches([' ', '"', '\'']);
     value.split([' ', '"', '\'', ';', '/']).next().filter(|value| !value.is_empty())

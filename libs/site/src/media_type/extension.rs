@@ -1,7 +1,7 @@
 //! Media types by file extension.
 
 /// Extensions that `mime_guess` lacks, or maps to an outdated type.
-const EXTENSIONS: [(&str, &str); 19] = [
+const EXTENSION_OVERRIDES: [(&str, &str); 19] = [
     ("cjs", "text/javascript"),
     ("cmfa", "audio/mp4"),
     ("cmfv", "video/mp4"),
@@ -39,7 +39,7 @@ pub fn of_extension(name: &str, is_text: bool) -> Option<&'static str> {
     if is_text && SOURCE_OR_VIDEO.contains(&extension.as_str()) {
         return Some("text/plain");
     }
-    let listed = EXTENSIONS.into_iter().find(|(known, _)| *known == extension);
+    let listed = EXTENSION_OVERRIDES.into_iter().find(|(known, _)| *known == extension);
     let media = listed.map(|(_, media)| media);
     let media = media.or_else(|| mime_guess::from_ext(&extension).first_raw())?;
     (media != "application/octet-stream").then_some(media)

@@ -1,7 +1,7 @@
 //! Detects markup and its type from the first bytes, as browsers do, and from the root element.
 
 /// Returns the media type of markup: HTML by the patterns of WHATWG MIME Sniffing §7.1, or SVG or XML.
-pub(crate) fn markup(beginning: &[u8]) -> Option<&'static str> {
+pub(crate) fn sniff_markup(beginning: &[u8]) -> Option<&'static str> {
     const PAGE: [&[u8]; 17] = [
         b"<!doctype html",
         b"<html",
@@ -27,7 +27,7 @@ pub(crate) fn markup(beginning: &[u8]) -> Option<&'static str> {
     let is_tag_end = |tag: &[u8]| {
         matches!(trimmed.get(tag.len()), None | Some(b' ' | b'>' | b'\t' | b'\n' | b'\r' | b'/'))
     };
-    if root(trimmed).is_some_and(is_svg) {
+    if root_element_name(trimmed).is_some_and(is_svg) {
         Some("image/svg+xml")
     } else if begins(b"<?xml") {
         Some("text/xml")
@@ -46,7 +46,7 @@ fn is_svg(name: &[u8]) -> bool {
 
 /// Returns the name of the root element, skipping declarations, comments and entities. If the input ends within those,
 /// returns the name from the `DOCTYPE`.
-fn root(markup: &[u8]) -> Option<&[u8]> {
+fn root_element_name(markup: &[u8]) -> Option<&[u8]> {
     let (mut rest, mut doctype) = (markup, None);
     loop {
         rest = rest.trim_ascii_start().strip_prefix(b"<")?;
@@ -62,7 +62,7 @@ fn root(markup: &[u8]) -> Option<&[u8]> {
             }
         } else if rest.get(..8).is_some_and(|word| word.eq_ignore_ascii_case(b"!doctype")) {
             let name = rest[8..].trim_ascii_start();
-            doctype = Some(name_of(name));
+            doctype = Some(element_name(name));
             if doctype.is_some_and(|doctype| doctype.eq_ignore_ascii_case(b"html")) {
                 return doctype;
             }
@@ -71,12 +71,12 @@ fn root(markup: &[u8]) -> Option<&[u8]> {
                 None => return doctype,
             }
         } else {
-            return Some(name_of(rest));
+            return Some(element_name(rest));
         };
     }
 }
 
-fn name_of(text: &[u8]) -> &[u8] {
+fn element_name(text: &[u8]) -> &[u8] {
     let is_end = |byte: &u8| byte.is_ascii_whitespace() || b"/>[<".contains(byte);
     &text[..text.iter().position(is_end).unwrap_or(text.len())]
 }

@@ -22,12 +22,12 @@ pub struct TooFewRows {
 }
 
 /// Block size of the Reed-Solomon code in bytes.
-const CHUNK: usize = 64;
+const CHUNK_BYTES: usize = 64;
 
 /// Number of bytes per row decoded at once. The decoder uses about 1,000 times as much memory.
-const STRIPE: usize = 16 << 10;
+const STRIPE_BYTES: usize = 16 << 10;
 
-const INVARIANT: &str = "symbols are as many and as long as the code was made for";
+const SYMBOL_SHAPE_INVARIANT: &str = "symbols are as many and as long as the code was made for";
 
 /// Recovers the source rows that are not in `rows`. Each row has `length` bytes, and `read` fills a buffer from a row
 /// at an offset.
@@ -53,14 +53,14 @@ pub fn recover(
     let extra = usize::from(encoding.n_shards() - needed);
     // Decoder setup dominates the cost, so decode several symbols at once.
     let (layout, symbols_per_stripe) =
-        (Chunks { size }, (STRIPE / size.next_multiple_of(CHUNK)).max(1));
+        (ChunkLayout { size }, (STRIPE_BYTES / size.next_multiple_of(CHUNK_BYTES)).max(1));
     let mut recovered = vec![Vec::with_capacity(length); missing.len()];
     let mut symbols = vec![0; symbols_per_stripe * size];
     for at in (0..length).step_by(symbols_per_stripe * size) {
         let symbols = &mut symbols[..(length - at).min(symbols_per_stripe * size)];
-        let bytes = symbols.len() / size * size.next_multiple_of(CHUNK);
-        let mut decoder =
-            ReedSolomonDecoder::new(usize::from(needed), extra, bytes).expect(INVARIANT);
+        let bytes = symbols.len() / size * size.next_multiple_of(CHUNK_BYTES);
+        let mut decoder = ReedSolomonDecoder::new(usize::from(needed), extra, bytes)
+            .expect(SYMBOL_SHAPE_INVARIANT);
         for row in rows {
             read(*row, at, symbols);
             let packed = layout.pack(symbols);
@@ -68,11 +68,12 @@ pub fn recover(
                 None => decoder.add_original_shard(usize::from(*row), packed),
                 Some(extra) => decoder.add_recovery_shard(usize::from(extra), packed),
             }
-            .expect(INVARIANT);
+            .expect(SYMBOL_SHAPE_INVARIANT);
         }
-        let decoded = decoder.decode().expect(INVARIANT);
+        let decoded = decoder.decode().expect(SYMBOL_SHAPE_INVARIANT);
         for (row, to) in missing.iter().zip(&mut recovered) {
-            let symbols = decoded.restored_original(usize::from(*row)).expect(INVARIANT);
+            let symbols =
+                decoded.restored_original(usize::from(*row)).expect(SYMBOL_SHAPE_INVARIANT);
             layout.unpack(symbols, to);
         }
     }
@@ -81,32 +82,32 @@ pub fn recover(
 
 /// The decoder's layout for several symbols: chunks that hold the low bytes of their elements, then the high bytes. The
 /// remainder of each symbol gets its own chunk.
-struct Chunks {
+struct ChunkLayout {
     size: usize,
 }
 
-impl Chunks {
+impl ChunkLayout {
     fn pack(&self, symbols: &[u8]) -> Vec<u8> {
-        let padded = self.size.next_multiple_of(CHUNK);
+        let padded = self.size.next_multiple_of(CHUNK_BYTES);
         let mut packed = vec![0; symbols.len() / self.size * padded];
         for (symbol, to) in symbols.chunks_exact(self.size).zip(packed.chunks_exact_mut(padded)) {
-            let (whole, end) = symbol.split_at(self.size / CHUNK * CHUNK);
+            let (whole, end) = symbol.split_at(self.size / CHUNK_BYTES * CHUNK_BYTES);
             let (low, high) = end.split_at(end.len() / 2);
             to[..whole.len()].copy_from_slice(whole);
             to[whole.len()..][..low.len()].copy_from_slice(low);
             if !high.is_empty() {
-                to[whole.len() + CHUNK / 2..][..high.len()].copy_from_slice(high);
+                to[whole.len() + CHUNK_BYTES / 2..][..high.len()].copy_from_slice(high);
             }
         }
         packed
     }
 
     fn unpack(&self, packed: &[u8], to: &mut Vec<u8>) {
-        let (whole, half) = (self.size / CHUNK * CHUNK, self.size % CHUNK / 2);
-        for symbol in packed.chunks_exact(self.size.next_multiple_of(CHUNK)) {
+        let (whole, half) = (self.size / CHUNK_BYTES * CHUNK_BYTES, self.size % CHUNK_BYTES / 2);
+        for symbol in packed.chunks_exact(self.size.next_multiple_of(CHUNK_BYTES)) {
             to.extend_from_slice(&symbol[..whole + half]);
             if half > 0 {
-                to.extend_from_slice(&symbol[whole + CHUNK / 2..][..half]);
+                to.extend_from_slice(&symbol[whole + CHUNK_BYTES / 2..][..half]);
             }
         }
     }
@@ -121,15 +122,16 @@ pub fn extend(encoding: Encoding, slices: &[Bytes]) -> Result<Vec<Row>, BlobTooL
     let size = encoding.symbol_size(rope.length())?;
     let (rows, columns) = (encoding.rows(), usize::from(encoding.columns()));
     let extra = usize::from(encoding.n_shards() - rows);
-    let mut encoder = ReedSolomonEncoder::new(usize::from(rows), extra, size).expect(INVARIANT);
+    let mut encoder =
+        ReedSolomonEncoder::new(usize::from(rows), extra, size).expect(SYMBOL_SHAPE_INVARIANT);
     let mut extended = vec![Vec::with_capacity(columns * size); extra];
     let mut symbol = vec![0; size];
     for column in 0..columns {
         for row in 0..usize::from(rows) {
             rope.read(((row * columns + column) * size) as u64, &mut symbol);
-            encoder.add_original_shard(&symbol).expect(INVARIANT);
+            encoder.add_original_shard(&symbol).expect(SYMBOL_SHAPE_INVARIANT);
         }
-        let encoded = encoder.encode().expect(INVARIANT);
+        let encoded = encoder.encode().expect(SYMBOL_SHAPE_INVARIANT);
         extended.iter_mut().zip(encoded.recovery_iter()).for_each(|(to, symbol)| to.extend(symbol));
     }
     Ok((rows..).zip(extended.into_iter().map(Bytes::from)).collect())

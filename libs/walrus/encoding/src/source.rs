@@ -21,12 +21,12 @@ pub trait Place: fmt::Debug + Send + Sync {
 
 /// The bytes of a blob.
 #[derive(Debug)]
-pub(crate) enum Source {
+pub(crate) enum BlobSource {
     Memory(Rope),
     Place(Box<dyn Place>),
 }
 
-impl Source {
+impl BlobSource {
     /// Fills `to` from `offset`, with zeros past the end.
     #[inline]
     pub(crate) fn read(&self, offset: u64, to: &mut [u8]) {

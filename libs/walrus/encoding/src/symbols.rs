@@ -37,7 +37,7 @@ pub struct TooFewSymbols {
     pub needed: u16,
 }
 
-const INVARIANT: &str = "symbols are as many and as long as the code was made for";
+const SYMBOL_SHAPE_INVARIANT: &str = "symbols are as many and as long as the code was made for";
 
 impl SliverHashes {
     /// Verifies a symbol against the hash of its column.
@@ -65,7 +65,8 @@ pub fn row(encoding: Encoding, symbols: &[(u16, Bytes)]) -> Result<Bytes, TooFew
     let symbols = symbols.get(..usize::from(needed)).ok_or(TooFewSymbols { found, needed })?;
     let size = symbols[0].1.len();
     let extra = usize::from(encoding.n_shards() - needed);
-    let mut decoder = ReedSolomonDecoder::new(usize::from(needed), extra, size).expect(INVARIANT);
+    let mut decoder =
+        ReedSolomonDecoder::new(usize::from(needed), extra, size).expect(SYMBOL_SHAPE_INVARIANT);
     let mut row = vec![0; usize::from(needed) * size];
     for (column, bytes) in symbols {
         match column.checked_sub(needed) {
@@ -75,9 +76,10 @@ pub fn row(encoding: Encoding, symbols: &[(u16, Bytes)]) -> Result<Bytes, TooFew
             }
             Some(extra) => decoder.add_recovery_shard(usize::from(extra), bytes),
         }
-        .expect(INVARIANT);
+        .expect(SYMBOL_SHAPE_INVARIANT);
     }
-    for (column, bytes) in decoder.decode().expect(INVARIANT).restored_original_iter() {
+    for (column, bytes) in decoder.decode().expect(SYMBOL_SHAPE_INVARIANT).restored_original_iter()
+    {
         row[column * size..][..size].copy_from_slice(bytes);
     }
     Ok(row.into())
@@ -108,9 +110,15 @@ impl Symbols {
         let mut this = Self { encoding, size, blob, row_recovery, trees };
         let (columns, n) = (encoding.columns(), encoding.n_shards());
         this.row_recovery = (0..encoding.rows())
-            .map(|row| extend((0..columns).map(|column| this.source(row, column)), n, size))
+            .map(|row| {
+                compute_recovery_symbols(
+                    (0..columns).map(|column| this.source_symbol(row, column)),
+                    n,
+                    size,
+                )
+            })
             .collect();
-        let column = |column| merkle::leaves(&this.column(column), size);
+        let column = |column| merkle::leaves(&this.column_symbols(column), size);
         this.trees = (0..n).map(|number| Tree::over(column(number))).collect();
         Ok(this)
     }
@@ -119,9 +127,9 @@ impl Symbols {
     pub fn get(&self, row: u16, column: u16) -> Option<Symbol> {
         let path = self.trees.get(usize::from(column))?.path(usize::from(row))?;
         let bytes = if row < self.encoding.rows() {
-            self.source(row, column)
+            self.source_symbol(row, column)
         } else {
-            self.column(column)[usize::from(row) * self.size..][..self.size].to_vec()
+            self.column_symbols(column)[usize::from(row) * self.size..][..self.size].to_vec()
         };
         Some(Symbol { row, column, bytes: bytes.into(), path })
     }
@@ -138,16 +146,21 @@ impl Symbols {
     }
 
     /// Returns all symbols of a column.
-    fn column(&self, column: u16) -> Vec<u8> {
+    fn column_symbols(&self, column: u16) -> Vec<u8> {
         let rows = 0..self.encoding.rows();
-        let mut symbols: Vec<u8> = rows.clone().flat_map(|row| self.source(row, column)).collect();
+        let mut symbols: Vec<u8> =
+            rows.clone().flat_map(|row| self.source_symbol(row, column)).collect();
         let n = self.encoding.n_shards();
-        symbols.extend(extend(rows.map(|row| self.source(row, column)), n, self.size));
+        symbols.extend(compute_recovery_symbols(
+            rows.map(|row| self.source_symbol(row, column)),
+            n,
+            self.size,
+        ));
         symbols
     }
 
     /// Returns a symbol of a source row.
-    fn source(&self, row: u16, column: u16) -> Vec<u8> {
+    fn source_symbol(&self, row: u16, column: u16) -> Vec<u8> {
         let (row, columns) = (usize::from(row), usize::from(self.encoding.columns()));
         match usize::from(column).checked_sub(columns) {
             None => {
@@ -162,9 +175,14 @@ impl Symbols {
 }
 
 /// Computes the recovery symbols that extend `symbols` to `n` in total.
-fn extend(symbols: impl ExactSizeIterator<Item = Vec<u8>>, n: u16, size: usize) -> Vec<u8> {
+fn compute_recovery_symbols(
+    symbols: impl ExactSizeIterator<Item = Vec<u8>>,
+    n: u16,
+    size: usize,
+) -> Vec<u8> {
     let (source_count, extra) = (symbols.len(), usize::from(n) - symbols.len());
-    let mut encoder = ReedSolomonEncoder::new(source_count, extra, size).expect(INVARIANT);
-    symbols.for_each(|symbol| encoder.add_original_shard(symbol).expect(INVARIANT));
-    encoder.encode().expect(INVARIANT).recovery_iter().flatten().copied().collect()
+    let mut encoder =
+        ReedSolomonEncoder::new(source_count, extra, size).expect(SYMBOL_SHAPE_INVARIANT);
+    symbols.for_each(|symbol| encoder.add_original_shard(symbol).expect(SYMBOL_SHAPE_INVARIANT));
+    encoder.encode().expect(SYMBOL_SHAPE_INVARIANT).recovery_iter().flatten().copied().collect()
 }

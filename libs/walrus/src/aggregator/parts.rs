@@ -28,12 +28,12 @@ use crate::http::{Body, error_text};
 pub(super) struct RangeSupport {
     ignores_range: AtomicBool,
     honours_range: AtomicBool,
-    route: Mutex<Route>,
+    route: Mutex<ByteRangeRouteState>,
 }
 
 /// Observed state of the `/byte-range` route.
 #[derive(Debug, Default)]
-struct Route {
+struct ByteRangeRouteState {
     has_worked: bool,
     unusable_until: Option<Instant>,
     /// Until when responses without an `ETag` are trusted to be the requested part.
@@ -41,14 +41,14 @@ struct Route {
 }
 
 /// Time until a missing `/byte-range` route is tried again. The operator may have upgraded.
-const ROUTE_RETRY: Duration = Duration::from_secs(600);
+const ROUTE_RETRY_DELAY: Duration = Duration::from_secs(600);
 
 /// Retry delay after a rejection by a route that has worked, which is probably a firewall's rate limit.
-const REJECTION_RETRY: Duration = Duration::from_secs(2);
+const REJECTION_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// Time after which a `Range` request is assumed to have become a read of a whole large blob. A cold
 /// read of a small blob takes about 2.3 s on mainnet.
-const SLOW_RANGE: Duration = Duration::from_secs(3);
+const SLOW_RANGE_THRESHOLD: Duration = Duration::from_secs(3);
 
 /// An offset beyond the end of every blob. The largest has about 14 GB.
 const BEYOND_ANY_BLOB: u64 = 1 << 40;
@@ -75,7 +75,7 @@ impl Aggregator {
             None => tokio::select! {
                 response = self.range_or_whole(id, &range) => return response,
                 Ok(Some(total)) = async {
-                    sleep(SLOW_RANGE).await;
+                    sleep(SLOW_RANGE_THRESHOLD).await;
                     self.reported_length(id).await
                 } => {
                     self.ranges.observe_range_response(StatusCode::OK);
@@ -121,10 +121,10 @@ impl Aggregator {
             _ => Err(AggregatorError::read(response).await),
         };
         match &result {
-            Ok(_) => self.ranges.route_worked(),
+            Ok(_) => self.ranges.record_route_success(),
             // A proxy's size limit applies to this request only.
             Err(_) if status == StatusCode::PAYLOAD_TOO_LARGE => {}
-            Err(error) => self.ranges.route_failed(error),
+            Err(error) => self.ranges.record_route_failure(error),
         }
         result
     }
@@ -139,14 +139,14 @@ impl Aggregator {
         length: u64,
         total: u64,
     ) -> Result<bool, AggregatorError> {
-        if let Some(tagged) = tagged_part(headers, id) {
+        if let Some(tagged) = parse_part_etag(headers, id) {
             return Ok(tagged == (start, length));
         }
         if content_length(headers) != Some(length) {
             return Ok(false);
         }
         let is_confirmed =
-            self.ranges.route().confirmed_until.is_some_and(|end| Instant::now() < end);
+            self.ranges.lock_route().confirmed_until.is_some_and(|end| Instant::now() < end);
         if length == total || is_confirmed {
             return Ok(true);
         }
@@ -160,7 +160,7 @@ impl Aggregator {
         match invalid.status() {
             StatusCode::OK => Ok(false),
             StatusCode::BAD_REQUEST | StatusCode::RANGE_NOT_SATISFIABLE => {
-                self.ranges.route().confirmed_until = Some(Instant::now() + ROUTE_RETRY);
+                self.ranges.lock_route().confirmed_until = Some(Instant::now() + ROUTE_RETRY_DELAY);
                 Ok(true)
             }
             _ => Err(AggregatorError::read(invalid).await),
@@ -228,7 +228,7 @@ impl Aggregator {
 
     /// Returns false if `/byte-range` was recently found to be unusable.
     pub fn has_byte_range(&self) -> bool {
-        self.ranges.route().unusable_until.is_none_or(|end| Instant::now() >= end)
+        self.ranges.lock_route().unusable_until.is_none_or(|end| Instant::now() >= end)
     }
 
     /// Returns true if the last `Range` request got a partial response.
@@ -257,7 +257,7 @@ impl Aggregator {
                 .and_then(|(_, size)| size.parse().ok()));
         }
         let error = AggregatorError::read(response).await;
-        self.ranges.route_failed(&error);
+        self.ranges.record_route_failure(&error);
         if error.is_byte_range_unusable() { Ok(None) } else { Err(error) }
     }
 
@@ -306,31 +306,34 @@ impl RangeSupport {
         }
     }
 
-    fn route(&self) -> MutexGuard<'_, Route> {
+    fn lock_route(&self) -> MutexGuard<'_, ByteRangeRouteState> {
         self.route.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn route_worked(&self) {
-        let mut route = self.route();
+    fn record_route_success(&self) {
+        let mut route = self.lock_route();
         (route.has_worked, route.unusable_until) = (true, None);
     }
 
-    fn route_failed(&self, error: &AggregatorError) {
+    fn record_route_failure(&self, error: &AggregatorError) {
         if error.is_byte_range_unusable() {
-            let mut route = self.route();
+            let mut route = self.lock_route();
             let is_rejection = match error {
                 AggregatorError::Unexpected { status } => status.is_client_error(),
                 error => matches!(error, AggregatorError::BadRequest { .. }),
             };
-            let delay =
-                if is_rejection && route.has_worked { REJECTION_RETRY } else { ROUTE_RETRY };
+            let delay = if is_rejection && route.has_worked {
+                REJECTION_RETRY_DELAY
+            } else {
+                ROUTE_RETRY_DELAY
+            };
             route.unusable_until = Some(Instant::now() + delay);
         }
     }
 }
 
 /// Returns the start and length in the `ETag` of a part, which Walrus sets to `{id}-{start}-{length}`.
-fn tagged_part(headers: &HeaderMap, id: &BlobId) -> Option<(u64, u64)> {
+fn parse_part_etag(headers: &HeaderMap, id: &BlobId) -> Option<(u64, u64)> {
     let mut numbers = etag(headers)?.strip_prefix(&format!("{id}-"))?.split('-');
     Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
 }

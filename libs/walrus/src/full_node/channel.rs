@@ -16,7 +16,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Creates a channel that connects lazily and reconnects after a failure.
 pub(super) fn connect_lazy(http: &HttpClient, url: &BaseUrl) -> Channel {
     let target = url.join("/");
-    let connector = HttpsConnector::from((http.dial(), tls()));
+    let connector = HttpsConnector::from((http.dial(), tls_config()));
     let connect = service_fn(move |_: Uri| connector.clone().oneshot(target.clone()));
     // With an `https` URL, tonic would do TLS itself, but it has no root certificates.
     let mut plain = url.join("/").into_parts();
@@ -27,7 +27,7 @@ pub(super) fn connect_lazy(http: &HttpClient, url: &BaseUrl) -> Channel {
 }
 
 /// Builds a TLS configuration that trusts public certificate authorities.
-fn tls() -> ClientConfig {
+fn tls_config() -> ClientConfig {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

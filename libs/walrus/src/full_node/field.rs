@@ -4,17 +4,17 @@ use blake2b_simd::Params;
 use wcdn_types::ObjectId;
 
 /// Domain separator for dynamic field IDs.
-const CHILD: u8 = 0xf0;
+const CHILD_OBJECT_DOMAIN: u8 = 0xf0;
 
 /// BCS type tag of `u64`.
-const U64: u8 = 2;
+const U64_TYPE_TAG: u8 = 2;
 
 /// Returns the ID of the dynamic field of `parent` with a `u64` key.
 pub fn field_id(parent: &ObjectId, key: u64) -> ObjectId {
     let mut hash = Params::new().hash_length(32).to_state();
-    hash.update(&[CHILD]).update(parent.as_bytes());
+    hash.update(&[CHILD_OBJECT_DOMAIN]).update(parent.as_bytes());
     // The length of the key, the key, and its type.
-    hash.update(&8_u64.to_le_bytes()).update(&key.to_le_bytes()).update(&[U64]);
+    hash.update(&8_u64.to_le_bytes()).update(&key.to_le_bytes()).update(&[U64_TYPE_TAG]);
     let hash = hash.finalize();
     ObjectId::from_bytes(hash.as_bytes().try_into().expect("it has 32 bytes"))
 }

@@ -23,7 +23,7 @@ impl Headers {
     pub fn parse(text: &str) -> Result<Self, InvalidHeaders> {
         let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
         lines
-            .map(|(n, line)| header(line).ok_or(InvalidHeaders { line: n }))
+            .map(|(n, line)| parse_header_line(line).ok_or(InvalidHeaders { line: n }))
             .collect::<Result<_, _>>()
             .map(Self)
     }
@@ -35,7 +35,7 @@ impl Headers {
     }
 }
 
-fn header(line: &str) -> Option<(MetadataKey<Ascii>, MetadataValue<Ascii>)> {
+fn parse_header_line(line: &str) -> Option<(MetadataKey<Ascii>, MetadataValue<Ascii>)> {
     let (name, value) = line.split_once(':')?;
     let (name, mut value) = (name.trim(), value.trim().parse::<MetadataValue<Ascii>>().ok()?);
     value.set_sensitive(true);

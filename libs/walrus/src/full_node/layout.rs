@@ -19,25 +19,25 @@ use crate::bcs::Reader;
 
 /// The dynamic field of the staking object that holds the committees.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Staking {
+pub(super) struct StakingState {
     pub(super) n_shards: u16,
     pub(super) epoch: u32,
-    pub(super) committee: Vec<Seat>,
-    pub(super) previous: Vec<Seat>,
+    pub(super) committee: Vec<CommitteeSeat>,
+    pub(super) previous: Vec<CommitteeSeat>,
     /// End of the epoch in Unix milliseconds. `None` during an epoch change.
     pub(super) ends_at_ms: Option<u64>,
 }
 
 /// A node in a committee.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Seat {
+pub(super) struct CommitteeSeat {
     pub(super) node: ObjectId,
     pub(super) shards: Vec<u16>,
 }
 
 /// A storage node's registration, as its operator wrote it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Node {
+pub(super) struct NodeRegistration {
     pub(super) id: ObjectId,
     pub(super) name: String,
     pub(super) address: String,
@@ -45,23 +45,23 @@ pub(super) struct Node {
 }
 
 /// Reads the contract version, which is the key of the dynamic field that holds the rest of the state.
-pub(super) fn version(staking: &[u8]) -> Option<u64> {
+pub(super) fn read_contract_version(staking: &[u8]) -> Option<u64> {
     let mut reader = Reader::new(staking);
-    id(&mut reader)?;
+    read_object_id(&mut reader)?;
     reader.u64()
 }
 
-impl Staking {
-    pub(super) fn read(field: &[u8]) -> Option<Self> {
+impl StakingState {
+    pub(super) fn from_bcs(field: &[u8]) -> Option<Self> {
         let mut reader = Reader::new(field);
-        let (_id, _version) = (id(&mut reader)?, reader.u64()?);
+        let (_id, _version) = (read_object_id(&mut reader)?, reader.u64()?);
         let n_shards = reader.u16()?;
         let (duration, _first_start) = (reader.u64()?, reader.u64()?);
-        let _pools = (id(&mut reader)?, reader.u64()?);
+        let _pools = (read_object_id(&mut reader)?, reader.u64()?);
         let epoch = reader.u32()?;
-        let _active_set = id(&mut reader)?;
-        let _next = reader.option(committee)?;
-        let (committee, previous) = (committee(&mut reader)?, committee(&mut reader)?);
+        let _active_set = read_object_id(&mut reader)?;
+        let _next = reader.option(read_committee)?;
+        let (committee, previous) = (read_committee(&mut reader)?, read_committee(&mut reader)?);
         let _parameters = reader.option(Reader::array::<24>)?;
         let ends_at_ms = match reader.u8()? {
             0 => reader.u16().map(|_| None)?,
@@ -74,10 +74,10 @@ impl Staking {
     }
 }
 
-impl Node {
-    pub(super) fn read(pool: &[u8]) -> Option<Self> {
+impl NodeRegistration {
+    pub(super) fn from_bcs(pool: &[u8]) -> Option<Self> {
         let mut reader = Reader::new(pool);
-        let pool_id = id(&mut reader)?;
+        let pool_id = read_object_id(&mut reader)?;
         match reader.u8()? {
             0 | 2 => {}
             1 => reader.u32().map(drop)?,
@@ -85,7 +85,7 @@ impl Node {
         }
         reader.array::<24>()?;
         let name = reader.string()?;
-        let node_id = id(&mut reader)?;
+        let node_id = read_object_id(&mut reader)?;
         let address = reader.string()?;
         let _bls_key = reader.list(Reader::u8)?;
         let _next_bls_key = reader.option(|reader| reader.list(Reader::u8))?;
@@ -94,12 +94,14 @@ impl Node {
     }
 }
 
-fn id(reader: &mut Reader<'_>) -> Option<ObjectId> {
+fn read_object_id(reader: &mut Reader<'_>) -> Option<ObjectId> {
     reader.array().map(ObjectId::from_bytes)
 }
 
-fn committee(reader: &mut Reader<'_>) -> Option<Vec<Seat>> {
-    reader.list(|reader| Some(Seat { node: id(reader)?, shards: reader.list(Reader::u16)? }))
+fn read_committee(reader: &mut Reader<'_>) -> Option<Vec<CommitteeSeat>> {
+    reader.list(|reader| {
+        Some(CommitteeSeat { node: read_object_id(reader)?, shards: reader.list(Reader::u16)? })
+    })
 }
 
 #[cfg(test)]
@@ -113,11 +115,11 @@ mod tests {
         fn whatever_is_written_into_it_no_shard_is_beyond_the_last(at in 0_usize..400, bytes: Vec<u8>) {
             let mut field = field("00", "00", "00 9a02");
             field.iter_mut().skip(at).zip(bytes).for_each(|(place, byte)| *place = byte);
-            if let Some(Staking { n_shards, committee, previous, .. }) = Staking::read(&field) {
+            if let Some(StakingState { n_shards, committee, previous, .. }) = StakingState::from_bcs(&field) {
                 let mut shards = committee.iter().chain(&previous).flat_map(|seat| &seat.shards);
                 prop_assert!(shards.all(|shard| *shard < n_shards));
             }
-            prop_assert_eq!(Node::read(&field), None, "it is no node");
+            prop_assert_eq!(NodeRegistration::from_bcs(&field), None, "it is no node");
         }
     }
 
@@ -132,8 +134,8 @@ mod tests {
         byte.repeat(32)
     }
 
-    fn seat(node: u8, shards: &[u16]) -> Seat {
-        Seat { node: ObjectId::from_bytes([node; 32]), shards: shards.to_vec() }
+    fn seat(node: u8, shards: &[u16]) -> CommitteeSeat {
+        CommitteeSeat { node: ObjectId::from_bytes([node; 32]), shards: shards.to_vec() }
     }
 
     /// The field: shards 0 to 2 of 1000 in this epoch, with what stands for the next committee, for parameters
@@ -167,24 +169,24 @@ mod tests {
             (field(&next, &parameters, started), Some(start + duration)),
             (field("00", &parameters, &started.replace("02 ", "01 ")), Some(start + duration)),
         ] {
-            let staking = Staking {
+            let staking = StakingState {
                 n_shards: 1000,
                 epoch: 34,
                 committee: vec![seat(0xa1, &[0, 2]), seat(0xb2, &[1])],
                 previous: vec![seat(0xc3, &[0, 1, 2])],
                 ends_at_ms,
             };
-            assert_eq!(Staking::read(&field), Some(staking));
+            assert_eq!(StakingState::from_bcs(&field), Some(staking));
         }
         let whole = field("00", "00", started);
         // The id at its end is of no use here.
         for length in 0..whole.len() - 32 {
-            assert_eq!(Staking::read(&whole[..length]), None, "{length}");
+            assert_eq!(StakingState::from_bcs(&whole[..length]), None, "{length}");
         }
-        assert_eq!(Staking::read(&field("02", "00", started)), None);
-        assert_eq!(Staking::read(&field("00", "00", "03")), None);
+        assert_eq!(StakingState::from_bcs(&field("02", "00", started)), None);
+        assert_eq!(StakingState::from_bcs(&field("00", "00", "03")), None);
         let beyond = field(&next.replace("e703", "e803"), "00", started);
-        assert!(Staking::read(&beyond).is_some(), "the next committee is not looked at");
+        assert!(StakingState::from_bcs(&beyond).is_some(), "the next committee is not looked at");
     }
 
     #[test]
@@ -192,7 +194,7 @@ mod tests {
         let mut field = field("00", "00", "00 9a02");
         let shard = field.windows(2).rposition(|two| two == [2, 0]).unwrap();
         field[shard..shard + 2].copy_from_slice(&1000_u16.to_le_bytes());
-        assert_eq!(Staking::read(&field), None);
+        assert_eq!(StakingState::from_bcs(&field), None);
     }
 
     #[test]
@@ -208,7 +210,7 @@ mod tests {
                 x = "99".repeat(32),
             ))
         };
-        let node = Node {
+        let node = NodeRegistration {
             id: ObjectId::from_bytes([0xa1; 32]),
             name: "Node ".into(),
             address: "a.example:1".into(),
@@ -216,19 +218,27 @@ mod tests {
         };
         let next = format!("01 60 {}", "b2".repeat(96));
         for (state, next) in [("00", "00"), ("01 22000000", &next), ("02", "00")] {
-            assert_eq!(Node::read(&pool(state, next, "a1")), Some(node.clone()), "{state}");
+            assert_eq!(
+                NodeRegistration::from_bcs(&pool(state, next, "a1")),
+                Some(node.clone()),
+                "{state}"
+            );
         }
-        assert_eq!(Node::read(&pool("00", "00", "a2")), None, "it is of another node");
+        assert_eq!(
+            NodeRegistration::from_bcs(&pool("00", "00", "a2")),
+            None,
+            "it is of another node"
+        );
         let whole = pool("00", "00", "a1");
         for length in 0..whole.len() - 4 {
-            assert_eq!(Node::read(&whole[..length]), None, "{length}");
+            assert_eq!(NodeRegistration::from_bcs(&whole[..length]), None, "{length}");
         }
     }
 
     #[test]
     fn the_version_stands_behind_the_id() {
         let staking = hex(&format!("{} 0400000000000000 {} 00", filled("a1"), filled("b2")));
-        assert_eq!(version(&staking), Some(4));
-        assert_eq!(version(&staking[..39]), None);
+        assert_eq!(read_contract_version(&staking), Some(4));
+        assert_eq!(read_contract_version(&staking[..39]), None);
     }
 }

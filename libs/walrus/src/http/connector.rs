@@ -29,7 +29,7 @@ pub(super) struct Connector(pub(super) HttpsConnector<Dial>);
 pub(super) struct HasResponded(pub(super) Arc<AtomicBool>);
 
 /// An open connection.
-pub(super) struct Stream {
+pub(super) struct ConnectionStream {
     io: MaybeHttpsStream<TokioIo<TcpStream>>,
     has_responded: HasResponded,
 }
@@ -39,9 +39,9 @@ pub(super) struct Stream {
 const OPEN_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Service<Uri> for Connector {
-    type Response = Stream;
+    type Response = ConnectionStream;
     type Error = BoxError;
-    type Future = Pin<Box<dyn Future<Output = Result<Stream, BoxError>> + Send>>;
+    type Future = Pin<Box<dyn Future<Output = Result<ConnectionStream, BoxError>> + Send>>;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
         self.0.poll_ready(cx)
@@ -51,18 +51,18 @@ impl Service<Uri> for Connector {
         let connecting = self.0.call(uri);
         Box::pin(async move {
             let io = timeout(OPEN_TIMEOUT, connecting).await??;
-            Ok(Stream { io, has_responded: HasResponded::default() })
+            Ok(ConnectionStream { io, has_responded: HasResponded::default() })
         })
     }
 }
 
-impl Connection for Stream {
+impl Connection for ConnectionStream {
     fn connected(&self) -> Connected {
         Connected::new().extra(self.has_responded.clone())
     }
 }
 
-impl Read for Stream {
+impl Read for ConnectionStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -72,7 +72,7 @@ impl Read for Stream {
     }
 }
 
-impl Write for Stream {
+impl Write for ConnectionStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -28,7 +28,7 @@ struct PinnedKeyVerifier {
 }
 
 /// Builds a TLS configuration pinned to `key`.
-pub(super) fn config(key: NetworkKey) -> ClientConfig {
+pub(super) fn pinned_tls_config(key: NetworkKey) -> ClientConfig {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let verifier =
         PinnedKeyVerifier { key, algorithms: provider.signature_verification_algorithms };

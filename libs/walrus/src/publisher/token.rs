@@ -43,7 +43,7 @@ pub(super) struct Claims {
 }
 
 #[derive(Serialize)]
-struct Token<'a> {
+struct JwtPayload<'a> {
     /// Issue time in Unix seconds.
     iat: u64,
     exp: u64,
@@ -71,15 +71,15 @@ impl TokenSecret {
     }
 
     /// Builds an `Authorization` header value with a new token.
-    pub(super) fn authorization(&self, claims: &Claims) -> HeaderValue {
+    pub(super) fn authorization_header(&self, claims: &Claims) -> HeaderValue {
         let iat = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
         let exp = iat.saturating_add(self.lifetime.as_secs());
         let mut random = [0; 16];
         aws_lc_rs::rand::fill(&mut random).expect("the system has random bytes");
-        let token = Token { iat, exp, jti: URL_SAFE_NO_PAD.encode(random), claims };
+        let token = JwtPayload { iat, exp, jti: URL_SAFE_NO_PAD.encode(random), claims };
         let token = serde_json::to_vec(&token).expect("claims are numbers and texts");
         let text = format!("{HEADER}.{}", URL_SAFE_NO_PAD.encode(token));
-        let signed = format!("Bearer {text}.{}", signature(&self.key, &text));
+        let signed = format!("Bearer {text}.{}", sign_hs256(&self.key, &text));
         let mut value = HeaderValue::try_from(signed).expect("base64url is visible ASCII");
         value.set_sensitive(true);
         value
@@ -87,7 +87,7 @@ impl TokenSecret {
 }
 
 /// Computes the HS256 signature (RFC 7518 §3.2).
-fn signature(key: &hmac::Key, text: &str) -> String {
+fn sign_hs256(key: &hmac::Key, text: &str) -> String {
     URL_SAFE_NO_PAD.encode(hmac::sign(key, text.as_bytes()))
 }
 
@@ -122,14 +122,14 @@ mod tests {
         let key = hmac::Key::new(hmac::HMAC_SHA256, &URL_SAFE_NO_PAD.decode(key).unwrap());
         let text = "eyJ0eXAiOiJKV1QiLA0KICJhbGciOiJIUzI1NiJ9.eyJpc3MiOiJqb2UiLA0KICJleHAiOjEzMDA4MTkz\
                     ODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ";
-        assert_eq!(signature(&key, text), "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk");
+        assert_eq!(sign_hs256(&key, text), "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk");
     }
 
     #[test]
     fn a_token_says_what_it_permits_and_is_another_one_each_time() {
         let claims = Claims { epochs: Some(5), size: Some(1 << 33), ..Claims::default() };
         let [one, other] = [0, 1].map(|_| {
-            let value = secret("secret").authorization(&claims);
+            let value = secret("secret").authorization_header(&claims);
             assert!(value.is_sensitive());
             let text = value.to_str().unwrap().strip_prefix("Bearer ").unwrap().to_owned();
             let parts: Vec<&str> = text.split('.').collect();
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn a_secret_is_text_or_hexadecimal_digits() {
-        let signed = |text: &str| signature(&secret(text).key, "x");
+        let signed = |text: &str| sign_hs256(&secret(text).key, "x");
         assert_eq!(signed("secret"), signed("0x736563726574"));
         for text in ["0x", "0x1", "0xzz", "0x736"] {
             assert!(TokenSecret::parse(text, Duration::ZERO).is_err(), "{text}");

@@ -11,7 +11,7 @@ use super::{QuiltError, QuiltIndex, QuiltPatch, Tags, build};
 use crate::Encoding;
 
 #[derive(Debug, Deserialize)]
-struct Listed {
+struct ListedPatch {
     identifier: String,
     patch_id: String,
     #[serde(default)]
@@ -25,9 +25,9 @@ impl QuiltIndex {
     /// [`QuiltError::Malformed`] if the list cannot describe a valid quilt.
     pub fn from_list(encoding: Encoding, quilt: &BlobId, json: &[u8]) -> Result<Self, QuiltError> {
         const MALFORMED: QuiltError = QuiltError::Malformed { what: "list of files" };
-        let listed: Vec<Listed> = serde_json::from_slice(json).map_err(|_| MALFORMED)?;
+        let listed: Vec<ListedPatch> = serde_json::from_slice(json).map_err(|_| MALFORMED)?;
         let mut patches: Vec<QuiltPatch> = Vec::with_capacity(listed.len());
-        for Listed { identifier, patch_id, tags } in listed {
+        for ListedPatch { identifier, patch_id, tags } in listed {
             let id: QuiltPatchId = patch_id.parse().map_err(|_| MALFORMED)?;
             let is_contiguous = patches.last().is_none_or(|last| last.end == id.start());
             if id.quilt() != *quilt || id.end() > encoding.columns() || !is_contiguous {

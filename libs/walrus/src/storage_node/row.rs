@@ -28,7 +28,7 @@ impl StorageNode {
         let mut length_prefix = Vec::new();
         put_length(&mut length_prefix, length);
         let expected = length_prefix.len() + length + 4;
-        let body = self.open(&format!("/v1/blobs/{id}/slivers/{row}/primary")).await?;
+        let body = self.get_body(&format!("/v1/blobs/{id}/slivers/{row}/primary")).await?;
         let sliver =
             read_exact_body(body, expected).await.ok_or(StorageNodeError::Length { expected })?;
         let mut sliver = Bytes::from(sliver);

@@ -28,11 +28,11 @@ pub enum BlobStatus {
 }
 
 /// Size limit of a response body. Real responses have about 300 bytes.
-const MAX_BODY: usize = 16 << 10;
+const MAX_BODY_BYTES: usize = 16 << 10;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-enum Envelope {
+enum StatusEnvelope {
     Success { data: WireStatus },
 }
 
@@ -51,14 +51,15 @@ impl StorageNode {
     /// # Errors
     /// [`StorageNodeError`]. A malformed body or an unknown status is [`StorageNodeError::Refused`] with status 200.
     pub async fn status(&self, id: &BlobId) -> Result<BlobStatus, StorageNodeError> {
-        let body = self.open(&format!("/v1/blobs/{id}/status")).await?;
-        let status = read_limited_body(body, MAX_BODY).await.as_deref().and_then(parse);
+        let body = self.get_body(&format!("/v1/blobs/{id}/status")).await?;
+        let status =
+            read_limited_body(body, MAX_BODY_BYTES).await.as_deref().and_then(parse_blob_status);
         status.ok_or(StorageNodeError::Refused { status: StatusCode::OK })
     }
 }
 
-fn parse(body: &[u8]) -> Option<BlobStatus> {
-    let Envelope::Success { data } = serde_json::from_slice(body).ok()?;
+fn parse_blob_status(body: &[u8]) -> Option<BlobStatus> {
+    let StatusEnvelope::Success { data } = serde_json::from_slice(body).ok()?;
     Some(match data {
         WireStatus::Nonexistent => BlobStatus::Nonexistent,
         WireStatus::Invalid {} => BlobStatus::Invalid,
@@ -76,7 +77,7 @@ mod tests {
     use super::*;
 
     fn status(data: &str) -> Option<BlobStatus> {
-        parse(format!(r#"{{"success":{{"code":200,"data":{data}}}}}"#).as_bytes())
+        parse_blob_status(format!(r#"{{"success":{{"code":200,"data":{data}}}}}"#).as_bytes())
     }
 
     #[test]
@@ -93,6 +94,6 @@ mod tests {
         for data in [r#""stored""#, r#"{"other":{}}"#, r#"{"permanent":{"isCertified":true}}"#] {
             assert_eq!(status(data), None, "{data}");
         }
-        assert_eq!(parse(b"<!doctype html>"), None);
+        assert_eq!(parse_blob_status(b"<!doctype html>"), None);
     }
 }

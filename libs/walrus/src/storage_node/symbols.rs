@@ -50,11 +50,11 @@ impl StorageNode {
         let height = usize::from(hashes.encoding().n_shards()).next_power_of_two().ilog2() as usize;
         let bytes_per_symbol = FRAME_BYTES + hashes.symbol_len() + height * HASH_BYTES;
         let max_bytes = FRAME_BYTES + rows.len() * columns.len() * bytes_per_symbol;
-        let body = self.open(&path).await?;
+        let body = self.get_body(&path).await?;
         let response = read_limited_body(body, max_bytes).await;
         let response = response.ok_or(StorageNodeError::Length { expected: max_bytes })?;
         let is_requested = |it: &Symbol| rows.contains(&it.row) && columns.contains(&it.column);
-        let mut symbols = parse(&response, rows.len() * columns.len(), height)
+        let mut symbols = parse_proven_symbols(&response, rows.len() * columns.len(), height)
             .ok_or(StorageNodeError::NoSymbols)?;
         symbols.retain(|symbol| is_requested(symbol) && hashes.is_symbol(symbol));
         if symbols.is_empty() { Err(StorageNodeError::NoSymbols) } else { Ok(symbols) }
@@ -82,7 +82,7 @@ impl StorageNode {
         let (n_shards, size) = (hashes.encoding().n_shards(), hashes.symbol_len());
         let limit = FRAME_BYTES
             + rows.len() * (FRAME_BYTES + max_columns.min(n_shards.into()) * (FRAME_BYTES + size));
-        let body = read_limited_body(self.open(&path).await?, limit).await;
+        let body = read_limited_body(self.get_body(&path).await?, limit).await;
         let body = body.ok_or(StorageNodeError::Length { expected: limit })?;
         parse_unverified(&body, rows, n_shards, size).ok_or(StorageNodeError::NoSymbols)
     }
@@ -104,7 +104,7 @@ fn parse_unverified(body: &[u8], rows: &[u16], n_shards: u16, size: usize) -> Op
 }
 
 /// Parses up to `max_symbols` symbols with `height` hashes each, and returns those that have a column proof.
-fn parse(body: &[u8], max_symbols: usize, height: usize) -> Option<Vec<Symbol>> {
+fn parse_proven_symbols(body: &[u8], max_symbols: usize, height: usize) -> Option<Vec<Symbol>> {
     let mut reader = Reader::new(body);
     let mut symbols = Vec::new();
     for _ in 0..Some(reader.length()?).filter(|count| *count <= max_symbols)? {

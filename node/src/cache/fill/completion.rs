@@ -30,19 +30,19 @@ impl Shared {
         let mut table = self.table.lock();
         let idle = fill.readers.load(Acquire) == 0;
         if idle {
-            remove(&mut table, fill);
+            remove_if_current(&mut table, fill);
         }
         idle
     }
 
     /// Removes a finished fill from the table.
     pub(super) fn remove_finished(&self, fill: &Fill) {
-        remove(&mut self.table.lock(), fill);
+        remove_if_current(&mut self.table.lock(), fill);
     }
 }
 
 /// Removes `fill`, but not a newer fill for the same key.
-fn remove(table: &mut Table, fill: &Fill) {
+fn remove_if_current(table: &mut Table, fill: &Fill) {
     if table.get(&fill.key).is_some_and(|current| std::ptr::eq(Arc::as_ptr(current), fill)) {
         table.remove(&fill.key);
     }

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Result of comparing a body with a second origin's copy.
-enum CrossCheck {
+enum CrossCheckOutcome {
     /// The copies match.
     Match,
     /// This origin returned different bytes.
@@ -50,7 +50,7 @@ impl Task {
             result = &mut pending_verification => return Ok(self.verdict_from(result.ok(), entry, sources)),
             comparison = timeout(CROSS_CHECK_TIMEOUT, self.compare_with_next_origin(failover, &entry)) => comparison.ok().flatten(),
         };
-        let Some(CrossCheck::Mismatch(other)) = comparison else {
+        let Some(CrossCheckOutcome::Mismatch(other)) = comparison else {
             return Ok(BodyVerdict::Accepted(entry, sources, Some(pending_verification)));
         };
         match timeout(DISPUTE_TIMEOUT, pending_verification).await {
@@ -88,7 +88,7 @@ impl Task {
         &self,
         failover: &mut Failover,
         entry: &Entry,
-    ) -> Option<CrossCheck> {
+    ) -> Option<CrossCheckOutcome> {
         let record = entry.record();
         let mut download = loop {
             let permit = failover.next().ok()?;
@@ -101,7 +101,7 @@ impl Task {
         let origin = Arc::clone(download.origin());
         failover.put_back(Arc::clone(&origin));
         if download.total() != record.total {
-            return Some(CrossCheck::Mismatch(origin));
+            return Some(CrossCheckOutcome::Mismatch(origin));
         }
         let mut hasher = blake3::Hasher::new();
         loop {
@@ -112,9 +112,9 @@ impl Task {
                 }
                 Ok(None) if hasher.finalize() == record.digest => {
                     origin.served();
-                    return Some(CrossCheck::Match);
+                    return Some(CrossCheckOutcome::Match);
                 }
-                Ok(None) => return Some(CrossCheck::Mismatch(origin)),
+                Ok(None) => return Some(CrossCheckOutcome::Mismatch(origin)),
                 Err(error) => {
                     failover.failed(&origin, &error);
                     return None;

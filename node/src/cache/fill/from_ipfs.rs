@@ -20,7 +20,7 @@ use super::{
 use crate::{
     content::Source,
     entry::{Entry, Level, Part},
-    ipfs::{Body, error::IpfsError},
+    ipfs::{IpfsBody, error::IpfsError},
 };
 
 impl Task {
@@ -30,7 +30,10 @@ impl Task {
     }
 
     /// Fetches a body, or the requested part of it.
-    pub(super) async fn read_blocks(&self, body: &Body) -> Result<(Arc<Entry>, Source), Stop> {
+    pub(super) async fn fetch_ipfs_body(
+        &self,
+        body: &IpfsBody,
+    ) -> Result<(Arc<Entry>, Source), Stop> {
         self.charge.spend();
         let position = *self.asked.get_or_init(|| self.shared.cache.log().positions.known());
         self.adopted.get_or_init(|| position);
@@ -51,8 +54,10 @@ impl Task {
             Part::Probe => 0..0,
             _ => partial.base..partial.base + partial.length,
         };
-        let mut reader = opened.read(range).map_err(|error| self.map_ipfs_error(error))?;
-        while let Some(bytes) = reader.next().await.map_err(|error| self.map_ipfs_error(error))? {
+        let mut reader = opened.read_range(range).map_err(|error| self.map_ipfs_error(error))?;
+        while let Some(bytes) =
+            reader.next_chunk().await.map_err(|error| self.map_ipfs_error(error))?
+        {
             match partial.rows {
                 Some(_) => {
                     let verified = self.verify_rows(&mut partial, &bytes).await;
@@ -83,7 +88,7 @@ impl Task {
         let PartialBody { sources, held, total, rows, .. } = partial;
         let (entry, pending_verification) = if self.is_verified_by_cid() {
             let slices = self.fill.state.borrow().slices.clone();
-            let entry = self.entry(total, digest, slices, held);
+            let entry = self.build_unverified_entry(total, digest, slices, held);
             (Arc::new(entry.verified(Level::Full, self.etag(Level::Full))), None)
         } else {
             let (attested, is_proved) = (None, rows.is_some());
@@ -109,14 +114,14 @@ impl Task {
     }
 
     /// Reads one byte range of a body.
-    pub(super) async fn read_slice(
+    pub(super) async fn read_ipfs_range(
         &self,
-        body: &Body,
+        body: &IpfsBody,
         range: Range<u64>,
     ) -> Result<Bytes, FillError> {
         let mut slice = BytesMut::new();
-        let mut reader = body.open().await?.read(range)?;
-        while let Some(bytes) = reader.next().await? {
+        let mut reader = body.open().await?.read_range(range)?;
+        while let Some(bytes) = reader.next_chunk().await? {
             slice.extend_from_slice(&bytes);
         }
         Ok(slice.freeze())

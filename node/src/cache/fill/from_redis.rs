@@ -129,7 +129,8 @@ impl Task {
         let attested = found.attested();
         if let FillSource::Ipfs(body) = &self.way {
             let start = n as u64 * SLICE as u64;
-            return Box::pin(self.read_slice(body, start..start + attested.slice_len(n))).await;
+            return Box::pin(self.read_ipfs_range(body, start..start + attested.slice_len(n)))
+                .await;
         }
         let Rest { failover, odd } = rest.get_or_insert_with(|| {
             let (pool, length) = (&self.shared.pool, Some(attested.record.length));

@@ -19,21 +19,21 @@ use crate::origin::{
 };
 
 /// Byte range of one row in the blob. The last piece of a body may cover only the start of its row.
-pub(super) type Piece = Range<u64>;
+pub(super) type RowRange = Range<u64>;
 
 /// Download state of a body's rows, and the origins that serve them.
-pub(super) struct Plan {
+pub(super) struct DownloadPlan {
     loads: Vec<OriginLoad>,
-    queued: VecDeque<Piece>,
+    queued: VecDeque<RowRange>,
     /// Pieces in flight, with their start times.
-    in_flight: Vec<(Piece, Instant)>,
+    in_flight: Vec<(RowRange, Instant)>,
     /// Verified pieces by offset, buffered until all earlier pieces have arrived.
     received: BTreeMap<u64, Vec<Bytes>>,
     /// Offset of the first byte not yet delivered.
     next_offset: u64,
     /// Pieces that no origin appears able to serve.
-    missing: Vec<Piece>,
-    deadlines: Deadlines,
+    missing: Vec<RowRange>,
+    deadlines: PieceDeadlines,
 }
 
 /// An origin and its share of this download.
@@ -63,7 +63,7 @@ const LATE_FACTOR: u32 = 2;
 
 /// Deadlines for pieces, derived from the measured latency of the origins.
 #[derive(Debug)]
-struct Deadlines {
+struct PieceDeadlines {
     /// Peak-EWMA of the time that a piece takes.
     latency: Duration,
     /// Whether a piece of this body has arrived. Until then, `latency` comes from earlier requests.
@@ -71,7 +71,7 @@ struct Deadlines {
     floor: Duration,
 }
 
-impl Deadlines {
+impl PieceDeadlines {
     fn new(prior_latency: Duration, piece_length: u64) -> Self {
         Self {
             latency: prior_latency.min(MAX_PRIOR_LATENCY),
@@ -106,7 +106,7 @@ impl Deadlines {
     }
 }
 
-impl Plan {
+impl DownloadPlan {
     /// Plans the download of `body`, which must start at a row boundary, from these origins.
     pub(super) fn new(hashes: &SliverHashes, body: &Range<u64>, origins: Vec<Arc<Origin>>) -> Self {
         let load = |origin| OriginLoad { origin, in_flight: 0, consecutive_late: 0 };
@@ -123,12 +123,12 @@ impl Plan {
             received: BTreeMap::new(),
             next_offset: body.start,
             missing: Vec::new(),
-            deadlines: Deadlines::new(latency.unwrap_or_default(), step),
+            deadlines: PieceDeadlines::new(latency.unwrap_or_default(), step),
         }
     }
 
     /// Returns the next piece to request, with a permit for the least loaded origin.
-    pub(super) fn next(&mut self) -> Option<(Permit, Piece)> {
+    pub(super) fn next_request(&mut self) -> Option<(Permit, RowRange)> {
         self.queued.front()?;
         self.loads.sort_by_key(|load| load.in_flight);
         let has_capacity = |load: &&mut OriginLoad| load.in_flight < MAX_PIECES_PER_ORIGIN;
@@ -204,7 +204,7 @@ impl Plan {
         if !keep_origin {
             self.loads.retain(|load| !Arc::ptr_eq(&load.origin, &origin));
         }
-        if self.has(&piece) {
+        if self.has_piece(&piece) {
             return;
         }
         if is_late || self.loads.is_empty() && !lacks_route {
@@ -214,7 +214,7 @@ impl Plan {
         }
     }
 
-    fn has(&self, piece: &Piece) -> bool {
+    fn has_piece(&self, piece: &RowRange) -> bool {
         piece.start < self.next_offset || self.received.contains_key(&piece.start)
     }
 
@@ -224,20 +224,20 @@ impl Plan {
     }
 
     /// Returns the pieces that are missing, late or likely to be late, in offset order.
-    pub(super) fn late_pieces(&self, is_likely: impl Fn(&Piece) -> bool) -> Vec<Piece> {
+    pub(super) fn late_pieces(&self, is_likely: impl Fn(&RowRange) -> bool) -> Vec<RowRange> {
         let late_after = self.deadlines.late_after();
-        let is_late = |(piece, started_at): &&(Piece, Instant)| {
+        let is_late = |(piece, started_at): &&(RowRange, Instant)| {
             started_at.elapsed() >= late_after || is_likely(piece)
         };
         let late = self.in_flight.iter().filter(is_late);
         let mut late: Vec<_> = late.map(|(piece, _)| piece).chain(&self.missing).cloned().collect();
-        late.retain(|piece| !self.has(piece));
+        late.retain(|piece| !self.has_piece(piece));
         late.sort_by_key(|piece| piece.start);
         late
     }
 
     /// Returns the time at which the next in-flight piece becomes late.
-    pub(super) fn next_late(&self) -> Option<Instant> {
+    pub(super) fn next_late_at(&self) -> Option<Instant> {
         let late_after = self.deadlines.late_after();
         let deadlines = self.in_flight.iter().map(|(_, started_at)| *started_at + late_after);
         deadlines.filter(|deadline| *deadline > Instant::now()).min()
@@ -270,7 +270,7 @@ mod tests {
 
     #[test]
     fn a_cold_read_is_never_late_even_after_many_cache_hits() {
-        let mut deadlines = Deadlines::new(Duration::ZERO, 50_000);
+        let mut deadlines = PieceDeadlines::new(Duration::ZERO, 50_000);
         assert!(deadlines.late_after() > COLD);
         (0..100).for_each(|_| deadlines.record_arrival(MS(5)));
         assert!(deadlines.late_after() > COLD && deadlines.timeout() > COLD);
@@ -279,7 +279,7 @@ mod tests {
 
     #[test]
     fn deadlines_follow_slow_origins_and_come_back_down() {
-        let mut deadlines = Deadlines::new(MS(3_500), 0);
+        let mut deadlines = PieceDeadlines::new(MS(3_500), 0);
         assert_eq!((deadlines.late_after(), deadlines.timeout()), (MS(7_000), MS(14_000)));
         deadlines.record_arrival(MS(6_000));
         assert_eq!((deadlines.late_after(), deadlines.timeout()), (MS(12_000), MS(12_000)));
@@ -289,7 +289,7 @@ mod tests {
 
     #[test]
     fn only_a_series_of_timeouts_raises_the_deadlines_and_only_to_a_limit() {
-        let mut deadlines = Deadlines::new(Duration::ZERO, 0);
+        let mut deadlines = PieceDeadlines::new(Duration::ZERO, 0);
         deadlines.record_arrival(MS(20));
         deadlines.record_timeout(deadlines.timeout());
         assert_eq!(deadlines.late_after(), MIN_LATE_AFTER);

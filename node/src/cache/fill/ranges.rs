@@ -15,9 +15,9 @@ use wcdn_walrus::SliverHashes;
 use super::{
     assemble::{Stop, Trouble},
     error::FillError,
-    plan::{Piece, Plan},
+    plan::{DownloadPlan, RowRange},
     receive::PartialBody,
-    recovery::Recovery,
+    recovery::RowRecovery,
     row_proofs::RowVerifier,
     slicing::{self, Slicer},
     task::Task,
@@ -33,7 +33,7 @@ use crate::{
 
 /// Result of requesting one piece.
 pub(super) struct PieceResult {
-    pub(super) piece: Piece,
+    pub(super) piece: RowRange,
     pub(super) origin: Arc<Origin>,
     pub(super) took: Duration,
     pub(super) result: Result<Vec<Bytes>, PieceFailure>,
@@ -106,12 +106,12 @@ impl Task {
             partial.begin_part(Upstream::Origin(Arc::clone(origin)));
         }
         let body = partial.base + partial.got..partial.base + partial.length;
-        let mut plan = Plan::new(&hashes, &body, origins);
+        let mut plan = DownloadPlan::new(&hashes, &body, origins);
         let is_recently_certified = self.shared.cache.is_recently_certified(&self.fill.key.id);
-        let mut recovery = Recovery::new(self, &hashes);
+        let mut recovery = RowRecovery::new(self, &hashes);
         let (mut in_flight, mut capacity_polls) = (FuturesUnordered::new(), 0);
         while partial.got < partial.length && capacity_polls < MAX_CAPACITY_POLLS {
-            while let Some((permit, piece)) = plan.next() {
+            while let Some((permit, piece)) = plan.next_request() {
                 let permit = permit.bypassing_cached_404(is_recently_certified);
                 in_flight.push(self.fetch_piece(permit, piece, &hashes, plan.timeout()));
             }
@@ -121,12 +121,12 @@ impl Task {
                 Vec::new()
             };
             if !late.is_empty() {
-                recovery.begin(&late);
+                recovery.start_batch(&late);
             }
             if plan.is_stuck() || plan.has_missing() && recovery.has_failed() {
                 break;
             }
-            let next_late = plan.next_late().filter(|_| recovery.can_start());
+            let next_late = plan.next_late_at().filter(|_| recovery.can_start());
             tokio::select! {
                 Some(outcome) = in_flight.next() => {
                     capacity_polls = 0;
@@ -152,7 +152,7 @@ impl Task {
     async fn fetch_piece(
         &self,
         permit: Permit,
-        piece: Piece,
+        piece: RowRange,
         hashes: &Arc<SliverHashes>,
         piece_timeout: Duration,
     ) -> PieceResult {
@@ -182,7 +182,7 @@ impl Task {
     async fn download_piece(
         &self,
         permit: Permit,
-        piece: &Piece,
+        piece: &RowRange,
         total: u64,
     ) -> Result<Vec<Bytes>, AttemptError> {
         let (id, fetch) = (self.fill.key.id, self.shared.pool.fetch());

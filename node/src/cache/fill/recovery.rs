@@ -12,7 +12,7 @@ use super::task::Task;
 type RecoveredRows = Vec<(u64, Bytes)>;
 
 /// Recovery of a body's missing rows from storage nodes, one batch at a time.
-pub(super) struct Recovery<'a> {
+pub(super) struct RowRecovery<'a> {
     task: &'a Task,
     hashes: Arc<SliverHashes>,
     in_flight: Option<BoxFuture<'a, RecoveredRows>>,
@@ -30,7 +30,7 @@ const PROOF_BYTES: usize = 400;
 /// Consecutive failed batches after which recovery stops.
 const MAX_FAILURES: u32 = 2;
 
-impl<'a> Recovery<'a> {
+impl<'a> RowRecovery<'a> {
     pub(super) fn new(task: &'a Task, hashes: &Arc<SliverHashes>) -> Self {
         Self { task, hashes: Arc::clone(hashes), in_flight: None, failures: 0 }
     }
@@ -61,7 +61,7 @@ impl<'a> Recovery<'a> {
 
     /// Starts recovering the first batch of `lost`. Each range is one row; the last may be truncated at the end of the
     /// body.
-    pub(super) fn begin(&mut self, lost: &[Range<u64>]) {
+    pub(super) fn start_batch(&mut self, lost: &[Range<u64>]) {
         let (task, hashes) = (self.task, Arc::clone(&self.hashes));
         let count = (MAX_BATCH_BYTES / hashes.row_len()).clamp(1, MAX_BATCH_ROWS).min(lost.len());
         let lost = lost[..count].to_vec();

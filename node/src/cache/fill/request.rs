@@ -25,9 +25,9 @@ pub(crate) enum FillSource {
     /// Walrus, through peers or aggregators.
     Walrus,
     /// IPFS, with each block verified against its CID.
-    Ipfs(Arc<ipfs::Body>),
+    Ipfs(Arc<ipfs::IpfsBody>),
     /// An IPFS copy of a blob that no aggregator can serve, verified against the blob ID.
-    Copy(Arc<ipfs::Body>),
+    Copy(Arc<ipfs::IpfsBody>),
 }
 
 impl FillRequest {

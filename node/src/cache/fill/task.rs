@@ -245,7 +245,7 @@ impl Task {
         let (entry, source) = match &self.way {
             FillSource::Walrus => self.gather().await?,
             FillSource::Ipfs(body) | FillSource::Copy(body) => {
-                Box::pin(self.read_blocks(body)).await?
+                Box::pin(self.fetch_ipfs_body(body)).await?
             }
         };
         if source != Source::Peer {

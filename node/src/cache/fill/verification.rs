@@ -37,7 +37,7 @@ impl Task {
         let slices = self.fill.state.borrow().slices.clone();
         // Create the entry first so that verification shares its memory reservation: worker threads may outlive this
         // fill.
-        let mut entry = Arc::new(self.entry(total, digest, slices, held));
+        let mut entry = Arc::new(self.build_unverified_entry(total, digest, slices, held));
         let verdict = match self.fill.key.part {
             _ if is_proved => {
                 self.shared.verifier.proved();
@@ -88,7 +88,7 @@ impl Task {
     }
 
     /// Builds an unverified entry from the fetched bytes.
-    pub(super) fn entry(
+    pub(super) fn build_unverified_entry(
         &self,
         total: u64,
         digest: blake3::Hash,

@@ -49,17 +49,17 @@ pub(in crate::edge) async fn blob_from_ipfs(
         return Err(error);
     }
     // Larger blobs are read in slices, which could not be verified.
-    let mapping = edge.ipfs.copies().of_blob(&id).await;
+    let mapping = edge.ipfs.copies().find_ipfs_copy(&id).await;
     let Some(mapping) = mapping.filter(|mapping| mapping.length <= edge.fills.whole()) else {
         return Err(error);
     };
-    let fills = edge.fills.by(FillSource::Copy(Arc::new(edge.ipfs.file(&mapping.cid))));
+    let fills = edge.fills.by(FillSource::Copy(Arc::new(edge.ipfs.file_body(&mapping.cid))));
     fetch_with_timeout(edge, "ipfs", lookup::body(edge, &fills, request, id)).await.ok_or(error)
 }
 
 /// Fetches an IPFS file from Walrus, if it has a known copy there that is not blocked.
 pub(super) async fn cid_from_walrus(edge: &Edge, request: &Asked, cid: &Cid) -> Option<Found> {
-    let blob = edge.ipfs.copies().of_cid(cid).await?.blob;
+    let blob = edge.ipfs.copies().find_walrus_copy(cid).await?.blob;
     may_ask(&edge.log, &ContentId::Blob(blob)).ok()?;
     let mut found =
         fetch_with_timeout(edge, "walrus", lookup::body(edge, &edge.fills, request, blob)).await?;

@@ -13,7 +13,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_ipfs::{Cid, Codec, Entry};
 
 use crate::{
-    cache::{fill::error::FillError, payload::Content},
+    cache::{fill::error::FillError, payload::PayloadSource},
     content::etag,
     edge::{
         Edge,
@@ -27,7 +27,8 @@ use crate::{
 };
 
 /// Characters that are percent-encoded in links.
-const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const LINK_ENCODE_SET: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Maximum page size in bytes.
 const MAX_PAGE_BYTES: usize = 256 << 10;
@@ -40,7 +41,7 @@ const LINE_OVERHEAD: usize = 100;
 ///
 /// # Errors
 /// If the cache has no memory for the page.
-pub(super) fn respond(
+pub(super) fn listing_response(
     edge: &Edge,
     request: &Asked,
     folder: &Cid,
@@ -54,11 +55,11 @@ pub(super) fn respond(
         response::validators(response.headers_mut(), Some(etag), false);
         return Ok(response);
     }
-    let page = page(folder, entries);
+    let page = render_page(folder, entries);
     let length = page.len() as u64;
     let reservation = edge.cache.reserve(length).ok_or(FillError::Shed(ShedReason::Memory));
     let reservation = reservation.map_err(|error| ServeError::from(&error))?;
-    let content = Content::Reserved(page.into(), Arc::new(reservation));
+    let content = PayloadSource::Reserved(page.into(), Arc::new(reservation));
     let mut response = Response::new(Body::new(content, length));
     let headers = response.headers_mut();
     for (name, value) in [
@@ -72,7 +73,7 @@ pub(super) fn respond(
     Ok(response)
 }
 
-fn page(folder: &Cid, entries: &[Entry]) -> String {
+fn render_page(folder: &Cid, entries: &[Entry]) -> String {
     let mut page = format!(
         "<!doctype html><meta charset=\"utf-8\"><title>{folder}</title><h1>{folder}</h1><ul>\n"
     );
@@ -81,8 +82,8 @@ fn page(folder: &Cid, entries: &[Entry]) -> String {
         if page.len() + MAX_NAME_EXPANSION * entry.name.len() + LINE_OVERHEAD > MAX_PAGE_BYTES {
             break;
         }
-        let link = utf8_percent_encode(&entry.name, ENCODED);
-        let name = escaped(&entry.name);
+        let link = utf8_percent_encode(&entry.name, LINK_ENCODE_SET);
+        let name = escape_html(&entry.name);
         // A block with the raw codec is always a file.
         let size = match entry.cid.codec() {
             Codec::Raw => format!(" ({} bytes)", entry.size),
@@ -98,7 +99,7 @@ fn page(folder: &Cid, entries: &[Entry]) -> String {
 }
 
 /// Escapes text for HTML.
-fn escaped(text: &str) -> String {
+fn escape_html(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -125,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_folder_is_a_list_of_links() {
-        let page = page(&CID.parse().unwrap(), &[entry("a b.txt"), entry("javascript:x")]);
+        let page = render_page(&CID.parse().unwrap(), &[entry("a b.txt"), entry("javascript:x")]);
         assert!(page.contains("<li><a href=\"./a%20b.txt\">a b.txt</a> (7 bytes)\n"), "{page}");
         assert!(page.contains("href=\"./javascript%3Ax\""), "{page}");
     }
@@ -134,20 +135,20 @@ mod tests {
     fn a_page_has_an_end_however_much_there_is() {
         let name = |n| format!("{n}{}", "<".repeat(100));
         let entries: Vec<_> = (0..20_000).map(|n| entry(&name(n))).collect();
-        let page = page(&CID.parse().unwrap(), &entries);
+        let page = render_page(&CID.parse().unwrap(), &entries);
         assert!(
             page.len() < MAX_PAGE_BYTES + LINE_OVERHEAD && page.contains(" more\n"),
             "{}",
             page.len()
         );
-        let page = self::page(&CID.parse().unwrap(), &[entry(&"x".repeat(1 << 20))]);
+        let page = self::render_page(&CID.parse().unwrap(), &[entry(&"x".repeat(1 << 20))]);
         assert!(page.contains("and 1 more"));
     }
 
     proptest! {
         #[test]
         fn no_name_brings_an_element_of_its_own(name in "\\PC{1,40}") {
-            let page = page(&CID.parse().unwrap(), &[entry(&name)]);
+            let page = render_page(&CID.parse().unwrap(), &[entry(&name)]);
             prop_assert_eq!(page.matches('<').count(), 11, "{}", page);
         }
     }

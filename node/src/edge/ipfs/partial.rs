@@ -10,9 +10,9 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 use wcdn_ipfs::Cid;
 
-use super::content_of;
+use super::content_id_of;
 use crate::{
-    cache::{fill::error::FillError, payload::Content},
+    cache::{fill::error::FillError, payload::PayloadSource},
     content::{Source, media_type::MediaType},
     edge::{
         Edge, conditions,
@@ -30,7 +30,7 @@ use crate::{
 ///
 /// # Errors
 /// `error`, unless the request is for one range and the first block of that range is available.
-pub(super) async fn range_only(
+pub(super) async fn fall_back_to_range(
     edge: &Edge,
     request: &Asked,
     cid: &Cid,
@@ -44,11 +44,20 @@ pub(super) async fn range_only(
     if !lacks_block || !is_range {
         return Err(error);
     }
-    timeout(edge.patience, read(edge, request, cid, etag)).await.ok().flatten().ok_or(error)
+    timeout(edge.patience, read_requested_range(edge, request, cid, etag))
+        .await
+        .ok()
+        .flatten()
+        .ok_or(error)
 }
 
-async fn read(edge: &Edge, request: &Asked, cid: &Cid, etag: HeaderValue) -> Option<Found> {
-    let body = Some(edge.ipfs.file(cid)).filter(|body| body.may_span_blocks())?;
+async fn read_requested_range(
+    edge: &Edge,
+    request: &Asked,
+    cid: &Cid,
+    etag: HeaderValue,
+) -> Option<Found> {
+    let body = Some(edge.ipfs.file_body(cid)).filter(|body| body.may_span_blocks())?;
     let charge = edge.fills.charge(request.account()).ok()?;
     charge.spend();
     let opened = body.open().await.ok()?;
@@ -57,23 +66,23 @@ async fn read(edge: &Edge, request: &Asked, cid: &Cid, etag: HeaderValue) -> Opt
     if range == (0..length) {
         return None;
     }
-    let mut reader = opened.read(range).ok()?;
-    let first = reader.next().await.ok()??;
+    let mut reader = opened.read_range(range).ok()?;
+    let first = reader.next_chunk().await.ok()??;
     // The charge lasts as long as the stream, so the client's limit on concurrent fills applies.
     let rest = stream::try_unfold((reader, charge), |(mut reader, charge)| async move {
-        Ok::<_, FillError>(reader.next().await?.map(|bytes| (bytes, (reader, charge))))
+        Ok::<_, FillError>(reader.next_chunk().await?.map(|bytes| (bytes, (reader, charge))))
     });
     let cache = Arc::clone(&edge.cache);
     let chunks = stream::iter([Ok(first)]).chain(rest).map(move |bytes| {
         let bytes = bytes.map_err(Arc::new)?;
         let memory = cache.reserve(bytes.len() as u64);
         let memory = memory.ok_or_else(|| Arc::new(FillError::Shed(ShedReason::Memory)))?;
-        Ok(Content::Reserved(bytes, Arc::new(memory)))
+        Ok(PayloadSource::Reserved(bytes, Arc::new(memory)))
     });
     let about = About::Arriving { etag, media: Some(MediaType::OCTET_STREAM) };
     let mut facts = Facts::of_id(about, CacheResult::Asked(Level::Full), Source::Ipfs);
     // The first bytes were not seen, so a later response may have another type.
     facts.name_is_immutable = false;
-    let held = Held::Range(Mutex::new(Content::stream(chunks)));
-    Some(Found { content: content_of(cid), facts, length, held })
+    let held = Held::Range(Mutex::new(PayloadSource::from_payload_stream(chunks)));
+    Some(Found { content: content_id_of(cid), facts, length, held })
 }

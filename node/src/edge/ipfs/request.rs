@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 use wcdn_ipfs::Cid;
 
 use crate::edge::{
-    download::Download,
+    download::DownloadOptions,
     error::{Code, ServeError},
     path::{PathError, id_in},
 };
@@ -23,15 +23,15 @@ pub(super) struct IpfsRequest<'a> {
     pub(super) path: &'a str,
     /// The query as it was sent, if there is one.
     pub(super) query: Option<&'a str>,
-    pub(super) format: Format,
+    pub(super) format: ResponseFormat,
     /// Whether the query names the format. Otherwise `Accept` decides, and the response varies with it.
     pub(super) has_format_parameter: bool,
-    download: Download,
+    download: DownloadOptions,
 }
 
 /// The requested response format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Format {
+pub(super) enum ResponseFormat {
     /// The assembled file.
     File,
     /// The CID's raw block.
@@ -44,10 +44,10 @@ pub(super) enum Format {
 const MAX_DEPTH: usize = 64;
 
 /// The media type of a single block.
-pub(super) const RAW_BLOCK: &str = "application/vnd.ipld.raw";
+pub(super) const RAW_BLOCK_MEDIA_TYPE: &str = "application/vnd.ipld.raw";
 
 /// Prefixes of the media types of gateway formats that are not offered, such as CAR.
-const OTHER_FORMATS: [&str; 2] = ["application/vnd.ipld.", "application/vnd.ipfs."];
+const UNSUPPORTED_FORMAT_PREFIXES: [&str; 2] = ["application/vnd.ipld.", "application/vnd.ipfs."];
 
 const SERVICE_WORKER: HeaderName = HeaderName::from_static("service-worker");
 
@@ -74,16 +74,16 @@ impl<'a> IpfsRequest<'a> {
         let format = formats.filter_map(|pair| pair.strip_prefix("format=")).next_back();
         let has_format_parameter = format.is_some();
         let format = match format {
-            None => Format::File,
-            Some("raw") => Format::Block,
-            Some(_) => Format::Unsupported,
+            None => ResponseFormat::File,
+            Some("raw") => ResponseFormat::Block,
+            Some(_) => ResponseFormat::Unsupported,
         };
-        let download = Download::from_query(query);
+        let download = DownloadOptions::from_query(query);
         Ok(Self { root, names, path, query, format, has_format_parameter, download })
     }
 
     /// Applies the `Accept` header, unless the query names the format.
-    pub(super) fn negotiate(self, headers: &HeaderMap) -> Self {
+    pub(super) fn negotiate_format(self, headers: &HeaderMap) -> Self {
         if self.has_format_parameter {
             self
         } else {
@@ -95,13 +95,13 @@ impl<'a> IpfsRequest<'a> {
     ///
     /// # Errors
     /// If the format is unsupported, or a service worker's scope would cover other publishers' content.
-    pub(super) fn check(&self, headers: &HeaderMap) -> Result<(), ServeError> {
+    pub(super) fn validate(&self, headers: &HeaderMap) -> Result<(), ServeError> {
         let has_global_scope = self.names.is_empty() && !self.path.ends_with('/');
         if has_global_scope && headers.get(SERVICE_WORKER).is_some_and(|value| value == "script") {
             let message = "a service worker must be inside a folder; at this path its scope would cover all IPFS content";
             return Err(ServeError::new(Code::ServiceWorker, message));
         }
-        if self.format == Format::Unsupported {
+        if self.format == ResponseFormat::Unsupported {
             let message =
                 "unsupported format; an edge serves only files and single blocks (format=raw)";
             return Err(ServeError::new(Code::NotAcceptable, message));
@@ -110,19 +110,19 @@ impl<'a> IpfsRequest<'a> {
     }
 
     /// Returns the file name, used to determine the media type.
-    pub(super) fn name(&self) -> &str {
+    pub(super) fn target_file_name(&self) -> &str {
         let named = self.download.filename.as_ref().or(self.names.last());
         named.map_or("", String::as_str)
     }
 
     /// Returns the `Content-Disposition` (RFC 6266), if the query asks for one.
     pub(super) fn disposition(&self) -> Option<String> {
-        self.download.disposition(self.name())
+        self.download.disposition(self.target_file_name())
     }
 }
 
 /// Chooses the format by `Accept`: the supported media range with the highest weight. A block wins a tie.
-fn format_from_accept(headers: &HeaderMap) -> Format {
+fn format_from_accept(headers: &HeaderMap) -> ResponseFormat {
     let values = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
     let (mut block, mut file, mut other) = (0.0_f32, 0.0_f32, 0.0_f32);
     for range in values.flat_map(|value| value.split(',')) {
@@ -130,19 +130,21 @@ fn format_from_accept(headers: &HeaderMap) -> Format {
         let mut parts = range.split(';').map(str::trim);
         let best = match parts.next().unwrap_or_default() {
             "" => continue,
-            RAW_BLOCK => &mut block,
-            media if OTHER_FORMATS.iter().any(|prefix| media.starts_with(prefix)) => &mut other,
+            RAW_BLOCK_MEDIA_TYPE => &mut block,
+            media if UNSUPPORTED_FORMAT_PREFIXES.iter().any(|prefix| media.starts_with(prefix)) => {
+                &mut other
+            }
             _ => &mut file,
         };
         let weight = parts.find_map(|parameter| parameter.strip_prefix("q=")?.parse().ok());
         *best = best.max(weight.unwrap_or(1.0));
     }
     if block > 0.0 && block >= file {
-        Format::Block
+        ResponseFormat::Block
     } else if other > 0.0 && file <= 0.0 {
-        Format::Unsupported
+        ResponseFormat::Unsupported
     } else {
-        Format::File
+        ResponseFormat::File
     }
 }
 
@@ -152,7 +154,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{content::owner_headers::OwnerHeaders, edge::download::disposition};
+    use crate::{content::owner_headers::OwnerHeaders, edge::download::format_disposition};
 
     const CID: &str = "bafybeigdyrzt5sfp7udm7hu76uh7y26nf3efuylqabf3oclgtqy55fbzdi";
 
@@ -169,9 +171,12 @@ mod tests {
         for prefix in ["/ipfs", "/cdn"] {
             let sent = sent(&format!("{prefix}/{CID}/a%20b//%C3%BC.txt?x&cb=1"));
             let request = IpfsRequest::parse(&sent).unwrap();
-            assert_eq!((request.root.to_string(), request.name()), (CID.to_owned(), "\u{fc}.txt"));
+            assert_eq!(
+                (request.root.to_string(), request.target_file_name()),
+                (CID.to_owned(), "\u{fc}.txt")
+            );
             assert_eq!(request.names, ["a b", "\u{fc}.txt"]);
-            assert_eq!((request.format, request.disposition()), (Format::File, None));
+            assert_eq!((request.format, request.disposition()), (ResponseFormat::File, None));
         }
         let encoded = sent(&format!("/ipfs/{}/a", CID.replacen('b', "%62", 1)));
         assert_eq!(IpfsRequest::parse(&encoded).unwrap().root.to_string(), CID);
@@ -185,14 +190,14 @@ mod tests {
     fn the_query_tells_the_form_and_the_name() {
         let sent = |query: &str| sent(&format!("/ipfs/{CID}/report?{query}"));
         let checked = |query: &str| {
-            let checked = IpfsRequest::parse(&sent(query)).unwrap().check(&HeaderMap::new());
+            let checked = IpfsRequest::parse(&sent(query)).unwrap().validate(&HeaderMap::new());
             checked.map_err(|error| error.code())
         };
         assert_eq!(checked("format=raw"), Ok(()));
         assert_eq!(checked("format=car"), Err(Code::NotAcceptable));
         let download = sent("filename=a+b%22%C3%A9.pdf&download=true");
         let request = IpfsRequest::parse(&download).unwrap();
-        assert_eq!(request.name(), "a b\"\u{e9}.pdf");
+        assert_eq!(request.target_file_name(), "a b\"\u{e9}.pdf");
         assert_eq!(
             request.disposition().unwrap(),
             "attachment; filename=\"a b__.pdf\"; filename*=UTF-8''a%20b%22%C3%A9%2Epdf"
@@ -205,18 +210,18 @@ mod tests {
     fn accept_chooses_the_format_unless_the_query_does() {
         let car = "application/vnd.ipld.car; version=1";
         for (query, accept, expected) in [
-            ("", RAW_BLOCK, Format::Block),
-            ("", "*/*, Application/Vnd.Ipld.Raw", Format::Block),
-            ("", "application/vnd.ipld.car, application/vnd.ipld.raw;q=0.5", Format::Block),
-            ("", car, Format::Unsupported),
-            ("", "application/vnd.ipld.car, */*;q=0.1", Format::File),
-            ("", "application/vnd.ipld.raw;q=0", Format::File),
-            ("", "text/html, application/vnd.ipld.raw;q=0.5", Format::File),
-            ("?format=raw", car, Format::Block),
+            ("", RAW_BLOCK_MEDIA_TYPE, ResponseFormat::Block),
+            ("", "*/*, Application/Vnd.Ipld.Raw", ResponseFormat::Block),
+            ("", "application/vnd.ipld.car, application/vnd.ipld.raw;q=0.5", ResponseFormat::Block),
+            ("", car, ResponseFormat::Unsupported),
+            ("", "application/vnd.ipld.car, */*;q=0.1", ResponseFormat::File),
+            ("", "application/vnd.ipld.raw;q=0", ResponseFormat::File),
+            ("", "text/html, application/vnd.ipld.raw;q=0.5", ResponseFormat::File),
+            ("?format=raw", car, ResponseFormat::Block),
         ] {
             let sent = sent(&format!("/ipfs/{CID}{query}"));
             let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(accept))]);
-            let request = IpfsRequest::parse(&sent).unwrap().negotiate(&headers);
+            let request = IpfsRequest::parse(&sent).unwrap().negotiate_format(&headers);
             assert_eq!(request.format, expected, "{query} {accept}");
         }
     }
@@ -225,7 +230,7 @@ mod tests {
     fn a_service_worker_is_for_one_root_at_most() {
         let worker = HeaderMap::from_iter([(SERVICE_WORKER, HeaderValue::from_static("script"))]);
         let checked = |path: &str| {
-            let checked = IpfsRequest::parse(&sent(path)).unwrap().check(&worker);
+            let checked = IpfsRequest::parse(&sent(path)).unwrap().validate(&worker);
             checked.map_err(|error| error.code())
         };
         assert_eq!(checked(&format!("/ipfs/{CID}")), Err(Code::ServiceWorker));
@@ -235,7 +240,7 @@ mod tests {
     proptest! {
         #[test]
         fn whatever_a_file_is_called_browsers_are_told(name in "\\PC{0,200}") {
-            let text = disposition("attachment", &name);
+            let text = format_disposition("attachment", &name);
             let fields = OwnerHeaders::from_attributes([("content-disposition", text.as_str())].into_iter());
             prop_assert_eq!(fields.fields().count(), 1);
         }

@@ -65,7 +65,9 @@ impl<'a> PathResolver<'a> {
         let (mut cids, mut current) = (vec![root.clone()], root.clone());
         for name in names {
             let entry = match current.codec() {
-                Codec::DagPb => self.entry(self.node(&current).await?, name).await?,
+                Codec::DagPb => {
+                    self.find_folder_entry(self.load_node(&current).await?, name).await?
+                }
                 // Other codecs have no children.
                 Codec::Raw | Codec::Other(_) => None,
             };
@@ -78,7 +80,7 @@ impl<'a> PathResolver<'a> {
     }
 
     /// Looks up `name` in a folder. Returns `None` if it is missing or the node is not a folder.
-    pub(super) async fn entry(
+    pub(super) async fn find_folder_entry(
         &self,
         mut folder: Arc<Node>,
         name: &str,
@@ -94,7 +96,7 @@ impl<'a> PathResolver<'a> {
                 Node::File(_) | Node::Symlink(_) => None,
             };
             folder = match step {
-                Some(ShardStep::Deeper(cid)) => self.node(&cid).await?,
+                Some(ShardStep::Deeper(cid)) => self.load_node(&cid).await?,
                 Some(ShardStep::Entry(cid)) => return Ok(Some(cid)),
                 None => return Ok(None),
             };
@@ -119,10 +121,10 @@ impl<'a> PathResolver<'a> {
         if is_file {
             return Ok(CidKind::File);
         }
-        let node = self.node(cid).await?;
+        let node = self.load_node(cid).await?;
         match &*node {
             Node::File(file) => {
-                file.parts.iter().try_for_each(|part| verifiable(&part.cid))?;
+                file.parts.iter().try_for_each(|part| check_hash_supported(&part.cid))?;
                 Ok(CidKind::File)
             }
             Node::Folder(_) | Node::Shard(_) => Ok(CidKind::Folder(Arc::clone(&node))),
@@ -140,19 +142,19 @@ impl<'a> PathResolver<'a> {
     }
 
     /// Returns a node from the cache, or fetches it and charges the client.
-    async fn node(&self, cid: &Cid) -> Result<Arc<Node>, ServeError> {
+    async fn load_node(&self, cid: &Cid) -> Result<Arc<Node>, ServeError> {
         let Self { edge, account, deadline, .. } = self;
-        verifiable(cid)?;
+        check_hash_supported(cid)?;
         super::check_not_blocked(&edge.log, cid)?;
         if let Some(node) = edge.ipfs.cached_node(cid) {
             return Ok(node);
         }
         if self.is_only_if_cached {
-            return Err(not_cached());
+            return Err(not_cached_error());
         }
         let charge = edge.fills.charge(account).map_err(|error| ServeError::from(&error))?;
         charge.spend();
-        let result = match timeout_at(*deadline, Box::pin(edge.ipfs.node(cid))).await {
+        let result = match timeout_at(*deadline, Box::pin(edge.ipfs.load_node(cid))).await {
             Ok(result) => result.map_err(FillError::from),
             Err(_) => Err(FillError::Slow { waited: edge.patience, tried: Tried::default() }),
         };
@@ -164,7 +166,7 @@ impl<'a> PathResolver<'a> {
 ///
 /// # Errors
 /// [`Code::NotAcceptable`]: no gateway could change the result.
-pub(super) fn verifiable(cid: &Cid) -> Result<(), ServeError> {
+pub(super) fn check_hash_supported(cid: &Cid) -> Result<(), ServeError> {
     cid.verifiable().map_err(|cause| {
         let message = format!(
             "the edge cannot verify this content: {cause}; add it to IPFS again with sha2-256"
@@ -174,7 +176,7 @@ pub(super) fn verifiable(cid: &Cid) -> Result<(), ServeError> {
 }
 
 /// Returns the error for an `only-if-cached` request that misses the cache.
-pub(super) fn not_cached() -> ServeError {
+pub(super) fn not_cached_error() -> ServeError {
     ServeError::new(
         Code::PreconditionFailed,
         "the request specifies only-if-cached, and the content is not cached",

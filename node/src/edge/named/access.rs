@@ -15,7 +15,7 @@ use wcdn_types::{
 use super::{NamedRequest, path::NamedPath};
 use crate::{
     edge::{api_key, error::ServeError},
-    names::{Names, Resolution, Vault},
+    names::{Names, Resolution, VaultSettings},
 };
 
 /// The audience that a response is authorized for.
@@ -86,7 +86,7 @@ impl Audience {
     /// Returns the `Cache-Control` header for this audience.
     pub(super) fn cache_control(
         self,
-        vault: &Vault,
+        vault: &VaultSettings,
         names: &Names,
         is_verified: bool,
     ) -> HeaderValue {
@@ -106,18 +106,18 @@ impl Audience {
 /// [`AccessDenied`], or an error if signed URLs or API keys cannot be verified yet.
 pub(super) fn authorize(
     named_request: &NamedRequest<'_>,
-    vault: &Vault,
+    vault: &VaultSettings,
 ) -> Result<ControlFlow<KeyId, Audience>, ServeError> {
     let NamedRequest { edge, request, path, view, .. } = named_request;
     // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
-    if matches!(vault.access(), Access::Public | Access::Key)
+    if matches!(vault.access_mode(), Access::Public | Access::Key)
         && let Err(denial) = check_issuer(named_request, vault, path)?
     {
         let denial = AccessDenied::Link(denial);
         edge.names.metrics().record_denied(denial.credential_label());
         return Err(denial.into());
     }
-    if vault.access() == Access::Public {
+    if vault.access_mode() == Access::Public {
         return Ok(ControlFlow::Continue(Audience::Public));
     }
     let link = path
@@ -135,7 +135,7 @@ pub(super) fn authorize(
         };
         Some((key.id, permission))
     };
-    decide(vault.access(), link, key).map_err(|denial| {
+    decide_access(vault.access_mode(), link, key).map_err(|denial| {
         if denial == AccessDenied::NoKey && api_key::may_be_told(edge, &request.headers) {
             return ServeError::unresolved();
         }
@@ -148,11 +148,11 @@ pub(super) fn authorize(
 /// signed URL to a public vault does not cover the target: the target is then addressed by name.
 pub(super) fn redirect_base<'a>(
     named_request: &NamedRequest<'a>,
-    vault: &Vault,
+    vault: &VaultSettings,
     to: &str,
 ) -> Cow<'a, str> {
     let base = named_request.path.base;
-    if named_request.path.link.is_none() || vault.access() != Access::Public {
+    if named_request.path.link.is_none() || vault.access_mode() != Access::Public {
         return base.into();
     }
     let target = format!("{base}{}", to.split(['?', '#']).next().unwrap_or_default());
@@ -167,7 +167,7 @@ pub(super) fn redirect_base<'a>(
 /// expired or been revoked. A URL that contains the vault's ID needs no check, because IDs are never reused.
 fn check_issuer(
     named_request: &NamedRequest<'_>,
-    vault: &Vault,
+    vault: &VaultSettings,
     path: &NamedPath<'_>,
 ) -> Result<Result<(), LinkRefused>, ServeError> {
     let Some(link) = path.link.as_deref().filter(|_| path.vault != vault.id()) else {
@@ -186,19 +186,19 @@ fn check_issuer(
 /// Verifies a signed URL for the request's path.
 fn verify_signed_url(
     named_request: &NamedRequest<'_>,
-    vault: &Vault,
+    vault: &VaultSettings,
     link: &str,
 ) -> Result<Result<Link, LinkRefused>, ServeError> {
     let NamedRequest { edge, request, path, .. } = named_request;
     let pepper = edge.names.pepper().ok_or_else(ServeError::unresolved)?;
     let now_ms = edge.names.clock().now_ms();
     let usage = LinkUse { now_s: now_ms / 1_000, client: request.client, is_head: request.is_head };
-    let secret = |number| vault.link_secret(number, &pepper, now_ms);
+    let secret = |number| vault.signing_secret(number, &pepper, now_ms);
     Ok(SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)))
 }
 
 /// Decides access from the presented credentials. Calls `key` only if it affects the result.
-fn decide(
+fn decide_access(
     access: Access,
     link: Option<Result<Link, LinkRefused>>,
     key: impl FnOnce() -> Option<(KeyId, Resolution<u64>)>,
@@ -242,7 +242,7 @@ mod tests {
         let good =
             Link { until_s: END, key: 1, covers: Covers::File, is_head_only: false, network: None };
         let link = link.map(|link| link.map(|()| good));
-        decide(access, link, || Some((id(), key?)))
+        decide_access(access, link, || Some((id(), key?)))
     }
 
     fn id() -> KeyId {

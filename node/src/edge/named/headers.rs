@@ -12,15 +12,15 @@ use super::access::Audience;
 use crate::{
     content::{etag, media_type::MediaType},
     edge::response_headers::SANDBOX,
-    names::{File, Names, Vault},
+    names::{FileVersion, Names, VaultSettings},
     site::Rules,
 };
 
 /// The file that a name resolves to, and the audience it is served to.
 #[derive(Debug)]
 pub(in crate::edge) struct ResolvedFile {
-    pub(super) vault: Arc<Vault>,
-    pub(super) file: Arc<File>,
+    pub(super) vault: Arc<VaultSettings>,
+    pub(super) file: Arc<FileVersion>,
     /// The response status, which website rules can change.
     pub(super) status: StatusCode,
     pub(super) audience: Audience,
@@ -40,7 +40,7 @@ pub(super) struct HeaderOverrides {
 /// Status and headers of a response to a named URL.
 #[derive(Debug, Clone)]
 pub(in crate::edge) struct NamedHeaders {
-    file: Arc<File>,
+    file: Arc<FileVersion>,
     status: StatusCode,
     cache_control: HeaderValue,
     /// Opaque `ETag` that replaces the content's own, if the vault is not public.
@@ -55,7 +55,7 @@ const ETAG_KEY_CONTEXT: &str = "wcdn 2026 validators of vaults";
 
 /// CSP sandbox for websites. Pages can run scripts, but each has its own opaque origin, so that one tenant's pages
 /// cannot act on another's. A page opened in a new tab follows its own response's policy.
-const SITE_SANDBOX: &str = "sandbox allow-scripts allow-forms allow-modals allow-popups \
+const SITE_SANDBOX_CSP: &str = "sandbox allow-scripts allow-forms allow-modals allow-popups \
      allow-popups-to-escape-sandbox allow-downloads";
 
 impl ResolvedFile {
@@ -63,7 +63,7 @@ impl ResolvedFile {
     ///
     /// A non-public vault must not reveal the content ID, which would give the holder of a signed URL permanent access.
     /// All edges derive the same value, because they receive the same secret from control planes.
-    pub(super) fn validator(&self, names: &Names, content_etag: &HeaderValue) -> HeaderValue {
+    pub(super) fn response_etag(&self, names: &Names, content_etag: &HeaderValue) -> HeaderValue {
         match self.audience {
             Audience::Public => content_etag.clone(),
             Audience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
@@ -95,9 +95,9 @@ impl ResolvedFile {
     ) -> NamedHeaders {
         let cache_control = self.cache_control(names, is_verified);
         let is_private = self.audience != Audience::Public;
-        let opaque_etag = is_private.then(|| Box::new(self.validator(names, content_etag)));
+        let opaque_etag = is_private.then(|| Box::new(self.response_etag(names, content_etag)));
         let Self { vault, file, status, audience: _, is_signed_url, overrides } = self;
-        let sandbox = if vault.is_site() { SITE_SANDBOX } else { SANDBOX };
+        let sandbox = if vault.is_site() { SITE_SANDBOX_CSP } else { SANDBOX };
         NamedHeaders { file, status, cache_control, opaque_etag, sandbox, is_signed_url, overrides }
     }
 }
@@ -118,7 +118,7 @@ impl HeaderOverrides {
 
     /// Caps the cache lifetime for a fallback page. During a deploy, a page may request a script that is not uploaded
     /// yet, and browsers would otherwise cache the fallback for the script's lifetime, such as a year.
-    pub(super) fn for_fallback_page(mut self: Box<Self>, vault: &Vault) -> Box<Self> {
+    pub(super) fn for_fallback_page(mut self: Box<Self>, vault: &VaultSettings) -> Box<Self> {
         self.cache_control =
             self.cache_control.take().and_then(|value| cap_cache_control(value, vault));
         self
@@ -126,7 +126,7 @@ impl HeaderOverrides {
 }
 
 /// Caps `Cache-Control` at the vault's maximum age. Returns `None` if the vault's default applies.
-fn cap_cache_control(cache_control: HeaderValue, vault: &Vault) -> Option<HeaderValue> {
+fn cap_cache_control(cache_control: HeaderValue, vault: &VaultSettings) -> Option<HeaderValue> {
     let text = cache_control.to_str().ok()?.to_ascii_lowercase();
     let directives: Vec<&str> = text.split(',').map(str::trim).collect();
     let age = directives
@@ -223,7 +223,7 @@ mod tests {
         },
         entry::{Entry, Level, Record, budget::Budget, cost},
         event_log::{Confirmation, Log},
-        traffic::Tally,
+        traffic::EntryCounters,
     };
 
     const BLOB: &str = "\"blob\"";
@@ -244,9 +244,9 @@ mod tests {
         };
         let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
         let media = MediaType::declared("text/html");
-        let tally = Tally::default();
-        let file = Arc::new(File { content, id: "fil_1".into(), version: 1, media, tally });
-        let vault = Arc::new(Vault::new(told).unwrap());
+        let tally = EntryCounters::default();
+        let file = Arc::new(FileVersion { content, id: "fil_1".into(), version: 1, media, tally });
+        let vault = Arc::new(VaultSettings::new(told).unwrap());
         ResolvedFile {
             vault,
             file,
@@ -287,7 +287,7 @@ mod tests {
 
     #[test]
     fn a_hit_by_a_name_says_how_long_the_name_holds_and_what_the_file_is() {
-        for (site, sandbox) in [(false, SANDBOX), (true, SITE_SANDBOX)] {
+        for (site, sandbox) in [(false, SANDBOX), (true, SITE_SANDBOX_CSP)] {
             let (fields, lines) = said(lead(Audience::Public, site, None));
             let lines = lines.unwrap();
             for (name, value) in [
@@ -326,10 +326,10 @@ mod tests {
         assert!(!lines.unwrap().contains("blob"));
         let etag = |vault: &str, of_bytes| {
             let told = NamedVault { id: vault.to_owned(), ..NamedVault::default() };
-            let vault = Arc::new(Vault::new(told).unwrap());
+            let vault = Arc::new(VaultSettings::new(told).unwrap());
             let lead =
                 ResolvedFile { vault, ..lead(Audience::PrivateUntil(u64::MAX), false, None) };
-            lead.validator(&names(), &HeaderValue::from_static(of_bytes))
+            lead.response_etag(&names(), &HeaderValue::from_static(of_bytes))
         };
         assert_eq!(etag("vlt_1", BLOB), fields[ETAG], "it is the same on all edges");
         assert_ne!(etag("vlt_2", BLOB), fields[ETAG]);
@@ -346,7 +346,7 @@ mod tests {
         let (fields, lines) = site(Audience::Public);
         assert_eq!((&fields[CACHE_CONTROL], lines), (&HeaderValue::from_static("max-age=9"), None));
         let policies: Vec<_> = fields.get_all(CONTENT_SECURITY_POLICY).iter().collect();
-        assert_eq!(policies, [SITE_SANDBOX, "script-src 'none'"]);
+        assert_eq!(policies, [SITE_SANDBOX_CSP, "script-src 'none'"]);
         let (fields, _) = site(Audience::PrivateUntil(u64::MAX));
         assert_eq!(fields[CACHE_CONTROL], "private, max-age=300, must-revalidate");
         assert_eq!(fields["x-a"], "1");

@@ -11,12 +11,12 @@ use crate::{
         media_type::{self, MPEG_TS, MediaType},
         owner_headers::OwnerHeaders,
     },
-    edge::{download::Download, response::About},
+    edge::{download::DownloadOptions, response::About},
     site::Rules,
 };
 
 /// Extensions that mark a precompressed file.
-const COMPRESSED: [&str; 4] = [".gz", ".br", ".zst", ".unityweb"];
+const PRECOMPRESSED_EXTENSIONS: [&str; 4] = [".gz", ".br", ".zst", ".unityweb"];
 
 /// Sets `Content-Encoding` for the file `name` that answers a request for `path`.
 ///
@@ -32,7 +32,8 @@ pub(super) fn with_encoding(
     if !rules.has_encodings() {
         return overrides;
     }
-    let inner_name = COMPRESSED.iter().find_map(|extension| name.strip_suffix(extension));
+    let inner_name =
+        PRECOMPRESSED_EXTENSIONS.iter().find_map(|extension| name.strip_suffix(extension));
     let encoding_of = |path| rules.headers(path).remove(CONTENT_ENCODING);
     let path_encoding = encoding_of(path).filter(|_| !is_fallback || inner_name.is_some());
     let Some(encoding) = encoding_of(name).or(path_encoding) else {
@@ -50,7 +51,7 @@ pub(super) fn with_encoding(
 }
 
 /// Sets `Content-Disposition` if the query asks for it. An error page is never offered as the download.
-pub(super) fn with_download(
+pub(super) fn with_content_disposition(
     overrides: Option<Box<HeaderOverrides>>,
     path: &str,
     query: Option<&str>,
@@ -59,7 +60,7 @@ pub(super) fn with_download(
     if query.is_none() || status != StatusCode::OK {
         return overrides;
     }
-    let download = Download::from_query(query);
+    let download = DownloadOptions::from_query(query);
     let value = download.disposition(path.rsplit('/').next().unwrap_or_default());
     let Some(value) = value.and_then(|value| HeaderValue::try_from(value).ok()) else {
         return overrides;

@@ -25,7 +25,7 @@ pub(super) struct NamedPath<'a> {
 }
 
 /// Maximum length of a file or vault name in bytes. Matches the control plane's limit for file names.
-const MAX_NAME: usize = 1_024;
+const MAX_NAME_LEN: usize = 1_024;
 
 impl<'a> NamedPath<'a> {
     /// Parses a URL path.
@@ -36,7 +36,7 @@ impl<'a> NamedPath<'a> {
         let (link, rest) = match path.strip_prefix("/cdn/l/") {
             Some(rest) => {
                 let (link, rest) = rest.split_once('/').ok_or(PathError::Unknown)?;
-                (Some(decoded(link)?), rest)
+                (Some(percent_decode_segment(link)?), rest)
             }
             None => (None, path.strip_prefix("/cdn/n/").ok_or(PathError::Unknown)?),
         };
@@ -46,11 +46,11 @@ impl<'a> NamedPath<'a> {
         };
         let suffix_len = name.map_or(0, |name| name.len() + 1);
         let base = path.get(..path.len() - suffix_len).unwrap_or(path);
-        let vault = decoded(vault)?;
-        if vault.is_empty() || vault.contains('/') || vault.len() > MAX_NAME {
+        let vault = percent_decode_segment(vault)?;
+        if vault.is_empty() || vault.contains('/') || vault.len() > MAX_NAME_LEN {
             return Err(PathError::Unknown);
         }
-        let name = name.map(decoded).transpose()?;
+        let name = name.map(percent_decode_segment).transpose()?;
         name.iter().try_for_each(|name| validate_name(name))?;
         Ok(Self { link, vault, name, base })
     }
@@ -64,7 +64,7 @@ impl<'a> NamedPath<'a> {
     ///
     /// A folder's URL covers the files below the folder. A file's URL covers what the path itself means, such as
     /// `about.html` for `about`, and no fallback page.
-    pub(super) fn covers(&self, name: &str, is_fallback: bool) -> bool {
+    pub(super) fn signature_covers(&self, name: &str, is_fallback: bool) -> bool {
         let fields = self.link.as_deref().and_then(|link| link.rsplit_once('~'));
         match fields.and_then(|(fields, _)| fields.parse::<Link>().ok()).map(|link| link.covers) {
             None => true,
@@ -80,7 +80,7 @@ impl<'a> NamedPath<'a> {
 }
 
 /// Returns the version that the query selects. Non-numeric values, which pages use for cache busting, are ignored.
-pub(super) fn version(query: Option<&str>) -> Option<u32> {
+pub(super) fn version_from_query(query: Option<&str>) -> Option<u32> {
     let mut versions = query?.split('&').filter_map(|pair| pair.strip_prefix("version="));
     versions.find_map(|text| {
         let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
@@ -88,7 +88,7 @@ pub(super) fn version(query: Option<&str>) -> Option<u32> {
     })
 }
 
-fn decoded(text: &str) -> Result<Cow<'_, str>, PathError> {
+fn percent_decode_segment(text: &str) -> Result<Cow<'_, str>, PathError> {
     if !text.contains('%') {
         return Ok(normalize_nfc(text));
     }
@@ -109,7 +109,7 @@ pub(super) fn has_empty_segment(name: &str) -> bool {
 
 /// Validates a file or folder name. Empty segments are allowed here.
 fn validate_name(name: &str) -> Result<(), PathError> {
-    if name.len() > MAX_NAME {
+    if name.len() > MAX_NAME_LEN {
         return Err(PathError::Identifier("is longer than 1,024 bytes"));
     }
     if name.chars().any(char::is_control) {
@@ -157,7 +157,7 @@ mod tests {
         {
             assert_eq!(NamedPath::parse(path), Err(PathError::Unknown), "{path}");
         }
-        let long = "x".repeat(MAX_NAME + 1);
+        let long = "x".repeat(MAX_NAME_LEN + 1);
         for name in ["../a", "a/..", "a/../", "a/%2e%2E/b", "./a", "a%0Ab", "%FF", &long] {
             let read = NamedPath::parse(&format!("/cdn/n/v/{name}")).map(drop);
             assert!(matches!(read, Err(PathError::Identifier(_))), "{name}");
@@ -192,7 +192,7 @@ mod tests {
             ("f", "deleted.pdf", "index.html", true, false),
         ] {
             let path = format!("/cdn/l/1~1~{scope}~x/v/{asked}");
-            let covers = NamedPath::parse(&path).unwrap().covers(name, is_fallback);
+            let covers = NamedPath::parse(&path).unwrap().signature_covers(name, is_fallback);
             assert_eq!(covers, expected, "{path} {name}");
         }
     }
@@ -209,9 +209,9 @@ mod tests {
             ("version=4294967296", None),
             ("versions=1&Version=2", None),
         ] {
-            assert_eq!(version(Some(query)), expected, "{query}");
+            assert_eq!(version_from_query(Some(query)), expected, "{query}");
         }
-        assert_eq!(version(None), None);
+        assert_eq!(version_from_query(None), None);
     }
 
     proptest! {

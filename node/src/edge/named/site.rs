@@ -7,7 +7,7 @@ use moka::sync::Cache;
 use wcdn_types::ContentId;
 
 use super::{
-    AuthorizedRequest, Decision, headers::HeaderOverrides, overrides::with_encoding,
+    AuthorizedRequest, NextStep, headers::HeaderOverrides, overrides::with_encoding,
     path::has_empty_segment,
 };
 use crate::{
@@ -16,7 +16,7 @@ use crate::{
     config,
     edge::{Edge, error::ServeError, lookup, serve::Asked},
     entry::Entry,
-    names::{File, Resolution},
+    names::{FileVersion, Resolution},
     quilt,
     site::{HEADERS, MAX_FILE, REDIRECTS, Rules, Search, Step},
 };
@@ -25,69 +25,74 @@ use crate::{
 pub(super) const RULE_FILE_NAMES: [&str; 2] = [REDIRECTS, HEADERS];
 
 /// Content IDs of a website's rule files; `None` for a file that is missing or blocked.
-pub(super) type RuleFiles = [Option<ContentId>; 2];
+pub(super) type RuleFileIds = [Option<ContentId>; 2];
 
 /// Cache of parsed rules, keyed by the content IDs of the rule files.
 #[derive(Debug)]
-pub(crate) struct SiteRulesCache(Cache<RuleFiles, Arc<Rules>, foldhash::fast::RandomState>);
+pub(crate) struct SiteRulesCache(Cache<RuleFileIds, Arc<Rules>, foldhash::fast::RandomState>);
 
 /// Maximum length of a file name in bytes.
-const MAX_NAME: usize = 1_024;
+const MAX_NAME_LEN: usize = 1_024;
 
 impl SiteRulesCache {
     /// Creates an empty cache with the configured memory limit.
     pub(crate) fn new(config: &config::Names) -> Self {
         let weight =
-            |_: &RuleFiles, rules: &Arc<Rules>| u32::try_from(rules.size()).unwrap_or(u32::MAX);
+            |_: &RuleFileIds, rules: &Arc<Rules>| u32::try_from(rules.size()).unwrap_or(u32::MAX);
         let cache = Cache::builder().max_capacity(config.site_rules_bytes()).weigher(weight);
         Self(cache.build_with_hasher(foldhash::fast::RandomState::default()))
     }
 
     /// Returns the cached rules for these files.
-    pub(super) fn find(&self, files: &RuleFiles) -> Option<Arc<Rules>> {
+    pub(super) fn find(&self, files: &RuleFileIds) -> Option<Arc<Rules>> {
         self.0.get(files)
     }
 }
 
 /// Routes a request to a website vault.
-pub(super) fn decide(authorized: AuthorizedRequest<'_>) -> Result<Decision, ServeError> {
-    let (named_request, query) = (authorized.named_request, authorized.named_request.query());
+pub(super) fn route_site_request(
+    authorized: AuthorizedRequest<'_>,
+) -> Result<NextStep, ServeError> {
+    let (named_request, query) =
+        (authorized.named_request, authorized.named_request.query_string());
     let Some(path) = &named_request.path.name else {
         // Relative links resolve correctly only after a trailing slash.
         let query = query.map_or_else(String::new, |query| format!("?{query}"));
         return authorized.redirect(&format!("/{query}"), StatusCode::TEMPORARY_REDIRECT);
     };
-    let mut files = RuleFiles::default();
+    let mut files = RuleFileIds::default();
     for (name, file) in RULE_FILE_NAMES.into_iter().zip(&mut files) {
-        match named_request.view.file(&authorized.vault, name) {
+        match named_request.view.find_file(&authorized.vault, name) {
             Resolution::Found(found) => {
                 *file = Some(found.content)
                     .filter(|content| !named_request.edge.log.is_blocked(content));
             }
             Resolution::NotFound => {}
             Resolution::Unknown => {
-                return Ok(authorized.query_paths(RULE_FILE_NAMES.map(str::to_owned).to_vec()));
+                return Ok(authorized.lookup_paths(RULE_FILE_NAMES.map(str::to_owned).to_vec()));
             }
         }
     }
-    let Some(rules) = named_request.rules(&files) else { return Ok(Decision::LoadRules(files)) };
+    let Some(rules) = named_request.loaded_rules(&files) else {
+        return Ok(NextStep::LoadRules(files));
+    };
     let mut search = Search::new(&rules, path, query);
-    let mut last: Option<(Arc<File>, String)> = None;
+    let mut last: Option<(Arc<FileVersion>, String)> = None;
     loop {
         match search.next(last.is_some()) {
             Step::Look(name)
-                if !is_served(&name) || !authorized.covers(&name, search.is_fallback()) =>
+                if !is_served(&name) || !authorized.may_serve(&name, search.is_fallback()) =>
             {
                 last = None
             }
             Step::Look(name) => {
-                last = match named_request.view.file(&authorized.vault, &name) {
+                last = match named_request.view.find_file(&authorized.vault, &name) {
                     Resolution::Found(file) => Some((file, name)),
                     Resolution::NotFound => None,
                     Resolution::Unknown => {
                         let others = search.names().into_iter().filter(|name| is_served(name));
                         return Ok(
-                            authorized.query_paths([name].into_iter().chain(others).collect())
+                            authorized.lookup_paths([name].into_iter().chain(others).collect())
                         );
                     }
                 }
@@ -112,7 +117,7 @@ pub(super) fn decide(authorized: AuthorizedRequest<'_>) -> Result<Decision, Serv
 
 fn is_served(name: &str) -> bool {
     !name.is_empty()
-        && name.len() <= MAX_NAME
+        && name.len() <= MAX_NAME_LEN
         && !has_empty_segment(name)
         && !RULE_FILE_NAMES.contains(&name)
 }
@@ -124,7 +129,7 @@ fn is_served(name: &str) -> bool {
 pub(super) async fn load_rules(
     edge: &Edge,
     request: &Asked,
-    files: RuleFiles,
+    files: RuleFileIds,
 ) -> Result<Arc<Rules>, ServeError> {
     let (mut bytes, mut is_complete) = ([Vec::new(), Vec::new()], true);
     for (file, bytes) in files.into_iter().zip(&mut bytes) {

@@ -5,24 +5,24 @@ use super::*;
 
 const RECORD_MS: u64 = 10_000;
 
-fn records() -> Records {
-    Records::new(Numbering { series: 7, first: 1, sent: 0 })
+fn records() -> RecordQueue {
+    RecordQueue::new(Numbering { series: 7, first: 1, sent: 0 })
 }
 
 /// Closes a record of the n-th ten seconds, with so many bytes.
-fn close(records: &mut Records, n: u64, bytes: u64) {
+fn close(records: &mut RecordQueue, n: u64, bytes: u64) {
     let (from_ms, until_ms) = (n * RECORD_MS, (n + 1) * RECORD_MS);
     let part = Traffic { from_ms, until_ms, bytes, ..Traffic::default() };
-    assert!(!records.add(part.encode_to_vec().into()));
-    assert_eq!(records.close().len(), 1);
+    assert!(!records.add_part(part.encode_to_vec().into()));
+    assert_eq!(records.close_open_record().len(), 1);
 }
 
-fn told(records: &mut Records) -> Vec<(u64, u64)> {
+fn told(records: &mut RecordQueue) -> Vec<(u64, u64)> {
     records.next_batch().iter().map(|record| (record.number, record.bytes)).collect()
 }
 
-fn bytes(records: &Records) -> u64 {
-    records.closed().map(|record| decoded(record.encoded.clone()).bytes).sum()
+fn bytes(records: &RecordQueue) -> u64 {
+    records.closed_records().map(|record| decode_record(record.encoded.clone()).bytes).sum()
 }
 
 #[test]
@@ -35,8 +35,8 @@ fn what_was_not_answered_is_told_again_under_the_same_numbers() {
     assert_eq!(told(&mut records), [(2, 11), (3, 12), (4, 13)]);
     // A late answer to the first report.
     assert_eq!(records.acknowledge(1), 0);
-    assert_eq!((records.acknowledge(4), records.len(), records.bytes()), (3, 0, 0));
-    assert_eq!(records.numbers(), Numbering { series: 7, first: 5, sent: 0 });
+    assert_eq!((records.acknowledge(4), records.len(), records.closed_bytes()), (3, 0, 0));
+    assert_eq!(records.numbering(), Numbering { series: 7, first: 5, sent: 0 });
 }
 
 #[test]
@@ -47,12 +47,12 @@ fn a_store_or_a_folder_that_was_put_back_begins_a_new_series_and_nothing_is_lost
     assert_eq!(records.acknowledge(3), 3);
     told(&mut records);
     assert_eq!(records.acknowledge(1), 0, "the store has forgotten 2 and 3");
-    assert!(records.numbers().series > 7);
+    assert!(records.numbering().series > 7);
     assert_eq!(told(&mut records), [(1, 13)]);
     close(&mut records, 4, 14);
-    let series = records.numbers().series;
+    let series = records.numbering().series;
     assert_eq!(records.acknowledge(99), 1, "what was told before is there, and more");
-    assert!(records.numbers().series > series);
+    assert!(records.numbering().series > series);
     assert_eq!(told(&mut records), [(1, 14)]);
 }
 
@@ -63,13 +63,13 @@ fn after_a_day_records_of_a_minute_are_put_together_and_those_with_numbers_stay(
     let first = told(&mut records);
     for n in 100..20_000 {
         close(&mut records, n, 1);
-        records.shrink();
+        records.merge_to_fit();
         assert!(records.len() <= MAX_RECORDS);
     }
     assert_eq!(bytes(&records), 20_000, "none is lost");
     assert_eq!(told(&mut records), first);
-    let lengths = records.closed().map(|record| {
-        let Traffic { from_ms, until_ms, .. } = decoded(record.encoded.clone());
+    let lengths = records.closed_records().map(|record| {
+        let Traffic { from_ms, until_ms, .. } = decode_record(record.encoded.clone());
         assert_eq!(from_ms / 60_000, (until_ms - 1) / 60_000, "within a minute");
         until_ms - from_ms
     });
@@ -102,12 +102,13 @@ fn bytes_have_a_bound_as_well_and_in_the_end_all_is_one() {
             contents: (0..CONTENTS).map(content).collect(),
             ..Traffic::default()
         };
-        records.add(part.encode_to_vec().into());
-        records.close();
-        records.shrink();
-        assert!(records.bytes() <= MAX_BYTES);
+        records.add_part(part.encode_to_vec().into());
+        records.close_open_record();
+        records.merge_to_fit();
+        assert!(records.closed_bytes() <= MAX_BYTES);
     }
-    let requests = records.closed().flat_map(|record| decoded(record.encoded.clone()).contents);
+    let requests =
+        records.closed_records().flat_map(|record| decode_record(record.encoded.clone()).contents);
     assert_eq!(requests.map(|it| it.requests).sum::<u64>(), u64::from(DAYS * CONTENTS));
 }
 
@@ -125,8 +126,8 @@ fn a_report_is_no_larger_than_control_planes_take() {
         }
     });
     let part = Traffic { contents: contents.collect(), ..Traffic::default() };
-    records.add(part.encode_to_vec().into());
-    records.close();
+    records.add_part(part.encode_to_vec().into());
+    records.close_open_record();
     let (mut reports, mut contents) = (0, 0);
     while records.len() > 0 {
         let report = records.next_batch();
@@ -188,7 +189,7 @@ proptest! {
                     }
                 }
                 Step::Shrink => {
-                    let begin = records.numbers().sent;
+                    let begin = records.numbering().sent;
                     if let Some(run) = records.mergeable_run(60_000) {
                         prop_assert!(run.start >= begin);
                         records.merge_run(run);

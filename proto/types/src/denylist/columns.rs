@@ -46,7 +46,7 @@ const REASON_HEADERS: [&str; 11] = [
 
 /// Column layout of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Columns {
+pub(super) struct ColumnLayout {
     separator: char,
     count: usize,
     id: usize,
@@ -54,12 +54,12 @@ pub(super) struct Columns {
     reason: Option<usize>,
 }
 
-impl Columns {
+impl ColumnLayout {
     /// Parses a header row. Returns `None` if the line has no ID column name.
     pub(super) fn from_header(line: &str) -> Option<Self> {
         let separator = SEPARATORS.into_iter().find(|it| line.contains(*it)).unwrap_or(',');
         let names: Vec<String> =
-            cells(line, separator).ok()?.iter().map(|cell| normalize_header(cell)).collect();
+            split_cells(line, separator).ok()?.iter().map(|cell| normalize_header(cell)).collect();
         let find = |candidates: &[&str]| {
             candidates.iter().find_map(|it| names.iter().position(|name| name == it))
         };
@@ -83,7 +83,7 @@ impl Columns {
 
     /// Parses a data row.
     pub(super) fn parse_row(&self, line: &str) -> Result<Item, InvalidLine> {
-        let cells = cells(line, self.separator)?;
+        let cells = split_cells(line, self.separator)?;
         let cell = |at: usize| cells.get(at).map_or("", String::as_str);
         let others = || {
             let others =
@@ -118,7 +118,7 @@ pub(super) fn split_first_cell(line: &str) -> Result<(String, &str), InvalidLine
 }
 
 /// Splits a line into cells, removing surrounding whitespace and quotes.
-pub(super) fn cells(line: &str, separator: char) -> Result<Vec<String>, InvalidLine> {
+pub(super) fn split_cells(line: &str, separator: char) -> Result<Vec<String>, InvalidLine> {
     let (mut cells, mut rest) = (Vec::new(), line);
     loop {
         let cell = rest.trim_start_matches(' ');
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn a_line_of_separators_is_not_split_without_limit() {
-        let cells = cells(&format!("id{}last,,", ",".repeat(1 << 20)), ',').unwrap();
+        let cells = split_cells(&format!("id{}last,,", ",".repeat(1 << 20)), ',').unwrap();
         assert_eq!(cells.len(), MAX_CELLS + 1);
         assert_eq!((cells[0].as_str(), cells[MAX_CELLS].as_str()), ("id", "last"));
     }

@@ -2,7 +2,7 @@
 
 use wcdn_ipfs::InvalidCid;
 
-use super::columns::{self, Columns};
+use super::columns::{self, ColumnLayout};
 use crate::{
     InvalidContentId, Removable, VaultUrl,
     content_ref::{self, ContentRef, UnsupportedRef},
@@ -22,7 +22,7 @@ pub(super) enum Line {
     /// A header ends.
     Mark,
     /// It names the columns of the lines below it.
-    Columns(Columns),
+    Columns(ColumnLayout),
     /// It names this.
     Items(Vec<Item>),
 }
@@ -129,7 +129,7 @@ pub enum InvalidLine {
 /// `is_above` says that nothing was named yet: only there columns get their names, or a damaged row would rename them.
 pub(super) fn parse(
     line: &str,
-    columns: Option<&Columns>,
+    columns: Option<&ColumnLayout>,
     is_above: bool,
 ) -> Result<Line, InvalidLine> {
     let line = line.trim_start_matches(|c: char| c.is_whitespace() || written::is_invisible(c));
@@ -147,10 +147,12 @@ pub(super) fn parse(
         }
         // A table may number its rows, and call that column so.
         let is_numbered = rest.trim_start().starts_with(columns::SEPARATORS);
-        let is_head = |head: &Columns| {
+        let is_head = |head: &ColumnLayout| {
             is_above && (is_numbered || !rest.starts_with(' ') && !head.starts_with_id())
         };
-        return Ok(Columns::from_header(line).filter(is_head).map_or(Line::Remark, Line::Columns));
+        return Ok(ColumnLayout::from_header(line)
+            .filter(is_head)
+            .map_or(Line::Remark, Line::Columns));
     }
     if line == "---" {
         return Ok(Line::Mark);
@@ -174,7 +176,7 @@ pub(super) fn parse(
     match read {
         Ok(item) => Ok(Line::Items(vec![item])),
         Err(problem) => {
-            Columns::from_header(line).filter(|_| is_above).map(Line::Columns).ok_or(problem)
+            ColumnLayout::from_header(line).filter(|_| is_above).map(Line::Columns).ok_or(problem)
         }
     }
 }
@@ -192,7 +194,7 @@ fn row(line: &str) -> Result<Item, InvalidLine> {
     let Some(separator) = between.filter(|c| columns::SEPARATORS.contains(c)) else {
         return item(&first, words(rest));
     };
-    let cells = columns::cells(line, separator)?;
+    let cells = columns::split_cells(line, separator)?;
     let others = cells.iter().skip(1).filter(|cell| !cell.is_empty());
     let others: Vec<&str> = others.map(String::as_str).collect();
     match separator {

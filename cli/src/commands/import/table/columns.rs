@@ -5,7 +5,7 @@ use std::{cmp::Reverse, collections::HashSet};
 use csv::StringRecord;
 use wcdn_proto::{ContentId, InvalidLine, written::with_formulas};
 
-use super::{InvalidRow, List, Row, line_of};
+use super::{FileRow, InvalidRow, ParsedFileList, line_number};
 
 /// Titles of ID columns, in order of precedence: the blob ID of a file in a quilt identifies the whole quilt.
 const ID_TITLES: [&str; 9] =
@@ -31,7 +31,7 @@ const VERSION_TITLE: &str = "version";
 
 /// The roles of a list's columns. Without a header, cells are recognized by their content.
 #[derive(Debug, Default)]
-pub(super) struct Columns {
+pub(super) struct ColumnLayout {
     ids: Vec<usize>,
     name: Option<usize>,
     media_type: Option<usize>,
@@ -40,14 +40,17 @@ pub(super) struct Columns {
     keeps_whitespace: bool,
 }
 
-impl Columns {
+impl ColumnLayout {
     /// Finds the header among the first records. Returns the columns and the header's index, and adds any doubts to `list`.
-    pub(super) fn detect(sample: &[StringRecord], list: &mut List) -> (Self, Option<usize>) {
+    pub(super) fn detect(
+        sample: &[StringRecord],
+        list: &mut ParsedFileList,
+    ) -> (Self, Option<usize>) {
         let first_row = sample.iter().position(has_id).unwrap_or(sample.len());
         let (above, rows) = sample.split_at(first_row);
         let candidates = above.iter().enumerate().filter_map(|(index, record)| {
             let columns = Self::from_header(record);
-            let fits = rows.first().is_some_and(|row| columns.read(row).is_ok());
+            let fits = rows.first().is_some_and(|row| columns.parse_row(row).is_ok());
             let known_columns = columns.ids.len() + usize::from(columns.name.is_some());
             // A single word or a comment can look like a header by accident.
             let is_certain = !columns.ids.is_empty() && !record.as_slice().starts_with('#');
@@ -61,7 +64,7 @@ impl Columns {
         let best = candidates.max_by_key(|(index, _, score)| (*score, Reverse(*index)));
         let Some((index, mut columns, _)) = best else { return (Self::default(), None) };
         if columns.name.is_none() {
-            columns.name = columns.infer_name(&sample[index], rows, list);
+            columns.name = columns.infer_name_column(&sample[index], rows, list);
         }
         let names: Vec<&str> = sample[index]
             .iter()
@@ -71,7 +74,7 @@ impl Columns {
             list.warnings.push(format!(
                 "line {}: several columns could hold file names ({names:?}); using {:?}; to use another \
                  column, remove the others",
-                line_of(&sample[index]),
+                line_number(&sample[index]),
                 &sample[index][name]
             ));
         }
@@ -90,11 +93,11 @@ impl Columns {
     }
 
     /// Chooses the name column by its values, for a header without a known title for it.
-    fn infer_name(
+    fn infer_name_column(
         &self,
         header: &StringRecord,
         rows: &[StringRecord],
-        list: &mut List,
+        list: &mut ParsedFileList,
     ) -> Option<usize> {
         let values = |index: usize| -> Vec<&str> {
             let cells = rows.iter().filter_map(|row| row.get(index)).map(str::trim);
@@ -124,7 +127,7 @@ impl Columns {
             ([], [index]) if are_distinct(*index) => Some(*index),
             _ => None,
         };
-        let line = line_of(header);
+        let line = line_number(header);
         match chosen {
             Some(index) => {
                 list.warnings.push(format!(
@@ -150,7 +153,7 @@ impl Columns {
         chosen
     }
 
-    pub(super) fn read(&self, record: &StringRecord) -> Result<Row, InvalidLine> {
+    pub(super) fn parse_row(&self, record: &StringRecord) -> Result<FileRow, InvalidLine> {
         let cell = |index: &usize| record.get(*index).unwrap_or_default().trim();
         let (ids, others): (Vec<&str>, Vec<&str>) = match self.ids.is_empty() {
             false => (self.ids.iter().map(cell).collect(), Vec::new()),
@@ -170,7 +173,7 @@ impl Columns {
         };
         let name = if name.is_empty() { content.to_string() } else { name };
         let media_type = self.media_type.as_ref().map(cell).unwrap_or_default().to_owned();
-        Ok(Row { name, content, media_type })
+        Ok(FileRow { name, content, media_type })
     }
 }
 

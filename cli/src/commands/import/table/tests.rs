@@ -3,14 +3,14 @@ use wcdn_proto::{BlobId, QuiltPatchId, written::without_formulas};
 
 use super::*;
 
-fn read(text: &str) -> (Vec<Row>, Vec<InvalidRow>) {
-    let list = super::read(text);
+fn read(text: &str) -> (Vec<FileRow>, Vec<InvalidRow>) {
+    let list = super::parse_file_list(text);
     (list.rows, list.invalid_rows)
 }
 
 /// Returns the names of a list without damaged lines, in which `A` and `B` stand for two IDs, and its warnings.
 fn names(text: &str) -> (Vec<String>, Vec<String>) {
-    let list = super::read(&with_ids(text));
+    let list = super::parse_file_list(&with_ids(text));
     assert_eq!(list.invalid_rows, [], "{text}");
     (list.rows.into_iter().map(|row| row.name).collect(), list.warnings)
 }
@@ -28,8 +28,8 @@ fn blob(n: u8) -> BlobId {
     BlobId::from_bytes([n; 32])
 }
 
-fn row(name: &str, content: ContentId) -> Row {
-    Row { name: name.to_owned(), content, media_type: String::new() }
+fn row(name: &str, content: ContentId) -> FileRow {
+    FileRow { name: name.to_owned(), content, media_type: String::new() }
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn a_file_that_shares_a_blob_is_named_by_its_place_in_it() {
     );
     let (rows, damaged) = read(&text);
     let media_type = "image/png".to_owned();
-    let first = Row { media_type, ..row("a, b", ContentId::Patch(patch)) };
+    let first = FileRow { media_type, ..row("a, b", ContentId::Patch(patch)) };
     assert_eq!(rows, [first, row("c", ContentId::Blob(blob(2)))]);
     assert!(damaged.is_empty());
 }

@@ -22,27 +22,27 @@ use lettre::{
 use tokio::time::timeout;
 use wcdn_walrus::{DnsOptions, Resolver, Unresolved, is_public};
 
-use super::{Failure, Message, settings::SettingsReader};
+use super::{AlertNotification, DeliveryFailure, settings::SettingsReader};
 
 /// Address resolution for SMTP servers, with the policy on private addresses.
 #[derive(Debug, Clone)]
-pub(crate) struct Relay {
+pub(crate) struct SmtpResolver {
     resolver: Resolver,
     allow_private: bool,
 }
 
 /// An e-mail channel: SMTP server, sender and recipients.
-pub(crate) struct Mail {
+pub(crate) struct EmailChannel {
     host: String,
     port: u16,
-    encryption: Encryption,
+    encryption: SmtpTlsMode,
     credentials: Option<Credentials>,
     to: Vec<Address>,
     from: Address,
 }
 
 /// The TLS mode of an SMTP connection.
-enum Encryption {
+enum SmtpTlsMode {
     /// Plaintext connection, upgraded with STARTTLS.
     StartTls(TlsParameters),
     /// Implicit TLS.
@@ -74,20 +74,20 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum number of a server's addresses to try.
-const MAX_ADDRESSES: usize = 4;
+const MAX_SERVER_ADDRESSES: usize = 4;
 
 /// Maximum recipients per channel.
 const MAX_RECIPIENTS: usize = 50;
 
-const MECHANISMS: [Mechanism; 2] = [Mechanism::Plain, Mechanism::Login];
+const AUTH_MECHANISMS: [Mechanism; 2] = [Mechanism::Plain, Mechanism::Login];
 
-impl Relay {
+impl SmtpResolver {
     /// Creates a relay that connects to private addresses only if `allow_private` is set.
     pub(crate) fn new(allow_private: bool) -> Self {
         Self { resolver: Resolver::new(DnsOptions::default()), allow_private }
     }
 
-    async fn addresses(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, MailError> {
+    async fn resolve_addresses(&self, host: &str, port: u16) -> Result<Vec<SocketAddr>, MailError> {
         let literal = if host.eq_ignore_ascii_case("localhost") { "127.0.0.1" } else { host };
         let mut resolved = match literal.parse::<IpAddr>() {
             Ok(address) => vec![address],
@@ -97,27 +97,27 @@ impl Relay {
         if resolved.is_empty() {
             return Err(MailError::PrivateAddress { host: host.to_owned() });
         }
-        let with_port = resolved.into_iter().take(MAX_ADDRESSES);
+        let with_port = resolved.into_iter().take(MAX_SERVER_ADDRESSES);
         Ok(with_port.map(|address| SocketAddr::new(address, port)).collect())
     }
 }
 
-impl Mail {
-    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+impl EmailChannel {
+    pub(super) fn from_settings(reader: &mut SettingsReader<'_>) -> Option<Self> {
         let server = reader.required("smtp")?.parse::<Authority>().ok();
         let Some(server) = server.filter(|server| !server.as_str().contains('@')) else {
             reader.reject("smtp", "must be a host, such as mail.example.com:587");
             return None;
         };
         let host = server.host().trim_matches(['[', ']']).to_owned();
-        let (encryption, port) = Encryption::read(reader, &host)?;
-        let to = addresses(reader.required("to")?);
+        let (encryption, port) = SmtpTlsMode::parse_with_port(reader, &host)?;
+        let to = parse_email_addresses(reader.required("to")?);
         if to.is_empty() || to.len() > MAX_RECIPIENTS {
             let problem =
                 format!("must be a comma-separated list of 1 to {MAX_RECIPIENTS} email addresses");
             reader.reject("to", problem);
         }
-        let Some(from) = addresses(reader.required("from")?).pop() else {
+        let Some(from) = parse_email_addresses(reader.required("from")?).pop() else {
             reader.reject("from", "must be an email address, such as wcdn@example.com");
             return None;
         };
@@ -142,15 +142,15 @@ impl Mail {
     /// Sends a message to some of the recipients in one transaction. Returns the result for each, in order.
     pub(super) async fn send(
         &self,
-        message: &Message,
+        message: &AlertNotification,
         recipients: &[String],
-        relay: &Relay,
-    ) -> Vec<Result<String, Failure>> {
+        relay: &SmtpResolver,
+    ) -> Vec<Result<String, DeliveryFailure>> {
         let mut rejected = HashMap::new();
         // Boxed, because several sends run concurrently.
         let sending = Box::pin(async {
             let mut smtp = self.connect(relay).await?;
-            let reply = self.transmit(&mut smtp, message, recipients, &mut rejected).await?;
+            let reply = self.run_transaction(&mut smtp, message, recipients, &mut rejected).await?;
             Ok((smtp, reply))
         });
         let sent = timeout(SEND_TIMEOUT, sending).await;
@@ -161,7 +161,7 @@ impl Mail {
                     drop(timeout(CONNECT_TIMEOUT, smtp.quit()).await);
                     Ok(reply)
                 }
-                Err(error) => Err(Failure::from(error)),
+                Err(error) => Err(DeliveryFailure::from(error)),
             };
         recipients
             .iter()
@@ -172,12 +172,12 @@ impl Mail {
     /// Runs one mail transaction and returns the server's final reply, which is empty if every recipient was rejected.
     ///
     /// lettre's own `send` aborts at the first rejected recipient, so the commands are issued here.
-    async fn transmit(
+    async fn run_transaction(
         &self,
         smtp: &mut AsyncSmtpConnection,
-        message: &Message,
+        message: &AlertNotification,
         recipients: &[String],
-        rejected: &mut HashMap<String, Failure>,
+        rejected: &mut HashMap<String, DeliveryFailure>,
     ) -> Result<String, MailError> {
         smtp.command(commands::Mail::new(Some(self.from.clone()), Vec::new())).await?;
         for recipient in recipients {
@@ -195,19 +195,19 @@ impl Mail {
             return Ok(String::new());
         }
         expect_reply(&smtp.command(Data).await?, Severity::PositiveIntermediate)?;
-        let reply = smtp.message(&text::compose(message, &self.from, &self.to)).await?;
+        let reply = smtp.message(&text::compose_email(message, &self.from, &self.to)).await?;
         expect_reply(&reply, Severity::PositiveCompletion)?;
         Ok(format!("{} {}", reply.code(), reply.message().collect::<Vec<_>>().join(" ")))
     }
 
-    async fn connect(&self, relay: &Relay) -> Result<AsyncSmtpConnection, MailError> {
+    async fn connect(&self, relay: &SmtpResolver) -> Result<AsyncSmtpConnection, MailError> {
         let hello = ClientId::Domain(self.from.domain().to_owned());
-        let addresses = relay.addresses(&self.host, self.port).await?;
+        let addresses = relay.resolve_addresses(&self.host, self.port).await?;
         let mut connected = None;
         for address in addresses {
             let implicit_tls = match &self.encryption {
-                Encryption::Tls(tls) => Some(tls.clone()),
-                Encryption::StartTls(_) | Encryption::None => None,
+                SmtpTlsMode::Tls(tls) => Some(tls.clone()),
+                SmtpTlsMode::StartTls(_) | SmtpTlsMode::None => None,
             };
             let connecting = AsyncSmtpConnection::connect_tokio1(
                 address,
@@ -222,11 +222,11 @@ impl Mail {
             }
         }
         let mut smtp = connected.expect("there is an address at least")?;
-        if let Encryption::StartTls(tls) = &self.encryption {
+        if let SmtpTlsMode::StartTls(tls) = &self.encryption {
             smtp.starttls(tls.clone(), &hello).await?;
         }
         if let Some(credentials) = &self.credentials {
-            smtp.auth(&MECHANISMS, credentials).await?;
+            smtp.auth(&AUTH_MECHANISMS, credentials).await?;
         }
         Ok(smtp)
     }
@@ -242,9 +242,9 @@ fn expect_reply(reply: &Response, severity: Severity) -> Result<(), MailError> {
     }
 }
 
-impl Encryption {
+impl SmtpTlsMode {
     /// Parses the TLS mode, and returns it with its default port.
-    fn read(reader: &mut SettingsReader<'_>, host: &str) -> Option<(Self, u16)> {
+    fn parse_with_port(reader: &mut SettingsReader<'_>, host: &str) -> Option<(Self, u16)> {
         let kind = reader.optional("tls").unwrap_or("starttls");
         if kind == "none" {
             if reader.optional("password").is_some() {
@@ -278,7 +278,7 @@ impl Encryption {
 }
 
 /// Parses comma-separated addresses. Returns an empty list if any is invalid.
-fn addresses(text: &str) -> Vec<Address> {
+fn parse_email_addresses(text: &str) -> Vec<Address> {
     let address = |text: &str| {
         let text = text.trim();
         // Addresses are written to headers without encoding.
@@ -288,7 +288,7 @@ fn addresses(text: &str) -> Vec<Address> {
     text.split(',').map(address).collect::<Option<_>>().unwrap_or_default()
 }
 
-impl std::fmt::Debug for Mail {
+impl std::fmt::Debug for EmailChannel {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Mail({}:{})", self.host, self.port)
     }

@@ -9,15 +9,15 @@ use crate::webhooks::{OutboundResponse, SendError};
 
 /// Why a recipient did not get a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Failure {
+pub(crate) struct DeliveryFailure {
     /// Description for the operator. It contains no secrets.
     pub(crate) problem: String,
-    pub(crate) retry: Retry,
+    pub(crate) retry: RetryDecision,
 }
 
 /// Whether and when a failed request is retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Retry {
+pub(crate) enum RetryDecision {
     Never,
     Backoff,
     /// The provider throttled the request, with this `Retry-After` if it sent one.
@@ -25,9 +25,9 @@ pub(crate) enum Retry {
 }
 
 /// Number of failures that a summary spells out.
-const MAX_LISTED: usize = 3;
+const MAX_LISTED_FAILURES: usize = 3;
 
-impl Failure {
+impl DeliveryFailure {
     /// Returns the problem, preceded by the recipient if it has a name.
     pub(crate) fn describe(&self, recipient: &str) -> String {
         match recipient {
@@ -37,7 +37,7 @@ impl Failure {
     }
 }
 
-impl Retry {
+impl RetryDecision {
     /// Classifies an unsuccessful HTTP response.
     pub(super) fn from_response(response: &OutboundResponse) -> Self {
         match (response.status, response.retry_after) {
@@ -49,33 +49,35 @@ impl Retry {
     }
 }
 
-impl From<SendError> for Failure {
+impl From<SendError> for DeliveryFailure {
     fn from(error: SendError) -> Self {
         let retry = match error {
-            SendError::InsecureUrl | SendError::PrivateAddress { .. } => Retry::Never,
-            SendError::Timeout { .. } | SendError::Transport { .. } => Retry::Backoff,
+            SendError::InsecureUrl | SendError::PrivateAddress { .. } => RetryDecision::Never,
+            SendError::Timeout { .. } | SendError::Transport { .. } => RetryDecision::Backoff,
         };
         Self { problem: error.to_string(), retry }
     }
 }
 
-impl From<MailError> for Failure {
+impl From<MailError> for DeliveryFailure {
     fn from(error: MailError) -> Self {
         let retry = match &error {
-            MailError::PrivateAddress { .. } => Retry::Never,
+            MailError::PrivateAddress { .. } => RetryDecision::Never,
             // In SMTP, 5xx is permanent and 4xx is transient. A client error means that the server lacks STARTTLS or AUTH.
-            MailError::Smtp(error) if error.is_permanent() || error.is_client() => Retry::Never,
-            _ => Retry::Backoff,
+            MailError::Smtp(error) if error.is_permanent() || error.is_client() => {
+                RetryDecision::Never
+            }
+            _ => RetryDecision::Backoff,
         };
         Self { problem: error.to_string(), retry }
     }
 }
 
 /// Joins failure descriptions into one line of bounded length. Returns `None` if there are none.
-pub(crate) fn summarize(mut problems: Vec<String>) -> Option<String> {
+pub(crate) fn summarize_failures(mut problems: Vec<String>) -> Option<String> {
     problems.dedup();
-    if let Some(more @ 1..) = problems.len().checked_sub(MAX_LISTED) {
-        problems.truncate(MAX_LISTED);
+    if let Some(more @ 1..) = problems.len().checked_sub(MAX_LISTED_FAILURES) {
+        problems.truncate(MAX_LISTED_FAILURES);
         problems.push(format!("and {more} more"));
     }
     (!problems.is_empty()).then(|| problems.join("; "))

@@ -7,16 +7,16 @@ use wcdn_proto::pb::admin::v1::Severity;
 use wcdn_store::webhooks::model::Url;
 
 use super::{ProviderRequest, settings::SettingsReader};
-use crate::alerts::message::Item;
+use crate::alerts::message::NotificationItem;
 
 /// A PagerDuty service integration.
-pub(crate) struct Service {
+pub(crate) struct PagerDutyChannel {
     routing_key: String,
     url: Url,
 }
 
 /// Default events endpoint. A service in another region overrides it.
-const URL: &str = "https://events.pagerduty.com/v2/enqueue";
+const DEFAULT_EVENTS_URL: &str = "https://events.pagerduty.com/v2/enqueue";
 
 /// Delay between events: 100 per minute, below the limit of about 120 per routing key.
 pub(super) const EVENT_INTERVAL: Duration = Duration::from_millis(600);
@@ -25,10 +25,10 @@ pub(super) const EVENT_INTERVAL: Duration = Duration::from_millis(600);
 const ROUTING_KEY_LEN: usize = 32;
 
 /// Maximum characters in a summary.
-const MAX_SUMMARY: usize = 1_024;
+const MAX_SUMMARY_CHARS: usize = 1_024;
 
-impl Service {
-    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+impl PagerDutyChannel {
+    pub(super) fn from_settings(reader: &mut SettingsReader<'_>) -> Option<Self> {
         let key = reader.required("routing_key")?;
         if key.len() != ROUTING_KEY_LEN || !key.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             reader.reject(
@@ -38,17 +38,17 @@ impl Service {
         }
         let url = match reader.optional("url") {
             Some(_) => reader.url("url")?,
-            None => URL.parse().expect("it is a URL"),
+            None => DEFAULT_EVENTS_URL.parse().expect("it is a URL"),
         };
         Some(Self { routing_key: key.to_owned(), url })
     }
 
-    pub(super) fn build_request(&self, item: &Item) -> ProviderRequest {
-        ProviderRequest::json(&self.url, &self.event(item))
+    pub(super) fn build_request(&self, item: &NotificationItem) -> ProviderRequest {
+        ProviderRequest::json(&self.url, &self.build_event(item))
     }
 
     /// Builds the event for an alert. The alert ID is the deduplication key, so resending is harmless.
-    fn event(&self, item: &Item) -> Value {
+    fn build_event(&self, item: &NotificationItem) -> Value {
         let alert = &item.alert;
         if item.is_resolved() {
             return json!({
@@ -61,7 +61,7 @@ impl Service {
             Severity::Notice => "info",
             Severity::Warning | Severity::Unspecified => "warning",
         };
-        let summary: String = alert.summary.chars().take(MAX_SUMMARY).collect();
+        let summary: String = alert.summary.chars().take(MAX_SUMMARY_CHARS).collect();
         json!({
             "routing_key": self.routing_key,
             "event_action": "trigger",
@@ -78,7 +78,7 @@ impl Service {
     }
 }
 
-impl std::fmt::Debug for Service {
+impl std::fmt::Debug for PagerDutyChannel {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Service({:?})", self.url)
     }

@@ -11,11 +11,11 @@ use crate::refusal::Violation;
 
 /// A channel's settings by name. `Debug` shows only the names.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct Settings(BTreeMap<String, String>);
+pub struct ChannelSettings(BTreeMap<String, String>);
 
 /// A reader of settings that collects validation failures.
 pub(super) struct SettingsReader<'a> {
-    settings: &'a Settings,
+    settings: &'a ChannelSettings,
     problems: Vec<Violation>,
 }
 
@@ -30,7 +30,7 @@ const SECRET_MASK: &str = "…";
 const DESTINATION_SETTINGS: [&str; 4] = ["url", "smtp", "tls", "ca"];
 
 /// Maximum size of one setting, in bytes.
-const MAX_SETTING: usize = 16 << 10;
+const MAX_SETTING_BYTES: usize = 16 << 10;
 
 fn setting_specs(kind: ChannelKind) -> SettingSpecs {
     match kind {
@@ -51,12 +51,12 @@ fn setting_specs(kind: ChannelKind) -> SettingSpecs {
     }
 }
 
-impl Settings {
+impl ChannelSettings {
     /// Builds settings from a request. `stored` holds the stored settings if the channel's kind is unchanged.
     ///
     /// # Errors
     /// Unknown or invalid settings, and secrets that must be entered again.
-    pub fn read(
+    pub fn from_request(
         kind: ChannelKind,
         submitted: HashMap<String, String>,
         stored: Option<&Self>,
@@ -76,7 +76,7 @@ impl Settings {
                 problems.push(violation(&name, problem));
                 continue;
             };
-            if value.len() > MAX_SETTING || value.contains('\0') {
+            if value.len() > MAX_SETTING_BYTES || value.contains('\0') {
                 problems.push(violation(&name, "is too long or contains a NUL character"));
             } else if !(*is_secret && value.ends_with(SECRET_MASK)) {
                 values.insert(name, value);
@@ -107,7 +107,7 @@ impl Settings {
                 .any(|(spec_name, is_secret)| spec_name == name && *is_secret);
             let shown = match value.parse::<Url>() {
                 _ if !is_secret => value.clone(),
-                Ok(url) if name == "url" => format!("{}/{SECRET_MASK}", origin(&url)),
+                Ok(url) if name == "url" => format!("{}/{SECRET_MASK}", url_origin(&url)),
                 _ => SECRET_MASK.to_owned(),
             };
             (name.clone(), shown)
@@ -127,20 +127,20 @@ impl Settings {
 }
 
 /// Returns a URL's scheme, host and port.
-fn origin(url: &Url) -> String {
+fn url_origin(url: &Url) -> String {
     let uri = url.uri();
     let authority = uri.authority().map_or("", |authority| authority.as_str());
     format!("{}://{authority}", uri.scheme_str().unwrap_or_default())
 }
 
-impl std::fmt::Debug for Settings {
+impl std::fmt::Debug for ChannelSettings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_set().entries(self.0.keys()).finish()
     }
 }
 
 impl<'a> SettingsReader<'a> {
-    pub(super) fn new(kind: ChannelKind, settings: &'a Settings) -> Self {
+    pub(super) fn new(kind: ChannelKind, settings: &'a ChannelSettings) -> Self {
         let problems = match kind {
             ChannelKind::Unspecified => {
                 let problem = "is required; use slack, discord, email, sms, pagerduty or webhook";
@@ -192,7 +192,7 @@ mod tests {
         settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
     }
 
-    fn fields(read: Result<Settings, Vec<Violation>>) -> Vec<String> {
+    fn fields(read: Result<ChannelSettings, Vec<Violation>>) -> Vec<String> {
         let mut fields: Vec<String> =
             read.unwrap_err().into_iter().map(|problem| problem.field).collect();
         fields.sort();
@@ -203,36 +203,42 @@ mod tests {
     fn a_secret_is_not_shown_and_what_is_shown_leaves_it_as_it_is() {
         let kind = ChannelKind::Slack;
         let url = "https://hooks.slack.com/services/T0/B0/secret";
-        let settings = Settings::read(kind, sent(&[("url", url)]), None).unwrap();
+        let settings = ChannelSettings::from_request(kind, sent(&[("url", url)]), None).unwrap();
         let shown = settings.masked(kind);
         assert_eq!(shown["url"], "https://hooks.slack.com/…");
         assert!(!format!("{settings:?}").contains("secret"));
-        assert_eq!(Settings::read(kind, shown.clone(), Some(&settings)).as_ref(), Ok(&settings));
-        assert_eq!(fields(Settings::read(kind, shown, None)), ["channel.settings.url"]);
-        assert_eq!(Settings::from_bytes(&settings.to_bytes()).as_ref(), Some(&settings));
+        assert_eq!(
+            ChannelSettings::from_request(kind, shown.clone(), Some(&settings)).as_ref(),
+            Ok(&settings)
+        );
+        assert_eq!(
+            fields(ChannelSettings::from_request(kind, shown, None)),
+            ["channel.settings.url"]
+        );
+        assert_eq!(ChannelSettings::from_bytes(&settings.to_bytes()).as_ref(), Some(&settings));
     }
 
     #[test]
     fn a_secret_goes_nowhere_else_unless_it_is_said_again() {
         let kind = ChannelKind::Email;
         let before = [("smtp", "mail.example.com:587"), ("user", "a"), ("password", "secret")];
-        let before = Settings::read(kind, sent(&before), None).unwrap();
+        let before = ChannelSettings::from_request(kind, sent(&before), None).unwrap();
         let hidden = ("password", "…");
         let to = sent(&[("smtp", "mail.example.com:587"), ("user", "b"), hidden]);
-        assert!(Settings::read(kind, to, Some(&before)).is_ok());
+        assert!(ChannelSettings::from_request(kind, to, Some(&before)).is_ok());
         for (name, value) in [("smtp", "mail.example.org:587"), ("tls", "none")] {
             let mut moved = before.masked(kind);
             moved.insert(name.to_owned(), value.to_owned());
-            let told = fields(Settings::read(kind, moved.clone(), Some(&before)));
+            let told = fields(ChannelSettings::from_request(kind, moved.clone(), Some(&before)));
             assert_eq!(told, ["channel.settings.password"]);
             moved.insert("password".to_owned(), "another".to_owned());
-            assert!(Settings::read(kind, moved, Some(&before)).is_ok());
+            assert!(ChannelSettings::from_request(kind, moved, Some(&before)).is_ok());
         }
     }
 
     #[test]
     fn what_a_kind_does_not_know_is_named() {
-        let read = Settings::read(ChannelKind::Slack, sent(&[("link", "a")]), None);
+        let read = ChannelSettings::from_request(ChannelKind::Slack, sent(&[("link", "a")]), None);
         assert_eq!(fields(read), ["channel.settings.link"]);
     }
 }

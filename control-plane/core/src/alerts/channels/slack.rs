@@ -5,32 +5,34 @@
 
 use serde_json::{Value, json};
 
-use super::{Message, escape_and_truncate};
+use super::{AlertNotification, escape_and_truncate};
 
 /// Maximum characters in a header and in a section.
-const MAX_HEADER: usize = 150;
-const MAX_SECTION: usize = 3_000;
+const MAX_HEADER_CHARS: usize = 150;
+const MAX_SECTION_CHARS: usize = 3_000;
 
 /// Maximum sections per message and characters per alert, which keep a message within Slack's limits.
 const MAX_SECTIONS: usize = 20;
 const MAX_ALERT_CHARS: usize = 500;
 
-pub(super) fn body(message: &Message) -> Value {
+pub(super) fn message_body(message: &AlertNotification) -> Value {
     let title = message.title();
-    let mut blocks = vec![json!({"type": "header", "text": plain(&title, MAX_HEADER)})];
-    let section =
-        |text: &str, max_chars| json!({"type": "section", "text": plain(text, max_chars)});
+    let mut blocks =
+        vec![json!({"type": "header", "text": plain_text_object(&title, MAX_HEADER_CHARS)})];
+    let section = |text: &str, max_chars| json!({"type": "section", "text": plain_text_object(text, max_chars)});
     match &message.items[..] {
         [one] => {
             // The body repeats the title only if the header had to cut it.
-            let fits = escape_and_truncate(&title, MAX_HEADER, escaped)
-                == escape_and_truncate(&title, usize::MAX, escaped);
-            let text = if fits { one.details() } else { one.text() };
-            blocks.push(section(&text, MAX_SECTION));
+            let fits = escape_and_truncate(&title, MAX_HEADER_CHARS, escape_char)
+                == escape_and_truncate(&title, usize::MAX, escape_char);
+            let text = if fits { one.details() } else { one.full_text() };
+            blocks.push(section(&text, MAX_SECTION_CHARS));
         }
         all => {
             blocks.extend(
-                all.iter().take(MAX_SECTIONS).map(|item| section(&item.text(), MAX_ALERT_CHARS)),
+                all.iter()
+                    .take(MAX_SECTIONS)
+                    .map(|item| section(&item.full_text(), MAX_ALERT_CHARS)),
             );
             if let Some(more @ 1..) = all.len().checked_sub(MAX_SECTIONS) {
                 let more = format!("and {more} more; run `wcdn alerts` to list them");
@@ -39,14 +41,14 @@ pub(super) fn body(message: &Message) -> Value {
         }
     }
     // Slack shows `text` in notifications.
-    json!({"text": escape_and_truncate(&title, MAX_ALERT_CHARS, escaped), "blocks": blocks})
+    json!({"text": escape_and_truncate(&title, MAX_ALERT_CHARS, escape_char), "blocks": blocks})
 }
 
-fn plain(text: &str, max_chars: usize) -> Value {
-    json!({"type": "plain_text", "text": escape_and_truncate(text, max_chars, escaped), "emoji": false})
+fn plain_text_object(text: &str, max_chars: usize) -> Value {
+    json!({"type": "plain_text", "text": escape_and_truncate(text, max_chars, escape_char), "emoji": false})
 }
 
-fn escaped(c: char) -> String {
+fn escape_char(c: char) -> String {
     match c {
         '&' => "&amp;".to_owned(),
         '<' => "&lt;".to_owned(),

@@ -11,10 +11,10 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use wcdn_store::webhooks::model::Url;
 
-use super::{Message, ProviderRequest, escape_and_truncate, settings::SettingsReader};
+use super::{AlertNotification, ProviderRequest, escape_and_truncate, settings::SettingsReader};
 
 /// An SMS gateway and the phone numbers to notify.
-pub(crate) struct Gateway {
+pub(crate) struct SmsChannel {
     url: Url,
     headers: HeaderMap,
     /// Template with `{to}` and `{text}` placeholders.
@@ -27,14 +27,14 @@ pub(crate) struct Gateway {
 const MAX_NUMBERS: usize = 10;
 
 /// Maximum characters per message: at most two 153-character segments if the text is plain.
-const MAX_TEXT: usize = 300;
+const MAX_TEXT_CHARS: usize = 300;
 
 /// Headers that settings may not override, so that the framing matches the actual body.
 const RESERVED_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "connection"];
 
-impl Gateway {
-    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
-        let (url, to) = (reader.url("url"), reader.required("to").map(numbers));
+impl SmsChannel {
+    pub(super) fn from_settings(reader: &mut SettingsReader<'_>) -> Option<Self> {
+        let (url, to) = (reader.url("url"), reader.required("to").map(parse_phone_numbers));
         let body = reader.required("body")?;
         let is_json = body.starts_with(['{', '[']);
         if !body.contains("{text}") {
@@ -44,7 +44,8 @@ impl Gateway {
         {
             reader.reject("body", "is not valid JSON; put \"{to}\" and \"{text}\" in quotes");
         }
-        let headers = reader.optional("headers").map_or_else(|| Some(HeaderMap::new()), headers);
+        let headers =
+            reader.optional("headers").map_or_else(|| Some(HeaderMap::new()), parse_headers);
         if headers.is_none() {
             reader.reject(
                 "headers",
@@ -69,14 +70,14 @@ impl Gateway {
     }
 
     /// Builds the request for one number.
-    pub(super) fn build_request(&self, message: &Message, to: &str) -> ProviderRequest {
+    pub(super) fn build_request(&self, message: &AlertNotification, to: &str) -> ProviderRequest {
         let visible = |c: char| (if c.is_control() { ' ' } else { c }).to_string();
         // The title of a group already names its rules.
         let rule = match &message.items[..] {
             [one] => format!(" (rule: {})", one.alert.rule),
             _ => String::new(),
         };
-        let max_chars = MAX_TEXT.saturating_sub(rule.len());
+        let max_chars = MAX_TEXT_CHARS.saturating_sub(rule.len());
         let text =
             escape_and_truncate(&format!("WCDN: {}", message.title()), max_chars, visible) + &rule;
         ProviderRequest {
@@ -87,7 +88,7 @@ impl Gateway {
     }
 }
 
-fn numbers(text: &str) -> Vec<String> {
+fn parse_phone_numbers(text: &str) -> Vec<String> {
     let is_number = |text: &&str| {
         let digits = text.strip_prefix('+').unwrap_or(text);
         (3..=15).contains(&digits.len()) && digits.bytes().all(|digit| digit.is_ascii_digit())
@@ -98,7 +99,7 @@ fn numbers(text: &str) -> Vec<String> {
 }
 
 /// Parses headers, one per line.
-fn headers(text: &str) -> Option<HeaderMap> {
+fn parse_headers(text: &str) -> Option<HeaderMap> {
     let mut headers = HeaderMap::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
         let (name, value) = line.split_once(':')?;
@@ -127,7 +128,7 @@ fn render_template(body: &str, is_json: bool, to: &str, text: &str) -> String {
     parts.collect::<Vec<_>>().join(&escape(text))
 }
 
-impl std::fmt::Debug for Gateway {
+impl std::fmt::Debug for SmsChannel {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Gateway({:?})", self.url)
     }

@@ -50,13 +50,13 @@ impl Provider {
 
 fn way(kind: ChannelKind, settings: &[(&str, &str)]) -> Result<Notifier, Vec<Violation>> {
     let sent = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-    let settings = Settings::read(kind, sent.collect::<HashMap<_, _>>(), None)?;
+    let settings = ChannelSettings::from_request(kind, sent.collect::<HashMap<_, _>>(), None)?;
     Notifier::parse(kind, &settings)
 }
 
-async fn send(way: &Notifier, message: &Message) -> Result<String, String> {
+async fn send(way: &Notifier, message: &AlertNotification) -> Result<String, String> {
     let courier = OutboundClient::new(&Outgoing { allow_private: true });
-    way.send(message, &courier, &Relay::new(true)).await
+    way.send(message, &courier, &SmtpResolver::new(true)).await
 }
 
 /// Every text in a message of Slack: nothing is markup, and nothing is too long.
@@ -94,14 +94,14 @@ async fn slack_is_given_blocks_in_which_nothing_is_a_mention() {
 fn slack_repeats_the_title_of_a_single_alert_only_if_the_header_is_cut() {
     let mut short = message("error rate: 12%");
     short.items.truncate(1);
-    let body = slack::body(&short);
+    let body = slack::message_body(&short);
     assert_eq!(body["blocks"][0]["text"]["text"], "critical: error rate: 12%");
     assert_eq!(body["blocks"][1]["text"]["text"], "Rule: errors\nLook at it.");
     let long = many(1);
-    let body = slack::body(&long);
+    let body = slack::message_body(&long);
     check_slack(&body);
-    assert_eq!(body["blocks"][1]["text"]["text"], long.items[0].text());
-    assert_eq!(slack::body(&many(2))["text"], "2 alerts firing: errors");
+    assert_eq!(body["blocks"][1]["text"]["text"], long.items[0].full_text());
+    assert_eq!(slack::message_body(&many(2))["text"], "2 alerts firing: errors");
 }
 
 #[tokio::test]
@@ -246,14 +246,14 @@ fn only_429_5xx_and_network_errors_are_retried() {
     };
     let minute = Some(Duration::from_secs(60));
     for status in [301, 400, 401, 403, 404, 410] {
-        assert_eq!(retry(status, minute), Retry::Never, "{status}");
+        assert_eq!(retry(status, minute), RetryDecision::Never, "{status}");
     }
-    assert_eq!(retry(500, None), Retry::Backoff);
-    assert_eq!(retry(429, None), Retry::Throttled(None));
-    assert_eq!([retry(429, minute), retry(503, minute)], [Retry::Throttled(minute); 2]);
+    assert_eq!(retry(500, None), RetryDecision::Backoff);
+    assert_eq!(retry(429, None), RetryDecision::Throttled(None));
+    assert_eq!([retry(429, minute), retry(503, minute)], [RetryDecision::Throttled(minute); 2]);
     let timeout = SendError::Timeout { host: "a".to_owned(), waited: REQUEST_TIMEOUT };
-    assert_eq!(Failure::from(timeout).retry, Retry::Backoff);
-    assert_eq!(Failure::from(SendError::InsecureUrl).retry, Retry::Never);
+    assert_eq!(DeliveryFailure::from(timeout).retry, RetryDecision::Backoff);
+    assert_eq!(DeliveryFailure::from(SendError::InsecureUrl).retry, RetryDecision::Never);
 }
 
 #[test]
@@ -262,7 +262,8 @@ fn mail_recipients_share_a_transaction_only_if_they_need_the_same_message() {
     let settings = [("smtp", "mail.example.com"), ("from", "w@example.com"), ("to", to)];
     let way = way(ChannelKind::Email, &settings).unwrap();
     let messages = way.recipients().into_iter().zip([many(1), many(2), many(1)]).collect();
-    let groups: Vec<_> = way.batches(messages).iter().map(|it| it.recipients.join(" ")).collect();
+    let groups: Vec<_> =
+        way.split_into_batches(messages).iter().map(|it| it.recipients.join(" ")).collect();
     assert_eq!(groups, ["a@example.com c@example.com", "b@example.com"]);
 }
 

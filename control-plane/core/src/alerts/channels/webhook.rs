@@ -5,18 +5,18 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use wcdn_store::webhooks::model::Url;
 
-use super::{Message, ProviderRequest, settings::SettingsReader};
-use crate::alerts::message::Item;
+use super::{AlertNotification, ProviderRequest, settings::SettingsReader};
+use crate::alerts::message::NotificationItem;
 
 /// The endpoint that receives the notifications.
-pub(crate) struct Receiver {
+pub(crate) struct WebhookChannel {
     url: Url,
     /// Value of the `Authorization` header.
     authorization: Option<HeaderValue>,
 }
 
-impl Receiver {
-    pub(super) fn read(reader: &mut SettingsReader<'_>) -> Option<Self> {
+impl WebhookChannel {
+    pub(super) fn from_settings(reader: &mut SettingsReader<'_>) -> Option<Self> {
         let url = reader.url("url")?;
         let authorization = match reader.optional("authorization").map(HeaderValue::from_str) {
             None => None,
@@ -33,7 +33,7 @@ impl Receiver {
         Some(Self { url, authorization })
     }
 
-    pub(super) fn build_request(&self, message: &Message) -> ProviderRequest {
+    pub(super) fn build_request(&self, message: &AlertNotification) -> ProviderRequest {
         let alerts: Vec<Value> = message.items.iter().map(alert_json).collect();
         let body = json!({"title": message.title(), "alerts": alerts});
         let mut request = ProviderRequest::json(&self.url, &body);
@@ -44,7 +44,7 @@ impl Receiver {
     }
 }
 
-fn alert_json(item: &Item) -> Value {
+fn alert_json(item: &NotificationItem) -> Value {
     let time = |unix_ms: u64| {
         let time = Timestamp::from_millisecond(i64::try_from(unix_ms).ok()?).ok()?;
         (unix_ms > 0).then(|| format!("{time:.3}"))
@@ -63,7 +63,7 @@ fn alert_json(item: &Item) -> Value {
     })
 }
 
-impl std::fmt::Debug for Receiver {
+impl std::fmt::Debug for WebhookChannel {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Receiver({:?})", self.url)
     }

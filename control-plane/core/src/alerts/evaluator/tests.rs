@@ -34,8 +34,8 @@ impl Scene {
 
     /// Looks at what a figure is of each.
     fn look(&mut self, figure: AlertMetric, by: GroupBy, values: &[(&str, f64)]) -> Changed {
-        let mut readings = Readings::default();
-        values.iter().for_each(|(subject, value)| readings.put(figure, by, subject, *value));
+        let mut readings = MetricReadings::default();
+        values.iter().for_each(|(subject, value)| readings.set_value(figure, by, subject, *value));
         self.look_at(&readings, &HashMap::new(), &HashMap::new())
     }
 
@@ -46,7 +46,7 @@ impl Scene {
 
     fn look_at(
         &mut self,
-        readings: &Readings,
+        readings: &MetricReadings,
         usual: &HashMap<(AlertMetric, String), Baseline>,
         entries: &HashMap<String, AuditMatches>,
     ) -> Changed {
@@ -176,8 +176,8 @@ fn what_is_far_from_usual_is_wrong_and_nothing_is_while_that_is_not_known() {
         4.0,
     )]);
     let mut look = |value: f64, usual: Option<Baseline>| {
-        let mut readings = Readings::default();
-        readings.put_total(AlertMetric::Requests, value);
+        let mut readings = MetricReadings::default();
+        readings.set_total(AlertMetric::Requests, value);
         let usual = usual.map(|usual| ((AlertMetric::Requests, String::new()), usual));
         scene.look_at(&readings, &usual.into_iter().collect(), &HashMap::new()).begun.len()
     };
@@ -194,7 +194,7 @@ fn entries_of_the_audit_log_are_wrong_at_once() {
     let mut look = |count| {
         let entries = AuditMatches { count, latest: "k".to_owned() };
         let entries = HashMap::from([("rule".to_owned(), entries)]);
-        let changed = scene.look_at(&Readings::default(), &HashMap::new(), &entries);
+        let changed = scene.look_at(&MetricReadings::default(), &HashMap::new(), &entries);
         (changed.begun.len(), changed.ended.len())
     };
     let counts = [2.0, 3.0, 9.0, 2.0, 2.0, 2.0];
@@ -230,7 +230,7 @@ proptest! {
 
 #[test]
 fn an_origin_that_comes_and_goes_is_told_three_times_in_an_hour_at_the_most() {
-    let rules = crate::alerts::defaults::rules();
+    let rules = crate::alerts::defaults::built_in_rules();
     let rule = rules.into_iter().find(|rule| rule.name == "origin-lost").unwrap();
     for rhythm in 1..=20_u32 {
         let mut scene = Scene::new(vec![rule.clone()]);

@@ -3,11 +3,11 @@
 use wcdn_proto::pb::admin::v1::{self as admin, ChannelKind, Severity};
 use wcdn_store::{
     StoreError,
-    alerts::{Channel, RowLimitReached},
+    alerts::{RowLimitReached, StoredAlertChannel},
 };
 
 use crate::{
-    alerts::{Alerting, channels::Settings, rule::is_valid_name},
+    alerts::{Alerting, channels::ChannelSettings, rule::is_valid_name},
     auth::Caller,
     records::Records,
     refusal::Refusal,
@@ -19,7 +19,7 @@ pub async fn list(
     _: &Caller,
     _: admin::ListChannelsRequest,
 ) -> Result<admin::ListChannelsResponse, Refusal> {
-    let channels = records.store.in_time(records.store.channels()).await?;
+    let channels = records.store.in_time(records.store.list_alert_channels()).await?;
     let channels = channels.iter().map(|channel| to_wire(alerting, channel)).collect();
     Ok(admin::ListChannelsResponse { channels })
 }
@@ -41,20 +41,22 @@ pub async fn set(
         let problem = "is missing; use slack, discord, email, sms, pagerduty or webhook";
         return Err(Refusal::invalid("channel.kind", problem));
     }
-    let existing = find(records, &name).await?.filter(|existing| existing.kind == kind);
-    let stored_settings = existing.as_ref().and_then(|existing| alerting.settings(existing));
+    let existing = find_channel(records, &name).await?.filter(|existing| existing.kind == kind);
+    let stored_settings =
+        existing.as_ref().and_then(|existing| alerting.decrypt_settings(existing));
     let invalid = |violations| Refusal::Invalid { violations };
-    let settings = Settings::read(kind, settings, stored_settings.as_ref()).map_err(invalid)?;
+    let settings =
+        ChannelSettings::from_request(kind, settings, stored_settings.as_ref()).map_err(invalid)?;
     // `created_by` records who set the destination, so other edits leave it unchanged.
     let created_by = match existing {
         Some(existing) if stored_settings.as_ref() == Some(&settings) => existing.created_by,
         _ => caller.key.name.clone(),
     };
-    let settings = alerting.seal(&name, kind, &settings).map_err(invalid)?;
+    let settings = alerting.seal_settings(&name, kind, &settings).map_err(invalid)?;
     let min_severity =
         if min_severity == Severity::Unspecified { Severity::Notice } else { min_severity };
     let (failing_since_ms, problem) = (0, String::new());
-    let channel = Channel {
+    let channel = StoredAlertChannel {
         name,
         kind,
         settings,
@@ -91,21 +93,24 @@ pub async fn test(
     caller: &Caller,
     request: admin::TestChannelRequest,
 ) -> Result<admin::TestChannelResponse, Refusal> {
-    let channel = find(records, &request.name).await?;
+    let channel = find_channel(records, &request.name).await?;
     let channel = channel.ok_or(Refusal::NoChannel { channel: request.name })?;
-    let result = alerting.test(&channel, &caller.key.name).await?;
+    let result = alerting.send_test_notification(&channel, &caller.key.name).await?;
     let delivered = result.is_ok();
     let (Ok(response) | Err(response)) = result;
     Ok(admin::TestChannelResponse { delivered, answer: response })
 }
 
-async fn find(records: &Records, name: &str) -> Result<Option<Channel>, StoreError> {
-    let channels = records.store.in_time(records.store.channels()).await?;
+async fn find_channel(
+    records: &Records,
+    name: &str,
+) -> Result<Option<StoredAlertChannel>, StoreError> {
+    let channels = records.store.in_time(records.store.list_alert_channels()).await?;
     Ok(channels.into_iter().find(|channel| channel.name == name))
 }
 
-fn to_wire(alerting: &Alerting, channel: &Channel) -> admin::AlertChannel {
-    let settings = alerting.settings(channel).map(|settings| settings.masked(channel.kind));
+fn to_wire(alerting: &Alerting, channel: &StoredAlertChannel) -> admin::AlertChannel {
+    let settings = alerting.decrypt_settings(channel).map(|settings| settings.masked(channel.kind));
     admin::AlertChannel {
         name: channel.name.clone(),
         kind: channel.kind.into(),

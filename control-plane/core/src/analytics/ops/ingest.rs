@@ -6,7 +6,9 @@ use wcdn_proto::{
     pb::{admin::v1::TopKind, edge::v1 as edge},
 };
 use wcdn_store::{
-    analytics::{ContentTraffic, NodeTrafficReport, Record, Sample, Tally, is_sketch},
+    analytics::{
+        BucketCounters, ContentTraffic, IntervalTraffic, NodeTrafficReport, SampledCount, is_sketch,
+    },
     files::model::FileId,
     now_ms,
     vaults::model::VaultId,
@@ -16,16 +18,16 @@ use crate::{records::Records, refusal::Refusal};
 
 /// Limits on records per message and on entries per record. They are several times what nodes send.
 const MAX_RECORDS: usize = 64;
-const MAX_SOURCES: usize = 100;
-const MAX_CONTENTS: usize = 32_768;
-const MAX_KEYS: usize = 16_384;
-const MAX_NAMES: usize = 4_096;
+const MAX_SOURCES_PER_RECORD: usize = 100;
+const MAX_CONTENTS_PER_RECORD: usize = 32_768;
+const MAX_KEYS_PER_RECORD: usize = 16_384;
+const MAX_NAMES_PER_RECORD: usize = 4_096;
 
 /// Number of response status classes: 2xx, 3xx, 4xx and 5xx.
 const STATUS_CLASSES: usize = 4;
 
 /// Maximum length of a name in a sample, in characters.
-const MAX_NAME: usize = 253;
+const MAX_NAME_CHARS: usize = 253;
 
 /// Maximum request or byte count (a petabyte) in one record. No node reaches it, and it keeps sums from overflowing.
 const MAX_COUNT: u64 = 1 << 50;
@@ -75,16 +77,20 @@ fn parse_report(
     Ok(NodeTrafficReport { node, region, series: request.series, records })
 }
 
-fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Record, Refusal> {
+fn parse_record(
+    field: &str,
+    traffic: edge::Traffic,
+    now_ms: u64,
+) -> Result<IntervalTraffic, Refusal> {
     for (name, count, max) in [
-        ("sources", traffic.sources.len(), MAX_SOURCES),
+        ("sources", traffic.sources.len(), MAX_SOURCES_PER_RECORD),
         ("head_classes", traffic.head_classes.len(), CLASSES),
-        ("contents", traffic.contents.len(), MAX_CONTENTS),
-        ("names", traffic.names.len(), MAX_CONTENTS),
-        ("keys", traffic.keys.len(), MAX_KEYS),
-        ("referrers", traffic.referrers.len(), MAX_NAMES),
-        ("countries", traffic.countries.len(), MAX_NAMES),
-        ("statuses", traffic.statuses.len(), MAX_NAMES),
+        ("contents", traffic.contents.len(), MAX_CONTENTS_PER_RECORD),
+        ("names", traffic.names.len(), MAX_CONTENTS_PER_RECORD),
+        ("keys", traffic.keys.len(), MAX_KEYS_PER_RECORD),
+        ("referrers", traffic.referrers.len(), MAX_NAMES_PER_RECORD),
+        ("countries", traffic.countries.len(), MAX_NAMES_PER_RECORD),
+        ("statuses", traffic.statuses.len(), MAX_NAMES_PER_RECORD),
     ] {
         check_count(&format!("{field}.{name}"), count, max)?;
     }
@@ -143,12 +149,12 @@ fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Reco
         let id = id.parse::<KeyId>().map_err(|error| {
             Refusal::invalid(format!("{field}.keys"), format!("has {id:?}: {error}"))
         })?;
-        keys.push((id, Tally { requests, bytes, ..Tally::default() }));
+        keys.push((id, BucketCounters { requests, bytes, ..BucketCounters::default() }));
     }
     let is_clock_skewed = traffic.from_ms > now_ms.saturating_add(MAX_CLOCK_AHEAD_MS)
         || traffic.from_ms < now_ms.saturating_sub(MAX_RECORD_AGE_MS);
     let clamp_time = |at_ms: u64| if is_clock_skewed { now_ms } else { at_ms.min(now_ms) };
-    Ok(Record {
+    Ok(IntervalTraffic {
         number: traffic.number,
         at_ms: clamp_time(traffic.from_ms),
         until_ms: clamp_time(traffic.until_ms),
@@ -164,16 +170,16 @@ fn parse_record(field: &str, traffic: edge::Traffic, now_ms: u64) -> Result<Reco
 fn parse_tally(
     traffic: &edge::Traffic,
     check_counts: &impl Fn(&str, &[u64]) -> Result<(), Refusal>,
-) -> Result<Tally, Refusal> {
+) -> Result<BucketCounters, Refusal> {
     let edge::Traffic { head_classes, heads, viewers, .. } = traffic;
     check_counts("bytes", &[traffic.bytes, traffic.origin_bytes])?;
     check_counts("heads", heads)?;
-    let mut tally = Tally {
+    let mut tally = BucketCounters {
         bytes: traffic.bytes,
         origin_bytes: traffic.origin_bytes,
         viewers: if is_sketch(viewers) { viewers.to_vec() } else { Vec::new() },
-        samples: samples(traffic),
-        ..Tally::default()
+        samples: scale_samples(traffic),
+        ..BucketCounters::default()
     };
     for edge::SourceTraffic { source, responses } in &traffic.sources {
         check_counts("sources", responses)?;
@@ -192,16 +198,16 @@ fn parse_tally(
         tally.server_errors += class_count(3);
     }
     // Classes normally arrive sorted; `add` sorts them otherwise.
-    tally.add(&Tally {
+    tally.add(&BucketCounters {
         latency_classes: head_classes.clone(),
         latency_counts: heads.clone(),
-        ..Tally::default()
+        ..BucketCounters::default()
     });
     Ok(tally)
 }
 
 /// Scales sampled counts up to estimates for all requests.
-fn samples(traffic: &edge::Traffic) -> Vec<Sample> {
+fn scale_samples(traffic: &edge::Traffic) -> Vec<SampledCount> {
     let sample_rate = u64::from(traffic.sampled.max(1));
     let kinds = [
         (TopKind::Referrer, &traffic.referrers),
@@ -211,9 +217,9 @@ fn samples(traffic: &edge::Traffic) -> Vec<Sample> {
     let sampled =
         kinds.into_iter().flat_map(|(kind, names)| names.iter().map(move |it| (kind, it)));
     let named = sampled.filter(|(_, it)| !it.name.is_empty());
-    let sample = |(kind, it): (TopKind, &edge::Sampled)| Sample {
+    let sample = |(kind, it): (TopKind, &edge::Sampled)| SampledCount {
         kind: kind.into(),
-        name: it.name.chars().take(MAX_NAME).collect(),
+        name: it.name.chars().take(MAX_NAME_CHARS).collect(),
         requests: it.requests.saturating_mul(sample_rate),
     };
     named.map(sample).collect()

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 use wcdn_config as config;
 use wcdn_proto::{Span, pb::admin::v1 as admin};
 use wcdn_store::{
-    analytics::{Step, Subject, TrafficFilter, retention_ms},
+    analytics::{BucketSize, TrafficDimension, TrafficFilter, retention_ms},
     vaults::model::VaultScope,
 };
 
@@ -23,16 +23,16 @@ const DEFAULT_RANGE_MS: u64 = 86_400_000;
 
 /// A time range aligned to bucket boundaries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Range {
+pub(super) struct BucketedTimeRange {
     pub(super) from_ms: u64,
     pub(super) until_ms: u64,
-    pub(super) step: Step,
+    pub(super) step: BucketSize,
 }
 
 /// The validated filter of a query.
 #[derive(Debug, Clone)]
 pub(super) struct QueryFilter {
-    pub(super) subject: Subject,
+    pub(super) subject: TrafficDimension,
     /// The region, node or key, if the filter selects one.
     pub(super) name: Option<String>,
     /// The binary content ID, if the filter selects one.
@@ -48,17 +48,17 @@ pub(super) struct RetainedHistory<'a> {
     pub(super) now_ms: u64,
 }
 
-impl Range {
+impl BucketedTimeRange {
     /// Validates the requested range. The step is at least `step_ms`, and longer if finer data has expired or would
     /// give too many points.
     pub(super) fn parse(
         (from_ms, until_ms): (u64, u64),
         step_ms: u64,
-        subject: Subject,
+        subject: TrafficDimension,
         history: RetainedHistory<'_>,
     ) -> Result<Self, Refusal> {
-        let steps = [Step::Minute, Step::Hour, Step::Day];
-        if step_ms > 0 && !steps.iter().any(|step| step.millis() == step_ms) {
+        let steps = [BucketSize::Minute, BucketSize::Hour, BucketSize::Day];
+        if step_ms > 0 && !steps.iter().any(|step| step.length_ms() == step_ms) {
             let problem = format!("is {}; use 1m, 1h or 1d, or omit it", Span::millis(step_ms));
             return Err(Refusal::invalid("step_ms", problem));
         }
@@ -70,15 +70,15 @@ impl Range {
             return Err(Refusal::invalid("from_ms", problem));
         }
         let max_points = if step_ms == 0 { DEFAULT_POINTS } else { MAX_POINTS };
-        let fits = |step: &Step| {
+        let fits = |step: &BucketSize| {
             let max_age_ms = retention_ms(history.retention, *step, subject).unwrap_or(u64::MAX);
-            step.millis() >= step_ms
-                && subject.steps().contains(step)
+            step.length_ms() >= step_ms
+                && subject.bucket_sizes().contains(step)
                 && from_ms >= history.now_ms.saturating_sub(max_age_ms)
-                && (until_ms - from_ms) / step.millis() <= max_points
+                && (until_ms - from_ms) / step.length_ms() <= max_points
         };
-        let step = steps.into_iter().find(fits).unwrap_or(Step::Day);
-        if (until_ms - from_ms) / step.millis() > MAX_POINTS {
+        let step = steps.into_iter().find(fits).unwrap_or(BucketSize::Day);
+        if (until_ms - from_ms) / step.length_ms() > MAX_POINTS {
             return Err(Refusal::invalid(
                 "from_ms",
                 format!("is more than {MAX_POINTS} days before the end of the time range"),
@@ -87,13 +87,17 @@ impl Range {
         Ok(Self::aligned(from_ms, until_ms, step))
     }
 
-    fn aligned(from_ms: u64, until_ms: u64, step: Step) -> Self {
-        let until_ms = step.bucket_start(until_ms - 1) + step.millis();
+    fn aligned(from_ms: u64, until_ms: u64, step: BucketSize) -> Self {
+        let until_ms = step.bucket_start(until_ms - 1) + step.length_ms();
         Self { from_ms: step.bucket_start(from_ms), until_ms, step }
     }
 
     /// Returns the preceding range of the same length.
-    pub(super) fn previous(self, subject: Subject, history: RetainedHistory<'_>) -> Option<Self> {
+    pub(super) fn previous(
+        self,
+        subject: TrafficDimension,
+        history: RetainedHistory<'_>,
+    ) -> Option<Self> {
         let from_ms =
             self.from_ms.checked_sub(self.until_ms - self.from_ms).filter(|it| *it > 0)?;
         Self::parse((from_ms, self.from_ms), 0, subject, history).ok()
@@ -102,13 +106,13 @@ impl Range {
     /// Returns the start time of each bucket, except those in the future.
     pub(super) fn bucket_starts(self, now_ms: u64) -> impl Iterator<Item = u64> {
         let all = (self.from_ms..self.until_ms)
-            .step_by(usize::try_from(self.step.millis()).unwrap_or(usize::MAX));
+            .step_by(usize::try_from(self.step.length_ms()).unwrap_or(usize::MAX));
         all.take_while(move |at_ms| *at_ms <= now_ms)
     }
 }
 
 impl QueryFilter {
-    fn all(subject: Subject) -> Self {
+    fn all(subject: TrafficDimension) -> Self {
         Self { subject, name: None, content: None, scope: VaultScope::All }
     }
 
@@ -136,17 +140,18 @@ impl QueryFilter {
         }
         if !region.is_empty() {
             let region = parse::text("filter.region", region)?;
-            return Self::for_region_or_node(records, nodes, Subject::Region, region).await;
+            return Self::for_region_or_node(records, nodes, TrafficDimension::Region, region)
+                .await;
         }
         if !node.is_empty() {
             let node = parse::text("filter.node", node)?;
-            return Self::for_region_or_node(records, nodes, Subject::Node, node).await;
+            return Self::for_region_or_node(records, nodes, TrafficDimension::Node, node).await;
         }
         if !key.is_empty() {
             let name = parse::text("filter.key", key)?;
             let found = records.store.in_time(records.store.key(&name)).await?;
             let id = found.ok_or(Refusal::NoKey { key: name })?.id.to_string();
-            return Ok(Self { name: Some(id), ..Self::all(Subject::Key) });
+            return Ok(Self { name: Some(id), ..Self::all(TrafficDimension::Key) });
         }
         let scope = match vault.is_empty() {
             true if !is_tenant => VaultScope::All,
@@ -159,11 +164,15 @@ impl QueryFilter {
         let is_vault_scoped = scope != VaultScope::All;
         if !content.is_empty() {
             let content = Some(parse::content("filter.content", &content)?.id().to_vec());
-            let subject =
-                if is_vault_scoped { Subject::VaultContents } else { Subject::RegionContents };
+            let subject = if is_vault_scoped {
+                TrafficDimension::VaultContents
+            } else {
+                TrafficDimension::RegionContents
+            };
             return Ok(Self { content, scope, ..Self::all(subject) });
         }
-        let subject = if is_vault_scoped { Subject::Vault } else { Subject::Region };
+        let subject =
+            if is_vault_scoped { TrafficDimension::Vault } else { TrafficDimension::Region };
         Ok(Self { scope, ..Self::all(subject) })
     }
 
@@ -172,12 +181,12 @@ impl QueryFilter {
     async fn for_region_or_node(
         records: &Records,
         nodes: &Nodes,
-        subject: Subject,
+        subject: TrafficDimension,
         name: String,
     ) -> Result<Self, Refusal> {
         let names = nodes.tracker.lock().nodes(Instant::now());
         let names = names.into_iter().map(|node| match subject {
-            Subject::Node => node.who.node.to_string(),
+            TrafficDimension::Node => node.who.node.to_string(),
             _ => node.who.region.to_string(),
         });
         let names: BTreeSet<String> = names.collect();
@@ -185,7 +194,7 @@ impl QueryFilter {
         if names.contains(&name) || store.in_time(store.has_traffic(subject, &name)).await? {
             return Ok(Self { name: Some(name), ..Self::all(subject) });
         }
-        if subject == Subject::Node {
+        if subject == TrafficDimension::Node {
             return Err(Refusal::NoNode { node: name });
         }
         let mut problem = format!("is {name:?}, but no node has ever been in that region");
@@ -197,7 +206,7 @@ impl QueryFilter {
     }
 
     /// Returns the database query for this filter over `range`.
-    pub(super) fn to_query(&self, range: Range) -> TrafficFilter {
+    pub(super) fn to_query(&self, range: BucketedTimeRange) -> TrafficFilter {
         TrafficFilter {
             name: self.name.clone(),
             scope: self.scope.clone(),
@@ -213,36 +222,42 @@ mod tests {
     use super::*;
 
     /// From so many hours ago, for so many.
-    fn read(ago: u64, hours: u64, step_ms: u64, subject: Subject) -> Result<(Step, u64), Refusal> {
+    fn read(
+        ago: u64,
+        hours: u64,
+        step_ms: u64,
+        subject: TrafficDimension,
+    ) -> Result<(BucketSize, u64), Refusal> {
         let (keeps, now_ms) =
             (config::Analytics::default(), parse_time_ms("2026-12-22T10:30:30Z").unwrap());
         let from_ms = now_ms - ago * 3_600_000;
         let until_ms = from_ms + hours * 3_600_000;
         let past = RetainedHistory { retention: &keeps, now_ms };
-        let range = Range::parse((from_ms, until_ms), step_ms, subject, past)?;
+        let range = BucketedTimeRange::parse((from_ms, until_ms), step_ms, subject, past)?;
         assert!(range.from_ms <= from_ms && range.until_ms >= until_ms);
         let count = range.bucket_starts(now_ms).count() as u64;
-        assert_eq!((range.until_ms - range.from_ms) % range.step.millis(), 0);
+        assert_eq!((range.until_ms - range.from_ms) % range.step.length_ms(), 0);
         Ok((range.step, count))
     }
 
     #[test]
     fn stretches_are_as_long_as_a_chart_needs_and_as_there_are() {
-        let region = |ago, hours, step_ms| read(ago, hours, step_ms, Subject::Region).unwrap();
-        assert_eq!(region(6, 6, 0), (Step::Minute, 361));
-        assert_eq!(region(24, 24, 0), (Step::Hour, 25));
-        assert_eq!(region(24, 24, 60_000), (Step::Minute, 1_441));
-        assert_eq!(region(100, 1, 0), (Step::Hour, 2), "minutes are gone");
-        assert_eq!(region(24 * 60, 24 * 60, 0), (Step::Day, 61));
-        assert_eq!(region(24 * 200, 1, 60_000), (Step::Day, 1), "hours are gone");
-        assert_eq!(read(24, 24, 0, Subject::Vault).unwrap().0, Step::Hour);
-        assert_eq!(read(72, 24, 0, Subject::Vault).unwrap().0, Step::Day);
+        let region =
+            |ago, hours, step_ms| read(ago, hours, step_ms, TrafficDimension::Region).unwrap();
+        assert_eq!(region(6, 6, 0), (BucketSize::Minute, 361));
+        assert_eq!(region(24, 24, 0), (BucketSize::Hour, 25));
+        assert_eq!(region(24, 24, 60_000), (BucketSize::Minute, 1_441));
+        assert_eq!(region(100, 1, 0), (BucketSize::Hour, 2), "minutes are gone");
+        assert_eq!(region(24 * 60, 24 * 60, 0), (BucketSize::Day, 61));
+        assert_eq!(region(24 * 200, 1, 60_000), (BucketSize::Day, 1), "hours are gone");
+        assert_eq!(read(24, 24, 0, TrafficDimension::Vault).unwrap().0, BucketSize::Hour);
+        assert_eq!(read(72, 24, 0, TrafficDimension::Vault).unwrap().0, BucketSize::Day);
     }
 
     #[test]
     fn what_makes_no_sense_is_refused() {
         for (ago, hours, step_ms) in [(5, 0, 0), (5, 1, 1_000), (24 * 2_000, 24 * 2_000, 0)] {
-            let refused = read(ago, hours, step_ms, Subject::Region);
+            let refused = read(ago, hours, step_ms, TrafficDimension::Region);
             assert!(matches!(refused, Err(Refusal::Invalid { .. })), "{refused:?}");
         }
     }

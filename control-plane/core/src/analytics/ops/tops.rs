@@ -8,12 +8,15 @@ use wcdn_proto::{
     pb::admin::v1::{self as admin, TopKind},
 };
 use wcdn_store::{
-    analytics::{Attribution, ContentTraffic, Step, Subject, Tally, TrafficFilter, TrafficRow},
+    analytics::{
+        BucketCounters, BucketSize, ContentAttribution, ContentTraffic, TrafficDimension,
+        TrafficFilter, TrafficRow,
+    },
     now_ms,
     vaults::model::VaultScope,
 };
 
-use super::query::{QueryFilter, Range, RetainedHistory};
+use super::query::{BucketedTimeRange, QueryFilter, RetainedHistory};
 use crate::{auth::Caller, fleet::Nodes, records::Records, refusal::Refusal};
 
 /// Default and maximum number of entries.
@@ -39,12 +42,12 @@ pub async fn list(
 ) -> Result<admin::ListTopResponse, Refusal> {
     let (kind, by_bytes) = (request.kind(), request.by_bytes);
     let filter = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
-    let subject = subject(kind, &filter, caller)?;
+    let subject = dimension_for_kind(kind, &filter, caller)?;
     let history = RetainedHistory { retention, now_ms: now_ms() };
     let times = (request.from_ms, request.until_ms);
-    let hours = Range::parse(times, Step::Hour.millis(), subject, history)?;
+    let hours = BucketedTimeRange::parse(times, BucketSize::Hour.length_ms(), subject, history)?;
     let range = match hours.until_ms - hours.from_ms > MAX_HOURLY_RANGE_MS {
-        true => Range::parse(times, Step::Day.millis(), subject, history)?,
+        true => BucketedTimeRange::parse(times, BucketSize::Day.length_ms(), subject, history)?,
         false => hours,
     };
     let query = TrafficFilter { subject, ..filter.to_query(range) };
@@ -56,7 +59,7 @@ pub async fn list(
         traffic.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
         if kind == TopKind::Content {
             traffic.truncate(limit);
-            let top = with_files(records, traffic, &filter.scope).await?;
+            let top = attach_files(records, traffic, &filter.scope).await?;
             return Ok(admin::ListTopResponse { top });
         }
         traffic.truncate(MAX_NAME_LOOKUPS);
@@ -78,24 +81,32 @@ pub async fn list(
 }
 
 /// Returns the subject whose metrics produce this kind of list, or an error if the filter does not apply to it.
-fn subject(kind: TopKind, filter: &QueryFilter, caller: &Caller) -> Result<Subject, Refusal> {
+fn dimension_for_kind(
+    kind: TopKind,
+    filter: &QueryFilter,
+    caller: &Caller,
+) -> Result<TrafficDimension, Refusal> {
     let subject = match (kind, filter.subject) {
         (TopKind::Unspecified, _) => {
-            let problem = format!("is missing or unknown; use one of {}", kinds());
+            let problem = format!("is missing or unknown; use one of {}", kind_names());
             return Err(Refusal::invalid("kind", problem));
         }
-        (TopKind::Content, Subject::Region) => Subject::RegionContents,
-        (TopKind::Content, Subject::Vault) => Subject::VaultContents,
-        (TopKind::Name, Subject::Region) => Subject::RegionNames,
-        (TopKind::Name, Subject::Vault) => Subject::VaultNames,
-        (TopKind::Vault, Subject::Vault) => Subject::Vault,
-        (TopKind::Vault, Subject::Region) if filter.name.is_none() => Subject::Vault,
+        (TopKind::Content, TrafficDimension::Region) => TrafficDimension::RegionContents,
+        (TopKind::Content, TrafficDimension::Vault) => TrafficDimension::VaultContents,
+        (TopKind::Name, TrafficDimension::Region) => TrafficDimension::RegionNames,
+        (TopKind::Name, TrafficDimension::Vault) => TrafficDimension::VaultNames,
+        (TopKind::Vault, TrafficDimension::Vault) => TrafficDimension::Vault,
+        (TopKind::Vault, TrafficDimension::Region) if filter.name.is_none() => {
+            TrafficDimension::Vault
+        }
         _ if caller.key.settings.is_bound() => {
             return Err(Refusal::VaultsOnly { key: caller.key.name.clone() });
         }
-        (TopKind::Key, Subject::Region) if filter.name.is_none() => Subject::Key,
-        (TopKind::Node, Subject::Region) => Subject::Node,
-        (kind, Subject::Region) if is_sampled(kind) || kind == TopKind::Region => Subject::Region,
+        (TopKind::Key, TrafficDimension::Region) if filter.name.is_none() => TrafficDimension::Key,
+        (TopKind::Node, TrafficDimension::Region) => TrafficDimension::Node,
+        (kind, TrafficDimension::Region) if is_sampled(kind) || kind == TopKind::Region => {
+            TrafficDimension::Region
+        }
         _ => {
             let problem = "is not supported for this kind; content and name can be filtered by region or vault, and node \
                 and the sampled kinds by region";
@@ -106,7 +117,7 @@ fn subject(kind: TopKind, filter: &QueryFilter, caller: &Caller) -> Result<Subje
 }
 
 /// Returns the API names of all list kinds, separated by commas.
-fn kinds() -> String {
+fn kind_names() -> String {
     let kinds = (1_i32..).map_while(|number| TopKind::try_from(number).ok());
     let names = kinds.map(|kind| kind.as_str_name().replace("TOP_KIND_", "").to_ascii_lowercase());
     names.collect::<Vec<_>>().join(", ")
@@ -117,7 +128,7 @@ fn is_sampled(kind: TopKind) -> bool {
 }
 
 /// Sums rows by name, showing the label where there is one. Skips control-plane activity, which has no name.
-fn sum_by_label(rows: Vec<TrafficRow<Tally>>) -> Vec<NamedTotals> {
+fn sum_by_label(rows: Vec<TrafficRow<BucketCounters>>) -> Vec<NamedTotals> {
     let mut labels: BTreeMap<String, (String, u64, u64)> = BTreeMap::new();
     for TrafficRow { name, counters: tally, .. } in
         rows.into_iter().filter(|row| !row.name.is_empty())
@@ -135,7 +146,7 @@ fn sum_by_label(rows: Vec<TrafficRow<Tally>>) -> Vec<NamedTotals> {
     labels.into_iter().map(named).filter(|(_, (requests, _))| *requests > 0).collect()
 }
 
-fn sum_samples(rows: Vec<TrafficRow<Tally>>, kind: TopKind) -> Vec<NamedTotals> {
+fn sum_samples(rows: Vec<TrafficRow<BucketCounters>>, kind: TopKind) -> Vec<NamedTotals> {
     let mut sums: BTreeMap<String, (u64, u64)> = BTreeMap::new();
     let samples = rows.into_iter().flat_map(|row| row.counters.samples);
     for sample in samples.filter(|sample| sample.kind == i32::from(kind)) {
@@ -147,7 +158,7 @@ fn sum_samples(rows: Vec<TrafficRow<Tally>>, kind: TopKind) -> Vec<NamedTotals> 
 
 /// Adds to each content ID a file that has it, if the caller may see the file. The file is from the vault that served
 /// the content most.
-async fn with_files(
+async fn attach_files(
     records: &Records,
     traffic: Vec<ContentTraffic>,
     scope: &VaultScope,
@@ -193,7 +204,7 @@ async fn sum_by_file_name(
 }
 
 /// Returns "vault/path" if `scope` includes the vault.
-fn visible_name(scope: &VaultScope, attribution: &Attribution) -> Option<String> {
+fn visible_name(scope: &VaultScope, attribution: &ContentAttribution) -> Option<String> {
     let is_in_scope = match scope {
         VaultScope::All => true,
         VaultScope::Only { owners, vaults } => {

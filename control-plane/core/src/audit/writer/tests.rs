@@ -3,7 +3,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 use wcdn_store::audit::{
     Filter, Order,
-    model::{AuditDraft, Class},
+    model::{AuditAction, AuditCategory, AuditDraft},
 };
 
 use super::*;
@@ -15,7 +15,7 @@ on_both!(
 );
 
 fn draft(action: &'static str, name: &str) -> AuditDraft {
-    AuditDraft::done(Class::Operation, action.into(), author(name))
+    AuditDraft::done(AuditCategory::Operation, AuditAction::unlisted(action), author(name))
 }
 
 async fn actions(store: &Store) -> Vec<String> {

@@ -17,7 +17,7 @@ use crate::{records::Records, refusal::Refusal};
 ///
 /// # Errors
 /// [`Refusal::NoCopy`] if no mapping is known.
-pub async fn find(
+pub async fn find_alias(
     records: &Records,
     request: edge::FindCopyRequest,
 ) -> Result<edge::FindCopyResponse, Refusal> {

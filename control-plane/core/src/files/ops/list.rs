@@ -2,15 +2,15 @@
 
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
-    files::{Entry, FileQuery, ListPosition},
-    vaults::{folded, normalize_nfc},
+    files::{FileQuery, FolderEntry, ListPosition},
+    vaults::{fold_for_search, normalize_nfc},
 };
 
 use super::{FileView, parse_ids};
 use crate::{
     auth::Caller,
     ops::{
-        page::{Page, invalid_token},
+        page::{PageBuilder, invalid_token},
         parse,
     },
     records::Records,
@@ -25,9 +25,9 @@ pub async fn list(
     caller: &Caller,
     request: admin::ListFilesRequest,
 ) -> Result<admin::ListFilesResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
-    let query = file_query(records, caller, request).await?;
-    while let Some(rows) = page.next_batch() {
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    let query = build_file_query(records, caller, request).await?;
+    while let Some(rows) = page.next_batch_size() {
         let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_token)?;
         let batch = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
         let mut files = batch.files.iter().map(ListPosition::encode).zip(view.files(&batch.files));
@@ -44,7 +44,7 @@ pub async fn list(
 }
 
 /// Returns a page of the files directly under the request's prefix, and the subfolders on that page.
-pub async fn list_level(
+pub async fn list_folder(
     records: &Records,
     view: &FileView,
     caller: &Caller,
@@ -56,16 +56,19 @@ pub async fn list_level(
     if [&request.query, &request.tag, &request.content_id].iter().any(|it| !it.is_empty()) {
         return Err(Refusal::invalid("delimiter", "cannot be combined with q, tag or blobId"));
     }
-    let mut page = Page::new(request.page_size, &request.page_token)?;
-    let query = file_query(records, caller, request).await?;
-    let regions = view.regions();
-    while let Some(rows) = page.next_batch() {
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    let query = build_file_query(records, caller, request).await?;
+    let regions = view.region_urls();
+    while let Some(rows) = page.next_batch_size() {
         let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_token)?;
-        let batch = records.store.in_time(records.store.list_level(&query, after, rows)).await?;
+        let batch =
+            records.store.in_time(records.store.list_folder_level(&query, after, rows)).await?;
         // A folder counts towards the page's limits as a file that has only a name.
         page.extend(batch.into_iter().map(|(position, entry)| match entry {
-            Entry::File(file) => (position.token(), view.file_in(&file, &regions)),
-            Entry::Folder(name) => (position.token(), admin::File { name, ..Default::default() }),
+            FolderEntry::File(file) => (position.token(), view.file_with_urls(&file, &regions)),
+            FolderEntry::Folder(name) => {
+                (position.token(), admin::File { name, ..Default::default() })
+            }
         }));
     }
     let (entries, next_page_token) = page.finish();
@@ -75,7 +78,7 @@ pub async fn list_level(
 }
 
 /// Validates the filters, and limits them to the vaults that the caller can access.
-async fn file_query(
+async fn build_file_query(
     records: &Records,
     caller: &Caller,
     request: admin::ListFilesRequest,
@@ -90,7 +93,7 @@ async fn file_query(
         vault,
         scope: caller.accessible_vaults(&records.store).await?,
         prefix: normalize_nfc(&request.prefix),
-        text: folded(&request.query),
+        text: fold_for_search(&request.query),
         tag: request.tag,
         content: parse::content_filter(&request.content_id)?,
         trashed: request.trashed,

@@ -10,7 +10,7 @@ use wcdn_store::{
     log::model::{Action, Request},
     members::model::Membership,
     now_ms,
-    signed_urls::model::LinkKey,
+    signed_urls::model::UrlSigningKey,
     vaults::model::{Vault, VaultScope},
 };
 
@@ -46,12 +46,12 @@ pub(crate) async fn notify_edges(
 ///
 /// # Errors
 /// [`Refusal::Invalid`], and database errors. An unknown name is not an error; it resolves to nothing.
-pub async fn find(
+pub async fn lookup_names(
     records: &Records,
     request: edge::FindNamesRequest,
 ) -> Result<edge::FindNamesResponse, Refusal> {
     let edge::FindNamesRequest { vault, paths, file, version, key_id } = request;
-    check_limits(&vault, &paths)?;
+    check_lookup_limits(&vault, &paths)?;
     let key = match key_id.as_str() {
         "" => None,
         text => {
@@ -71,18 +71,20 @@ pub async fn find(
     let Some(vault) = found else {
         return Ok(edge::FindNamesResponse { position, ..edge::FindNamesResponse::default() });
     };
-    let mut names = store.in_time(store.named_files(&vault.id, &paths)).await?;
+    let mut names = store.in_time(store.resolve_file_paths(&vault.id, &paths)).await?;
     if !file.is_empty() {
         names.push(match file.parse::<FileId>() {
-            Ok(file) => store.in_time(store.named_version(&vault.id, &file, version)).await?,
+            Ok(file) => {
+                store.in_time(store.resolve_file_version(&vault.id, &file, version)).await?
+            }
             Err(()) => Name { key: NameKey::of_version(&file, version), leads_to: None },
         });
     }
     let reads = match key {
-        Some(key) => Some(read_access(records, &key, &vault).await?),
+        Some(key) => Some(lookup_read_access(records, &key, &vault).await?),
         None => None,
     };
-    let link_keys = store.in_time(store.link_keys(&vault.id)).await?;
+    let link_keys = store.in_time(store.url_signing_keys(&vault.id)).await?;
     Ok(edge::FindNamesResponse {
         position,
         vault: Some(to_named_vault(&vault, &link_keys)),
@@ -91,7 +93,7 @@ pub async fn find(
     })
 }
 
-fn check_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
+fn check_lookup_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
     if paths.len() > MAX_PATHS {
         let problem = format!("has {} entries; the maximum is {MAX_PATHS}", paths.len());
         return Err(Refusal::invalid("paths", problem));
@@ -108,8 +110,9 @@ fn check_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
 }
 
 /// Converts a vault to the form that edges use.
-fn to_named_vault(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
-    let link_key = |key: &LinkKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
+fn to_named_vault(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::NamedVault {
+    let link_key =
+        |key: &UrlSigningKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
     edge::NamedVault {
         id: vault.id.to_string(),
         access: edge::Access::from(vault.settings.access).into(),
@@ -120,7 +123,7 @@ fn to_named_vault(vault: &Vault, link_keys: &[LinkKey]) -> edge::NamedVault {
 }
 
 /// Looks up whether an API key may read a vault.
-async fn read_access(
+async fn lookup_read_access(
     records: &Records,
     key: &KeyId,
     vault: &Vault,
@@ -129,7 +132,7 @@ async fn read_access(
     let Some(key) = store.in_time(store.key(key.as_str())).await? else {
         return Ok(edge::KeyReads::default());
     };
-    let memberships = store.in_time(store.memberships(&key.id)).await?;
+    let memberships = store.in_time(store.list_memberships(&key.id)).await?;
     Ok(may_read(&key, vault, &memberships, now_ms()))
 }
 
@@ -144,7 +147,7 @@ fn may_read(key: &Key, vault: &Vault, memberships: &[Membership], now_ms: u64) -
     let grants_read = |memberships: &&Membership| {
         memberships.vault == vault.id && memberships.role >= READ_OPERATION.role()
     };
-    let until_ms = match VaultScope::of(settings).includes(vault) {
+    let until_ms = match VaultScope::from_key_settings(settings).includes(vault) {
         true => Some(0),
         false => memberships.iter().find(grants_read).map(|memberships| memberships.until_ms),
     };
@@ -244,9 +247,9 @@ mod tests {
     #[test]
     fn a_question_has_few_paths_and_none_without_end() {
         let paths = |count, length| vec!["x".repeat(length); count];
-        assert!(check_limits("photos", &paths(MAX_PATHS, MAX_TEXT_BYTES)).is_ok());
-        assert!(check_limits("photos", &paths(MAX_PATHS + 1, 1)).is_err());
-        assert!(check_limits("photos", &paths(1, MAX_TEXT_BYTES + 1)).is_err());
-        assert!(check_limits(&"x".repeat(MAX_TEXT_BYTES + 1), &[]).is_err());
+        assert!(check_lookup_limits("photos", &paths(MAX_PATHS, MAX_TEXT_BYTES)).is_ok());
+        assert!(check_lookup_limits("photos", &paths(MAX_PATHS + 1, 1)).is_err());
+        assert!(check_lookup_limits("photos", &paths(1, MAX_TEXT_BYTES + 1)).is_err());
+        assert!(check_lookup_limits(&"x".repeat(MAX_TEXT_BYTES + 1), &[]).is_err());
     }
 }

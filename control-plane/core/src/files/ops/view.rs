@@ -9,9 +9,9 @@ use wcdn_proto::pb::admin::v1::{self as admin, VersionState};
 use wcdn_store::files::model::{File, Version};
 
 use crate::{
-    committee::Committees,
+    committee::CommitteeTracker,
     fleet::{Nodes, tracker::State},
-    publishing::Price,
+    publishing::PriceModel,
     uploads::UploadSpec,
 };
 
@@ -19,7 +19,7 @@ use crate::{
 #[derive(Debug)]
 pub struct FileView {
     nodes: Arc<Nodes>,
-    committees: Committees,
+    committees: CommitteeTracker,
     n_shards: u16,
     /// Storage term of an upload for which neither the uploader nor the vault sets one.
     default_epochs: u32,
@@ -34,7 +34,7 @@ const PATH_SEGMENT_ENCODE_SET: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 impl FileView {
-    pub fn new(nodes: Arc<Nodes>, committees: Committees, config: &Config) -> Self {
+    pub fn new(nodes: Arc<Nodes>, committees: CommitteeTracker, config: &Config) -> Self {
         Self {
             nodes,
             committees,
@@ -55,7 +55,7 @@ impl FileView {
     }
 
     /// Returns the vault settings, list price and expiry that apply to an upload.
-    pub(crate) fn terms(&self, spec: &UploadSpec) -> admin::UploadTerms {
+    pub(crate) fn upload_terms(&self, spec: &UploadSpec) -> admin::UploadTerms {
         let vault = spec.vault.to_wire();
         let epochs = [spec.epochs, vault.epochs].into_iter().find(|epochs| *epochs > 0);
         let epochs = epochs.unwrap_or(self.default_epochs);
@@ -69,27 +69,31 @@ impl FileView {
             site: vault.site,
             batch: vault.batch,
             renew: vault.renew,
-            frost_per_mib: if uses_walrus { Price::default().estimate(1 << 20, epochs) } else { 0 },
+            frost_per_mib: if uses_walrus {
+                PriceModel::default().estimate(1 << 20, epochs)
+            } else {
+                0
+            },
             ends_at_ms: expires_at_ms.filter(|_| uses_walrus).unwrap_or(0),
             batch_bytes: self.quilt_bytes,
         }
     }
 
     pub fn file(&self, file: &File) -> admin::File {
-        self.file_in(file, &self.regions())
+        self.file_with_urls(file, &self.region_urls())
     }
 
     pub fn files(&self, files: &[File]) -> Vec<admin::File> {
-        let regions = self.regions();
-        files.iter().map(|file| self.file_in(file, &regions)).collect()
+        let regions = self.region_urls();
+        files.iter().map(|file| self.file_with_urls(file, &regions)).collect()
     }
 
     pub fn versions(&self, versions: &[Version]) -> Vec<admin::Version> {
-        let regions = self.regions();
-        versions.iter().map(|version| self.version_in(version, &regions)).collect()
+        let regions = self.region_urls();
+        versions.iter().map(|version| self.version_with_urls(version, &regions)).collect()
     }
 
-    pub(super) fn file_in(&self, file: &File, regions: &RegionUrls) -> admin::File {
+    pub(super) fn file_with_urls(&self, file: &File, regions: &RegionUrls) -> admin::File {
         let path = named_url_path(file);
         let url = |(region, base): (&String, &String)| (region.clone(), format!("{base}{path}"));
         admin::File {
@@ -99,7 +103,7 @@ impl FileView {
             name: file.name.to_string(),
             tags: file.tags.clone(),
             metadata: file.metadata.clone().into_iter().collect(),
-            current: Some(self.version_in(&file.current, regions)),
+            current: Some(self.version_with_urls(&file.current, regions)),
             versions: file.versions,
             created_at_ms: file.created_at_ms,
             changed_at_ms: file.changed_at_ms,
@@ -110,7 +114,7 @@ impl FileView {
         }
     }
 
-    fn version_in(&self, version: &Version, regions: &RegionUrls) -> admin::Version {
+    fn version_with_urls(&self, version: &Version, regions: &RegionUrls) -> admin::Version {
         let stored = &version.stored;
         let content_id = stored.content.map(|content| content.to_string()).unwrap_or_default();
         let url = |(region, base): (&String, &String)| {
@@ -148,14 +152,14 @@ impl FileView {
         match current.state() {
             VersionState::Failed | VersionState::Expired => true,
             VersionState::Certified => {
-                self.regions().keys().all(|region| current.served.contains(region))
+                self.region_urls().keys().all(|region| current.served.contains(region))
             }
             _ => false,
         }
     }
 
     /// Returns one edge URL per region. This scans all nodes, so call it once per response.
-    pub fn regions(&self) -> RegionUrls {
+    pub fn region_urls(&self) -> RegionUrls {
         let nodes = self.nodes.tracker.lock().nodes(Instant::now());
         let is_live = |state: State| !matches!(state, State::Lost);
         let live_nodes = nodes.into_iter().filter(|node| is_live(node.state));
@@ -195,14 +199,14 @@ mod tests {
     use proptest::prelude::*;
     use wcdn_proto::BlobId;
     use wcdn_store::{
-        files::model::{FileId, FileName, StoredState},
+        files::model::{BlobStorageStatus, FileId, FileName},
         vaults::model::VaultId,
     };
 
     use super::*;
 
     fn file(vault: &str, name: &str) -> File {
-        let stored = StoredState {
+        let stored = BlobStorageStatus {
             state: VersionState::Received,
             content: None,
             problem: String::new(),

@@ -15,28 +15,28 @@ use wcdn_proto::{
 };
 use wcdn_store::{
     StoreError,
-    analytics::{Step, Subject, TrafficFilter},
+    analytics::{BucketSize, TrafficDimension, TrafficFilter},
     audit::{
         author::Author,
         model::{AuditAction, AuditDraft},
     },
-    fleet::cordons::model::{Cause, Cordon},
+    fleet::cordons::model::{Cordon, CordonCause},
     jobs::Fence,
     now_ms,
 };
 
 use super::{
-    Shared, is_managed,
-    outliers::{self, NodeObservation, Outliers},
-    scaling::Scaling,
-    warming::{self, Warming, WarmupObservation},
+    HealingContext, is_managed,
+    outliers::{self, NodeObservation, OutlierDetector},
+    scaling::ScalingRecommender,
+    warming::{self, WarmupObservation, WarmupTracker},
 };
 use crate::fleet::tracker::{NodeStatus, State};
 
 /// One run of the controller, for as long as this control plane holds the job.
 #[derive(Debug)]
 pub(super) struct HealingController {
-    shared: Arc<Shared>,
+    shared: Arc<HealingContext>,
     fence: Fence,
 }
 
@@ -55,27 +55,31 @@ const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
 const STALE_CORDON_MS: u64 = 2 * 3_600_000;
 
 /// Number of popular blobs preloaded on a new node, and the period over which popularity is measured.
-const WARMUP_BLOBS: usize = 300;
+const WARMUP_BLOB_COUNT: usize = 300;
 const POPULARITY_WINDOW_MS: u64 = 24 * 3_600_000;
 
 impl HealingController {
-    pub(super) fn new(shared: Arc<Shared>, fence: Fence) -> Self {
+    pub(super) fn new(shared: Arc<HealingContext>, fence: Fence) -> Self {
         Self { shared, fence }
     }
 
     pub(super) async fn run(self) {
-        tokio::join!(self.cordon_outliers(), self.warm(), self.scale());
+        tokio::join!(
+            self.cordon_outliers(),
+            self.warm_new_nodes(),
+            self.update_scaling_recommendations()
+        );
     }
 
     /// Returns the cluster's nodes, except those lost long ago.
-    fn nodes(&self) -> Vec<NodeStatus> {
+    fn recent_nodes(&self) -> Vec<NodeStatus> {
         let mut nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
         nodes.retain(|node| node.state != State::Lost || node.confirmed_ago < LOST_NODE_TTL);
         nodes
     }
 
     async fn cordon_outliers(&self) {
-        let (mut ticks, mut outliers) = (ticker(OUTLIER_INTERVAL), Outliers::default());
+        let (mut ticks, mut outliers) = (ticker(OUTLIER_INTERVAL), OutlierDetector::default());
         loop {
             ticks.tick().await;
             self.lift_orphaned_cordons().await;
@@ -84,10 +88,10 @@ impl HealingController {
             }
             for action in outliers.evaluate(&self.observe_nodes(), now_ms()) {
                 let result = match &action {
-                    outliers::Action::Cordon { node, reason } => {
-                        self.cordon(node, Cause::Errors, reason).await
+                    outliers::OutlierAction::Cordon { node, reason } => {
+                        self.cordon(node, CordonCause::Errors, reason).await
                     }
-                    outliers::Action::Uncordon { node, reason } => {
+                    outliers::OutlierAction::Uncordon { node, reason } => {
                         self.uncordon(node, reason).await
                     }
                 };
@@ -99,7 +103,7 @@ impl HealingController {
     /// Lifts orphaned cordons: the feature that set them was disabled, or the node is gone.
     async fn lift_orphaned_cordons(&self) {
         for cordon in self.shared.cordons.all() {
-            let is_stale = cordon.cause != Cause::Manual
+            let is_stale = cordon.cause != CordonCause::Manual
                 && now_ms().saturating_sub(cordon.since_ms) >= STALE_CORDON_MS;
             if is_stale || !is_managed(&self.shared.config, cordon.cause) {
                 log_failure(
@@ -115,12 +119,12 @@ impl HealingController {
     }
 
     fn observe_nodes(&self) -> Vec<NodeObservation> {
-        let live = by_node(self.shared.live.window(ERROR_WINDOW_S));
+        let live = index_by_node(self.shared.live.window_totals(ERROR_WINDOW_S));
         let observe = |node: NodeStatus| {
             let report = live.get(node.who.node.as_str());
             let stats = report.and_then(|report| report.figures).unwrap_or_default();
             let cordon = self.shared.cordons.get(&node.who.node);
-            let error_cordon = cordon.as_ref().filter(|cordon| cordon.cause == Cause::Errors);
+            let error_cordon = cordon.as_ref().filter(|cordon| cordon.cause == CordonCause::Errors);
             NodeObservation {
                 is_up: node.state == State::Live && node.has_session,
                 is_cordoned: cordon.is_some(),
@@ -135,21 +139,21 @@ impl HealingController {
                 region: node.who.region,
             }
         };
-        self.nodes().into_iter().map(observe).collect()
+        self.recent_nodes().into_iter().map(observe).collect()
     }
 
-    async fn warm(&self) {
+    async fn warm_new_nodes(&self) {
         if !self.shared.config.warm {
             return pending().await;
         }
-        let (mut ticks, mut warming) = (ticker(WARMUP_INTERVAL), Warming::default());
+        let (mut ticks, mut warming) = (ticker(WARMUP_INTERVAL), WarmupTracker::default());
         // Name of each warming node's preload job.
         let mut preload_jobs: HashMap<NodeId, String> = HashMap::new();
         loop {
             ticks.tick().await;
             for action in warming.evaluate(&self.observe_warmup(&preload_jobs), now_ms()) {
                 match action {
-                    warming::Action::Warm { node, region, cordon } => {
+                    warming::WarmupAction::Warm { node, region, cordon } => {
                         match self.start_preload(&node, &region).await {
                             Ok(Some(job)) => {
                                 if cordon {
@@ -157,7 +161,7 @@ impl HealingController {
                                         "the edge just started and its cache is still empty";
                                     log_failure(
                                         "warm",
-                                        self.cordon(&node, Cause::ColdCache, reason).await,
+                                        self.cordon(&node, CordonCause::ColdCache, reason).await,
                                     );
                                 }
                                 // Cancel the unfinished preload from the node's previous start.
@@ -170,7 +174,7 @@ impl HealingController {
                             Err(error) => log_failure("warm", Err(error)),
                         }
                     }
-                    warming::Action::Uncordon(node) => {
+                    warming::WarmupAction::Uncordon(node) => {
                         if let Some(job) = preload_jobs.remove(&node) {
                             self.shared.nodes.preloads.lock().forget(&job);
                         }
@@ -182,7 +186,7 @@ impl HealingController {
     }
 
     fn observe_warmup(&self, preload_jobs: &HashMap<NodeId, String>) -> Vec<WarmupObservation> {
-        let (live, nodes) = (by_node(self.shared.live.snapshot().nodes), self.nodes());
+        let (live, nodes) = (index_by_node(self.shared.live.snapshot().nodes), self.recent_nodes());
         let preloads = self.shared.nodes.preloads.lock();
         let is_warm = |node: &NodeId| {
             let job = preload_jobs.get(node).and_then(|job| preloads.standing(job));
@@ -191,7 +195,8 @@ impl HealingController {
         let observe = |node: NodeStatus| {
             let load = live.get(node.who.node.as_str()).and_then(|report| report.load);
             let cordon = self.shared.cordons.get(&node.who.node);
-            let cold_cordon = cordon.as_ref().filter(|cordon| cordon.cause == Cause::ColdCache);
+            let cold_cordon =
+                cordon.as_ref().filter(|cordon| cordon.cause == CordonCause::ColdCache);
             WarmupObservation {
                 incarnation: node.who.incarnation,
                 uptime_s: load.map(|load| load.uptime_s),
@@ -234,7 +239,12 @@ impl HealingController {
         let from_ms = now_ms.saturating_sub(POPULARITY_WINDOW_MS);
         let query = TrafficFilter {
             name: region.map(ToString::to_string),
-            ..TrafficFilter::all(Subject::RegionContents, Step::Hour, from_ms, now_ms)
+            ..TrafficFilter::all(
+                TrafficDimension::RegionContents,
+                BucketSize::Hour,
+                from_ms,
+                now_ms,
+            )
         };
         let mut traffic = store.in_time(store.top_contents(&query, false)).await?;
         traffic.sort_by_key(|traffic| std::cmp::Reverse(traffic.requests));
@@ -243,18 +253,18 @@ impl HealingController {
         let (mut ids, log) = (Vec::<BlobId>::new(), self.shared.records.log.state().read());
         for id in contents.map(|content| content.blob()) {
             // Do not restore content that was removed from caches on purpose.
-            if ids.len() < WARMUP_BLOBS && !ids.contains(&id) && !log.was_removed(&id) {
+            if ids.len() < WARMUP_BLOB_COUNT && !ids.contains(&id) && !log.was_removed(&id) {
                 ids.push(id);
             }
         }
         Ok(ids)
     }
 
-    async fn scale(&self) {
+    async fn update_scaling_recommendations(&self) {
         if !self.shared.config.scale {
             return pending().await;
         }
-        let (mut ticks, mut scaling) = (ticker(SCALING_INTERVAL), Scaling::default());
+        let (mut ticks, mut scaling) = (ticker(SCALING_INTERVAL), ScalingRecommender::default());
         let _metrics_guard = self.shared.metrics.clear_on_drop();
         let target = f64::from(self.shared.config.target_cpu) / 100.0;
         loop {
@@ -291,7 +301,12 @@ impl HealingController {
         self.shared.records.audit.note(AuditDraft { author, ..result });
     }
 
-    async fn cordon(&self, node: &NodeId, cause: Cause, reason: &str) -> Result<(), StoreError> {
+    async fn cordon(
+        &self,
+        node: &NodeId,
+        cause: CordonCause,
+        reason: &str,
+    ) -> Result<(), StoreError> {
         let cordon = Cordon {
             node: node.clone(),
             cause,
@@ -301,19 +316,19 @@ impl HealingController {
         };
         tracing::warn!(%node, reason, "edge cordoned");
         let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
-        store.in_time(store.cordon(&cordon, &author, Some(self.fence))).await?;
+        store.in_time(store.set_cordon(&cordon, &author, Some(self.fence))).await?;
         self.shared.cordons.refresh().await
     }
 
     async fn uncordon(&self, node: &NodeId, reason: &str) -> Result<(), StoreError> {
         tracing::info!(%node, reason, "edge uncordoned");
         let (store, author) = (&self.shared.records.store, Author::internal(super::AUDIT_AUTHOR));
-        store.in_time(store.uncordon(node, reason, &author, Some(self.fence))).await?;
+        store.in_time(store.lift_cordon(node, reason, &author, Some(self.fence))).await?;
         self.shared.cordons.refresh().await
     }
 }
 
-fn by_node(live: Vec<LiveNode>) -> HashMap<String, LiveNode> {
+fn index_by_node(live: Vec<LiveNode>) -> HashMap<String, LiveNode> {
     live.into_iter().map(|node| (node.node.clone(), node)).collect()
 }
 

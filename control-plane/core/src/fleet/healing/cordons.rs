@@ -64,7 +64,7 @@ impl Cordons {
 
     /// Reloads the cordons from the database.
     pub async fn refresh(&self) -> Result<(), StoreError> {
-        let cordons = self.store.in_time(self.store.cordons()).await?;
+        let cordons = self.store.in_time(self.store.list_cordons()).await?;
         let by_node: BTreeMap<NodeId, Cordon> =
             cordons.into_iter().map(|cordon| (cordon.node.clone(), cordon)).collect();
         self.by_node.send_if_modified(|before| {

@@ -34,7 +34,7 @@ pub(crate) struct NodeObservation {
 
 /// A decision of the outlier detector.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Action {
+pub(crate) enum OutlierAction {
     /// Stop sending traffic to the node for a while.
     Cordon { node: NodeId, reason: String },
     /// Send traffic to the node again.
@@ -43,7 +43,7 @@ pub(crate) enum Action {
 
 /// Outlier detector, with the recent history of each node.
 #[derive(Debug, Default)]
-pub(crate) struct Outliers {
+pub(crate) struct OutlierDetector {
     /// When each node became an outlier.
     failing_since_ms: HashMap<NodeId, u64>,
     /// When each node was cordoned during the last day.
@@ -70,9 +70,13 @@ const DAY_MS: u64 = 86_400_000;
 const MAX_PROJECTED_CPU: f64 = 0.8;
 const OVERLOAD_CPU: f64 = 0.85;
 
-impl Outliers {
+impl OutlierDetector {
     /// Returns the actions for the observed state. Each call cordons at most one node per region.
-    pub(crate) fn evaluate(&mut self, nodes: &[NodeObservation], now_ms: u64) -> Vec<Action> {
+    pub(crate) fn evaluate(
+        &mut self,
+        nodes: &[NodeObservation],
+        now_ms: u64,
+    ) -> Vec<OutlierAction> {
         let mut regions: BTreeMap<&Region, Vec<&NodeObservation>> = BTreeMap::new();
         nodes.iter().for_each(|node| regions.entry(&node.region).or_default().push(node));
         self.failing_since_ms.retain(|id, _| nodes.iter().any(|node| node.node == *id));
@@ -81,12 +85,12 @@ impl Outliers {
         regions.into_values().flat_map(|region| self.evaluate_region(&region, now_ms)).collect()
     }
 
-    fn evaluate_region(&mut self, region: &[&NodeObservation], now_ms: u64) -> Vec<Action> {
+    fn evaluate_region(&mut self, region: &[&NodeObservation], now_ms: u64) -> Vec<OutlierAction> {
         let serving: Vec<&NodeObservation> =
             region.iter().copied().filter(|node| node.is_up && !node.is_cordoned).collect();
         let busiest = serving.iter().map(|node| node.cpu).fold(0.0, f64::max);
         let is_overloaded = serving.is_empty() || busiest > OVERLOAD_CPU;
-        let uncordons: Vec<Action> = region
+        let uncordons: Vec<OutlierAction> = region
             .iter()
             .filter_map(|node| {
                 let cordoned_ms = now_ms.saturating_sub(node.error_cordon_since_ms?);
@@ -100,7 +104,7 @@ impl Outliers {
                     }
                     false => return None,
                 };
-                Some(Action::Uncordon { node: node.node.clone(), reason })
+                Some(OutlierAction::Uncordon { node: node.node.clone(), reason })
             })
             .collect();
         if !uncordons.is_empty() {
@@ -123,7 +127,7 @@ impl Outliers {
             "error rate of {:.0}%, far above the other edges in the region",
             worst.error_rate() * 100.0
         );
-        vec![Action::Cordon { node: worst.node.clone(), reason }]
+        vec![OutlierAction::Cordon { node: worst.node.clone(), reason }]
     }
 
     /// Returns whether the node has been failing long enough while its peers are healthy.

@@ -6,17 +6,17 @@ use wcdn_proto::Region;
 
 /// The recommended node count of each region.
 #[derive(Debug, Default)]
-pub(crate) struct Scaling(BTreeMap<Region, Recommendation>);
+pub(crate) struct ScalingRecommender(BTreeMap<Region, NodeCountRecommendation>);
 
 #[derive(Debug)]
-struct Recommendation {
+struct NodeCountRecommendation {
     nodes: u32,
     /// A different count that is waiting out its stabilization window.
-    pending: Option<PendingChange>,
+    pending: Option<PendingScaleChange>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct PendingChange {
+struct PendingScaleChange {
     direction: Ordering,
     since_ms: u64,
     /// The count closest to the current recommendation seen during the window.
@@ -29,7 +29,7 @@ const SCALE_DOWN_WINDOW: Duration = Duration::from_secs(1_800);
 
 const MAX_NODES: u32 = 1_000;
 
-impl Scaling {
+impl ScalingRecommender {
     /// Records a region's total CPU load, where 1 is one fully busy node and `target` is the desired load per node.
     /// Returns the new recommendation if it changed.
     pub(crate) fn record_load(
@@ -42,7 +42,7 @@ impl Scaling {
         let nodes =
             (1..MAX_NODES).find(|nodes| f64::from(*nodes) * target >= load).unwrap_or(MAX_NODES);
         let Some(recommendation) = self.0.get_mut(region) else {
-            self.0.insert(region.clone(), Recommendation { nodes, pending: None });
+            self.0.insert(region.clone(), NodeCountRecommendation { nodes, pending: None });
             return None;
         };
         recommendation.update(nodes, now_ms).then_some(recommendation.nodes)
@@ -61,7 +61,7 @@ impl Scaling {
     }
 }
 
-impl Recommendation {
+impl NodeCountRecommendation {
     fn update(&mut self, nodes: u32, now_ms: u64) -> bool {
         let direction = nodes.cmp(&self.nodes);
         if direction == Ordering::Equal {
@@ -69,7 +69,8 @@ impl Recommendation {
             return false;
         }
         let before = self.pending.filter(|pending| pending.direction == direction);
-        let mut pending = before.unwrap_or(PendingChange { direction, since_ms: now_ms, nodes });
+        let mut pending =
+            before.unwrap_or(PendingScaleChange { direction, since_ms: now_ms, nodes });
         let (nearest, window) = match direction {
             Ordering::Greater => (pending.nodes.min(nodes), SCALE_UP_WINDOW),
             _ => (pending.nodes.max(nodes), SCALE_DOWN_WINDOW),
@@ -92,7 +93,7 @@ mod tests {
 
     /// What is wanted anew, and in which minute, if a region is that busy minute after minute.
     fn told(busy: impl IntoIterator<Item = f64>) -> Vec<(u64, u32)> {
-        let (region, mut scaling) = ("eu".parse().unwrap(), Scaling::default());
+        let (region, mut scaling) = ("eu".parse().unwrap(), ScalingRecommender::default());
         let noted = (0..).zip(busy).filter_map(|(minute, busy)| {
             Some((minute, scaling.record_load(&region, busy, 0.6, minute * 60_000)?))
         });

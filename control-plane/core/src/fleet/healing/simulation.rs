@@ -9,8 +9,8 @@ use std::{collections::BTreeMap, time::Duration};
 use wcdn_proto::{NodeId, Region};
 
 use super::{
-    outliers::{Action, NodeObservation, Outliers},
-    warming::{self, Warming, WarmupObservation},
+    outliers::{NodeObservation, OutlierAction, OutlierDetector},
+    warming::{self, WarmupObservation, WarmupTracker},
 };
 
 /// Length of a simulation step and of a week, in seconds.
@@ -140,7 +140,7 @@ impl World {
 
     /// Runs the simulation and returns the fraction of requests served successfully.
     fn availability(&self, healing_enabled: bool, mut noise: SplitMix64) -> f64 {
-        let (mut outliers, mut warming) = (Outliers::default(), Warming::default());
+        let (mut outliers, mut warming) = (OutlierDetector::default(), WarmupTracker::default());
         // Nodes cordoned for errors, and nodes cordoned for a cold cache.
         let (mut error_cordons, mut cold_cordons) = (BTreeMap::new(), BTreeMap::new());
         let mut cordoned: BTreeMap<(usize, u64), u32> = BTreeMap::new();
@@ -238,11 +238,11 @@ impl World {
                 if healing_enabled { outliers.evaluate(&observed, clock_ms) } else { Vec::new() };
             for action in actions {
                 match action {
-                    Action::Cordon { node, .. } => {
+                    OutlierAction::Cordon { node, .. } => {
                         error_cordons.insert(index_of(&node), clock_ms);
                         *cordoned.entry((index_of(&node), now / 86_400)).or_default() += 1;
                     }
-                    Action::Uncordon { node, .. } => {
+                    OutlierAction::Uncordon { node, .. } => {
                         error_cordons.remove(&index_of(&node));
                     }
                 }
@@ -269,7 +269,7 @@ impl World {
                 if healing_enabled { warming.evaluate(&started, clock_ms) } else { Vec::new() };
             for action in actions {
                 match action {
-                    warming::Action::Warm { node, cordon, .. } => {
+                    warming::WarmupAction::Warm { node, cordon, .. } => {
                         let n = index_of(&node);
                         starts[n].warm_from =
                             starts[n].warm_from.min(now + PRELOADED_COLD_PERIOD_S);
@@ -277,7 +277,7 @@ impl World {
                             cold_cordons.insert(n, clock_ms);
                         }
                     }
-                    warming::Action::Uncordon(node) => {
+                    warming::WarmupAction::Uncordon(node) => {
                         cold_cordons.remove(&index_of(&node));
                     }
                 }

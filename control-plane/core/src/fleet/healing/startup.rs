@@ -13,7 +13,7 @@ use crate::{
 
 /// Another node in the same region.
 #[derive(Debug, Clone, Copy)]
-struct Neighbour {
+struct RegionPeer {
     is_serving: bool,
     /// Whether the node is known to be past its startup period.
     is_established: bool,
@@ -48,7 +48,7 @@ pub fn startup_cordon(
         let node = reports.iter().find(|node| node.node == name)?;
         node.load.map(|load| load.uptime_s)
     };
-    let neighbours = statuses.iter().map(|node| Neighbour {
+    let neighbours = statuses.iter().map(|node| RegionPeer {
         is_serving: node.state == State::Live
             && node.has_session
             && !cordons.is_cordoned(&node.who.node),
@@ -64,7 +64,7 @@ pub fn startup_cordon(
 }
 
 /// Returns whether the region can spare the node. Warming applies the same limits.
-fn can_spare_node(neighbours: &[Neighbour]) -> bool {
+fn can_spare_node(neighbours: &[RegionPeer]) -> bool {
     let unavailable = neighbours.iter().filter(|other| !other.is_serving).count();
     let others_serve = neighbours.iter().any(|other| other.is_serving && other.is_established);
     others_serve && unavailable < (neighbours.len() + 1) / 3
@@ -76,9 +76,9 @@ mod tests {
 
     #[test]
     fn it_waits_only_where_others_serve_for_long_and_few_are_out() {
-        let old = Neighbour { is_serving: true, is_established: true };
+        let old = RegionPeer { is_serving: true, is_established: true };
         let (young, gone) =
-            (Neighbour { is_established: false, ..old }, Neighbour { is_serving: false, ..old });
+            (RegionPeer { is_established: false, ..old }, RegionPeer { is_serving: false, ..old });
         assert!(can_spare_node(&[old, old]) && can_spare_node(&[old, young]));
         assert!(!can_spare_node(&[]) && !can_spare_node(&[old]), "the region is small");
         assert!(!can_spare_node(&[young; 8]), "all of it has just started");

@@ -25,7 +25,7 @@ pub(crate) struct WarmupObservation {
 
 /// A warm-up decision.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Action {
+pub(crate) enum WarmupAction {
     /// Preload the region's most requested content. `cordon` holds back traffic until then, if other nodes can serve
     /// it.
     Warm { node: NodeId, region: Region, cordon: bool },
@@ -35,7 +35,7 @@ pub(crate) enum Action {
 
 /// Warm-up state: the incarnation of each node that was last warmed.
 #[derive(Debug, Default)]
-pub(crate) struct Warming(HashMap<NodeId, u64>);
+pub(crate) struct WarmupTracker(HashMap<NodeId, u64>);
 
 /// Uptime below which a node counts as newly started, in seconds.
 pub(super) const STARTUP_PERIOD_S: u64 = 90;
@@ -43,9 +43,13 @@ pub(super) const STARTUP_PERIOD_S: u64 = 90;
 /// Maximum time for which a cold node stays cordoned.
 const WARMUP_TIMEOUT_MS: u64 = 60_000;
 
-impl Warming {
+impl WarmupTracker {
     /// Returns the actions for the observed state.
-    pub(crate) fn evaluate(&mut self, nodes: &[WarmupObservation], now_ms: u64) -> Vec<Action> {
+    pub(crate) fn evaluate(
+        &mut self,
+        nodes: &[WarmupObservation],
+        now_ms: u64,
+    ) -> Vec<WarmupAction> {
         let mut actions = Vec::new();
         let mut cordoned: HashMap<&Region, usize> = HashMap::new();
         for node in nodes {
@@ -62,7 +66,7 @@ impl Warming {
                     || !others_serve
                     || unavailable > max_unavailable
                 {
-                    actions.push(Action::Uncordon(node.node.clone()));
+                    actions.push(WarmupAction::Uncordon(node.node.clone()));
                 }
                 continue;
             }
@@ -78,7 +82,7 @@ impl Warming {
                 && unavailable + *newly_cordoned < max_unavailable;
             *newly_cordoned += usize::from(cordon);
             let (node, region) = (node.node.clone(), node.region.clone());
-            actions.push(Action::Warm { node, region, cordon });
+            actions.push(WarmupAction::Warm { node, region, cordon });
         }
         self.0.retain(|id, _| nodes.iter().any(|node| node.node == *id));
         actions
@@ -112,10 +116,10 @@ mod tests {
 
     /// Who is warmed, and whether it takes no viewers meanwhile.
     fn warmed(nodes: &[WarmupObservation]) -> Vec<(String, bool)> {
-        let actions = Warming::default().evaluate(nodes, 0).into_iter();
+        let actions = WarmupTracker::default().evaluate(nodes, 0).into_iter();
         let warmed = actions.filter_map(|action| match action {
-            Action::Warm { node, cordon, .. } => Some((node.to_string(), cordon)),
-            Action::Uncordon(_) => None,
+            WarmupAction::Warm { node, cordon, .. } => Some((node.to_string(), cordon)),
+            WarmupAction::Uncordon(_) => None,
         });
         warmed.collect()
     }
@@ -125,12 +129,12 @@ mod tests {
         assert_eq!(warmed(&region(&[5_000, 4_000, 3])), [("eu-2".to_owned(), true)]);
         assert!(warmed(&region(&[5_000, 4_000])).is_empty());
         let mut nodes = region(&[5_000, 4_000, 3]);
-        let mut warming = Warming::default();
+        let mut warming = WarmupTracker::default();
         assert_eq!(warming.evaluate(&nodes, 0).len(), 1);
         assert!(warming.evaluate(&nodes, 1_000).is_empty(), "once for each start");
         (nodes[2].is_serving, nodes[2].cold_since_ms) = (false, Some(1_000));
         assert!(warming.evaluate(&nodes, 30_000).is_empty());
-        let back = [Action::Uncordon("eu-2".parse().unwrap())];
+        let back = [WarmupAction::Uncordon("eu-2".parse().unwrap())];
         assert_eq!(warming.evaluate(&nodes, 61_000), back, "it waited long enough");
         nodes[1].is_serving = false;
         assert_eq!(warming.evaluate(&nodes, 5_000), back, "another one is gone");
@@ -149,6 +153,10 @@ mod tests {
         let mut alone = region(&[5_000, 3]);
         (alone[1].is_serving, alone[1].cold_since_ms, alone[0].is_serving) =
             (false, Some(0), false);
-        assert_eq!(Warming::default().evaluate(&alone, 1_000).len(), 1, "the other one is gone");
+        assert_eq!(
+            WarmupTracker::default().evaluate(&alone, 1_000).len(),
+            1,
+            "the other one is gone"
+        );
     }
 }

@@ -16,9 +16,9 @@ use crate::{
         pins::{Counts, Pins},
     },
     ops::{
-        page::Page,
+        page::PageBuilder,
         parse,
-        streams::{Responses, Sender, Streams},
+        streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
     purge::ops::urls,
     records::Records,
@@ -41,7 +41,7 @@ pub async fn list(
     _: &Caller,
     request: admin::ListPinsRequest,
 ) -> Result<admin::ListPinsResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     let wanted = match request.state() {
         PinState::Unspecified if request.state != 0 => {
             return Err(Refusal::invalid(
@@ -53,7 +53,7 @@ pub async fn list(
         state => Some(state),
     };
     let mut scanned = 0;
-    'filling: while let Some(batch) = page.next_batch().filter(|_| scanned < MAX_SCANNED) {
+    'filling: while let Some(batch) = page.next_batch_size().filter(|_| scanned < MAX_SCANNED) {
         let most = if wanted.is_some() { ROWS } else { batch };
         let rows = records.store.list_pins(page.cursor(), most).await?;
         let is_last = rows.len() < most as usize;
@@ -69,7 +69,7 @@ pub async fn list(
             }
         }
         if is_last {
-            page.end();
+            page.mark_last();
         }
     }
     let (pins, next_page_token) = page.finish();
@@ -98,18 +98,18 @@ fn to_wire(pins: &Pins, Pinned { id, note, by, at_ms }: Pinned) -> admin::Pinned
 pub async fn watch(
     records: &Records,
     nodes: &Arc<Nodes>,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     mut request: admin::WatchPinsRequest,
-) -> Result<Responses<admin::WatchPinsResponse>, Refusal> {
+) -> Result<ResponseReceiver<admin::WatchPinsResponse>, Refusal> {
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let ids = parse::pinned(&request.ids)?;
-    let room = streams.permit(caller)?;
+    let room = streams.acquire_permit(caller)?;
     if !records.log.catch_up(request.after.into()).await {
         return Err(Refusal::StoreFailed);
     }
     let (records, nodes) = (records.clone(), Arc::clone(nodes));
-    Ok(streams.begin(room, caller, move |sender| async move {
+    Ok(streams.spawn_operator_stream(room, caller, move |sender| async move {
         follow(&records, &nodes, &sender, &ids).await
     }))
 }
@@ -117,7 +117,7 @@ pub async fn watch(
 async fn follow(
     records: &Records,
     nodes: &Nodes,
-    sender: &Sender<admin::WatchPinsResponse>,
+    sender: &ResponseSender<admin::WatchPinsResponse>,
     ids: &[BlobId],
 ) -> Result<(), Refusal> {
     let mut updates = nodes.pins.lock().updates();

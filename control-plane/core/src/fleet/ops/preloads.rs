@@ -6,7 +6,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
-    audit::model::{AuditDraft, Class},
+    audit::model::{AuditCategory, AuditDraft},
     now_ms,
 };
 
@@ -15,7 +15,7 @@ use crate::{
     fleet::Nodes,
     ops::{
         parse,
-        streams::{Responses, Sender, Streams},
+        streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
     purge::ops::urls,
     records::Records,
@@ -43,7 +43,7 @@ pub async fn begin(
         other => other,
     })?;
     let draft = AuditDraft::done(
-        Class::Operation,
+        AuditCategory::Operation,
         const { Operation::Preload.audit_action() },
         caller.author(),
     );
@@ -55,21 +55,23 @@ pub async fn begin(
 
 pub fn watch(
     nodes: &Arc<Nodes>,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     request: admin::WatchPreloadRequest,
-) -> Result<Responses<admin::WatchPreloadResponse>, Refusal> {
-    let room = streams.permit(caller)?;
+) -> Result<ResponseReceiver<admin::WatchPreloadResponse>, Refusal> {
+    let room = streams.acquire_permit(caller)?;
     let id = request.job_id;
     // It is told at once if there is no such job.
     standing(nodes, &id)?;
     let nodes = Arc::clone(nodes);
-    Ok(streams.begin(room, caller, |sender| async move { follow(&nodes, &sender, &id).await }))
+    Ok(streams.spawn_operator_stream(room, caller, |sender| async move {
+        follow(&nodes, &sender, &id).await
+    }))
 }
 
 async fn follow(
     nodes: &Nodes,
-    sender: &Sender<admin::WatchPreloadResponse>,
+    sender: &ResponseSender<admin::WatchPreloadResponse>,
     id: &str,
 ) -> Result<(), Refusal> {
     let mut updates = nodes.preloads.lock().updates();

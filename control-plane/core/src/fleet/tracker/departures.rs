@@ -16,10 +16,10 @@ const IN_FLIGHT_GRACE: Duration = Duration::from_secs(2);
 
 impl Tracker {
     /// Records that a node has finished draining. Returns false if a newer session has taken over its name.
-    pub fn stopped(&mut self, name: &NodeId, session: u64, now: Instant) -> bool {
+    pub fn record_stopped(&mut self, name: &NodeId, session: u64, now: Instant) -> bool {
         let is_current = self.nodes.get(name).is_some_and(|node| node.session == Some(session));
         if is_current {
-            self.depart(name, Departure::Stopped, now, now);
+            self.record_departure(name, Departure::Stopped, now, now);
             self.departed.insert(name.clone());
         }
         is_current
@@ -28,7 +28,7 @@ impl Tracker {
     /// Forgets a lost or stopped node. A node that has just returned is kept, and stored again.
     pub fn forget(&mut self, name: &NodeId, now: Instant) {
         if self.nodes.get(name).is_some_and(|node| node.lost.is_some()) {
-            self.depart(name, Departure::Forgotten, now, now);
+            self.record_departure(name, Departure::Forgotten, now, now);
             self.departed.insert(name.clone());
         } else {
             self.registered.insert(name.clone());
@@ -36,7 +36,7 @@ impl Tracker {
     }
 
     /// Returns a node, unless it is unknown or forgotten. A stopped node has the state `Lost`.
-    pub fn find(&self, name: &NodeId, now: Instant) -> Option<NodeStatus> {
+    pub fn find_node_status(&self, name: &NodeId, now: Instant) -> Option<NodeStatus> {
         let node =
             self.nodes.get(name).filter(|node| node.departure != Some(Departure::Forgotten))?;
         Some(node.standing(&self.heads, self.windows, now))
@@ -49,12 +49,16 @@ impl Tracker {
     }
 
     /// Returns the nodes that left since the last call, each with the number of its last session.
-    pub(crate) fn take_vacated(&mut self) -> Vec<(NodeId, u64)> {
+    pub(crate) fn take_departed_nodes(&mut self) -> Vec<(NodeId, u64)> {
         std::mem::take(&mut self.vacated)
     }
 
     /// Applies a departure or a return that another control plane stored. Returns whether the record was handled.
-    pub(super) fn learn_departure(&mut self, persisted: &PersistedNode, now: Instant) -> bool {
+    pub(super) fn apply_persisted_departure(
+        &mut self,
+        persisted: &PersistedNode,
+        now: Instant,
+    ) -> bool {
         let name = &persisted.registration.node;
         let Some(node) = self.nodes.get_mut(name) else { return false };
         let since = persisted.lost_ago.map(|ago| now.checked_sub(ago).unwrap_or(now));
@@ -69,7 +73,7 @@ impl Tracker {
                 // A node that returned and was then lost stays lost, unless an operator forgot it.
                 if !has_returned || departure == Departure::Forgotten {
                     self.registered.remove(name);
-                    self.depart(name, departure, since, now);
+                    self.record_departure(name, departure, since, now);
                 }
             }
             // The store is behind.
@@ -87,7 +91,13 @@ impl Tracker {
         true
     }
 
-    fn depart(&mut self, name: &NodeId, departure: Departure, since: Instant, now: Instant) {
+    fn record_departure(
+        &mut self,
+        name: &NodeId,
+        departure: Departure,
+        since: Instant,
+        now: Instant,
+    ) {
         let Some(node) = self.nodes.get_mut(name) else { return };
         (node.departure, node.lost) = (Some(departure), Some(since));
         self.vacated.push((name.clone(), node.latest_session));

@@ -13,7 +13,7 @@ use wcdn_store::{
 use crate::{ops::parse::text, refusal::Refusal};
 
 /// Maximum number of vaults, owners and networks per key.
-const MAX_NAMES: usize = 100;
+const MAX_NAMES_PER_KEY: usize = 100;
 const MAX_NETWORKS: usize = 100;
 
 /// Highest rate limit that a key can have.
@@ -44,7 +44,7 @@ pub(super) fn parse(requested: Option<admin::KeySettings>) -> Result<Settings, R
         scopes,
         vaults: parse_names("vaults", "vault", requested.vaults)?,
         owners: parse_names("owners", "owner", requested.owners)?,
-        networks: networks(&requested.networks)?,
+        networks: parse_networks(&requested.networks)?,
         per_minute: requested.per_minute,
         expires_at_ms: requested.expires_at_ms,
         max_file: requested.max_file,
@@ -56,7 +56,7 @@ pub(super) fn parse(requested: Option<admin::KeySettings>) -> Result<Settings, R
 
 /// Validates and deduplicates vault or owner names.
 fn parse_names(list_field: &str, noun: &str, names: Vec<String>) -> Result<Vec<String>, Refusal> {
-    check_count(list_field, names.len(), MAX_NAMES)?;
+    check_count(list_field, names.len(), MAX_NAMES_PER_KEY)?;
     let mut unique = BTreeSet::new();
     for (n, name) in names.into_iter().enumerate() {
         let field = format!("{list_field}[{n}]");
@@ -69,14 +69,14 @@ fn parse_names(list_field: &str, noun: &str, names: Vec<String>) -> Result<Vec<S
     Ok(unique.into_iter().collect())
 }
 
-fn networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
+fn parse_networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
     check_count("networks", texts.len(), MAX_NETWORKS)?;
     let texts = texts.iter().enumerate();
-    texts.map(|(n, text)| network(&format!("networks[{n}]"), text)).collect()
+    texts.map(|(n, text)| parse_network(&format!("networks[{n}]"), text)).collect()
 }
 
 /// Parses a CIDR range or a single IP address.
-pub(crate) fn network(field: &str, text: &str) -> Result<IpNet, Refusal> {
+pub(crate) fn parse_network(field: &str, text: &str) -> Result<IpNet, Refusal> {
     let text = text.trim();
     let quoted: String = text.chars().take(60).collect();
     let problem = format!(

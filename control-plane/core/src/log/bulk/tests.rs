@@ -11,7 +11,7 @@ use wcdn_store::{
     },
     log::{Most, model::CommittedChange},
     now_ms,
-    purge::bulk::model::Summary,
+    purge::bulk::model::BulkSummary,
     vaults::model::{VaultId, VaultScope},
 };
 
@@ -67,7 +67,7 @@ async fn start(store: &Store) -> (Log, Arc<Mutex<Published>>) {
 
 /// Runs the worker until a job has finished, and returns the change of job `id`.
 async fn finish(log: &Log, store: &Store, id: &str) -> CommittedChange {
-    let mut finished = log.finished_jobs();
+    let mut finished = log.subscribe_finished_jobs();
     tokio::select! {
         () = log.run_jobs(store) => {}
         done = finished.changed() => done.unwrap(),
@@ -76,8 +76,12 @@ async fn finish(log: &Log, store: &Store, id: &str) -> CommittedChange {
     store.change(id).await.unwrap().unwrap().0
 }
 
-fn emptying(vault: &VaultId, now_ms: u64) -> Job {
-    Job::deletion(crate::testing::author("test"), Deletion::OfVault(vault.clone()), now_ms)
+fn emptying(vault: &VaultId, now_ms: u64) -> BulkJob {
+    BulkJob::for_deletion(
+        crate::testing::author("test"),
+        FileDeletion::OfVault(vault.clone()),
+        now_ms,
+    )
 }
 
 async fn a_large_purge_reaches_the_log_in_small_batches_and_is_one_change(on: Backend) {
@@ -86,13 +90,18 @@ async fn a_large_purge_reaches_the_log_in_small_batches_and_is_one_change(on: Ba
     seed(&store, "ben", 1_000, 10).await;
     let (log, published) = start(&store).await;
     let reach = VaultScope::Only { owners: vec!["ann".to_owned()], vaults: Vec::new() };
-    let task = Task::Purge { selector: Selector::all(reach), cursor: Cursor::Start };
-    let summary = Summary::of(&Action::Purge(Purge::All));
-    let job = Job::new(crate::testing::author("test"), summary, task, 1);
-    let job = Job { token: Some("deploy".to_owned()), ..job };
-    let id = log.submit(&store, job.clone()).await.unwrap();
-    let lease = wcdn_store::purge::bulk::model::Lease::new("chg_retry".to_owned());
-    assert_eq!(log.submit(&store, Job { lease, ..job }).await.unwrap(), id, "a retry joins it");
+    let task =
+        RemainingWork::Purge { selector: Selector::all(reach), cursor: FileScanCursor::Start };
+    let summary = BulkSummary::from_action(&Action::Purge(Purge::All));
+    let job = BulkJob::new(crate::testing::author("test"), summary, task, 1);
+    let job = BulkJob { token: Some("deploy".to_owned()), ..job };
+    let id = log.submit_bulk_job(&store, job.clone()).await.unwrap();
+    let lease = wcdn_store::purge::bulk::model::BulkJobLease::new("chg_retry".to_owned());
+    assert_eq!(
+        log.submit_bulk_job(&store, BulkJob { lease, ..job }).await.unwrap(),
+        id,
+        "a retry joins it"
+    );
     let change = finish(&log, &store, &id).await;
     assert_eq!((change.ids, change.last), (1_000, log.head()));
     assert_eq!(store.unsettled(0, 9).await.unwrap(), [change]);
@@ -103,7 +112,7 @@ async fn a_large_purge_reaches_the_log_in_small_batches_and_is_one_change(on: Ba
 async fn a_deletion_resumes_after_a_crash_and_purges_every_blob(on: Backend) {
     let (_fresh, store) = on.store().await;
     let vault = seed(&store, "ann", 0, 200).await;
-    let mut job = Job { removes: Some(vault.clone()), ..emptying(&vault, now_ms()) };
+    let mut job = BulkJob { removes: Some(vault.clone()), ..emptying(&vault, now_ms()) };
     store.submit_job(job.clone()).await.unwrap().unwrap();
     // The process stops after deleting a batch, before the log has its events.
     assert!(store.delete_batch(&mut job).await.unwrap());
@@ -123,8 +132,8 @@ async fn emptying_keeps_later_uploads_and_a_repeated_request_joins_the_job(on: B
     let (_fresh, store) = on.store().await;
     let vault = seed(&store, "ann", 0, 100).await;
     let (log, _) = start(&store).await;
-    let id = log.submit(&store, emptying(&vault, 0)).await.unwrap();
-    assert_eq!(log.submit(&store, emptying(&vault, 5)).await.unwrap(), id);
+    let id = log.submit_bulk_job(&store, emptying(&vault, 0)).await.unwrap();
+    assert_eq!(log.submit_bulk_job(&store, emptying(&vault, 5)).await.unwrap(), id);
     let later = add_file(&store, &vault, "later", 1).await;
     finish(&log, &store, &id).await;
     assert!(store.file(&later).await.unwrap().is_some());
@@ -137,7 +146,7 @@ async fn a_purge_is_committed_while_a_deletion_batch_is_stuck() {
     let (fresh, store) = Backend::Postgres.store().await;
     let vault = seed(&store, "ann", 0, 100).await;
     let (log, _) = start(&store).await;
-    let id = log.submit(&store, emptying(&vault, now_ms())).await.unwrap();
+    let id = log.submit_bulk_job(&store, emptying(&vault, now_ms())).await.unwrap();
     let other = fresh.open().await;
     let mut blocker = other.write().await.unwrap();
     sqlx::query("UPDATE vaults SET files = files").execute(&mut *blocker).await.unwrap();
@@ -163,13 +172,16 @@ async fn an_upload_during_a_deletion_becomes_a_new_file_that_is_kept(on: Backend
         let old = add_file(&store, &vault, "a", 1).await;
         store.run("UPDATE files SET created_at_ms = 1").await;
         let deletion = if by_id {
-            Deletion::Files(vec![old.clone()])
+            FileDeletion::Files(vec![old.clone()])
         } else {
-            Deletion::OfVault(vault.clone())
+            FileDeletion::OfVault(vault.clone())
         };
         assert!(!store.is_being_deleted(&old).await.unwrap());
         let id = log
-            .submit(&store, Job::deletion(crate::testing::author("test"), deletion, 5))
+            .submit_bulk_job(
+                &store,
+                BulkJob::for_deletion(crate::testing::author("test"), deletion, 5),
+            )
             .await
             .unwrap();
         assert!(store.is_being_deleted(&old).await.unwrap());
@@ -200,7 +212,7 @@ async fn emptying_deletes_changed_files_and_keeps_files_that_are_moved_in(on: Ba
         store.update_file(&file(n), 0, change, &by).await.unwrap().unwrap();
     }
     store.set_trashed(&file(99), true, &by).await.unwrap().unwrap();
-    while !matches!(job.task, Task::Flush) {
+    while !matches!(job.task, RemainingWork::Flush) {
         assert!(store.delete_batch(&mut job).await.unwrap());
     }
     assert_eq!(job.deleted, 100);
@@ -212,16 +224,16 @@ async fn a_vault_is_scanned_again_as_long_as_files_are_deleted(on: Backend) {
     let (log, _) = start(&store).await;
     for (name, is_miscounted) in [("ann", false), ("ben", true)] {
         let vault = add_vault(&store, name).await;
-        let job = Job { removes: Some(vault.clone()), ..emptying(&vault, 5) };
-        log.submit(&store, job).await.unwrap();
+        let job = BulkJob { removes: Some(vault.clone()), ..emptying(&vault, 5) };
+        log.submit_bulk_job(&store, job).await.unwrap();
         let mut run = log.queue.next().unwrap();
         if is_miscounted {
             store.run("UPDATE vaults SET files = 1").await;
         }
         // Each of three attempts to delete the vault finds one new file.
         let mut uploads = 1..4;
-        while log.step(&store, &mut run).await.unwrap() {
-            if matches!(run.job.task, Task::Flush)
+        while log.run_job_step(&store, &mut run).await.unwrap() {
+            if matches!(run.job.task, RemainingWork::Flush)
                 && let Some(byte) = uploads.next()
             {
                 add_file(&store, &vault, "late", byte).await;
@@ -248,10 +260,10 @@ async fn only_held_leases_are_renewed(on: Backend) {
 
 #[test]
 fn keys_take_turns_however_many_jobs_they_have() {
-    let queue = Queue::default();
+    let queue = BulkJobQueue::default();
     for (n, key) in (0..).zip(["ann", "ann", "ann", "ben"]) {
-        let job = Job { by: crate::testing::author(key), ..emptying(&VaultId::new(1), 5) };
-        queue.add(Job { deleted: n, ..job });
+        let job = BulkJob { by: crate::testing::author(key), ..emptying(&VaultId::new(1), 5) };
+        queue.add(BulkJob { deleted: n, ..job });
     }
     let turns = [(); 7].map(|()| {
         let run = queue.next().unwrap();

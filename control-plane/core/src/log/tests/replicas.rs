@@ -66,16 +66,19 @@ async fn blocks_pools_and_tokens_of_one_are_those_of_the_other() {
     let origin = Origin { name: "a".into(), url: "http://a".into(), ..Origin::default() };
     let pool = || {
         let pool = OriginPool { origins: vec![origin.clone()], ..OriginPool::default() };
-        request(Action::Origins { pool, replaces: Replaces::only(0) })
+        request(Action::Origins { pool, replaces: RevisionPrecondition::only(0) })
     };
     one.log.append(pool()).await.unwrap();
     let with_token = || Request { token: Some("once".to_owned()), ..purge(1) };
     let first = one.log.append(with_token()).await.unwrap();
     assert_eq!(other.log.append(with_token()).await.unwrap(), first);
     let full = other.log.append(blocks([3, 4])).await;
-    assert!(matches!(full, Err(LogError::Refused(Refused::BlocksFull { .. }))));
+    assert!(matches!(full, Err(LogError::Refused(LogRequestRefused::BlocksFull { .. }))));
     let changed = other.log.append(pool()).await;
-    assert!(matches!(changed, Err(LogError::Refused(Refused::PoolChanged { revision: 1 }))));
+    assert!(matches!(
+        changed,
+        Err(LogError::Refused(LogRequestRefused::PoolChanged { revision: 1 }))
+    ));
     agree(&one, &other).await;
     eventually("the pool is known", || other.log.pools().borrow().revision == 1).await;
     assert_eq!(other.log.state().read().blocks().len(), 2);

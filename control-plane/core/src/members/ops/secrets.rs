@@ -2,7 +2,7 @@
 
 use wcdn_proto::{Scope, pb::admin::v1 as admin};
 use wcdn_store::{
-    members::model::{Role, SealedCopy, VaultSecret, is_sealed},
+    members::model::{Role, SealedPrivateKey, VaultSecret, is_sealed},
     now_ms,
     vaults::model::Vault,
 };
@@ -19,7 +19,7 @@ const MAX_SEALED_BYTES: usize = 4 << 10;
 /// Length of an age X25519 public key, in characters.
 const RECIPIENT_LEN: usize = 62;
 
-pub async fn secrets(
+pub async fn list_secrets(
     records: &Records,
     caller: &Caller,
     request: admin::ListVaultSecretsRequest,
@@ -27,11 +27,12 @@ pub async fn secrets(
     let vault = find(records, caller, &request.vault).await?;
     let encrypted = vault.settings.is_encrypted;
     let recipient = recipient_or_none(request.recipient)?;
-    let query = records.store.secrets(&vault.id, &recipient);
+    let query = records.store.secrets_for_recipient(&vault.id, &recipient);
     let mut found = records.store.in_time(query).await?;
     if caller.needs(Scope::FilesRead).is_err() {
         // An upload-only key may be embedded in a web page, so return only what it needs to encrypt.
-        let latest = found.all.into_iter().take(1).map(|(secret, _)| secret.to_uploaders());
+        let latest =
+            found.all.into_iter().take(1).map(|(secret, _)| secret.to_wire_for_uploaders());
         return Ok(admin::ListVaultSecretsResponse { secrets: latest.collect(), encrypted });
     }
     // Only the first secret in the list reports its recipients.
@@ -56,9 +57,9 @@ pub async fn add_secret(
         created_at_ms: now_ms(),
         created_by: caller.key.name.clone(),
     };
-    let copies = parse_copies(request.copies)?;
-    let copies: Vec<SealedCopy> =
-        copies.into_iter().map(|copy| SealedCopy { number: secret.number, ..copy }).collect();
+    let copies = parse_sealed_copies(request.copies)?;
+    let copies: Vec<SealedPrivateKey> =
+        copies.into_iter().map(|copy| SealedPrivateKey { number: secret.number, ..copy }).collect();
     // Without a recovery copy, losing a private key would lose every file.
     if !copies.iter().any(|copy| copy.recipient == secret.recovery) {
         return Err(Refusal::invalid("copies", "must include a copy for the recovery key"));
@@ -76,7 +77,7 @@ pub async fn seal_secrets(
     request: admin::SealVaultSecretsRequest,
 ) -> Result<admin::SealVaultSecretsResponse, Refusal> {
     let vault = find_encrypted_vault(records, caller, &request.vault).await?;
-    let copies = parse_copies(request.copies)?;
+    let copies = parse_sealed_copies(request.copies)?;
     let is_owner = caller.is_owner(&records.store, &vault).await?;
     // Replacing needs an owner: the old copy may be the only way to decrypt the vault, and the new one may be invalid.
     let may_replace = is_owner && caller.needs(Scope::FilesWrite).is_ok();
@@ -125,7 +126,9 @@ pub(super) fn recipient_or_none(text: String) -> Result<String, Refusal> {
     if text.is_empty() { Ok(text) } else { parse_recipient("recipient", text) }
 }
 
-fn parse_copies(requested: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Refusal> {
+fn parse_sealed_copies(
+    requested: Vec<admin::SealedCopy>,
+) -> Result<Vec<SealedPrivateKey>, Refusal> {
     if requested.is_empty() || requested.len() > MAX_COPIES {
         let problem = format!("has {} entries; expected 1 to {MAX_COPIES}", requested.len());
         return Err(Refusal::invalid("copies", problem));
@@ -137,7 +140,7 @@ fn parse_copies(requested: Vec<admin::SealedCopy>) -> Result<Vec<SealedCopy>, Re
             return Err(Refusal::invalid(format!("copies[{n}]"), problem));
         }
         let recipient = parse_recipient(&format!("copies[{n}]"), copy.recipient)?;
-        Ok(SealedCopy { number: copy.number, recipient, sealed: sealed.into() })
+        Ok(SealedPrivateKey { number: copy.number, recipient, sealed: sealed.into() })
     };
     requested.into_iter().enumerate().map(copy).collect()
 }
@@ -161,10 +164,14 @@ mod tests {
         let recipient = format!("age1{}", "q".repeat(58));
         let given = |sealed: &'static [u8]| {
             let (number, recipient) = (1, recipient.clone());
-            parse_copies(vec![admin::SealedCopy { number, recipient, sealed: sealed.into() }])
+            parse_sealed_copies(vec![admin::SealedCopy {
+                number,
+                recipient,
+                sealed: sealed.into(),
+            }])
         };
         assert!(given(b"age-encryption.org/v1\n-> X25519 a\n").is_ok());
         assert!(given(b"AGE-SECRET-KEY-1QQQ").is_err());
-        assert!(parse_copies(Vec::new()).is_err());
+        assert!(parse_sealed_copies(Vec::new()).is_err());
     }
 }

@@ -18,7 +18,7 @@ pub fn check_json(json: &[u8]) -> Result<(), Refusal> {
     let mut rest = json;
     while let Some(byte) = rest.split_off_first() {
         match byte {
-            b'"' => string = take_string(&mut rest),
+            b'"' => string = consume_json_string(&mut rest),
             b':' if depth == 1 => field = string,
             b'[' | b'{' => depth += 1,
             b']' | b'}' => depth = depth.saturating_sub(1),
@@ -26,19 +26,21 @@ pub fn check_json(json: &[u8]) -> Result<(), Refusal> {
             _ => {}
         }
         if entries > MAX_ENTRIES {
-            return Err(too_many(&String::from_utf8_lossy(field.get(..80).unwrap_or(field))));
+            return Err(too_many_entries(&String::from_utf8_lossy(
+                field.get(..80).unwrap_or(field),
+            )));
         }
     }
     Ok(())
 }
 
 /// Returns the refusal for a gRPC message that the codec rejected because of its entries.
-pub fn from_status(status: &Status) -> Option<Refusal> {
-    status.source()?.downcast_ref::<TooManyEntries>().map(|error| too_many(error.field))
+pub fn refusal_from_status(status: &Status) -> Option<Refusal> {
+    status.source()?.downcast_ref::<TooManyEntries>().map(|error| too_many_entries(error.field))
 }
 
 /// Returns the refusal for a request that passed the limit in `field`.
-pub fn too_many(field: &str) -> Refusal {
+pub fn too_many_entries(field: &str) -> Refusal {
     let problem = format!(
         "has too many entries; a request may have at most {MAX_ENTRIES} in total, so split it"
     );
@@ -46,7 +48,7 @@ pub fn too_many(field: &str) -> Refusal {
 }
 
 /// Consumes the rest of a string and its closing quote.
-fn take_string<'a>(rest: &mut &'a [u8]) -> &'a [u8] {
+fn consume_json_string<'a>(rest: &mut &'a [u8]) -> &'a [u8] {
     let mut is_escaped = false;
     let end = rest.iter().position(|byte| {
         let is_end = *byte == b'"' && !is_escaped;

@@ -30,7 +30,7 @@ const MAX_SEARCH_BYTES: usize = 1_024;
 pub(crate) const MAX_EPOCHS: u32 = 53;
 
 /// Checks the number of tags. A file that already has more than the limit (`existing`) may keep that many.
-pub fn tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
+pub fn check_tag_count(count: usize, existing: usize) -> Result<(), Refusal> {
     if count > MAX_TAGS.max(existing) {
         let problem = format!("has {count} entries; the maximum is {MAX_TAGS}");
         return Err(Refusal::invalid("tags", problem));
@@ -45,7 +45,7 @@ pub fn tags(requested: Vec<String>) -> Result<Vec<String>, Refusal> {
 
 /// Parses tags that replace `existing` ones.
 pub fn replaced_tags(requested: Vec<String>, existing: usize) -> Result<Vec<String>, Refusal> {
-    tag_count(requested.len(), existing)?;
+    check_tag_count(requested.len(), existing)?;
     let mut tags = Vec::new();
     for (n, tag) in requested.into_iter().enumerate() {
         let tag = tag.trim().to_owned();

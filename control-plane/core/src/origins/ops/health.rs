@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
-    audit::model::{AuditDraft, Class},
+    audit::model::{AuditCategory, AuditDraft},
     now_ms,
     origins::{
         Cell,
@@ -26,7 +26,7 @@ use wcdn_store::{
 
 use crate::{
     auth::{Caller, Operation},
-    ops::streams::{Responses, Sender, Streams},
+    ops::streams::{ResponseReceiver, ResponseSender, StreamFactory},
     origins::Monitor,
     records::Records,
     refusal::Refusal,
@@ -75,28 +75,28 @@ pub async fn get(
 pub fn probe(
     records: &Records,
     health: &Monitor,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     request: admin::ProbeOriginsRequest,
-) -> Result<Responses<admin::ProbeOriginsResponse>, Refusal> {
+) -> Result<ResponseReceiver<admin::ProbeOriginsResponse>, Refusal> {
     let targets = chosen(health, &request.names, request.kind())?;
-    let room = streams.permit(caller)?;
+    let room = streams.acquire_permit(caller)?;
     let draft = AuditDraft::done(
-        Class::Operation,
+        AuditCategory::Operation,
         const { Operation::ProbeOrigins.audit_action() },
         caller.author(),
     );
     let detail = json!({"origins": targets.len()});
     records.audit.note_often(AuditDraft { detail, ..draft }, Instant::now());
     let health = health.clone();
-    Ok(streams.begin(room, caller, move |sender| async move {
+    Ok(streams.spawn_operator_stream(room, caller, move |sender| async move {
         probe_all(&health, &sender, targets).await
     }))
 }
 
 async fn probe_all(
     health: &Monitor,
-    sender: &Sender<admin::ProbeOriginsResponse>,
+    sender: &ResponseSender<admin::ProbeOriginsResponse>,
     targets: Vec<Target>,
 ) -> Result<(), Refusal> {
     let mut asking: FuturesUnordered<_> = targets

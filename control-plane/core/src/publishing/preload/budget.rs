@@ -8,20 +8,20 @@ const HOUR: Duration = Duration::from_secs(3_600);
 
 /// A token bucket for each owner. It holds one hour's allowance, and refills continuously.
 #[derive(Debug)]
-pub(super) struct Budget {
+pub(super) struct PreloadBudget {
     /// 0 for no limit.
     bytes_per_hour: u64,
     /// When each bucket will be full again. Full buckets are dropped.
     full_at: HashMap<String, Instant>,
 }
 
-impl Budget {
+impl PreloadBudget {
     pub(super) fn new(bytes_per_hour: u64) -> Self {
         Self { bytes_per_hour, full_at: HashMap::new() }
     }
 
     /// Takes `bytes` from the owner's bucket. Returns false, and takes nothing, if it has less.
-    pub(super) fn take(&mut self, owner: &str, bytes: u64, now: Instant) -> bool {
+    pub(super) fn try_consume(&mut self, owner: &str, bytes: u64, now: Instant) -> bool {
         if self.bytes_per_hour == 0 {
             return true;
         }
@@ -45,18 +45,18 @@ mod tests {
 
     #[test]
     fn each_owner_has_its_own_allowance_and_it_refills() {
-        let (mut budget, now) = (Budget::new(100), Instant::now());
-        assert!(!budget.take("ann", u64::MAX, now));
-        assert!(budget.take("ann", 75, now));
-        assert!(!budget.take("ann", 50, now));
-        assert!(budget.take("ann", 25, now), "a rejected blob costs nothing");
-        assert!(budget.take("ben", 100, now));
-        assert!(!budget.take("ann", 75, now + HOUR / 2));
-        assert!(budget.take("ann", 50, now + HOUR / 2));
+        let (mut budget, now) = (PreloadBudget::new(100), Instant::now());
+        assert!(!budget.try_consume("ann", u64::MAX, now));
+        assert!(budget.try_consume("ann", 75, now));
+        assert!(!budget.try_consume("ann", 50, now));
+        assert!(budget.try_consume("ann", 25, now), "a rejected blob costs nothing");
+        assert!(budget.try_consume("ben", 100, now));
+        assert!(!budget.try_consume("ann", 75, now + HOUR / 2));
+        assert!(budget.try_consume("ann", 50, now + HOUR / 2));
     }
 
     #[test]
     fn zero_is_no_limit() {
-        assert!(Budget::new(0).take("ann", u64::MAX, Instant::now()));
+        assert!(PreloadBudget::new(0).try_consume("ann", u64::MAX, Instant::now()));
     }
 }

@@ -21,18 +21,18 @@ use wcdn_proto::BlobId;
 #[derive(Debug, Default)]
 pub(in crate::publishing) struct PreloadQueues {
     /// New uploads, before the preload budget is applied.
-    pub(super) submitted: Queue,
+    pub(super) submitted: PreloadQueue,
     /// Uploads that are not preloaded, and still have to be marked as served.
-    pub(super) skipped: Queue,
+    pub(super) skipped: PreloadQueue,
     /// Blobs stored by the current leader that no node has failed to fetch.
-    pub(super) new: Queue,
+    pub(super) new: PreloadQueue,
     /// Blobs that a node has failed to fetch, or may have.
-    pub(super) retry: Queue,
+    pub(super) retry: PreloadQueue,
 }
 
 /// A queue that yields the blobs with the fewest attempts first, round-robin among their owners.
 #[derive(Debug, Default)]
-pub(super) struct Queue {
+pub(super) struct PreloadQueue {
     /// Queued blobs by attempt count and owner. No entry is empty.
     waiting: Mutex<BTreeMap<(u32, u64), VecDeque<QueuedBlob>>>,
     last_owner: AtomicU64,
@@ -81,13 +81,13 @@ impl PreloadQueues {
     }
 
     /// Queues an upload that is fetched on demand.
-    pub(super) fn skip(&self, blob: BlobId, owner: &str) {
+    pub(super) fn add_on_demand(&self, blob: BlobId, owner: &str) {
         self.skipped.push([QueuedBlob::new(blob, owner)]);
     }
 
     /// Counts an owner's uploads that wait for their first preload.
-    pub(super) fn backlog(&self, owner: &str) -> usize {
-        self.new.waiting.lock().get(&(0, hash(owner))).map_or(0, VecDeque::len)
+    pub(super) fn owner_backlog(&self, owner: &str) -> usize {
+        self.new.waiting.lock().get(&(0, hash_owner(owner))).map_or(0, VecDeque::len)
     }
 
     /// Queues the blobs certified shortly before this control plane became the leader, newest first. The previous
@@ -107,7 +107,7 @@ impl PreloadQueues {
     pub(super) fn add_missing(&self, blobs: Vec<BlobId>) {
         let waiting: BTreeSet<BlobId> = [&self.submitted, &self.skipped, &self.new, &self.retry]
             .into_iter()
-            .flat_map(Queue::blobs)
+            .flat_map(PreloadQueue::blobs)
             .collect();
         let (due_at, attempts) = (Instant::now(), MAX_ATTEMPTS);
         let more = blobs.into_iter().filter(|blob| !waiting.contains(blob));
@@ -115,7 +115,7 @@ impl PreloadQueues {
     }
 
     /// Returns whether untried blobs are waiting for a worker of this queue. The retry queue never holds up new blobs.
-    pub(super) fn has_waiting_blobs(&self, queue: &Queue) -> bool {
+    pub(super) fn has_waiting_blobs(&self, queue: &PreloadQueue) -> bool {
         let has_untried = || queue.waiting.lock().keys().any(|(attempts, _)| *attempts == 0);
         std::ptr::eq(queue, &self.new) && has_untried()
     }
@@ -123,7 +123,7 @@ impl PreloadQueues {
     /// Finishes an attempt. Blobs that a region lacks are queued again, unless they have run out of retries.
     pub(super) fn finish_attempt(
         &self,
-        queue: &Queue,
+        queue: &PreloadQueue,
         queued: Vec<QueuedBlob>,
         missing: &MissingBlobs,
     ) {
@@ -139,15 +139,15 @@ impl PreloadQueues {
 
 impl QueuedBlob {
     fn new(blob: BlobId, owner: &str) -> Self {
-        Self { blob, due_at: Instant::now(), attempts: 0, owner: hash(owner) }
+        Self { blob, due_at: Instant::now(), attempts: 0, owner: hash_owner(owner) }
     }
 }
 
-fn hash(owner: &str) -> u64 {
+fn hash_owner(owner: &str) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(owner)
 }
 
-impl Queue {
+impl PreloadQueue {
     fn push(&self, queued: impl IntoIterator<Item = QueuedBlob>) {
         let mut waiting = self.waiting.lock();
         let free_slots = CAPACITY.saturating_sub(waiting.values().map(VecDeque::len).sum());
@@ -163,9 +163,9 @@ impl Queue {
     }
 
     /// Waits for due blobs, and returns up to `limit` that have the same number of attempts.
-    pub(super) async fn take(&self, limit: usize) -> Vec<QueuedBlob> {
+    pub(super) async fn wait_for_batch(&self, limit: usize) -> Vec<QueuedBlob> {
         loop {
-            let due = self.due(limit);
+            let due = self.take_due(limit);
             if !due.is_empty() {
                 return due;
             }
@@ -173,7 +173,7 @@ impl Queue {
         }
     }
 
-    fn due(&self, limit: usize) -> Vec<QueuedBlob> {
+    fn take_due(&self, limit: usize) -> Vec<QueuedBlob> {
         let (now, mut waiting) = (Instant::now(), self.waiting.lock());
         let last_owner = self.last_owner.load(Relaxed);
         // Among blobs with equal attempts, the one queued first is due first.
@@ -194,7 +194,7 @@ impl Queue {
 }
 
 impl MissingBlobs {
-    pub(super) fn has(&self, blob: &BlobId) -> bool {
+    pub(super) fn contains_blob(&self, blob: &BlobId) -> bool {
         self.failed.contains(blob) || self.not_attempted.contains(blob)
     }
 }
@@ -212,8 +212,8 @@ mod tests {
         })
     }
 
-    async fn taken(queue: &Queue, most: usize) -> Vec<(BlobId, u32)> {
-        queue.take(most).await.into_iter().map(|it| (it.blob, it.attempts)).collect()
+    async fn taken(queue: &PreloadQueue, most: usize) -> Vec<(BlobId, u32)> {
+        queue.wait_for_batch(most).await.into_iter().map(|it| (it.blob, it.attempts)).collect()
     }
 
     #[tokio::test(start_paused = true)]
@@ -223,7 +223,7 @@ mod tests {
         bulk.iter().for_each(|blob| regions.add(*blob, "bulk"));
         assert_eq!(taken(&regions.new, 20).await.len(), 20);
         regions.add(single, "other");
-        assert_eq!((regions.backlog("bulk"), regions.backlog("other")), (280, 1));
+        assert_eq!((regions.owner_backlog("bulk"), regions.owner_backlog("other")), (280, 1));
         assert_eq!(taken(&regions.new, 20).await, [(single, 0)]);
         assert_eq!(taken(&regions.new, 1).await, [(bulk[20], 0)]);
     }
@@ -235,7 +235,7 @@ mod tests {
         regions.add(new, "ann");
         regions.add_missing(vec![old, new]);
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
-        let tried = regions.retry.take(9).await;
+        let tried = regions.retry.wait_for_batch(9).await;
         assert_eq!((tried.len(), tried[0].blob, tried[0].attempts), (1, old, MAX_ATTEMPTS));
         let lacking = MissingBlobs { failed: BTreeSet::from([old]), ..MissingBlobs::default() };
         regions.finish_attempt(&regions.retry, tried, &lacking);
@@ -248,17 +248,17 @@ mod tests {
         let (hopeless, [new, next]) = (blobs::<300>(0), blobs(300));
         hopeless.iter().for_each(|blob| regions.add(*blob, "ann"));
         let lacking = MissingBlobs { failed: BTreeSet::from(hopeless), ..MissingBlobs::default() };
-        regions.finish_attempt(&regions.new, regions.new.take(300).await, &lacking);
+        regions.finish_attempt(&regions.new, regions.new.wait_for_batch(300).await, &lacking);
         tokio::time::advance(RETRY_DELAY).await;
         regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 20).await, [(new, 0)], "and none of them beside it");
 
         // Of those that are tried again, what failed once comes before what always does.
-        let tried = regions.retry.take(299).await;
+        let tried = regions.retry.wait_for_batch(299).await;
         regions.finish_attempt(&regions.retry, tried, &lacking);
         let lacking = MissingBlobs { failed: BTreeSet::from([next]), ..MissingBlobs::default() };
         regions.add(next, "ann");
-        regions.finish_attempt(&regions.new, regions.new.take(1).await, &lacking);
+        regions.finish_attempt(&regions.new, regions.new.wait_for_batch(1).await, &lacking);
         tokio::time::advance(RETRY_DELAY).await;
         assert_eq!(taken(&regions.retry, 2).await, [(hopeless[299], 1), (next, 1)]);
         assert_eq!(taken(&regions.retry, 2).await, [(hopeless[0], 2), (hopeless[1], 2)]);
@@ -273,7 +273,7 @@ mod tests {
         regions.add(first, "ann");
         let lacking =
             MissingBlobs { not_attempted: BTreeSet::from([first]), ..MissingBlobs::default() };
-        regions.finish_attempt(&regions.new, regions.new.take(1).await, &lacking);
+        regions.finish_attempt(&regions.new, regions.new.wait_for_batch(1).await, &lacking);
         assert_eq!(waited(), [false, false]);
         regions.add(second, "ann");
         assert_eq!(waited(), [true, false]);
@@ -297,7 +297,7 @@ mod tests {
         regions.add(served, "ann");
         let lacking =
             MissingBlobs { not_attempted: BTreeSet::from([unasked]), ..MissingBlobs::default() };
-        regions.finish_attempt(&regions.new, regions.new.take(2).await, &lacking);
+        regions.finish_attempt(&regions.new, regions.new.wait_for_batch(2).await, &lacking);
         regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
         // Nobody has to tell: it is due after a while.

@@ -16,7 +16,7 @@ use wcdn_store::{
 use crate::publishing::{
     PublishingLeader,
     classify::ClassifiedFailure,
-    plan::Job,
+    plan::PublishJob,
     publish::{PublishFailure, RetrySchedule},
     worker::MIN_ATTEMPTS,
 };
@@ -70,8 +70,8 @@ impl EndpointBackoffs {
 
 impl PublishingLeader {
     /// Returns whether the job's endpoint is in backoff.
-    pub(in crate::publishing) fn is_backing_off(&self, job: &Job) -> bool {
-        let Job::Tusky(blob) = job else { return false };
+    pub(in crate::publishing) fn is_backing_off(&self, job: &PublishJob) -> bool {
+        let PublishJob::Tusky(blob) = job else { return false };
         self.tusky_state.backoffs.active_backoff(&blob.backend, Instant::now()).is_some()
     }
 

@@ -10,17 +10,17 @@ pub(super) struct LookupCache<K, V>(Mutex<VecDeque<(K, Option<V>)>>);
 
 /// The cache state of one key.
 #[derive(Debug)]
-pub(super) enum CacheLookup<'a, K: PartialEq, V> {
+pub(super) enum CacheEntryState<'a, K: PartialEq, V> {
     Hit(V),
     /// Not cached. The caller must perform the lookup.
-    Miss(LookupGuard<'a, K, V>),
+    Miss(InFlightLookup<'a, K, V>),
     /// Another caller is performing the lookup.
     InFlight,
 }
 
 /// The exclusive right to look up a key. Dropping it lets the next caller try.
 #[derive(Debug)]
-pub(super) struct LookupGuard<'a, K: PartialEq, V> {
+pub(super) struct InFlightLookup<'a, K: PartialEq, V> {
     cache: &'a LookupCache<K, V>,
     key: K,
 }
@@ -35,14 +35,14 @@ impl<K, V> Default for LookupCache<K, V> {
 }
 
 impl<K: PartialEq + Clone, V: Clone> LookupCache<K, V> {
-    pub(super) fn lookup(&self, key: &K) -> CacheLookup<'_, K, V> {
+    pub(super) fn lookup(&self, key: &K) -> CacheEntryState<'_, K, V> {
         let mut entries = self.0.lock();
         match entries.iter().find(|(cached, _)| cached == key) {
-            Some((_, Some(value))) => CacheLookup::Hit(value.clone()),
-            Some((_, None)) => CacheLookup::InFlight,
+            Some((_, Some(value))) => CacheEntryState::Hit(value.clone()),
+            Some((_, None)) => CacheEntryState::InFlight,
             None => {
                 entries.push_back((key.clone(), None));
-                CacheLookup::Miss(LookupGuard { cache: self, key: key.clone() })
+                CacheEntryState::Miss(InFlightLookup { cache: self, key: key.clone() })
             }
         }
     }
@@ -53,7 +53,7 @@ impl<K: PartialEq + Clone, V: Clone> LookupCache<K, V> {
     }
 }
 
-impl<K: PartialEq, V> LookupGuard<'_, K, V> {
+impl<K: PartialEq, V> InFlightLookup<'_, K, V> {
     pub(super) fn complete(self, value: V) {
         let mut entries = self.cache.0.lock();
         if let Some((_, cached)) = entries.iter_mut().find(|(key, _)| *key == self.key) {
@@ -66,7 +66,7 @@ impl<K: PartialEq, V> LookupGuard<'_, K, V> {
     }
 }
 
-impl<K: PartialEq, V> Drop for LookupGuard<'_, K, V> {
+impl<K: PartialEq, V> Drop for InFlightLookup<'_, K, V> {
     fn drop(&mut self) {
         self.cache.0.lock().retain(|(key, cached)| cached.is_some() || *key != self.key);
     }
@@ -80,25 +80,27 @@ mod tests {
     fn one_finds_it_out_and_the_next_does_if_that_one_fails() {
         let findings = LookupCache::default();
         for is_found in [false, true] {
-            let CacheLookup::Miss(search) = findings.lookup(&1) else { panic!("nobody is at it") };
-            assert!(matches!(findings.lookup(&1), CacheLookup::InFlight));
+            let CacheEntryState::Miss(search) = findings.lookup(&1) else {
+                panic!("nobody is at it")
+            };
+            assert!(matches!(findings.lookup(&1), CacheEntryState::InFlight));
             if is_found {
                 search.complete("one");
             }
         }
-        assert!(matches!(findings.lookup(&1), CacheLookup::Hit("one")));
+        assert!(matches!(findings.lookup(&1), CacheEntryState::Hit("one")));
         findings.invalidate(&1);
-        assert!(matches!(findings.lookup(&1), CacheLookup::Miss(_)));
+        assert!(matches!(findings.lookup(&1), CacheEntryState::Miss(_)));
     }
 
     #[test]
     fn the_oldest_is_forgotten_for_the_latest() {
         let findings = LookupCache::default();
         for key in 0..=MAX_ENTRIES {
-            let CacheLookup::Miss(search) = findings.lookup(&key) else { panic!("{key}") };
+            let CacheEntryState::Miss(search) = findings.lookup(&key) else { panic!("{key}") };
             search.complete(());
         }
-        assert!(matches!(findings.lookup(&MAX_ENTRIES), CacheLookup::Hit(())));
-        assert!(matches!(findings.lookup(&0), CacheLookup::Miss(_)));
+        assert!(matches!(findings.lookup(&MAX_ENTRIES), CacheEntryState::Hit(())));
+        assert!(matches!(findings.lookup(&0), CacheEntryState::Miss(_)));
     }
 }

@@ -6,19 +6,19 @@ use tokio::time::timeout;
 use wcdn_proto::OriginName;
 use wcdn_store::{
     now_ms,
-    publishing::pending::{Attempt, AttemptStart, PendingBlob},
+    publishing::pending::{BeginAttemptOutcome, PendingBlob, PublishAttempt},
 };
 use wcdn_tusky::{NewFile, RemoteId, TuskyError, Upload, with_timeout};
 use wcdn_walrus::Pieces;
 
 use super::{
-    NOT_STORED_MESSAGE, REQUEST_TIMEOUT, RemoteError, TuskyAccount, TuskyProgress,
-    lookup_cache::CacheLookup,
+    NOT_STORED_MESSAGE, REQUEST_TIMEOUT, TuskyAccount, TuskyProgress, TuskyUploadError,
+    lookup_cache::CacheEntryState,
 };
 use crate::publishing::{PublishingLeader, publish::stream_from_spool};
 
 /// Maximum number of pages to scan when looking for a vault.
-const MAX_PAGES: usize = 100;
+const MAX_VAULT_LOOKUP_PAGES: usize = 100;
 
 const VAULT_LOOKUP_MESSAGE: &str = "is looking up the vault for another upload";
 
@@ -29,7 +29,7 @@ impl PublishingLeader {
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
         existing: Option<RemoteId>,
-    ) -> Result<TuskyProgress, RemoteError> {
+    ) -> Result<TuskyProgress, TuskyUploadError> {
         let resumed = match existing {
             Some(id) => {
                 self.record_tusky_attempt(account.name, blob).await?;
@@ -66,15 +66,15 @@ impl PublishingLeader {
         &self,
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
-    ) -> Result<Option<Upload>, RemoteError> {
+    ) -> Result<Option<Upload>, TuskyUploadError> {
         let lookup = || self.store().remote_destination(&blob.id, &blob.backend);
         let destination =
-            self.retry_forever("read", lookup).await.ok_or(RemoteError::NoDestination)?;
+            self.retry_forever("read", lookup).await.ok_or(TuskyUploadError::NoDestination)?;
         let key = (account.name.clone(), destination.vault);
         let cached = match self.tusky_state.vaults.lookup(&key) {
-            CacheLookup::Hit(id) => Ok(id),
-            CacheLookup::Miss(guard) => Err(guard),
-            CacheLookup::InFlight => return Ok(None),
+            CacheEntryState::Hit(id) => Ok(id),
+            CacheEntryState::Miss(guard) => Err(guard),
+            CacheEntryState::InFlight => return Ok(None),
         };
         self.record_tusky_attempt(account.name, blob).await?;
         let vault = match cached {
@@ -108,10 +108,10 @@ impl PublishingLeader {
         &self,
         name: &OriginName,
         blob: &PendingBlob,
-    ) -> Result<(), RemoteError> {
+    ) -> Result<(), TuskyUploadError> {
         let timeout_ms =
             u64::try_from(self.publish_timeout(blob.length).as_millis()).unwrap_or(u64::MAX);
-        let attempt = Attempt {
+        let attempt = PublishAttempt {
             blob: blob.id.blob(),
             uploads: &[blob.id],
             payer: &blob.vault,
@@ -127,8 +127,10 @@ impl PublishingLeader {
             .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
             .await
         {
-            AttemptStart::Started => Ok(()),
-            AttemptStart::Deleted | AttemptStart::OverBudget => Err(RemoteError::NoDestination),
+            BeginAttemptOutcome::Started => Ok(()),
+            BeginAttemptOutcome::Deleted | BeginAttemptOutcome::OverBudget => {
+                Err(TuskyUploadError::NoDestination)
+            }
         }
     }
 
@@ -137,9 +139,9 @@ impl PublishingLeader {
         &self,
         account: TuskyAccount<'_>,
         name: &str,
-    ) -> Result<RemoteId, RemoteError> {
+    ) -> Result<RemoteId, TuskyUploadError> {
         let (mut found, mut after) = (None, None);
-        for _ in 0..MAX_PAGES {
+        for _ in 0..MAX_VAULT_LOOKUP_PAGES {
             let page =
                 with_timeout(REQUEST_TIMEOUT, account.tusky.vaults(after.as_deref())).await?;
             found = page.items.into_iter().find(|it| !it.is_encrypted && it.name == name);

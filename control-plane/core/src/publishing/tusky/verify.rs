@@ -8,16 +8,16 @@ use std::sync::Arc;
 use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob, QuiltPatchId};
 
-use super::lookup_cache::CacheLookup;
+use super::lookup_cache::CacheEntryState;
 use crate::publishing::{
     PublishingLeader,
-    columns::{Digests, SpooledQuilt},
-    fetching::Fetched,
+    columns::{PatchDigests, SpooledQuilt},
+    fetching::FetchedBlob,
 };
 
 /// The result of verifying a file in a quilt.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum PatchCheck {
+pub(super) enum PatchVerdict {
     /// No source returned the quilt.
     Unavailable,
     /// Another task is inspecting the quilt.
@@ -32,19 +32,23 @@ pub(super) enum PatchCheck {
 #[derive(Debug)]
 pub(super) struct VerifiedQuilt {
     info: CertifiedBlob,
-    files: Digests,
+    files: PatchDigests,
 }
 
 impl PublishingLeader {
     /// Checks whether the quilt has a file with this BLAKE3 digest at the patch's position.
-    pub(super) async fn verify_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> PatchCheck {
+    pub(super) async fn verify_patch(
+        &self,
+        patch: &QuiltPatchId,
+        digest: &[u8; 32],
+    ) -> PatchVerdict {
         let id = patch.quilt();
         let quilt = match self.tusky_state.quilts.lookup(&id) {
-            CacheLookup::Hit(quilt) => quilt,
-            CacheLookup::InFlight => return PatchCheck::InFlight,
-            CacheLookup::Miss(guard) => {
+            CacheEntryState::Hit(quilt) => quilt,
+            CacheEntryState::InFlight => return PatchVerdict::InFlight,
+            CacheEntryState::Miss(guard) => {
                 let Some(quilt) = self.fetch_verified_quilt(&id).await.map(Arc::new) else {
-                    return PatchCheck::Unavailable;
+                    return PatchVerdict::Unavailable;
                 };
                 guard.complete(Arc::clone(&quilt));
                 quilt
@@ -54,34 +58,34 @@ impl PublishingLeader {
     }
 
     async fn fetch_verified_quilt(&self, quilt: &BlobId) -> Option<VerifiedQuilt> {
-        let Fetched { spool_name, info } = self.fetch_blob(quilt, None).await?;
+        let FetchedBlob { spool_name, info } = self.fetch_blob(quilt, None).await?;
         let files = self.hash_quilt_files(&spool_name, info.length).await;
         self.remove_from_spool(&spool_name).await;
         Some(VerifiedQuilt { info, files: files? })
     }
 
     /// Hashes the files of a quilt. The result is empty if the blob is not a quilt.
-    async fn hash_quilt_files(&self, spool_name: &str, length: u64) -> Option<Digests> {
-        let file = self.shared.spool.file(spool_name).await.ok()?;
+    async fn hash_quilt_files(&self, spool_name: &str, length: u64) -> Option<PatchDigests> {
+        let file = self.shared.spool.open_entry(spool_name).await.ok()?;
         let encoding = self.shared.encoding;
         let task = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
-            Some(mut quilt) => quilt.digests(),
-            None => Ok(Digests::new()),
+            Some(mut quilt) => quilt.compute_digests(),
+            None => Ok(PatchDigests::new()),
         });
         task.await.ok()?.ok()
     }
 }
 
 impl VerifiedQuilt {
-    fn check_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> PatchCheck {
+    fn check_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> PatchVerdict {
         let columns = (patch.start(), patch.end());
         match self
             .files
             .iter()
             .any(|(file_columns, found)| *file_columns == columns && found == digest)
         {
-            true => PatchCheck::Verified(self.info),
-            false => PatchCheck::Mismatch,
+            true => PatchVerdict::Verified(self.info),
+            false => PatchVerdict::Mismatch,
         }
     }
 }
@@ -98,10 +102,10 @@ mod tests {
         let looked = |start, end, digest| {
             quilt.check_patch(&QuiltPatchId::new(id, start, end).unwrap(), &[digest; 32])
         };
-        assert_eq!(looked(1, 3, 1), PatchCheck::Verified(told));
+        assert_eq!(looked(1, 3, 1), PatchVerdict::Verified(told));
         assert_eq!(
             [looked(3, 4, 1), looked(1, 4, 1)],
-            [PatchCheck::Mismatch, PatchCheck::Mismatch]
+            [PatchVerdict::Mismatch, PatchVerdict::Mismatch]
         );
     }
 }

@@ -9,11 +9,11 @@ use tokio::task::spawn_blocking;
 use wcdn_proto::{Denylist, DenylistReader, ListedUrl, Removable, pb::admin::v1 as admin};
 use wcdn_store::log::model::Action;
 
-use super::{append, note_refused, urls, urls::Resolver};
+use super::{append, note_refused, urls, urls::UrlResolver};
 use crate::{
     auth::{Caller, Operation},
     fleet::Nodes,
-    ops::{page::Page, parse, parse::MAX_BLOCKED},
+    ops::{page::PageBuilder, parse, parse::MAX_BLOCKED},
     records::Records,
     refusal::{Refusal, Violation},
 };
@@ -26,8 +26,8 @@ pub async fn list(
     _: &Caller,
     request: admin::ListBlocksRequest,
 ) -> Result<admin::ListBlocksResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
-    while let Some(rows) = page.next_batch() {
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch_size() {
         let blocks = records.store.list_blocks(page.cursor(), rows).await?;
         page.extend(blocks.into_iter().map(|blocked| {
             let item = admin::BlockedId {
@@ -58,7 +58,7 @@ pub async fn import(
     // A hundred thousand lines take a while.
     let list = spawn_blocking(move || read(&list, lenient)).await;
     let (mut list, listed) = list.expect("reading a list does not panic, and is not aborted")?;
-    let resolver = Resolver::new(records, nodes, caller);
+    let resolver = UrlResolver::new(records, nodes, caller);
     let unresolved = add_urls(resolver, &mut list, listed, lenient).await?;
     let (new, already) = lacking(records, &list, &reason).await;
     let mut response = summary(&list, new.len(), already);
@@ -87,7 +87,7 @@ pub async fn import(
 
 /// Adds the content behind the list's named and signed URLs to it. With `lenient`, returns the lines that did not resolve.
 async fn add_urls(
-    mut resolver: Resolver<'_>,
+    mut resolver: UrlResolver<'_>,
     list: &mut Denylist,
     listed: Vec<ListedUrl>,
     lenient: bool,

@@ -5,10 +5,10 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
-    files::log_change::Deletion,
+    files::log_change::FileDeletion,
     log::model::{Action, CommittedChange},
     now_ms,
-    purge::bulk::model::Job,
+    purge::bulk::model::BulkJob,
     vaults::model::VaultId,
 };
 
@@ -28,31 +28,34 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub async fn delete_files(
     records: &Records,
     caller: &Caller,
-    deletion: Deletion,
+    deletion: FileDeletion,
     vault_to_delete: Option<VaultId>,
 ) -> Result<admin::Change, Refusal> {
-    if records.store.in_time(records.store.is_small(&deletion)).await? {
+    if records.store.in_time(records.store.is_small_deletion(&deletion)).await? {
         return append(records, Action::DeleteFiles(deletion), caller, None).await;
     }
-    run(
+    submit_and_wait(
         records,
         caller,
-        Job { removes: vault_to_delete, ..Job::deletion(caller.author(), deletion, now_ms()) },
+        BulkJob {
+            removes: vault_to_delete,
+            ..BulkJob::for_deletion(caller.author(), deletion, now_ms())
+        },
     )
     .await
 }
 
 /// Starts a job and waits for it, at most until shortly before the caller's deadline. The job continues either way.
-pub(super) async fn run(
+pub(super) async fn submit_and_wait(
     records: &Records,
     caller: &Caller,
-    job: Job,
+    job: BulkJob,
 ) -> Result<admin::Change, Refusal> {
     let deadline = caller.deadline.and_then(|deadline| deadline.checked_sub(DEADLINE_MARGIN));
     let wait_deadline = deadline.into_iter().fold(Instant::now() + JOB_WAIT_TIMEOUT, Instant::min);
     let (mut finished, action, store) =
-        (records.log.finished_jobs(), job.summary.audit_action(), &records.store);
-    let id = records.log.submit(store, job).await.map_err(Refusal::from);
+        (records.log.subscribe_finished_jobs(), job.summary.audit_action(), &records.store);
+    let id = records.log.submit_bulk_job(store, job).await.map_err(Refusal::from);
     let id = id.inspect_err(|refusal| note_refused(records, action, caller.author(), refusal))?;
     loop {
         drop(

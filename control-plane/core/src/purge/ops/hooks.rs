@@ -18,7 +18,7 @@ use wcdn_store::{
 
 use super::note_refused;
 use crate::{
-    auth::{Access, Caller, Operation, check_rate_limit, request_id},
+    auth::{AccessControl, Caller, Operation, check_rate_limit, request_id},
     fleet::Nodes,
     limits::Attempt,
     ops::parse,
@@ -48,7 +48,7 @@ struct HookRequest {
 
 pub async fn create(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     caller: &Caller,
     request: admin::CreateHookRequest,
 ) -> Result<admin::CreateHookResponse, Refusal> {
@@ -115,7 +115,7 @@ pub async fn delete(
 #[derive(Debug)]
 pub struct HookCall<'a> {
     records: &'a Records,
-    access: &'a Access,
+    access: &'a AccessControl,
     hook: Hook,
     /// As which it asks.
     key: Key,
@@ -130,7 +130,7 @@ pub struct HookCall<'a> {
 /// Why not, as the caller is told: nothing of a hook whose token they do not know.
 pub async fn recognise<'a>(
     records: &'a Records,
-    access: &'a Access,
+    access: &'a AccessControl,
     token: &str,
     headers: &'a HeaderMap,
     address: Option<IpAddr>,
@@ -151,7 +151,7 @@ pub async fn recognise<'a>(
 
 async fn find(
     records: &Records,
-    access: &Access,
+    access: &AccessControl,
     token: &str,
     address: Option<IpAddr>,
     author: &mut Author,
@@ -209,14 +209,14 @@ async fn as_its_maker(records: &Records, mut hook: Hook) -> Result<(Hook, Key), 
     key.settings.member_only = settings.member_only;
     if let Some(maker) = maker.as_ref().filter(|maker| maker.settings.is_bound()) {
         // What is shared with its maker, it purges as its maker may.
-        let shared = records.store.in_time(records.store.memberships(&maker.id)).await?;
+        let shared = records.store.in_time(records.store.list_memberships(&maker.id)).await?;
         let may = shared.into_iter().filter(|shared| shared.role >= Operation::Purge.role());
         key.settings.vaults.extend(may.map(|shared| shared.vault.to_string()));
     }
     Ok((hook, key))
 }
 
-fn attempt(access: &Access, address: Option<IpAddr>) -> Result<Attempt<'_>, Refusal> {
+fn attempt(access: &AccessControl, address: Option<IpAddr>) -> Result<Attempt<'_>, Refusal> {
     access.limiter.attempt(address).map_err(|wait| Refusal::TooManyFailures { wait })
 }
 

@@ -10,7 +10,9 @@ use wcdn_store::{
     fleet::pins::Spared,
     log::model::Action,
     now_ms,
-    purge::bulk::model::{BATCH_BLOBS, Batch, Cursor, Job, Summary, Task},
+    purge::bulk::model::{
+        BulkBatch, BulkJob, BulkSummary, FileScanCursor, MAX_BLOBS_PER_BATCH, RemainingWork,
+    },
 };
 
 use super::{append, bulk, note_refused, urls};
@@ -25,7 +27,7 @@ use crate::{
 const AUDIT_ACTION: AuditAction = Operation::Purge.audit_action();
 
 /// Number of pages that a request reads itself before it leaves a selector to a bulk job.
-const INLINE_PAGES: usize = 32;
+const MAX_INLINE_PAGES: usize = 32;
 
 /// Purges IDs, URLs, selected files or everything. A blob ID gives access to the bytes, so a caller that cannot read files
 /// sees only those IDs in an error that it sent itself.
@@ -36,7 +38,7 @@ pub async fn purge(
     request: admin::PurgeRequest,
 ) -> Result<admin::PurgeResponse, Refusal> {
     let sent = request.ids.clone();
-    let mut result = Box::pin(execute(records, nodes, caller, request, &sent)).await;
+    let mut result = Box::pin(execute_purge(records, nodes, caller, request, &sent)).await;
     if let Err(Refusal::Pinned { spared }) = &mut result
         && caller.needs(Scope::FilesRead).is_err()
     {
@@ -48,7 +50,7 @@ pub async fn purge(
 }
 
 /// Runs a purge. `sent` has the request's IDs before its URLs are resolved.
-async fn execute(
+async fn execute_purge(
     records: &Records,
     nodes: &Nodes,
     caller: &Caller,
@@ -121,7 +123,7 @@ async fn purge_tenant_ids(
 ) -> Result<admin::PurgeResponse, Refusal> {
     let (store, ids) = (&records.store, Removable::cache_ids(&content));
     let tenant_files = Selector::all(caller.accessible_vaults(store).await?);
-    let claims = store.claims(&tenant_files, &ids).await?;
+    let claims = store.claimed_blobs(&tenant_files, &ids).await?;
     let is_foreign = |text: &String| {
         Removable::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
     };
@@ -149,10 +151,13 @@ async fn purge_tenant_ids(
     if request.dry_run {
         return Ok(admin::PurgeResponse { change: None, matched });
     }
-    let summary = Summary { ids: matched, ..Summary::of(&Action::purge(content, request.force)) };
-    let job = Job::new(caller.author(), summary, Task::Flush, now_ms());
-    let blobs = store.evictable(&tenant_files.reach, &claims).await?;
-    let job = Job { token, force: request.force, blobs, ..job };
+    let summary = BulkSummary {
+        ids: matched,
+        ..BulkSummary::from_action(&Action::purge(content, request.force))
+    };
+    let job = BulkJob::new(caller.author(), summary, RemainingWork::Flush, now_ms());
+    let blobs = store.evictable_blobs(&tenant_files.reach, &claims).await?;
+    let job = BulkJob { token, force: request.force, blobs, ..job };
     let change = purge_resolved(records, caller, job, ids).await?;
     Ok(admin::PurgeResponse { change: Some(change), matched: 0 })
 }
@@ -196,31 +201,39 @@ async fn purge_selector(
 ) -> Result<admin::Change, Refusal> {
     let (store, digest) = (&records.store, selector.purge_digest(force));
     let detail = json!({"files": selector.to_string(), "force": force});
-    let summary = Summary { is_deletion: false, digest, detail, ids: 0 };
-    let mut job = Job { token, force, ..Job::new(caller.author(), summary, Task::Flush, now_ms()) };
+    let summary = BulkSummary { is_deletion: false, digest, detail, ids: 0 };
+    let mut job = BulkJob {
+        token,
+        force,
+        ..BulkJob::new(caller.author(), summary, RemainingWork::Flush, now_ms())
+    };
     if let Some(committed) = find_idempotent_change(records, &job).await? {
         return Ok(committed);
     }
-    let (mut claims, mut cursor) = (BTreeMap::new(), Cursor::Start);
-    for _ in 0..INLINE_PAGES {
+    let (mut claims, mut cursor) = (BTreeMap::new(), FileScanCursor::Start);
+    for _ in 0..MAX_INLINE_PAGES {
         claims.extend(store.in_time(store.select_page(&selector, &mut cursor)).await?);
-        if cursor == Cursor::End || claims.len() > BATCH_BLOBS {
+        if cursor == FileScanCursor::End || claims.len() > MAX_BLOBS_PER_BATCH {
             break;
         }
     }
-    if cursor != Cursor::End {
+    if cursor != FileScanCursor::End {
         if !force {
             let pins = Vec::from_iter(records.log.state().read().pins().iter().copied());
-            reject_pinned(records, caller, store.claims(&selector, &pins).await?.into_keys())?;
+            reject_pinned(
+                records,
+                caller,
+                store.claimed_blobs(&selector, &pins).await?.into_keys(),
+            )?;
         }
-        job.task = Task::Purge { selector, cursor: Cursor::Start };
-        return bulk::run(records, caller, job).await;
+        job.task = RemainingWork::Purge { selector, cursor: FileScanCursor::Start };
+        return bulk::submit_and_wait(records, caller, job).await;
     }
     if claims.is_empty() {
         return Ok(admin::Change::default());
     }
     job.summary.ids = claims.len() as u64;
-    job.blobs = store.evictable(&selector.reach, &claims).await?;
+    job.blobs = store.evictable_blobs(&selector.reach, &claims).await?;
     purge_resolved(records, caller, job, claims.into_keys().collect()).await
 }
 
@@ -228,17 +241,17 @@ async fn purge_selector(
 async fn purge_resolved(
     records: &Records,
     caller: &Caller,
-    job: Job,
+    job: BulkJob,
     requested: Vec<BlobId>,
 ) -> Result<admin::Change, Refusal> {
-    let is_small = requested.len() <= BATCH_BLOBS;
+    let is_small = requested.len() <= MAX_BLOBS_PER_BATCH;
     let unless_pinned = if job.force { Vec::new() } else { requested };
     if is_small {
-        let batch = Batch {
+        let batch = BulkBatch {
             blobs: job.blobs,
             unless_pinned,
             summary: Some(job.summary),
-            ..Batch::default()
+            ..BulkBatch::default()
         };
         return append(records, Action::Batch(batch.into()), caller, job.token).await;
     }
@@ -246,13 +259,13 @@ async fn purge_resolved(
         return Ok(committed);
     }
     reject_pinned(records, caller, unless_pinned)?;
-    bulk::run(records, caller, job).await
+    bulk::submit_and_wait(records, caller, job).await
 }
 
 /// Returns the change that an earlier request committed under the job's idempotency token.
 async fn find_idempotent_change(
     records: &Records,
-    job: &Job,
+    job: &BulkJob,
 ) -> Result<Option<admin::Change>, Refusal> {
     let (store, Some(token)) = (&records.store, &job.token) else { return Ok(None) };
     match store.in_time(store.change_by_token(&job.by.name, token)).await? {

@@ -12,7 +12,7 @@ use super::bulk;
 use crate::{
     auth::Caller,
     fleet::{Nodes, tracker::State},
-    ops::streams::{Responses, Sender, Streams},
+    ops::streams::{ResponseReceiver, ResponseSender, StreamFactory},
     records::Records,
     refusal::Refusal,
 };
@@ -41,21 +41,19 @@ pub async fn get(
 pub async fn watch(
     records: &Records,
     nodes: &Arc<Nodes>,
-    streams: &Streams,
+    streams: &StreamFactory,
     caller: &Caller,
     request: admin::WatchReceiptRequest,
-) -> Result<Responses<admin::WatchReceiptResponse>, Refusal> {
-    let room = streams.permit(caller)?;
+) -> Result<ResponseReceiver<admin::WatchReceiptResponse>, Refusal> {
+    let room = streams.acquire_permit(caller)?;
     let id = request.change_id;
     hear_of(records, nodes, &id).await;
     // It is told at once if there is no such change.
     shown(records, nodes, caller, &id).await?;
     let (records, nodes) = (records.clone(), Arc::clone(nodes));
-    Ok(streams.begin(
-        room,
-        caller,
-        |sender| async move { follow(&records, &nodes, &sender, id).await },
-    ))
+    Ok(streams.spawn_operator_stream(room, caller, |sender| async move {
+        follow(&records, &nodes, &sender, id).await
+    }))
 }
 
 /// Makes sure that a change is open here which another control plane committed a moment ago.
@@ -121,7 +119,7 @@ fn pending(nodes: &Nodes, change: admin::Change) -> admin::Receipt {
 async fn follow(
     records: &Records,
     nodes: &Nodes,
-    sender: &Sender<admin::WatchReceiptResponse>,
+    sender: &ResponseSender<admin::WatchReceiptResponse>,
     id: String,
 ) -> Result<(), Refusal> {
     let mut until = None;
@@ -186,7 +184,7 @@ async fn updated(updates: &mut watch::Receiver<()>, until: Option<Instant>) -> b
 }
 
 async fn send(
-    sender: &Sender<admin::WatchReceiptResponse>,
+    sender: &ResponseSender<admin::WatchReceiptResponse>,
     receipt: admin::Receipt,
 ) -> Result<(), Refusal> {
     sender.send(admin::WatchReceiptResponse { receipt: Some(receipt) }).await

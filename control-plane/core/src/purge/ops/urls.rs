@@ -11,7 +11,7 @@ use wcdn_proto::{
     normalize_nfc,
 };
 use wcdn_site::Rules;
-use wcdn_store::vaults::model::{Access, Vault, VaultId};
+use wcdn_store::vaults::model::{Vault, VaultAccessPolicy, VaultId};
 
 use crate::{
     auth::{Caller, Operation},
@@ -25,14 +25,14 @@ use crate::{
 const MAX_URLS: usize = 10_000;
 
 /// Maximum number of unresolved URLs that an error lists.
-const MAX_REPORTED: usize = 100;
+const MAX_REPORTED_URLS: usize = 100;
 
 /// Error text for a missing vault, a missing file and another tenant's file alike.
-const NOT_FOUND: &str =
+const NOT_FOUND_MESSAGE: &str =
     "matches no file that this API key can access; check the vault, the name and the version";
 
 /// Resolves the URLs of one request.
-pub(crate) struct Resolver<'a> {
+pub(crate) struct UrlResolver<'a> {
     records: &'a Records,
     nodes: &'a Nodes,
     caller: &'a Caller,
@@ -66,7 +66,7 @@ pub(crate) async fn resolve_all(
     caller: &Caller,
     ids: &mut Vec<String>,
 ) -> Result<(), Refusal> {
-    let mut resolver = Resolver::new(records, nodes, caller);
+    let mut resolver = UrlResolver::new(records, nodes, caller);
     let (mut extra_ids, mut violations) = (Vec::new(), Vec::new());
     for (n, text) in ids.iter_mut().enumerate().filter(|(_, text)| text.contains(['/', '%'])) {
         let Some(url) = VaultUrl::parse(text) else {
@@ -80,9 +80,9 @@ pub(crate) async fn resolve_all(
                 *text = contents.next().unwrap_or_default();
                 extra_ids.extend(contents);
             }
-            Err(problem) => violations.push(violation(format!("ids[{n}]"), &url, &problem)),
+            Err(problem) => violations.push(url_violation(format!("ids[{n}]"), &url, &problem)),
         }
-        if violations.len() == MAX_REPORTED {
+        if violations.len() == MAX_REPORTED_URLS {
             break;
         }
     }
@@ -98,12 +98,12 @@ pub(crate) async fn resolve_one(
     text: &str,
 ) -> Result<String, Refusal> {
     let Some(url) = VaultUrl::parse(text) else { return Ok(VaultUrl::redact(text).into_owned()) };
-    let problem = match Resolver::new(records, nodes, caller).resolve(&url).await?.as_deref() {
+    let problem = match UrlResolver::new(records, nodes, caller).resolve(&url).await?.as_deref() {
         Ok([content]) => return Ok(content.to_string()),
         Ok(all) => format!("covers {} files; add the name of one file to it", all.len()),
         Err(problem) => problem.clone(),
     };
-    Err(Refusal::Invalid { violations: vec![violation("id".to_owned(), &url, &problem)] })
+    Err(Refusal::Invalid { violations: vec![url_violation("id".to_owned(), &url, &problem)] })
 }
 
 /// Returns a URL as error messages quote it: shortened, and without its signature.
@@ -111,11 +111,11 @@ pub(crate) fn redacted_url(url: &VaultUrl) -> String {
     url.to_string().chars().take(200).collect()
 }
 
-fn violation(field: String, url: &VaultUrl, problem: &str) -> Violation {
+fn url_violation(field: String, url: &VaultUrl, problem: &str) -> Violation {
     Violation { field, problem: format!("is {:?}, which {problem}", redacted_url(url)) }
 }
 
-impl<'a> Resolver<'a> {
+impl<'a> UrlResolver<'a> {
     pub(crate) fn new(records: &'a Records, nodes: &'a Nodes, caller: &'a Caller) -> Self {
         Self { records, nodes, caller, budget: MAX_URLS, vaults: HashMap::new(), rules: None }
     }
@@ -126,35 +126,38 @@ impl<'a> Resolver<'a> {
         url: &VaultUrl,
     ) -> Result<Result<Vec<ContentId>, String>, Refusal> {
         self.consume_budget(1)?;
-        match Box::pin(self.contents(url)).await {
-            Ok(contents) if contents.is_empty() => Ok(Err(NOT_FOUND.to_owned())),
+        match Box::pin(self.resolve_content_ids(url)).await {
+            Ok(contents) if contents.is_empty() => Ok(Err(NOT_FOUND_MESSAGE.to_owned())),
             Ok(contents) => Ok(Ok(contents)),
             Err(ResolveError::Url(problem)) => Ok(Err(problem.into_owned())),
             Err(ResolveError::Request(refusal)) => Err(refusal),
         }
     }
 
-    async fn contents(&mut self, url: &VaultUrl) -> Result<Vec<ContentId>, ResolveError> {
+    async fn resolve_content_ids(
+        &mut self,
+        url: &VaultUrl,
+    ) -> Result<Vec<ContentId>, ResolveError> {
         let parts = UrlParts::parse(url).ok_or("is not a valid named or signed URL")?;
-        let vault = self.vault(&parts.vault).await?;
+        let vault = self.find_vault(&parts.vault).await?;
         let covers = match &parts.link {
-            Some(link) => Some(self.verify(&vault, link, &parts.name).await?),
+            Some(link) => Some(self.verify_signature(&vault, link, &parts.name).await?),
             None => None,
         };
         // A blob ID gives access to the bytes. Only a purge does not return it.
         let grant = self.caller.grant.as_ref();
         let returns_ids = grant.is_some_and(|grant| grant.operation != Operation::Purge);
-        if returns_ids && covers.is_none() && vault.settings.access != Access::Public {
+        if returns_ids && covers.is_none() && vault.settings.access != VaultAccessPolicy::Public {
             self.caller.needs(Scope::FilesRead)?;
         }
         let found = match vault.settings.is_site {
-            true => self.site_content(&vault.id, &parts, covers).await?,
-            false => self.content(&vault.id, &parts.name, parts.version()).await?,
+            true => self.resolve_site_content(&vault.id, &parts, covers).await?,
+            false => self.find_file_content(&vault.id, &parts.name, parts.version()).await?,
         };
         let is_folder = parts.name.is_empty() || parts.name.ends_with('/');
         match (found, covers) {
             (None, Some(Covers::Folder(_))) if is_folder => {
-                self.folder(&vault.id, &parts.name).await
+                self.list_folder_content(&vault.id, &parts.name).await
             }
             (None, _) if is_folder && !vault.settings.is_site => {
                 Err("is a folder; use the URL of a file, or purge by vault and prefix".into())
@@ -163,20 +166,25 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    async fn vault(&mut self, name: &str) -> Result<Vault, ResolveError> {
+    async fn find_vault(&mut self, name: &str) -> Result<Vault, ResolveError> {
         if let Some(vault) = self.vaults.get(name) {
             return Ok(vault.clone());
         }
         match ops::find(self.records, self.caller, name).await {
             Ok(vault) => Ok(self.vaults.entry(name.to_owned()).or_insert(vault).clone()),
-            Err(Refusal::NoVault { .. }) => Err(NOT_FOUND.into()),
+            Err(Refusal::NoVault { .. }) => Err(NOT_FOUND_MESSAGE.into()),
             Err(refusal) => Err(refusal.into()),
         }
     }
 
     /// Checks that the URL was signed for this vault and path, and not for an earlier vault of the same name. An expired or revoked
     /// URL passes: the API key authorizes the request.
-    async fn verify(&self, vault: &Vault, link: &str, name: &str) -> Result<Covers, ResolveError> {
+    async fn verify_signature(
+        &self,
+        vault: &Vault,
+        link: &str,
+        name: &str,
+    ) -> Result<Covers, ResolveError> {
         let store = &self.records.store;
         let pepper = store.in_time(store.pepper()).await.map_err(Refusal::from)?.of_edges();
         let secret = |key| Some(LinkSecret::new(pepper.as_bytes(), vault.id.as_str(), key));
@@ -188,28 +196,31 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    async fn content(
+    async fn find_file_content(
         &self,
         vault: &VaultId,
         name: &str,
         version: Option<u32>,
     ) -> Result<Option<ContentId>, Refusal> {
         let store = &self.records.store;
-        Ok(store.in_time(store.content_at(vault, name, version)).await?.map(|(content, _)| content))
+        Ok(store
+            .in_time(store.content_for_name(vault, name, version))
+            .await?
+            .map(|(content, _)| content))
     }
 
     /// Returns the content of every file that a signed folder URL gives access to.
-    async fn folder(
+    async fn list_folder_content(
         &mut self,
         vault: &VaultId,
         prefix: &str,
     ) -> Result<Vec<ContentId>, ResolveError> {
         let store = &self.records.store;
-        let names = store.in_time(store.names_under(vault, prefix, self.budget + 2)).await;
+        let names = store.in_time(store.names_with_prefix(vault, prefix, self.budget + 2)).await;
         let (names, mut contents) = (names.map_err(Refusal::from)?, Vec::new());
         self.consume_budget(names.len().saturating_sub(1))?;
         for name in names {
-            contents.extend(self.content(vault, &name, None).await?);
+            contents.extend(self.find_file_content(vault, &name, None).await?);
         }
         Ok(contents)
     }
@@ -234,10 +245,15 @@ impl UrlParts {
         };
         let (vault, name) = rest.split_once('/').unwrap_or((rest, ""));
         let link = match link {
-            Some(link) => Some(decode(link)?),
+            Some(link) => Some(percent_decode_utf8(link)?),
             None => None,
         };
-        Some(Self { link, vault: decode(vault)?, name: decode(name)?, query })
+        Some(Self {
+            link,
+            vault: percent_decode_utf8(vault)?,
+            name: percent_decode_utf8(name)?,
+            query,
+        })
     }
 
     /// Returns the version that the query selects. Edges ignore it in a signed URL.
@@ -252,7 +268,7 @@ fn split_query(url: &str) -> (&str, Option<String>) {
     url.split_once('?').map_or((url, None), |(path, query)| (path, Some(query.to_owned())))
 }
 
-fn decode(text: &str) -> Option<String> {
+fn percent_decode_utf8(text: &str) -> Option<String> {
     Some(normalize_nfc(&percent_decode_str(text).decode_utf8().ok()?).into_owned())
 }
 

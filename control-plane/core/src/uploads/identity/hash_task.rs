@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::{sync::watch, task::JoinHandle, time::timeout};
 
-use super::{ContentHasher, MAX_IN_MEMORY, progress::HashProgress};
+use super::{ContentHasher, MAX_IN_MEMORY_BYTES, progress::HashProgress};
 use crate::{lifecycle::Lifecycle, uploads::spool::Spool};
 
 /// Idle time after which the task gives up and releases its disk space.
@@ -41,7 +41,7 @@ impl ContentHasher {
         lifecycle: &Lifecycle,
     ) -> Option<HashTask> {
         let UploadProgress { written, length, max_length } = arrived;
-        if written == 0 || length.unwrap_or(written) <= MAX_IN_MEMORY {
+        if written == 0 || length.unwrap_or(written) <= MAX_IN_MEMORY_BYTES {
             return None;
         }
         let disk = self.early_disk.try_reserve(length.unwrap_or(max_length))?;
@@ -99,7 +99,7 @@ impl HashTask {
     }
 
     /// Stops the task after its current step and returns its progress.
-    pub(super) async fn end(self) -> Option<HashProgress> {
+    pub(super) async fn stop(self) -> Option<HashProgress> {
         drop(self.arrived);
         self.task.await.ok().flatten()
     }

@@ -10,11 +10,12 @@ use tokio::sync::OwnedSemaphorePermit;
 use wcdn_walrus::{Encoding, Hashing};
 
 use super::{
-    Identity, compute_sliver_hashes, scratch::ScratchFiles, sequential::SequentialHasher, too_large,
+    ContentHashes, compute_sliver_hashes, scratch::ScratchFiles, sequential::SequentialHasher,
+    too_large,
 };
 use crate::{
     refusal::Refusal,
-    uploads::spool::{Spool, SpoolError, blocking},
+    uploads::spool::{Spool, SpoolError, run_blocking},
 };
 
 /// Maximum bytes hashed per incremental step, so that waiting for a step takes only milliseconds.
@@ -67,13 +68,13 @@ impl HashProgress {
         length: Option<u64>,
     ) -> Result<Self, Refusal> {
         let until = written.min(self.offset() + MAX_STEP_BYTES);
-        self.fill(until).await?;
+        self.fill_local_file(until).await?;
         let hashing = match length {
-            Some(length) => Some(self.hashing(length).await?),
+            Some(length) => Some(self.blob_id_state(length).await?),
             None => None,
         };
-        let step = blocking(move || {
-            self.sequential.read(&self.file, until)?;
+        let step = run_blocking(move || {
+            self.sequential.hash_file_until(&self.file, until)?;
             while hashing.as_ref().is_some_and(|hashing| hashing.turn_ahead(until)) {}
             check_io_error(&self.io_error).map(|()| self)
         });
@@ -81,17 +82,22 @@ impl HashProgress {
     }
 
     /// Makes the bytes up to `until` available in a local file. This is not CPU-bound.
-    pub(super) async fn fill(&self, until: u64) -> Result<(), SpoolError> {
-        self.spool.fill(&self.name, &self.file, self.offset()..until).await
+    pub(super) async fn fill_local_file(&self, until: u64) -> Result<(), SpoolError> {
+        self.spool.fill_range(&self.name, &self.file, self.offset()..until).await
     }
 
     /// Finishes a file of `length` bytes, which must be [available locally](Self::fill), using `threads` threads for
     /// the blob ID.
-    pub(super) async fn finish(mut self, length: u64, threads: usize) -> Result<Identity, Refusal> {
-        let hashing = self.hashing(length).await?;
+    pub(super) async fn finish(
+        mut self,
+        length: u64,
+        threads: usize,
+    ) -> Result<ContentHashes, Refusal> {
+        let hashing = self.blob_id_state(length).await?;
         let Self { file, mut sequential, io_error, .. } = self;
-        let sequential_task =
-            blocking(move || Ok(sequential.read(&file, length).map(|()| sequential)?));
+        let sequential_task = run_blocking(move || {
+            Ok(sequential.hash_file_until(&file, length).map(|()| sequential)?)
+        });
         let (sequential, hashes) =
             tokio::try_join!(sequential_task, compute_sliver_hashes(hashing, threads))?;
         check_io_error(&io_error)?;
@@ -99,7 +105,7 @@ impl HashProgress {
     }
 
     /// Returns the blob ID state for `length`, reusing the current one unless it is for another length.
-    async fn hashing(&mut self, length: u64) -> Result<Arc<Hashing>, Refusal> {
+    async fn blob_id_state(&mut self, length: u64) -> Result<Arc<Hashing>, Refusal> {
         if let Some((_, hashing)) =
             self.hashing.as_ref().filter(|(hashed_length, _)| *hashed_length == length)
         {
@@ -109,7 +115,8 @@ impl HashProgress {
         let scratch =
             ScratchFiles { source: file, temp_file: self.spool.temp_file().await?, io_error };
         let encoding = self.encoding;
-        let hashing = blocking(move || Ok(Hashing::elsewhere(encoding, Box::new(scratch), length)));
+        let hashing =
+            run_blocking(move || Ok(Hashing::elsewhere(encoding, Box::new(scratch), length)));
         let hashing = Arc::new(hashing.await?.map_err(too_large)?);
         self.hashing = Some((length, Arc::clone(&hashing)));
         Ok(hashing)

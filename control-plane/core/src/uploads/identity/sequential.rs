@@ -5,7 +5,7 @@ use std::{fs::File, io, os::unix::fs::FileExt as _};
 use wcdn_ipfs::import;
 use wcdn_proto::BlobId;
 
-use super::Identity;
+use super::ContentHashes;
 
 /// Read size, small enough for the bytes to stay in the CPU cache for the second hash.
 const CHUNK_SIZE: usize = 256 << 10;
@@ -31,7 +31,7 @@ impl SequentialHasher {
     }
 
     /// Hashes `file` from the current offset up to `until`.
-    pub(super) fn read(&mut self, file: &File, until: u64) -> io::Result<()> {
+    pub(super) fn hash_file_until(&mut self, file: &File, until: u64) -> io::Result<()> {
         let mut bytes = vec![0; CHUNK_SIZE];
         while self.offset < until {
             let count = usize::try_from(until - self.offset).unwrap_or(usize::MAX).min(CHUNK_SIZE);
@@ -42,7 +42,7 @@ impl SequentialHasher {
     }
 
     /// Finalizes the hashes and combines them with the blob ID.
-    pub(super) fn finish(self, id: BlobId) -> Identity {
-        Identity { id, digest: *self.digest.finalize().as_bytes(), cid: self.cid.finish() }
+    pub(super) fn finish(self, id: BlobId) -> ContentHashes {
+        ContentHashes { id, digest: *self.digest.finalize().as_bytes(), cid: self.cid.finish() }
     }
 }

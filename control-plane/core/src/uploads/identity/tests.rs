@@ -37,8 +37,8 @@ async fn append(spool: &Spool, name: &str, at: usize, bytes: &Bytes) {
     }
 }
 
-fn expected(encoding: Encoding, bytes: &Bytes) -> Identity {
-    Identity {
+fn expected(encoding: Encoding, bytes: &Bytes) -> ContentHashes {
+    ContentHashes {
         id: wcdn_walrus::blob_id(encoding, std::slice::from_ref(bytes)).unwrap(),
         digest: *blake3::hash(bytes).as_bytes(),
         cid: import::file(bytes, &mut |_, _| {}),
@@ -55,7 +55,8 @@ async fn an_id_is_the_same_wherever_the_bytes_are(on: Backend) {
     ] {
         let (name, bytes) = (Spool::new_entry_name(), bytes(length));
         append(&spool, &name, 0, &bytes).await;
-        let found = identifier(encoding).identify(&spool, &name, length as u64).await.unwrap();
+        let found =
+            identifier(encoding).hash_spooled_file(&spool, &name, length as u64).await.unwrap();
         assert_eq!(found, expected(encoding, &bytes), "{length} bytes");
     }
 }
@@ -76,7 +77,7 @@ async fn an_id_is_the_same_however_much_was_seen_ahead(on: Backend) {
             assert_eq!(progress.offset(), at);
         }
         append(&spool, &name, first, &bytes.slice(first..)).await;
-        progress.fill(length).await.unwrap();
+        progress.fill_local_file(length).await.unwrap();
         assert_eq!(progress.finish(length, 2).await.unwrap(), expected, "{said:?}");
     }
 }
@@ -96,30 +97,31 @@ async fn those_who_follow_have_room_of_their_own_and_give_it_back() {
         )
     };
     assert!(
-        follow(MAX_IN_MEMORY, None).is_none() && follow(1, Some(MAX_IN_MEMORY)).is_none(),
+        follow(MAX_IN_MEMORY_BYTES, None).is_none()
+            && follow(1, Some(MAX_IN_MEMORY_BYTES)).is_none(),
         "small ones"
     );
-    let mut four: Vec<_> = (0..5).filter_map(|_| follow(MAX_IN_MEMORY + 1, None)).collect();
+    let mut four: Vec<_> = (0..5).filter_map(|_| follow(MAX_IN_MEMORY_BYTES + 1, None)).collect();
     assert_eq!(four.len(), 4);
     let expected = expected(identifier.encoding, &bytes);
     for following in [None, four.pop()] {
         let found =
-            identifier.resume_identify(&spool, &name, LARGE as u64, following).await.unwrap();
+            identifier.resume_hashing(&spool, &name, LARGE as u64, following).await.unwrap();
         assert_eq!(found, expected);
     }
-    four.push(follow(MAX_IN_MEMORY + 1, None).expect("one has ended"));
+    four.push(follow(MAX_IN_MEMORY_BYTES + 1, None).expect("one has ended"));
     // A control plane that stops waits for none of them.
     lifecycle.shutdown.cancel();
     lifecycle.tasks.close();
     timeout(Duration::from_secs(30), lifecycle.tasks.wait()).await.unwrap();
     assert!(identifier.early_disk.try_reserve(4 * largest).is_some());
-    let found = identifier.resume_identify(&spool, &name, LARGE as u64, four.pop()).await.unwrap();
+    let found = identifier.resume_hashing(&spool, &name, LARGE as u64, four.pop()).await.unwrap();
     assert_eq!(found, expected);
 }
 
 #[test]
 fn large_files_are_hashed_by_fewer_threads() {
     let identifier = ContentHasher { cores: 8, ..identifier(Encoding::PUBLIC) };
-    let permits = |mebibytes: u64| identifier.permits(mebibytes << 20);
+    let permits = |mebibytes: u64| identifier.permits_per_thread(mebibytes << 20);
     assert_eq!([permits(0), permits(100), permits(2_048), permits(13_000)], [1, 1, 5, 8]);
 }

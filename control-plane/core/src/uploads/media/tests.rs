@@ -13,10 +13,10 @@ fn a_file_is_what_its_content_says() {
         (b"<?xml version='1.0'?><!DOCTYPE svg PUBLIC \"a\"><svg/>", "image/svg+xml"),
         (b"<svg:svg>", "image/svg+xml"),
         (b"<?xml version='1.0'?><a/>", "text/xml; charset=utf-8"),
-        (b"{\"a\": 1}", JSON),
-        (b"words, and half of one: \xc3", TEXT),
-        (b"\x00\x01\x02", BINARY),
-        (b"", BINARY),
+        (b"{\"a\": 1}", APPLICATION_JSON),
+        (b"words, and half of one: \xc3", TEXT_PLAIN),
+        (b"\x00\x01\x02", BINARY_MEDIA_TYPE),
+        (b"", BINARY_MEDIA_TYPE),
     ];
     for (bytes, expected) in samples {
         assert_eq!(sniff(bytes), expected, "{}", String::from_utf8_lossy(bytes));
@@ -30,7 +30,11 @@ fn rules(allow: &[&str], deny: &[&str]) -> MediaRules {
 
 impl MediaRules {
     fn stored(&self, bytes: &[u8], declared: &str, name: &str) -> Result<String, Refusal> {
-        Ok(self.admit(bytes, declared, name)?.stored(bytes, TextEncoding::of([bytes]), name))
+        Ok(self.choose_type(bytes, declared, name)?.stored_value(
+            bytes,
+            TextEncoding::of([bytes]),
+            name,
+        ))
     }
 
     fn served(&self, bytes: &[u8], declared: &str, name: &str) -> String {
@@ -46,15 +50,15 @@ fn the_type_is_the_declared_one_then_that_of_the_extension_then_that_of_the_byte
     let cases: [(&[u8], &str, &str, &str); 26] = [
         (b"p {}", "text/css", "a", "text/css; charset=utf-8"),
         (b"{}", "application/geo+json", "a.json", "application/geo+json"),
-        (b"{}", JSON, "a.txt", JSON),
-        (b"<html>", "text/plain", "a.html", TEXT),
+        (b"{}", APPLICATION_JSON, "a.txt", APPLICATION_JSON),
+        (b"<html>", "text/plain", "a.html", TEXT_PLAIN),
         (PNG, "image/x-icon", "a.png", "image/x-icon"),
         (b"caf\xE9", "text/html; charset=iso-8859-1", "a", "text/html; charset=iso-8859-1"),
-        (b"p {}", "text/\r\nx: y", "a", TEXT),
+        (b"p {}", "text/\r\nx: y", "a", TEXT_PLAIN),
         (b"BMI,age", "", "a.csv", "text/csv; charset=utf-8"),
         (b"a,b", "application/vnd.ms-excel", "a.csv", "text/csv; charset=utf-8"),
         (b"\xFF\xFEa\0", "", "a.csv", "text/csv; charset=utf-16"),
-        (b"#!/usr/bin/env node\n", BINARY, "a.mjs", script),
+        (b"#!/usr/bin/env node\n", BINARY_MEDIA_TYPE, "a.mjs", script),
         (b"let a", "binary/octet-stream", "a.cjs", script),
         (b"<?xml version='1.0'?><!DOCTYPE html>", "", "a.html", html),
         (b"<html>caf\xE9", "", "a.html", "text/html"),
@@ -63,13 +67,13 @@ fn the_type_is_the_declared_one_then_that_of_the_extension_then_that_of_the_byte
         (b"<?xml version='1.0'?><MPD/>", "", "a.mpd", "application/dash+xml"),
         (b"\0\0\0\x18stypmsdh", "", "a.m4s", "video/iso.segment"),
         (b"wOF2\0\x01\0\0", "", "a.woff2", "font/woff2"),
-        (b"let a: number", "", "a.ts", TEXT),
-        (b"#!/usr/bin/env node\n", "video/mp2t", "a.TS", TEXT),
+        (b"let a: number", "", "a.ts", TEXT_PLAIN),
+        (b"#!/usr/bin/env node\n", "video/mp2t", "a.TS", TEXT_PLAIN),
         (b"// caf\xE9", "video/mp2t", "a.ts", "text/plain"),
         (b"G@\0\x10", "", "a.ts", "video/mp2t"),
-        (PNG, BINARY, "a.bin", "image/png"),
+        (PNG, BINARY_MEDIA_TYPE, "a.bin", "image/png"),
         (b"<html>", "", "a", html),
-        (b"", "", "a", BINARY),
+        (b"", "", "a", BINARY_MEDIA_TYPE),
     ];
     for (bytes, declared, name, expected) in cases {
         assert_eq!(rules(&[], &[]).served(bytes, declared, name), expected, "{declared} {name}");
@@ -84,54 +88,54 @@ fn the_type_of_a_text_follows_a_rename_unless_it_was_declared() {
     };
     assert_eq!(renamed(""), "text/javascript; charset=utf-8");
     assert_eq!(renamed("text/css"), "text/css; charset=utf-8");
-    assert_eq!(renamed("text/plain"), TEXT);
+    assert_eq!(renamed("text/plain"), TEXT_PLAIN);
 }
 
 #[test]
 fn a_declared_type_or_an_extension_never_gets_around_the_rules() {
     for rules in [rules(&["image/*"], &[]), rules(&[], &["text/html"])] {
         assert_eq!(rules.served(PNG, "text/html", "a.html"), "image/png");
-        assert!(rules.admit(b"<html>", "image/png", "a.png").is_err());
+        assert!(rules.choose_type(b"<html>", "image/png", "a.png").is_err());
     }
-    assert!(rules(&[], &["image/*"]).admit(PNG, "text/plain", "a.txt").is_err());
+    assert!(rules(&[], &["image/*"]).choose_type(PNG, "text/plain", "a.txt").is_err());
     let tables = rules(&["text/csv"], &[]);
     assert_eq!(tables.served(b"BMI,age", "", "a.csv"), "text/csv; charset=utf-8");
     assert_eq!(tables.stored(b"a,b", "", "a.csv").unwrap(), "text/csv; charset=utf-8");
-    assert!(tables.admit(PNG, "text/csv", "a.csv").is_err());
+    assert!(tables.choose_type(PNG, "text/csv", "a.csv").is_err());
 }
 
 #[test]
 fn what_is_denied_is_refused_however_it_is_called() {
     let pictures = rules(&["image/*"], &["image/svg+xml"]);
-    assert!(pictures.admit(b"GIF89a\x01\0\x01\0", "", "a").is_ok());
-    assert!(pictures.admit(b"<svg/>", "image/png", "a").is_err());
-    assert!(pictures.admit(b"words", "image/png", "a").is_err());
+    assert!(pictures.choose_type(b"GIF89a\x01\0\x01\0", "", "a").is_ok());
+    assert!(pictures.choose_type(b"<svg/>", "image/png", "a").is_err());
+    assert!(pictures.choose_type(b"words", "image/png", "a").is_err());
     let no_pages = rules(&[], &["text/html"]);
-    assert!(no_pages.admit(b"<html>", "text/plain", "a").is_err());
-    assert!(no_pages.admit(b"no tag", "text/html", "a").is_err());
-    assert!(no_pages.admit(b"no tag", "text/plain", "a").is_ok());
+    assert!(no_pages.choose_type(b"<html>", "text/plain", "a").is_err());
+    assert!(no_pages.choose_type(b"no tag", "text/html", "a").is_err());
+    assert!(no_pages.choose_type(b"no tag", "text/plain", "a").is_ok());
 }
 
 #[test]
 fn no_name_makes_a_file_what_is_denied() {
     let no_pages = rules(&[], &["text/html"]);
     for (media, name, is_taken) in [
-        (TEXT, "a.txt", true),
-        (TEXT, "a.HTML", false),
-        (BINARY, "2026/a.htm", false),
+        (TEXT_PLAIN, "a.txt", true),
+        (TEXT_PLAIN, "a.HTML", false),
+        (BINARY_MEDIA_TYPE, "2026/a.htm", false),
         ("image/png", "a.html", true),
     ] {
-        assert_eq!(no_pages.admit_name(media, name).is_ok(), is_taken, "{media} {name}");
+        assert_eq!(no_pages.check_type_for_name(media, name).is_ok(), is_taken, "{media} {name}");
     }
 }
 
 #[test]
 fn an_extension_outside_the_allow_list_is_not_served() {
-    let rules = rules(&["image/*", "text/plain", BINARY], &[]);
+    let rules = rules(&["image/*", "text/plain", BINARY_MEDIA_TYPE], &[]);
     for declared in ["", "text/plain"] {
-        assert_eq!(rules.served(b"hi <script>", declared, "x.html"), TEXT);
+        assert_eq!(rules.served(b"hi <script>", declared, "x.html"), TEXT_PLAIN);
     }
-    assert_eq!(rules.served(b"\0\x01<script>", "", "x.html"), BINARY);
+    assert_eq!(rules.served(b"\0\x01<script>", "", "x.html"), BINARY_MEDIA_TYPE);
 }
 
 #[test]
@@ -139,14 +143,14 @@ fn a_rename_cannot_change_the_served_type_to_one_outside_the_allow_list() {
     let rules = rules(&["image/*", "text/plain", "text/css"], &[]);
     let exact = rules.stored(b"words", "", "a.html").unwrap();
     for (stored, from, to, is_accepted) in [
-        (TEXT, "a.txt", "a.html", false),
-        (TEXT, "a.txt", "a.css", true),
-        (TEXT, "a.md", "b.md", true),
+        (TEXT_PLAIN, "a.txt", "a.html", false),
+        (TEXT_PLAIN, "a.txt", "a.css", true),
+        (TEXT_PLAIN, "a.md", "b.md", true),
         (&exact, "a.html", "a.js", true),
         ("video/mp4", "a.mp4", "a.html", true),
         ("", "a.png", "a", true),
     ] {
-        assert_eq!(rules.admit_rename(stored, from, to).is_ok(), is_accepted, "{from} {to}");
+        assert_eq!(rules.check_renamed_type(stored, from, to).is_ok(), is_accepted, "{from} {to}");
     }
 }
 
@@ -155,7 +159,7 @@ fn rules_match_woff_fonts_by_their_old_type_too() {
     for (bytes, media) in [(b"wOFF\0\x01\0\0", "font/woff"), (b"wOF2\0\x01\0\0", "font/woff2")] {
         for range in ["application/font-woff", media] {
             assert_eq!(rules(&[range], &[]).served(bytes, "", "a"), media);
-            assert!(rules(&[], &[range]).admit(bytes, "", "a").is_err());
+            assert!(rules(&[], &[range]).choose_type(bytes, "", "a").is_err());
         }
     }
 }

@@ -30,10 +30,10 @@ pub struct AcceptedFiles {
 impl AcceptedFiles {
     /// Adds a file that was just stored.
     pub fn push(&mut self, view: &FileView, caller: &Caller, file: &File) {
-        self.versions.push(UploadedVersion::of(file));
-        if self.snapshot_bytes < page::MAX_BYTES {
+        self.versions.push(UploadedVersion::from_file(file));
+        if self.snapshot_bytes < page::MAX_PAGE_BYTES {
             let snapshot = uploader_view(view, caller, file);
-            self.snapshot_bytes += page::size_of(&snapshot);
+            self.snapshot_bytes += page::estimate_response_size(&snapshot);
             self.snapshots.push(snapshot);
         }
     }
@@ -51,7 +51,7 @@ impl AcceptedFiles {
         caller: Caller,
         refresh: bool,
     ) -> impl Stream<Item = Result<admin::File, Refusal>> + Send + 'static {
-        let reader = Reader {
+        let reader = AcceptedFileReader {
             versions: self.versions.into_iter(),
             snapshots: self.snapshots.into_iter(),
             records,
@@ -65,7 +65,7 @@ impl AcceptedFiles {
     }
 }
 
-struct Reader {
+struct AcceptedFileReader {
     versions: std::vec::IntoIter<UploadedVersion>,
     snapshots: std::vec::IntoIter<admin::File>,
     records: Records,
@@ -74,14 +74,14 @@ struct Reader {
     refresh: bool,
 }
 
-impl Reader {
+impl AcceptedFileReader {
     async fn next(&mut self) -> Option<Result<admin::File, Refusal>> {
         loop {
             let (version, snapshot) = (self.versions.next()?, self.snapshots.next());
             if snapshot.is_some() && !self.refresh {
                 return snapshot.map(Ok);
             }
-            match (load(&self.records, &self.caller, &version).await, snapshot) {
+            match (load_uploaded_file(&self.records, &self.caller, &version).await, snapshot) {
                 (Ok(Some(file)), _) => {
                     return Some(Ok(uploader_view(&self.view, &self.caller, &file)));
                 }
@@ -100,7 +100,7 @@ impl Reader {
 
 /// Loads a file with the uploaded version as its current one: a newer version may be another user's. Returns `None` if the file was
 /// deleted, or moved out of the caller's reach.
-pub(super) async fn load(
+pub(super) async fn load_uploaded_file(
     records: &Records,
     caller: &Caller,
     uploaded: &UploadedVersion,
@@ -112,7 +112,7 @@ pub(super) async fn load(
     if file.current.number == uploaded.version {
         return Ok(Some(file));
     }
-    let query = records.store.versions(&file.id, uploaded.version.saturating_add(1), 1);
+    let query = records.store.list_file_versions(&file.id, uploaded.version.saturating_add(1), 1);
     let version = records.store.in_time(query).await?.pop();
     Ok(version.map(|current| File { current, ..file }))
 }

@@ -11,7 +11,7 @@ use crate::{
 ///
 /// # Errors
 /// A refusal that names the invalid field.
-pub async fn read(
+pub async fn parse_upload_spec(
     records: &Records,
     caller: &Caller,
     head: admin::UploadHead,

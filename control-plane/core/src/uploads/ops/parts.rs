@@ -7,7 +7,7 @@ use futures_util::stream;
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     files::model::File,
-    uploads::{Kind, Upload, UploadedVersion},
+    uploads::{Upload, UploadConcatRole, UploadedVersion},
 };
 
 use super::{head, ingest, note_refused};
@@ -15,7 +15,7 @@ use crate::{
     auth::{Caller, Operation},
     records::Records,
     refusal::Refusal,
-    uploads::{Intake, NewUpload, Part, UploadStream, UploadWriter, spool::Spool},
+    uploads::{Intake, NewUpload, PartParams, UploadStream, UploadWriter, spool::Spool},
 };
 
 /// Parameters for creating a resumable upload.
@@ -33,7 +33,7 @@ pub struct UploadParams {
 ///
 /// # Errors
 /// The upload could never be accepted as a file.
-pub async fn begin(
+pub async fn start_upload(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
@@ -42,15 +42,15 @@ pub async fn begin(
     let UploadParams { head: description, metadata, length, is_part } = params;
     if !is_part {
         // Fail early, before the client sends any data.
-        let vault = head::read(records, caller, description.clone()).await?.vault;
+        let vault = head::parse_upload_spec(records, caller, description.clone()).await?.vault;
         head::check_fits_quota(&vault, length)?;
-        intake.check_share(&vault, length.unwrap_or(0)).await?;
+        intake.check_spool_share(&vault, length.unwrap_or(0)).await?;
     }
     let (id, key) = (Spool::new_entry_name(), caller.key.id.to_string());
-    let kind = if is_part { Kind::Part } else { Kind::Whole };
+    let kind = if is_part { UploadConcatRole::Part } else { UploadConcatRole::Whole };
     let max_file = caller.key.settings.max_file;
     let new_upload = NewUpload { id, key, head: description, metadata, length, kind, max_file };
-    intake.begin(new_upload).await?.ok_or(Refusal::UploadBusy)
+    intake.create_resumable(new_upload).await?.ok_or(Refusal::UploadBusy)
 }
 
 /// Appends a part, and creates the file if it was the last. Returns the upload's state and the new file.
@@ -61,17 +61,17 @@ pub async fn append_part(
     records: &Records,
     caller: &Caller,
     mut writer: UploadWriter,
-    part: Part,
+    part: PartParams,
     bytes: UploadStream<'_>,
 ) -> Result<(Upload, Option<File>), Refusal> {
     if writer.upload().version.is_some() {
         return Ok((writer.release().await?, None));
     }
-    if let Err(refusal) = writer.receive(part, bytes).await {
+    if let Err(refusal) = writer.receive_part(part, bytes).await {
         writer.release().await?;
         return Err(refusal);
     }
-    Box::pin(finish(records, caller, writer)).await
+    Box::pin(finish_upload(records, caller, writer)).await
 }
 
 /// Returns the state of the caller's upload. A complete upload that has no file yet, because the control plane crashed
@@ -79,21 +79,21 @@ pub async fn append_part(
 ///
 /// # Errors
 /// [`Refusal::NoUpload`], both for a missing upload and for another key's.
-pub async fn find(
+pub async fn get_upload(
     records: &Records,
     intake: &Intake,
     caller: &Caller,
     id: &str,
 ) -> Result<Upload, Refusal> {
-    let upload = intake.upload(id, caller.key.id.as_str()).await?;
+    let upload = intake.find_upload(id, caller.key.id.as_str()).await?;
     let is_complete = upload.length == Some(upload.received);
-    if upload.version.is_some() || upload.kind != Kind::Whole || !is_complete {
+    if upload.version.is_some() || upload.kind != UploadConcatRole::Whole || !is_complete {
         return Ok(upload);
     }
     let (records, task_intake, caller) = (records.clone(), intake.clone(), caller.clone());
     let work = async move {
-        let writer = task_intake.resume(&upload.id, caller.key.settings.max_file).await?;
-        Box::pin(finish(&records, &caller, writer)).await.map(|(upload, _file)| upload)
+        let writer = task_intake.resume_upload(&upload.id, caller.key.settings.max_file).await?;
+        Box::pin(finish_upload(&records, &caller, writer)).await.map(|(upload, _file)| upload)
     };
     intake.run_detached(work).await
 }
@@ -111,8 +111,8 @@ pub async fn concatenate(
 ) -> Result<Upload, Refusal> {
     let (mut parts, mut length) = (Vec::new(), 0_u64);
     for (n, id) in ids.iter().enumerate() {
-        let part = intake.upload(id, caller.key.id.as_str()).await?;
-        if part.kind != Kind::Part || part.length != Some(part.received) {
+        let part = intake.find_upload(id, caller.key.id.as_str()).await?;
+        if part.kind != UploadConcatRole::Part || part.length != Some(part.received) {
             let problem = format!("refers to part {} of {}, which is incomplete", n + 1, ids.len());
             return Err(Refusal::invalid("Upload-Concat", problem));
         }
@@ -121,7 +121,7 @@ pub async fn concatenate(
         parts.push(Upload { head: admin::UploadHead::default(), metadata: String::new(), ..part });
     }
     let description = admin::UploadHead { size: Some(length), ..params.head.clone() };
-    let spec = head::read(records, caller, description).await?;
+    let spec = head::parse_upload_spec(records, caller, description).await?;
     let bytes = pin!(concat_stream(intake, &parts));
     let file = ingest(records, intake, &spec, bytes).await?;
     let joined = Upload {
@@ -131,10 +131,10 @@ pub async fn concatenate(
         metadata: params.metadata,
         length: Some(length),
         received: length,
-        kind: Kind::Concatenated(ids),
+        kind: UploadConcatRole::Concatenated(ids),
         spool: String::new(),
         expires_at_ms: 0,
-        version: Some(UploadedVersion::of(&file)),
+        version: Some(UploadedVersion::from_file(&file)),
     };
     let joined = intake.record_concatenated(joined).await?;
     for part in &parts {
@@ -148,25 +148,25 @@ pub async fn concatenate(
 ///
 /// # Errors
 /// [`Refusal::NoUpload`].
-pub async fn remove(intake: &Intake, caller: &Caller, id: &str) -> Result<(), Refusal> {
-    match intake.upload(id, caller.key.id.as_str()).await {
+pub async fn terminate_upload(intake: &Intake, caller: &Caller, id: &str) -> Result<(), Refusal> {
+    match intake.find_upload(id, caller.key.id.as_str()).await {
         Ok(upload) => intake.delete_upload(&upload.id).await,
         Err(refusal) => Err(refusal),
     }
 }
 
-async fn finish(
+async fn finish_upload(
     records: &Records,
     caller: &Caller,
     writer: UploadWriter,
 ) -> Result<(Upload, Option<File>), Refusal> {
     let upload = writer.upload();
-    if !writer.is_complete() || upload.kind != Kind::Whole || upload.version.is_some() {
+    if !writer.is_complete() || upload.kind != UploadConcatRole::Whole || upload.version.is_some() {
         return Ok((writer.release().await?, None));
     }
     let description = upload.head.clone();
     // The vault may have changed owner or been deleted since the upload began.
-    match head::read(records, caller, description).await {
+    match head::parse_upload_spec(records, caller, description).await {
         Ok(spec) => {
             let finished = writer.finish(&spec).await.map(|(upload, file)| (upload, Some(file)));
             finished.inspect_err(|refusal| {

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use wcdn_proto::{Position, pb::admin::v1::VersionState};
 use wcdn_store::uploads::UploadedVersion;
 
-use super::accepted::{AcceptedFiles, load};
+use super::accepted::{AcceptedFiles, load_uploaded_file};
 use crate::{
     auth::Caller,
     files::ops::FileView,
@@ -18,10 +18,10 @@ use crate::{
 };
 
 /// Bounds of the poll interval, which is a tenth of the time waited so far.
-const MIN_INTERVAL: Duration = Duration::from_millis(20);
-const MAX_INTERVAL: Duration = Duration::from_millis(500);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-enum Progress {
+enum ServingProgress {
     Pending,
     /// The file is served, or has no URL to wait for because it was deleted or trashed.
     Done,
@@ -42,41 +42,43 @@ pub async fn until_served(
     loop {
         let round = Instant::now();
         for version in std::mem::take(&mut pending) {
-            match progress(records, view, caller, version).await? {
-                Progress::Pending => pending.push(version),
-                Progress::Done => {}
-                Progress::Failed => return Ok(()),
+            match check_progress(records, view, caller, version).await? {
+                ServingProgress::Pending => pending.push(version),
+                ServingProgress::Done => {}
+                ServingProgress::Failed => return Ok(()),
             }
         }
         if pending.is_empty() {
             break;
         }
         // A large form must not keep a database connection busy all the time.
-        sleep(interval(start).max(round.elapsed())).await;
+        sleep(poll_interval(start).max(round.elapsed())).await;
     }
     // All events that announce these blobs and names are in the log by now.
     let (head, start) = (records.store.in_time(records.store.head()).await?, Instant::now());
     while !is_applied(nodes, head) {
-        sleep(interval(start)).await;
+        sleep(poll_interval(start)).await;
     }
     Ok(())
 }
 
-async fn progress(
+async fn check_progress(
     records: &Records,
     view: &FileView,
     caller: &Caller,
     version: &UploadedVersion,
-) -> Result<Progress, Refusal> {
-    let file = load(records, caller, version).await?;
-    let Some(file) = file.filter(|file| file.trashed_at_ms == 0) else { return Ok(Progress::Done) };
+) -> Result<ServingProgress, Refusal> {
+    let file = load_uploaded_file(records, caller, version).await?;
+    let Some(file) = file.filter(|file| file.trashed_at_ms == 0) else {
+        return Ok(ServingProgress::Done);
+    };
     if matches!(file.current.stored.state, VersionState::Failed | VersionState::Expired) {
-        return Ok(Progress::Failed);
+        return Ok(ServingProgress::Failed);
     }
     let store = &records.store;
     let is_done = view.is_settled(&view.file(&file))
         && !store.in_time(store.is_name_pending(&file.vault, &file.name)).await?;
-    Ok(if is_done { Progress::Done } else { Progress::Pending })
+    Ok(if is_done { ServingProgress::Done } else { ServingProgress::Pending })
 }
 
 /// Checks that every edge that may serve requests has applied the log up to `head`.
@@ -87,6 +89,6 @@ fn is_applied(nodes: &Nodes, head: Position) -> bool {
         .all(|node| matches!(node.state, State::Fenced | State::Lost) || node.applied >= head)
 }
 
-fn interval(start: Instant) -> Duration {
-    (start.elapsed() / 10).clamp(MIN_INTERVAL, MAX_INTERVAL)
+fn poll_interval(start: Instant) -> Duration {
+    (start.elapsed() / 10).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL)
 }

@@ -47,15 +47,15 @@ async fn begin(intake: &Intake, length: u64) -> UploadWriter {
         head: admin::UploadHead::default(),
         metadata: String::new(),
         length: Some(length),
-        kind: Kind::Whole,
+        kind: UploadConcatRole::Whole,
         max_file: 0,
     };
-    intake.begin(new).await.unwrap().unwrap()
+    intake.create_resumable(new).await.unwrap().unwrap()
 }
 
 async fn send(writing: &mut UploadWriter, at: u64, text: &'static str) -> Result<(), Refusal> {
     let bytes = pin!(stream::iter([Ok::<_, Refusal>(Bytes::from_static(text.as_bytes()))]));
-    writing.receive(Part { offset: at, ..Part::default() }, bytes).await
+    writing.receive_part(PartParams { offset: at, ..PartParams::default() }, bytes).await
 }
 
 async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
@@ -63,11 +63,11 @@ async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
     let mut writing = begin(&intake, 10).await;
     send(&mut writing, 0, "some ").await.unwrap();
     let upload = writing.release().await.unwrap();
-    let mut writing = intake.resume("one", 0).await.unwrap();
+    let mut writing = intake.resume_upload("one", 0).await.unwrap();
     assert_eq!(writing.upload().received, 5);
     writing.release().await.unwrap();
-    intake.remove(&upload.spool).await;
-    writing = intake.resume("one", 0).await.unwrap();
+    intake.remove_spooled(&upload.spool).await;
+    writing = intake.resume_upload("one", 0).await.unwrap();
     let refused = send(&mut writing, 5, "words").await;
     assert!(matches!(refused, Err(Refusal::UploadOffset { offset: 0 })), "{refused:?}");
     send(&mut writing, 0, "some words").await.unwrap();
@@ -94,7 +94,9 @@ async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
     let part = |byte| Bytes::from(vec![byte; usize::try_from(PART).unwrap()]);
     let bring = async |writing: &mut UploadWriter, byte, checksum| {
         let (at, bytes) = (writing.upload.received, pin!(stream::iter([Ok(part(byte))])));
-        writing.receive(Part { offset: at, checksum, ..Part::default() }, bytes).await
+        writing
+            .receive_part(PartParams { offset: at, checksum, ..PartParams::default() }, bytes)
+            .await
     };
     let parts = [1, 2, 3].map(part);
     let id = wcdn_walrus::blob_id(Encoding::PUBLIC, &parts).unwrap();
@@ -104,7 +106,7 @@ async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
         bring(&mut writing, 1, None).await.unwrap();
         writing.release().await.unwrap();
         writing = if second == Second::Elsewhere { &there } else { &here }
-            .resume("one", 0)
+            .resume_upload("one", 0)
             .await
             .unwrap();
         if second == Second::Refused {
@@ -116,17 +118,17 @@ async fn nothing_is_known_ahead_of_bytes_that_were_replaced(on: Backend) {
             // As where the disk fails before they are synced.
             writing.upload.received = PART;
             writing.release().await.unwrap();
-            writing = here.resume("one", 0).await.unwrap();
+            writing = here.resume_upload("one", 0).await.unwrap();
         }
         bring(&mut writing, 2, None).await.unwrap();
         writing.release().await.unwrap();
-        writing = here.resume("one", 0).await.unwrap();
+        writing = here.resume_upload("one", 0).await.unwrap();
         bring(&mut writing, 3, None).await.unwrap();
         let following = writing.early_hashing.take();
         assert_eq!(following.is_some(), second == Second::Taken, "{second:?}");
         let (identifier, spool) = (&here.0.hasher, &here.0.spool);
         let found = identifier
-            .resume_identify(spool, &writing.upload.spool, 3 * PART, following)
+            .resume_hashing(spool, &writing.upload.spool, 3 * PART, following)
             .await
             .unwrap();
         assert_eq!((found.id, found.digest), (id, digest), "{second:?}");

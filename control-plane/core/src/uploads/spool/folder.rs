@@ -16,7 +16,7 @@ use bytes::Bytes;
 use super::{Spool, SpoolError};
 
 #[derive(Debug)]
-pub(super) struct Folder {
+pub(super) struct DirectorySpool {
     path: PathBuf,
     /// Total size of all files, and its limit, in bytes.
     used_bytes: AtomicU64,
@@ -33,19 +33,19 @@ pub(super) fn temp_file(folder: &Path) -> io::Result<File> {
 }
 
 /// Returns the spool directory of a SQLite store.
-pub fn directory_of(store: &Path) -> PathBuf {
+pub fn spool_directory(store: &Path) -> PathBuf {
     let mut path = store.as_os_str().to_owned();
     path.push(".spool");
     path.into()
 }
 
-impl Folder {
+impl DirectorySpool {
     /// Opens the spool directory next to the database file.
     pub(super) fn open(store: &Path, max_bytes: u64) -> io::Result<Self> {
-        let path = directory_of(store);
+        let path = spool_directory(store);
         DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
         let folder = Self { path, used_bytes: AtomicU64::new(0), max_bytes };
-        let used_bytes = folder.files()?.iter().map(|(_, length)| length).sum();
+        let used_bytes = folder.list_files()?.iter().map(|(_, length)| length).sum();
         Ok(Self { used_bytes: AtomicU64::new(used_bytes), ..folder })
     }
 
@@ -54,7 +54,7 @@ impl Folder {
     }
 
     pub(super) fn append(&self, name: &str, offset: u64, bytes: &[u8]) -> Result<(), SpoolError> {
-        let file = self.writable(name)?;
+        let file = self.open_for_write(name)?;
         let old_len = file.metadata()?.len();
         if offset > old_len {
             // The file was removed externally, and a hole would read as zeros.
@@ -71,7 +71,7 @@ impl Folder {
     }
 
     pub(super) fn sync(&self, name: &str) -> Result<(), SpoolError> {
-        Ok(self.file(name)?.sync_data()?)
+        Ok(self.open_entry(name)?.sync_data()?)
     }
 
     pub(super) fn read(
@@ -80,7 +80,7 @@ impl Folder {
         offset: u64,
         max_len: usize,
     ) -> Result<Bytes, SpoolError> {
-        let file = self.file(name)?;
+        let file = self.open_entry(name)?;
         let remaining = file.metadata()?.len().saturating_sub(offset);
         let mut bytes = vec![0; usize::try_from(remaining).unwrap_or(usize::MAX).min(max_len)];
         file.read_exact_at(&mut bytes, offset)?;
@@ -88,7 +88,7 @@ impl Folder {
     }
 
     pub(super) fn truncate(&self, name: &str, offset: u64) -> Result<u64, SpoolError> {
-        let file = self.writable(name)?;
+        let file = self.open_for_write(name)?;
         let old_len = file.metadata()?.len();
         if old_len > offset {
             file.set_len(offset)?;
@@ -110,12 +110,12 @@ impl Folder {
         Ok(())
     }
 
-    pub(super) fn file(&self, name: &str) -> Result<File, SpoolError> {
+    pub(super) fn open_entry(&self, name: &str) -> Result<File, SpoolError> {
         Ok(File::open(self.path.join(name))?)
     }
 
-    pub(super) fn names(&self, before: &str) -> Result<Vec<String>, SpoolError> {
-        let names = self.files()?.into_iter().map(|(name, _)| name);
+    pub(super) fn list_names_before(&self, before: &str) -> Result<Vec<String>, SpoolError> {
+        let names = self.list_files()?.into_iter().map(|(name, _)| name);
         Ok(names.filter(|name| name.as_str() < before).collect())
     }
 
@@ -124,7 +124,7 @@ impl Folder {
     }
 
     /// Lists the name and length of every file.
-    pub(super) fn files(&self) -> io::Result<Vec<(String, u64)>> {
+    pub(super) fn list_files(&self) -> io::Result<Vec<(String, u64)>> {
         let mut files = Vec::new();
         for file in fs::read_dir(&self.path)? {
             let file = file?;
@@ -139,7 +139,7 @@ impl Folder {
     }
 
     /// Opens a file for writing. If it creates the file, it syncs the directory so that the entry survives a crash.
-    fn writable(&self, name: &str) -> io::Result<File> {
+    fn open_for_write(&self, name: &str) -> io::Result<File> {
         let path = self.path.join(name);
         match OpenOptions::new().write(true).open(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::{sync::Semaphore, time::Instant};
 use wcdn_store::{Store, uploads::UploadLease};
 
-use super::{SpoolError, blocking};
+use super::{SpoolError, run_blocking};
 
 /// Interval between refreshes of the total usage of all control planes.
 const USAGE_REFRESH_INTERVAL: Duration = Duration::from_secs(5);
@@ -50,7 +50,7 @@ impl TableSpool {
             return Err(SpoolError::Full);
         }
         let _permit = self.write_permits.acquire().await.expect("nobody closes it");
-        let insert = self.store.add_spooled(name, offset, bytes, lease);
+        let insert = self.store.add_spool_chunk(name, offset, bytes, lease);
         if !self.store.in_time(insert).await? {
             return Err(SpoolError::Superseded);
         }
@@ -64,7 +64,7 @@ impl TableSpool {
         offset: u64,
         max_len: usize,
     ) -> Result<Bytes, SpoolError> {
-        let mut bytes = self.store.in_time(self.store.read_spooled(name, offset)).await?;
+        let mut bytes = self.store.in_time(self.store.read_spool_chunk(name, offset)).await?;
         bytes.truncate(max_len);
         Ok(bytes)
     }
@@ -79,12 +79,12 @@ impl TableSpool {
         length.ok_or(SpoolError::Superseded)
     }
 
-    pub(super) async fn names(&self, before: &str) -> Result<Vec<String>, SpoolError> {
+    pub(super) async fn list_names_before(&self, before: &str) -> Result<Vec<String>, SpoolError> {
         Ok(self.store.in_time(self.store.spooled_names(before)).await?)
     }
 
     /// Copies a byte range to the same offsets in a file, stopping at the end of the entry.
-    pub(super) async fn copy(
+    pub(super) async fn copy_range_to_file(
         &self,
         name: &str,
         Range { start: mut at, end }: Range<u64>,
@@ -98,7 +98,7 @@ impl TableSpool {
                 break;
             }
             let (to, count) = (Arc::clone(&to), bytes.len() as u64);
-            blocking(move || Ok(to.write_all_at(&bytes, at)?)).await?;
+            run_blocking(move || Ok(to.write_all_at(&bytes, at)?)).await?;
             at += count;
         }
         Ok(())

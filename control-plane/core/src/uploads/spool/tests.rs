@@ -48,12 +48,12 @@ async fn bytes_are_there_as_they_were_added_until_they_are_removed(on: Backend) 
     spool.sync(&two).await.unwrap();
     assert_eq!(all(&spool, &one).await, b"some words");
     assert_eq!(all(&spool, &two).await, b"");
-    assert!(spool.orphans(0).await.unwrap().is_empty());
-    assert!(spool.orphans(u64::MAX >> 16).await.unwrap().contains(&one));
+    assert!(spool.list_orphans(0).await.unwrap().is_empty());
+    assert!(spool.list_orphans(u64::MAX >> 16).await.unwrap().contains(&one));
     for name in [&one, &two, &one] {
         spool.remove(name).await.unwrap();
     }
-    assert!(spool.orphans(u64::MAX >> 16).await.unwrap().is_empty());
+    assert!(spool.list_orphans(u64::MAX >> 16).await.unwrap().is_empty());
 }
 
 async fn what_was_never_acknowledged_is_cut_and_written_anew(on: Backend) {
@@ -91,7 +91,7 @@ async fn a_file_has_all_of_it(on: Backend) {
     for (n, part) in bytes.chunks(33_333).enumerate() {
         spool.append(&name, n as u64 * 33_333, Bytes::copy_from_slice(part)).await.unwrap();
     }
-    let file = spool.file(&name).await.unwrap();
+    let file = spool.open_entry(&name).await.unwrap();
     let mut read = vec![0; bytes.len()];
     file.read_exact_at(&mut read, 0).unwrap();
     assert!(read == bytes);

@@ -4,7 +4,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::{
     auth::Caller,
-    ops::{page::Page, parse},
+    ops::{page::PageBuilder, parse},
     records::Records,
     refusal::Refusal,
 };
@@ -14,9 +14,9 @@ pub async fn list(
     _: &Caller,
     request: admin::ListReservedNamesRequest,
 ) -> Result<admin::ListReservedNamesResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     parse::search_terms([("owner", &request.owner)])?;
-    while let Some(rows) = page.next_batch() {
+    while let Some(rows) = page.next_batch_size() {
         let after = page.text_cursor()?;
         let query = records.store.reserved_names(&request.owner, &after, rows);
         let names = records.store.in_time(query).await?;

@@ -82,7 +82,7 @@ fn when_to_come_back_is_a_number_or_a_date() {
     let told = |text: &'static str| {
         let mut headers = HeaderMap::new();
         headers.insert(RETRY_AFTER, HeaderValue::from_static(text));
-        retry_after(&headers, 784_111_770_000)
+        parse_retry_after(&headers, 784_111_770_000)
     };
     assert_eq!(told("120"), Some(Duration::from_secs(120)));
     assert_eq!(told("Sun, 06 Nov 1994 08:49:37 GMT"), Some(Duration::from_secs(7)));

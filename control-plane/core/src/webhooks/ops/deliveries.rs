@@ -6,13 +6,15 @@ use serde_json::{json, value::to_raw_value};
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     now_ms,
-    webhooks::model::{AttemptRecord, Delivery, DeliveryId, DeliveryState, events::TEST, message},
+    webhooks::model::{
+        AttemptRecord, Delivery, DeliveryId, DeliveryState, build_payload, events::TEST_EVENT,
+    },
 };
 
 use super::{check_event_scopes, find};
 use crate::{
     auth::Caller,
-    ops::page::{Page, invalid_token},
+    ops::page::{PageBuilder, invalid_token},
     records::Records,
     refusal::Refusal,
     webhooks::WebhookSender,
@@ -22,7 +24,7 @@ use crate::{
 const TEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Sends a test message immediately, bypassing the queue. Works for disabled webhooks too.
-pub async fn test(
+pub async fn send_test(
     records: &Records,
     sender: &WebhookSender,
     caller: &Caller,
@@ -35,13 +37,13 @@ pub async fn test(
     let delivery = Delivery {
         id: DeliveryId::new(now),
         webhook: webhook.id.clone(),
-        kind: TEST.to_owned(),
+        kind: TEST_EVENT.to_owned(),
         subject: String::new(),
         state: DeliveryState::Waiting,
         attempts: 0,
         created_at_ms: now,
         next_attempt_at_ms: 0,
-        body: message(TEST, now, &data),
+        body: build_payload(TEST_EVENT, now, &data),
         last_attempt: AttemptRecord::default(),
     };
     let (last_attempt, _) = Box::pin(sender.send(&webhook, &delivery, TEST_TIMEOUT)).await;
@@ -66,7 +68,7 @@ pub async fn list(
     caller: &Caller,
     request: admin::ListDeliveriesRequest,
 ) -> Result<admin::ListDeliveriesResponse, Refusal> {
-    let mut page = Page::new(request.page_size, &request.page_token)?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     if !page.cursor().is_empty() && page.text_cursor()?.parse::<DeliveryId>().is_err() {
         return Err(invalid_token());
     }
@@ -74,13 +76,13 @@ pub async fn list(
         || Refusal::invalid("state", "is invalid; use 1 (waiting), 2 (delivered) or 3 (failed)");
     let state = match request.state {
         0 => None,
-        number => Some(DeliveryState::of(number.into()).ok_or_else(invalid)?),
+        number => Some(DeliveryState::from_db_number(number.into()).ok_or_else(invalid)?),
     };
     let webhook = find(records, caller, &request.webhook).await?;
     check_event_scopes(caller, &webhook)?;
-    while let Some(rows) = page.next_batch() {
+    while let Some(rows) = page.next_batch_size() {
         let before = page.text_cursor()?;
-        let query = records.store.deliveries(&webhook.id, state, &before, rows);
+        let query = records.store.list_webhook_deliveries(&webhook.id, state, &before, rows);
         let deliveries = records.store.in_time(query).await?;
         page.extend(deliveries.iter().map(|it| (it.id.as_str().as_bytes().to_vec(), it.to_wire())));
     }
@@ -95,14 +97,14 @@ pub async fn resend(
     request: admin::ResendDeliveryRequest,
 ) -> Result<admin::ResendDeliveryResponse, Refusal> {
     let id: DeliveryId = request.id.parse().map_err(|()| Refusal::NoDelivery)?;
-    let found = records.store.in_time(records.store.delivery(&id)).await?;
+    let found = records.store.in_time(records.store.find_delivery(&id)).await?;
     let found = found.ok_or(Refusal::NoDelivery)?;
     let webhook = match find(records, caller, found.webhook.as_str()).await {
         Err(Refusal::NoWebhook { .. }) => return Err(Refusal::NoDelivery),
         webhook => webhook?,
     };
     check_event_scopes(caller, &webhook)?;
-    records.store.in_time(records.store.resend(&id)).await?;
-    let delivery = records.store.in_time(records.store.delivery(&id)).await?;
+    records.store.in_time(records.store.schedule_redelivery(&id)).await?;
+    let delivery = records.store.in_time(records.store.find_delivery(&id)).await?;
     Ok(admin::ResendDeliveryResponse { delivery: delivery.as_ref().map(Delivery::to_wire) })
 }

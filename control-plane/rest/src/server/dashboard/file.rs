@@ -11,7 +11,7 @@ use crate::server::{assets::EmbeddedFile, etags::unless_known};
 
 /// A static file that is ready to serve.
 #[derive(Debug)]
-pub(super) struct File {
+pub(super) struct StaticFile {
     /// The path, without a leading "/".
     pub(super) name: &'static str,
     content_type: String,
@@ -26,15 +26,15 @@ struct EncodedBody {
     etag: u64,
 }
 
-impl File {
-    pub(super) fn of(&(name, plain, gzipped): &EmbeddedFile) -> Self {
+impl StaticFile {
+    pub(super) fn from_embedded(&(name, plain, gzipped): &EmbeddedFile) -> Self {
         let content_type = mime_guess::from_path(name).first_or_octet_stream();
         let content_type = match content_type.type_() == mime_guess::mime::TEXT {
             true => format!("{content_type}; charset=utf-8"),
             false => content_type.to_string(),
         };
-        let gzipped = (!gzipped.is_empty()).then(|| EncodedBody::of(gzipped));
-        Self { name, content_type, plain: EncodedBody::of(plain), gzipped }
+        let gzipped = (!gzipped.is_empty()).then(|| EncodedBody::from_bytes(gzipped));
+        Self { name, content_type, plain: EncodedBody::from_bytes(plain), gzipped }
     }
 
     /// Returns the file, or 304 if the client's copy is current.
@@ -60,7 +60,7 @@ impl File {
 }
 
 impl EncodedBody {
-    fn of(bytes: &'static [u8]) -> Self {
+    fn from_bytes(bytes: &'static [u8]) -> Self {
         let hash = blake3::hash(bytes);
         let (first, _) = hash.as_bytes().split_first_chunk().expect("a hash has 32 bytes");
         Self { bytes: Bytes::from_static(bytes), etag: u64::from_be_bytes(*first) }
@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn it_is_packed_for_those_who_say_that_they_can_read_it() {
-        let file = File::of(&SCRIPT);
+        let file = StaticFile::from_embedded(&SCRIPT);
         for (codings, is_packed) in [
             ("gzip, deflate", true),
             ("br;q=1, GZIP;q=0.5", true),
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn whoever_has_it_gets_no_second_one() {
-        let file = File::of(&SCRIPT);
+        let file = StaticFile::from_embedded(&SCRIPT);
         let first = file.respond(&HeaderMap::new());
         let tag = first.headers()[ETAG].to_str().unwrap().to_owned();
         let again = file.respond(&asked(IF_NONE_MATCH, &tag));

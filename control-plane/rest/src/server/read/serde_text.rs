@@ -5,7 +5,7 @@ use wcdn_core::refusal::Refusal;
 use super::Problem;
 
 /// Whether the message itself names the field, which is unknown or missing.
-pub(super) fn names_field(cause: &str) -> bool {
+pub(super) fn message_names_field(cause: &str) -> bool {
     cause.starts_with("unknown field") || cause.starts_with("missing field")
 }
 

@@ -5,20 +5,20 @@
 
 /// The field name and file name of a part.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Disposition {
+pub(super) struct ContentDisposition {
     pub(super) name: Option<String>,
     pub(super) file_name: Option<String>,
 }
 
-impl Disposition {
+impl ContentDisposition {
     /// Parses `form-data; name="file"; filename="a.txt"`.
-    pub(super) fn read(text: &str) -> Self {
+    pub(super) fn from_header(text: &str) -> Self {
         let (mut disposition, mut extended) = (Self::default(), None);
         let mut rest = text.split_once(';').map_or("", |(_, rest)| rest);
         while let Some((name, after)) = rest.split_once('=') {
             let after = after.trim_start();
             let (value, remainder) = match after.strip_prefix('"') {
-                Some(quoted) => unquoted(quoted),
+                Some(quoted) => parse_quoted_string(quoted),
                 None => {
                     let (value, remainder) = after.split_once(';').unwrap_or((after, ""));
                     (value.trim().to_owned(), remainder)
@@ -39,7 +39,7 @@ impl Disposition {
 }
 
 /// Unescapes a string up to its closing quote. Returns it and the remaining input.
-fn unquoted(text: &str) -> (String, &str) {
+fn parse_quoted_string(text: &str) -> (String, &str) {
     let (mut value, mut characters) = (String::new(), text.chars());
     while let Some(character) = characters.next() {
         let mut after = characters.clone();
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     fn file_name(text: &str) -> String {
-        let said = Disposition::read(&format!("form-data; name=\"file\"; {text}"));
+        let said = ContentDisposition::from_header(&format!("form-data; name=\"file\"; {text}"));
         assert_eq!(said.name.as_deref(), Some("file"));
         said.file_name.unwrap_or_default()
     }
@@ -107,7 +107,7 @@ mod tests {
         assert_eq!(file_name(both), "€ rates.txt");
         assert_eq!(file_name("filename=\"a.txt\"; filename*=UTF-8''%e"), "a.txt");
         assert_eq!(file_name("filename=\"\""), "");
-        assert_eq!(Disposition::read("form-data"), Disposition::default());
+        assert_eq!(ContentDisposition::from_header("form-data"), ContentDisposition::default());
     }
 
     proptest! {
@@ -121,7 +121,7 @@ mod tests {
 
         #[test]
         fn any_text_is_read(text in "\\PC{0,60}", parameter in "filename\\*?=\\PC{0,30}") {
-            let _said = (Disposition::read(&text), Disposition::read(&format!("a;{parameter}")));
+            let _said = (ContentDisposition::from_header(&text), ContentDisposition::from_header(&format!("a;{parameter}")));
         }
     }
 }

@@ -21,12 +21,12 @@ fn written(parts: &Parts, mark: &str) -> Vec<u8> {
     form
 }
 
-fn read(form: &[u8], mark: &str, pieces: &[usize]) -> Result<Parts, Malformed> {
+fn read(form: &[u8], mark: &str, pieces: &[usize]) -> Result<Parts, MalformedForm> {
     let (mut parser, mut rest, mut parts) = (Parser::new(mark), form, Parts::new());
     let mut pieces = pieces.iter().cycle();
     loop {
-        match parser.next()? {
-            ParseEvent::NeedMore if rest.is_empty() => return Err(Malformed("it broke off")),
+        match parser.parse_event()? {
+            ParseEvent::NeedMore if rest.is_empty() => return Err(MalformedForm("it broke off")),
             ParseEvent::NeedMore => {
                 let (now, later) = rest.split_at((*pieces.next().unwrap()).min(rest.len()));
                 parser.buffer.extend_from_slice(now);

@@ -32,7 +32,7 @@ pub(super) const UPLOAD_CONTENT_TYPE: &str = "application/offset+octet-stream";
 
 /// An upload's role in the concatenation extension.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Concat {
+pub(super) enum ConcatRole {
     /// A standalone upload.
     None,
     /// A part of a later concatenation.
@@ -54,14 +54,20 @@ pub(super) fn check_version(headers: &HeaderMap) -> Result<(), Problem> {
 }
 
 /// Returns a header as text, or an empty string if it is absent.
-pub(super) fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<&'a str, Refusal> {
+pub(super) fn header_text<'a>(
+    headers: &'a HeaderMap,
+    name: &HeaderName,
+) -> Result<&'a str, Refusal> {
     let Some(value) = headers.get(name) else { return Ok("") };
     value.to_str().map_err(|_| Refusal::invalid(name.as_str(), "must contain only printable ASCII"))
 }
 
 /// Parses an optional numeric header.
-pub(super) fn number(headers: &HeaderMap, name: &HeaderName) -> Result<Option<u64>, Refusal> {
-    let text = text(headers, name)?;
+pub(super) fn parse_u64_header(
+    headers: &HeaderMap,
+    name: &HeaderName,
+) -> Result<Option<u64>, Refusal> {
+    let text = header_text(headers, name)?;
     if text.is_empty() {
         return Ok(None);
     }
@@ -74,8 +80,9 @@ pub(super) fn number(headers: &HeaderMap, name: &HeaderName) -> Result<Option<u6
 }
 
 /// Returns the length of a new upload, or `None` if it is deferred.
-pub(super) fn length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
-    match (number(headers, &UPLOAD_LENGTH)?, text(headers, &UPLOAD_DEFER_LENGTH)?) {
+pub(super) fn parse_upload_length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
+    match (parse_u64_header(headers, &UPLOAD_LENGTH)?, header_text(headers, &UPLOAD_DEFER_LENGTH)?)
+    {
         (Some(length), "") => Ok(Some(length)),
         (None, "1") => Ok(None),
         _ => {
@@ -87,27 +94,27 @@ pub(super) fn length(headers: &HeaderMap) -> Result<Option<u64>, Refusal> {
 }
 
 /// Parses `Upload-Concat`.
-pub(super) fn concat(headers: &HeaderMap) -> Result<Concat, Refusal> {
-    let text = text(headers, &UPLOAD_CONCAT)?;
+pub(super) fn parse_upload_concat(headers: &HeaderMap) -> Result<ConcatRole, Refusal> {
+    let text = header_text(headers, &UPLOAD_CONCAT)?;
     let invalid =
         || Refusal::invalid("Upload-Concat", "must be \"partial\" or \"final;URL URL …\"");
     match text.split_once(';') {
-        None if text.is_empty() => Ok(Concat::None),
-        None if text == "partial" => Ok(Concat::Partial),
+        None if text.is_empty() => Ok(ConcatRole::None),
+        None if text == "partial" => Ok(ConcatRole::Partial),
         Some(("final", urls)) => {
             // The last path segment is the ID, in both absolute and relative URLs.
             let id =
                 |url: &str| url.trim_end_matches('/').rsplit('/').next().unwrap_or("").to_owned();
             let ids: Vec<String> = urls.split_whitespace().map(id).collect();
-            if ids.is_empty() { Err(invalid()) } else { Ok(Concat::Final(ids)) }
+            if ids.is_empty() { Err(invalid()) } else { Ok(ConcatRole::Final(ids)) }
         }
         _ => Err(invalid()),
     }
 }
 
 /// Parses the optional `Upload-Checksum`.
-pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal> {
-    let text = text(headers, &UPLOAD_CHECKSUM)?;
+pub(super) fn parse_upload_checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal> {
+    let text = header_text(headers, &UPLOAD_CHECKSUM)?;
     if text.is_empty() {
         return Ok(None);
     }
@@ -127,7 +134,7 @@ pub(super) fn checksum(headers: &HeaderMap) -> Result<Option<Checksum>, Refusal>
 /// # Errors
 /// If there is a body of another content type.
 pub(super) fn has_upload_body(headers: &HeaderMap) -> Result<bool, Problem> {
-    let content_type = text(headers, &CONTENT_TYPE)?.split(';').next().unwrap_or_default();
+    let content_type = header_text(headers, &CONTENT_TYPE)?.split(';').next().unwrap_or_default();
     if content_type.trim().eq_ignore_ascii_case(UPLOAD_CONTENT_TYPE) {
         return Ok(true);
     }
@@ -139,7 +146,7 @@ pub(super) fn has_upload_body(headers: &HeaderMap) -> Result<bool, Problem> {
 }
 
 /// Formats Unix time in milliseconds as an HTTP date.
-pub(super) fn date(unix_ms: u64) -> Option<HeaderValue> {
+pub(super) fn format_http_date(unix_ms: u64) -> Option<HeaderValue> {
     let time = Timestamp::from_millisecond(i64::try_from(unix_ms).ok()?).ok()?;
     HeaderValue::try_from(DateTimePrinter::new().timestamp_to_rfc9110_string(&time).ok()?).ok()
 }
@@ -154,7 +161,7 @@ mod tests {
 
     #[test]
     fn a_number_of_bytes_is_digits() {
-        let read = |text: &str| number(&with(UPLOAD_OFFSET, text), &UPLOAD_OFFSET);
+        let read = |text: &str| parse_u64_header(&with(UPLOAD_OFFSET, text), &UPLOAD_OFFSET);
         assert_eq!(read("18446744073709551615").unwrap(), Some(u64::MAX));
         assert_eq!(read("").unwrap(), None);
         for wrong in ["-1", "+1", "1.0", "0x1", "18446744073709551616", "1 "] {
@@ -164,27 +171,27 @@ mod tests {
 
     #[test]
     fn a_length_is_known_or_told_later() {
-        assert_eq!(length(&with(UPLOAD_LENGTH, "5")).unwrap(), Some(5));
-        assert_eq!(length(&with(UPLOAD_DEFER_LENGTH, "1")).unwrap(), None);
-        assert!(length(&with(UPLOAD_DEFER_LENGTH, "2")).is_err());
-        assert!(length(&HeaderMap::new()).is_err());
+        assert_eq!(parse_upload_length(&with(UPLOAD_LENGTH, "5")).unwrap(), Some(5));
+        assert_eq!(parse_upload_length(&with(UPLOAD_DEFER_LENGTH, "1")).unwrap(), None);
+        assert!(parse_upload_length(&with(UPLOAD_DEFER_LENGTH, "2")).is_err());
+        assert!(parse_upload_length(&HeaderMap::new()).is_err());
     }
 
     #[test]
     fn parts_are_named_by_absolute_urls_or_others() {
-        let read = |text: &str| concat(&with(UPLOAD_CONCAT, text));
-        let parts = Concat::Final(vec!["a".to_owned(), "b".to_owned()]);
+        let read = |text: &str| parse_upload_concat(&with(UPLOAD_CONCAT, text));
+        let parts = ConcatRole::Final(vec!["a".to_owned(), "b".to_owned()]);
         assert_eq!(
             read("final;https://x.example/api/v1/uploads/a /api/v1/uploads/b").unwrap(),
             parts
         );
-        assert_eq!(read("partial").unwrap(), Concat::Partial);
-        assert_eq!(concat(&HeaderMap::new()).unwrap(), Concat::None);
+        assert_eq!(read("partial").unwrap(), ConcatRole::Partial);
+        assert_eq!(parse_upload_concat(&HeaderMap::new()).unwrap(), ConcatRole::None);
         assert!(read("final;").is_err() && read("last;a").is_err());
     }
 
     #[test]
     fn a_time_is_written_as_http_has_it() {
-        assert_eq!(date(784_111_777_000).unwrap(), "Sun, 06 Nov 1994 08:49:37 GMT");
+        assert_eq!(format_http_date(784_111_777_000).unwrap(), "Sun, 06 Nov 1994 08:49:37 GMT");
     }
 }

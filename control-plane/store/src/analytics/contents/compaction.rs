@@ -6,7 +6,7 @@ use crate::{
     Store, StoreError, Tx,
     analytics::{
         TrafficWatermarks,
-        buckets::{BucketKey, Step, Subject, Table},
+        buckets::{BucketKey, BucketSize, RecentTrafficTable, TrafficDimension},
         rows,
         top_lists::{ContentTraffic, TopList},
     },
@@ -32,7 +32,7 @@ const TOP_FOR_CURRENT_DAY: usize = 2_500;
 const TOP_PER_VAULT: usize = 20;
 
 /// Maximum number of entries buffered for one row before the list is trimmed.
-const MAX_BUFFERED: usize = 20_000;
+const MAX_BUFFERED_ENTRIES: usize = 20_000;
 
 from_row! {
     struct Row {
@@ -63,7 +63,7 @@ impl Store {
             let _guard = self.traffic.write_lock.lock().await;
             self.in_time(self.write_compacted(closed, open_ms, fence)).await?;
         }
-        for table in Table::ALL {
+        for table in RecentTrafficTable::ALL {
             while self.in_time(self.delete_compacted(table, fence)).await? {}
         }
         Ok(())
@@ -87,7 +87,7 @@ impl Store {
         .fetch_one(&self.readers)
         .await?;
         let cutoff_ms = match count < MAX_UNCOMPACTED_ROWS {
-            true => Step::Hour.bucket_start(now_ms.saturating_sub(REPORT_GRACE_MS)),
+            true => BucketSize::Hour.bucket_start(now_ms.saturating_sub(REPORT_GRACE_MS)),
             false => now_ms,
         };
         let _guard = self.traffic.write_lock.lock().await;
@@ -112,7 +112,7 @@ impl Store {
         open_ms: u64,
     ) -> Result<ClosedBatches, StoreError> {
         let mut closed = ClosedBatches::default();
-        for table in Table::ALL {
+        for table in RecentTrafficTable::ALL {
             let mut last = ((sql(compacted_ms), -1_i64, String::new(), Vec::new()), String::new());
             loop {
                 let mut readers = self.readers.acquire().await?;
@@ -135,7 +135,7 @@ impl Store {
                     (row.batch, row.hour, row.region.clone(), row.content.clone()),
                     row.vault.clone(),
                 );
-                rows.into_iter().for_each(|row| closed.count(table, row));
+                rows.into_iter().for_each(|row| closed.add_row(table, row));
             }
         }
         closed.add_days();
@@ -151,16 +151,18 @@ impl Store {
         let (mut tx, _) = self.begin_traffic_write().await?;
         fence.hold(&mut tx).await?;
         let (keys, additions): (Vec<BucketKey>, Vec<TopList>) = additions.into_iter().unzip();
-        let mut all: Vec<TopList> = rows::read(&mut tx, &keys).await?;
+        let mut all: Vec<TopList> = rows::read_rows(&mut tx, &keys).await?;
         for ((key, top_list), additions) in keys.iter().zip(&mut all).zip(additions) {
             top_list.add(additions.contents);
             top_list.keep_top(match (key.subject, key.step) {
-                (Subject::VaultContents | Subject::VaultNames, _) => TOP_PER_VAULT,
-                (_, Step::Day) => TOP_FOR_CURRENT_DAY,
+                (TrafficDimension::VaultContents | TrafficDimension::VaultNames, _) => {
+                    TOP_PER_VAULT
+                }
+                (_, BucketSize::Day) => TOP_FOR_CURRENT_DAY,
                 _ => TOP_PER_REGION,
             });
         }
-        rows::write(&mut tx, &keys, &all).await?;
+        rows::upsert_rows(&mut tx, &keys, &all).await?;
         sqlx::query("UPDATE traffic_head SET packed_ms = $1")
             .bind(sql(open_ms))
             .execute(&mut *tx)
@@ -169,7 +171,11 @@ impl Store {
     }
 
     /// Deletes one batch of compacted rows. Returns whether more may remain.
-    async fn delete_compacted(&self, table: Table, fence: Fence) -> Result<bool, StoreError> {
+    async fn delete_compacted(
+        &self,
+        table: RecentTrafficTable,
+        fence: Fence,
+    ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         let mut select = Statement::new(&tx, "SELECT batch, hour, region, content FROM ");
@@ -199,15 +205,15 @@ pub(in crate::analytics) async fn trim_finished_day(
     day_ms: u64,
 ) -> Result<(), StoreError> {
     let (mut keys, mut all) = (Vec::new(), Vec::new());
-    for subject in Subject::REGION_TOP_LISTS {
-        let day = rows::TrafficFilter::all(subject, Step::Day, day_ms, day_ms + 1);
-        for mut row in rows::range::<TopList>(tx, &day).await? {
+    for subject in TrafficDimension::REGION_TOP_LISTS {
+        let day = rows::TrafficFilter::all(subject, BucketSize::Day, day_ms, day_ms + 1);
+        for mut row in rows::query_time_range::<TopList>(tx, &day).await? {
             row.counters.keep_top(TOP_PER_REGION);
-            keys.push(row_key(Step::Day, subject, day_ms, row.name));
+            keys.push(row_key(BucketSize::Day, subject, day_ms, row.name));
             all.push(row.counters);
         }
     }
-    rows::write(tx, &keys, &all).await
+    rows::upsert_rows(tx, &keys, &all).await
 }
 
 fn bind_sort_key(row: &mut statement::Row<'_>, (batch, hour, region, content): SortKey) {
@@ -215,22 +221,26 @@ fn bind_sort_key(row: &mut statement::Row<'_>, (batch, hour, region, content): S
 }
 
 impl ClosedBatches {
-    fn count(&mut self, table: Table, row: Row) {
-        let subject = table.subject();
+    fn add_row(&mut self, table: RecentTrafficTable, row: Row) {
+        let subject = table.compacted_dimension();
         let Row { hour, region, content, vault, requests, bytes, .. } = row;
         let (hour, requests, bytes) = (number(hour), number(requests), number(bytes));
-        let url_vault = if table == Table::VaultContents { vault.clone() } else { String::new() };
+        let url_vault =
+            if table == RecentTrafficTable::VaultContents { vault.clone() } else { String::new() };
         let traffic = ContentTraffic { content, requests, bytes, vault: url_vault };
         if !vault.is_empty() {
-            self.push(row_key(Step::Day, subject.of_vault(), hour, vault), traffic.clone());
+            self.push_entry(
+                row_key(BucketSize::Day, subject.to_vault_top_list(), hour, vault),
+                traffic.clone(),
+            );
         }
-        self.push(row_key(Step::Hour, subject, hour, region), traffic);
+        self.push_entry(row_key(BucketSize::Hour, subject, hour, region), traffic);
     }
 
-    fn push(&mut self, key: BucketKey, traffic: ContentTraffic) {
+    fn push_entry(&mut self, key: BucketKey, traffic: ContentTraffic) {
         let top_list = self.0.entry(key).or_default();
         top_list.contents.push(traffic);
-        if top_list.contents.len() > MAX_BUFFERED {
+        if top_list.contents.len() > MAX_BUFFERED_ENTRIES {
             top_list.add([]);
             top_list.keep_top(TOP_FOR_CURRENT_DAY);
         }
@@ -240,8 +250,8 @@ impl ClosedBatches {
     fn add_days(&mut self) {
         let mut days = BTreeMap::<BucketKey, TopList>::new();
         for (hour, top_list) in &self.0 {
-            if hour.step == Step::Hour {
-                let day = row_key(Step::Day, hour.subject, hour.at_ms, hour.name.clone());
+            if hour.step == BucketSize::Hour {
+                let day = row_key(BucketSize::Day, hour.subject, hour.at_ms, hour.name.clone());
                 days.entry(day).or_default().add(top_list.contents.iter().cloned());
             }
         }
@@ -249,6 +259,6 @@ impl ClosedBatches {
     }
 }
 
-fn row_key(step: Step, subject: Subject, at_ms: u64, name: String) -> BucketKey {
+fn row_key(step: BucketSize, subject: TrafficDimension, at_ms: u64, name: String) -> BucketKey {
     BucketKey { step, subject, at_ms: step.bucket_start(at_ms), name, owner: String::new() }
 }

@@ -1,6 +1,9 @@
 use crate::{
     Store,
-    analytics::{ContentTraffic, Record, Step, Subject, Tally, TrafficFilter},
+    analytics::{
+        BucketCounters, BucketSize, ContentTraffic, IntervalTraffic, TrafficDimension,
+        TrafficFilter,
+    },
     audit::author::Author,
     fixtures::{record, told, turn},
     now_ms,
@@ -25,14 +28,19 @@ fn taken(content: &[u8], requests: u64, vault: &str) -> ContentTraffic {
     }
 }
 
-async fn report(store: &Store, record: Record) {
+async fn report(store: &Store, record: IntervalTraffic) {
     store.add_traffic(told("a", 1, vec![record]), now_ms()).await.unwrap();
 }
 
 /// Returns the requests and bytes billed to an owner.
 async fn billed(store: &Store, owner: &str) -> (u64, u64) {
     let lines = store
-        .traffic_rows::<Tally>(&TrafficFilter::all(Subject::Vault, Step::Month, 0, u64::MAX))
+        .traffic_rows::<BucketCounters>(&TrafficFilter::all(
+            TrafficDimension::Vault,
+            BucketSize::Month,
+            0,
+            u64::MAX,
+        ))
         .await
         .unwrap();
     let own = lines.iter().filter(|line| line.owner == owner);
@@ -43,7 +51,7 @@ async fn top(store: &Store, vault: &VaultId) -> Vec<ContentTraffic> {
     let reach = VaultScope::Only { owners: Vec::new(), vaults: vec![vault.clone()] };
     let asked = TrafficFilter {
         scope: reach,
-        ..TrafficFilter::all(Subject::VaultContents, Step::Day, 0, u64::MAX)
+        ..TrafficFilter::all(TrafficDimension::VaultContents, BucketSize::Day, 0, u64::MAX)
     };
     store.top_contents(&asked, false).await.unwrap()
 }
@@ -61,7 +69,7 @@ async fn identical_bytes_are_billed_to_the_vault_in_the_url(on: Backend) {
         // The edge had no room for more content IDs.
         taken(&[], 7, bob.as_str()),
     ];
-    report(&store, Record { contents, ..record(1, now, &[]) }).await;
+    report(&store, IntervalTraffic { contents, ..record(1, now, &[]) }).await;
     assert_eq!((billed(&store, "ann").await, billed(&store, "bob").await), ((5, 50), (57, 570)));
 
     let fence = turn(&store).await;
@@ -71,12 +79,13 @@ async fn identical_bytes_are_billed_to_the_vault_in_the_url(on: Backend) {
         }
         assert_eq!(top(&store, &ann).await, [taken(&shared, 5, ann.as_str())]);
         assert_eq!(top(&store, &bob).await, [taken(&shared, 50, bob.as_str())]);
-        let all = TrafficFilter::all(Subject::RegionContents, Step::Hour, 0, u64::MAX);
+        let all =
+            TrafficFilter::all(TrafficDimension::RegionContents, BucketSize::Hour, 0, u64::MAX);
         assert_eq!(
             store.top_contents(&all, false).await.unwrap(),
             [taken(&shared, 55, bob.as_str())]
         );
-        let by_time = store.content_by_time(&all, &shared).await.unwrap();
+        let by_time = store.content_time_series(&all, &shared).await.unwrap();
         assert_eq!(by_time.values().map(|it| it.requests).collect::<Vec<_>>(), [55]);
     }
     let file = store.file_with_content(bob.as_str(), &shared).await.unwrap().unwrap();
@@ -89,7 +98,7 @@ async fn requests_reported_by_an_older_edge_are_attributed_by_file(on: Backend) 
     add_file(&store, &ann, "lib.js", 1).await;
     let file = add_file(&store, &bob, "lib.js", 1).await;
     let names = vec![taken(file.as_str().as_bytes(), 50, "")];
-    let old = |number, total| Record {
+    let old = |number, total| IntervalTraffic {
         has_vaults: false,
         names: names.clone(),
         ..record(number, now_ms(), &[(1, total)])
@@ -106,6 +115,6 @@ async fn a_vault_that_was_deleted_before_the_report_is_still_billed(on: Backend)
     let bob = add_vault(&store, "bob").await;
     store.remove_vault(&bob, &Author::internal("test")).await.unwrap().unwrap();
     let contents = vec![taken(&[1; 32], 9, bob.as_str())];
-    report(&store, Record { contents, ..record(1, now_ms(), &[]) }).await;
+    report(&store, IntervalTraffic { contents, ..record(1, now_ms(), &[]) }).await;
     assert_eq!(billed(&store, "bob").await, (9, 90));
 }

@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     audit::{
         author::Author,
-        model::{AuditDraft, Class},
+        model::{AuditAction, AuditCategory, AuditDraft},
     },
     testing::{Backend, on_both},
 };
@@ -112,12 +112,15 @@ fn drafts() -> Vec<AuditDraft> {
         ..Author::internal(name)
     };
     let mut drafts = Vec::new();
-    for class in [Class::Operation, Class::System] {
+    for class in [AuditCategory::Operation, AuditCategory::System] {
         for action in ["purge", "key.create", "key.rotate", "keys"] {
             // One is named as another one's id is, and one as its own.
             for by in [author(ID, "ci"), author("abcdefghjk", ID), author(ID, ID), author("", "")] {
                 let target = format!("{action} {}", by.name);
-                drafts.push(AuditDraft { target, ..AuditDraft::done(class, action.into(), by) });
+                drafts.push(AuditDraft {
+                    target,
+                    ..AuditDraft::done(class, AuditAction::unlisted(action), by)
+                });
             }
         }
     }

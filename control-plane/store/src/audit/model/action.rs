@@ -5,6 +5,11 @@
 pub struct AuditAction(&'static str);
 
 impl AuditAction {
+    /// Wraps an arbitrary name, for tests. Everything else uses the constants.
+    pub const fn unlisted(name: &'static str) -> Self {
+        Self(name)
+    }
+
     /// Returns the name that is stored in the audit log.
     pub const fn as_str(self) -> &'static str {
         self.0

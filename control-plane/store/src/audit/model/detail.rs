@@ -9,7 +9,7 @@ use wcdn_proto::{
 };
 
 use crate::{
-    files::{log_change::Deletion, model::FileId},
+    files::{log_change::FileDeletion, model::FileId},
     keys::model::{Key, KeyChange, Settings},
     log::model::{Action, CommittedChange},
 };
@@ -57,12 +57,12 @@ pub(crate) fn of_action(action: &Action, before: &Before) -> Value {
         }),
         Action::Key(change) => key(change, before.key.as_ref()),
         Action::Batch(batch) => batch.summary.as_ref().map_or(json!({}), |it| it.detail.clone()),
-        Action::DeleteFiles(Deletion::Files(files)) => {
+        Action::DeleteFiles(FileDeletion::Files(files)) => {
             let some: Vec<&str> = files.iter().take(NAMED).map(FileId::as_str).collect();
             json!({"files": files.len(), "some": some})
         }
-        Action::DeleteFiles(Deletion::OfVault(vault)) => json!({"vault": vault.as_str()}),
-        Action::DeleteFiles(Deletion::LongTrashed(before_ms)) => {
+        Action::DeleteFiles(FileDeletion::OfVault(vault)) => json!({"vault": vault.as_str()}),
+        Action::DeleteFiles(FileDeletion::LongTrashed(before_ms)) => {
             json!({"trashedBeforeMs": before_ms})
         }
         Action::Certify(certified) => json!({

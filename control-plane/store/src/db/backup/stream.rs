@@ -22,10 +22,10 @@ pub async fn backup_to(
     if !store.exists() {
         return Err(missing(store));
     }
-    let mut snapshot = snapshot(store).await?;
+    let mut snapshot = create_snapshot(store).await?;
     let written =
-        blocking(move || io::copy(&mut snapshot, &mut output).and_then(|_| output.flush()));
-    written.await.map_err(failed(Path::new("the output stream")))
+        run_blocking(move || io::copy(&mut snapshot, &mut output).and_then(|_| output.flush()));
+    written.await.map_err(map_io_error(Path::new("the output stream")))
 }
 
 /// Replaces a store that is not in use with the backup in `input`. Returns the path of the replaced store.
@@ -37,30 +37,31 @@ pub async fn restore_from(
     let received = Scratch::beside(store, ".receiving")?;
     let path = &received.0;
     let file = own(path).and_then(|()| File::options().write(true).open(path));
-    let mut file = file.map_err(failed(path))?;
-    blocking(move || io::copy(&mut input, &mut file)).await.map_err(failed(path))?;
-    validate::complete(path).await?;
-    validate::integrity(path).await?;
+    let mut file = file.map_err(map_io_error(path))?;
+    run_blocking(move || io::copy(&mut input, &mut file)).await.map_err(map_io_error(path))?;
+    validate::check_complete(path).await?;
+    validate::check_integrity(path).await?;
     install(path, store).await
 }
 
 /// Copies the store to a file that is already unlinked, so that a transfer that is killed leaves nothing behind.
-async fn snapshot(store: &Path) -> Result<File, StoreError> {
+async fn create_snapshot(store: &Path) -> Result<File, StoreError> {
     // Concurrent backups share one temporary name. Locking the directory needs no lock file.
     let folder = folder_of(store);
-    let lock = File::open(folder).map_err(failed(folder))?;
-    let _lock = blocking(move || lock.lock().map(|()| lock)).await.map_err(failed(folder))?;
+    let lock = File::open(folder).map_err(map_io_error(folder))?;
+    let _lock =
+        run_blocking(move || lock.lock().map(|()| lock)).await.map_err(map_io_error(folder))?;
     let scratch = Scratch::beside(store, ".sending")?;
     copy(store, &scratch.0).await?;
-    File::open(&scratch.0).map_err(failed(&scratch.0))
+    File::open(&scratch.0).map_err(map_io_error(&scratch.0))
 }
 
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     spawn_blocking(work).await?
 }
 
-fn failed(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
+fn map_io_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |cause| StoreError::File { path: path.to_owned(), cause }
 }

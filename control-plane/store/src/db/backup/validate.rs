@@ -14,10 +14,10 @@ use super::beside;
 use crate::StoreError;
 
 /// The start of every SQLite file (<https://www.sqlite.org/fileformat2.html#the_database_header>).
-const MAGIC: &[u8] = b"SQLite format 3\0";
+const SQLITE_MAGIC: &[u8] = b"SQLite format 3\0";
 
 /// Checks that the file is a control-plane store and is not truncated.
-pub(super) async fn complete(path: &Path) -> Result<(), StoreError> {
+pub(super) async fn check_complete(path: &Path) -> Result<(), StoreError> {
     let failed = |cause| StoreError::File { path: path.to_owned(), cause };
     let mut file = File::open(path).map_err(failed)?;
     let length = file.metadata().map_err(failed)?.len();
@@ -26,8 +26,10 @@ pub(super) async fn complete(path: &Path) -> Result<(), StoreError> {
         file.read_exact(&mut header).map_err(failed)?;
     }
     drop(file);
-    if !header.starts_with(MAGIC) {
-        return Err(invalid(&format!("it is not an SQLite database ({length} bytes)")));
+    if !header.starts_with(SQLITE_MAGIC) {
+        return Err(invalid_backup_error(&format!(
+            "it is not an SQLite database ({length} bytes)"
+        )));
     }
     let page_size = match u16::from_be_bytes([header[16], header[17]]) {
         1 => 65_536,
@@ -37,21 +39,26 @@ pub(super) async fn complete(path: &Path) -> Result<(), StoreError> {
     let expected = page_size * u64::from(pages);
     // The last pages of a store that was not closed may be in its write-ahead log.
     if length < expected && !beside(path, "-wal").exists() {
-        return Err(invalid(&format!("it is truncated: it has {length} of {expected} bytes")));
+        return Err(invalid_backup_error(&format!(
+            "it is truncated: it has {length} of {expected} bytes"
+        )));
     }
-    query(path, "SELECT CAST(epoch AS TEXT) FROM head").await.map(drop)
+    query_string(path, "SELECT CAST(epoch AS TEXT) FROM head").await.map(drop)
 }
 
 /// Checks the structure of every page and index.
-pub(super) async fn integrity(path: &Path) -> Result<(), StoreError> {
-    match query(path, "PRAGMA integrity_check(1)").await?.as_str() {
+pub(super) async fn check_integrity(path: &Path) -> Result<(), StoreError> {
+    match query_string(path, "PRAGMA integrity_check(1)").await?.as_str() {
         "ok" => Ok(()),
-        problem => Err(invalid(&format!("it is corrupt ({})", problem.replace('\n', " ")))),
+        problem => {
+            Err(invalid_backup_error(&format!("it is corrupt ({})", problem.replace('\n', " "))))
+        }
     }
 }
 
-async fn query(path: &Path, sql: &'static str) -> Result<String, StoreError> {
-    let unreadable = |error| invalid(&format!("it is corrupt or not a WCDN store ({error})"));
+async fn query_string(path: &Path, sql: &'static str) -> Result<String, StoreError> {
+    let unreadable =
+        |error| invalid_backup_error(&format!("it is corrupt or not a WCDN store ({error})"));
     let options = SqliteConnectOptions::new().filename(path);
     let mut connection = SqliteConnection::connect_with(&options).await.map_err(unreadable)?;
     let value = sqlx::query_scalar(sql).fetch_one(&mut connection).await;
@@ -59,7 +66,7 @@ async fn query(path: &Path, sql: &'static str) -> Result<String, StoreError> {
     value.map_err(unreadable)
 }
 
-fn invalid(problem: &str) -> StoreError {
+fn invalid_backup_error(problem: &str) -> StoreError {
     let message = format!(
         "{problem}; the existing store is unchanged; use the complete output of `wcdn-control-plane backup`"
     );

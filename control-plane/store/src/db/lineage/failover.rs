@@ -8,14 +8,14 @@ use crate::{Location, Store, StoreError, sql};
 
 impl Store {
     /// Returns whether the operator has declared failovers to be lossless.
-    pub fn keeps_epoch(&self) -> bool {
+    pub fn is_failover_lossless(&self) -> bool {
         matches!(&self.location, Location::Server(server) if server.keeps_epoch)
     }
 
     /// Continues the current epoch on a promoted server. Returns false, and changes nothing, if that is not enabled, if the
     /// database was restored, or if its log ends before `last_seen`.
     pub async fn accept_failover(&self, last_seen: Position) -> Result<bool, StoreError> {
-        if !self.keeps_epoch() {
+        if !self.is_failover_lossless() {
             return Ok(false);
         }
         let (mut tx, end) = self.lock_log().await?;
@@ -40,7 +40,11 @@ impl Store {
 
     /// Returns whether the log holds other events at `last` than the encoded frame that ends there. A frame that was pruned, or
     /// is not written yet, is no conflict.
-    pub async fn conflicts_with(&self, frame: &Bytes, last: Position) -> Result<bool, StoreError> {
+    pub async fn conflicts_with_frame(
+        &self,
+        frame: &Bytes,
+        last: Position,
+    ) -> Result<bool, StoreError> {
         let stored: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT bytes FROM frames, head WHERE head.epoch = $1 AND last_seq >= $2 \
              AND first_seq = (SELECT MAX(first_seq) FROM frames WHERE first_seq <= $2)",

@@ -67,7 +67,7 @@ async fn the_format_of_8926c1c_opens(backend: Backend) {
     let fresh = old_store(backend, 24, blob, &statements).await;
     let (store, name) = (fresh.open().await, FileName::parse(&"a".repeat(32)).unwrap());
     for vault in ["ann", "bob"] {
-        let version = store.file_named(vault, &name).await.unwrap().unwrap().current;
+        let version = store.find_file_by_name(vault, &name).await.unwrap().unwrap().current;
         assert_eq!((version.blob, version.stored.state), (blob, VersionState::Received));
     }
     let pending = store.due_blobs(BackendKind::Publishers, now_ms(), 9).await.unwrap();

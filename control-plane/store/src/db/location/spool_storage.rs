@@ -6,7 +6,7 @@
 use sqlx::{AnyConnection, Executor as _};
 
 /// Changes only the catalog, and takes no lock once the mode is set.
-const SET_EXTERNAL: &str = "DO $$ BEGIN \
+const SET_STORAGE_EXTERNAL_SQL: &str = "DO $$ BEGIN \
     IF EXISTS (SELECT 1 FROM pg_attribute WHERE attrelid = CAST('spool' AS regclass) \
         AND attname = 'bytes' AND attstorage <> 'e') THEN \
       SET LOCAL lock_timeout = '200ms'; \
@@ -15,7 +15,7 @@ const SET_EXTERNAL: &str = "DO $$ BEGIN \
 
 /// Disables compression of spooled bytes. If the table is busy, that is left to the next start.
 pub(super) async fn disable_compression(connection: &mut AnyConnection) {
-    if let Err(error) = connection.execute(SET_EXTERNAL).await {
+    if let Err(error) = connection.execute(SET_STORAGE_EXTERNAL_SQL).await {
         tracing::warn!(
             error = &error as &dyn std::error::Error,
             "cannot disable compression of the spool table; uploads are slower until the next start retries it"

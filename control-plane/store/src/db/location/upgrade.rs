@@ -21,15 +21,15 @@ const LOCK_ATTEMPTS: u32 = 100;
 const LOCK_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Delay after a failed index build.
-const BUILD_BACKOFF: Duration = Duration::from_secs(60);
+const INDEX_BUILD_BACKOFF: Duration = Duration::from_secs(60);
 
 /// Advisory lock that lets one session build indexes ("wcdnindx"). It is polled: a concurrent build waits for every running
 /// statement, so it would deadlock with a statement that waits for this lock.
-const BUILD_LOCK: i64 = 0x7763_646e_696e_6478;
+const INDEX_BUILD_LOCK_KEY: i64 = 0x7763_646e_696e_6478;
 
 /// An index that is built concurrently.
 #[derive(Debug)]
-struct Index {
+struct ConcurrentIndex {
     name: String,
     /// The statement from `ON` to its end.
     definition: String,
@@ -47,7 +47,7 @@ pub(super) async fn migrate(
     if !is_empty {
         for migration in &mut migrations {
             // The checksum stays that of the file.
-            migration.sql = AssertSqlSafe(split(migration.sql.as_str()).0).into_sql_str();
+            migration.sql = AssertSqlSafe(split_migration(migration.sql.as_str()).0).into_sql_str();
         }
     }
     let mut migrator = Migrator::with_migrations(migrations);
@@ -97,7 +97,7 @@ fn is_lock_conflict(error: &MigrateError) -> bool {
 }
 
 /// Splits a migration into the statements that run in its transaction, and its indexes on tables that it does not create.
-fn split(sql: &str) -> (String, Vec<Index>) {
+fn split_migration(sql: &str) -> (String, Vec<ConcurrentIndex>) {
     let code = sql.lines().map(|line| line.split_once("--").map_or(line, |(code, _)| code));
     let code = code.collect::<Vec<_>>().join("\n");
     let (mut tables, mut transactional, mut indexes) = (Vec::new(), Vec::new(), Vec::new());
@@ -106,7 +106,10 @@ fn split(sql: &str) -> (String, Vec<Index>) {
         match words.filter(|word| !word.is_empty()).collect::<Vec<_>>()[..] {
             ["CREATE", "INDEX", name, "ON", table, ..] if !tables.contains(&table) => {
                 let definition = statement.split_once(name).map_or("", |(_, rest)| rest);
-                indexes.push(Index { name: name.to_owned(), definition: definition.to_owned() });
+                indexes.push(ConcurrentIndex {
+                    name: name.to_owned(),
+                    definition: definition.to_owned(),
+                });
                 continue;
             }
             ["CREATE", "TABLE", table, ..] => tables.push(table),
@@ -124,36 +127,41 @@ impl Store {
     /// The server may finish the current build. If it does not, the next call replaces the invalid index.
     pub async fn build_indexes(self) {
         let Location::Server(server) = &self.location else { return };
-        while let Err(error) = build_missing(server).await {
+        while let Err(error) = build_missing_indexes(server).await {
             tracing::warn!(
                 error = &error as &dyn Error,
                 "cannot build a database index; retrying in one minute"
             );
-            sleep(BUILD_BACKOFF).await;
+            sleep(INDEX_BUILD_BACKOFF).await;
         }
     }
 }
 
-async fn build_missing(server: &Server) -> Result<(), sqlx::Error> {
+async fn build_missing_indexes(server: &Server) -> Result<(), sqlx::Error> {
     let mut connection = server.seek().await?;
-    let lock = || sqlx::query_scalar::<_, bool>("SELECT pg_try_advisory_lock($1)").bind(BUILD_LOCK);
+    let lock = || {
+        sqlx::query_scalar::<_, bool>("SELECT pg_try_advisory_lock($1)").bind(INDEX_BUILD_LOCK_KEY)
+    };
     while !lock().fetch_one(&mut connection).await? {
         sleep(LOCK_BACKOFF).await;
     }
     // A build waits for older transactions, such as pg_dump's. No query queues behind that wait.
     connection.execute("SET statement_timeout = 0; SET lock_timeout = 0").await?;
-    let indexes: Vec<Index> = migrations::all().flat_map(|it| split(it.sql.as_str()).1).collect();
+    let indexes: Vec<ConcurrentIndex> =
+        migrations::all().flat_map(|it| split_migration(it.sql.as_str()).1).collect();
     for index in &indexes {
-        build(&mut connection, index).await?;
+        build_index(&mut connection, index).await?;
     }
-    if let Some(index) = search_index(&mut connection).await? {
-        build(&mut connection, &index).await?;
+    if let Some(index) = trigram_index(&mut connection).await? {
+        build_index(&mut connection, &index).await?;
     }
     connection.close().await
 }
 
 /// Returns the trigram index for name search, unless `pg_trgm` is missing and cannot be installed.
-async fn search_index(connection: &mut AnyConnection) -> Result<Option<Index>, sqlx::Error> {
+async fn trigram_index(
+    connection: &mut AnyConnection,
+) -> Result<Option<ConcurrentIndex>, sqlx::Error> {
     if let Err(error) = connection.execute("CREATE EXTENSION IF NOT EXISTS pg_trgm").await {
         tracing::info!(
             error = &error as &dyn Error,
@@ -167,7 +175,7 @@ async fn search_index(connection: &mut AnyConnection) -> Result<Option<Index>, s
     .fetch_optional(connection)
     .await?;
     // With fastupdate, an occasional upload would pay for thousands of others while it holds its vault's lock.
-    Ok(schema.map(|schema| Index {
+    Ok(schema.map(|schema| ConcurrentIndex {
         name: "files_search".to_owned(),
         definition: format!(
             "ON files USING gin (folded {schema}.gin_trgm_ops) WITH (fastupdate = off)"
@@ -175,8 +183,11 @@ async fn search_index(connection: &mut AnyConnection) -> Result<Option<Index>, s
     }))
 }
 
-async fn build(connection: &mut AnyConnection, index: &Index) -> Result<(), sqlx::Error> {
-    let Index { name, definition } = index;
+async fn build_index(
+    connection: &mut AnyConnection,
+    index: &ConcurrentIndex,
+) -> Result<(), sqlx::Error> {
+    let ConcurrentIndex { name, definition } = index;
     let table = definition.split_whitespace().nth(1).unwrap_or_default();
     let is_valid: Option<bool> =
         sqlx::query_scalar("SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass($1)")

@@ -3,10 +3,10 @@
 use sqlx::{PgConnection, postgres::PgCopyIn};
 
 /// Signature, flags and the length of the header extension.
-const HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
+const BINARY_COPY_HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
 
 /// Number of bytes buffered before a batch is sent.
-const BATCH: usize = 1 << 20;
+const BATCH_BYTES: usize = 1 << 20;
 
 /// A running `COPY … FROM STDIN`. It buffers at most one batch and one row.
 pub(super) struct CopyWriter<'a> {
@@ -26,14 +26,14 @@ impl<'a> CopyWriter<'a> {
         let columns = i16::try_from(columns.len()).expect("a table has at most 1,600 columns");
         Ok(Self {
             stream: connection.copy_in_raw(&statement).await?,
-            buffer: HEADER.into(),
+            buffer: BINARY_COPY_HEADER.into(),
             columns,
         })
     }
 
-    /// Starts the next row. Call [`Self::value`] once for each column afterwards.
-    pub(super) async fn row(&mut self) -> Result<(), sqlx::Error> {
-        if self.buffer.len() >= BATCH {
+    /// Starts the next row. Call [`Self::write_value`] once for each column afterwards.
+    pub(super) async fn start_row(&mut self) -> Result<(), sqlx::Error> {
+        if self.buffer.len() >= BATCH_BYTES {
             self.stream.send(&self.buffer[..]).await?;
             self.buffer.clear();
         }
@@ -42,7 +42,7 @@ impl<'a> CopyWriter<'a> {
     }
 
     /// Appends a value in its binary representation, or NULL.
-    pub(super) fn value(&mut self, bytes: Option<&[u8]>) {
+    pub(super) fn write_value(&mut self, bytes: Option<&[u8]>) {
         // PostgreSQL rejects anything over 1 GB, so a saturated length fails the copy.
         let length = bytes.map_or(-1, |bytes| i32::try_from(bytes.len()).unwrap_or(i32::MAX));
         self.buffer.extend(length.to_be_bytes());

@@ -9,15 +9,15 @@ use std::{
 use futures_util::TryStreamExt as _;
 use sqlx::{PgConnection, SqliteConnection};
 
-use super::{MigrationError, MigrationReport, copy::CopyWriter, verify};
+use super::{MigrationError, MigrationReport, copy::CopyWriter, verify_count};
 use crate::{StoreError, number, sql};
 
 /// Bytes per row.
-const CHUNK: u64 = 256 << 10;
+const CHUNK_BYTES: u64 = 256 << 10;
 
 /// Each spool file in use, with its acknowledged length. A partial upload may have more bytes on disk. They are omitted,
 /// because resuming only discards whole rows.
-const IN_USE: &str = "SELECT spool, MAX(length) FROM (SELECT spool, length FROM blobs WHERE spool <> '' \
+const SELECT_FILES_IN_USE: &str = "SELECT spool, MAX(length) FROM (SELECT spool, length FROM blobs WHERE spool <> '' \
     UNION ALL SELECT retained, length FROM blobs WHERE retained <> '' \
     UNION ALL SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0) GROUP BY spool";
 
@@ -31,7 +31,7 @@ pub(super) async fn copy(
     let failed = |cause| MigrationError::Copy { table: "spool".to_owned(), cause };
     let columns = ["name", "start", "bytes"].map(str::to_owned);
     let mut writer = CopyWriter::begin(to, "spool", &columns).await.map_err(failed)?;
-    let mut uploads = sqlx::query_as::<_, (String, i64)>(IN_USE).fetch(from);
+    let mut uploads = sqlx::query_as::<_, (String, i64)>(SELECT_FILES_IN_USE).fetch(from);
     let mut chunk = Vec::new();
     while let Some((name, length)) = uploads.try_next().await.map_err(failed)? {
         let (path, expected) = (directory.join(&name), number(length));
@@ -40,11 +40,12 @@ pub(super) async fn copy(
         match File::open(&path) {
             Ok(file) => {
                 let mut file = file.take(expected);
-                while (&mut file).take(CHUNK).read_to_end(&mut chunk).map_err(unreadable)? > 0 {
-                    writer.row().await.map_err(failed)?;
-                    writer.value(Some(name.as_bytes()));
-                    writer.value(Some(&sql(found).to_be_bytes()));
-                    writer.value(Some(&chunk));
+                while (&mut file).take(CHUNK_BYTES).read_to_end(&mut chunk).map_err(unreadable)? > 0
+                {
+                    writer.start_row().await.map_err(failed)?;
+                    writer.write_value(Some(name.as_bytes()));
+                    writer.write_value(Some(&sql(found).to_be_bytes()));
+                    writer.write_value(Some(&chunk));
                     found += chunk.len() as u64;
                     chunk.clear();
                 }
@@ -60,5 +61,5 @@ pub(super) async fn copy(
     }
     writer.finish().await.map_err(failed)?;
     let total = "SELECT CAST(COALESCE(SUM(LENGTH(bytes)), 0) AS BIGINT) FROM spool";
-    verify(to, total, "the bytes of the spool".to_owned(), report.upload_bytes).await
+    verify_count(to, total, "the bytes of the spool".to_owned(), report.upload_bytes).await
 }

@@ -4,8 +4,8 @@
 //! the index, and a seek to the end of that range skips its contents.
 
 use super::{
-    FileQuery, ListPosition, load,
-    scan::{BUDGET, Scan},
+    FileQuery, ListPosition, load_files_by_id,
+    scan::{DEFAULT_ROW_BUDGET, FileScan},
 };
 use crate::{Store, StoreError, db::statement::Statement, files::model::File};
 
@@ -14,7 +14,7 @@ const ROWS_PER_SEEK: u32 = 16;
 
 /// An entry of a folder level.
 #[derive(Debug)]
-pub enum Entry {
+pub enum FolderEntry {
     File(Box<File>),
     /// Full path of a subfolder, ending in "/".
     Folder(String),
@@ -25,19 +25,19 @@ impl Store {
     ///
     /// `query` must select one vault. Its name, tag, content and ID filters are not applied. Every seek finds at least one entry,
     /// so the work is proportional to `limit`, however large the folders are.
-    pub async fn list_level(
+    pub async fn list_folder_level(
         &self,
         query: &FileQuery,
         after: ListPosition,
         limit: u32,
-    ) -> Result<Vec<(ListPosition, Entry)>, StoreError> {
+    ) -> Result<Vec<(ListPosition, FolderEntry)>, StoreError> {
         let mut tx = self.read_by_index().await?;
-        let mut scan = Scan { query, budget: BUDGET, after, remaining: limit };
+        let mut scan = FileScan { query, budget: DEFAULT_ROW_BUDGET, after, remaining: limit };
         let (mut found, mut ids) = (Vec::<(ListPosition, Option<String>)>::new(), Vec::new());
         let mut has_more = true;
         while has_more && found.len() < limit as usize {
             let mut select = Statement::new(&tx, "SELECT f.vault, f.name, f.id FROM (");
-            scan.range(&mut select, &tx, ROWS_PER_SEEK);
+            scan.select_range(&mut select, &tx, ROWS_PER_SEEK);
             select.push(") f ORDER BY f.name, f.id");
             let rows: Vec<(String, Vec<u8>, String)> =
                 select.build_as().fetch_all(&mut *tx).await?;
@@ -61,11 +61,11 @@ impl Store {
                 }
             }
         }
-        let mut files = load(&mut tx, &ids).await?.into_iter();
+        let mut files = load_files_by_id(&mut tx, &ids).await?.into_iter();
         tx.rollback().await?;
         let entries = found.into_iter().filter_map(|(position, folder)| match folder {
-            Some(folder) => Some((position, Entry::Folder(folder))),
-            None => Some((position, Entry::File(Box::new(files.next()?)))),
+            Some(folder) => Some((position, FolderEntry::Folder(folder))),
+            None => Some((position, FolderEntry::File(Box::new(files.next()?)))),
         });
         Ok(entries.collect())
     }

@@ -7,27 +7,29 @@
 use sqlx::{AnyConnection, Connection as _, Executor as _};
 use wcdn_proto::ContentId;
 
-use super::{FileQuery, ListPosition, order, prefix_upper_bound};
+use super::{FileQuery, ListPosition, order_by_clause, prefix_upper_bound};
 use crate::{
     StoreError, Tx,
     db::statement::Statement,
     publishing::content_upper_bound,
-    vaults::{contains_pattern, model::VaultScope, restrict_to_scope},
+    vaults::{like_contains_pattern, model::VaultScope, restrict_to_scope},
 };
 
 /// Numbers of rows that one call may read.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Budget {
+pub(super) struct RowBudget {
     pub(super) short_scan: u32,
     pub(super) long_scan: u32,
     /// Matches of a tag or a content ID that are fetched and sorted.
     pub(super) lookup: u32,
 }
 
-pub(super) const BUDGET: Budget = Budget { short_scan: 2_000, long_scan: 100_000, lookup: 10_000 };
+pub(super) const DEFAULT_ROW_BUDGET: RowBudget =
+    RowBudget { short_scan: 2_000, long_scan: 100_000, lookup: 10_000 };
 
 /// The columns that filters and the sort order use.
-const COLUMNS: &str = "SELECT f.id, f.vault, f.name, f.folded, f.tags, f.trashed_at_ms FROM ";
+const FILTER_COLUMNS: &str =
+    "SELECT f.id, f.vault, f.name, f.folded, f.tags, f.trashed_at_ms FROM ";
 
 /// Settings for a search in the trigram index, which cannot be limited in rows.
 const TRIGRAM_SETTINGS: &str =
@@ -35,9 +37,9 @@ const TRIGRAM_SETTINGS: &str =
 
 /// A query in progress.
 #[derive(Debug)]
-pub(super) struct Scan<'a> {
+pub(super) struct FileScan<'a> {
     pub(super) query: &'a FileQuery,
-    pub(super) budget: Budget,
+    pub(super) budget: RowBudget,
     /// Files up to this one were already returned or rejected.
     pub(super) after: ListPosition,
     /// Number of files that are still wanted.
@@ -46,7 +48,7 @@ pub(super) struct Scan<'a> {
 
 /// Where candidate files come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
+pub(super) enum CandidateSource {
     /// This many of the next files in list order.
     Range(u32),
     Ids,
@@ -55,7 +57,7 @@ pub(super) enum Source {
     Trigrams,
 }
 
-impl Scan<'_> {
+impl FileScan<'_> {
     /// Returns the IDs of the next files, and the last file that was read if the budget ended the scan.
     pub(super) async fn run(
         mut self,
@@ -63,29 +65,31 @@ impl Scan<'_> {
     ) -> Result<(Vec<String>, Option<ListPosition>), StoreError> {
         let (FileQuery { text, tag, content, ids, .. }, mut found) = (self.query, Vec::new());
         let is_complete = if !ids.is_empty() {
-            self.take(tx, Source::Ids, &mut found).await?;
+            self.collect_matches(tx, CandidateSource::Ids, &mut found).await?;
             true
         } else if text.is_empty() && tag.is_empty() && content.is_none() {
-            self.take(tx, Source::Range(self.remaining), &mut found).await?;
+            self.collect_matches(tx, CandidateSource::Range(self.remaining), &mut found).await?;
             true
         } else {
-            (content.is_some() && self.look_up(tx, Source::Content, &mut found).await?)
-                || self.scan(tx, self.budget.short_scan, &mut found).await?
-                || (!tag.is_empty() && self.look_up(tx, Source::Tag, &mut found).await?)
-                || self.search(tx, &mut found).await?
-                || self.scan(tx, self.budget.long_scan, &mut found).await?
+            (content.is_some()
+                && self.fill_from_filter_index(tx, CandidateSource::Content, &mut found).await?)
+                || self.scan_rows(tx, self.budget.short_scan, &mut found).await?
+                || (!tag.is_empty()
+                    && self.fill_from_filter_index(tx, CandidateSource::Tag, &mut found).await?)
+                || self.fill_from_trigram_index(tx, &mut found).await?
+                || self.scan_rows(tx, self.budget.long_scan, &mut found).await?
         };
         Ok((found, (!is_complete).then_some(self.after)))
     }
 
-    async fn take(
+    async fn collect_matches(
         &mut self,
         connection: &mut AnyConnection,
-        source: Source,
+        source: CandidateSource,
         found: &mut Vec<String>,
     ) -> Result<(), sqlx::Error> {
         let ids: Vec<String> =
-            self.matches(connection, source).build_scalar().fetch_all(connection).await?;
+            self.select_matches(connection, source).build_scalar().fetch_all(connection).await?;
         self.remaining =
             self.remaining.saturating_sub(u32::try_from(ids.len()).unwrap_or(u32::MAX));
         found.extend(ids);
@@ -93,19 +97,19 @@ impl Scan<'_> {
     }
 
     /// Reads the next `rows` files. Returns true if that fills the page or reaches the end of the list.
-    async fn scan(
+    async fn scan_rows(
         &mut self,
         tx: &mut Tx,
         rows: u32,
         found: &mut Vec<String>,
     ) -> Result<bool, StoreError> {
-        self.take(tx, Source::Range(rows), found).await?;
+        self.collect_matches(tx, CandidateSource::Range(rows), found).await?;
         if self.remaining == 0 {
             return Ok(true);
         }
         // The position goes into a page token, so it must be a file that the caller may list.
         let mut select = Statement::new(tx, "SELECT f.vault, f.name, f.id FROM (");
-        self.range(&mut select, tx, rows);
+        self.select_range(&mut select, tx, rows);
         select.push(") f LIMIT 1 OFFSET ").bind(i64::from(rows) - 1);
         let last = select.build_as().fetch_optional(&mut **tx).await?;
         let Some((vault, name, id)) = last else { return Ok(true) };
@@ -114,25 +118,29 @@ impl Scan<'_> {
     }
 
     /// Completes the page from the index of tags or contents. Returns false if that index has too many matches.
-    async fn look_up(
+    async fn fill_from_filter_index(
         &mut self,
         tx: &mut Tx,
-        source: Source,
+        source: CandidateSource,
         found: &mut Vec<String>,
     ) -> Result<bool, StoreError> {
         let mut count = Statement::new(tx, "SELECT COUNT(*) FROM (");
-        self.candidates(&mut count, source);
+        self.select_candidates(&mut count, source);
         count.push(") c");
         let count: i64 = count.build_scalar().fetch_one(&mut **tx).await?;
         if count > i64::from(self.budget.lookup) {
             return Ok(false);
         }
-        self.take(tx, source, found).await?;
+        self.collect_matches(tx, source, found).await?;
         Ok(true)
     }
 
     /// Completes the page from the trigram index. Returns false if there is none, if it cannot narrow the search, or on a timeout.
-    async fn search(&mut self, tx: &mut Tx, found: &mut Vec<String>) -> Result<bool, StoreError> {
+    async fn fill_from_trigram_index(
+        &mut self,
+        tx: &mut Tx,
+        found: &mut Vec<String>,
+    ) -> Result<bool, StoreError> {
         const QUERY_CANCELED: &str = "57014";
         const INDEX: &str =
             "SELECT 1 FROM pg_index WHERE indexrelid = to_regclass('files_search') AND indisvalid";
@@ -145,7 +153,7 @@ impl Scan<'_> {
         }
         let mut savepoint = tx.begin().await?;
         savepoint.execute(TRIGRAM_SETTINGS).await?;
-        let result = self.take(&mut savepoint, Source::Trigrams, found).await;
+        let result = self.collect_matches(&mut savepoint, CandidateSource::Trigrams, found).await;
         savepoint.rollback().await?;
         match result {
             Err(sqlx::Error::Database(error))
@@ -158,30 +166,37 @@ impl Scan<'_> {
     }
 
     /// Selects the IDs of the next files from `source` that pass every filter.
-    pub(super) fn matches(&self, connection: &AnyConnection, source: Source) -> Statement {
+    pub(super) fn select_matches(
+        &self,
+        connection: &AnyConnection,
+        source: CandidateSource,
+    ) -> Statement {
         let FileQuery { text, tag, content, .. } = self.query;
         let mut select = Statement::new(connection, "SELECT f.id FROM (");
-        if let Source::Range(rows) = source {
-            self.range(&mut select, connection, rows);
+        if let CandidateSource::Range(rows) = source {
+            self.select_range(&mut select, connection, rows);
             select.push(") f WHERE 1 = 1");
         } else {
             // The inner LIMIT or OFFSET keeps the planner from walking the files in list order instead.
-            if source == Source::Trigrams {
+            if source == CandidateSource::Trigrams {
                 select
-                    .push(COLUMNS)
+                    .push(FILTER_COLUMNS)
                     .push("files f WHERE f.folded LIKE ")
-                    .bind(contains_pattern(text));
+                    .bind(like_contains_pattern(text));
                 select.push(" OFFSET 0");
             } else {
-                select.push(COLUMNS).push("(SELECT DISTINCT c.id FROM (");
-                self.candidates(&mut select, source);
+                select.push(FILTER_COLUMNS).push("(SELECT DISTINCT c.id FROM (");
+                self.select_candidates(&mut select, source);
                 select.push(") c) c CROSS JOIN files f WHERE f.id = c.id LIMIT ").bind(i64::MAX);
             }
             select.push(") f WHERE ");
-            self.bounds(&mut select);
+            self.push_bounds(&mut select);
         }
         if !text.is_empty() {
-            select.push(" AND f.folded LIKE ").bind(contains_pattern(text)).push(" ESCAPE '\\'");
+            select
+                .push(" AND f.folded LIKE ")
+                .bind(like_contains_pattern(text))
+                .push(" ESCAPE '\\'");
         }
         if tag.contains('\n') {
             select.push(" AND 1 = 0");
@@ -195,18 +210,18 @@ impl Scan<'_> {
             has_content(&mut select, content);
             select.push(" LIMIT 1) IS NOT NULL");
         }
-        select.push(order(self.query)).push(" LIMIT ").bind(i64::from(self.remaining));
+        select.push(order_by_clause(self.query)).push(" LIMIT ").bind(i64::from(self.remaining));
         select
     }
 
     /// Selects the IDs that an index has for a filter, up to one more than the budget.
-    fn candidates(&self, select: &mut Statement, source: Source) {
+    fn select_candidates(&self, select: &mut Statement, source: CandidateSource) {
         let FileQuery { tag, content, ids, .. } = self.query;
         match (source, content) {
-            (Source::Tag, _) => {
+            (CandidateSource::Tag, _) => {
                 select.push("SELECT subject AS id FROM tagged WHERE tag = ").bind(tag.clone());
             }
-            (Source::Content, Some(content)) => {
+            (CandidateSource::Content, Some(content)) => {
                 select.push(
                     "SELECT r.file AS id FROM blobs b CROSS JOIN versions r WHERE r.blob = b.id",
                 );
@@ -223,14 +238,19 @@ impl Scan<'_> {
     }
 
     /// Selects the next `rows` files in list order, without reading any file that is outside the range.
-    pub(super) fn range(&self, select: &mut Statement, connection: &AnyConnection, rows: u32) {
+    pub(super) fn select_range(
+        &self,
+        select: &mut Statement,
+        connection: &AnyConnection,
+        rows: u32,
+    ) {
         let FileQuery { vault, scope, prefix, trashed, .. } = self.query;
-        let (first_vault, first_name) = self.start();
-        select.push(COLUMNS);
+        let (first_vault, first_name) = self.lower_bound();
+        select.push(FILTER_COLUMNS);
         if vault.is_some() || (*scope == VaultScope::All && prefix.is_empty()) {
             select.push("files f WHERE ");
-            self.bounds(select);
-            select.push(order(self.query)).push(" LIMIT ").bind(i64::from(rows));
+            self.push_bounds(select);
+            select.push(order_by_clause(self.query)).push(" LIMIT ").bind(i64::from(rows));
             return;
         }
         // The index is ordered by vault first, so each vault has a range of its own.
@@ -243,7 +263,7 @@ impl Scan<'_> {
         } else {
             select
                 .push(" ORDER BY v.id) v CROSS JOIN LATERAL (")
-                .push(COLUMNS)
+                .push(FILTER_COLUMNS)
                 .push("files f WHERE ");
         }
         self.push_common_bounds(select);
@@ -258,9 +278,9 @@ impl Scan<'_> {
     }
 
     /// Adds the conditions for vault, owner, prefix, trash and position.
-    fn bounds(&self, select: &mut Statement) {
+    fn push_bounds(&self, select: &mut Statement) {
         let FileQuery { vault, scope, prefix, .. } = self.query;
-        let (first_vault, first_name) = self.start();
+        let (first_vault, first_name) = self.lower_bound();
         self.push_common_bounds(select);
         if vault.is_some() {
             select
@@ -295,7 +315,7 @@ impl Scan<'_> {
         let ListPosition { name, id, .. } = &self.after;
         if self.query.trashed {
             // Several files in the trash can have the same name.
-            select.push("f.trashed_at_ms > 0 AND NOT (f.vault = ").bind(self.start().0);
+            select.push("f.trashed_at_ms > 0 AND NOT (f.vault = ").bind(self.lower_bound().0);
             select.push(" AND f.name = ").bind(name.clone());
             select.push(" AND f.id <= ").bind(id.clone()).push(")");
         } else {
@@ -307,7 +327,7 @@ impl Scan<'_> {
     }
 
     /// Returns the first vault and name that can match. It is one bound, because SQLite seeks to only one of several.
-    fn start(&self) -> (String, Vec<u8>) {
+    fn lower_bound(&self) -> (String, Vec<u8>) {
         let FileQuery { vault, prefix, trashed, .. } = self.query;
         let mut name = self.after.name.clone();
         if !trashed {

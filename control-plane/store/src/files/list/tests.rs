@@ -3,7 +3,7 @@
 use wcdn_proto::BlobId;
 
 use super::{
-    scan::{Budget, Source},
+    scan::{CandidateSource, RowBudget},
     *,
 };
 use crate::{
@@ -33,11 +33,11 @@ async fn read(
     store: &Store,
     query: &FileQuery,
     most: u32,
-    budget: Budget,
+    budget: RowBudget,
 ) -> (Vec<File>, Vec<ListPosition>) {
     let (mut files, mut resumed, mut after) = (Vec::new(), Vec::new(), ListPosition::default());
     loop {
-        let batch = store.list_within(query, &after, most, budget).await.unwrap();
+        let batch = store.list_within_budget(query, &after, most, budget).await.unwrap();
         let is_full = batch.files.len() == most as usize;
         files.extend(batch.files);
         let token = match batch.resume {
@@ -79,7 +79,7 @@ async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
         vaults.push(vault);
     }
     let (blob, tiny) =
-        (BlobId::from_bytes([1; 32]), Budget { short_scan: 1, long_scan: 2, lookup: 1 });
+        (BlobId::from_bytes([1; 32]), RowBudget { short_scan: 1, long_scan: 2, lookup: 1 });
     let filters = [
         all(),
         FileQuery { prefix: "a/".into(), ..all() },
@@ -90,11 +90,14 @@ async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
         FileQuery { content: Some(ContentId::Blob(blob)), tag: "red".into(), ..all() },
     ];
     let mut resumes = 0;
-    for (trashed, budget) in [(false, tiny), (true, tiny), (false, Budget { lookup: 99, ..tiny })] {
+    for (trashed, budget) in
+        [(false, tiny), (true, tiny), (false, RowBudget { lookup: 99, ..tiny })]
+    {
         if budget.lookup > 1 {
             store.clone().build_indexes().await;
         }
-        let (everything, _) = read(&store, &FileQuery { trashed, ..all() }, 99, BUDGET).await;
+        let (everything, _) =
+            read(&store, &FileQuery { trashed, ..all() }, 99, DEFAULT_ROW_BUDGET).await;
         assert_eq!(everything.len(), if trashed { 9 } else { 15 });
         for (vault, names) in
             [(None, &[][..]), (None, &["ann", "cem"]), (Some(&vaults[1]), &["ben"])]
@@ -110,7 +113,7 @@ async fn every_filter_returns_each_match_once_whatever_the_budget(on: Backend) {
                 };
                 let expected = everything.iter().filter(is_visible).filter(|file| {
                     file.name.as_str().starts_with(&query.prefix)
-                        && file.name.folded().contains(&query.text)
+                        && file.name.to_search_form().contains(&query.text)
                         && (query.tag.is_empty() || file.tags.contains(&query.tag))
                         && (query.content.is_none() || file.current.blob == blob)
                 });
@@ -142,14 +145,17 @@ async fn no_list_reads_the_whole_store(on: Backend) {
         ListPosition { name: b"0008/\xff".to_vec(), id: String::new(), ..middle.clone() };
     let content = Some(ContentId::Blob(BlobId::from_bytes([7; 32])));
     let mut cases = vec![
-        (FileQuery { tag: "rare".into(), ..all() }, Source::Tag),
-        (FileQuery { content, ..all() }, Source::Content),
-        (FileQuery { content, vault: Some(large.clone()), ..all() }, Source::Content),
-        (FileQuery { ids: vec![FileId::new(1)], ..all() }, Source::Ids),
-        (FileQuery { text: "absent".into(), tag: "absent".into(), ..all() }, Source::Range(300)),
+        (FileQuery { tag: "rare".into(), ..all() }, CandidateSource::Tag),
+        (FileQuery { content, ..all() }, CandidateSource::Content),
+        (FileQuery { content, vault: Some(large.clone()), ..all() }, CandidateSource::Content),
+        (FileQuery { ids: vec![FileId::new(1)], ..all() }, CandidateSource::Ids),
+        (
+            FileQuery { text: "absent".into(), tag: "absent".into(), ..all() },
+            CandidateSource::Range(300),
+        ),
     ];
     if matches!(on, Backend::Postgres) {
-        cases.push((FileQuery { text: "needle".into(), ..all() }, Source::Trigrams));
+        cases.push((FileQuery { text: "needle".into(), ..all() }, CandidateSource::Trigrams));
     }
     for trashed in [false, true] {
         for prefix in ["", "00", "0009/", "absent"] {
@@ -160,20 +166,21 @@ async fn no_list_reads_the_whole_store(on: Backend) {
                 FileQuery { scope: reach, ..query.clone() },
                 query,
             ];
-            cases.extend(queries.map(|query| (query, Source::Range(20))));
+            cases.extend(queries.map(|query| (query, CandidateSource::Range(20))));
         }
     }
     for (query, source) in cases {
         for after in [ListPosition::default(), middle.clone(), past_folder.clone()] {
             let mut tx = store.read_by_index().await.unwrap();
-            if source == Source::Trigrams {
+            if source == CandidateSource::Trigrams {
                 sqlx::query("SET LOCAL enable_bitmapscan = on").execute(&mut *tx).await.unwrap();
             }
             let select =
-                Scan { query: &query, budget: BUDGET, after, remaining: 20 }.matches(&tx, source);
+                FileScan { query: &query, budget: DEFAULT_ROW_BUDGET, after, remaining: 20 }
+                    .select_matches(&tx, source);
             let plan = query_plan::explain(&mut tx, select).await;
             plan.assert_reads_at_most(400, &query);
-            if matches!((on, source), (Backend::Sqlite, Source::Range(_))) {
+            if matches!((on, source), (Backend::Sqlite, CandidateSource::Range(_))) {
                 // A sort inside the subquery would read the whole range before the LIMIT applies.
                 let inner = plan.steps.iter().take_while(|step| *step != "SCAN f");
                 assert!(
@@ -189,11 +196,11 @@ async fn no_list_reads_the_whole_store(on: Backend) {
 async fn read_level(store: &Store, query: &FileQuery, most: u32) -> Vec<String> {
     let (mut names, mut after) = (Vec::new(), ListPosition::default());
     loop {
-        let batch = store.list_level(query, after, most).await.unwrap();
+        let batch = store.list_folder_level(query, after, most).await.unwrap();
         assert!(batch.len() <= most as usize);
         names.extend(batch.iter().map(|(_, entry)| match entry {
-            Entry::File(file) => file.name.to_string(),
-            Entry::Folder(name) => name.clone(),
+            FolderEntry::File(file) => file.name.to_string(),
+            FolderEntry::Folder(name) => name.clone(),
         }));
         let Some((last, _)) = batch.get(most as usize - 1) else { return names };
         after = ListPosition::decode(&last.token()).unwrap();

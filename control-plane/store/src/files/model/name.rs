@@ -33,7 +33,7 @@ impl FileName {
     /// Parses a name and normalizes it to NFC, so that the decomposed form used by macOS names the same file.
     ///
     /// # Errors
-    /// [`InvalidFileName`] if the name cannot be used in a URL.
+    /// `InvalidFileName` if the name cannot be used in a URL.
     pub fn parse(text: &str) -> Result<Self, InvalidFileName> {
         use unicode_normalization::UnicodeNormalization as _;
 
@@ -65,7 +65,7 @@ impl FileName {
     }
 
     /// Returns the lowercase form used for searching.
-    pub fn folded(&self) -> String {
+    pub fn to_search_form(&self) -> String {
         self.0.to_lowercase()
     }
 }

@@ -18,7 +18,7 @@ use crate::{
     db::query_plan,
     files::{
         FileChange,
-        log_change::{Certification, Certified, Deletion},
+        log_change::{Certification, Certified, FileDeletion},
         model::{File, NewVersion, ReceivedBlob},
     },
     fixtures::upload,
@@ -183,7 +183,7 @@ async fn each_way_to_move_a_name_tells_where_it_leads_by_now(on: Backend) {
     scene.add("b.txt", 2).await;
     let again = Led::from([scene.to("b.txt", &file, 2, 2)]);
     assert_eq!(scene.told().await, again, "Walrus has these bytes already");
-    store.use_version(&file.id, 1, &author()).await.unwrap().unwrap();
+    store.set_current_version(&file.id, 1, &author()).await.unwrap().unwrap();
     assert_eq!(scene.told().await, Led::from([scene.to("b.txt", &file, 1, 1)]));
 
     let home = store.vault("a").await.unwrap().unwrap();
@@ -195,12 +195,14 @@ async fn each_way_to_move_a_name_tells_where_it_leads_by_now(on: Backend) {
     let moved = [scene.nowhere("b.txt"), (there, scene.to("b.txt", &file, 1, 1).1)];
     assert_eq!(scene.told().await, Led::from(moved));
 
-    let deleted = scene.events(Action::DeleteFiles(Deletion::Files(vec![file.id.clone()]))).await;
+    let deleted =
+        scene.events(Action::DeleteFiles(FileDeletion::Files(vec![file.id.clone()]))).await;
     assert!(matches!(&deleted[..], [Change::Names(_), Change::Purge(_)]), "{deleted:?}");
     assert_eq!(led(&deleted), Led::from([(there, None)]));
     store.set_trashed(&other.id, true, &author()).await.unwrap().unwrap();
     scene.told().await;
-    let emptied = scene.events(Action::DeleteFiles(Deletion::OfVault(scene.first.vault.clone())));
+    let emptied =
+        scene.events(Action::DeleteFiles(FileDeletion::OfVault(scene.first.vault.clone())));
     assert!(led(&emptied.await).is_empty(), "nothing led there");
     let folded = store.fold().await.unwrap();
     assert_eq!(folded.position(), store.head().await.unwrap());
@@ -215,7 +217,7 @@ async fn a_name_leads_to_the_latest_version_that_walrus_has_up_to_the_present_on
     assert!(scene.told().await.is_empty(), "until then it leads to the first one");
     let paths = ["a.txt", "a.txt/", "none"].map(str::to_owned);
     let asked = async || {
-        let names = store.named_files(vault, &paths).await.unwrap();
+        let names = store.resolve_file_paths(vault, &paths).await.unwrap();
         assert_eq!(names.iter().filter(|name| name.leads_to.is_some()).count(), 1);
         (names[0].key, names[0].leads_to.clone())
     };
@@ -223,12 +225,12 @@ async fn a_name_leads_to_the_latest_version_that_walrus_has_up_to_the_present_on
     assert_eq!(led(&scene.certify(2).await), Led::from([scene.to("a.txt", &file, 2, 2)]));
     assert_eq!(asked().await, scene.to("a.txt", &file, 2, 2));
     // One that was put aside is the latest before a new one.
-    store.use_version(&file.id, 1, &author()).await.unwrap().unwrap();
+    store.set_current_version(&file.id, 1, &author()).await.unwrap().unwrap();
     scene.told().await;
     scene.add("a.txt", 3).await;
     assert_eq!(scene.told().await, Led::from([scene.to("a.txt", &file, 2, 2)]));
 
-    let version = async |number| store.named_version(vault, &file.id, number).await.unwrap();
+    let version = async |number| store.resolve_file_version(vault, &file.id, number).await.unwrap();
     assert_eq!(version(1).await.leads_to, scene.to("a.txt", &file, 1, 1).1);
     assert_eq!(version(1).await.key, NameKey::of_version(file.id.as_str(), 1));
     assert_eq!(version(3).await.leads_to, None, "Walrus does not have it yet");
@@ -268,7 +270,7 @@ async fn names_that_many_move_at_once_are_told_as_they_are_in_the_end(on: Backen
     let moving = async {
         let moves = files.iter().map(|file| async move {
             for number in [1, 2, 1] {
-                store.use_version(&file.id, number, &author()).await.unwrap().unwrap();
+                store.set_current_version(&file.id, number, &author()).await.unwrap().unwrap();
             }
         });
         join_all(moves).await;
@@ -335,10 +337,10 @@ async fn a_vault_has_changed_however_its_name_is_written(on: Backend) {
     enqueue_vault(&mut tx, &["u\u{308}"]).await.unwrap();
     let changed =
         |text| Name { key: NameKey::of_vault(text), leads_to: Some(LeadsTo::ChangedVault) };
-    let told = take(&mut tx, NameChangeCause::Caller).await.unwrap();
+    let told = dequeue_names(&mut tx, NameChangeCause::Caller).await.unwrap();
     assert_eq!(told.len(), 2);
     assert!(told.contains(&changed("u\u{308}")) && told.contains(&changed("\u{fc}")));
-    assert!(take(&mut tx, NameChangeCause::Caller).await.unwrap().is_empty());
+    assert!(dequeue_names(&mut tx, NameChangeCause::Caller).await.unwrap().is_empty());
 }
 
 /// Whoever changes something waits for it.

@@ -5,7 +5,7 @@ use wcdn_proto::ContentId;
 use crate::{
     Store, StoreError,
     db::statement::Statement,
-    files::{DAMAGED, list::prefix_upper_bound},
+    files::{CORRUPT_FILE_ERROR, list::prefix_upper_bound},
     sql,
     vaults::model::VaultId,
 };
@@ -13,7 +13,7 @@ use crate::{
 impl Store {
     /// Returns the content that edges serve for a name or for one version of it, and true. If they serve none yet, returns the
     /// content that they are about to serve, and false.
-    pub async fn content_at(
+    pub async fn content_for_name(
         &self,
         vault: &VaultId,
         name: &str,
@@ -31,11 +31,11 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let Some((content, state)) = row else { return Ok(None) };
-        Ok(Some((content[..].try_into().map_err(|_| DAMAGED)?, state == 3)))
+        Ok(Some((content[..].try_into().map_err(|_| CORRUPT_FILE_ERROR)?, state == 3)))
     }
 
     /// Returns up to `limit` file names that start with `prefix`, excluding the trash.
-    pub async fn names_under(
+    pub async fn names_with_prefix(
         &self,
         vault: &VaultId,
         prefix: &str,
@@ -50,6 +50,9 @@ impl Store {
         }
         select.push(" ORDER BY name LIMIT ").bind(sql(limit as u64));
         let names: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *readers).await?;
-        names.into_iter().map(|name| String::from_utf8(name).map_err(|_| DAMAGED)).collect()
+        names
+            .into_iter()
+            .map(|name| String::from_utf8(name).map_err(|_| CORRUPT_FILE_ERROR))
+            .collect()
     }
 }

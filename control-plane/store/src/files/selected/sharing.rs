@@ -10,30 +10,30 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_proto::{BlobId, ContentId};
 
-use super::{exclude_linked_content, file_matches};
+use super::{exclude_linked_content, push_file_conditions};
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::statement::Statement,
-    files::{blob, log_change::Selector},
+    files::{log_change::Selector, parse_blob_id},
     publishing::content_upper_bound,
     vaults::{model::VaultScope, restrict_to_scope},
 };
 
 /// Number of blobs per statement. Each may be a quilt with hundreds of rows.
-const CHUNK: usize = 120;
+const BLOBS_PER_STATEMENT: usize = 120;
 
 /// The first advisory lock key for deleted content: "cont" in ASCII, in the upper half.
-const FIRST_LOCK: i64 = 0x636f_6e74_0000_0000;
+const FIRST_CONTENT_LOCK_KEY: i64 = 0x636f_6e74_0000_0000;
 
 /// Number of those keys. Blobs share them, so that a file with many versions cannot fill PostgreSQL's lock table.
-const LOCKS: u16 = 1_024;
+const CONTENT_LOCK_COUNT: u16 = 1_024;
 
 /// Blobs of a caller's files, each with the time of its upload in Unix milliseconds.
-pub(crate) type Claims = BTreeMap<BlobId, i64>;
+pub(crate) type ClaimedBlobs = BTreeMap<BlobId, i64>;
 
 /// Content whose last file in a vault was deleted.
 #[derive(Debug)]
-pub(crate) struct Released {
+pub(crate) struct ReleasedContent {
     pub(crate) content: ContentId,
     /// The owner of the file's vault.
     pub(crate) owner: String,
@@ -55,7 +55,7 @@ const END_HAS_FILE: &str = ") = 1 LIMIT 1) = 1";
 const END_ROWS: &str = " ORDER BY b.content LIMIT 1)";
 
 /// Selects the blobs `a` that were not pinned before `a.since`, and opens the subquery for rows that protect them.
-const UNPROTECTED: &str = ") SELECT a.place FROM a WHERE \
+const SELECT_UNPROTECTED_BLOBS: &str = ") SELECT a.place FROM a WHERE \
     (SELECT 1 FROM pins p WHERE p.content = a.place AND p.pinned_at_ms < a.since) IS NULL \
     AND (SELECT 1";
 
@@ -64,13 +64,17 @@ const PROTECTS_BLOB: &str = " AND (LENGTH(b.digest) > 0 OR b.received_at_ms <= a
 
 impl Store {
     /// Returns those of `ids` that are the content of a file that `selector` matches.
-    pub async fn claims(&self, selector: &Selector, ids: &[BlobId]) -> Result<Claims, StoreError> {
-        let mut claims = Claims::new();
-        for ids in ids.chunks(CHUNK) {
+    pub async fn claimed_blobs(
+        &self,
+        selector: &Selector,
+        ids: &[BlobId],
+    ) -> Result<ClaimedBlobs, StoreError> {
+        let mut claims = ClaimedBlobs::new();
+        for ids in ids.chunks(BLOBS_PER_STATEMENT) {
             let rows: Vec<(Vec<u8>, Option<i64>)> =
-                self.lookup(|tx| claims_statement(tx, selector, ids)).await?;
+                self.run_on_reader(|tx| claims_statement(tx, selector, ids)).await?;
             for (id, since) in rows {
-                let id = blob(&id)?;
+                let id = parse_blob_id(&id)?;
                 claims.extend(since.map(|since| (id, since)));
             }
         }
@@ -78,27 +82,27 @@ impl Store {
     }
 
     /// Returns the claimed blobs that a caller with this scope may evict.
-    pub async fn evictable(
+    pub async fn evictable_blobs(
         &self,
         scope: &VaultScope,
-        claims: &Claims,
+        claims: &ClaimedBlobs,
     ) -> Result<Vec<BlobId>, StoreError> {
         if *scope == VaultScope::All {
             return Ok(claims.keys().copied().collect());
         }
         let mut evictable = Vec::new();
-        for claims in Vec::from_iter(claims).chunks(CHUNK) {
+        for claims in Vec::from_iter(claims).chunks(BLOBS_PER_STATEMENT) {
             let rows: Vec<(Vec<u8>,)> =
-                self.lookup(|tx| evictable_statement(tx, scope, claims)).await?;
+                self.run_on_reader(|tx| evictable_statement(tx, scope, claims)).await?;
             for (id,) in rows {
-                evictable.push(blob(&id)?);
+                evictable.push(parse_blob_id(&id)?);
             }
         }
         Ok(evictable)
     }
 
     /// Runs one statement on a reader.
-    async fn lookup<T>(
+    async fn run_on_reader<T>(
         &self,
         statement: impl FnOnce(&Tx) -> Statement + Send,
     ) -> Result<Vec<T>, StoreError>
@@ -121,7 +125,7 @@ pub(super) fn claims_statement(tx: &Tx, selector: &Selector, ids: &[BlobId]) -> 
     select.push(") SELECT a.place, (SELECT b.received_at_ms").push(ROWS_OF_BLOB);
     exclude_linked_content(&mut select, &selector.reach);
     select.push(HAS_FILE);
-    file_matches(&mut select, selector);
+    push_file_conditions(&mut select, selector);
     select.push(END_HAS_FILE).push(END_ROWS).push(" FROM a");
     select
 }
@@ -135,7 +139,7 @@ pub(super) fn evictable_statement(
     select.rows(claims, |row, (id, since)| {
         row.bind(id.as_bytes().to_vec()).bind(content_upper_bound(id)).bind(**since);
     });
-    select.push(UNPROTECTED).push(ROWS_OF_BLOB).push(PROTECTS_BLOB).push(HAS_FILE);
+    select.push(SELECT_UNPROTECTED_BLOBS).push(ROWS_OF_BLOB).push(PROTECTS_BLOB).push(HAS_FILE);
     select.push(" AND NOT (1 = 1");
     restrict_to_scope(&mut select, scope);
     select.push(")").push(END_HAS_FILE).push(END_ROWS).push(" IS NULL");
@@ -144,8 +148,11 @@ pub(super) fn evictable_statement(
 
 /// Returns the blobs to purge after a deletion. Content that another file still has stays cached, and so does a quilt that holds
 /// another owner's files.
-pub(crate) async fn unused(tx: &mut Tx, released: &[Released]) -> Result<Vec<BlobId>, StoreError> {
-    lock(tx, released).await?;
+pub(crate) async fn find_unused_blobs(
+    tx: &mut Tx,
+    released: &[ReleasedContent],
+) -> Result<Vec<BlobId>, StoreError> {
+    lock_released_blobs(tx, released).await?;
     let mut candidates = BTreeMap::new();
     for released in released.chunks(ROWS) {
         let mut select = Statement::new(tx, "SELECT content FROM blobs WHERE content IN ");
@@ -158,24 +165,24 @@ pub(crate) async fn unused(tx: &mut Tx, released: &[Released]) -> Result<Vec<Blo
         }
     }
     let mut unused = BTreeSet::new();
-    for candidates in Vec::from_iter(candidates).chunks(CHUNK) {
+    for candidates in Vec::from_iter(candidates).chunks(BLOBS_PER_STATEMENT) {
         disable_jit(tx).await?;
         let select = unused_statement(tx, candidates).build_scalar::<Vec<u8>>();
         for id in select.fetch_all(&mut **tx).await? {
-            unused.insert(blob(&id)?);
+            unused.insert(parse_blob_id(&id)?);
         }
     }
     Ok(unused.into_iter().collect())
 }
 
 /// Waits for other transactions that released the same blobs. Otherwise each would see the other's row, and neither would purge.
-async fn lock(tx: &mut Tx, released: &[Released]) -> Result<(), StoreError> {
+async fn lock_released_blobs(tx: &mut Tx, released: &[ReleasedContent]) -> Result<(), StoreError> {
     if released.is_empty() || !is_postgres(tx) {
         return Ok(());
     }
-    let key = |it: &Released| {
+    let key = |it: &ReleasedContent| {
         let [high, low, ..] = *it.content.blob().as_bytes();
-        FIRST_LOCK + i64::from(u16::from_be_bytes([high, low]) % LOCKS)
+        FIRST_CONTENT_LOCK_KEY + i64::from(u16::from_be_bytes([high, low]) % CONTENT_LOCK_COUNT)
     };
     let mut lock = Statement::new(tx, "SELECT COUNT(pg_advisory_xact_lock(a.k)) FROM (VALUES ");
     lock.rows(released.iter().map(key).collect::<BTreeSet<_>>(), |row, key| {
@@ -195,7 +202,11 @@ pub(super) fn unused_statement(tx: &Tx, candidates: &[((BlobId, &str), i64)]) ->
             .bind(*since);
     });
     // `b.owner` only spares the lookups for the owner's own rows. It is out of date after a vault changes hands.
-    select.push(UNPROTECTED).push(ROWS_OF_BLOB).push(" AND b.owner <> a.owner").push(PROTECTS_BLOB);
+    select
+        .push(SELECT_UNPROTECTED_BLOBS)
+        .push(ROWS_OF_BLOB)
+        .push(" AND b.owner <> a.owner")
+        .push(PROTECTS_BLOB);
     select.push(HAS_FILE).push(" AND v.owner <> a.owner").push(END_HAS_FILE).push(END_ROWS);
     select.push(" IS NULL");
     select

@@ -3,7 +3,7 @@ use wcdn_proto::BlobId;
 use super::*;
 use crate::{
     db::query_plan,
-    files::{delete, log_change::Deletion},
+    files::{delete, log_change::FileDeletion},
     fixtures::seed,
     testing::{Backend, StoreExt as _, on_both, wait_for_blocked},
 };
@@ -24,9 +24,9 @@ fn of(owner: &str) -> Selector {
     Selector::all(VaultScope::Only { owners: vec![owner.to_owned()], vaults: Vec::new() })
 }
 
-async fn scan(store: &Store, selector: &Selector) -> Claims {
-    let (mut cursor, mut found) = (Cursor::Start, Claims::new());
-    while cursor != Cursor::End {
+async fn scan(store: &Store, selector: &Selector) -> ClaimedBlobs {
+    let (mut cursor, mut found) = (FileScanCursor::Start, ClaimedBlobs::new());
+    while cursor != FileScanCursor::End {
         found.extend(store.select_page(selector, &mut cursor).await.unwrap());
     }
     found
@@ -81,15 +81,18 @@ async fn a_tenant_evicts_only_what_no_one_else_has_a_claim_on(on: Backend) {
         pin.execute(&store.writer).await.unwrap();
     }
     let all: Vec<BlobId> = (0..7).map(seeded).collect();
-    let claims = store.claims(&of("ann"), &all).await.unwrap();
+    let claims = store.claimed_blobs(&of("ann"), &all).await.unwrap();
     assert_eq!(claims, scan(&store, &of("ann")).await);
-    assert_eq!(store.evictable(&of("ann").reach, &claims).await.unwrap(), [2, 5, 6].map(seeded));
-    assert_eq!(store.evictable(&VaultScope::All, &claims).await.unwrap(), all);
-    let claims = store.claims(&of("ben"), &all).await.unwrap();
+    assert_eq!(
+        store.evictable_blobs(&of("ann").reach, &claims).await.unwrap(),
+        [2, 5, 6].map(seeded)
+    );
+    assert_eq!(store.evictable_blobs(&VaultScope::All, &claims).await.unwrap(), all);
+    let claims = store.claimed_blobs(&of("ben"), &all).await.unwrap();
     assert_eq!(Vec::from_iter(claims.keys().copied()), [0, 3].map(seeded));
-    assert!(store.evictable(&of("ben").reach, &claims).await.unwrap().is_empty());
+    assert!(store.evictable_blobs(&of("ben").reach, &claims).await.unwrap().is_empty());
     let mut tx = store.write().await.unwrap();
-    let deleted = delete::files(&mut tx, &Deletion::OfVault(ann)).await.unwrap();
+    let deleted = delete::delete_first_batch(&mut tx, &FileDeletion::OfVault(ann)).await.unwrap();
     assert_eq!((deleted.blobs, deleted.released), ([5, 6].map(seeded).to_vec(), 7));
 }
 
@@ -102,12 +105,12 @@ async fn pages_and_claims_use_indexes(on: Backend) {
     }
     let some = || Some("1".to_owned());
     let selector = Selector { prefix: some(), pattern: some(), ..of("ann") };
-    let (id, deletion) = (seeded(1), Deletion::OfVault(vault.clone()));
+    let (id, deletion) = (seeded(1), FileDeletion::OfVault(vault.clone()));
     let mut tx = store.read_by_index().await.unwrap();
     let files: Vec<String> = (0..9).map(|n| format!("fil_00000000000000001000000{n}")).collect();
     let reads = [
         vault_page(&tx, &selector, vault.as_str(), b"1"),
-        contents(&tx, &selector.reach, &files),
+        contents_statement(&tx, &selector.reach, &files),
         sharing::claims_statement(&tx, &selector, &[id, seeded(20_001)]),
         sharing::evictable_statement(&tx, &selector.reach, &[(&id, &1), (&seeded(2), &1)]),
     ];
@@ -117,7 +120,7 @@ async fn pages_and_claims_use_indexes(on: Backend) {
     let mut tx = store.write().await.unwrap();
     let writes = [
         delete::page_statement(&tx, &deletion, Some(9), b"", 48),
-        delete::page_statement(&tx, &Deletion::LongTrashed(9), None, b"", 48),
+        delete::page_statement(&tx, &FileDeletion::LongTrashed(9), None, b"", 48),
         sharing::unused_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
     ];
     for (case, statement) in writes.into_iter().enumerate() {
@@ -126,7 +129,7 @@ async fn pages_and_claims_use_indexes(on: Backend) {
 }
 
 fn assert_bounded(plan: &query_plan::Plan, case: usize) {
-    plan.assert_reads_at_most(PAGE.into(), &case);
+    plan.assert_reads_at_most(FILES_PER_PAGE.into(), &case);
     assert!(!plan.steps.iter().any(|step| step.contains("TEMP B-TREE")), "{plan:#?}");
 }
 
@@ -134,20 +137,20 @@ fn assert_bounded(plan: &query_plan::Plan, case: usize) {
 #[ignore = "needs PostgreSQL"]
 async fn the_later_of_two_concurrent_deletions_purges_shared_content() {
     let (fresh, store) = Backend::Postgres.store().await;
-    let ann = Deletion::OfVault(seed(&store, "ann", 0, 1).await);
-    let ben = Deletion::OfVault(seed(&store, "ben", 1, 1).await);
+    let ann = FileDeletion::OfVault(seed(&store, "ann", 0, 1).await);
+    let ben = FileDeletion::OfVault(seed(&store, "ben", 1, 1).await);
     let share = sqlx::query("UPDATE blobs SET content = $1").bind(seeded(0).as_bytes().to_vec());
     share.execute(&store.writer).await.unwrap();
     let other = fresh.open().await;
     let (mut first, mut second) = (store.write().await.unwrap(), other.write().await.unwrap());
-    assert!(delete::files(&mut first, &ann).await.unwrap().blobs.is_empty());
+    assert!(delete::delete_first_batch(&mut first, &ann).await.unwrap().blobs.is_empty());
     let commit = async {
         wait_for_blocked(&store, 1).await;
         first.commit().await.unwrap();
         std::future::pending().await
     };
     tokio::select! {
-        deleted = delete::files(&mut second, &ben) => assert_eq!(deleted.unwrap().blobs, [seeded(0)]),
+        deleted = delete::delete_first_batch(&mut second, &ben) => assert_eq!(deleted.unwrap().blobs, [seeded(0)]),
         () = commit => {}
     }
 }

@@ -6,7 +6,7 @@ use wcdn_proto::{NodeId, pb::edge::v1 as edge};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cordon {
     pub node: NodeId,
-    pub cause: Cause,
+    pub cause: CordonCause,
     /// Human-readable reason.
     pub reason: String,
     /// Name of the API key or internal component that set the cordon.
@@ -17,7 +17,7 @@ pub struct Cordon {
 
 /// The cause of a cordon. A manual cordon is only lifted manually.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Cause {
+pub enum CordonCause {
     /// An operator requested it.
     Manual,
     /// The node's cache is still empty.
@@ -26,9 +26,9 @@ pub enum Cause {
     Errors,
 }
 
-impl Cause {
+impl CordonCause {
     /// Returns the value stored in the database.
-    pub fn stored(self) -> i64 {
+    pub fn to_db_value(self) -> i64 {
         match self {
             Self::Manual => 1,
             Self::ColdCache => 2,
@@ -36,11 +36,11 @@ impl Cause {
         }
     }
 
-    /// Parses a value returned by [`stored`](Self::stored).
-    pub fn read(stored: i64) -> Option<Self> {
+    /// Parses a value returned by [`to_db_value`](Self::to_db_value).
+    pub fn from_db_value(stored: i64) -> Option<Self> {
         [Self::Manual, Self::ColdCache, Self::Errors]
             .into_iter()
-            .find(|cause| cause.stored() == stored)
+            .find(|cause| cause.to_db_value() == stored)
     }
 }
 
@@ -48,9 +48,9 @@ impl Cordon {
     /// Converts to the message for the node. Automatic cordons carry a TTL, so they expire without a control plane.
     pub fn to_wire(&self) -> edge::Cordon {
         let for_ms = match self.cause {
-            Cause::Manual => 0,
-            Cause::ColdCache => 90_000,
-            Cause::Errors => 2 * 3_600_000,
+            CordonCause::Manual => 0,
+            CordonCause::ColdCache => 90_000,
+            CordonCause::Errors => 2 * 3_600_000,
         };
         edge::Cordon { cordoned: true, reason: self.reason.clone(), for_ms }
     }

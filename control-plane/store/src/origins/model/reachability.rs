@@ -26,7 +26,7 @@ struct LastOutcomes {
 }
 
 /// Number of consecutive failures after which an origin is unreachable. Any origin can drop a single request.
-const MIN_FAILURES: usize = 3;
+const UNREACHABLE_AFTER_FAILURES: usize = 3;
 
 /// Maximum number of tracked origins, and the minimum time for which each is kept.
 const MAX_ORIGINS: usize = 10_000;
@@ -51,8 +51,8 @@ impl RecentOutcomes {
         } else {
             // An origin that throttles is still reachable.
             let failed = new.failures().saturating_sub(new.throttled);
-            (0..failed).take(MIN_FAILURES).for_each(|_| last.failures.push_back(now));
-            let old = last.failures.len().saturating_sub(MIN_FAILURES);
+            (0..failed).take(UNREACHABLE_AFTER_FAILURES).for_each(|_| last.failures.push_back(now));
+            let old = last.failures.len().saturating_sub(UNREACHABLE_AFTER_FAILURES);
             last.failures.drain(..old);
         }
         last.reported_at = now;
@@ -84,7 +84,7 @@ impl RecentOutcomes {
         };
         match edge_failures + probes.iter().filter(failed).count() {
             0 => Some(false),
-            count if count < MIN_FAILURES => None,
+            count if count < UNREACHABLE_AFTER_FAILURES => None,
             _ => Some(true),
         }
     }

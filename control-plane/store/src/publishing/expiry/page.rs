@@ -10,7 +10,7 @@ use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement},
     number,
-    publishing::{DAMAGED, Epochs, content_upper_bound},
+    publishing::{CORRUPT_BLOB_ERROR, RequestedEpochs, content_upper_bound},
 };
 
 /// Rows of `blobs` in one page. A page is longer if it would otherwise end inside a quilt.
@@ -25,7 +25,7 @@ pub struct ExpiryPage {
 
 /// A blob that is due for renewal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Renewal {
+pub struct DueRenewal {
     pub blob: BlobId,
     /// The term that the payer asked for.
     pub epochs: u32,
@@ -76,11 +76,19 @@ impl Store {
     ) -> Result<ExpiryPage, StoreError> {
         let mut tx = self.read_by_index().await?;
         let start = after.map(content_upper_bound).unwrap_or_default();
-        let select = contents(&tx, epoch, &start, rows);
+        let select = contents_statement(&tx, epoch, &start, rows);
         let contents: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
-        let last = contents.last().map(|content| blob_of(content).ok_or(DAMAGED)).transpose()?;
+        let last = contents
+            .last()
+            .map(|content| content_blob_id(content).ok_or(CORRUPT_BLOB_ERROR))
+            .transpose()?;
         let rows = match &last {
-            Some(last) => files(&tx, epoch, &start, last).build_as().fetch_all(&mut *tx).await?,
+            Some(last) => {
+                file_counts_statement(&tx, epoch, &start, last)
+                    .build_as()
+                    .fetch_all(&mut *tx)
+                    .await?
+            }
             None => Vec::new(),
         };
         tx.rollback().await?;
@@ -90,16 +98,17 @@ impl Store {
 
 impl ExpiryPage {
     /// Lists each blob with a file in a vault that renews. Of those vaults, the one that asked for the longest term pays.
-    pub fn renewals(&self, default_epochs: u32) -> Vec<Renewal> {
+    pub fn renewals(&self, default_epochs: u32) -> Vec<DueRenewal> {
         let mut longest = BTreeMap::new();
         // A row with spooled bytes is being stored again already.
         for row in self.rows.iter().filter(|row| row.renews != 0 && row.spool.is_empty()) {
-            let Some(blob) = blob_of(&row.content) else { continue };
-            let term = (Epochs(row.epochs).or(default_epochs), &row.vault);
+            let Some(blob) = content_blob_id(&row.content) else { continue };
+            let term =
+                (RequestedEpochs(row.epochs).longest_with_default(default_epochs), &row.vault);
             let entry = longest.entry(blob).or_insert(term);
             *entry = term.max(*entry);
         }
-        let to_renewal = |(blob, (epochs, payer)): (_, (_, &String))| Renewal {
+        let to_renewal = |(blob, (epochs, payer)): (_, (_, &String))| DueRenewal {
             blob,
             epochs,
             payer: payer.clone(),
@@ -138,12 +147,17 @@ impl ExpiryTotals {
     }
 }
 
-fn blob_of(content: &[u8]) -> Option<BlobId> {
+fn content_blob_id(content: &[u8]) -> Option<BlobId> {
     content.first_chunk().copied().map(BlobId::from_bytes)
 }
 
 /// Selects the next contents of an epoch. Only `blobs_expiry` has this order, so the planner cannot choose `blobs_content`.
-pub(super) fn contents(conn: &AnyConnection, epoch: u32, start: &[u8], rows: u32) -> Statement {
+pub(super) fn contents_statement(
+    conn: &AnyConnection,
+    epoch: u32,
+    start: &[u8],
+    rows: u32,
+) -> Statement {
     let mut select = Statement::new(conn, "SELECT content FROM blobs WHERE state = 3 AND ");
     if conn.backend_name() == "SQLite" {
         select
@@ -164,7 +178,12 @@ pub(super) fn contents(conn: &AnyConnection, epoch: u32, start: &[u8], rows: u32
 }
 
 /// Counts the files of each vault for each row of `blobs` up to `last`.
-pub(super) fn files(conn: &AnyConnection, epoch: u32, start: &[u8], last: &BlobId) -> Statement {
+pub(super) fn file_counts_statement(
+    conn: &AnyConnection,
+    epoch: u32,
+    start: &[u8],
+    last: &BlobId,
+) -> Statement {
     let mut select = Statement::new(
         conn,
         // An older row that several vaults share has the longest term of them all.

@@ -3,7 +3,7 @@
 use wcdn_proto::QuiltPatchId;
 
 use super::{
-    page::{contents, files},
+    page::{contents_statement, file_counts_statement},
     *,
 };
 use crate::{
@@ -25,7 +25,7 @@ fn blob(byte: u8) -> BlobId {
 }
 
 /// Returns the renewals of each page of epoch 40.
-async fn pages(store: &Store, rows: u32) -> Vec<Vec<Renewal>> {
+async fn pages(store: &Store, rows: u32) -> Vec<Vec<DueRenewal>> {
     let (mut pages, mut after) = (Vec::new(), None);
     loop {
         let page = store.expiry_page(40, after.as_ref(), rows).await.unwrap();
@@ -53,7 +53,7 @@ async fn a_shared_blob_is_renewed_once_and_billed_to_a_vault_that_renews(on: Bac
         .await;
     assert_eq!(pages(&store, 1).await, [[]]);
     let renewal =
-        |vault: usize, epochs| Renewal { blob: blob(1), epochs, payer: vaults[vault].clone() };
+        |vault: usize, epochs| DueRenewal { blob: blob(1), epochs, payer: vaults[vault].clone() };
     store.run("UPDATE vaults SET renews = 1 WHERE name = 'short'").await;
     assert_eq!(pages(&store, 1).await, [[renewal(1, 3)]]);
     store.run("UPDATE vaults SET renews = 1 WHERE name = 'long'").await;
@@ -83,7 +83,7 @@ async fn a_page_ends_after_a_whole_quilt_and_skips_no_blob(on: Backend) {
     }
     store.run(CERTIFY).await;
     store.run("UPDATE vaults SET renews = 1 WHERE name = 'on'").await;
-    let blobs = |page: Vec<Renewal>| page.into_iter().map(|it| it.blob).collect::<Vec<_>>();
+    let blobs = |page: Vec<DueRenewal>| page.into_iter().map(|it| it.blob).collect::<Vec<_>>();
     let found: Vec<_> = pages(&store, 2).await.into_iter().map(blobs).collect();
     assert_eq!(found, [vec![blob(0)], vec![], vec![blob(7)]]);
 }
@@ -126,7 +126,7 @@ async fn a_page_reads_only_its_own_blobs(on: Backend) {
     // About 1 in 256 of the seeded blobs lies between these two.
     let (start, last) = ([7; 32], blob(8));
     for epoch in [0, SEEDED_END_EPOCH] {
-        let select = contents(&tx, epoch, &start, 100);
+        let select = contents_statement(&tx, epoch, &start, 100);
         let plan = query_plan::explain(&mut tx, select).await;
         plan.assert_reads_at_most(100, &epoch);
         assert!(plan.steps.iter().any(|step| step.contains("blobs_expiry")), "{plan:#?}");
@@ -134,7 +134,7 @@ async fn a_page_reads_only_its_own_blobs(on: Backend) {
             !plan.steps.iter().any(|step| step.contains("Sort") || step.contains("TEMP")),
             "{plan:#?}"
         );
-        let select = files(&tx, epoch, &start, &last);
+        let select = file_counts_statement(&tx, epoch, &start, &last);
         query_plan::explain(&mut tx, select).await.assert_reads_at_most(200, &epoch);
     }
 }

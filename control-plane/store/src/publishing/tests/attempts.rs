@@ -16,9 +16,9 @@ pub(super) fn attempt<'a>(
     of: &'a [BlobKey; 1],
     publisher: &'a str,
     frost: u64,
-) -> Attempt<'a> {
+) -> PublishAttempt<'a> {
     let (blob, until_ms) = (of[0].blob(), now_ms() + DAY_MS);
-    Attempt {
+    PublishAttempt {
         blob,
         uploads: of,
         payer: scene.vault.id.as_str(),
@@ -33,12 +33,18 @@ pub(super) fn attempt<'a>(
 
 impl Scene {
     /// Starts an attempt that the budget allows, and fails it.
-    pub(super) async fn fail(&self, n: u8, publisher: &str, frost: u64, outcome: Outcome) {
+    pub(super) async fn fail(
+        &self,
+        n: u8,
+        publisher: &str,
+        frost: u64,
+        outcome: FailedAttemptCost,
+    ) {
         let of = [key(n)];
         let attempt = attempt(self, &of, publisher, frost);
         assert_eq!(
             self.store.begin_attempt(self.fence, &attempt).await.unwrap(),
-            AttemptStart::Started
+            BeginAttemptOutcome::Started
         );
         self.store.fail_attempt(self.fence, &attempt, outcome).await.unwrap();
     }
@@ -53,9 +59,9 @@ async fn server_errors_count_once_for_each_blob_and_publisher(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.upload("a", 1, 0).await;
     for publisher in ["one", "one", "one", "two", "two"] {
-        scene.fail(1, publisher, 50, Outcome::ServerError).await;
+        scene.fail(1, publisher, 50, FailedAttemptCost::ServerError).await;
     }
-    scene.fail(1, "one", 50, Outcome::RetryRejected).await;
+    scene.fail(1, "one", 50, FailedAttemptCost::RetryRejected).await;
     scene.store.take_over_storing(scene.fence).await.unwrap();
     assert_eq!(scene.spent().await, 100);
     let purchases =
@@ -64,14 +70,14 @@ async fn server_errors_count_once_for_each_blob_and_publisher(on: Backend) {
         purchases.iter().map(|it| (&*it.publisher, it.attempts)).collect();
     assert_eq!(attempts, BTreeMap::from([("one", 4), ("two", 2)]));
     scene.upload("b", 2, 0).await;
-    assert_eq!(scene.begin(2, 1).await, AttemptStart::OverBudget);
-    assert_eq!(scene.begin(1, 50).await, AttemptStart::Started, "a retry draws on its hold");
+    assert_eq!(scene.begin(2, 1).await, BeginAttemptOutcome::OverBudget);
+    assert_eq!(scene.begin(1, 50).await, BeginAttemptOutcome::Started, "a retry draws on its hold");
 }
 
 async fn a_hold_is_released_when_nothing_was_bought(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.upload("a", 1, 0).await;
-    scene.fail(1, "one", 50, Outcome::Unpaid).await;
+    scene.fail(1, "one", 50, FailedAttemptCost::Unpaid).await;
     assert!(
         scene
             .store
@@ -80,20 +86,20 @@ async fn a_hold_is_released_when_nothing_was_bought(on: Backend) {
             .unwrap()
             .is_empty()
     );
-    scene.fail(1, "one", 50, Outcome::ServerError).await;
-    scene.fail(1, "one", 50, Outcome::NotRegistered).await;
+    scene.fail(1, "one", 50, FailedAttemptCost::ServerError).await;
+    scene.fail(1, "one", 50, FailedAttemptCost::NotRegistered).await;
     assert_eq!(scene.spent().await, 0);
-    scene.fail(1, "one", 50, Outcome::ServerError).await;
+    scene.fail(1, "one", 50, FailedAttemptCost::ServerError).await;
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 30).await;
     assert_eq!(scene.spent().await, 30, "the reported cost replaces the hold");
 }
 
 async fn a_reused_purchase_counts_once_and_is_recorded_as_an_estimate(on: Backend) {
     let scene = scene(on, false, false).await;
-    for (n, outcome) in [(1, Outcome::ServerError), (2, Outcome::Unknown)] {
+    for (n, outcome) in [(1, FailedAttemptCost::ServerError), (2, FailedAttemptCost::Unknown)] {
         scene.upload(&n.to_string(), n, 0).await;
         scene.fail(n, "one", 30, outcome).await;
-        assert_eq!(scene.begin(n, 30).await, AttemptStart::Started);
+        assert_eq!(scene.begin(n, 30).await, BeginAttemptOutcome::Started);
         let mut certification = scene.certification(5, n, &[(n, ContentId::Blob(blob(n)))], 40, 30);
         certification.estimated_cost_frost = 30;
         let mut tx = scene.store.write().await.unwrap();
@@ -116,8 +122,8 @@ async fn a_reused_purchase_counts_once_and_is_recorded_as_an_estimate(on: Backen
 async fn a_blob_that_is_given_up_keeps_its_estimated_cost(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.upload("a", 1, 0).await;
-    scene.fail(1, "one", 30, Outcome::Unknown).await;
-    scene.fail(1, "two", 30, Outcome::NotRegistered).await;
+    scene.fail(1, "one", 30, FailedAttemptCost::Unknown).await;
+    scene.fail(1, "two", 30, FailedAttemptCost::NotRegistered).await;
     scene.store.run("UPDATE audit_head SET wanted = 'file.failed'").await;
     scene.give_up(1, "timeout").await;
     let event = &scene.store.outbox().await[0]["data"];

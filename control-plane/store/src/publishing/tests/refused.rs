@@ -43,7 +43,7 @@ async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) 
     assert_eq!((next_try().await, told(&scene.store).await.len()), (9, 1));
     refuse("it is too large for one and two", 11).await;
     assert_eq!(told(&scene.store).await[1..], ["it is too large for one and two"]);
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
+    assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
     assert_eq!(next_try().await, 0, "somebody is at it");
 
     // Walrus has it, and somebody wants it there for longer.
@@ -65,6 +65,6 @@ async fn somebody_is_needed_for_as_long_as_the_last_try_said_so(on: Backend) {
     assert!(!needs_operator().await);
     store.postpone_blobs(fence, &ids, "its wallet may be empty", true, 11).await.unwrap();
     assert!(needs_operator().await);
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
+    assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
     assert!(!needs_operator().await, "somebody is at it");
 }

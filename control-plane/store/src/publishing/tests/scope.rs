@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     files::{FileChange, FileRefused},
     testing::StoreExt as _,
-    vaults::model::Access,
+    vaults::model::VaultAccessPolicy,
 };
 
 on_both!(
@@ -24,7 +24,7 @@ fn patch(quilt: u8, start: u16) -> ContentId {
 
 impl Scene {
     /// Creates a vault, to which the following uploads go. Returns the previous one.
-    async fn switch(&mut self, name: &str, owner: &str, access: Access) -> Vault {
+    async fn switch(&mut self, name: &str, owner: &str, access: VaultAccessPolicy) -> Vault {
         let mut vault =
             Vault { id: VaultId::new(now_ms()), name: name.to_owned(), ..self.vault.clone() };
         (vault.settings.owner, vault.settings.access) = (owner.to_owned(), access);
@@ -33,7 +33,7 @@ impl Scene {
     }
 
     async fn file_in(&self, vault: &str, name: &str) -> crate::files::model::File {
-        self.store.file_named(vault, &FileName::parse(name).unwrap()).await.unwrap().unwrap()
+        self.store.find_file_by_name(vault, &FileName::parse(name).unwrap()).await.unwrap().unwrap()
     }
 
     /// Certifies the current vault's pending rows as patches of a quilt.
@@ -62,16 +62,16 @@ async fn another_owner_gets_its_own_pending_row_and_the_same_owner_reuses_a_whol
     let mut scene = scene(on, false, false).await;
     scene.upload("a", 1, 2).await;
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 7).await;
-    scene.switch("theirs", "another", Access::Public).await;
+    scene.switch("theirs", "another", VaultAccessPolicy::Public).await;
     assert!(scene.upload("b", 1, 53).await);
     let theirs = scene.file_in("theirs", "b").await.current;
     assert_eq!((theirs.blob, theirs.stored.state), (blob(1), VersionState::Received));
     assert_eq!((theirs.stored.cost_frost, theirs.stored.end_epoch), (0, 0));
     let open = scene.open().await;
-    assert_eq!((open.len(), open[0].epochs.or(26)), (1, 53));
+    assert_eq!((open.len(), open[0].epochs.longest_with_default(26)), (1, 53));
     assert_eq!(open[0].vault, scene.vault.id.as_str());
 
-    scene.switch("second", "somebody", Access::Public).await;
+    scene.switch("second", "somebody", VaultAccessPolicy::Public).await;
     scene.upload("c", 1, 2).await;
     let own = scene.file_in("second", "c").await.current.stored;
     assert_eq!((own.state, own.end_epoch, own.cost_frost), (VersionState::Certified, 40, 0));
@@ -82,7 +82,7 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
     let mut scene = scene(on, false, true).await;
     scene.upload("robots", 1, 0).await;
     scene.certify_quilt(9, 8).await;
-    scene.switch("theirs", "another", Access::Private).await;
+    scene.switch("theirs", "another", VaultAccessPolicy::Private).await;
     scene.upload("old", 1, 0).await;
     scene.store.run("UPDATE versions SET blob = SUBSTR(blob, 1, 32)").await;
     scene.store.run("DELETE FROM blobs WHERE LENGTH(id) > 32").await;
@@ -91,7 +91,7 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
     let renewals = scene.store.expiry_page(40, None, 10).await.unwrap().renewals(26);
     assert_eq!(renewals[0].epochs, 5, "the term of the vault that pays");
     for rows in [0, 100] {
-        let (mixed, _) = scene.store.mixed_quilts(&[], rows).await.unwrap();
+        let (mixed, _) = scene.store.find_cross_vault_quilts(&[], rows).await.unwrap();
         let vaults = mixed[0].vaults.iter().map(|it| (&*it.name, it.is_public, it.files));
         assert_eq!(vaults.collect::<Vec<_>>(), [("photos", true, 1), ("theirs", false, 1)]);
     }
@@ -104,7 +104,7 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
     assert!(scene.open().await.iter().all(|it| it.vault == scene.vault.id.as_str()));
     // The other vault extends the quilt, and pays for that.
     let mut certification = scene.certification(53, 9, &[], 90, 500);
-    certification.blobs = scene.store.certified_in(&blob(9)).await.unwrap();
+    certification.blobs = scene.store.uploads_in_blob(&blob(9)).await.unwrap();
     let mut tx = scene.store.write().await.unwrap();
     certify::mark_certified(&mut tx, &certification, sql(now_ms())).await.unwrap();
     tx.commit().await.unwrap();
@@ -114,7 +114,7 @@ async fn a_shared_row_of_an_older_version_is_split_by_the_next_upload(on: Backen
 
 async fn a_move_takes_its_row_along_unless_it_exposes_private_neighbours(on: Backend) {
     let mut scene = scene(on, false, true).await;
-    let public = scene.switch("private", "somebody", Access::Private).await;
+    let public = scene.switch("private", "somebody", VaultAccessPolicy::Private).await;
     for (name, n) in [("a", 1), ("b", 2), ("pending", 3), ("twin", 3)] {
         scene.upload(name, n, 0).await;
     }
@@ -128,13 +128,13 @@ async fn a_move_takes_its_row_along_unless_it_exposes_private_neighbours(on: Bac
         scene.store.needed_in_spool(&["place of pending".to_owned()]).await.unwrap().len(),
         1
     );
-    assert_eq!(scene.store.mixed_quilts(&[], 100).await.unwrap(), (Vec::new(), None));
+    assert_eq!(scene.store.find_cross_vault_quilts(&[], 100).await.unwrap(), (Vec::new(), None));
 
     let refused = Err(FileRefused::QuiltShared);
     assert_eq!(scene.move_file("private", "a", &public).await, refused);
-    scene.switch("theirs", "another", Access::Private).await;
+    scene.switch("theirs", "another", VaultAccessPolicy::Private).await;
     assert_eq!(scene.move_file("private", "a", &scene.vault).await, refused);
-    scene.switch("archive", "somebody", Access::Private).await;
+    scene.switch("archive", "somebody", VaultAccessPolicy::Private).await;
     let member = "INSERT INTO members (vault, member, role, until_ms, recipient, created_at_ms, \
                   created_by) SELECT id, 'guest', 1, 0, '', 1, 'test' FROM vaults WHERE name = 'archive'";
     scene.store.run(member).await;
@@ -148,7 +148,7 @@ async fn a_block_by_one_patch_covers_the_same_bytes_in_every_vault(on: Backend) 
     let mut scene = scene(on, false, true).await;
     scene.upload("a", 1, 0).await;
     scene.certify_quilt(8, 0).await;
-    scene.switch("theirs", "another", Access::Public).await;
+    scene.switch("theirs", "another", VaultAccessPolicy::Public).await;
     scene.upload("b", 1, 0).await;
     scene.certify_quilt(9, 0).await;
     for content in [patch(8, 1), patch(9, 1), ContentId::Blob(blob(1))] {
@@ -163,7 +163,7 @@ async fn a_block_by_one_patch_covers_the_same_bytes_in_every_vault(on: Backend) 
 async fn an_unconfirmed_purchase_stays_with_its_vault(on: Backend) {
     let scene = scene(on, false, false).await;
     scene.upload("a", 1, 0).await;
-    scene.fail(1, "one", 30, Outcome::Unknown).await;
+    scene.fail(1, "one", 30, FailedAttemptCost::Unknown).await;
     for (vault, count) in [(scene.vault.id.as_str(), 1), ("vlt_another", 0)] {
         assert_eq!(scene.store.unconfirmed_purchases(&blob(1), vault).await.unwrap().len(), count);
     }
@@ -179,17 +179,17 @@ async fn retained_bytes_are_retried_or_released(on: Backend) {
     let names = ["place of a".to_owned(), "place of b".to_owned()];
     assert_eq!(store.needed_in_spool(&names).await.unwrap().len(), 2);
     assert_eq!(store.alert_metrics(now_ms() + 9 * DAY_MS).await.unwrap().uploads_retained, 2);
-    assert_eq!(store.stuck_bytes("somebody").await.unwrap(), 200);
-    assert_eq!(store.stuck_bytes("another").await.unwrap(), 0);
+    assert_eq!(store.stuck_spool_bytes("somebody").await.unwrap(), 200);
+    assert_eq!(store.stuck_spool_bytes("another").await.unwrap(), 0);
     assert_eq!(store.retry_uploads(&VaultId::new(1), None, &by).await.unwrap(), 0);
 
     let file = scene.file_in("photos", "a").await.id;
     assert_eq!(store.retry_uploads(&scene.vault.id, Some(&file), &by).await.unwrap(), 1);
     assert_eq!(scene.open().await[0].spool, "place of a");
     assert_eq!(scene.version("a").await.stored.state, VersionState::Received);
-    assert!(store.release_retained().await.unwrap().is_empty(), "both are needed");
+    assert!(store.release_retained_uploads().await.unwrap().is_empty(), "both are needed");
     assert!(scene.upload("c", 2, 0).await, "a new copy replaces the retained one");
-    assert_eq!(store.release_retained().await.unwrap(), ["place of b"]);
+    assert_eq!(store.release_retained_uploads().await.unwrap(), ["place of b"]);
 }
 
 async fn delayed_uploads_count_against_their_owner_only_among_several_owners(on: Backend) {
@@ -197,11 +197,11 @@ async fn delayed_uploads_count_against_their_owner_only_among_several_owners(on:
     scene.upload("a", 1, 0).await;
     scene.upload("b", 2, 0).await;
     scene.store.postpone_blobs(scene.fence, &[key(1)], "no publisher", true, 0).await.unwrap();
-    assert_eq!(scene.store.stuck_bytes("somebody").await.unwrap(), 0);
-    scene.switch("theirs", "another", Access::Public).await;
+    assert_eq!(scene.store.stuck_spool_bytes("somebody").await.unwrap(), 0);
+    scene.switch("theirs", "another", VaultAccessPolicy::Public).await;
     scene.upload("c", 3, 0).await;
-    assert_eq!(scene.store.stuck_bytes("somebody").await.unwrap(), 200);
-    assert_eq!(scene.store.stuck_bytes("another").await.unwrap(), 0);
+    assert_eq!(scene.store.stuck_spool_bytes("somebody").await.unwrap(), 200);
+    assert_eq!(scene.store.stuck_spool_bytes("another").await.unwrap(), 0);
 }
 
 async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on: Backend) {
@@ -213,7 +213,7 @@ async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on:
     scene.give_up(1, "no publisher").await;
     for (epochs, retained) in [(2, 100), (53, 0)] {
         scene.certify_for(epochs, 1, &content, 40 + epochs, 0).await;
-        assert_eq!(scene.store.stuck_bytes("somebody").await.unwrap(), retained);
+        assert_eq!(scene.store.stuck_spool_bytes("somebody").await.unwrap(), retained);
         assert_eq!(scene.version("a").await.stored.problem.is_empty(), retained == 0);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{db::query_plan, publishing::served::unserved, testing::StoreExt as _};
+use crate::{db::query_plan, publishing::served::select_unserved, testing::StoreExt as _};
 
 on_both!(
     what_a_region_lacks_is_found_without_looking_through_all_versions,
@@ -31,7 +31,7 @@ async fn told(store: &Store) -> Vec<(String, u64)> {
 async fn what_a_region_lacks_is_found_without_looking_through_all_versions(on: Backend) {
     let (_fresh, store) = query_plan::seeded(on).await;
     let mut readers = store.readers.acquire().await.unwrap();
-    let select = unserved(&readers, 10);
+    let select = select_unserved(&readers, 10);
     let plan = query_plan::explain(&mut readers, select).await;
     assert!(plan.steps.iter().any(|step| step.contains("versions_unserved")), "{plan:#?}");
     plan.assert_reads_at_most(10, &on);

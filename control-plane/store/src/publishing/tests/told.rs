@@ -13,13 +13,13 @@ async fn storing_is_told_once_however_many_tries_it_takes(on: Backend) {
     scene.store.run("UPDATE audit_head SET wanted = 'file.failed\nfile.storing'").await;
     scene.upload("a", 1, 0).await;
     for _ in 0..2 {
-        assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
+        assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
         scene.store.postpone_blobs(scene.fence, &[key(1)], "busy", false, 0).await.unwrap();
     }
     scene.give_up(1, "no").await;
     // The same bytes are sent again.
     scene.upload("a", 1, 0).await;
-    assert_eq!(scene.begin(1, 0).await, AttemptStart::Started);
+    assert_eq!(scene.begin(1, 0).await, BeginAttemptOutcome::Started);
     let events = scene.store.outbox().await;
     let kinds: Vec<_> = events.iter().map(|event| event["type"].as_str().unwrap()).collect();
     assert_eq!(kinds, ["file.storing", "file.failed", "file.storing"]);

@@ -11,7 +11,7 @@ pub(crate) type FilePath = (String, String);
 
 /// One log request of a bulk operation.
 #[derive(Debug, Clone, Default)]
-pub struct Batch {
+pub struct BulkBatch {
     /// Names of deleted files. The log resolves them again, because a new upload may have taken a name.
     pub names: Vec<FilePath>,
     /// Blobs to purge.
@@ -19,14 +19,14 @@ pub struct Batch {
     /// The batch is rejected if any of these blobs is pinned.
     pub unless_pinned: Vec<BlobId>,
     /// Present on the last batch.
-    pub summary: Option<Summary>,
+    pub summary: Option<BulkSummary>,
     /// The job that this batch completes.
-    pub completes: Option<Lease>,
+    pub completes: Option<BulkJobLease>,
 }
 
 /// A bulk operation as the change list and the audit log record it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Summary {
+pub struct BulkSummary {
     /// Whether it deletes files. Otherwise it is a purge.
     pub is_deletion: bool,
     /// The digest of the request, compared when an idempotency token is reused.
@@ -39,14 +39,14 @@ pub struct Summary {
 
 /// The right to run a job.
 #[derive(Debug, Clone, Default)]
-pub struct Lease {
+pub struct BulkJobLease {
     /// The job's ID.
     pub job: String,
     /// Random, and replaced at every takeover.
     pub holder: String,
 }
 
-impl Summary {
+impl BulkSummary {
     /// Returns the audit action that records the job, which is also the kind of its change.
     pub fn audit_action(&self) -> AuditAction {
         if self.is_deletion { AuditAction::FILE_DELETE } else { AuditAction::PURGE }

@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use wcdn_proto::BlobId;
 
 pub(crate) use super::batch::FilePath;
-pub use super::batch::{Batch, Lease, Summary};
+pub use super::batch::{BulkBatch, BulkJobLease, BulkSummary};
 use crate::{
     audit::{
         author::Author,
         model::{detail, detail::Before},
     },
     files::{
-        log_change::{Deletion, Selector},
+        log_change::{FileDeletion, Selector},
         model::FileId,
     },
     log::model::{Action, new_id},
@@ -22,19 +22,19 @@ use crate::{
 };
 
 /// Maximum number of blob IDs in a batch: ten frames.
-pub const BATCH_BLOBS: usize = 240;
+pub const MAX_BLOBS_PER_BATCH: usize = 240;
 
 /// Maximum number of files in a batch: ten frames of names and two of blob IDs.
-pub(crate) const BATCH_FILES: usize = 48;
+pub(crate) const MAX_FILES_PER_BATCH: usize = 48;
 
 /// What a job still has to read or delete.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum Task {
+pub enum RemainingWork {
     /// Purges the content of the files that match.
-    Purge { selector: Selector, cursor: Cursor },
+    Purge { selector: Selector, cursor: FileScanCursor },
     /// Deletes files.
     Delete {
-        deletion: Deletion,
+        deletion: FileDeletion,
         /// Files created after this time are kept: they were uploaded after the request. Unix time in milliseconds.
         #[serde(rename = "changed_until_ms")]
         created_until_ms: Option<u64>,
@@ -47,7 +47,7 @@ pub enum Task {
 
 /// A position in the scan of the files that a selector may match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Cursor {
+pub enum FileScanCursor {
     #[default]
     Start,
     /// In the tag index, after this subject.
@@ -70,14 +70,14 @@ pub enum Cursor {
 
 /// A job and its progress. It is stored as JSON, so new fields need defaults.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Job {
+pub struct BulkJob {
     #[serde(skip)]
-    pub lease: Lease,
+    pub lease: BulkJobLease,
     #[serde(with = "StoredAuthor")]
     pub by: Author,
     pub token: Option<String>,
-    pub summary: Summary,
-    pub task: Task,
+    pub summary: BulkSummary,
+    pub task: RemainingWork,
     /// Whether pinned blobs are purged too.
     pub force: bool,
     /// The vault to delete after its files.
@@ -101,21 +101,21 @@ struct StoredAuthor {
     request_id: String,
 }
 
-impl Summary {
+impl BulkSummary {
     /// Describes an action that is carried out in batches.
-    pub fn of(action: &Action) -> Self {
+    pub fn from_action(action: &Action) -> Self {
         let is_deletion = matches!(action, Action::DeleteFiles(_));
         let detail = detail::of_action(action, &Before::default());
         Self { is_deletion, digest: action.digest(), detail, ids: 0 }
     }
 }
 
-impl Task {
+impl RemainingWork {
     /// Whether the task is going to delete this file, which is not in the trash.
-    pub(crate) fn deletes(&self, file: &FileId, vault: &str, created_at_ms: u64) -> bool {
+    pub(crate) fn will_delete_file(&self, file: &FileId, vault: &str, created_at_ms: u64) -> bool {
         match self {
-            Self::Delete { deletion: Deletion::Files(ids), .. } => ids.contains(file),
-            Self::Delete { deletion: Deletion::OfVault(id), created_until_ms, .. } => {
+            Self::Delete { deletion: FileDeletion::Files(ids), .. } => ids.contains(file),
+            Self::Delete { deletion: FileDeletion::OfVault(id), created_until_ms, .. } => {
                 id.as_str() == vault && created_until_ms.is_none_or(|until| created_at_ms <= until)
             }
             _ => false,
@@ -123,17 +123,17 @@ impl Task {
     }
 }
 
-impl Lease {
+impl BulkJobLease {
     /// Creates a lease on `job` with a new holder.
     pub fn new(job: String) -> Self {
         Self { job, holder: format!("{:032x}", rand::random::<u128>()) }
     }
 }
 
-impl Job {
+impl BulkJob {
     /// Creates a job that has no pending events.
-    pub fn new(by: Author, summary: Summary, task: Task, now_ms: u64) -> Self {
-        let (lease, names, blobs) = (Lease::new(new_id(now_ms)), Vec::new(), Vec::new());
+    pub fn new(by: Author, summary: BulkSummary, task: RemainingWork, now_ms: u64) -> Self {
+        let (lease, names, blobs) = (BulkJobLease::new(new_id(now_ms)), Vec::new(), Vec::new());
         Self {
             lease,
             by,
@@ -149,37 +149,41 @@ impl Job {
     }
 
     /// Creates a job that deletes files.
-    pub fn deletion(by: Author, deletion: Deletion, now_ms: u64) -> Self {
-        let summary = Summary::of(&Action::DeleteFiles(deletion.clone()));
-        let created_until_ms = matches!(deletion, Deletion::OfVault(_)).then_some(now_ms);
+    pub fn for_deletion(by: Author, deletion: FileDeletion, now_ms: u64) -> Self {
+        let summary = BulkSummary::from_action(&Action::DeleteFiles(deletion.clone()));
+        let created_until_ms = matches!(deletion, FileDeletion::OfVault(_)).then_some(now_ms);
         Self::new(
             by,
             summary,
-            Task::Delete { deletion, created_until_ms, from: Vec::new() },
+            RemainingWork::Delete { deletion, created_until_ms, from: Vec::new() },
             now_ms,
         )
     }
 
     /// Returns the key under which a repeated request finds this job.
-    pub fn subject(&self) -> String {
+    pub fn deduplication_key(&self) -> String {
         match (&self.token, &self.task) {
             (Some(token), _) => format!("token {token}"),
-            (_, Task::Delete { deletion: Deletion::OfVault(vault), .. }) => vault.to_string(),
-            (_, Task::Delete { deletion: Deletion::LongTrashed(_), .. }) => "trash".to_owned(),
+            (_, RemainingWork::Delete { deletion: FileDeletion::OfVault(vault), .. }) => {
+                vault.to_string()
+            }
+            (_, RemainingWork::Delete { deletion: FileDeletion::LongTrashed(_), .. }) => {
+                "trash".to_owned()
+            }
             _ => self.lease.job.clone(),
         }
     }
 
     /// Whether all pending events fit in one batch.
     pub fn fits_one_batch(&self) -> bool {
-        self.names.len() <= BATCH_FILES && self.blobs.len() <= BATCH_BLOBS
+        self.names.len() <= MAX_FILES_PER_BATCH && self.blobs.len() <= MAX_BLOBS_PER_BATCH
     }
 
     /// Removes one batch from the pending events. Names come first, so that no name points to a purged blob.
-    pub fn take_batch(&mut self) -> Batch {
-        let names = self.names.split_off(self.names.len().saturating_sub(BATCH_FILES));
-        let max_blobs = if self.names.is_empty() { BATCH_BLOBS } else { 0 };
+    pub fn take_batch(&mut self) -> BulkBatch {
+        let names = self.names.split_off(self.names.len().saturating_sub(MAX_FILES_PER_BATCH));
+        let max_blobs = if self.names.is_empty() { MAX_BLOBS_PER_BATCH } else { 0 };
         let blobs = self.blobs.split_off(self.blobs.len().saturating_sub(max_blobs));
-        Batch { names, blobs, ..Batch::default() }
+        BulkBatch { names, blobs, ..BulkBatch::default() }
     }
 }

@@ -98,7 +98,7 @@ async fn renaming_in_a_loop_stops_at_the_limit(on: Backend) {
         )
         .await;
     rename(&store, &ann, &vault, "b").await.unwrap();
-    let full = VaultRefused::TooManyReserved { limit: MAX_PER_OWNER };
+    let full = VaultRefused::TooManyReserved { limit: MAX_RESERVED_NAMES_PER_OWNER };
     assert_eq!(rename(&store, &ann, &vault, "c").await, Err(full.clone()));
     assert_eq!(create(&store, &ann, ("c", "ann"), 0).await, Err(full));
     rename(&store, &ann, &vault, "old7").await.unwrap();

@@ -21,7 +21,7 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
     (AuditAction::FILE_IMPORT, &["file.uploaded", "file.certified"]),
     (AuditAction::FILE_RESTORE, &["file.updated"]),
     (AuditAction::FILE_SERVE, &["file.served"]),
-    (AuditAction::FILE_STORE, &[STORING]),
+    (AuditAction::FILE_STORE, &[FILE_STORING_EVENT]),
     (AuditAction::FILE_TRASH, &["file.updated"]),
     (AuditAction::FILE_UPDATE, &["file.updated"]),
     (AuditAction::FILE_UPLOAD, &["file.uploaded", "file.certified"]),
@@ -56,22 +56,22 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
 
 /// An event that wildcards do not match: subscribers to all file events rely on `file.certified` directly following an
 /// upload.
-const STORING: &str = "file.storing";
+const FILE_STORING_EVENT: &str = "file.storing";
 
 /// Prefix of the event types that callers send through the API.
 const CUSTOM_PREFIX: &str = "custom.";
 
 /// The event type of a test delivery.
-pub const TEST: &str = "test";
+pub const TEST_EVENT: &str = "test";
 
 /// Maximum length of a custom event's name.
 const MAX_NAME_LEN: usize = 60;
 
 /// A subscription filter: one event type, one class of events, or all events.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Pattern(String);
+pub struct EventPattern(String);
 
-/// The error for a string that is not a valid [`Pattern`].
+/// The error for a string that is not a valid [`EventPattern`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not an event type; valid types are {}, and custom.NAME", builtin_types().join(", "))]
 pub struct InvalidPattern {
@@ -79,7 +79,7 @@ pub struct InvalidPattern {
 }
 
 /// Returns the event types that an audit action can produce.
-pub(crate) fn of_action(action: AuditAction) -> &'static [&'static str] {
+pub(crate) fn types_for_action(action: AuditAction) -> &'static [&'static str] {
     EVENTS_BY_ACTION.iter().find(|(name, _)| *name == action).map_or(&[], |(_, kinds)| *kinds)
 }
 
@@ -93,7 +93,7 @@ pub fn builtin_types() -> Vec<&'static str> {
 }
 
 /// Returns the event type for a custom event name, or `None` if the name is invalid.
-pub fn custom(name: &str) -> Option<String> {
+pub fn custom_event_type(name: &str) -> Option<String> {
     let is_allowed = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit() || b"_.".contains(&c);
     let is_name = (1..=MAX_NAME_LEN).contains(&name.len()) && name.bytes().all(is_allowed);
     is_name.then(|| format!("{CUSTOM_PREFIX}{name}"))
@@ -111,7 +111,7 @@ pub fn required_scope(kind: &str) -> Option<Scope> {
     }
 }
 
-impl Pattern {
+impl EventPattern {
     /// Returns the `*` wildcard.
     pub fn all() -> Self {
         Self("*".to_owned())
@@ -119,7 +119,7 @@ impl Pattern {
 
     /// Whether wildcard patterns match this event type.
     pub(crate) fn is_matched_by_wildcard(kind: &str) -> bool {
-        kind != STORING
+        kind != FILE_STORING_EVENT
     }
 
     /// Whether the pattern matches this event type.
@@ -131,7 +131,7 @@ impl Pattern {
     }
 
     /// Replaces a custom event name with `custom.*`, because the set of such names is unbounded.
-    pub(crate) fn widened(self) -> Self {
+    pub(crate) fn widen_custom_name(self) -> Self {
         if self.0.starts_with(CUSTOM_PREFIX) { Self(format!("{CUSTOM_PREFIX}*")) } else { self }
     }
 
@@ -141,12 +141,13 @@ impl Pattern {
     }
 }
 
-impl FromStr for Pattern {
+impl FromStr for EventPattern {
     type Err = InvalidPattern;
 
     fn from_str(text: &str) -> Result<Self, InvalidPattern> {
         let class = text.strip_suffix('*').filter(|class| class.is_empty() || class.ends_with('.'));
-        let is_custom = text.strip_prefix(CUSTOM_PREFIX).is_some_and(|name| custom(name).is_some());
+        let is_custom =
+            text.strip_prefix(CUSTOM_PREFIX).is_some_and(|name| custom_event_type(name).is_some());
         let is_known = match class {
             Some(class) => {
                 class == CUSTOM_PREFIX || builtin_types().iter().any(|kind| kind.starts_with(class))
@@ -160,7 +161,7 @@ impl FromStr for Pattern {
     }
 }
 
-impl fmt::Display for Pattern {
+impl fmt::Display for EventPattern {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
@@ -183,7 +184,7 @@ mod tests {
                 );
             }
         }
-        assert!(of_action(AuditAction::KEY_USED).is_empty());
+        assert!(types_for_action(AuditAction::KEY_USED).is_empty());
     }
 
     #[test]
@@ -200,23 +201,23 @@ mod tests {
             ("custom.sold", "custom.sold", true),
             ("custom.*", "custom.sold", true),
         ] {
-            let pattern: Pattern = pattern.parse().unwrap();
+            let pattern: EventPattern = pattern.parse().unwrap();
             assert_eq!(pattern.matches(kind), matches, "{pattern} {kind}");
-            assert!(!matches || pattern.widened().matches(kind));
+            assert!(!matches || pattern.widen_custom_name().matches(kind));
         }
         for wrong in ["", "file", "file.", "file*", "file.eaten", "files.*", "custom.", "custom.A"]
         {
-            assert!(wrong.parse::<Pattern>().is_err(), "{wrong}");
+            assert!(wrong.parse::<EventPattern>().is_err(), "{wrong}");
         }
     }
 
     proptest! {
         #[test]
         fn whatever_somebody_may_send_somebody_may_want(name in "[a-z0-9_.A*-]{0,70}") {
-            match custom(&name) {
-                Some(kind) => prop_assert!(kind.parse::<Pattern>().unwrap().matches(&kind)),
+            match custom_event_type(&name) {
+                Some(kind) => prop_assert!(kind.parse::<EventPattern>().unwrap().matches(&kind)),
                 None => {
-                    let pattern = format!("custom.{name}").parse::<Pattern>();
+                    let pattern = format!("custom.{name}").parse::<EventPattern>();
                     prop_assert!(pattern.is_err() || name == "*");
                 }
             }

@@ -10,7 +10,7 @@ use crate::{
     ROWS, StoreError, Tx,
     audit::model::AuditDraft,
     db::{row::from_row, statement::Statement},
-    files::media_type::served,
+    files::media_type::served_type,
     webhooks::model::AffectedFile,
 };
 
@@ -116,7 +116,7 @@ impl VersionSnapshot {
             "version": number,
             "blobId": content.map(|content| content.to_string()),
             "size": length,
-            "contentType": served(media_type, name, self.0.encrypted != 0),
+            "contentType": served_type(media_type, name, self.0.encrypted != 0),
             "by": draft.author.name,
         });
         if kind == "file.updated" {

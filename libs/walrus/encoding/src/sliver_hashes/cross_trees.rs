@@ -8,17 +8,17 @@ use super::{
 use crate::{lanes::Lanes, merkle::Digest};
 
 /// Number of rows or columns per step. A power of two, so that each step forms complete subtrees.
-pub(super) const PART: usize = 64;
+pub(super) const SLIVERS_PER_PART: usize = 64;
 
 /// Height of the subtree that covers one part.
-pub(super) const PART_LEVEL: usize = PART.ilog2() as usize;
+pub(super) const PART_TREE_HEIGHT: usize = SLIVERS_PER_PART.ilog2() as usize;
 
 /// Number of symbol tiles hashed between pauses: about 50 microseconds for short symbols.
 pub(super) const TILES_PER_PAUSE: usize = 8;
 
 /// The hashes computed for the rows or columns of one step.
 #[derive(Debug)]
-pub(super) struct Part<L: Lanes> {
+pub(super) struct PartHashes<L: Lanes> {
     /// Merkle roots of the step's own lines.
     pub(super) roots: Vec<Digest>,
     /// Roots of the subtrees that cover this step in the crossing lines, packed in SIMD lanes.
@@ -30,7 +30,7 @@ pub(super) struct Part<L: Lanes> {
 /// It works like a binary counter: each level holds at most one finished subtree, and two merge into the next level.
 pub(super) struct CrossTreeBuilder<'a, L: Lanes> {
     trees: &'a Trees<L>,
-    /// The first line that is hashed here; a multiple of [`PART`].
+    /// The first line that is hashed here; a multiple of [`SLIVERS_PER_PART`].
     from: usize,
     levels: Vec<Vec<Node<L>>>,
     /// Number of pushes so far.
@@ -40,13 +40,13 @@ pub(super) struct CrossTreeBuilder<'a, L: Lanes> {
 
 impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
     /// Number of tree levels within a tile.
-    const BASE: usize = L::N.ilog2() as usize;
+    const LEVELS_PER_TILE: usize = L::N.ilog2() as usize;
 
     /// Creates a builder for the lines starting at `from`. Earlier lines are hashed elsewhere.
     pub(super) fn new(trees: &'a Trees<L>, from: usize) -> Self {
         let level = vec![trees.zero(0); (CODE - from) / L::N];
-        let levels = vec![level; PART_LEVEL - Self::BASE + 1];
-        Self { trees, from, levels, count: 0, roots: Vec::with_capacity(PART) }
+        let levels = vec![level; PART_TREE_HEIGHT - Self::LEVELS_PER_TILE + 1];
+        Self { trees, from, levels, count: 0, roots: Vec::with_capacity(SLIVERS_PER_PART) }
     }
 
     /// Adds the rows or columns in the cells, starting at a lane, or zeros if `symbols` is `None`. `before` holds their
@@ -59,7 +59,7 @@ impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
     ) {
         let Self { trees, levels, from, .. } = self;
         let finished = self.count.trailing_ones() as usize;
-        let mut nodes = vec![trees.zero(Self::BASE); (CODE - *from) / L::N];
+        let mut nodes = vec![trees.zero(Self::LEVELS_PER_TILE); (CODE - *from) / L::N];
         for (at, own) in nodes.iter_mut().enumerate() {
             if at % TILES_PER_PAUSE == 0 {
                 pause();
@@ -70,26 +70,27 @@ impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
                 (*own, across) = (tile.columns, tile.rows);
             }
             for (level, left) in levels.iter().enumerate().take(finished) {
-                across = trees.over(Self::BASE + level, &left[at], &across);
+                across = trees.over(Self::LEVELS_PER_TILE + level, &left[at], &across);
             }
             levels[finished][at] = across;
         }
         self.count += 1;
-        before.extend_from_slice(trees.climb(Self::BASE..PART_LEVEL, &mut nodes));
-        self.roots.extend(trees.digests(trees.root(PART_LEVEL, &mut before)));
+        before.extend_from_slice(trees.climb(Self::LEVELS_PER_TILE..PART_TREE_HEIGHT, &mut nodes));
+        self.roots.extend(trees.digests(trees.root(PART_TREE_HEIGHT, &mut before)));
     }
 
     /// Completes the subtrees up to the height of a whole part.
-    pub(super) fn end(mut self) -> Part<L> {
-        let top = PART_LEVEL - Self::BASE;
+    pub(super) fn complete_subtrees(mut self) -> PartHashes<L> {
+        let top = PART_TREE_HEIGHT - Self::LEVELS_PER_TILE;
         if self.count >> top == 1 {
             let across = self.levels.swap_remove(top);
-            return Part { across, roots: self.roots };
+            return PartHashes { across, roots: self.roots };
         }
         let across = (0..(CODE - self.from) / L::N).map(|at| {
             let mut parent: Option<Node<L>> = None;
             for (level, nodes) in self.levels.iter().enumerate().take(top) {
-                let (has_subtree, height) = (self.count >> level & 1 == 1, Self::BASE + level);
+                let (has_subtree, height) =
+                    (self.count >> level & 1 == 1, Self::LEVELS_PER_TILE + level);
                 parent = match (has_subtree, parent) {
                     (true, Some(right)) => Some(self.trees.over(height, &nodes[at], &right)),
                     (true, None) => Some(self.trees.over_one(height, &nodes[at])),
@@ -99,6 +100,6 @@ impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
             }
             parent.expect("a part has rows or columns")
         });
-        Part { across: across.collect(), roots: self.roots }
+        PartHashes { across: across.collect(), roots: self.roots }
     }
 }

@@ -12,7 +12,7 @@ use crate::lanes::{avx2::Avx2, avx512::Avx512};
 use crate::{
     BlobTooLarge, Encoding,
     rope::Rope,
-    source::{Place, Source},
+    source::{BlobSource, Place},
 };
 
 /// Who computes: all find the same.
@@ -113,7 +113,7 @@ impl Hashing {
     ) -> Result<Self, BlobTooLarge> {
         let rope = Rope::new(slices);
         let length = rope.length();
-        Self::of(engine, encoding, Source::Memory(rope), length)
+        Self::of(engine, encoding, BlobSource::Memory(rope), length)
     }
 
     /// The hashes of a blob of so many bytes that is not held in memory.
@@ -125,13 +125,13 @@ impl Hashing {
         place: Box<dyn Place>,
         length: u64,
     ) -> Result<Self, BlobTooLarge> {
-        Self::of(Engine::best(encoding), encoding, Source::Place(place), length)
+        Self::of(Engine::best(encoding), encoding, BlobSource::Place(place), length)
     }
 
     fn of(
         engine: Engine,
         encoding: Encoding,
-        source: Source,
+        source: BlobSource,
         length: u64,
     ) -> Result<Self, BlobTooLarge> {
         let size = encoding.symbol_size(length)?;
@@ -172,7 +172,7 @@ impl Hashing {
 
 impl Work {
     #[cfg_attr(not(target_arch = "x86_64"), expect(unused_variables, reason = "there is one"))]
-    fn new(engine: Engine, encoding: Encoding, source: Source, size: usize) -> Self {
+    fn new(engine: Engine, encoding: Encoding, source: BlobSource, size: usize) -> Self {
         #[cfg(target_arch = "x86_64")]
         if encoding == Encoding::PUBLIC {
             match engine {

@@ -6,20 +6,20 @@ use super::{Roots, is_zero};
 use crate::{
     Encoding,
     merkle::{self, Forest, Nodes},
-    source::Source,
+    source::BlobSource,
 };
 
 /// A blob laid out in rows and columns of symbols.
 #[derive(Debug)]
 pub(super) struct Matrix {
     encoding: Encoding,
-    source: Source,
+    source: BlobSource,
     /// Bytes of a symbol.
     size: usize,
 }
 
 impl Matrix {
-    pub(super) fn new(encoding: Encoding, source: Source, size: usize) -> Self {
+    pub(super) fn new(encoding: Encoding, source: BlobSource, size: usize) -> Self {
         Self { encoding, source, size }
     }
 
@@ -57,7 +57,7 @@ impl Matrix {
         let rows = usize::from(self.encoding.rows());
         let mut coder = Coder::new(self.encoding.columns(), self.encoding.n_shards(), self.size);
         let (length, mut row) = (extra * self.size, vec![0; columns * self.size]);
-        let held = if let Source::Memory(_) = self.source { rows * length } else { 0 };
+        let held = if let BlobSource::Memory(_) = self.source { rows * length } else { 0 };
         let mut recovery = vec![0; held];
         for r in 0..rows {
             self.source.read((r * row.len()) as u64, &mut row);
@@ -66,10 +66,10 @@ impl Matrix {
             }
             let (at, extended) = (r * length, coder.extended(&row));
             match &self.source {
-                Source::Memory(_) => {
+                BlobSource::Memory(_) => {
                     recovery[at..at + length].copy_from_slice(&extended[row.len()..]);
                 }
-                Source::Place(place) => place.keep(at as u64, &extended[row.len()..]),
+                BlobSource::Place(place) => place.keep(at as u64, &extended[row.len()..]),
             }
         }
         recovery
@@ -85,8 +85,8 @@ impl Matrix {
             }
             let at = (r * extra + c - columns) * size;
             match &self.source {
-                Source::Memory(_) => symbol.copy_from_slice(&recovery[at..at + size]),
-                Source::Place(place) => place.kept(at as u64, symbol),
+                BlobSource::Memory(_) => symbol.copy_from_slice(&recovery[at..at + size]),
+                BlobSource::Place(place) => place.kept(at as u64, symbol),
             }
         }
     }

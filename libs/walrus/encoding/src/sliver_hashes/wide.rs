@@ -31,22 +31,24 @@ use super::{
     CODE, COLUMNS, ROWS, Roots, Turn,
     cells::{Cells, width},
     code::Code,
-    cross_trees::{CrossTreeBuilder, PART, PART_LEVEL, Part, TILES_PER_PAUSE},
+    cross_trees::{
+        CrossTreeBuilder, PART_TREE_HEIGHT, PartHashes, SLIVERS_PER_PART, TILES_PER_PAUSE,
+    },
     trees::{Node, Trees},
 };
 use crate::{
     lanes::{Lanes, blake2b::SLACK},
-    source::Source,
+    source::BlobSource,
 };
 
-/// Steps of rows, and of columns. [`PART`] is a multiple of all widths.
-const ROW_STEPS: usize = ROWS.div_ceil(PART);
-const PARTS: usize = CODE.div_ceil(PART);
+/// Steps of rows, and of columns. [`SLIVERS_PER_PART`] is a multiple of all widths.
+const ROW_STEPS: usize = ROWS.div_ceil(SLIVERS_PER_PART);
+const PARTS: usize = CODE.div_ceil(SLIVERS_PER_PART);
 const STEPS: usize = ROW_STEPS + PARTS;
 
 /// Steps that have rows of the blob alone, and hash them; and their rows.
-const BANDS: usize = ROWS / PART;
-const HASHED: usize = BANDS * PART;
+const BANDS: usize = ROWS / SLIVERS_PER_PART;
+const HASHED: usize = BANDS * SLIVERS_PER_PART;
 
 /// Bytes of a symbol beyond which rows are read one by one: eight would be a fortieth of the blob, beside their cells.
 const LONG: usize = 128;
@@ -54,7 +56,7 @@ const LONG: usize = 128;
 /// A blob whose hashes are being computed.
 #[derive(Debug)]
 pub(crate) struct Wide<L: Lanes> {
-    source: Source,
+    source: BlobSource,
     /// Bytes of a symbol.
     size: usize,
     trees: Trees<L>,
@@ -62,14 +64,14 @@ pub(crate) struct Wide<L: Lanes> {
     /// not in memory: then they are kept beside it.
     recovery: [OnceLock<Vec<u8>>; ROW_STEPS],
     /// What became of the first rows, and of columns below them.
-    bands: [OnceLock<Part<L>>; BANDS],
-    parts: [OnceLock<Part<L>>; PARTS],
+    bands: [OnceLock<PartHashes<L>>; BANDS],
+    parts: [OnceLock<PartHashes<L>>; PARTS],
     taken: AtomicUsize,
     done: AtomicUsize,
 }
 
 impl<L: Lanes> Wide<L> {
-    pub(crate) fn new(lanes: L, source: Source, size: usize) -> Self {
+    pub(crate) fn new(lanes: L, source: BlobSource, size: usize) -> Self {
         Self {
             source,
             size,
@@ -87,7 +89,8 @@ impl<L: Lanes> Wide<L> {
         let taken = self.taken.try_update(AcqRel, Acquire, |step| {
             let is_open = match there {
                 Some(there) => {
-                    step < BANDS && ((step + 1) * PART * COLUMNS * self.size) as u64 <= there
+                    step < BANDS
+                        && ((step + 1) * SLIVERS_PER_PART * COLUMNS * self.size) as u64 <= there
                 }
                 None => step < ROW_STEPS || step < STEPS && self.done.load(Acquire) >= ROW_STEPS,
             };
@@ -112,7 +115,8 @@ impl<L: Lanes> Wide<L> {
         let mut recovery = Vec::new();
         let mut band =
             self.bands.get(step).map(|band| (band, CrossTreeBuilder::new(&self.trees, 0)));
-        for first in (step * PART..(step + 1) * PART).step_by(cells.width()) {
+        for first in (step * SLIVERS_PER_PART..(step + 1) * SLIVERS_PER_PART).step_by(cells.width())
+        {
             pause();
             let is_there = self.read_rows(first, &mut cells, &mut rows);
             if is_there {
@@ -126,9 +130,9 @@ impl<L: Lanes> Wide<L> {
             }
         }
         if let Some((band, growing)) = band {
-            let _is_first = band.set(growing.end()).is_ok();
+            let _is_first = band.set(growing.complete_subtrees()).is_ok();
         }
-        if let Source::Place(_) = self.source {
+        if let BlobSource::Place(_) = self.source {
             recovery = Vec::new();
         }
         let _is_first = self.recovery[step].set(recovery).is_ok();
@@ -137,7 +141,7 @@ impl<L: Lanes> Wide<L> {
     /// Keeps the symbols that extend rows from `first` on: with the others of their step, or beside the blob.
     fn keep(&self, first: usize, cells: &Cells, recovery: &mut Vec<u8>) {
         let row = (CODE - COLUMNS) * self.size;
-        if let Source::Place(place) = &self.source {
+        if let BlobSource::Place(place) = &self.source {
             for lane in 0..cells.width() {
                 append(cells, lane, recovery);
                 place.keep(((first + lane) * row) as u64, recovery);
@@ -146,11 +150,14 @@ impl<L: Lanes> Wide<L> {
             return;
         }
         if recovery.capacity() == 0 {
-            let rows = PART.min((ROWS - first / PART * PART).next_multiple_of(width(self.size)));
+            let rows = SLIVERS_PER_PART.min(
+                (ROWS - first / SLIVERS_PER_PART * SLIVERS_PER_PART)
+                    .next_multiple_of(width(self.size)),
+            );
             recovery.reserve_exact(rows * row);
         }
         // Zeros, which came before and were not noted.
-        recovery.resize(first % PART * row, 0);
+        recovery.resize(first % SLIVERS_PER_PART * row, 0);
         (0..cells.width()).for_each(|lane| append(cells, lane, recovery));
     }
 
@@ -196,14 +203,15 @@ impl<L: Lanes> Wide<L> {
 
     /// Reads symbols that extend a row, from a column on.
     fn read_recovery(&self, row: usize, extra: usize, to: &mut [u8]) {
-        if let Source::Place(place) = &self.source {
+        if let BlobSource::Place(place) = &self.source {
             if !to.is_empty() {
                 place.kept(((row * (CODE - COLUMNS) + extra) * self.size) as u64, to);
             }
             return;
         }
-        let recovery = self.recovery[row / PART].get().expect("rows are extended first");
-        let at = (row % PART * (CODE - COLUMNS) + extra) * self.size;
+        let recovery =
+            self.recovery[row / SLIVERS_PER_PART].get().expect("rows are extended first");
+        let at = (row % SLIVERS_PER_PART * (CODE - COLUMNS) + extra) * self.size;
         match recovery.get(at..at + to.len()) {
             Some(symbols) => to.copy_from_slice(symbols),
             None => to.fill(0),
@@ -211,7 +219,7 @@ impl<L: Lanes> Wide<L> {
     }
 
     fn hash_part(&self, part: usize, pause: &mut dyn FnMut()) {
-        let columns = part * PART..((part + 1) * PART).min(CODE);
+        let columns = part * SLIVERS_PER_PART..((part + 1) * SLIVERS_PER_PART).min(CODE);
         let (mut cells, mut code) = (Cells::new(self.size), Code::new(ROWS, self.size));
         let mut line = vec![0; cells.width() * self.size + SLACK];
         let mut growing = CrossTreeBuilder::new(&self.trees, HASHED);
@@ -227,7 +235,7 @@ impl<L: Lanes> Wide<L> {
                 growing.push(is_there.then_some((&cells, lane)), above.collect(), pause);
             }
         }
-        let _is_first = self.parts[part].set(growing.end()).is_ok();
+        let _is_first = self.parts[part].set(growing.complete_subtrees()).is_ok();
     }
 
     /// What all steps together have found.
@@ -238,16 +246,17 @@ impl<L: Lanes> Wide<L> {
             }
             let mut nodes: Vec<Node<L>> =
                 finished(&self.parts).map(|part| part.across[at]).collect();
-            let root = self.trees.root(PART_LEVEL, &mut nodes);
+            let root = self.trees.root(PART_TREE_HEIGHT, &mut nodes);
             self.trees.digests(root)
         });
-        let roots = |parts| finished(parts).flat_map(|part: &Part<L>| part.roots.iter().copied());
+        let roots =
+            |parts| finished(parts).flat_map(|part: &PartHashes<L>| part.roots.iter().copied());
         (roots(&self.bands[..]).chain(below).collect(), roots(&self.parts[..]).collect())
     }
 }
 
 /// What became of steps that are taken.
-fn finished<L: Lanes>(parts: &[OnceLock<Part<L>>]) -> impl Iterator<Item = &Part<L>> {
+fn finished<L: Lanes>(parts: &[OnceLock<PartHashes<L>>]) -> impl Iterator<Item = &PartHashes<L>> {
     parts.iter().map(|part| part.get().expect("steps are taken in their order"))
 }
 

@@ -15,7 +15,7 @@ use wcdn_proto::pb::admin::v1::ChannelKind;
 
 use super::*;
 use crate::alerts::{
-    channels::{Notifier, Retry, Settings},
+    channels::{ChannelSettings, Notifier, RetryDecision},
     message::samples::message,
 };
 
@@ -81,7 +81,7 @@ async fn mail_leaves_over_tls_with_the_password_and_not_before() {
         ("to", "ann@example.com, bob@example.com".to_owned()),
     ];
     let settings = settings.map(|(name, value)| (name.to_owned(), value)).into();
-    let settings = Settings::read(ChannelKind::Email, settings, None).unwrap();
+    let settings = ChannelSettings::from_request(ChannelKind::Email, settings, None).unwrap();
     let Ok(Notifier::Email(mail)) = Notifier::parse(ChannelKind::Email, &settings) else {
         panic!("mail")
     };
@@ -97,7 +97,7 @@ async fn mail_leaves_over_tls_with_the_password_and_not_before() {
         converse(&mut BufStream::new(stream), &mut hidden, true).await;
         (open, hidden)
     };
-    let (message, relay) = (message("a"), Relay::new(true));
+    let (message, relay) = (message("a"), SmtpResolver::new(true));
     let to = mail.recipients();
     let (sent, (open, hidden)) = tokio::join!(mail.send(&message, &to, &relay), serving);
     assert_eq!(sent, vec![Ok("250 2.0.0 queued as 7".to_owned()); 2]);
@@ -107,7 +107,8 @@ async fn mail_leaves_over_tls_with_the_password_and_not_before() {
     assert_eq!(recipients, 2);
     assert!(hidden.iter().any(|line| line.starts_with("Subject: ")));
 
-    let refused = mail.send(&message, &to, &Relay::new(false)).await.remove(0).unwrap_err().problem;
+    let refused =
+        mail.send(&message, &to, &SmtpResolver::new(false)).await.remove(0).unwrap_err().problem;
     assert!(refused.contains("alerts.private_relay"), "{refused}");
 }
 
@@ -121,11 +122,11 @@ async fn each_recipient_has_its_own_result_and_a_retry_addresses_only_the_rest()
         ("to", "unknown@example.com, full@example.com, ann@example.com".to_owned()),
     ];
     let settings = settings.map(|(name, value)| (name.to_owned(), value)).into();
-    let settings = Settings::read(ChannelKind::Email, settings, None).unwrap();
+    let settings = ChannelSettings::from_request(ChannelKind::Email, settings, None).unwrap();
     let Ok(Notifier::Email(mail)) = Notifier::parse(ChannelKind::Email, &settings) else {
         panic!("mail")
     };
-    let (message, relay, to) = (message("a"), Relay::new(true), mail.recipients());
+    let (message, relay, to) = (message("a"), SmtpResolver::new(true), mail.recipients());
     let serve = async || {
         let (mut stream, mut commands) =
             (BufStream::new(listener.accept().await.unwrap().0), vec![]);
@@ -138,7 +139,7 @@ async fn each_recipient_has_its_own_result_and_a_retry_addresses_only_the_rest()
     let (results, _) = tokio::join!(mail.send(&message, &to, &relay), serve());
     assert!(results[0].as_ref().unwrap_err().problem.contains("no such user"));
     let retries: Vec<_> = results.into_iter().map(|it| it.err().map(|it| it.retry)).collect();
-    assert_eq!(retries, [Some(Retry::Never), Some(Retry::Backoff), None]);
+    assert_eq!(retries, [Some(RetryDecision::Never), Some(RetryDecision::Backoff), None]);
 
     let (results, commands) = tokio::join!(mail.send(&message, &to[1..2], &relay), serve());
     assert!(results[0].is_err());

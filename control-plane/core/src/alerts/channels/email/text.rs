@@ -3,18 +3,22 @@
 use lettre::Address;
 use mail_builder::{MessageBuilder, headers::raw::Raw};
 
-use super::Message;
+use super::AlertNotification;
 
 /// Maximum characters in a subject.
-const MAX_SUBJECT: usize = 200;
+const MAX_SUBJECT_CHARS: usize = 200;
 
-pub(super) fn compose(message: &Message, from: &Address, to: &[Address]) -> Vec<u8> {
-    let texts: Vec<String> = message.items.iter().map(|item| item.text()).collect();
+pub(super) fn compose_email(
+    message: &AlertNotification,
+    from: &Address,
+    to: &[Address],
+) -> Vec<u8> {
+    let texts: Vec<String> = message.items.iter().map(|item| item.full_text()).collect();
     let mut mail = Vec::new();
     MessageBuilder::new()
         .from(("WCDN".to_owned(), from.to_string()))
         .to(to.iter().map(ToString::to_string).collect::<Vec<_>>())
-        .subject(message.title().chars().take(MAX_SUBJECT).collect::<String>())
+        .subject(message.title().chars().take(MAX_SUBJECT_CHARS).collect::<String>())
         // The default would reveal the host name.
         .message_id(format!("{:032x}@{}", rand::random::<u128>(), from.domain()))
         .header("Auto-Submitted", Raw::new("auto-generated"))
@@ -45,7 +49,7 @@ json.dump({'names': sorted(mail.keys()), 'to': mail['to'], 'subject': mail['subj
         let mut message = samples::message(summary);
         message.items.truncate(1);
         message.items[0].note = note.to_owned();
-        let mail = String::from_utf8(compose(&message, &from, &[to])).unwrap();
+        let mail = String::from_utf8(compose_email(&message, &from, &[to])).unwrap();
         let is_valid = |line: &str| line.len() <= 998 && !line.contains(['\r', '\n', '\0']);
         assert!(mail.is_ascii() && mail.split("\r\n").all(is_valid), "{mail:?}");
         let mut python = Command::new("python3");

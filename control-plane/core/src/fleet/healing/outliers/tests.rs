@@ -17,14 +17,13 @@ fn region(counts: &[(u64, u64)]) -> Vec<NodeObservation> {
 }
 
 /// What is done after each of so many looks, ten seconds apart.
-fn actions(nodes: &[NodeObservation], looks: u64) -> Vec<Vec<Action>> {
-    let mut outliers = Outliers::default();
+fn actions(nodes: &[NodeObservation], looks: u64) -> Vec<Vec<OutlierAction>> {
+    let mut outliers = OutlierDetector::default();
     (0..looks).map(|look| outliers.evaluate(nodes, look * 10_000)).collect()
 }
 
-fn is_cordoned(actions: &[Vec<Action>], id: &str) -> bool {
-    let is_it =
-        |action: &Action| matches!(action, Action::Cordon { node, .. } if node.as_str() == id);
+fn is_cordoned(actions: &[Vec<OutlierAction>], id: &str) -> bool {
+    let is_it = |action: &OutlierAction| matches!(action, OutlierAction::Cordon { node, .. } if node.as_str() == id);
     actions.iter().flatten().any(is_it)
 }
 
@@ -34,7 +33,7 @@ fn a_node_that_errs_for_half_a_minute_while_others_do_not_is_taken_out() {
     let actions = actions(&nodes, 4);
     assert!(actions[..3].iter().all(Vec::is_empty), "{actions:?}");
     let reason = "error rate of 50%, far above the other edges in the region".to_owned();
-    assert_eq!(actions[3], [Action::Cordon { node: "eu-1".parse().unwrap(), reason }]);
+    assert_eq!(actions[3], [OutlierAction::Cordon { node: "eu-1".parse().unwrap(), reason }]);
 }
 
 #[test]
@@ -59,12 +58,12 @@ fn nobody_is_taken_out_where_the_others_could_not_do_its_work() {
 
 #[test]
 fn it_is_tried_again_after_five_minutes_and_then_after_twice_as_long() {
-    let mut outliers = Outliers::default();
+    let mut outliers = OutlierDetector::default();
     let mut nodes = region(&[(100, 50), (100, 0), (100, 0)]);
     let (mut out_ms, mut spans) = (0, Vec::new());
     for now_ms in (0..6_000_000).step_by(10_000) {
         for action in outliers.evaluate(&nodes, now_ms) {
-            let is_out = matches!(action, Action::Cordon { .. });
+            let is_out = matches!(action, OutlierAction::Cordon { .. });
             if is_out {
                 out_ms = now_ms;
             } else {
@@ -81,11 +80,13 @@ fn it_is_tried_again_after_five_minutes_and_then_after_twice_as_long() {
 fn all_return_at_once_when_the_others_have_too_much_to_do() {
     let mut nodes = region(&[(0, 0), (100, 0), (100, 0)]);
     (nodes[0].is_cordoned, nodes[0].error_cordon_since_ms) = (true, Some(0));
-    let mut outliers = Outliers::default();
+    let mut outliers = OutlierDetector::default();
     assert!(outliers.evaluate(&nodes, 10_000).is_empty());
     nodes[1].cpu = 0.9;
     let returned = outliers.evaluate(&nodes, 20_000);
-    assert!(matches!(&returned[..], [Action::Uncordon { node, .. }] if node.as_str() == "eu-0"));
+    assert!(
+        matches!(&returned[..], [OutlierAction::Uncordon { node, .. }] if node.as_str() == "eu-0")
+    );
     nodes[1].is_up = false;
     nodes[2].is_up = false;
     assert_eq!(outliers.evaluate(&nodes, 30_000).len(), 1);

@@ -25,10 +25,10 @@ async fn a_stopped_node_is_released_from_open_receipts_and_is_never_lost() {
     tracker.committed([change("open", 1, 1)], at(1), clock.0, clock.0);
     tracker.confirmed(who("a", false), at(1), clock.0, clock.0);
     assert!(!tracker.is_settled("open"));
-    assert!(tracker.stopped(&name("b"), 2, clock.0));
+    assert!(tracker.record_stopped(&name("b"), 2, clock.0));
     tracker.left(&name("b"), 2, clock.0);
     assert!(tracker.receipt("open").unwrap().0.complete);
-    assert_eq!((tracker.lines, tracker.take_vacated()), (1, vec![(name("b"), 2)]));
+    assert_eq!((tracker.lines, tracker.take_departed_nodes()), (1, vec![(name("b"), 2)]));
     // Its last datagram arrives late.
     let late = clock.pass(500);
     tracker.confirmed(who("b", true), at(0), late, late);
@@ -42,7 +42,7 @@ async fn a_stopped_node_is_released_from_open_receipts_and_is_never_lost() {
 async fn a_node_that_returns_is_awaited_again() {
     for by_session in [true, false] {
         let (mut tracker, mut clock) = two();
-        tracker.stopped(&name("b"), 2, clock.0);
+        tracker.record_stopped(&name("b"), 2, clock.0);
         let now = clock.pass(if by_session { 1 } else { 3_000 });
         tracker.committed([change("one", 1, 1)], at(1), now, now);
         if by_session {
@@ -59,7 +59,7 @@ async fn a_node_that_returns_is_awaited_again() {
 async fn an_old_process_that_stops_does_not_remove_its_successor() {
     let (mut tracker, clock) = two();
     tracker.registered(NodeRegistration { incarnation: 2, ..who("b", true) }, at(0), 3, clock.0);
-    assert!(!tracker.stopped(&name("b"), 2, clock.0));
+    assert!(!tracker.record_stopped(&name("b"), 2, clock.0));
     tracker.unsaved(clock.0);
     tracker.learn(stored(who("b", true), Some(Departure::Stopped)), clock.0);
     assert_eq!(listed(&tracker, clock.0), ["a", "b"]);
@@ -82,7 +82,7 @@ async fn departures_and_returns_at_other_control_planes_are_learned_from_the_sto
 #[tokio::test]
 async fn a_departure_survives_until_it_is_stored() {
     let (mut tracker, clock) = two();
-    tracker.stopped(&name("b"), 2, clock.0);
+    tracker.record_stopped(&name("b"), 2, clock.0);
     let failed = tracker.unsaved(clock.0);
     tracker.put_back(&failed);
     tracker.learn(stored(who("b", true), None), clock.0);
@@ -98,5 +98,5 @@ async fn only_a_node_that_is_gone_is_forgotten() {
     tracker.forget(&name("b"), clock.0);
     tracker.committed([change("one", 1, 1)], at(1), clock.0, clock.0);
     assert_eq!(awaited(&tracker, "one"), ["a"]);
-    assert!(tracker.find(&name("b"), clock.0).is_none());
+    assert!(tracker.find_node_status(&name("b"), clock.0).is_none());
 }

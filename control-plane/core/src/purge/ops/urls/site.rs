@@ -8,7 +8,7 @@ use wcdn_proto::{ContentId, link::Covers, pb::edge::v1::Ask};
 use wcdn_site::{HEADERS, REDIRECTS, Rules, Search, Step};
 use wcdn_store::vaults::model::VaultId;
 
-use super::{ResolveError, Resolver, UrlParts, decode, split_query};
+use super::{ResolveError, UrlParts, UrlResolver, percent_decode_utf8, split_query};
 use crate::{fleet::tracker::State, refusal::Refusal};
 
 /// Maximum number of redirects within the site that are followed.
@@ -20,10 +20,10 @@ const MAX_EDGE_ATTEMPTS: usize = 3;
 /// Timeout for reading a rule file from one edge.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 
-impl Resolver<'_> {
+impl UrlResolver<'_> {
     /// Returns the content that a viewer gets, after rewrites and redirects. An error page does not count: a takedown of a missing
     /// page must not block the site's `404.html`.
-    pub(super) async fn site_content(
+    pub(super) async fn resolve_site_content(
         &mut self,
         vault: &VaultId,
         url: &UrlParts,
@@ -31,14 +31,14 @@ impl Resolver<'_> {
     ) -> Result<Option<ContentId>, ResolveError> {
         let rules = match self.rules.take() {
             Some((cached_vault, rules)) if cached_vault == *vault => rules,
-            _ => self.read_rules(vault).await?,
+            _ => self.fetch_redirect_rules(vault).await?,
         };
-        let found = self.follow(vault, &rules, url, covers).await;
+        let found = self.follow_redirects(vault, &rules, url, covers).await;
         self.rules = Some((vault.clone(), rules));
         found
     }
 
-    async fn follow(
+    async fn follow_redirects(
         &self,
         vault: &VaultId,
         rules: &Rules,
@@ -57,12 +57,13 @@ impl Resolver<'_> {
                     Step::Look(name) => {
                         let is_served =
                             name.starts_with(&folder) && ![REDIRECTS, HEADERS].contains(&&*name);
-                        let exists = is_served && self.content(vault, &name, None).await?.is_some();
+                        let exists = is_served
+                            && self.find_file_content(vault, &name, None).await?.is_some();
                         found = exists.then_some(name);
                     }
                     Step::Serve(StatusCode::OK) => {
                         let name = found.unwrap_or_default();
-                        return Ok(self.content(vault, &name, url.version()).await?);
+                        return Ok(self.find_file_content(vault, &name, url.version()).await?);
                     }
                     Step::Serve(_) | Step::Nothing => return Ok(None),
                     Step::Redirect { to, .. } => break to,
@@ -71,15 +72,16 @@ impl Resolver<'_> {
             let to = to.split('#').next().and_then(|to| to.strip_prefix('/'));
             let (next, next_query) =
                 split_query(to.ok_or("redirects to another site; use the URL of the content")?);
-            (path, query) = (decode(next).ok_or("redirects to an invalid path")?, next_query);
+            (path, query) =
+                (percent_decode_utf8(next).ok_or("redirects to an invalid path")?, next_query);
         }
         Err("redirects too many times; use the URL of the file".into())
     }
 
     /// Reads the site's `_redirects` file through an edge, which has verified its bytes.
-    async fn read_rules(&self, vault: &VaultId) -> Result<Rules, ResolveError> {
+    async fn fetch_redirect_rules(&self, vault: &VaultId) -> Result<Rules, ResolveError> {
         let store = &self.records.store;
-        let file = store.in_time(store.content_at(vault, REDIRECTS, None)).await;
+        let file = store.in_time(store.content_for_name(vault, REDIRECTS, None)).await;
         let Some((content, true)) = file.map_err(Refusal::from)? else {
             return Ok(Rules::default());
         };

@@ -37,14 +37,14 @@ fn has(indexes: &[String], name: &str) -> bool {
 
 #[test]
 fn only_indexes_on_existing_tables_are_deferred() {
-    let (kept, indexes) = split(
+    let (kept, indexes) = split_migration(
         "-- A comment; with a semicolon.\nCREATE TABLE a(b TEXT);\nCREATE INDEX a_b ON a (b);\n\
          CREATE INDEX c_d ON c(d) WHERE d <> '';\nALTER TABLE c ADD COLUMN e TEXT;",
     );
     let expected =
         "CREATE TABLE a(b TEXT);\nCREATE INDEX a_b ON a (b);\nALTER TABLE c ADD COLUMN e TEXT;";
     assert_eq!(kept.trim(), expected);
-    let [Index { name, definition }] = &indexes[..] else { panic!("{indexes:?}") };
+    let [ConcurrentIndex { name, definition }] = &indexes[..] else { panic!("{indexes:?}") };
     assert_eq!((name.as_str(), definition.trim()), ("c_d", "ON c(d) WHERE d <> ''"));
 }
 
@@ -103,7 +103,7 @@ async fn an_index_build_blocks_no_upload_and_is_repeated_after_an_interruption()
             WHERE datname = current_database() AND query LIKE 'CREATE INDEX CONCURRENTLY%'";
         store.run(cancel).await;
     };
-    assert!(tokio::join!(build_missing(server), interrupt).0.is_err());
+    assert!(tokio::join!(build_missing_indexes(server), interrupt).0.is_err());
     writer.execute("COMMIT").await.unwrap();
     let invalid =
         "SELECT CAST(CAST(indexrelid AS regclass) AS TEXT) FROM pg_index WHERE NOT indisvalid";
