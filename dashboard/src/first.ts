@@ -4,11 +4,11 @@
  */
 
 import "./api/take-link-key";
-import { isTrustedHost, linkKey } from "./api/link-key";
+import { getSignInLinkKey, isAutoSignInHost } from "./api/link-key";
 import { storedKey } from "./api/stored-key";
 import { applyTheme } from "./shell/theme";
 
 applyTheme();
 
-const hasKey = linkKey() ? isTrustedHost() : storedKey() !== undefined;
-document.documentElement.classList.toggle("has-key", hasKey);
+const hasUsableApiKey = getSignInLinkKey() ? isAutoSignInHost() : storedKey() !== undefined;
+document.documentElement.classList.toggle("has-key", hasUsableApiKey);

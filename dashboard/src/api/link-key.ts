@@ -9,7 +9,7 @@
 const STORAGE_KEY = "wcdn-key-of-link";
 
 /** Moves the API key from the URL fragment to session storage. Returns whether there was one. */
-export function takeLinkKey(): boolean {
+export function takeSignInLinkKey(): boolean {
   const [address, fragment] = window.location.href.split(/#(.*)/s);
   const key = new URLSearchParams(fragment).get("key")?.trim();
   if (key === undefined) return false;
@@ -19,7 +19,7 @@ export function takeLinkKey(): boolean {
 }
 
 /** Returns the API key from a sign-in link, if it has not been used yet. */
-export function linkKey(): string | undefined {
+export function getSignInLinkKey(): string | undefined {
   return sessionStorage.getItem(STORAGE_KEY) ?? undefined;
 }
 
@@ -27,10 +27,10 @@ export function linkKey(): string | undefined {
  * Returns whether a link may sign in automatically, as the one from `make run` does. On other hosts the user must
  * confirm, or an attacker's link could make them upload to the attacker's account.
  */
-export function isTrustedHost(host = window.location.hostname): boolean {
+export function isAutoSignInHost(host = window.location.hostname): boolean {
   return host === "localhost" || host === "[::1]" || /^127(\.\d+){3}$/.test(host);
 }
 
-export function clearLinkKey(): void {
+export function clearSignInLinkKey(): void {
   sessionStorage.removeItem(STORAGE_KEY);
 }

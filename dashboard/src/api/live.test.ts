@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { type MockHandlers, mockControlPlane } from "@/demo/control-plane";
-import { followEvents, pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "./live";
+import { followEventLog, pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "./live";
 import { queryClient } from "./queries";
 import { setApiFetch, signIn, signOut, useSession } from "./session";
 
@@ -38,7 +38,7 @@ afterEach(() => {
 describe("the log, followed", () => {
   it("goes on after the last event that was heard", async () => {
     const params = await streams(event("1:7", "begin") + event("1:8", "purge"));
-    void followEvents(handleClose.signal);
+    void followEventLog(handleClose.signal);
     await vi.advanceTimersByTimeAsync(2_000);
     expect(params).toEqual(["/api/v1/live", "/api/v1/live?after=1%3A8"]);
   });
@@ -46,7 +46,7 @@ describe("the log, followed", () => {
   it("has asked for again what an event changes, once for many", async () => {
     await streams(event("1:7", "begin") + event("1:8", "pin") + event("1:9", "pin"));
     const staleOperations = vi.spyOn(queryClient, "invalidateQueries");
-    void followEvents(handleClose.signal);
+    void followEventLog(handleClose.signal);
     await vi.advanceTimersByTimeAsync(500);
     const pins = staleOperations.mock.calls.filter(
       ([filter]) => filter?.queryKey?.[0] === "listPins",
@@ -56,7 +56,7 @@ describe("the log, followed", () => {
 
   it("says that it is not up to date once nobody answers for a while", async () => {
     await streams(...Array.from({ length: 20 }, () => new TypeError("no way there")));
-    void followEvents(handleClose.signal);
+    void followEventLog(handleClose.signal);
     await vi.advanceTimersByTimeAsync(100);
     expect(useLiveStatus.getState().state).toBe("reconnecting");
     await vi.advanceTimersByTimeAsync(90_000);
@@ -66,7 +66,7 @@ describe("the log, followed", () => {
   it("counts what it misses while it is paused", async () => {
     await streams(event("1:7", "begin") + event("1:8", "pin") + event("1:9", "purge"));
     pauseLiveUpdates();
-    void followEvents(handleClose.signal);
+    void followEventLog(handleClose.signal);
     await vi.advanceTimersByTimeAsync(100);
     expect(useLiveStatus.getState()).toMatchObject({ state: "paused", missedEvents: 2 });
     resumeLiveUpdates();
@@ -75,7 +75,7 @@ describe("the log, followed", () => {
 
   it("ends with its key", async () => {
     await streams(new Response("{}", { status: 401 }));
-    void followEvents(handleClose.signal);
+    void followEventLog(handleClose.signal);
     await vi.advanceTimersByTimeAsync(100);
     expect(useSession.getState().key).toBeUndefined();
     signOut();

@@ -5,7 +5,7 @@ import { create } from "zustand";
 import { invalidateOperations, queryClient } from "./queries";
 import { canCall, type Operation, signOut, useSession } from "./session";
 
-export interface LiveStatus {
+export interface LiveConnectionStatus {
   state: "live" | "paused" | "reconnecting" | "stale";
   /** Time at which the data was last known to be current. */
   asOf: Date;
@@ -16,10 +16,10 @@ export interface LiveStatus {
 }
 
 /** Time without a connection after which the data counts as stale. */
-const STALE_MS = 30_000;
+const STALE_AFTER_DISCONNECT_MS = 30_000;
 
 /** Window in which events are batched into one refresh. */
-const BATCH_WINDOW_MS = 250;
+const EVENT_BATCH_WINDOW_MS = 250;
 
 /** Operations whose cached responses each kind of event invalidates. */
 const INVALIDATED_BY_EVENT: Record<string, Operation[]> = {
@@ -34,7 +34,7 @@ const INVALIDATED_BY_EVENT: Record<string, Operation[]> = {
   names: ["listEvents", "listFiles", "getFile", "listVaults", "getVault"],
 };
 
-export const useLiveStatus = create<LiveStatus>(() => ({
+export const useLiveStatus = create<LiveConnectionStatus>(() => ({
   state: "live",
   asOf: new Date(),
   retryAt: undefined,
@@ -58,8 +58,8 @@ export function resumeLiveUpdates(): void {
 }
 
 /** Follows the event log until aborted, and invalidates the queries that each event affects. */
-export async function followEvents(signal: AbortSignal): Promise<void> {
-  if (!canCall("liveEvents")) return trackPollingState(signal);
+export async function followEventLog(signal: AbortSignal): Promise<void> {
+  if (!canCall("liveEvents")) return trackConnectionByPolling(signal);
   const pending = new Set<Operation>();
   let after = "";
   let failures = 0;
@@ -90,7 +90,7 @@ export async function followEvents(signal: AbortSignal): Promise<void> {
 }
 
 /** Derives the connection state from polling results, for keys that may not read the event log. */
-function trackPollingState(signal: AbortSignal): void {
+function trackConnectionByPolling(signal: AbortSignal): void {
   const stop = queryClient.getQueryCache().subscribe(({ type, query }) => {
     if (type !== "updated" || query.state.fetchStatus !== "idle") return;
     if (query.state.error instanceof Unreachable) {
@@ -123,7 +123,7 @@ function handleEvent({ kind }: LogEvent, pending: Set<Operation>): void {
     setTimeout(() => {
       void invalidateOperations(pending);
       pending.clear();
-    }, BATCH_WINDOW_MS);
+    }, EVENT_BATCH_WINDOW_MS);
   }
   for (const name of staleOperations) pending.add(name);
 }
@@ -132,7 +132,7 @@ function handleEvent({ kind }: LogEvent, pending: Set<Operation>): void {
 async function waitToReconnect(failures: number, signal: AbortSignal): Promise<void> {
   const delayMs = Math.min(30_000, 1_000 * 2 ** failures) * (0.75 + Math.random() / 2);
   const { state, asOf } = useLiveStatus.getState();
-  const isStale = Date.now() - asOf.getTime() > STALE_MS;
+  const isStale = Date.now() - asOf.getTime() > STALE_AFTER_DISCONNECT_MS;
   const retryAt = new Date(Date.now() + delayMs);
   if (state === "paused") useLiveStatus.setState({ retryAt });
   else useLiveStatus.setState({ state: isStale ? "stale" : "reconnecting", retryAt });

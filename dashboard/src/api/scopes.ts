@@ -10,13 +10,13 @@ const IMPLIED_SCOPES: Record<string, readonly string[]> = {
 };
 
 /** Returns the other scopes that a scope grants. */
-export function impliedBy(scope: string): readonly string[] {
+export function scopesImpliedBy(scope: string): readonly string[] {
   return IMPLIED_SCOPES[scope] ?? [];
 }
 
 /** Returns whether `scopes` grants `scope`, directly or by implication. */
 export function hasScope(scopes: readonly string[], scope: string): boolean {
   return scopes.some(
-    (value) => value === "*" || value === scope || impliedBy(value).includes(scope),
+    (value) => value === "*" || value === scope || scopesImpliedBy(value).includes(scope),
   );
 }

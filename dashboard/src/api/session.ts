@@ -2,7 +2,7 @@
 
 import { Client, type Key, OPERATIONS, type Operations } from "@wcdn/client";
 import { create } from "zustand";
-import { clearLinkKey } from "./link-key";
+import { clearSignInLinkKey } from "./link-key";
 import { hasScope } from "./scopes";
 import { staggeredFetch } from "./staggered-fetch";
 import { clearStoredKey, invalidateStoredKeys, storeKey } from "./stored-key";
@@ -39,14 +39,14 @@ export async function signIn(
   const { key } = await client.call(operation);
   if (!key) throw new Error("the control plane did not recognize the API key");
   storeKey(secret);
-  clearLinkKey();
+  clearSignInLinkKey();
   useSession.setState({ client, key });
 }
 
 /** Signs out this tab only, such as when its key is rejected. Other tabs may use a different key. */
 export function signOut(): void {
   clearStoredKey();
-  clearLinkKey();
+  clearSignInLinkKey();
   useSession.setState({ client: new Client(), key: undefined });
 }
 

@@ -8,17 +8,18 @@ const API_KEY_STORAGE_KEY = "wcdn-key";
  */
 const SIGN_OUT_STORAGE_KEY = "wcdn-sign-out";
 
-const lastSignOut = () => localStorage.getItem(SIGN_OUT_STORAGE_KEY) ?? "";
+const readSignOutMarker = () => localStorage.getItem(SIGN_OUT_STORAGE_KEY) ?? "";
 
 /** Returns this tab's secret, unless the user has since signed out in any tab. */
 export function storedKey(): string | undefined {
-  if ((sessionStorage.getItem(SIGN_OUT_STORAGE_KEY) ?? "") !== lastSignOut()) clearStoredKey();
+  if ((sessionStorage.getItem(SIGN_OUT_STORAGE_KEY) ?? "") !== readSignOutMarker())
+    clearStoredKey();
   return sessionStorage.getItem(API_KEY_STORAGE_KEY) ?? undefined;
 }
 
 export function storeKey(secret: string): void {
   sessionStorage.setItem(API_KEY_STORAGE_KEY, secret);
-  sessionStorage.setItem(SIGN_OUT_STORAGE_KEY, lastSignOut());
+  sessionStorage.setItem(SIGN_OUT_STORAGE_KEY, readSignOutMarker());
 }
 
 export function clearStoredKey(): void {

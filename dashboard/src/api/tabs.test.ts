@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { mockControlPlane } from "@/demo/control-plane";
-import { takeLinkKey } from "./link-key";
+import { takeSignInLinkKey } from "./link-key";
 import { setApiFetch, signIn, signOut, signOutAllTabs, storedKey, useSession } from "./session";
 import { invalidateStoredKeys } from "./stored-key";
 import { SESSION_CHANNEL_NAME, shareSession, type TabMessage } from "./tabs";
@@ -53,7 +53,7 @@ describe("sharing the sign-in", () => {
 
   it("prefers the key in a link, and passes it on to new tabs", async () => {
     window.history.replaceState(null, "", "/#key=wcdn_link");
-    takeLinkKey();
+    takeSignInLinkKey();
     stop = shareSession();
     await signIn("wcdn_link");
     await expectOnlyReply("wcdn_link");

@@ -1,6 +1,6 @@
 /** Shares the sign-in between open tabs of the same origin, without storing the API key permanently. */
 
-import { linkKey } from "./link-key";
+import { getSignInLinkKey } from "./link-key";
 import { signIn, signOut, storedKey, useSession } from "./session";
 
 export const SESSION_CHANNEL_NAME = "wcdn-session";
@@ -18,7 +18,7 @@ export function shareSession(): () => void {
   const isSignedIn = () => useSession.getState().key !== undefined;
 
   // A key in the link takes priority. Replies count only until the first sign-in, so a tab never changes identity unasked.
-  let requestId = linkKey() || storedKey() ? undefined : Math.random();
+  let requestId = getSignInLinkKey() || storedKey() ? undefined : Math.random();
   const unsubscribe = useSession.subscribe(({ key }) => {
     if (key) requestId = undefined;
   });

@@ -1,10 +1,10 @@
 /** Removes the API key from the URL. Imported first, so that no other code sees the key there. */
 
-import { takeLinkKey } from "./link-key";
+import { takeSignInLinkKey } from "./link-key";
 
-takeLinkKey();
+takeSignInLinkKey();
 
 // If the page is already open, a sign-in link changes only the fragment. Reload to use its key.
 window.addEventListener("popstate", () => {
-  if (takeLinkKey()) window.location.reload();
+  if (takeSignInLinkKey()) window.location.reload();
 });

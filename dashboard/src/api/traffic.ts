@@ -18,7 +18,7 @@ interface TrafficOptions {
  * Fetches the time series and totals of the selected range, filtered by at most one region, node, vault, content ID or
  * key.
  */
-export function useTraffic(filter: TrafficFilter = {}, options: TrafficOptions = {}) {
+export function useTrafficQuery(filter: TrafficFilter = {}, options: TrafficOptions = {}) {
   const { range } = useViewFilter();
   const isLive = useLiveStatus((live) => live.state !== "paused");
   return useQuery(trafficQueryOptions(range, isLive, filter, options));
@@ -38,10 +38,10 @@ export function useTrafficData(filters: readonly TrafficFilter[], options: Traff
   const { range } = useViewFilter();
   const isLive = useLiveStatus((live) => live.state !== "paused");
   const queries = filters.map((filter) => trafficQueryOptions(range, isLive, filter, options));
-  return useQueries({ queries, combine: selectData });
+  return useQueries({ queries, combine: selectTrafficData });
 }
 
-const selectData = (results: readonly { data: Traffic | undefined }[]) =>
+const selectTrafficData = (results: readonly { data: Traffic | undefined }[]) =>
   results.map(({ data }) => data);
 
 function trafficQueryOptions(

@@ -8,7 +8,7 @@ import { Badge, Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { Chart } from "@/ui/chart";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { CopyableId, CopyLine } from "@/ui/copy";
+import { CopyableCommand, CopyableId } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { DescriptionList, Meter } from "@/ui/description-list";
 import { Checkbox, Field, Input, SearchField, Select } from "@/ui/field";
@@ -18,9 +18,9 @@ import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { StatTile, StatTileRow } from "@/ui/stat";
-import { EmptyState, LoadError, RowsLoading } from "@/ui/state-view";
+import { EmptyState, LoadErrorNotice, SkeletonRows } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
-import { Bytes, QuantityValue, Time } from "@/ui/value";
+import { FormattedByteSize, FormattedTimestamp, QuantityValue } from "@/ui/value";
 import { MINUTE_MS, NOW, seededNoise } from "./scenario";
 
 const SAMPLE_BLOB_ID = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
@@ -35,17 +35,17 @@ const LATENCY_SERIES = [
 ];
 const CHART_MARKS = [{ at: NOW - 12 * MINUTE_MS, name: "node unreachable" }];
 
-interface SampleRow {
+interface SampleTableRow {
   id: string;
   size: number;
   requests: number;
 }
-const SAMPLE_ROWS: SampleRow[] = Array.from({ length: 100_000 }, (_, index) => ({
+const SAMPLE_ROWS: SampleTableRow[] = Array.from({ length: 100_000 }, (_, index) => ({
   id: `file-${index}.webm`,
   size: Math.round(1e8 * (1 + seededNoise(index))),
   requests: Math.round(500 * (1 + seededNoise(index, 3))),
 }));
-const COLUMNS: Column<SampleRow>[] = [
+const COLUMNS: Column<SampleTableRow>[] = [
   { id: "name", header: "File", sortKey: ({ id }) => id, cell: ({ id }) => id },
   {
     id: "size",
@@ -53,7 +53,7 @@ const COLUMNS: Column<SampleRow>[] = [
     isNumeric: true,
     hidePriority: 2,
     sortKey: ({ size }) => size,
-    cell: ({ size }) => <Bytes value={size} />,
+    cell: ({ size }) => <FormattedByteSize value={size} />,
   },
   {
     id: "requests",
@@ -110,22 +110,23 @@ export default function ComponentGallery() {
         </Panel>
         <Panel title="Badges, values and buttons" aside={<ToastMenu />}>
           <PanelBody className="grid gap-3">
-            <ExampleRow>
+            <ExampleRowLayout>
               <Badge>served</Badge> <Badge tone="warn">unreachable</Badge>{" "}
               <Badge tone="bad">failed</Badge>
               <Tag>pinned</Tag>
-            </ExampleRow>
-            <ExampleRow>
-              <CopyableId value={SAMPLE_BLOB_ID} /> <Bytes value={48_200_000} />{" "}
-              <Time at={new Date(NOW)} /> <Time at={new Date(NOW - 9e6)} relative />
-            </ExampleRow>
-            <CopyLine>{`wcdn purge ${SAMPLE_BLOB_ID} --wait`}</CopyLine>
-            <ExampleRow>
+            </ExampleRowLayout>
+            <ExampleRowLayout>
+              <CopyableId value={SAMPLE_BLOB_ID} /> <FormattedByteSize value={48_200_000} />{" "}
+              <FormattedTimestamp at={new Date(NOW)} />{" "}
+              <FormattedTimestamp at={new Date(NOW - 9e6)} relative />
+            </ExampleRowLayout>
+            <CopyableCommand>{`wcdn purge ${SAMPLE_BLOB_ID} --wait`}</CopyableCommand>
+            <ExampleRowLayout>
               <Button>Plain</Button> <Button kind="primary">Main</Button>{" "}
               <Button kind="ghost">Bare</Button>
               <Button kind="danger">Risk…</Button> <Button kind="dangerSolid">Harm</Button>{" "}
               <Button disabled>Disabled</Button>
-            </ExampleRow>
+            </ExampleRowLayout>
             <SegmentedControl
               label="Metric"
               value={measure}
@@ -137,7 +138,7 @@ export default function ComponentGallery() {
             />
             <DescriptionList
               items={[
-                ["Size", <Bytes key="size" value={1e9} />],
+                ["Size", <FormattedByteSize key="size" value={1e9} />],
                 ["Region", "eu-west"],
               ]}
             />
@@ -155,17 +156,17 @@ export default function ComponentGallery() {
             <Field label="Network" problem="10.0.0.0/40 is not a valid CIDR range">
               {(control) => <Input {...control} defaultValue="10.0.0.0/40" />}
             </Field>
-            <ExampleRow>
+            <ExampleRowLayout>
               <Select aria-label="Kind">
                 <option>slack</option>
                 <option>email</option>
               </Select>
               <Checkbox aria-label="Confirm" />
-            </ExampleRow>
+            </ExampleRowLayout>
           </PanelBody>
         </Panel>
         <Panel title="Loading">
-          <RowsLoading />
+          <SkeletonRows />
         </Panel>
         <Panel>
           <EmptyState
@@ -182,7 +183,7 @@ export default function ComponentGallery() {
           </EmptyState>
         </Panel>
         <Panel>
-          <LoadError
+          <LoadErrorNotice
             resourceName="the audit log"
             retry={() => {}}
             error={
@@ -217,7 +218,7 @@ export default function ComponentGallery() {
   );
 }
 
-function ExampleRow({ children }: { children: ReactNode }) {
+function ExampleRowLayout({ children }: { children: ReactNode }) {
   return <div className="flex flex-wrap items-center gap-3">{children}</div>;
 }
 
@@ -248,7 +249,7 @@ function ConfirmExamples() {
   const [open, setOpen] = useState<"one" | "some" | "all">();
   const close = () => setOpen(undefined);
   return (
-    <ExampleRow>
+    <ExampleRowLayout>
       <Button onClick={() => setOpen("one")}>Eject…</Button>
       <Button kind="danger" onClick={() => setOpen("some")}>
         Purge 3 files…
@@ -274,7 +275,7 @@ function ConfirmExamples() {
         isDestructive
         impact={[
           ["Copies", "31"],
-          ["Bytes", <Bytes key="b" value={1.02e9} />],
+          ["Bytes", <FormattedByteSize key="b" value={1.02e9} />],
           ["Nodes", "14"],
         ]}
         command="wcdn purge --from-file - --wait"
@@ -296,6 +297,6 @@ function ConfirmExamples() {
       >
         This empties the cache in every region.
       </ConfirmDialog>
-    </ExampleRow>
+    </ExampleRowLayout>
   );
 }

@@ -1,16 +1,16 @@
 /** Reset functions for the mock state that persists between calls. Each test starts from the initial state. */
 
-const resetters: (() => void)[] = [];
+const resetCallbacks: (() => void)[] = [];
 
 /** Creates resettable state for mock handlers, which read and write it through `value`. */
-export function mockState<Value>(initial: () => Value): { value: Value } {
+export function createMockState<Value>(initial: () => Value): { value: Value } {
   const state = { value: initial() };
-  resetters.push(() => {
+  resetCallbacks.push(() => {
     state.value = initial();
   });
   return state;
 }
 
 export function resetMockState(): void {
-  for (const reset of resetters) reset();
+  for (const reset of resetCallbacks) reset();
 }

@@ -5,7 +5,7 @@ import type { Figures, Node } from "@wcdn/client";
 export const MINUTE_MS = 60_000;
 /** Start time of the demo. All mock timestamps are relative to it. */
 export const NOW = Date.now();
-export const EJECTED_AT = NOW - 14 * MINUTE_MS;
+export const ORIGIN_EJECTED_AT = NOW - 14 * MINUTE_MS;
 export const NODE_LOST_AT = NOW - 8 * MINUTE_MS;
 
 export const isoTimeAgo = (ms: number) => new Date(NOW - ms).toISOString();
@@ -52,13 +52,13 @@ export function seededNoise(...values: number[]): number {
 }
 
 /** Generates a region's traffic metrics for the `seconds` that start at `at`. */
-export function trafficMetrics(
+export function mockTrafficMetrics(
   { name, ...region }: MockRegion,
   at: number,
   seconds: number,
 ): Figures {
   const wave = seededNoise(at / (20 * MINUTE_MS), region.rate);
-  const isDegraded = name === "asia-pacific" && at > EJECTED_AT;
+  const isDegraded = name === "asia-pacific" && at > ORIGIN_EJECTED_AT;
   const requests = Math.round(
     region.rate * seconds * (1 + 0.06 * wave + 0.02 * seededNoise(at / MINUTE_MS)),
   );
@@ -88,7 +88,9 @@ export function trafficMetrics(
 /** Sums traffic metrics. Latency percentiles take the maximum. */
 export function sumMetrics(items: readonly Figures[]): Figures {
   const slowest = new Set(["p50Us", "p95Us", "p99Us"]);
-  const total = { ...trafficMetrics({ name: "", nodes: 0, rate: 0, hitRate: 0, p95Us: 0 }, 0, 0) };
+  const total = {
+    ...mockTrafficMetrics({ name: "", nodes: 0, rate: 0, hitRate: 0, p95Us: 0 }, 0, 0),
+  };
   for (const name of Object.keys(total) as (keyof Figures)[]) {
     const values = items.map((figures) => figures[name]);
     total[name] = slowest.has(name) ? Math.max(0, ...values) : values.reduce((a, b) => a + b, 0);

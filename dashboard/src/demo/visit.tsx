@@ -40,6 +40,6 @@ export async function visitPage(path: string, handlers: MockHandlers = {}) {
 }
 
 /** The text of the status line below the page's heading. */
-export function statusLine(): string {
+export function getPageStatusText(): string {
   return document.getElementById("page-status")?.textContent ?? "";
 }

@@ -9,7 +9,7 @@ const signPrefix = (value: number) => (value < 0 ? "−" : "+");
  * Formats a change as "−0.9 pt", "+7 %" or "+6 ms". Returns undefined if there is no baseline or the change is
  * negligible.
  */
-export function formatChange(
+export function formatMetricDelta(
   current: number | null,
   before: number | null,
   kind: "points" | "relative" | "absolute",
@@ -30,7 +30,7 @@ export function formatChange(
 }
 
 /** Returns a metric's time series, omitting trailing points that some edges have not reported yet. */
-export function timeSeries(
+export function metricTimeSeries(
   traffic: Traffic | undefined,
   getValue: (figures: Figures) => number | null,
 ): (number | null)[] {

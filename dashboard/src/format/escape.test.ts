@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { HOSTILE_STRINGS } from "@/demo/hostile";
-import { escapeInvisible, inlineName } from "./escape";
+import { escapeInvisible, formatInlineName } from "./escape";
 import { shellQuote, wcdnCommand, wcdnCommandWithIds } from "./shell";
 
 describe("text that others wrote", () => {
@@ -20,10 +20,10 @@ describe("text that others wrote", () => {
 
 describe("a name in a sentence", () => {
   it("is no longer than a line, and turns nothing around", () => {
-    expect(inlineName("ci")).toBe("ci");
-    expect([...inlineName(HOSTILE_STRINGS.long)].length).toBeLessThan(41);
-    expect(inlineName("a\u202eb")).toBe("a[U+202E]b");
-    expect(inlineName("ש")).toBe("\u2068ש\u2069");
+    expect(formatInlineName("ci")).toBe("ci");
+    expect([...formatInlineName(HOSTILE_STRINGS.long)].length).toBeLessThan(41);
+    expect(formatInlineName("a\u202eb")).toBe("a[U+202E]b");
+    expect(formatInlineName("ש")).toBe("\u2068ש\u2069");
   });
 });
 

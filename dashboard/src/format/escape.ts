@@ -25,7 +25,7 @@ export function escapeInvisible(text: string): string {
 const MAX_NAME_LENGTH = 40;
 
 /** Formats a name for running text: elides the middle of a long name, and isolates its text direction. */
-export function inlineName(name: string): string {
+export function formatInlineName(name: string): string {
   const characters = [...escapeInvisible(name)];
   const isShort = characters.length <= MAX_NAME_LENGTH;
   const truncated = isShort

@@ -10,8 +10,8 @@ import {
   percentQuantity,
   rateQuantity,
 } from "./numbers";
-import { formatClock, formatDate, formatDuration, formatRelative } from "./times";
-import { degradedSince, errorRate, TRAFFIC_METRICS } from "./traffic";
+import { formatDate, formatDuration, formatRelative, formatTimeOfDay } from "./times";
+import { degradationStartIndex, errorRate, TRAFFIC_METRICS } from "./traffic";
 import { plural } from "./words";
 
 describe("figures", () => {
@@ -54,7 +54,7 @@ describe("times", () => {
       const date = new Date(Date.UTC(2025, month, 1 + month * 2, month * 2, 5, 9));
       const text = (options: Intl.DateTimeFormatOptions) =>
         date.toLocaleString("en-GB", { timeZone: "UTC", ...options });
-      expect(formatClock(date, { seconds: true })).toBe(text({ timeStyle: "medium" }));
+      expect(formatTimeOfDay(date, { seconds: true })).toBe(text({ timeStyle: "medium" }));
       expect(formatDate(date, now)).toBe(text({ day: "numeric", month: "short", year: "numeric" }));
     }
   });
@@ -70,9 +70,9 @@ describe("times", () => {
 describe("trouble", () => {
   it("begins where a line went wrong that is still wrong", () => {
     const line = [0.95, 0.95, null, 0.9, 0.91, null];
-    expect(degradedSince(line, 0.95, TRAFFIC_METRICS.hits)).toBe(2);
-    expect(degradedSince([...line, 0.95], 0.95, TRAFFIC_METRICS.hits)).toBeUndefined();
-    expect(degradedSince([], 0.95, TRAFFIC_METRICS.hits)).toBeUndefined();
+    expect(degradationStartIndex(line, 0.95, TRAFFIC_METRICS.hits)).toBe(2);
+    expect(degradationStartIndex([...line, 0.95], 0.95, TRAFFIC_METRICS.hits)).toBeUndefined();
+    expect(degradationStartIndex([], 0.95, TRAFFIC_METRICS.hits)).toBeUndefined();
   });
 
   it("is not known where nobody asked for anything", () => {

@@ -1,7 +1,7 @@
-/** Validation of a page's search parameters: `validateSearch: stringParams("id", "vault")`. */
+/** Validation of a page's search parameters: `validateSearch: stringParamsValidator("id", "vault")`. */
 
 /** Returns a validator that keeps the named parameters if they are non-empty strings. The root route handles the rest. */
-export function stringParams<Name extends string>(...names: Name[]) {
+export function stringParamsValidator<Name extends string>(...names: Name[]) {
   return (search: Record<string, unknown>): { [name in Name]?: string } => {
     const presentNames = names.filter(
       (name) => typeof search[name] === "string" && search[name] !== "",

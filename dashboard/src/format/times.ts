@@ -23,7 +23,7 @@ export function zoneName(zone = useTimeZone.getState().zone): string {
 }
 
 /** Appends the time zone, for times in running text: "03:04 UTC". */
-export function withZone(time: string): string {
+export function appendTimeZone(time: string): string {
   return `${time} ${zoneName()}`;
 }
 
@@ -36,7 +36,7 @@ function toDisplayIso(date: Date): string {
 }
 
 /** Formats the time of day: "03:04" or "03:04:12". */
-export function formatClock(date: Date, { seconds = false } = {}): string {
+export function formatTimeOfDay(date: Date, { seconds = false } = {}): string {
   return toDisplayIso(date).slice(11, seconds ? 19 : 16);
 }
 
@@ -49,8 +49,9 @@ export function formatDate(date: Date, now = new Date()): string {
 
 /** Formats a timestamp: "03:04:12" for today, otherwise "21 Dec 03:04". */
 export function formatTimestamp(date: Date, now = new Date()): string {
-  if (formatDate(date, now) === formatDate(now, now)) return formatClock(date, { seconds: true });
-  return `${formatDate(date, now)} ${formatClock(date)}`;
+  if (formatDate(date, now) === formatDate(now, now))
+    return formatTimeOfDay(date, { seconds: true });
+  return `${formatDate(date, now)} ${formatTimeOfDay(date)}`;
 }
 
 const DURATION_UNITS: readonly (readonly [seconds: number, name: string])[] = [

@@ -48,7 +48,7 @@ export const TRAFFIC_METRICS = {
 export type MetricName = keyof typeof TRAFFIC_METRICS;
 
 /** Returns the index at which an ongoing degradation began, or undefined if the series ends healthy. */
-export function degradedSince(
+export function degradationStartIndex(
   values: readonly (number | null)[],
   baseline: number | null,
   { isDegraded }: TrafficMetric,

@@ -2,14 +2,14 @@
 
 import { groupDigits } from "./numbers";
 
-type TextTable = Record<string, unknown>;
+type TranslationTable = Record<string, unknown>;
 
 /**
  * Selects the text table for the browser's language. A table that lacks one of the English keys does not compile.
  *
  * A message with values is a function, so that each language controls its word order and plurals.
  */
-export function selectTranslation<English extends TextTable>(
+export function selectTranslation<English extends TranslationTable>(
   tables: { en: English } & Record<string, NoInfer<English>>,
 ): English {
   const languages = navigator.languages.map((tag) => tag.split("-")[0] ?? "");

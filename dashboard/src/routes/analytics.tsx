@@ -1,9 +1,9 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { AnalyticsPage } from "@/pages/analytics/page";
 
 export const Route = createFileRoute("/analytics")({
-  validateSearch: stringParams(
+  validateSearch: stringParamsValidator(
     "node",
     "vault",
     "content",

@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { ExplorerPage } from "@/pages/explorer/page";
 
 export const Route = createFileRoute("/explorer")({
-  validateSearch: stringParams("id"),
+  validateSearch: stringParamsValidator("id"),
   component: ExplorerPage,
 });

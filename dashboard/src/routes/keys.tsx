@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { KeysPage } from "@/pages/keys/page";
 
 export const Route = createFileRoute("/keys")({
-  validateSearch: stringParams("id", "ended"),
+  validateSearch: stringParamsValidator("id", "ended"),
   component: KeysPage,
 });

@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { OriginsPage } from "@/pages/origins/page";
 
 export const Route = createFileRoute("/origins")({
-  validateSearch: stringParams("name", "kind"),
+  validateSearch: stringParamsValidator("name", "kind"),
   component: OriginsPage,
 });

@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { PinsPage } from "@/pages/pins/page";
 
 export const Route = createFileRoute("/pins")({
-  validateSearch: stringParams("id"),
+  validateSearch: stringParamsValidator("id"),
   component: PinsPage,
 });

@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { PurgesPage } from "@/pages/purges/page";
 
 export const Route = createFileRoute("/purges")({
-  validateSearch: stringParams("id"),
+  validateSearch: stringParamsValidator("id"),
   component: PurgesPage,
 });

@@ -1,9 +1,9 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { UploadsPage } from "@/pages/uploads/page";
 
 export const Route = createFileRoute("/uploads")({
-  validateSearch: stringParams("vault"),
+  validateSearch: stringParamsValidator("vault"),
   component: function Uploads() {
     return <UploadsPage vault={Route.useSearch().vault} />;
   },

@@ -1,8 +1,8 @@
 import { createFileRoute } from "@tanstack/react-router";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 import { WebhooksPage } from "@/pages/webhooks/page";
 
 export const Route = createFileRoute("/webhooks")({
-  validateSearch: stringParams("id", "delivery"),
+  validateSearch: stringParamsValidator("id", "delivery"),
   component: WebhooksPage,
 });

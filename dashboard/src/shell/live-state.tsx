@@ -2,12 +2,17 @@
 
 import { Pause, Play, RotateCw } from "lucide-react";
 import { useEffect, useState } from "react";
-import { type LiveStatus, pauseLiveUpdates, resumeLiveUpdates, useLiveStatus } from "@/api/live";
-import { formatClock, useTimeZone, withZone } from "@/format/times";
+import {
+  type LiveConnectionStatus,
+  pauseLiveUpdates,
+  resumeLiveUpdates,
+  useLiveStatus,
+} from "@/api/live";
+import { appendTimeZone, formatTimeOfDay, useTimeZone } from "@/format/times";
 import { cn } from "@/ui/classes";
 import { words } from "./words";
 
-export function LiveState() {
+export function LiveConnectionIndicator() {
   const live = useLiveStatus();
   useTimeZone();
   const now = useNow(live.state === "reconnecting");
@@ -43,7 +48,7 @@ export function LiveState() {
 
 /** Returns a short label for the live update state. */
 export function liveStateLabel(
-  { state, missedEvents, retryAt, asOf }: LiveStatus,
+  { state, missedEvents, retryAt, asOf }: LiveConnectionStatus,
   now: number,
 ): string {
   const { live } = words;
@@ -55,7 +60,7 @@ export function liveStateLabel(
     case "reconnecting":
       return live.reconnecting(Math.max(0, Math.ceil(((retryAt?.getTime() ?? now) - now) / 1_000)));
     case "stale":
-      return live.stale(withZone(formatClock(asOf)));
+      return live.stale(appendTimeZone(formatTimeOfDay(asOf)));
   }
 }
 

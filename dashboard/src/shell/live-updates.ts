@@ -1,7 +1,7 @@
 /** Subscribes to the event log while the tab is visible. A hidden tab sends no requests. */
 
 import { useEffect } from "react";
-import { followEvents } from "@/api/live";
+import { followEventLog } from "@/api/live";
 import { queryClient } from "@/api/queries";
 
 export function useLiveUpdates(): void {
@@ -12,7 +12,7 @@ export function useLiveUpdates(): void {
       controller = undefined;
       if (document.hidden) return;
       controller = new AbortController();
-      void followEvents(controller.signal);
+      void followEventLog(controller.signal);
     };
     const onVisibilityChange = () => {
       resubscribe();

@@ -2,7 +2,7 @@
 
 import { PlugZap } from "lucide-react";
 import { resumeLiveUpdates, useLiveStatus } from "@/api/live";
-import { formatClock, useTimeZone, withZone } from "@/format/times";
+import { appendTimeZone, formatTimeOfDay, useTimeZone } from "@/format/times";
 import { Button } from "@/ui/button";
 import { Notice } from "@/ui/notice";
 import { words } from "./words";
@@ -18,7 +18,8 @@ export function OfflineNotice() {
   );
   return (
     <Notice tone="warn" action={retry}>
-      <b>{words.offline(withZone(formatClock(asOf, { seconds: true })))}</b> {words.offlineDetail}
+      <b>{words.offline(appendTimeZone(formatTimeOfDay(asOf, { seconds: true })))}</b>{" "}
+      {words.offlineDetail}
     </Notice>
   );
 }

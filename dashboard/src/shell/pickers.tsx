@@ -11,18 +11,19 @@ import { Picker } from "@/ui/picker";
 import { words } from "./words";
 
 /** Pages that filter by region. Files and Uploads use it to choose which region's URLs to copy. */
-const REGION_PAGES = ["/", "/analytics", "/explorer", "/files", "/uploads", "/nodes"];
-const RANGE_PAGES = ["/", "/analytics"];
+const PAGES_WITH_REGION_PICKER = ["/", "/analytics", "/explorer", "/files", "/uploads", "/nodes"];
+const PAGES_WITH_TIME_RANGE_PICKER = ["/", "/analytics"];
 
 export function ViewFilterPickers() {
   const { pathname, search } = useLocation();
   const page = pathname.replace(/(.)\/$/, "$1");
   // The Nodes page has a chart only while a node is open.
-  const hasRange = RANGE_PAGES.includes(page) || (page === "/nodes" && "node" in search);
+  const hasRange =
+    PAGES_WITH_TIME_RANGE_PICKER.includes(page) || (page === "/nodes" && "node" in search);
   return (
     <div className="flex gap-2 empty:hidden max-sm:order-last max-sm:w-full max-sm:gap-1.5 max-sm:*:flex-1">
-      {REGION_PAGES.includes(page) && <RegionPicker />}
-      {hasRange && <RangePicker />}
+      {PAGES_WITH_REGION_PICKER.includes(page) && <RegionPicker />}
+      {hasRange && <TimeRangePicker />}
     </div>
   );
 }
@@ -53,7 +54,7 @@ function RegionPicker() {
   );
 }
 
-function RangePicker() {
+function TimeRangePicker() {
   const { range, setView } = useViewFilter();
   useTimeZone();
   const choices = (Object.keys(TIME_RANGES_MS) as TimeRange[]).map((value) => ({

@@ -10,16 +10,16 @@ export interface RecognisedInput {
 
 /** A blob ID is 32 bytes in URL-safe Base64. A patch ID appends the patch's position in the quilt. */
 const BLOB_ID_PATTERN = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
-const PATCH_ID_PATTERN = /^[\w-]{42}[AEIMQUYcgkosw048]B[\w-]{5}[AQgw]$/;
+const QUILT_PATCH_ID_PATTERN = /^[\w-]{42}[AEIMQUYcgkosw048]B[\w-]{5}[AQgw]$/;
 const CID_PATTERN = /^(Qm[1-9A-HJ-NP-Za-km-z]{44}|b[a-z2-7]{50,}|z[1-9A-HJ-NP-Za-km-z]{40,})$/;
 const REQUEST_ID_PATTERN = /^[0-9a-z]{24}$/;
 
 /** Identifies pasted text, or returns undefined if it matches no known format. */
 export function recogniseInput(pasted: string): RecognisedInput | undefined {
   const text = pasted.trim();
-  if (BLOB_ID_PATTERN.test(text)) return explorerTarget("blob", text);
-  if (PATCH_ID_PATTERN.test(text)) return explorerTarget("quilt patch", text);
-  if (CID_PATTERN.test(text)) return explorerTarget("CID", text);
+  if (BLOB_ID_PATTERN.test(text)) return toExplorerDestination("blob", text);
+  if (QUILT_PATCH_ID_PATTERN.test(text)) return toExplorerDestination("quilt patch", text);
+  if (CID_PATTERN.test(text)) return toExplorerDestination("CID", text);
   if (text.startsWith("fil_"))
     return { kind: "file", id: text, to: "/files", search: { id: text } };
   if (text.startsWith("chg_"))
@@ -30,7 +30,7 @@ export function recogniseInput(pasted: string): RecognisedInput | undefined {
   return recogniseUrl(text);
 }
 
-function explorerTarget(kind: RecognisedInput["kind"], id: string): RecognisedInput {
+function toExplorerDestination(kind: RecognisedInput["kind"], id: string): RecognisedInput {
   return { kind, id, to: "/explorer", search: { id } };
 }
 
@@ -46,7 +46,8 @@ function recogniseUrl(text: string): RecognisedInput | undefined {
     return { kind: "name", id: `${vault}/${name}`, to: "/files", search: { vault, q: name } };
   }
   const id = parts.find(
-    (part) => BLOB_ID_PATTERN.test(part) || PATCH_ID_PATTERN.test(part) || CID_PATTERN.test(part),
+    (part) =>
+      BLOB_ID_PATTERN.test(part) || QUILT_PATCH_ID_PATTERN.test(part) || CID_PATTERN.test(part),
   );
   return id === undefined ? undefined : recogniseInput(id);
 }

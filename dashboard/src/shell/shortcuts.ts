@@ -19,7 +19,7 @@ interface ShortcutHandlers {
 }
 
 /** Maximum delay between `g` and the page's letter. */
-const CHORD_MS = 1_200;
+const KEY_SEQUENCE_TIMEOUT_MS = 1_200;
 
 export function useShortcuts({ openPalette, openShortcuts }: ShortcutHandlers): void {
   const navigate = useNavigate();
@@ -32,7 +32,7 @@ export function useShortcuts({ openPalette, openShortcuts }: ShortcutHandlers): 
         return;
       }
       if (isTyping(event)) return;
-      const isChord = Date.now() - chordStartedAt.current < CHORD_MS;
+      const isChord = Date.now() - chordStartedAt.current < KEY_SEQUENCE_TIMEOUT_MS;
       chordStartedAt.current = 0;
       const section = NAV_SECTIONS.find((section) => section.letter === event.key);
       if (isChord && section) void navigate({ to: section.to });

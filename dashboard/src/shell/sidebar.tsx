@@ -45,7 +45,7 @@ export function Sidebar({ onNavigate }: { onNavigate: () => void }) {
           </div>
         );
       })}
-      <SignedInKey />
+      <SignedInKeySummary />
     </nav>
   );
 }
@@ -71,7 +71,7 @@ function SidebarLink({
   );
 }
 
-function SignedInKey() {
+function SignedInKeySummary() {
   const key = useSession((session) => session.key);
   if (!key) return null;
   const scopeSummary = key.scopes.includes("*") ? words.allScopes : words.scopes(key.scopes.length);

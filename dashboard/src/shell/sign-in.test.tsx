@@ -1,7 +1,7 @@
 import { render, screen, waitFor } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { beforeEach, describe, expect, it } from "vitest";
-import { isTrustedHost, linkKey, takeLinkKey } from "@/api/link-key";
+import { getSignInLinkKey, isAutoSignInHost, takeSignInLinkKey } from "@/api/link-key";
 import { setApiFetch, signIn, signOut, storedKey, useSession } from "@/api/session";
 import { MockApiError, type MockHandlers, mockControlPlane } from "@/demo/control-plane";
 import { SignIn } from "./sign-in";
@@ -23,7 +23,7 @@ async function open(address: string, stored?: string) {
   params = [];
   useSession.setState({ key: undefined });
   window.history.replaceState(null, "", address);
-  takeLinkKey();
+  takeSignInLinkKey();
   render(<SignIn />);
 }
 
@@ -39,17 +39,17 @@ describe("a link with a key", () => {
   it("has none any more once the page begins, and leads where it led", () => {
     const { length } = window.history;
     window.history.replaceState(null, "", "/nodes?region=eu-west#key=50%25%2Band%23more");
-    expect(takeLinkKey()).toBe(true);
-    expect(linkKey()).toBe("50%+and#more");
+    expect(takeSignInLinkKey()).toBe(true);
+    expect(getSignInLinkKey()).toBe("50%+and#more");
     const { pathname, search, hash } = window.location;
     expect([pathname, search, hash]).toEqual(["/nodes", "?region=eu-west", ""]);
     expect(window.history.length).toBe(length);
-    expect(takeLinkKey()).toBe(false);
+    expect(takeSignInLinkKey()).toBe(false);
   });
 
   it("leaves other addresses alone", () => {
     window.history.replaceState(null, "", "/files#monkey=1");
-    expect(takeLinkKey()).toBe(false);
+    expect(takeSignInLinkKey()).toBe(false);
     expect(window.location.hash).toBe("#monkey=1");
   });
 
@@ -57,12 +57,12 @@ describe("a link with a key", () => {
     await open("/#key=wcdn_link", "wcdn_kept");
     await signedIn();
     expect(params).toEqual([["/api/v1/sign-in", "wcdn_link"]]);
-    expect([storedKey(), linkKey()]).toEqual(["wcdn_link", undefined]);
+    expect([storedKey(), getSignInLinkKey()]).toEqual(["wcdn_link", undefined]);
   });
 
   it("signs in by itself on the machine of whoever opens it alone", () => {
-    expect(["localhost", "127.0.0.1", "[::1]"].map(isTrustedHost)).toEqual([true, true, true]);
-    expect(["cdn.example.com", "127.0.0.1.example.com", "10.0.0.1"].map(isTrustedHost)).toEqual([
+    expect(["localhost", "127.0.0.1", "[::1]"].map(isAutoSignInHost)).toEqual([true, true, true]);
+    expect(["cdn.example.com", "127.0.0.1.example.com", "10.0.0.1"].map(isAutoSignInHost)).toEqual([
       false,
       false,
       false,
@@ -77,7 +77,7 @@ describe("a link with a key", () => {
     });
     await open("/#key=wcdn_old", "wcdn_kept");
     await screen.findByText("Could not sign in with the link: the API key was revoked");
-    expect([storedKey(), linkKey()]).toEqual([undefined, undefined]);
+    expect([storedKey(), getSignInLinkKey()]).toEqual([undefined, undefined]);
     response();
     await userEvent.type(screen.getByLabelText("API key"), "wcdn_new{Enter}");
     await signedIn();

@@ -2,10 +2,10 @@
 
 import { ApiError } from "@wcdn/client";
 import { type FormEvent, useCallback, useEffect, useState } from "react";
-import { clearLinkKey, isTrustedHost, linkKey } from "@/api/link-key";
+import { clearSignInLinkKey, getSignInLinkKey, isAutoSignInHost } from "@/api/link-key";
 import { signIn, signOut, storedKey } from "@/api/session";
 import { Button } from "@/ui/button";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Field, Input } from "@/ui/field";
 import { words } from "./words";
 
@@ -14,15 +14,15 @@ const focusOnMount = (input: HTMLInputElement | null) => input?.focus();
 
 export function SignIn() {
   // A key from an untrusted link, which the user must confirm. After a reload, the tab uses its previous key.
-  const [untrustedKey] = useState(() => (isTrustedHost() ? undefined : linkKey()));
+  const [untrustedKey] = useState(() => (isAutoSignInHost() ? undefined : getSignInLinkKey()));
   const [text, setText] = useState(untrustedKey ?? "");
   const [problem, setProblem] = useState<string>();
   // Sign-in starts automatically with a key from a link, or with the stored key after a reload.
   const [isSigningIn, setSigningIn] = useState(
-    () => !untrustedKey && (linkKey() ?? storedKey()) !== undefined,
+    () => !untrustedKey && (getSignInLinkKey() ?? storedKey()) !== undefined,
   );
   const attemptSignIn = useCallback(async (key: string, operation: "signIn" | "getCaller") => {
-    const isFromLink = key === linkKey();
+    const isFromLink = key === getSignInLinkKey();
     setSigningIn(true);
     try {
       await signIn(key, operation);
@@ -34,8 +34,8 @@ export function SignIn() {
     }
   }, []);
   useEffect(() => {
-    if (untrustedKey) return clearLinkKey();
-    const [keyFromLink, stored] = [linkKey(), storedKey()];
+    if (untrustedKey) return clearSignInLinkKey();
+    const [keyFromLink, stored] = [getSignInLinkKey(), storedKey()];
     if (keyFromLink) void attemptSignIn(keyFromLink, "signIn");
     else if (stored) void attemptSignIn(stored, "getCaller");
   }, [attemptSignIn, untrustedKey]);
@@ -73,7 +73,7 @@ export function SignIn() {
       <section className="grid gap-2 px-6">
         <h2>{words.signIn.noKeyTitle}</h2>
         <p className="text-muted-foreground">{words.signIn.firstKeyHelp}</p>
-        <CopyLine>wcdn-control-plane create-key me</CopyLine>
+        <CopyableCommand>wcdn-control-plane create-key me</CopyableCommand>
       </section>
     </main>
   );

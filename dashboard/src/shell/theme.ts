@@ -5,12 +5,12 @@ export type Theme = "light" | "dark";
 const STORAGE_KEY = "wcdn-theme";
 
 /** Returns the user's chosen theme, or undefined to follow the system. */
-export function chosenTheme(): Theme | undefined {
+export function getThemePreference(): Theme | undefined {
   const stored = localStorage.getItem(STORAGE_KEY);
   return stored === "light" || stored === "dark" ? stored : undefined;
 }
 
-export function chooseTheme(theme: Theme | undefined): void {
+export function setThemePreference(theme: Theme | undefined): void {
   if (theme) localStorage.setItem(STORAGE_KEY, theme);
   else localStorage.removeItem(STORAGE_KEY);
   applyTheme();
@@ -19,7 +19,7 @@ export function chooseTheme(theme: Theme | undefined): void {
 }
 
 export function applyTheme(): void {
-  const selected = chosenTheme();
+  const selected = getThemePreference();
   const { classList } = document.documentElement;
   classList.toggle("light", selected === "light");
   classList.toggle("dark", selected === "dark");
@@ -27,6 +27,6 @@ export function applyTheme(): void {
 
 export function toggleTheme(): void {
   const isDark = matchMedia("(prefers-color-scheme: dark)").matches;
-  const visible = chosenTheme() ?? (isDark ? "dark" : "light");
-  chooseTheme(visible === "dark" ? "light" : "dark");
+  const visible = getThemePreference() ?? (isDark ? "dark" : "light");
+  setThemePreference(visible === "dark" ? "light" : "dark");
 }

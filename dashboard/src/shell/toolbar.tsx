@@ -3,7 +3,7 @@
 import { Menu as MenuIcon, Search, SunMoon } from "lucide-react";
 import { Button } from "@/ui/button";
 import { Kbd } from "@/ui/kbd";
-import { LiveState } from "./live-state";
+import { LiveConnectionIndicator } from "./live-state";
 import { ViewFilterPickers } from "./pickers";
 import { toggleTheme } from "./theme";
 import { words } from "./words";
@@ -38,7 +38,7 @@ export function Toolbar({
       </div>
       <div className="flex-1 max-sm:hidden" />
       <ViewFilterPickers />
-      <LiveState />
+      <LiveConnectionIndicator />
       <Button
         kind="ghost"
         size="icon"

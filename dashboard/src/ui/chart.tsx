@@ -2,7 +2,7 @@
 
 import { lazy, Suspense, useMemo, useState } from "react";
 import { formatQuantity } from "@/format/numbers";
-import { formatClock, formatDate, formatTimestamp, useTimeZone } from "@/format/times";
+import { formatDate, formatTimeOfDay, formatTimestamp, useTimeZone } from "@/format/times";
 import { selectTranslation } from "@/format/words";
 import type { ChartProps, Series } from "./chart/props";
 import { cn } from "./classes";
@@ -97,28 +97,28 @@ export function summarizeSeries({ name, values }: Series, format: ChartProps["fo
   return words.summary(name, min, max, latest);
 }
 
-interface ValueRow {
+interface ChartTableRow {
   index: number;
   time: number;
 }
 
 function ValuesTable({ label, times, series, format }: ChartProps) {
   const rows = useMemo(
-    () => times.map((time, index): ValueRow => ({ time, index })).reverse(),
+    () => times.map((time, index): ChartTableRow => ({ time, index })).reverse(),
     [times],
   );
   const columns = useMemo(
-    (): Column<ValueRow>[] => [
+    (): Column<ChartTableRow>[] => [
       {
         id: "time",
         header: words.time,
-        cell: ({ time }) => `${formatDate(new Date(time))} ${formatClock(new Date(time))}`,
+        cell: ({ time }) => `${formatDate(new Date(time))} ${formatTimeOfDay(new Date(time))}`,
       },
       ...series.map(({ name, values }) => ({
         id: name,
         header: name,
         isNumeric: true,
-        cell: ({ index }: ValueRow) => {
+        cell: ({ index }: ChartTableRow) => {
           const value = values[index];
           return value == null ? "–" : formatQuantity(format(value));
         },

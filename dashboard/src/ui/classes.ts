@@ -10,7 +10,7 @@ const SIDES_BY_AXIS: Record<string, string> = { x: "rl", y: "tb", "": "trbl" };
  *
  * Any other class sets the text before its last "-": `min-w-0` sets "min-w".
  */
-const CLASS_PROPERTIES: readonly (readonly [name: RegExp, properties: string])[] = [
+const CSS_PROPERTIES_BY_CLASS: readonly (readonly [name: RegExp, properties: string])[] = [
   [/^(?:block|contents|flex|grid|hidden|table|inline(?:-\w+)?)$/, "display"],
   [/^(?:absolute|fixed|relative|static|sticky)$/, "position"],
   [/^(?:collapse|(?:in)?visible)$/, "visibility"],
@@ -47,10 +47,10 @@ const CLASS_PROPERTIES: readonly (readonly [name: RegExp, properties: string])[]
 ];
 
 /** Returns the properties that a class sets. Each variant prefix, such as `max-sm:hover:`, is a separate namespace. */
-function propertiesSetBy(name: string): string[] {
+function cssPropertiesSetByClass(name: string): string[] {
   const [, variants = "", utility = ""] = /^((?:(?:\[[^\]]*\]|[^[:])*:)*)(.*?)!?$/.exec(name) ?? [];
   const importantSuffix = name.endsWith("!") ? "!" : "";
-  for (const [pattern, properties] of CLASS_PROPERTIES) {
+  for (const [pattern, properties] of CSS_PROPERTIES_BY_CLASS) {
     const found = pattern.exec(utility);
     if (!found) continue;
     const sides = SIDES_BY_AXIS[found[1] ?? ""] ?? found[1] ?? "";
@@ -72,7 +72,7 @@ export function cn(...classes: ClassValue[]): string {
     const seenProperties = new Set<string>();
     const names = joined.split(" ").reverse();
     const surviving = names.filter((name) => {
-      const properties = propertiesSetBy(name);
+      const properties = cssPropertiesSetByClass(name);
       const isOverridden = properties.every((value) => seenProperties.has(value));
       for (const value of properties) seenProperties.add(value);
       return !isOverridden;

@@ -4,7 +4,7 @@ import { type ReactNode, useId, useState } from "react";
 import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { cn } from "./classes";
-import { CopyLine } from "./copy";
+import { CopyableCommand } from "./copy";
 import { Dialog } from "./dialog";
 import { Input } from "./field";
 
@@ -74,7 +74,7 @@ export function ConfirmDialog({
     <Dialog isOpen={isOpen} close={handleClose} title={title} actions={actions}>
       {impact && <ImpactSummary items={impact} isDestructive={confirmationPhrase !== undefined} />}
       <div>{children}</div>
-      {command && <CopyLine>{command}</CopyLine>}
+      {command && <CopyableCommand>{command}</CopyableCommand>}
       <form
         id={id}
         onSubmit={(event) => {

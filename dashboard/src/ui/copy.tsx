@@ -69,8 +69,8 @@ export function CopyableId({ value, showFull = false }: { value: string; showFul
   );
 }
 
-/** Shows a copyable CLI command: `<CopyLine>wcdn purge --all</CopyLine>`. */
-export function CopyLine({ children }: { children: string }) {
+/** Shows a copyable CLI command: `<CopyableCommand>wcdn purge --all</CopyableCommand>`. */
+export function CopyableCommand({ children }: { children: string }) {
   return (
     <div className="flex min-h-control min-w-0 items-center gap-2 rounded-sm bg-muted pl-2 font-mono text-xs">
       <code className="min-w-0 flex-1 py-[5px] wrap-anywhere">

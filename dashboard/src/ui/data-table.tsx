@@ -11,8 +11,8 @@ import {
 import { useWindowVirtualizer } from "@tanstack/react-virtual";
 import { type ReactNode, useLayoutEffect, useMemo, useRef, useState } from "react";
 import { cn } from "./classes";
-import { type RowApi, SelectCell, TableHead } from "./data-table/cells";
-import { useRowKeys } from "./data-table/keys";
+import { type RowApi, RowCheckboxCell, TableHead } from "./data-table/cells";
+import { useRowKeyboardNavigation } from "./data-table/keys";
 import { type Column, cellClass } from "./table";
 
 export type { Column };
@@ -43,7 +43,7 @@ export const enabledTableFeatures = tableFeatures({
 });
 
 /** Estimated height of a row before it is measured. */
-const ROW_PX = 33;
+const ESTIMATED_ROW_HEIGHT_PX = 33;
 
 export function DataTable<Item extends RowData>({
   label,
@@ -65,7 +65,7 @@ export function DataTable<Item extends RowData>({
     initialState: { sorting: sortedBy ? [{ id: sortedBy.id, desc: sortedBy.desc ?? false }] : [] },
   });
   const sorted = table.getRowModel().rows as unknown as RowApi<Item>[];
-  const rows = useMemo(() => urgentFirst(sorted, needsAttention), [sorted, needsAttention]);
+  const rows = useMemo(() => sortUrgentRowsFirst(sorted, needsAttention), [sorted, needsAttention]);
   const body = useRef<HTMLTableSectionElement>(null);
   const [scrollMargin, setScrollMargin] = useState(0);
   useLayoutEffect(() => {
@@ -81,7 +81,7 @@ export function DataTable<Item extends RowData>({
   }, []);
   const virtual = useWindowVirtualizer({
     count: rows.length,
-    estimateSize: () => ROW_PX,
+    estimateSize: () => ESTIMATED_ROW_HEIGHT_PX,
     overscan: 12,
     scrollMargin,
     getItemKey: (index) => rows[index]?.id ?? index,
@@ -92,7 +92,7 @@ export function DataTable<Item extends RowData>({
     if (pagination?.hasNextPage && !pagination.isFetchingNextPage && last >= rows.length - 20)
       pagination.fetchNextPage();
   }, [pagination, last, rows.length]);
-  const keys = useRowKeys(rows, {
+  const keys = useRowKeyboardNavigation(rows, {
     body,
     open,
     scrollToRow: (index) => virtual.scrollToIndex(index),
@@ -141,7 +141,7 @@ export function DataTable<Item extends RowData>({
                   isOpen && "*:shadow-[inset_0_1px_var(--primary),inset_0_-1px_var(--primary)]",
                 )}
               >
-                {bulkActions && <SelectCell row={row} />}
+                {bulkActions && <RowCheckboxCell row={row} />}
                 {columns.map((column) => (
                   <td key={column.id} className={cellClass(column)}>
                     {column.cell(row.original)}
@@ -179,7 +179,7 @@ function toColumnDef<Item>({ id, sortKey }: Column<Item>) {
   };
 }
 
-function urgentFirst<Item>(
+function sortUrgentRowsFirst<Item>(
   rows: RowApi<Item>[],
   needsAttention?: (item: Item) => boolean,
 ): RowApi<Item>[] {

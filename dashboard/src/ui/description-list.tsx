@@ -3,7 +3,7 @@
 import { Fragment, type ReactNode } from "react";
 import { cn } from "./classes";
 
-/** Lists names and values, omitting undefined values: `<DescriptionList items={[["Size", <Bytes value={n} />], …]} />`. */
+/** Lists names and values, omitting undefined values: `<DescriptionList items={[["Size", <FormattedByteSize value={n} />], …]} />`. */
 export function DescriptionList({
   items,
 }: {

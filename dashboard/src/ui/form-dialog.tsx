@@ -3,7 +3,7 @@
 import { type ReactNode, useEffect, useId, useReducer, useRef, useState } from "react";
 import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
-import { CopyLine } from "./copy";
+import { CopyableCommand } from "./copy";
 import { Dialog } from "./dialog";
 import { ErrorNotice } from "./error-notice";
 
@@ -86,9 +86,9 @@ export function FormDialog({
       >
         {children}
         {typeof command === "function" ? (
-          <FormCommand fields={command} />
+          <CliCommandPreview fields={command} />
         ) : (
-          command && <CopyLine>{command}</CopyLine>
+          command && <CopyableCommand>{command}</CopyableCommand>
         )}
       </form>
       {mutation.error && <ErrorNotice error={mutation.error} />}
@@ -97,12 +97,12 @@ export function FormDialog({
 }
 
 /** Rebuilds the command after each render of the form, so that conditional fields are included. */
-function FormCommand({ fields }: { fields: (fields: FormData) => string }) {
+function CliCommandPreview({ fields }: { fields: (fields: FormData) => string }) {
   const containerRef = useRef<HTMLDivElement>(null);
   const [command, setCommand] = useState("");
   useEffect(() => {
     const form = containerRef.current?.closest("form");
     if (form) setCommand(fields(new FormData(form)));
   });
-  return <div ref={containerRef}>{command && <CopyLine>{command}</CopyLine>}</div>;
+  return <div ref={containerRef}>{command && <CopyableCommand>{command}</CopyableCommand>}</div>;
 }

@@ -2,17 +2,17 @@
 
 type ModuleLoader<Module> = () => Promise<Module>;
 
-const pendingLoads: ModuleLoader<unknown>[] = [];
+const queuedModuleLoaders: ModuleLoader<unknown>[] = [];
 
 /** Registers `load` for prefetching and returns it: `lazy(prefetch(() => import("./dialog")))`. */
 export function prefetch<Module>(load: ModuleLoader<Module>): ModuleLoader<Module> {
-  pendingLoads.push(load);
+  queuedModuleLoaders.push(load);
   return load;
 }
 
 /** Loads the registered modules one at a time, to keep the page responsive. */
 export async function runPrefetches(): Promise<void> {
-  for (const load of pendingLoads.splice(0)) {
+  for (const load of queuedModuleLoaders.splice(0)) {
     // The error is reported when the user opens the component.
     await load().catch(() => {});
   }

@@ -7,7 +7,7 @@ import type { RequestError } from "@/api/calls";
 import { selectTranslation } from "@/format/words";
 import { Button } from "./button";
 import { cn } from "./classes";
-import { CopyLine } from "./copy";
+import { CopyableCommand } from "./copy";
 import { RequestId } from "./error-notice";
 
 const words = selectTranslation({
@@ -38,11 +38,17 @@ interface Props<Data> {
 }
 
 /** Renders a query's data, or the reason that there is none. Stale data stays visible if a refetch fails. */
-export function StateView<Data>({ query, resourceName, loading, empty, children }: Props<Data>) {
+export function QueryStateView<Data>({
+  query,
+  resourceName,
+  loading,
+  empty,
+  children,
+}: Props<Data>) {
   const { data, error, refetch } = query;
   if (data !== undefined) return empty?.(data) || children(data);
-  if (error) return <LoadError resourceName={resourceName} error={error} retry={refetch} />;
-  return <DelayedReveal>{loading ?? <RowsLoading />}</DelayedReveal>;
+  if (error) return <LoadErrorNotice resourceName={resourceName} error={error} retry={refetch} />;
+  return <DelayedReveal>{loading ?? <SkeletonRows />}</DelayedReveal>;
 }
 
 interface EmptyStateProps {
@@ -77,13 +83,13 @@ export function EmptyState({
       <h3 className="row-start-1">{title}</h3>
       {children && <div className="max-w-[60ch] text-muted-foreground">{children}</div>}
       {actions && <div className="mt-1 flex flex-wrap items-center gap-2">{actions}</div>}
-      {command && <CopyLine>{command}</CopyLine>}
+      {command && <CopyableCommand>{command}</CopyableCommand>}
     </div>
   );
 }
 
 /** Shows what failed to load and why, with the request ID for finding it in the logs. */
-export function LoadError({
+export function LoadErrorNotice({
   resourceName,
   error,
   retry,
@@ -127,7 +133,7 @@ export function Skeleton({ className }: { className?: string }) {
   );
 }
 
-export function RowsLoading({ rows = 5 }: { rows?: number }) {
+export function SkeletonRows({ rows = 5 }: { rows?: number }) {
   const widths = ["w-40", "w-28", "w-48", "w-32", "w-36"];
   return (
     <div role="status" aria-label={words.loading}>

@@ -57,7 +57,7 @@ export function Table<Item>({ label, items, columns, getId }: Props<Item>) {
   );
 }
 
-const HIDE_CLASS_BY_RANK = {
+const HIDE_CLASS_BY_COLUMN_PRIORITY = {
   2: "@max-[480px]:hidden",
   3: "@max-[680px]:hidden",
   4: "@max-[860px]:hidden",
@@ -68,7 +68,7 @@ export function cellClass<Item>({ isNumeric, hidePriority }: Column<Item>): stri
   return cn(
     "h-row px-3 py-1 align-middle first:pl-4 last:pr-4 max-sm:first:pl-3 max-sm:last:pr-3 @max-[480px]:px-1.5",
     isNumeric && "text-right whitespace-nowrap",
-    hidePriority && HIDE_CLASS_BY_RANK[hidePriority],
+    hidePriority && HIDE_CLASS_BY_COLUMN_PRIORITY[hidePriority],
   );
 }
 

@@ -8,7 +8,7 @@ import { type ToastAction, type ToastMessage, useToastStore } from "./toast/stor
  * Loads the viewport even before the first toast. Screen readers announce additions to a live region, but not its
  * initial content.
  */
-const loadViewport = prefetch(async () => {
+const loadToastViewport = prefetch(async () => {
   const { default: Viewport } = await import("./toast/viewport");
   useToastStore.setState({ Viewport });
 });
@@ -16,7 +16,7 @@ const loadViewport = prefetch(async () => {
 function enqueueToast(message: ToastMessage): void {
   useToastStore.setState(({ queue }) => ({ queue: [...queue, message] }));
   // If loading fails while offline, the message appears with the next toast.
-  loadViewport().catch(() => {});
+  loadToastViewport().catch(() => {});
 }
 
 export const toast = {

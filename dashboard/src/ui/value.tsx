@@ -14,7 +14,7 @@ export function QuantityValue({ value }: { value: Quantity }) {
 }
 
 /** Shows a size, with the exact byte count in the tooltip. */
-export function Bytes({ value }: { value: number }) {
+export function FormattedByteSize({ value }: { value: number }) {
   return (
     <span title={`${groupDigits(value)} bytes`} className="whitespace-nowrap">
       {formatQuantity(byteQuantity(value))}
@@ -29,7 +29,7 @@ interface TimeProps {
 }
 
 /** Shows a timestamp in the user's chosen time zone. */
-export function Time({ at, relative = false }: TimeProps) {
+export function FormattedTimestamp({ at, relative = false }: TimeProps) {
   useTimeZone();
   if (!at) return <span className="text-muted-foreground">–</span>;
   const time = typeof at === "string" ? new Date(at) : at;

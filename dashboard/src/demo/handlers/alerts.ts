@@ -2,10 +2,10 @@
 
 import type { Alert, AlertChannel, AlertRule, Silence } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockState } from "../mock-state";
-import { EJECTED_AT, isoTimeAgo, MINUTE_MS, NODE_LOST_AT } from "../scenario";
+import { createMockState } from "../mock-state";
+import { isoTimeAgo, MINUTE_MS, NODE_LOST_AT, ORIGIN_EJECTED_AT } from "../scenario";
 
-const HOSTILE_TEXT = `"><img src=x onerror=alert(1)> \u202egnp.exe`;
+const XSS_TEST_TEXT = `"><img src=x onerror=alert(1)> \u202egnp.exe`;
 
 const mockAlert = (id: string, rule: string, summary: string): Alert => ({
   id: `alr_06h9rvqz6zf12zykve91z3${id}`,
@@ -34,7 +34,7 @@ const ALERTS: Alert[] = [
       "certificate-ends",
       "days until the certificate expires: 9, below the threshold of 14",
     ),
-    beganAt: new Date(EJECTED_AT).toISOString(),
+    beganAt: new Date(ORIGIN_EJECTED_AT).toISOString(),
   },
   {
     ...mockAlert(
@@ -57,10 +57,10 @@ const ALERTS: Alert[] = [
     ...mockAlert(
       "yt",
       "channel-failing",
-      `failing channels for ${HOSTILE_TEXT}: 1, above the threshold of 0`,
+      `failing channels for ${XSS_TEST_TEXT}: 1, above the threshold of 0`,
     ),
     severity: "critical",
-    subject: HOSTILE_TEXT,
+    subject: XSS_TEST_TEXT,
     beganAt: isoTimeAgo(9_000 * MINUTE_MS),
     endedAt: isoTimeAgo(8_900 * MINUTE_MS),
   },
@@ -143,34 +143,34 @@ const BUILT_IN_RULES: readonly AlertRule[] = [
   },
 ];
 
-const rules = mockState((): AlertRule[] => [
+const mockRuleStore = createMockState((): AlertRule[] => [
   ...BUILT_IN_RULES,
   {
-    ...mockRule("slow-eu", "p95", 120, `Contact ${HOSTILE_TEXT} ${"why-".repeat(60)}`),
+    ...mockRule("slow-eu", "p95", 120, `Contact ${XSS_TEST_TEXT} ${"why-".repeat(60)}`),
     by: "region",
     builtIn: false,
     enabled: false,
   },
 ]);
 
-const channels = mockState((): AlertChannel[] => [
+const mockChannelStore = createMockState((): AlertChannel[] => [
   { name: "ops", kind: "slack", least: "notice", settings: { url: "https://hooks.slack.com/…" } },
   {
     name: "night",
     kind: "pagerduty",
     least: "critical",
     settings: { routing_key: "…" },
-    problem: `PagerDuty returned 400: ${HOSTILE_TEXT}`,
+    problem: `PagerDuty returned 400: ${XSS_TEST_TEXT}`,
   },
 ]);
 
-const silences = mockState((): Silence[] => [
+const mockSilenceStore = createMockState((): Silence[] => [
   {
     id: "sil_06h9rvqz6zf12zykve91z3yx",
     rule: "region-busy",
     subject: "us-west",
     until: isoTimeAgo(-90 * MINUTE_MS),
-    reason: `planned load test ${HOSTILE_TEXT}`,
+    reason: `planned load test ${XSS_TEST_TEXT}`,
     createdBy: "ops-oncall",
   },
 ]);
@@ -188,7 +188,7 @@ export const handlers: MockHandlers = {
     items: ALERTS.filter(({ endedAt }) => String(ended) === "true" || !endedAt),
   }),
   listRules: () => ({
-    items: rules.value,
+    items: mockRuleStore.value,
     figures: [
       mockMetric(
         "requests",
@@ -222,31 +222,36 @@ export const handlers: MockHandlers = {
       );
     }
     const set = { ...body, builtIn: false };
-    const isLoaded = rules.value.some(({ name }) => name === body.name);
-    rules.value = isLoaded
-      ? rules.value.map((rule) => (rule.name === body.name ? set : rule))
-      : [...rules.value, set];
+    const isLoaded = mockRuleStore.value.some(({ name }) => name === body.name);
+    mockRuleStore.value = isLoaded
+      ? mockRuleStore.value.map((rule) => (rule.name === body.name ? set : rule))
+      : [...mockRuleStore.value, set];
     return set;
   },
   deleteRule: ({ id }) => {
     const builtIn = BUILT_IN_RULES.find(({ name }) => name === id);
-    rules.value = rules.value.flatMap((rule) => (rule.name === id ? (builtIn ?? []) : rule));
+    mockRuleStore.value = mockRuleStore.value.flatMap((rule) =>
+      rule.name === id ? (builtIn ?? []) : rule,
+    );
     return undefined;
   },
-  listChannels: () => ({ items: channels.value }),
+  listChannels: () => ({ items: mockChannelStore.value }),
   setChannel: ({ body }) => {
-    channels.value = [...channels.value.filter(({ name }) => name !== body.name), body];
+    mockChannelStore.value = [
+      ...mockChannelStore.value.filter(({ name }) => name !== body.name),
+      body,
+    ];
     return body;
   },
   deleteChannel: ({ id }) => {
-    channels.value = channels.value.filter(({ name }) => name !== id);
+    mockChannelStore.value = mockChannelStore.value.filter(({ name }) => name !== id);
     return undefined;
   },
   testChannel: ({ id }) =>
     id === "night"
-      ? { delivered: false, answer: `PagerDuty returned 400: ${HOSTILE_TEXT}` }
+      ? { delivered: false, answer: `PagerDuty returned 400: ${XSS_TEST_TEXT}` }
       : { delivered: true, answer: "200" },
-  listSilences: () => ({ items: silences.value }),
+  listSilences: () => ({ items: mockSilenceStore.value }),
   createSilence: ({ body: { reason, rule = null, subject = null } }) => {
     const created = {
       rule,
@@ -255,12 +260,12 @@ export const handlers: MockHandlers = {
       until: isoTimeAgo(-120 * MINUTE_MS),
       createdBy: "ops-oncall",
     };
-    const silence = { id: `sil_${silences.value.length}`, ...created };
-    silences.value = [...silences.value, silence];
+    const silence = { id: `sil_${mockSilenceStore.value.length}`, ...created };
+    mockSilenceStore.value = [...mockSilenceStore.value, silence];
     return silence;
   },
   deleteSilence: ({ id }) => {
-    silences.value = silences.value.filter((silence) => silence.id !== id);
+    mockSilenceStore.value = mockSilenceStore.value.filter((silence) => silence.id !== id);
     return undefined;
   },
 };

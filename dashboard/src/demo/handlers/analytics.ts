@@ -92,7 +92,7 @@ function toTopItem([name, requests, bytes = 0]: readonly [string, number, number
   return { name, requests, bytes };
 }
 
-const usageRow = (owner: string, vault: string, requests: number): Usage => ({
+const mockUsageRow = (owner: string, vault: string, requests: number): Usage => ({
   owner,
   vault,
   requests,
@@ -104,9 +104,9 @@ const usageRow = (owner: string, vault: string, requests: number): Usage => ({
 });
 
 const USAGE_ROWS: Usage[] = [
-  usageRow("", "maps", 3_384_000),
-  usageRow("acme", "releases", 8_316_000),
-  usageRow("acme", "site", 7_960_113),
-  usageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "media", 5_148_000),
-  usageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "very-long-".repeat(9), 12),
+  mockUsageRow("", "maps", 3_384_000),
+  mockUsageRow("acme", "releases", 8_316_000),
+  mockUsageRow("acme", "site", 7_960_113),
+  mockUsageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "media", 5_148_000),
+  mockUsageRow(`O'Hara & <i>Sons</i> \u202e.dtl`, "very-long-".repeat(9), 12),
 ];

@@ -4,9 +4,9 @@ import type { AuditEntry } from "@wcdn/client";
 import { computeEntryHash } from "@/pages/audit/chain";
 import type { MockHandlers } from "../control-plane";
 import { MINUTE_MS, NODE_LOST_AT, NOW } from "../scenario";
-import { HOSTILE_TEXT } from "./keys";
+import { XSS_TEST_TEXT } from "./keys";
 
-interface EntrySpec {
+interface MockAuditEntrySpec {
   by: string;
   action: string;
   target: string;
@@ -26,12 +26,12 @@ const mockFileId = (index: number) => `fil_${String(index).padStart(24, "0")}`;
 
 const LAST_SEQ = 1_842;
 const FIRST_SEQ = 1_543;
-const RETENTION_FLOOR = { seq: FIRST_SEQ - 1, hash: "5d".repeat(32) };
+const LAST_PRUNED_ENTRY = { seq: FIRST_SEQ - 1, hash: "5d".repeat(32) };
 
-const keySettings = { scopes: ["cache:purge"], networks: [], perMinute: 0, expiresAtMs: 0 };
+const sampleKeySettings = { scopes: ["cache:purge"], networks: [], perMinute: 0, expiresAtMs: 0 };
 
 /** The most recent entries, newest first. */
-const LATEST_ENTRIES: readonly EntrySpec[] = [
+const LATEST_ENTRIES: readonly MockAuditEntrySpec[] = [
   {
     by: "ci-deploy",
     action: "purge",
@@ -58,11 +58,11 @@ const LATEST_ENTRIES: readonly EntrySpec[] = [
     detail: {
       name: "ci-deploy",
       after: {
-        ...keySettings,
+        ...sampleKeySettings,
         scopes: ["cache:purge", "cache:preload"],
         networks: ["10.4.0.0/16"],
       },
-      before: { ...keySettings, perMinute: 50 },
+      before: { ...sampleKeySettings, perMinute: 50 },
     },
   },
   {
@@ -77,10 +77,10 @@ const LATEST_ENTRIES: readonly EntrySpec[] = [
     },
   },
   {
-    by: HOSTILE_TEXT,
+    by: XSS_TEST_TEXT,
     action: "file.upload",
     target: mockFileId(103),
-    detail: { vault: "docs", name: HOSTILE_TEXT },
+    detail: { vault: "docs", name: XSS_TEST_TEXT },
   },
   {
     by: "old-laptop",
@@ -108,7 +108,7 @@ const LATEST_ENTRIES: readonly EntrySpec[] = [
   { by: "ops-oncall", action: "link.create", target: "vlt_talks" },
 ];
 
-const FILLER_ENTRIES: readonly EntrySpec[] = [
+const FILLER_ENTRIES: readonly MockAuditEntrySpec[] = [
   {
     by: "ci-deploy",
     action: "purge",
@@ -130,9 +130,9 @@ const FILLER_ENTRIES: readonly EntrySpec[] = [
 ];
 
 /** Builds the log oldest first, as in an export. */
-function buildLog(): { entries: AuditEntry[]; lines: string[] } {
+function buildMockAuditLog(): { entries: AuditEntry[]; lines: string[] } {
   const [entries, lines]: [AuditEntry[], string[]] = [[], []];
-  let previous = RETENTION_FLOOR.hash;
+  let previous = LAST_PRUNED_ENTRY.hash;
   for (let seq = FIRST_SEQ; seq <= LAST_SEQ; seq += 1) {
     const age = LAST_SEQ - seq;
     const spec = LATEST_ENTRIES[age] ?? FILLER_ENTRIES[age % FILLER_ENTRIES.length];
@@ -162,16 +162,16 @@ function buildLog(): { entries: AuditEntry[]; lines: string[] } {
   }
   lines.push(
     JSON.stringify({
-      head: { seq: LAST_SEQ, atMs: NOW, hash: previous, floor: RETENTION_FLOOR, issuer: "" },
+      head: { seq: LAST_SEQ, atMs: NOW, hash: previous, floor: LAST_PRUNED_ENTRY, issuer: "" },
     }),
   );
   return { entries, lines };
 }
 
-let cachedLog: ReturnType<typeof buildLog> | undefined;
+let cachedLog: ReturnType<typeof buildMockAuditLog> | undefined;
 
 function getAuditLog() {
-  cachedLog ??= buildLog();
+  cachedLog ??= buildMockAuditLog();
   return cachedLog;
 }
 

@@ -3,11 +3,11 @@
 import type { Block } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE_STRINGS } from "../hostile";
-import { mockState } from "../mock-state";
+import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
-import { recordChange } from "./purges";
+import { recordCacheChange } from "./purges";
 
-const getId = (index: number) =>
+const mockBlockedBlobId = (index: number) =>
   `${index.toString(36).padStart(3, "B")}kzPNKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCXA`;
 
 const BLOCK_REASONS = [
@@ -17,11 +17,11 @@ const BLOCK_REASONS = [
   "",
 ];
 
-const blocks = mockState(
+const mockBlockStore = createMockState(
   () =>
     new Map<string, Block>(
       Array.from({ length: 1_204 }, (_, index): [string, Block] => {
-        const id = getId(index);
+        const id = mockBlockedBlobId(index);
         const reason =
           index < 12 ? BLOCK_REASONS[index % BLOCK_REASONS.length] : "takedown 2026-311";
         return [
@@ -37,15 +37,18 @@ const blocks = mockState(
     ),
 );
 
-export const isBlocked = (id: string) => blocks.value.has(id);
+export const isBlocked = (id: string) => mockBlockStore.value.has(id);
 
 const PAGE_SIZE = 1_000;
 
 export const handlers: MockHandlers = {
   listBlocks: ({ cursor }) => {
     const from = Number(cursor ?? 0);
-    const items = [...blocks.value.values()].slice(from, from + PAGE_SIZE);
-    return { items, next: from + PAGE_SIZE < blocks.value.size ? String(from + PAGE_SIZE) : null };
+    const items = [...mockBlockStore.value.values()].slice(from, from + PAGE_SIZE);
+    return {
+      items,
+      next: from + PAGE_SIZE < mockBlockStore.value.size ? String(from + PAGE_SIZE) : null,
+    };
   },
   importBlocks: ({ body, dryRun, lenient, reason }) => {
     const lines = String(body).split("\n").filter(Boolean);
@@ -58,12 +61,12 @@ export const handlers: MockHandlers = {
     if (damaged[0] && String(lenient) !== "true") {
       throw new MockApiError(400, "INVALID", `line ${damaged[0].number} does not contain an ID`);
     }
-    const fresh = valid.filter(({ id }) => !blocks.value.has(id));
+    const fresh = valid.filter(({ id }) => !mockBlockStore.value.has(id));
     const isDry = String(dryRun) === "true";
     const blockedAt = new Date().toISOString();
     if (!isDry) {
       for (const { id, why: reason } of fresh)
-        blocks.value.set(id, { id, reason, by: "ops-oncall", blockedAt });
+        mockBlockStore.value.set(id, { id, reason, by: "ops-oncall", blockedAt });
     }
     return {
       lines: lines.length,
@@ -77,16 +80,16 @@ export const handlers: MockHandlers = {
         problem: "does not contain an ID",
       })),
       notServed: { hashed: 0, ipfs: 0, ipns: 0 },
-      changes: isDry || fresh.length === 0 ? [] : [recordChange("block", fresh.length)],
+      changes: isDry || fresh.length === 0 ? [] : [recordCacheChange("block", fresh.length)],
     };
   },
   block: ({ id, body }) => {
     const blockedAt = new Date().toISOString();
-    blocks.value.set(id, { id, reason: body?.reason ?? "", by: "ops-oncall", blockedAt });
-    return { change: recordChange("block", 1) };
+    mockBlockStore.value.set(id, { id, reason: body?.reason ?? "", by: "ops-oncall", blockedAt });
+    return { change: recordCacheChange("block", 1) };
   },
   unblock: ({ id }) => {
-    blocks.value.delete(id);
-    return { change: recordChange("unblock", 1) };
+    mockBlockStore.value.delete(id);
+    return { change: recordCacheChange("unblock", 1) };
   },
 };

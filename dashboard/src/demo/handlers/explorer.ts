@@ -9,7 +9,7 @@ import { isPinned } from "./pins";
 
 const BLOB_SIZE_BYTES = 48_204_118;
 
-function mockNodeHolding(node: string, region: string): Holding {
+function mockNodeCacheState(node: string, region: string): Holding {
   const isFirst = node.endsWith("-1") || node.endsWith("-2");
   const base = {
     blocked: false,
@@ -26,11 +26,11 @@ function mockNodeHolding(node: string, region: string): Holding {
   return { ...fetched, tier: "memory", verified };
 }
 
-function mockExplanation(id: string): Explanation {
+function mockExplainResponse(id: string): Explanation {
   const nodes = NODES.map(({ node, region, state }): NodeHolding => {
     if (state !== "live")
       return { node, region, unanswered: "the node did not respond within 2 s" };
-    return { node, region, holding: mockNodeHolding(node, region) };
+    return { node, region, holding: mockNodeCacheState(node, region) };
   });
   return { id, nodes, blocked: isBlocked(id), pinned: isPinned(id) };
 }
@@ -72,7 +72,7 @@ setEdgeFetch(async (input) => {
 });
 
 export const handlers: MockHandlers = {
-  explain: ({ id }) => mockExplanation(id),
+  explain: ({ id }) => mockExplainResponse(id),
   getBlob: ({ id }) => ({
     id,
     blocked: isBlocked(id),

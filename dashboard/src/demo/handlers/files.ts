@@ -3,26 +3,26 @@
 import type { File, Vault, Version } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { DAY, mockFile, VAULTS, vault } from "../fixtures";
-import { mockState } from "../mock-state";
+import { createMockState } from "../mock-state";
 import { isoTimeAgo, NOW, REGIONS } from "../scenario";
 
-const expiringSoon = { endsAt: new Date(NOW + 9 * DAY).toISOString() };
+const expiringSoonOverrides = { endsAt: new Date(NOW + 9 * DAY).toISOString() };
 
-const files = mockState((): File[] => [
+const mockFileStore = createMockState((): File[] => [
   mockFile(1, "2026-12/CHANGELOG.md", 18_200, {
     contentType: "text/markdown",
     versions: 4,
     version: 4,
   }),
   mockFile(2, "2026-12/checksums.txt", 1_100, { served: ["eu-west", "us-west", "sa-east"] }),
-  mockFile(3, "2026-12/desktop-4.2.AppImage", 1.98e8, expiringSoon),
+  mockFile(3, "2026-12/desktop-4.2.AppImage", 1.98e8, expiringSoonOverrides),
   mockFile(4, "2026-12/desktop-4.2.dmg", 2.12e8, {
-    ...expiringSoon,
+    ...expiringSoonOverrides,
     version: 3,
     versions: 3,
     tags: ["desktop", "stable"],
   }),
-  mockFile(5, "2026-12/desktop-4.2.msi", 1.87e8, expiringSoon),
+  mockFile(5, "2026-12/desktop-4.2.msi", 1.87e8, expiringSoonOverrides),
   mockFile(6, "2026-12/nightly/server-x64.tar.zst", 7.68e7, { tags: ["nightly"] }),
   mockFile(7, "2026-12/nightly/server-arm64.tar.zst", 7.41e7, { tags: ["nightly"] }),
   mockFile(8, "2026-12/symbols-4.2.quilt", 1.31e9, {
@@ -52,23 +52,23 @@ const files = mockState((): File[] => [
   }),
 ]);
 
-const vaults = mockState(() => VAULTS.map((vault) => ({ ...vault })));
+const mockVaultStore = createMockState(() => VAULTS.map((vault) => ({ ...vault })));
 
 const findFile = (id: string): File => {
-  const file = files.value.find((file) => file.id === id);
+  const file = mockFileStore.value.find((file) => file.id === id);
   if (!file) throw new MockApiError(404, "FILE_UNKNOWN", "file not found");
   return file;
 };
 
 const findVault = (wanted: string): Vault => {
-  const vault = vaults.value.find(({ id, name }) => id === wanted || name === wanted);
+  const vault = mockVaultStore.value.find(({ id, name }) => id === wanted || name === wanted);
   if (!vault) throw new MockApiError(404, "VAULT_UNKNOWN", "vault not found");
   return vault;
 };
 
 /** Applies a change to files, and returns per-file results as the control plane does. */
 const updateFiles = (ids: readonly string[], change: (file: File) => File | undefined) => {
-  files.value = files.value.flatMap((file) =>
+  mockFileStore.value = mockFileStore.value.flatMap((file) =>
     ids.includes(file.id) ? (change(file) ?? []) : file,
   );
   return ids.map((id) => ({ file: id, id }));
@@ -83,10 +83,10 @@ const samplePurge = {
 };
 
 export const handlers: MockHandlers = {
-  listVaults: () => ({ items: vaults.value, next: null }),
+  listVaults: () => ({ items: mockVaultStore.value, next: null }),
   getVault: ({ id }) => findVault(id),
   createVault: ({ body }) => {
-    if (vaults.value.some(({ name }) => name === body.name)) {
+    if (mockVaultStore.value.some(({ name }) => name === body.name)) {
       throw new MockApiError(
         409,
         "VAULT_EXISTS",
@@ -98,19 +98,19 @@ export const handlers: MockHandlers = {
       site: body.site ?? false,
       epochs: body.epochs ?? null,
     });
-    vaults.value.push(created);
+    mockVaultStore.value.push(created);
     return created;
   },
   updateVault: ({ id, body }) => Object.assign(findVault(id), body),
   deleteVault: ({ id }) => {
     const { name, files: count } = findVault(id);
-    vaults.value = vaults.value.filter((vault) => vault.name !== name);
-    files.value = files.value.filter((file) => file.vault !== name);
+    mockVaultStore.value = mockVaultStore.value.filter((vault) => vault.name !== name);
+    mockFileStore.value = mockFileStore.value.filter((file) => file.vault !== name);
     return { files: count, changes: count > 0 ? [samplePurge] : [] };
   },
   rotateLinkKey: () => ({ number: 2, change: { ...samplePurge, kind: "names" } }),
   listFiles: ({ vault, q = "", tag, prefix = "", blobId, trashed, delimiter }) => {
-    const items = files.value.filter(
+    const items = mockFileStore.value.filter(
       (file) =>
         (!vault || file.vault === vault || file.vaultId === vault) &&
         file.name.toLowerCase().includes(q.toLowerCase()) &&
@@ -182,7 +182,7 @@ export const handlers: MockHandlers = {
         keyId: "11zvfasma4",
         role: "viewer",
         createdBy: "ops-oncall",
-        until: expiringSoon.endsAt,
+        until: expiringSoonOverrides.endsAt,
       },
     ],
     next: null,
@@ -196,7 +196,7 @@ export const handlers: MockHandlers = {
         role: "viewer",
         uses: 3,
         createdBy: "ops-oncall",
-        expiresAt: expiringSoon.endsAt,
+        expiresAt: expiringSoonOverrides.endsAt,
       },
     ],
     next: null,

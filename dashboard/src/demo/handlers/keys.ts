@@ -2,7 +2,7 @@
 
 import type { Key, NewKey } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockState } from "../mock-state";
+import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
 
 const DAY_MS = 1_440 * MINUTE_MS;
@@ -24,9 +24,9 @@ const mockKey = (id: string, name: string, overrides: Partial<Key> = {}): Key =>
   ...overrides,
 });
 
-export const HOSTILE_TEXT = `<img src=x onerror="alert(1)">'"\u202egnp.exe ${"long-".repeat(24)}end`;
+export const XSS_TEST_TEXT = `<img src=x onerror="alert(1)">'"\u202egnp.exe ${"long-".repeat(24)}end`;
 
-const keys = mockState((): Key[] => [
+const mockKeyStore = createMockState((): Key[] => [
   mockKey("4f8k2m9q1r", "ops-oncall", { usedAt: isoTimeAgo(2_000), usedFrom: "127.0.0.1" }),
   mockKey("80zvfasma4", "ci-deploy", {
     scopes: ["cache:purge", "cache:preload", "cache:read"],
@@ -38,18 +38,18 @@ const keys = mockState((): Key[] => [
   }),
   mockKey("m2c7w1x9dp", "docs-bot", {
     scopes: ["files:upload"],
-    vaults: ["handbook", HOSTILE_TEXT],
+    vaults: ["handbook", XSS_TEST_TEXT],
     maxFile: 50 * 2 ** 20,
     maxBytes: 20 * 2 ** 30,
     uploadedBytes: 7_310_000_000,
     expiresAt: isoTimeAgo(-11 * DAY_MS),
     usedAt: isoTimeAgo(6 * MINUTE_MS),
   }),
-  mockKey("q9r3k5t7vb", HOSTILE_TEXT, {
+  mockKey("q9r3k5t7vb", XSS_TEST_TEXT, {
     scopes: ["pins:read", "pins:write", "files:read", "analytics:read", "later:scope"],
     owners: ["\u202eevil"],
-    createdBy: HOSTILE_TEXT,
-    usedFrom: HOSTILE_TEXT,
+    createdBy: XSS_TEST_TEXT,
+    usedFrom: XSS_TEST_TEXT,
     usedAt: isoTimeAgo(4 * DAY_MS),
   }),
   mockKey("t5n8h2j4ky", "trust-desk", {
@@ -69,21 +69,21 @@ const keys = mockState((): Key[] => [
 ]);
 
 const findKey = (id: string): Key => {
-  const found = keys.value.find((key) => key.id === id || key.name === id);
+  const found = mockKeyStore.value.find((key) => key.id === id || key.name === id);
   if (!found) throw new MockApiError(404, "KEY_UNKNOWN", `API key ${JSON.stringify(id)} not found`);
   return found;
 };
 
 const patchKey = (id: string, part: Partial<Key>): Key => {
   const changed = { ...findKey(id), ...part };
-  keys.value = keys.value.map((key) => (key.id === changed.id ? changed : key));
+  mockKeyStore.value = mockKeyStore.value.map((key) => (key.id === changed.id ? changed : key));
   return changed;
 };
 
 const mockSecret = (id: string) => `wcdn_${id}_demo0secret0that0is0not0valid0anywhere`;
 
-const buildKey = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
-  ...mockKey(`n${keys.value.length}demo0key`, rest.name),
+const mockKeyFromRequest = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
+  ...mockKey(`n${mockKeyStore.value.length}demo0key`, rest.name),
   ...rest,
   rotateEveryDays: days ?? null,
   rotateAt: days ? isoTimeAgo(-days * DAY_MS) : null,
@@ -94,17 +94,17 @@ const buildKey = ({ rotateEveryDays: days, ...rest }: NewKey): Key => ({
 });
 
 export const handlers: MockHandlers = {
-  listKeys: ({ ended }) => ({ items: keys.value.filter((key) => ended || !key.revokedAt) }),
+  listKeys: ({ ended }) => ({ items: mockKeyStore.value.filter((key) => ended || !key.revokedAt) }),
   getKey: ({ id }) => findKey(id),
   createKey: ({ body }) => {
-    if (keys.value.some(({ name }) => name === body.name))
+    if (mockKeyStore.value.some(({ name }) => name === body.name))
       throw new MockApiError(
         409,
         "KEY_EXISTS",
         `the key name ${JSON.stringify(body.name)} is already taken`,
       );
-    const about = buildKey(body);
-    keys.value = [...keys.value, about];
+    const about = mockKeyFromRequest(body);
+    mockKeyStore.value = [...mockKeyStore.value, about];
     return { id: about.id, key: mockSecret(about.id), about };
   },
   updateKey: ({ id, body }) => patchKey(id, body as Partial<Key>),
@@ -120,7 +120,7 @@ export const handlers: MockHandlers = {
     const { name } = patchKey(id, { revokedAt: new Date().toISOString() });
     return {
       change: { id: "chg_06h1m438dp3rqpac6ztgkdt5", kind: "key", by: "ops-oncall", ids: 1 },
-      made: keys.value
+      made: mockKeyStore.value
         .filter((key) => key.createdBy === name && !key.revokedAt)
         .map((key) => key.name),
     };

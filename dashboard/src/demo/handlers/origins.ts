@@ -2,8 +2,8 @@
 
 import type { Cell, Origin, OriginHealth, Probe } from "@wcdn/client";
 import type { MockHandlers } from "../control-plane";
-import { mockState } from "../mock-state";
-import { EJECTED_AT, isoTimeAgo, MINUTE_MS, NOW } from "../scenario";
+import { createMockState } from "../mock-state";
+import { isoTimeAgo, MINUTE_MS, NOW, ORIGIN_EJECTED_AT } from "../scenario";
 
 const ORIGIN_NAMES = [
   "baltic",
@@ -18,9 +18,9 @@ const ORIGIN_NAMES = [
 ];
 const CORRUPT_DATA_REASON = "returned data that does not match the blob ID";
 /** An origin's operator controls its error messages, so every page must render them as plain text. */
-const HOSTILE_ERROR = `returned HTTP 500: "><script>alert('wcdn')</script> \u202etxt.exe ${"and-so-on-".repeat(30)}`;
+const XSS_TEST_ERROR_MESSAGE = `returned HTTP 500: "><script>alert('wcdn')</script> \u202etxt.exe ${"and-so-on-".repeat(30)}`;
 
-const originPool = mockState(() => ({
+const mockOriginPoolStore = createMockState(() => ({
   revision: 12,
   origins: ORIGIN_NAMES.map(
     (name): Origin => ({
@@ -36,28 +36,32 @@ const originPool = mockState(() => ({
 }));
 
 export const handlers: MockHandlers = {
-  getOrigins: () => originPool.value,
+  getOrigins: () => mockOriginPoolStore.value,
   setOrigins: ({ body }) => {
     const { origins, publishers = [] } = body;
-    originPool.value = { revision: originPool.value.revision + 1, origins, publishers };
+    mockOriginPoolStore.value = {
+      revision: mockOriginPoolStore.value.revision + 1,
+      origins,
+      publishers,
+    };
     const change = {
       id: "chg_06h1m438dp3rqpac6ztgkdt5",
       kind: "origins",
       by: "ops-oncall",
       ids: 0,
     };
-    return { pool: originPool.value, change };
+    return { pool: mockOriginPoolStore.value, change };
   },
   getOriginHealth: ({ name }) => ({
-    revision: originPool.value.revision,
+    revision: mockOriginPoolStore.value.revision,
     items: allOriginHealth().filter((origin) => !name || origin.name === name),
   }),
   probeOrigins: ({ body }) => ({
-    items: [...originPool.value.origins, ...originPool.value.publishers]
+    items: [...mockOriginPoolStore.value.origins, ...mockOriginPoolStore.value.publishers]
       .filter(({ name }) => !body?.names?.length || body.names.includes(name))
       .map(({ name }) => ({
         name,
-        kind: originPool.value.origins.some((origin) => origin.name === name)
+        kind: mockOriginPoolStore.value.origins.some((origin) => origin.name === name)
           ? "aggregator"
           : "publisher",
         probe: {
@@ -72,10 +76,10 @@ export const handlers: MockHandlers = {
 
 export function allOriginHealth(): OriginHealth[] {
   return [
-    ...originPool.value.origins.map((origin, index) =>
+    ...mockOriginPoolStore.value.origins.map((origin, index) =>
       mockOriginHealth(origin, "aggregator", index),
     ),
-    ...originPool.value.publishers.map((origin, index) =>
+    ...mockOriginPoolStore.value.publishers.map((origin, index) =>
       mockOriginHealth(origin, "publisher", index),
     ),
   ];
@@ -97,9 +101,10 @@ function mockOriginHealth(
         ? "degraded"
         : "healthy";
   const cause =
-    reason ?? (isDegraded ? HOSTILE_ERROR : isOutOfFunds ? "the wallet has no WAL left" : null);
+    reason ??
+    (isDegraded ? XSS_TEST_ERROR_MESSAGE : isOutOfFunds ? "the wallet has no WAL left" : null);
   const since = returnedCorruptData
-    ? new Date(EJECTED_AT).toISOString()
+    ? new Date(ORIGIN_EJECTED_AT).toISOString()
     : isoTimeAgo(9_000 * MINUTE_MS);
   return {
     name,
@@ -155,7 +160,7 @@ function healthTimeline(name: string, position: number): Cell[] {
   return Array.from({ length: 96 }, (_, index) => {
     const from = isoTimeAgo((96 - index) * 15 * MINUTE_MS);
     const isBad =
-      (name === "baltic" && NOW - (95 - index) * 15 * MINUTE_MS > EJECTED_AT) ||
+      (name === "baltic" && NOW - (95 - index) * 15 * MINUTE_MS > ORIGIN_EJECTED_AT) ||
       (name === "mesa" && index > 46 && index < 56) ||
       name === "quay";
     const isDegraded = name === "sierra" && [26, 30, 31, 52, 60, 61, 80].includes(index);

@@ -5,11 +5,11 @@ import { type MockHandlers, type MockStreams, sleep } from "../control-plane";
 import {
   MINUTE_MS,
   type MockRegion,
+  mockTrafficMetrics,
   NODES,
   NOW,
   REGIONS,
   sumMetrics,
-  trafficMetrics,
 } from "../scenario";
 
 const EVENT_LOG_HEAD = "1795733607446:8851";
@@ -42,14 +42,14 @@ export const handlers: MockHandlers = {
   }),
   getTraffic: ({ from, until, region, node }) => {
     const regions = node
-      ? singleNodeRegion(node)
+      ? regionScaledToNode(node)
       : REGIONS.filter(({ name }) => !region || name === region);
     return mockTraffic(Date.parse(from ?? ""), Date.parse(until ?? ""), regions);
   },
 };
 
 /** Returns the node's region, scaled down to one node's share of the traffic. */
-function singleNodeRegion(node: string): MockRegion[] {
+function regionScaledToNode(node: string): MockRegion[] {
   const region = NODES.find((candidate) => candidate.node === node)?.region;
   const found = REGIONS.filter(({ name }) => name === region);
   return found.map((region) => ({ ...region, rate: region.rate / region.nodes }));
@@ -63,7 +63,7 @@ function mockTraffic(from: number, until: number, regions: readonly MockRegion[]
       const at = begin + index * stepS * 1_000;
       return {
         at: new Date(at).toISOString(),
-        figures: sumMetrics(regions.map((region) => trafficMetrics(region, at, stepS))),
+        figures: sumMetrics(regions.map((region) => mockTrafficMetrics(region, at, stepS))),
       };
     });
   const now = points(from);
@@ -101,19 +101,19 @@ export const streams: MockStreams = {
   },
   async *watchTraffic(signal) {
     while (!signal.aborted) {
-      yield { event: "second", data: liveSample(Date.now()) };
+      yield { event: "second", data: mockLiveTrafficSample(Date.now()) };
       await sleep(1_000, signal);
     }
   },
 };
 
-function liveSample(at: number): LiveTraffic {
+function mockLiveTrafficSample(at: number): LiveTraffic {
   const nodes = REGIONS.flatMap((region) => {
     const own = NODES.filter((node) => node.region === region.name && node.state === "live");
     return own.map(({ node }) => ({
       node,
       region: region.name,
-      figures: trafficMetrics({ ...region, rate: region.rate / own.length }, at, 1),
+      figures: mockTrafficMetrics({ ...region, rate: region.rate / own.length }, at, 1),
       load: {
         cpu: 310,
         memoryBytes: 6.1e9,

@@ -3,20 +3,21 @@
 import type { Pin } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE_STRINGS } from "../hostile";
-import { mockState } from "../mock-state";
+import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
-import { recordChange } from "./purges";
+import { recordCacheChange } from "./purges";
 
-const getId = (index: number) =>
+const mockPinnedBlobId = (index: number) =>
   `${index.toString(36).padStart(3, "P")}XgyMuh3kzPNKidoGyM9Bn0sjQw0jeHb6hoFFGiA`;
 
 const PIN_NOTES = ["front page", "fonts", "app.js 4.2", ...Object.values(HOSTILE_STRINGS), ""];
 
-const pins = mockState(
+const mockPinStore = createMockState(
   () =>
     new Map<string, Pin>(
       Array.from({ length: 318 }, (_, index): [string, Pin] => {
-        const id = index === 0 ? "oJijZZEAU6oBTgTYIG9Z2wyXGt3MVgGiGiXr2VsXmOQ" : getId(index);
+        const id =
+          index === 0 ? "oJijZZEAU6oBTgTYIG9Z2wyXGt3MVgGiGiXr2VsXmOQ" : mockPinnedBlobId(index);
         return [id, { id, ...pinStatus(index) }];
       }),
     ),
@@ -45,24 +46,26 @@ function pinStatus(index: number): Omit<Pin, "id"> {
   return { ...base, note, standing: held };
 }
 
-export const isPinned = (id: string) => pins.value.has(id);
+export const isPinned = (id: string) => mockPinStore.value.has(id);
 
 export const handlers: MockHandlers = {
   listPins: ({ state }) => ({
-    items: [...pins.value.values()].filter((pin) => !state || pin.standing?.state === state),
+    items: [...mockPinStore.value.values()].filter(
+      (pin) => !state || pin.standing?.state === state,
+    ),
   }),
   getPin: ({ id }) => {
-    const pin = pins.value.get(id);
+    const pin = mockPinStore.value.get(id);
     if (!pin) throw new MockApiError(404, "NOT_PINNED", `${id} is not pinned`);
     return pin;
   },
   pin: ({ id, body }) => {
     const note = body?.note ?? "";
-    pins.value.set(id, { id, by: "ops-oncall", pinnedAt: new Date().toISOString(), note });
-    return { change: recordChange("pin", 1) };
+    mockPinStore.value.set(id, { id, by: "ops-oncall", pinnedAt: new Date().toISOString(), note });
+    return { change: recordCacheChange("pin", 1) };
   },
   unpin: ({ id }) => {
-    pins.value.delete(id);
-    return { change: recordChange("unpin", 1) };
+    mockPinStore.value.delete(id);
+    return { change: recordCacheChange("unpin", 1) };
   },
 };

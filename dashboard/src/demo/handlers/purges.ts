@@ -3,7 +3,7 @@
 import type { AuditEntry, NodeReceipt, Receipt } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
 import { HOSTILE_STRINGS } from "../hostile";
-import { mockState } from "../mock-state";
+import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS, NODES, seededNoise } from "../scenario";
 import { handlers as log } from "./audit";
 
@@ -12,7 +12,7 @@ const SAMPLE_BLOB_IDS = [
   "oJijZZEAU6oBTgTYIG9Z2wyXGt3MVgGiGiXr2VsXmOQ",
 ];
 
-interface MockChange {
+interface MockCacheChange {
   id: string;
   minutes: number;
   by: string;
@@ -22,36 +22,39 @@ interface MockChange {
 }
 
 /** Purges, newest first. Changes made during the demo are prepended. */
-const purges = mockState((): MockChange[] => [
-  mockChange("chg_06h9hdpt44egna0vs5gtfe96", 2, "ci-deploy", 3, { ids: 3, some: SAMPLE_BLOB_IDS }),
-  mockChange("chg_06h9hb2m1xk3w8c5p7r9j09t", 25, "docs-bot", 412, {
+const mockCacheChangeStore = createMockState((): MockCacheChange[] => [
+  mockCacheChange("chg_06h9hdpt44egna0vs5gtfe96", 2, "ci-deploy", 3, {
+    ids: 3,
+    some: SAMPLE_BLOB_IDS,
+  }),
+  mockCacheChange("chg_06h9hb2m1xk3w8c5p7r9j09t", 25, "docs-bot", 412, {
     files: `vault ${JSON.stringify(HOSTILE_STRINGS.markup)}`,
   }),
-  mockChange("chg_06h9h7zz5t2v4b6n8m0qa7n3", 41, "ops-oncall", 1, {
+  mockCacheChange("chg_06h9h7zz5t2v4b6n8m0qa7n3", 41, "ops-oncall", 1, {
     ids: 1,
     some: [SAMPLE_BLOB_IDS[0]],
     force: true,
   }),
-  mockChange("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE_STRINGS.bidiOverride, 640, {
+  mockCacheChange("chg_06h9h1c7r3x5z8k2m4p6xyyk", 116, HOSTILE_STRINGS.bidiOverride, 640, {
     files: `prefix ${JSON.stringify(HOSTILE_STRINGS.long)}`,
   }),
-  mockChange("chg_06h9g5w9q1s3d5f7g9h1pene", 308, "ops-oncall", 0, { all: true }),
+  mockCacheChange("chg_06h9g5w9q1s3d5f7g9h1pene", 308, "ops-oncall", 0, { all: true }),
 ]);
 
-function mockChange(
+function mockCacheChange(
   id: string,
   minutes: number,
   by: string,
   ids: number,
   detail: Record<string, unknown>,
-): MockChange {
+): MockCacheChange {
   return { id, minutes, by, ids, detail };
 }
 
 /** Records a change made in the demo, so that it has a receipt. */
-export function recordChange(kind: string, ids: number) {
-  const id = `chg_06h9j${purges.value.length.toString(36).padStart(2, "0")}x5d7f9h2k4m6p8r`;
-  purges.value.unshift({
+export function recordCacheChange(kind: string, ids: number) {
+  const id = `chg_06h9j${mockCacheChangeStore.value.length.toString(36).padStart(2, "0")}x5d7f9h2k4m6p8r`;
+  mockCacheChangeStore.value.unshift({
     id,
     minutes: 0,
     by: "ops-oncall",
@@ -59,13 +62,13 @@ export function recordChange(kind: string, ids: number) {
     kind,
     detail: { ids, some: SAMPLE_BLOB_IDS },
   });
-  return findChange(id);
+  return findCacheChange(id);
 }
 
-function findChange(id: string) {
-  const item = purges.value.find((created) => created.id === id);
+function findCacheChange(id: string) {
+  const item = mockCacheChangeStore.value.find((created) => created.id === id);
   if (!item) throw new MockApiError(404, "CHANGE_UNKNOWN", `change ${id} not found`);
-  const position = `1795733607446:${8_860 - purges.value.indexOf(item)}`;
+  const position = `1795733607446:${8_860 - mockCacheChangeStore.value.indexOf(item)}`;
   return {
     id,
     kind: item.kind ?? "purge",
@@ -78,7 +81,7 @@ function findChange(id: string) {
 }
 
 function mockReceipt(id: string): Receipt {
-  const change = findChange(id);
+  const change = findCacheChange(id);
   // The node became unreachable eight minutes ago, so it applied only earlier purges.
   const isLate = Date.parse(change.committedAt) > Date.now() - 8 * MINUTE_MS;
   const nodes = NODES.map(({ node, region, state }, index): NodeReceipt => {
@@ -106,7 +109,7 @@ function mockReceipt(id: string): Receipt {
 
 export const handlers: MockHandlers = {
   listAudit: (params) => {
-    if (params.action === "purge") return { items: purges.value.map(toAuditEntry) };
+    if (params.action === "purge") return { items: mockCacheChangeStore.value.map(toAuditEntry) };
     return log.listAudit?.(params) ?? { items: [] };
   },
   getReceipt: ({ id }) => mockReceipt(id),
@@ -114,12 +117,12 @@ export const handlers: MockHandlers = {
   purge: ({ body }) => {
     const matched = body.ids?.length ?? (body.all ? 0 : 412);
     if (body.dryRun) return { matched };
-    return { matched, purge: recordChange("purge", matched) };
+    return { matched, purge: recordCacheChange("purge", matched) };
   },
-  purgeOne: () => ({ purge: recordChange("purge", 1) }),
+  purgeOne: () => ({ purge: recordCacheChange("purge", 1) }),
 };
 
-function toAuditEntry({ id, by, detail, minutes }: MockChange, at: number): AuditEntry {
+function toAuditEntry({ id, by, detail, minutes }: MockCacheChange, at: number): AuditEntry {
   return {
     seq: 1_842 - at * 7,
     at: isoTimeAgo(minutes * MINUTE_MS),

@@ -8,27 +8,31 @@ import { MockApiError, type MockHandlers } from "../control-plane";
 import { mockFile, VAULTS } from "../fixtures";
 import { REGIONS } from "../scenario";
 
-const TICK_MS = 200;
+const PROGRESS_TICK_MS = 200;
 const BYTES_PER_TICK = 7_600_000;
 
 /** Completed uploads: the resulting file, and the time its last byte arrived. */
 const completedUploads = new Map<string, { at: number; file: Stored }>();
-const receivedBytes = new Map<string, number>();
+const receivedBytesByUpload = new Map<string, number>();
 
 setTransport({
-  send(file, { vaultId, name, url = `/api/v1/uploads/upl_${receivedBytes.size}` }, listener) {
+  send(
+    file,
+    { vaultId, name, url = `/api/v1/uploads/upl_${receivedBytesByUpload.size}` },
+    listener,
+  ) {
     const id = url.split("/").at(-1) ?? "";
     if (name.endsWith(".exe")) {
       const refuse = () =>
         listener.onError("refused", "the content type application/x-msdownload is not allowed");
-      const timer = setTimeout(refuse, TICK_MS);
+      const timer = setTimeout(refuse, PROGRESS_TICK_MS);
       return () => clearTimeout(timer);
     }
-    receivedBytes.set(id, receivedBytes.get(id) ?? 0);
+    receivedBytesByUpload.set(id, receivedBytesByUpload.get(id) ?? 0);
     listener.onUrl(url);
     const timer = setInterval(() => {
-      const sent = Math.min(file.size, (receivedBytes.get(id) ?? 0) + BYTES_PER_TICK);
-      receivedBytes.set(id, sent);
+      const sent = Math.min(file.size, (receivedBytesByUpload.get(id) ?? 0) + BYTES_PER_TICK);
+      receivedBytesByUpload.set(id, sent);
       listener.onProgress(sent);
       if (sent < file.size) return;
       clearInterval(timer);
@@ -39,7 +43,7 @@ setTransport({
         file: mockFile(900 + completedUploads.size, name, file.size, { vault }),
       });
       listener.onSuccess();
-    }, TICK_MS);
+    }, PROGRESS_TICK_MS);
     return () => clearInterval(timer);
   },
   terminate: async () => {},
@@ -49,17 +53,17 @@ export const handlers: MockHandlers = {
   getUpload: ({ id }) => {
     const upload = completedUploads.get(id);
     if (!upload) throw new MockApiError(404, "UPLOAD_UNKNOWN", "upload not found");
-    return { id, received: upload.file.size, file: currentFile(upload) };
+    return { id, received: upload.file.size, file: simulateFileStatus(upload) };
   },
 };
 
 /** Returns the next retry time. Retries run every 30 seconds. */
-function nextTry(): string {
+function nextRetryTime(): string {
   return new Date(Math.ceil(Date.now() / 30_000) * 30_000).toISOString();
 }
 
 /** Returns a file's simulated status: storing on Walrus takes a few seconds, then regions fetch it one by one. */
-function currentFile({ at, file }: { at: number; file: Stored }): Stored {
+function simulateFileStatus({ at, file }: { at: number; file: Stored }): Stored {
   const seconds = (Date.now() - at) / 1_000;
   if (file.name.endsWith(".sql.zst") && seconds > 2) {
     return { ...file, status: "failed", problem: "3 publishers returned 507 Insufficient Storage" };
@@ -67,7 +71,7 @@ function currentFile({ at, file }: { at: number; file: Stored }): Stored {
   if (file.name.endsWith(".dmg") && seconds > 1) {
     const problem =
       "the file is too large for publisher main; raise its --max-body-size, or add a publisher with a higher limit";
-    const nextTryAt = nextTry();
+    const nextTryAt = nextRetryTime();
     return { ...file, status: "received", served: [], problem, nextTryAt, needsOperator: true };
   }
   const served = REGIONS.map(({ name }) => name).slice(0, Math.max(0, Math.floor(seconds - 5)));

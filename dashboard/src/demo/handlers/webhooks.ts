@@ -2,9 +2,9 @@
 
 import type { Delivery, Webhook } from "@wcdn/client";
 import { MockApiError, type MockHandlers } from "../control-plane";
-import { mockState } from "../mock-state";
+import { createMockState } from "../mock-state";
 import { isoTimeAgo, MINUTE_MS } from "../scenario";
-import { HOSTILE_TEXT } from "./keys";
+import { XSS_TEST_TEXT } from "./keys";
 
 const mockWebhook = (id: string, name: string, overrides: Partial<Webhook> = {}): Webhook => ({
   id,
@@ -21,7 +21,7 @@ const mockWebhook = (id: string, name: string, overrides: Partial<Webhook> = {})
   ...overrides,
 });
 
-const webhooks = mockState((): Webhook[] => [
+const mockWebhookStore = createMockState((): Webhook[] => [
   mockWebhook("whk_cms", "cms", { events: ["file.*", "vault.*"] }),
   mockWebhook("whk_pager", "pager", { events: ["system.*", "key.expiring"] }),
   mockWebhook("whk_ledger", "ledger", {
@@ -31,10 +31,10 @@ const webhooks = mockState((): Webhook[] => [
     waiting: 1_204,
     lastSuccessAt: isoTimeAgo(3 * 1_440 * MINUTE_MS),
   }),
-  mockWebhook("whk_odd", HOSTILE_TEXT, {
+  mockWebhook("whk_odd", XSS_TEST_TEXT, {
     url: `https://example.com/${"a-long-path/".repeat(20)}?q=<b>`,
     events: ["custom.<script>", "file.certified"],
-    vaults: [HOSTILE_TEXT],
+    vaults: [XSS_TEST_TEXT],
   }),
 ]);
 
@@ -54,7 +54,11 @@ const mockDelivery = (index: number, overrides: Partial<Delivery> = {}): Deliver
   body: {
     type: "file.certified",
     timestamp: isoTimeAgo(index * 7 * MINUTE_MS),
-    data: { id: "fil_06h9rvqz", name: index === 3 ? HOSTILE_TEXT : "handbook.pdf", by: "docs-bot" },
+    data: {
+      id: "fil_06h9rvqz",
+      name: index === 3 ? XSS_TEST_TEXT : "handbook.pdf",
+      by: "docs-bot",
+    },
   },
   ...overrides,
 });
@@ -73,7 +77,7 @@ const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, index) => {
     });
   }
   if (index !== 3) return mockDelivery(index);
-  const responseBody = `<html><script>alert("${HOSTILE_TEXT}")</script>`;
+  const responseBody = `<html><script>alert("${XSS_TEST_TEXT}")</script>`;
   return mockDelivery(index, {
     state: "failed",
     status: 500,
@@ -84,14 +88,14 @@ const DELIVERIES: Delivery[] = Array.from({ length: 60 }, (_, index) => {
 });
 
 const findWebhook = (id: string): Webhook => {
-  const found = webhooks.value.find((webhook) => webhook.id === id);
+  const found = mockWebhookStore.value.find((webhook) => webhook.id === id);
   if (!found) throw new MockApiError(404, "WEBHOOK_UNKNOWN", `webhook ${id} not found`);
   return found;
 };
 
 const SIGNING_SECRET = "whsec_bWFkZSB1cCBmb3IgdGhlIGRlbW8=";
 
-const purgeHooks = mockState(() => [
+const mockPurgeHookStore = createMockState(() => [
   {
     id: "hok_cms",
     name: "cms",
@@ -103,7 +107,7 @@ const purgeHooks = mockState(() => [
   },
   {
     id: "hok_odd",
-    name: HOSTILE_TEXT,
+    name: XSS_TEST_TEXT,
     all: true,
     force: true,
     createdBy: "ci-deploy",
@@ -112,19 +116,19 @@ const purgeHooks = mockState(() => [
 ]);
 
 export const handlers: MockHandlers = {
-  listWebhooks: () => ({ items: webhooks.value }),
+  listWebhooks: () => ({ items: mockWebhookStore.value }),
   getWebhook: ({ id }) => findWebhook(id),
   createWebhook: ({ body }) => {
     if (!body.url.startsWith("https://"))
       throw new MockApiError(400, "INVALID_ARGUMENT", `url: ${body.url} is not an HTTPS URL`);
     const { name, url, events = [], vaults = [] } = body;
-    const created = mockWebhook(`whk_${webhooks.value.length}`, name, {
+    const created = mockWebhook(`whk_${mockWebhookStore.value.length}`, name, {
       url,
       events,
       vaults,
       lastSuccessAt: null,
     });
-    webhooks.value = [...webhooks.value, created];
+    mockWebhookStore.value = [...mockWebhookStore.value, created];
     return { secret: SIGNING_SECRET, webhook: created };
   },
   updateWebhook: ({ id, body }) => {
@@ -138,11 +142,13 @@ export const handlers: MockHandlers = {
       enabled: body.enabled ?? base.enabled,
       disabledReason: body.enabled ? null : (base.disabledReason ?? null),
     };
-    webhooks.value = webhooks.value.map((webhook) => (webhook.id === id ? changed : webhook));
+    mockWebhookStore.value = mockWebhookStore.value.map((webhook) =>
+      webhook.id === id ? changed : webhook,
+    );
     return changed;
   },
   deleteWebhook: ({ id }) => {
-    webhooks.value = webhooks.value.filter((webhook) => webhook.id !== id);
+    mockWebhookStore.value = mockWebhookStore.value.filter((webhook) => webhook.id !== id);
     return undefined;
   },
   rotateWebhookSecret: () => ({ secret: SIGNING_SECRET }),
@@ -151,21 +157,21 @@ export const handlers: MockHandlers = {
     items: DELIVERIES.filter(({ state }) => !progress || state === progress),
   }),
   resendDelivery: ({ id }) => mockDelivery(0, { id, state: "waiting" }),
-  listHooks: () => ({ items: purgeHooks.value }),
+  listHooks: () => ({ items: mockPurgeHookStore.value }),
   createHook: ({ body: { name, all = false, force = false } }) => {
     const hook = {
-      id: `hok_${purgeHooks.value.length}`,
+      id: `hok_${mockPurgeHookStore.value.length}`,
       name,
       all,
       force,
       createdBy: "ops-oncall",
       networks: [],
     };
-    purgeHooks.value = [...purgeHooks.value, hook];
+    mockPurgeHookStore.value = [...mockPurgeHookStore.value, hook];
     return { hook, path: "/hooks/demo-token", secret: SIGNING_SECRET };
   },
   deleteHook: ({ id }) => {
-    purgeHooks.value = purgeHooks.value.filter((item) => item.id !== id);
+    mockPurgeHookStore.value = mockPurgeHookStore.value.filter((item) => item.id !== id);
     return undefined;
   },
 };

@@ -6,7 +6,7 @@ import { useApiMutation } from "@/api/calls";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
-import { channelCommand } from "./commands";
+import { channelCliCommand } from "./commands";
 import { SEVERITIES } from "./severity";
 import { words } from "./words";
 
@@ -46,7 +46,7 @@ export function ChannelDialog({ channel, close }: Props) {
       close={close}
       onSubmit={submit}
       mutation={saveMutation}
-      command={(fields) => channelCommand(channelFromForm(fields, channel?.name), channel)}
+      command={(fields) => channelCliCommand(channelFromForm(fields, channel?.name), channel)}
     >
       {!channel && (
         <Field label={form.name} hint={form.nameHint}>

@@ -10,7 +10,7 @@ import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Menu, MenuItem } from "@/ui/menu";
 import { Panel } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { ChannelDialog } from "./channel-dialog";
@@ -34,7 +34,7 @@ export function ChannelsPanel() {
   );
   return (
     <Panel title={words.channels} aside={channels.data?.items.length !== 0 && createButton}>
-      <StateView
+      <QueryStateView
         query={channels}
         resourceName={words.channelsNoun}
         empty={({ items }) =>
@@ -52,7 +52,7 @@ export function ChannelsPanel() {
             ))}
           </ul>
         )}
-      </StateView>
+      </QueryStateView>
       {editing && (
         <ChannelDialog
           channel={editing === "new" ? undefined : editing}

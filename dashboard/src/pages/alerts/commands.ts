@@ -4,10 +4,17 @@ import type { AlertChannel, AlertRule } from "@wcdn/client";
 import { wcdnCommand } from "@/format/shell";
 
 /** Settings that are passed as files: secrets, to keep them out of the shell history, and multiline values. */
-const FROM_FILES = ["password", "authorization", "routing_key", "headers", "body", "ca"];
+const SETTINGS_PASSED_AS_FILES = [
+  "password",
+  "authorization",
+  "routing_key",
+  "headers",
+  "body",
+  "ca",
+];
 
 /** Builds the command for a rule, with only the options that differ from `before` or from the defaults. */
-export function ruleCommand(rule: AlertRule, before?: AlertRule): string {
+export function ruleCliCommand(rule: AlertRule, before?: AlertRule): string {
   const previous: Record<string, string> = before ? ruleCliOptions(before) : { for: "0s" };
   const changedOptions = Object.entries(ruleCliOptions(rule)).filter(
     ([name, value]) => value !== (previous[name] ?? ""),
@@ -34,12 +41,14 @@ function ruleCliOptions(rule: AlertRule): Record<string, string> {
   };
 }
 
-export function channelCommand(channel: AlertChannel, before?: AlertChannel): string {
+export function channelCliCommand(channel: AlertChannel, before?: AlertChannel): string {
   const isSame = channel.kind === before?.kind;
   const previous = isSame ? before.settings : {};
   const settings = Object.entries(channel.settings)
     .filter(([name, value]) => value !== previous[name])
-    .map(([name, value]) => `${name}=${isFromFile(channel.kind, name) ? "@FILE" : value}`);
+    .map(
+      ([name, value]) => `${name}=${isSettingPassedAsFile(channel.kind, name) ? "@FILE" : value}`,
+    );
   const clearedSettings = Object.keys(previous).filter((name) => !(name in channel.settings));
   const isOn = channel.enabled ?? true;
   return wcdnCommand(
@@ -54,11 +63,11 @@ export function channelCommand(channel: AlertChannel, before?: AlertChannel): st
 }
 
 /** Returns whether a setting is passed as a file. Chat and webhook URLs grant write access; PagerDuty's URL is public. */
-function isFromFile(kind: string, name: string): boolean {
-  return FROM_FILES.includes(name) || (name === "url" && kind !== "pagerduty");
+function isSettingPassedAsFile(kind: string, name: string): boolean {
+  return SETTINGS_PASSED_AS_FILES.includes(name) || (name === "url" && kind !== "pagerduty");
 }
 
-export function silenceCommand(values: {
+export function silenceCliCommand(values: {
   rule: string;
   subject: string;
   for: string;

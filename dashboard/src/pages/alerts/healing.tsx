@@ -4,9 +4,9 @@ import { Link } from "@tanstack/react-router";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { Panel, PanelBody } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { words } from "./words";
 
 /** Actor name of self-healing actions in the audit log. */
@@ -34,12 +34,12 @@ export function SelfHealingPanel() {
           ))}
         </ul>
       </PanelBody>
-      {useCanCall("listAudit") && <RecentActions />}
+      {useCanCall("listAudit") && <RecentHealingActions />}
     </Panel>
   );
 }
 
-function RecentActions() {
+function RecentHealingActions() {
   const recentActions = useApiQuery(
     "listAudit",
     { key: HEALING_ACTOR, limit: 5 },
@@ -47,7 +47,7 @@ function RecentActions() {
   );
   return (
     <div className="border-t">
-      <StateView
+      <QueryStateView
         query={recentActions}
         resourceName={words.recentActions}
         empty={({ items }) =>
@@ -61,7 +61,7 @@ function RecentActions() {
             {items.map(({ seq, at, action, target }) => (
               <li key={seq} className="flex flex-wrap gap-x-2 px-4 py-1.5 max-sm:px-3">
                 <span className="text-muted-foreground">
-                  <Time at={at} />
+                  <FormattedTimestamp at={at} />
                 </span>
                 {action}
                 <UntrustedText className="min-w-0" text={target} />
@@ -69,7 +69,7 @@ function RecentActions() {
             ))}
           </ul>
         )}
-      </StateView>
+      </QueryStateView>
     </div>
   );
 }

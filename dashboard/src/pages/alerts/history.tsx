@@ -5,7 +5,7 @@ import type { Alert } from "@wcdn/client";
 import { formatDuration } from "@/format/times";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { severityName } from "./severity";
 import { words } from "./words";
 
@@ -34,7 +34,11 @@ const durationMs = ({ beganAt, endedAt }: Alert) =>
   beganAt && endedAt ? Date.parse(endedAt) - Date.parse(beganAt) : 0;
 
 const COLUMNS: readonly Column<Alert>[] = [
-  { id: "began", header: words.started, cell: ({ beganAt }) => <Time at={beganAt} /> },
+  {
+    id: "began",
+    header: words.started,
+    cell: ({ beganAt }) => <FormattedTimestamp at={beganAt} />,
+  },
   {
     id: "alert",
     header: words.alert,

@@ -9,7 +9,7 @@ import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { AlertNote } from "./note";
 import { SeverityBadge } from "./severity";
 import { words } from "./words";
@@ -48,7 +48,7 @@ export function AlertItem({ alert, note, silence, isSelected = false }: Props) {
         <p className="flex flex-wrap items-center gap-x-3 text-xs text-muted-foreground">
           <SeverityBadge value={severity} />
           <span>
-            <Time at={beganAt} relative={!endedAt} />
+            <FormattedTimestamp at={beganAt} relative={!endedAt} />
             {beganAt &&
               endedAt &&
               ` · ${formatDuration(Date.parse(endedAt) - Date.parse(beganAt))}`}

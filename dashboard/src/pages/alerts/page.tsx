@@ -9,7 +9,7 @@ import { words as shellWords } from "@/shell/words";
 import { CloseButton } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody, TwoColumnLayout } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { ChannelsPanel } from "./channels";
 import { SelfHealingPanel } from "./healing";
 import { AlertHistoryTable } from "./history";
@@ -61,7 +61,7 @@ export function AlertsPage() {
         </Panel>
       )}
       <Panel title={words.firingTitle}>
-        <StateView
+        <QueryStateView
           query={firingQuery}
           resourceName={words.alertsNoun}
           empty={({ items }) =>
@@ -71,7 +71,7 @@ export function AlertsPage() {
           }
         >
           {({ items }) => <div className="divide-y">{items.map(item)}</div>}
-        </StateView>
+        </QueryStateView>
       </Panel>
       <TwoColumnLayout
         aside={
@@ -83,7 +83,7 @@ export function AlertsPage() {
         }
       >
         <Panel title={words.resolvedTitle}>
-          <StateView
+          <QueryStateView
             query={{ ...all, data: all.items }}
             resourceName={words.alertsNoun}
             empty={() =>
@@ -95,7 +95,7 @@ export function AlertsPage() {
             {() => (
               <AlertHistoryTable items={resolved} pagination={all} openId={id} open={choose} />
             )}
-          </StateView>
+          </QueryStateView>
         </Panel>
         <RulesPanel />
       </TwoColumnLayout>

@@ -6,7 +6,7 @@ import { useApiMutation, useApiQuery } from "@/api/calls";
 import { Field, Input, Select, TextArea } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
-import { ruleCommand } from "./commands";
+import { ruleCliCommand } from "./commands";
 import { ruleFromForm } from "./condition";
 import { SEVERITIES, severityName } from "./severity";
 import { words } from "./words";
@@ -37,7 +37,7 @@ export function RuleDialog({ rule, metrics, close }: Props) {
       close={close}
       onSubmit={submit}
       mutation={saveMutation}
-      command={(fields) => ruleCommand(ruleFromForm(fields, rule), rule)}
+      command={(fields) => ruleCliCommand(ruleFromForm(fields, rule), rule)}
       wide
     >
       {!rule && (

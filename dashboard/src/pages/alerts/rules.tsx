@@ -11,7 +11,7 @@ import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Menu, MenuItem } from "@/ui/menu";
 import { Panel } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { describeCondition } from "./condition";
 import { AlertNote } from "./note";
 import { RuleDialog } from "./rule-dialog";
@@ -34,9 +34,9 @@ export function RulesPanel() {
         )
       }
     >
-      <StateView query={rules} resourceName={words.rulesNoun}>
+      <QueryStateView query={rules} resourceName={words.rulesNoun}>
         {(data) => <RuleList data={data} edit={canEdit ? setEditing : undefined} />}
-      </StateView>
+      </QueryStateView>
       {editing && rules.data && (
         <RuleDialog
           rule={editing === "new" ? undefined : editing}

@@ -9,10 +9,10 @@ import { Button } from "@/ui/button";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { Panel, PanelBody } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
-import { silenceCommand } from "./commands";
+import { FormattedTimestamp } from "@/ui/value";
+import { silenceCliCommand } from "./commands";
 import { words } from "./words";
 
 const SILENCE_MUTATION_OPTIONS = { invalidates: ["listSilences" as const, "listAlerts" as const] };
@@ -39,7 +39,7 @@ export function SilencesPanel({ onCreate }: { onCreate: () => void }) {
         )
       }
     >
-      <StateView
+      <QueryStateView
         query={silences}
         resourceName={words.silencesNoun}
         empty={({ items }) =>
@@ -56,8 +56,8 @@ export function SilencesPanel({ onCreate }: { onCreate: () => void }) {
                 className="grid grid-cols-[minmax(0,1fr)_auto] items-start gap-2 py-2 pr-3 pl-4 max-sm:pl-3"
               >
                 <div className="min-w-0 break-words">
-                  <UntrustedText className="font-medium" text={describeMatch(silence)} />{" "}
-                  {words.until} <Time at={silence.until} />
+                  <UntrustedText className="font-medium" text={describeSilenceScope(silence)} />{" "}
+                  {words.until} <FormattedTimestamp at={silence.until} />
                   <small className="block text-xs text-muted-foreground">
                     <UntrustedText text={silence.reason} /> ·{" "}
                     <UntrustedText text={silence.createdBy} />
@@ -66,7 +66,7 @@ export function SilencesPanel({ onCreate }: { onCreate: () => void }) {
                 {canEnd && (
                   <Button
                     disabled={endMutation.isPending}
-                    aria-label={words.endSilence(escapeInvisible(describeMatch(silence)))}
+                    aria-label={words.endSilence(escapeInvisible(describeSilenceScope(silence)))}
                     onClick={() => endMutation.mutate({ id: silence.id })}
                   >
                     {words.end}
@@ -76,13 +76,13 @@ export function SilencesPanel({ onCreate }: { onCreate: () => void }) {
             ))}
           </ul>
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 }
 
 /** Describes what a silence matches: a rule, a subject, both, or all alerts. */
-export function describeMatch({ rule, subject }: Pick<Silence, "rule" | "subject">): string {
+export function describeSilenceScope({ rule, subject }: Pick<Silence, "rule" | "subject">): string {
   if (rule && subject) return words.ruleAndSubject(rule, subject);
   return rule || subject || words.allAlerts;
 }
@@ -113,7 +113,7 @@ export function SilenceDialog({ alert, close }: DialogProps) {
       close={close}
       onSubmit={submit}
       mutation={silence}
-      command={(fields) => silenceCommand(silenceFromForm(fields))}
+      command={(fields) => silenceCliCommand(silenceFromForm(fields))}
     >
       <p>{form.silenceDetail}</p>
       <Field label={words.rule}>

@@ -44,7 +44,7 @@ export function availableRankings(
   return isRestricted ? ["content", "name", "vault"] : RANKING_DIMENSIONS;
 }
 
-export const isSampled = (kind: RankingDimension) =>
+export const isSampledDimension = (kind: RankingDimension) =>
   kind === "referrer" || kind === "country" || kind === "status";
 
 /** Returns whether a key is restricted to some tenants or vaults, and so cannot see regions and nodes. */

@@ -2,7 +2,7 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Traffic } from "@wcdn/client";
-import { formatChange, timeSeries } from "@/format/change";
+import { formatMetricDelta, metricTimeSeries } from "@/format/change";
 import { formatQuantity } from "@/format/numbers";
 import { StatTile, StatTileRow } from "@/ui/stat";
 import { METRIC_NAMES, METRICS, type MetricDefinition, type MetricName } from "./metrics";
@@ -13,25 +13,25 @@ interface Props {
   past: Traffic | undefined;
 }
 
-export function KeyMetrics({ traffic, past }: Props) {
+export function HeadlineMetricTiles({ traffic, past }: Props) {
   return (
     <StatTileRow label={words.keyMetrics}>
       {METRIC_NAMES.map((name) => (
-        <MetricStat key={name} name={name} traffic={traffic} past={past} />
+        <MetricTile key={name} name={name} traffic={traffic} past={past} />
       ))}
     </StatTileRow>
   );
 }
 
-function MetricStat({ name, traffic, past }: Props & { name: MetricName }) {
+function MetricTile({ name, traffic, past }: Props & { name: MetricName }) {
   const { getValue, format, kind, isDegraded }: MetricDefinition = METRICS[name];
   const seconds = traffic ? Math.max(1, traffic.points.length * traffic.stepS) : 1;
   const now = traffic ? getValue(traffic.total, seconds) : null;
   const before = traffic ? getValue(traffic.before, seconds) : null;
-  const changed = formatChange(now, before, kind, format);
+  const changed = formatMetricDelta(now, before, kind, format);
   const since = before !== null && changed ? words.from(formatQuantity(format(before))) : undefined;
   const toSeries = (traffic: Traffic | undefined) =>
-    timeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
+    metricTimeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
   return (
     <StatTile
       name={words.metrics[name]}

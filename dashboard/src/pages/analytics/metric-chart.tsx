@@ -2,8 +2,8 @@
 
 import type { Traffic } from "@wcdn/client";
 import { useMemo } from "react";
-import { timeSeries } from "@/format/change";
-import { formatClock, formatDate, withZone } from "@/format/times";
+import { metricTimeSeries } from "@/format/change";
+import { appendTimeZone, formatDate, formatTimeOfDay } from "@/format/times";
 import { Chart } from "@/ui/chart";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
@@ -21,7 +21,7 @@ export function MetricChart({ metricName, onSelect, traffic, past }: Props) {
   const { getValue, format }: MetricDefinition = METRICS[metricName];
   const { times, series } = useMemo(() => {
     const toSeries = (traffic: Traffic | undefined) =>
-      timeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
+      metricTimeSeries(traffic, (figures) => getValue(figures, traffic?.stepS ?? 1));
     const values = toSeries(traffic);
     const before = toSeries(past);
     return {
@@ -66,7 +66,7 @@ export function MetricChart({ metricName, onSelect, traffic, past }: Props) {
       {until && (
         <PanelFoot>
           {words.completeUntil(
-            withZone(`${formatDate(until)} ${formatClock(until, { seconds: true })}`),
+            appendTimeZone(`${formatDate(until)} ${formatTimeOfDay(until, { seconds: true })}`),
           )}
         </PanelFoot>
       )}

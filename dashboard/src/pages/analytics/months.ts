@@ -18,7 +18,7 @@ export function monthName(month: string): string {
 }
 
 /** Returns whether a month's usage is final: all edges have reported up to its end. */
-export function isFinal({ month, completeUntil }: MonthlyUsage): boolean {
+export function isMonthlyUsageFinal({ month, completeUntil }: MonthlyUsage): boolean {
   const [year = 0, number = 0] = month.split("-").map(Number);
   return Date.parse(completeUntil ?? "") >= Date.UTC(year, number);
 }

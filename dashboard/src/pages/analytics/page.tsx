@@ -3,17 +3,17 @@
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { X } from "lucide-react";
 import { useSession } from "@/api/session";
-import { useTraffic } from "@/api/traffic";
+import { useTrafficQuery } from "@/api/traffic";
 import { TIME_RANGES_MS, useViewFilter } from "@/api/view";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { Notice } from "@/ui/notice";
 import { PageHeader } from "@/ui/page-header";
-import { LoadError } from "@/ui/state-view";
+import { LoadErrorNotice } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { CsvButton } from "./csv";
 import { activeFilter, availableRankings, isRestrictedKey } from "./filter";
-import { KeyMetrics } from "./key-metrics";
+import { HeadlineMetricTiles } from "./key-metrics";
 import { MetricChart } from "./metric-chart";
 import { parseMetricName } from "./metrics";
 import { RegionTrafficPanel } from "./regions";
@@ -31,8 +31,8 @@ export function AnalyticsPage() {
   const isKeyRestricted = useSession(({ key }) => isRestrictedKey(key));
   const dimension = activeFilter({ ...dimensions, region });
   const filter = dimension ? { [dimension[0]]: dimension[1] } : {};
-  const traffic = useTraffic(filter);
-  const past = useTraffic(filter, { previousPeriod: true });
+  const traffic = useTrafficQuery(filter);
+  const past = useTrafficQuery(filter, { previousPeriod: true });
   const onSelect = (to: object) =>
     void navigate({
       to: "/analytics",
@@ -82,9 +82,9 @@ export function AnalyticsPage() {
         </Notice>
       )}
       {!data && error ? (
-        <LoadError resourceName={words.traffic} error={error} retry={refetch} />
+        <LoadErrorNotice resourceName={words.traffic} error={error} retry={refetch} />
       ) : (
-        <KeyMetrics traffic={data} past={past.data} />
+        <HeadlineMetricTiles traffic={data} past={past.data} />
       )}
       {data && (
         <MetricChart

@@ -5,7 +5,7 @@ import type { Traffic } from "@wcdn/client";
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useTrafficQueries } from "@/api/traffic";
-import { formatChange } from "@/format/change";
+import { formatMetricDelta } from "@/format/change";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
 import { Skeleton } from "@/ui/state-view";
@@ -20,7 +20,7 @@ interface RegionRow {
 }
 
 /** Maximum number of regions to compare. More are hard to scan, and each costs a request. */
-const MAX_REGIONS = 24;
+const MAX_COMPARED_REGIONS = 24;
 
 const METRIC_COLUMNS: readonly (readonly [measure: MetricName, rank?: 2 | 3 | 4])[] = [
   ["requests"],
@@ -31,7 +31,7 @@ const METRIC_COLUMNS: readonly (readonly [measure: MetricName, rank?: 2 | 3 | 4]
 ];
 
 export function RegionTrafficPanel({ from }: { from: string }) {
-  const top = useApiQuery("listTop", { kind: "region", from, limit: MAX_REGIONS });
+  const top = useApiQuery("listTop", { kind: "region", from, limit: MAX_COMPARED_REGIONS });
   const names = useMemo(() => (top.data?.items ?? []).map(({ name }) => name).sort(), [top.data]);
   const traffic = useTrafficQueries(names.map((region) => ({ region })));
   if (names.length < 2) return null;
@@ -76,7 +76,7 @@ function MetricCell({ traffic, metricName }: { traffic: Traffic; metricName: Met
   return (
     <>
       <small className="mr-2 text-xs text-muted-foreground @max-[860px]:hidden">
-        {formatChange(now, before, kind, format)}
+        {formatMetricDelta(now, before, kind, format)}
       </small>
       <span className={cn(isBad && "font-semibold text-warn")}>
         <QuantityValue value={format(now)} />

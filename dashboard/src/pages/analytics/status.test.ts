@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { REGIONS, sumMetrics, trafficMetrics } from "@/demo/scenario";
+import { mockTrafficMetrics, REGIONS, sumMetrics } from "@/demo/scenario";
 import { activeFilter, availableRankings } from "./filter";
-import { isFinal, monthName, recentMonths, usageRows } from "./months";
+import { isMonthlyUsageFinal, monthName, recentMonths, usageRows } from "./months";
 import { analyticsStatus } from "./status";
 import { countryName } from "./top";
 import { formatWal } from "./usage";
@@ -9,7 +9,7 @@ import { formatWal } from "./usage";
 const [region] = REGIONS;
 if (!region) throw new Error("the demo has regions");
 const subset = {
-  ...sumMetrics([trafficMetrics(region, 0, 60)]),
+  ...sumMetrics([mockTrafficMetrics(region, 0, 60)]),
   requests: 1_000,
   memoryHits: 900,
   redisHits: 0,
@@ -77,9 +77,9 @@ describe("a month", () => {
 
   it("is final once all edges have told up to its end", () => {
     const month = { month: "2026-12", usages: [] };
-    expect(isFinal({ ...month, completeUntil: "2026-12-31T23:59:59Z" })).toBe(false);
-    expect(isFinal({ ...month, completeUntil: "2027-01-01T00:00:00Z" })).toBe(true);
-    expect(isFinal({ ...month, completeUntil: null })).toBe(false);
+    expect(isMonthlyUsageFinal({ ...month, completeUntil: "2026-12-31T23:59:59Z" })).toBe(false);
+    expect(isMonthlyUsageFinal({ ...month, completeUntil: "2027-01-01T00:00:00Z" })).toBe(true);
+    expect(isMonthlyUsageFinal({ ...month, completeUntil: null })).toBe(false);
   });
 
   it("has the sum of each owner above its vaults", () => {

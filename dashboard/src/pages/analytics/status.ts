@@ -32,7 +32,7 @@ export function analyticsStatus(
   const isFailing = failureRatio >= ERROR_RATE_THRESHOLD;
   const hits = hitRate(total);
   const detail = [
-    isFailing && `${requests}${describeChange(total.requests, before.requests)}.`,
+    isFailing && `${requests}${describePercentChange(total.requests, before.requests)}.`,
     hits !== null && statusText.hits(formatQuantity(percentQuantity(hits))),
     // Not shown as a ratio: every region fetches each upload, even if no viewer requests it.
     total.bytes > 0 &&
@@ -45,12 +45,12 @@ export function analyticsStatus(
     tone: isFailing ? "bad" : "ok",
     summary: isFailing
       ? statusText.failing(formatQuantity(percentQuantity(failureRatio)))
-      : requests + describeChange(total.requests, before.requests),
+      : requests + describePercentChange(total.requests, before.requests),
     detail: detail.filter(Boolean).join(" "),
   };
 }
 
-function describeChange(now: number, before: number): string {
+function describePercentChange(now: number, before: number): string {
   if (before === 0) return statusText.noBaseline;
   const ratio = Math.round((Math.abs(now - before) / before) * 100);
   if (ratio === 0) return statusText.unchanged;

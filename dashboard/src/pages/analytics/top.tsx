@@ -6,16 +6,16 @@ import { FileSearch } from "lucide-react";
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { countQuantity, percentQuantity } from "@/format/numbers";
-import { TopVersion } from "@/pages/overview/top-version";
+import { TopFileVersionLabel } from "@/pages/overview/top-version";
 import { buttonVariants } from "@/ui/button";
 import { Panel, PanelBody } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes, QuantityValue } from "@/ui/value";
+import { FormattedByteSize, QuantityValue } from "@/ui/value";
 import { CsvButton } from "./csv";
-import { isSampled, type RankingDimension } from "./filter";
+import { isSampledDimension, type RankingDimension } from "./filter";
 import { words } from "./words";
 
 interface Props {
@@ -39,7 +39,7 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
   return (
     <Panel
       title={words.top}
-      note={isSampled(kind) && words.sampled}
+      note={isSampledDimension(kind) && words.sampled}
       aside={
         <CsvButton
           operation="listTop"
@@ -57,7 +57,7 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
             options={kinds.map((value) => [value, words.kinds[value]] as const)}
           />
         </div>
-        {!isSampled(kind) && (
+        {!isSampledDimension(kind) && (
           <div className="ml-auto">
             <SegmentedControl
               label={words.sortBy}
@@ -71,7 +71,7 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
           </div>
         )}
       </div>
-      <StateView
+      <QueryStateView
         query={top}
         resourceName={words.topNoun}
         empty={({ items }) =>
@@ -83,7 +83,7 @@ export function TopItemsPanel({ kinds, kind, by, onSelect, filter, requests }: P
         {({ items }) => (
           <Table label={words.top} items={items} columns={columns} getId={({ name }) => name} />
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 }
@@ -117,13 +117,13 @@ function rankingColumns(
       ),
     });
   }
-  if (!isSampled(kind)) {
+  if (!isSampledDimension(kind)) {
     columns.push({
       id: "bytes",
       header: words.dataTransfer,
       isNumeric: true,
       hidePriority: 2,
-      cell: (item) => <Bytes value={item.bytes} />,
+      cell: (item) => <FormattedByteSize value={item.bytes} />,
     });
   }
   return columns;
@@ -141,7 +141,7 @@ function TopItemName({
 }) {
   const { name, file } = item;
   if (kind === "country") return countryName(name) ?? (name || words.none);
-  if (isSampled(kind) || name === "") {
+  if (isSampledDimension(kind) || name === "") {
     return <UntrustedText text={name} placeholder={words.none} />;
   }
   if (kind === "name") {
@@ -162,7 +162,7 @@ function TopItemName({
       >
         <UntrustedText truncate="lines" text={file || name} />
       </Link>
-      <TopVersion item={item} items={items} />
+      <TopFileVersionLabel item={item} items={items} />
       {kind === "content" && (
         <Link
           to="/explorer"

@@ -3,16 +3,16 @@
 import { useMemo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { formatInteger } from "@/format/numbers";
-import { formatClock, formatDate, withZone } from "@/format/times";
+import { appendTimeZone, formatDate, formatTimeOfDay } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Select } from "@/ui/field";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes } from "@/ui/value";
+import { FormattedByteSize } from "@/ui/value";
 import { CsvButton } from "./csv";
-import { isFinal, monthName, recentMonths, type UsageRow, usageRows } from "./months";
+import { isMonthlyUsageFinal, monthName, recentMonths, type UsageRow, usageRows } from "./months";
 import { words } from "./words";
 
 interface Props {
@@ -74,7 +74,7 @@ export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
         </div>
       }
     >
-      <StateView
+      <QueryStateView
         query={usage}
         resourceName={words.usageNoun}
         empty={() =>
@@ -92,7 +92,7 @@ export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
               getId={({ owner, vault, vaults }) => JSON.stringify([owner, vaults ? null : vault])}
             />
             <PanelFoot>
-              {isFinal(data) ? (
+              {isMonthlyUsageFinal(data) ? (
                 <Badge>{words.final}</Badge>
               ) : (
                 <span>
@@ -105,14 +105,14 @@ export function MonthlyUsagePanel({ month, owner, onSelect }: Props) {
             </PanelFoot>
           </>
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 }
 
 function formatDateTime(text: string): string {
   const date = new Date(text);
-  return withZone(`${formatDate(date)} ${formatClock(date)}`);
+  return appendTimeZone(`${formatDate(date)} ${formatTimeOfDay(date)}`);
 }
 
 const COLUMNS: readonly Column<UsageRow>[] = [
@@ -144,7 +144,7 @@ const COLUMNS: readonly Column<UsageRow>[] = [
     isNumeric: true,
     cell: (row) => (
       <BoldIfTotal row={row}>
-        <Bytes value={row.bytes} />
+        <FormattedByteSize value={row.bytes} />
       </BoldIfTotal>
     ),
   },
@@ -162,7 +162,7 @@ const COLUMNS: readonly Column<UsageRow>[] = [
     hidePriority: 4,
     cell: (row) => (
       <BoldIfTotal row={row}>
-        <Bytes value={row.uploadBytes} />
+        <FormattedByteSize value={row.uploadBytes} />
       </BoldIfTotal>
     ),
   },
@@ -173,7 +173,7 @@ const COLUMNS: readonly Column<UsageRow>[] = [
     hidePriority: 3,
     cell: (row) => (
       <BoldIfTotal row={row}>
-        <Bytes value={row.storedBytes} />
+        <FormattedByteSize value={row.storedBytes} />
       </BoldIfTotal>
     ),
   },

@@ -28,7 +28,7 @@ const [CHUNK_START, CHUNK_END, PARENT, ROOT] = [1, 2, 4, 8];
 
 /** Returns the hash as 64 hexadecimal digits. */
 export function blake3(input: Uint8Array): string {
-  const words = subtreeValue(input, 0, ROOT);
+  const words = subtreeChainingValue(input, 0, ROOT);
   const bytes = new Uint8Array(32);
   const view = new DataView(bytes.buffer);
   words.forEach((word, index) => {
@@ -38,17 +38,17 @@ export function blake3(input: Uint8Array): string {
 }
 
 /** Computes the chaining value of the subtree that starts at chunk index `chunk`. */
-function subtreeValue(input: Uint8Array, chunk: number, flags: number): Uint32Array {
-  if (input.length <= CHUNK_BYTES) return chunkValue(input, chunk, flags);
+function subtreeChainingValue(input: Uint8Array, chunk: number, flags: number): Uint32Array {
+  if (input.length <= CHUNK_BYTES) return chunkChainingValue(input, chunk, flags);
   // The left subtree takes the largest power-of-two number of chunks that leaves the right one non-empty.
   const left = CHUNK_BYTES * 2 ** Math.floor(Math.log2((input.length - 1) / CHUNK_BYTES));
   const block = new Uint32Array(16);
-  block.set(subtreeValue(input.subarray(0, left), chunk, 0));
-  block.set(subtreeValue(input.subarray(left), chunk + left / CHUNK_BYTES, 0), 8);
+  block.set(subtreeChainingValue(input.subarray(0, left), chunk, 0));
+  block.set(subtreeChainingValue(input.subarray(left), chunk + left / CHUNK_BYTES, 0), 8);
   return compressBlock(IV, block, { counter: 0, length: BLOCK_BYTES, flags: PARENT | flags });
 }
 
-function chunkValue(input: Uint8Array, counter: number, flags: number): Uint32Array {
+function chunkChainingValue(input: Uint8Array, counter: number, flags: number): Uint32Array {
   const last = Math.max(0, Math.ceil(input.length / BLOCK_BYTES) - 1);
   let chained: Uint32Array = IV;
   for (let index = 0; index <= last; index += 1) {

@@ -66,7 +66,7 @@ export class ChainVerifier {
       this.#head = line.head;
       return;
     }
-    if (computeEntryHash(line, rawDetail(text)) !== line.hash)
+    if (computeEntryHash(line, extractRawDetailJson(text)) !== line.hash)
       throw new BrokenChainError(chainErrors.modified(line.seq));
     const last = this.#last;
     if (last && line.seq !== last.seq + 1)
@@ -104,7 +104,7 @@ function parseLine(text: string): ExportedEntry | { head: ChainHead } | undefine
 }
 
 /** Returns the raw JSON of `detail`. Parsing would not preserve its numbers and field order. */
-function rawDetail(text: string): string {
+function extractRawDetailJson(text: string): string {
   const begin = text.indexOf(',"detail":') + ',"detail":'.length;
   return text.slice(begin, text.lastIndexOf(',"previous":"'));
 }

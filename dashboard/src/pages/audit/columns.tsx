@@ -4,7 +4,7 @@ import type { AuditEntry } from "@wcdn/client";
 import { Badge } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { TargetName } from "./target-name";
 import { words } from "./words";
 
@@ -18,7 +18,12 @@ export const COLUMNS: readonly Column<AuditEntry>[] = [
     width: "76px",
     cell: ({ seq }) => <span className="text-muted-foreground">{seq.toLocaleString("en")}</span>,
   },
-  { id: "at", header: columns.at, width: "112px", cell: ({ at }) => <Time at={at} /> },
+  {
+    id: "at",
+    header: columns.at,
+    width: "112px",
+    cell: ({ at }) => <FormattedTimestamp at={at} />,
+  },
   { id: "who", header: columns.actor, width: "20%", cell: (entry) => <ActorCell entry={entry} /> },
   {
     id: "action",

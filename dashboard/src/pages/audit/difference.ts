@@ -17,7 +17,10 @@ export function diffFields(before: unknown, after: unknown): FieldDiff[] {
   const [previous, next] = [isRecord(before) ? before : {}, isRecord(after) ? after : {}];
   const fields = [...new Set([...Object.keys(previous), ...Object.keys(next)])];
   return fields.flatMap((field) => {
-    const [removed, added] = [toLines(field, previous[field]), toLines(field, next[field])];
+    const [removed, added] = [
+      formatFieldAsLines(field, previous[field]),
+      formatFieldAsLines(field, next[field]),
+    ];
     const difference = {
       field,
       removed: removed.filter((value) => !added.includes(value)),
@@ -28,19 +31,19 @@ export function diffFields(before: unknown, after: unknown): FieldDiff[] {
 }
 
 /** Formats a value as lines. Null, undefined, "", 0 and false all count as unset. */
-function toLines(field: string, value: unknown): string[] {
-  if (Array.isArray(value)) return value.flatMap((item) => toLines(field, item));
+function formatFieldAsLines(field: string, value: unknown): string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => formatFieldAsLines(field, item));
   if (value === null || value === undefined || value === "" || value === 0 || value === false)
     return [];
   if (typeof value === "number" && field.endsWith("Ms")) return [toIsoTime(value)];
   if (isRecord(value)) {
-    const parts = Object.entries(value).map(([name, it]) => `${name}: ${stringify(it)}`);
+    const parts = Object.entries(value).map(([name, it]) => `${name}: ${toDisplayString(it)}`);
     return [parts.join(", ")];
   }
-  return [stringify(value)];
+  return [toDisplayString(value)];
 }
 
-function stringify(value: unknown): string {
+function toDisplayString(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 

@@ -8,7 +8,7 @@ import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { ActionCell, ActorCell } from "./columns";
 import { diffFields, type FieldDiff } from "./difference";
 import { describeTarget, errorCode } from "./target";
@@ -37,7 +37,7 @@ export function EntryPanel({ entry, close }: { entry: AuditEntry; close: () => v
               target?.startsWith("chg_") ? labels.changeId : labels.targetId,
               target && !code ? targetId(target) : undefined,
             ],
-            [labels.at, <Time key="at" at={entry.at} />],
+            [labels.at, <FormattedTimestamp key="at" at={entry.at} />],
             [labels.address, renderOptionalText(address)],
             [labels.request, requestId ? renderRequestId(requestId) : undefined],
             [labels.hash, <CopyableId key="hash" value={entry.hash} />],
@@ -51,7 +51,7 @@ export function EntryPanel({ entry, close }: { entry: AuditEntry; close: () => v
             <DescriptionList
               items={Object.entries(extraFields).map(([name, value]) => [
                 fieldLabel(name),
-                renderValue(value),
+                renderDetailValue(value),
               ])}
             />
           </section>
@@ -69,7 +69,7 @@ function fieldLabel(field: string): string {
   return (Object.hasOwn(labels.fields, field) && labels.fields[field]) || field;
 }
 
-function renderValue(value: unknown): ReactNode {
+function renderDetailValue(value: unknown): ReactNode {
   if (Array.isArray(value) && value.every((item) => typeof item === "string"))
     return renderOptionalText(value.join(", "));
   return renderOptionalText(

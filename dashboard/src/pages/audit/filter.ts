@@ -1,7 +1,7 @@
 /** Audit log filters. They are stored in the URL, so that a shared link shows the same entries. */
 
 import type { Operations } from "@wcdn/client";
-import { stringParams } from "@/format/search";
+import { stringParamsValidator } from "@/format/search";
 
 const FILTER_FIELDS = [
   "requestId",
@@ -20,7 +20,7 @@ export type FilterField = (typeof FILTER_FIELDS)[number];
 export type AuditFilter = { [field in FilterField]?: string };
 
 /** Validates the search parameters: the filters, and the sequence number of the open entry. */
-export const parseAuditSearch = stringParams(...FILTER_FIELDS, "entry");
+export const parseAuditSearch = stringParamsValidator(...FILTER_FIELDS, "entry");
 
 type AuditParams = Omit<Operations["exportAudit"]["takes"], "format">;
 

@@ -12,15 +12,15 @@ import { DataTable } from "@/ui/data-table";
 import { ListDetailLayout } from "@/ui/list-detail-layout";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { COLUMNS } from "./columns";
 import { EntryPanel } from "./entry-panel";
 import { AuditExportMenu } from "./export";
 import { isFiltered, toAuditParams } from "./filter";
 import { AuditFilterBar } from "./filters";
 import { auditStatus } from "./status";
-import { recordedNames } from "./target";
-import { RecordedNames } from "./target-name";
+import { collectTargetNamesById } from "./target";
+import { TargetNamesContext } from "./target-name";
 import { VerifyChainDialog } from "./verify";
 import { words } from "./words";
 
@@ -35,12 +35,12 @@ export function AuditPage() {
   const list = useApiList("listAudit", toAuditParams(filter, zone), { pollSeconds: 10 });
   const context = { isFiltered: isFiltered(filter), hasMore: list.hasNextPage, verified };
   const pageStatus = list.items && auditStatus({ ...context, entries: list.items });
-  const names = useMemo(() => recordedNames(list.items ?? []), [list.items]);
+  const names = useMemo(() => collectTargetNamesById(list.items ?? []), [list.items]);
   const selected = list.items?.find((candidate) => getId(candidate) === entry);
   const show = (change: Partial<typeof filter> & { entry?: string | undefined }) =>
     void navigate({ search: (search) => ({ ...search, ...change }), replace: true });
   return (
-    <RecordedNames value={names}>
+    <TargetNamesContext value={names}>
       <PageHeader
         name={shellWords.pages.audit}
         tone={pageStatus?.tone ?? "ok"}
@@ -63,7 +63,7 @@ export function AuditPage() {
       >
         <Panel title={words.list}>
           <AuditFilterBar value={filter} onChange={show} />
-          <StateView
+          <QueryStateView
             query={{ ...list, data: list.items }}
             resourceName={words.logNoun}
             empty={(items) =>
@@ -87,12 +87,12 @@ export function AuditPage() {
                 pagination={list}
               />
             )}
-          </StateView>
+          </QueryStateView>
         </Panel>
       </ListDetailLayout>
       {isVerifying && (
         <VerifyChainDialog close={() => setVerifying(false)} onVerified={setVerified} />
       )}
-    </RecordedNames>
+    </TargetNamesContext>
   );
 }

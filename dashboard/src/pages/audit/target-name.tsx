@@ -9,7 +9,7 @@ import { describeTarget } from "./target";
 import { words } from "./words";
 
 /** Names by ID, from the entries that are loaded. */
-export const RecordedNames = createContext<ReadonlyMap<string, string>>(new Map());
+export const TargetNamesContext = createContext<ReadonlyMap<string, string>>(new Map());
 
 /** Rows that scroll past faster than this cause no requests, which protects the key's rate limit. */
 const LOOKUP_DELAY_MS = 200;
@@ -29,7 +29,7 @@ export function TargetName({ entry, isShort }: { entry: AuditEntry; isShort?: bo
 }
 
 function useTargetName(id: string | undefined): string | undefined {
-  const recorded = useContext(RecordedNames).get(id ?? "");
+  const recorded = useContext(TargetNamesContext).get(id ?? "");
   const [isSettled, setSettled] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setSettled(true), LOOKUP_DELAY_MS);

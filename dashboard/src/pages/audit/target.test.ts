@@ -1,6 +1,6 @@
 import type { AuditEntry } from "@wcdn/client";
 import { expect, it } from "vitest";
-import { describeTarget, recordedNames } from "./target";
+import { collectTargetNamesById, describeTarget } from "./target";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
@@ -46,5 +46,5 @@ it.each([
 it("remembers the latest recorded name of an ID", () => {
   const renamed = entry("vault.update", "vlt_1", { name: "new" });
   const created = entry("vault.create", "vlt_1", { name: "old" });
-  expect(recordedNames([renamed, created]).get("vlt_1")).toBe("new");
+  expect(collectTargetNamesById([renamed, created]).get("vlt_1")).toBe("new");
 });

@@ -27,7 +27,7 @@ export function errorCode({ outcome, target }: AuditEntry): string | undefined {
 }
 
 /** Returns the name that the entry itself records for its target. */
-export function recordedName({ action, detail }: AuditEntry): string | undefined {
+export function recordedTargetName({ action, detail }: AuditEntry): string | undefined {
   // In these entries, `name` is the member's name and the target is the vault.
   if (/^(member|invitation)\./.test(action)) return undefined;
   const fields = { ...(isRecord(detail.after) && detail.after), ...detail };
@@ -41,10 +41,10 @@ export function recordedName({ action, detail }: AuditEntry): string | undefined
 }
 
 /** Collects names by ID, so that deleted objects keep their names. Entries come newest first. */
-export function recordedNames(entries: readonly AuditEntry[]): Map<string, string> {
+export function collectTargetNamesById(entries: readonly AuditEntry[]): Map<string, string> {
   const names = new Map<string, string>();
   for (const entry of entries.toReversed()) {
-    const name = recordedName(entry);
+    const name = recordedTargetName(entry);
     if (name && entry.target) names.set(entry.target, name);
   }
   return names;
@@ -54,7 +54,7 @@ export function describeTarget(entry: AuditEntry): AuditTarget {
   const { action, detail } = entry;
   const code = errorCode(entry);
   if (code) return { text: labels.reason(code) };
-  const name = recordedName(entry);
+  const name = recordedTargetName(entry);
   if (name) return { text: name };
   if (action === "origins") return { text: labels.origins };
   if (action === "purge" && detail.all === true) return { text: labels.everything };

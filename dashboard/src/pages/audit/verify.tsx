@@ -2,9 +2,9 @@
 
 import { useEffect, useRef, useState } from "react";
 import { useSession } from "@/api/session";
-import { formatClock, formatDate, withZone } from "@/format/times";
+import { appendTimeZone, formatDate, formatTimeOfDay } from "@/format/times";
 import { Button } from "@/ui/button";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Notice } from "@/ui/notice";
@@ -82,14 +82,16 @@ function VerificationError({ error }: { error: Error }) {
 }
 
 function VerificationResult({ range: { first, last, signedAt } }: { range: VerifiedRange }) {
-  const at = withZone(`${formatDate(signedAt)} ${formatClock(signedAt, { seconds: true })}`);
+  const at = appendTimeZone(
+    `${formatDate(signedAt)} ${formatTimeOfDay(signedAt, { seconds: true })}`,
+  );
   return (
     <>
       <Notice>
         <b>{verify.verified(last)}.</b> {verify.verifiedDetail(first, at)}
       </Notice>
       <p className="text-muted-foreground">{verify.signature}</p>
-      <CopyLine>wcdn audit verify audit.jsonl</CopyLine>
+      <CopyableCommand>wcdn audit verify audit.jsonl</CopyableCommand>
     </>
   );
 }

@@ -6,7 +6,7 @@ import { Button } from "@/ui/button";
 import { CopyableId } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { words } from "./words";
 
 /** Returns the columns, with an Unblock button in each row if `unblock` is given. */
@@ -36,7 +36,7 @@ export function blockColumns(unblock?: (block: Block) => void): readonly Column<
       header: words.blockedAt,
       hidePriority: 2,
       sortKey: ({ blockedAt }) => blockedAt ?? "",
-      cell: ({ blockedAt }) => <Time at={blockedAt} />,
+      cell: ({ blockedAt }) => <FormattedTimestamp at={blockedAt} />,
     },
   ];
   if (!unblock) return columns;

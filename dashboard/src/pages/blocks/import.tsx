@@ -8,7 +8,7 @@ import { wcdnCommand } from "@/format/shell";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, TextArea } from "@/ui/field";
@@ -19,7 +19,7 @@ import { words } from "./words";
 /** Largest list that the control plane accepts in one request. */
 const MAX_IMPORT_BYTES = 8 * 2 ** 20;
 
-export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => void }) {
+export function ImportBlocklistDialog({ isOpen, close }: { isOpen: boolean; close: () => void }) {
   const [list, setList] = useState("");
   const [reason, setReason] = useState("");
   const [isTooLarge, setTooLarge] = useState(false);
@@ -72,7 +72,7 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
   );
   if (preview && isOpen)
     return (
-      <ConfirmImport
+      <ConfirmImportDialog
         preview={preview}
         close={() => setPreview(undefined)}
         run={run}
@@ -109,7 +109,7 @@ export function ImportBlocks({ isOpen, close }: { isOpen: boolean; close: () => 
           <Input {...control} value={reason} onChange={(event) => setReason(event.target.value)} />
         )}
       </Field>
-      <CopyLine>{buildCommand(false)}</CopyLine>
+      <CopyableCommand>{buildCommand(false)}</CopyableCommand>
       {importMutation.error && <ErrorNotice error={importMutation.error} title={words.failed} />}
     </Dialog>
   );
@@ -123,7 +123,7 @@ interface ConfirmImportProps {
   buildCommand: (lenient: boolean) => string;
 }
 
-function ConfirmImport({ preview, close, run, isRunning, buildCommand }: ConfirmImportProps) {
+function ConfirmImportDialog({ preview, close, run, isRunning, buildCommand }: ConfirmImportProps) {
   const { blocked, already, allowed, damaged, damagedLines, notServed } = preview;
   const [isLenient, setLenient] = useState(false);
   const notServedCount = notServed.hashed + notServed.ipfs + notServed.ipns;

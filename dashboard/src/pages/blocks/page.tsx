@@ -15,10 +15,10 @@ import { DataTable } from "@/ui/data-table";
 import { SearchField } from "@/ui/field";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { blockColumns } from "./columns";
-import { ImportBlocks } from "./import";
+import { ImportBlocklistDialog } from "./import";
 import { blocksStatus } from "./status";
 import { words } from "./words";
 
@@ -81,7 +81,7 @@ export function BlocksPage() {
           />
         }
       >
-        <StateView
+        <QueryStateView
           query={{ ...blocks, data: found }}
           resourceName={words.blocksNoun}
           empty={(found) => found.length === 0 && emptyState}
@@ -96,9 +96,9 @@ export function BlocksPage() {
               pagination={blocks}
             />
           )}
-        </StateView>
+        </QueryStateView>
       </Panel>
-      {canBlock && <ImportBlocks isOpen={isBlocking} close={() => setBlocking(false)} />}
+      {canBlock && <ImportBlocklistDialog isOpen={isBlocking} close={() => setBlocking(false)} />}
       {pendingRemoval && (
         <ConfirmDialog
           isOpen

@@ -12,12 +12,12 @@ export interface BlobFiles {
   version: Version | undefined;
 }
 
-const MAX_FILES = 20;
+const MAX_LISTED_FILES_PER_BLOB = 20;
 
 /** Fetches the files that use a blob. Sends no request if `id` is undefined. */
 export function useBlobFiles(id: string | undefined): BlobFiles {
   const enabled = useCanCall("listFiles") && id !== undefined;
-  const params = { blobId: id ?? "", limit: MAX_FILES };
+  const params = { blobId: id ?? "", limit: MAX_LISTED_FILES_PER_BLOB };
   const active = useApiQuery("listFiles", params, { pollSeconds: 30, enabled });
   const trashed = useApiQuery(
     "listFiles",
@@ -26,7 +26,7 @@ export function useBlobFiles(id: string | undefined): BlobFiles {
   );
   const isLoaded = id !== undefined && active.data !== undefined && trashed.data !== undefined;
   const files = isLoaded ? [...active.data.items, ...trashed.data.items] : undefined;
-  const current = files?.find((file) => isStoredIn(file, id));
+  const current = files?.find((file) => isVersionStoredInBlob(file, id));
   // No file has the blob as its current version, so search an older file's history.
   const previous = current ? undefined : files?.[0]?.id;
   const canListVersions = useCanCall("listVersions") && previous !== undefined;
@@ -40,7 +40,9 @@ export function useBlobFiles(id: string | undefined): BlobFiles {
     hasMore: Boolean(active.data?.next || trashed.data?.next),
     version:
       current ??
-      (previous ? versions.data?.items.find((version) => isStoredIn(version, id)) : undefined),
+      (previous
+        ? versions.data?.items.find((version) => isVersionStoredInBlob(version, id))
+        : undefined),
   };
 }
 
@@ -48,7 +50,10 @@ export function useBlobFiles(id: string | undefined): BlobFiles {
 const QUILT_PREFIX_LENGTH = 42;
 
 /** Returns whether a version is stored as this blob, or as a patch of it if the blob is a quilt. */
-export function isStoredIn({ blobId }: Pick<Version, "blobId">, id: string | undefined): boolean {
+export function isVersionStoredInBlob(
+  { blobId }: Pick<Version, "blobId">,
+  id: string | undefined,
+): boolean {
   if (!blobId || id === undefined) return false;
   return (
     blobId === id ||

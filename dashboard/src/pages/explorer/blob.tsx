@@ -10,13 +10,13 @@ import { words as shellWords } from "@/shell/words";
 import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, TwoColumnLayout } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { BlobActions } from "./actions";
 import { useBlobFiles } from "./blob-files";
 import { CacheStatus } from "./cache-status";
 import { edgeUrlForPath } from "./edges";
-import { BlobFacts } from "./facts";
-import { RequestPaths } from "./paths";
+import { BlobProperties } from "./facts";
+import { EdgeProbePanel } from "./paths";
 import { explorerStatus } from "./status";
 import { words } from "./words";
 
@@ -27,7 +27,7 @@ interface Props {
   file?: File;
 }
 
-export function ExploredBlob({ id, isPatch, file }: Props) {
+export function BlobLookupView({ id, isPatch, file }: Props) {
   const { region } = useViewFilter();
   const query = useApiQuery("explain", { id }, { pollSeconds: 10 });
   const nodes = useApiQuery("listNodes", {}, { pollSeconds: 30, enabled: useCanCall("listNodes") });
@@ -60,7 +60,7 @@ export function ExploredBlob({ id, isPatch, file }: Props) {
         <TwoColumnLayout
           aside={
             <>
-              <BlobFacts
+              <BlobProperties
                 explanation={explanation}
                 isPatch={isPatch}
                 files={file ? { files: [file], hasMore: false, version } : stored}
@@ -70,14 +70,14 @@ export function ExploredBlob({ id, isPatch, file }: Props) {
             </>
           }
         >
-          {serving.length > 0 && <RequestPaths nodes={serving} path={path} />}
+          {serving.length > 0 && <EdgeProbePanel nodes={serving} path={path} />}
           <CacheStatus explanation={explanation} />
         </TwoColumnLayout>
       ) : (
         <Panel>
-          <StateView query={query} resourceName={words.blobNoun}>
+          <QueryStateView query={query} resourceName={words.blobNoun}>
             {() => null}
-          </StateView>
+          </QueryStateView>
         </Panel>
       )}
     </>

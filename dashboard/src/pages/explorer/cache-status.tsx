@@ -46,7 +46,7 @@ function RegionCacheStatus({ name, nodes }: { name: string; nodes: NodeHolding[]
       </h3>
       <ul className="mt-1.5 grid gap-1">
         {visible.map((node) => (
-          <NodeItem key={node.node} node={node} />
+          <NodeCacheListItem key={node.node} node={node} />
         ))}
       </ul>
       {nodes.length > visible.length && (
@@ -61,15 +61,15 @@ function RegionCacheStatus({ name, nodes }: { name: string; nodes: NodeHolding[]
 /** Returns a sort key: nodes with the blob in memory first, then nodes with a problem. */
 function nodeSortKey(node: NodeHolding): number {
   if (node.holding?.tier === "memory") return 0;
-  if (node.unanswered || pinProblem(node)) return 1;
+  if (node.unanswered || describePinProblem(node)) return 1;
   return node.holding?.tier ? 2 : 3;
 }
 
-function pinProblem({ pin }: NodeHolding): string | undefined {
+function describePinProblem({ pin }: NodeHolding): string | undefined {
   return pin ? words.pinProblems[pin.keeping] : undefined;
 }
 
-function NodeItem({ node }: { node: NodeHolding }) {
+function NodeCacheListItem({ node }: { node: NodeHolding }) {
   const isFilling = node.holding?.tier === "filling";
   return (
     <li
@@ -77,7 +77,7 @@ function NodeItem({ node }: { node: NodeHolding }) {
         "min-w-0 border-l-[3px] pl-2",
         hasCachedCopy(node) && node.holding?.tier === "memory" && "border-chart-1",
         isFilling && "border-dotted border-chart-1",
-        (node.unanswered || pinProblem(node)) && "border-dashed border-warn-line",
+        (node.unanswered || describePinProblem(node)) && "border-dashed border-warn-line",
       )}
     >
       <Link to="/nodes" search={{ node: node.node }} className="block truncate hover:underline">
@@ -101,7 +101,7 @@ function NodeCacheState({ node }: { node: NodeHolding }) {
       </span>
     );
   }
-  const problem = pinProblem(node);
+  const problem = describePinProblem(node);
   if (problem) {
     return (
       <span title={pin?.reason ?? undefined}>

@@ -5,10 +5,10 @@ import { useCanCall } from "@/api/session";
 import { isServing } from "@/format/nodes";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
-import { RequestPaths } from "./paths";
+import { EdgeProbePanel } from "./paths";
 import { words } from "./words";
 
-export function ExploredCid({ cid }: { cid: string }) {
+export function CidLookupView({ cid }: { cid: string }) {
   const nodes = useApiQuery("listNodes", {}, { pollSeconds: 30, enabled: useCanCall("listNodes") });
   const serving = nodes.data?.items.filter(isServing) ?? [];
   return (
@@ -18,7 +18,7 @@ export function ExploredCid({ cid }: { cid: string }) {
         summary={words.statusText.cid}
         detail={words.cidNote}
       />
-      {serving.length > 0 && <RequestPaths nodes={serving} path={`/ipfs/${cid}`} />}
+      {serving.length > 0 && <EdgeProbePanel nodes={serving} path={`/ipfs/${cid}`} />}
     </>
   );
 }

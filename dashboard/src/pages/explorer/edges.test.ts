@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { NODES } from "@/demo/scenario";
-import { edgeUrlForPath, parseEdgeTime, setEdgeFetch, probeEdge as testEdge } from "./edges";
+import { edgeUrlForPath, parseEdgeDurationMs, setEdgeFetch, probeEdge as testEdge } from "./edges";
 import { parseLookupTarget } from "./target";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
@@ -34,10 +34,10 @@ describe("a test of an edge", () => {
   });
 
   it("reads the time of the edge alone", () => {
-    expect(parseEdgeTime("edge;dur=0.412;desc=memory")).toBe(0.412);
-    expect(parseEdgeTime("cdn;dur=9, edge;desc=x;dur=2")).toBe(2);
-    expect(parseEdgeTime("cdn;dur=9")).toBeUndefined();
-    expect(parseEdgeTime(null)).toBeUndefined();
+    expect(parseEdgeDurationMs("edge;dur=0.412;desc=memory")).toBe(0.412);
+    expect(parseEdgeDurationMs("cdn;dur=9, edge;desc=x;dur=2")).toBe(2);
+    expect(parseEdgeDurationMs("cdn;dur=9")).toBeUndefined();
+    expect(parseEdgeDurationMs(null)).toBeUndefined();
   });
 
   it("goes only where a node can be on the web", () => {

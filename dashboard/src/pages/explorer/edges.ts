@@ -34,10 +34,10 @@ const TIER_BY_SOURCE_HEADER: Record<string, CacheTier> = {
 const PROBE_TIMEOUT_MS = 10_000;
 
 /** Demos and tests have no edges, so probes fail without a request until a mock is installed. */
-const hasEdges = import.meta.env.MODE !== "test" && import.meta.env.MODE !== "demo";
+const canProbeRealEdges = import.meta.env.MODE !== "test" && import.meta.env.MODE !== "demo";
 
 let edgeFetch: typeof fetch = (...request) =>
-  hasEdges ? fetch(...request) : Promise.reject(new TypeError("there are no edges here"));
+  canProbeRealEdges ? fetch(...request) : Promise.reject(new TypeError("there are no edges here"));
 
 /** Sets the `fetch` implementation for probes, and returns the previous one. */
 export function setEdgeFetch(replacement: typeof fetch): typeof fetch {
@@ -74,7 +74,7 @@ export async function probeEdge({ node, region }: Node, url: string): Promise<Pr
       status,
       headers: [...headers],
       tier: TIER_BY_SOURCE_HEADER[headers.get("x-source") ?? ""],
-      edgeMs: parseEdgeTime(headers.get("server-timing")),
+      edgeMs: parseEdgeDurationMs(headers.get("server-timing")),
       problem: response.ok ? await discardBody(response) : await readErrorCode(response),
     };
   } catch {
@@ -83,7 +83,7 @@ export async function probeEdge({ node, region }: Node, url: string): Promise<Pr
 }
 
 /** Parses the edge time from a `Server-Timing` header such as `edge;dur=0.412;desc=memory`. */
-export function parseEdgeTime(timing: string | null): number | undefined {
+export function parseEdgeDurationMs(timing: string | null): number | undefined {
   const found = /(?:^|,)\s*edge\s*;[^,]*?dur=([\d.]+)/.exec(timing ?? "");
   return found?.[1] === undefined ? undefined : Number(found[1]);
 }

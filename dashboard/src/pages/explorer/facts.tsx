@@ -8,14 +8,14 @@ import { useCanCall } from "@/api/session";
 import { shellQuote } from "@/format/shell";
 import { SignedUrlDialog, toSigningTarget } from "@/pages/files/link-dialog";
 import { words as fileWords } from "@/pages/files/words";
-import { useIsPublic } from "@/pages/uploads/links";
+import { useIsFileInPublicVault } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
-import { CopyableId, CopyButton, CopyLine } from "@/ui/copy";
+import { CopyableCommand, CopyableId, CopyButton } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes, Time } from "@/ui/value";
-import { type BlobFiles, isStoredIn } from "./blob-files";
+import { FormattedByteSize, FormattedTimestamp } from "@/ui/value";
+import { type BlobFiles, isVersionStoredInBlob } from "./blob-files";
 import { summarizeCache } from "./cache-summary";
 import { words } from "./words";
 
@@ -27,13 +27,13 @@ interface Props {
   url: string | undefined;
 }
 
-export function BlobFacts({ explanation, isPatch, files, url }: Props) {
+export function BlobProperties({ explanation, isPatch, files, url }: Props) {
   const { id, blocked, pinned } = explanation;
   const { level, fetchedAt, ...held } = summarizeCache(explanation);
   const { version } = files;
   // A quilt does not have the size or type of a file inside it.
   const own = version?.blobId === id ? version : undefined;
-  const isPublic = useIsPublic();
+  const isPublic = useIsFileInPublicVault();
   const restricted = files.files?.filter((file) => !isPublic(file)) ?? [];
   const length = own?.size ?? held.length;
   const type = own?.contentType ?? held.contentType;
@@ -48,10 +48,10 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
             [
               words.size,
               length === undefined ? (
-                <FactNote key="size">{words.unknownSize}</FactNote>
+                <PropertyFootnote key="size">{words.unknownSize}</PropertyFootnote>
               ) : (
                 <span key="size">
-                  <Bytes value={length} />
+                  <FormattedByteSize value={length} />
                   {type && (
                     <>
                       , <UntrustedText text={type} />
@@ -65,13 +65,13 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
               level && (
                 <>
                   {words.levels[level]}
-                  <FactNote>{words.levelNotes[level]}</FactNote>
+                  <PropertyFootnote>{words.levelNotes[level]}</PropertyFootnote>
                 </>
               ),
             ],
-            [words.fetched, fetchedAt && <Time at={fetchedAt} relative />],
-            [words.pinned, pinned ? <PinnedBy key="pinned" id={id} /> : words.no],
-            [words.blocked, blocked ? <BlockedBy key="blocked" id={id} /> : words.no],
+            [words.fetched, fetchedAt && <FormattedTimestamp at={fetchedAt} relative />],
+            [words.pinned, pinned ? <BlobPinSummary key="pinned" id={id} /> : words.no],
+            [words.blocked, blocked ? <BlocklistEntryLink key="blocked" id={id} /> : words.no],
             [
               words.storageExpiry,
               version?.endsAt ? <StorageExpiry key="ends" version={version} /> : undefined,
@@ -79,13 +79,13 @@ export function BlobFacts({ explanation, isPatch, files, url }: Props) {
             [words.url, url && <BlobUrls key="urls" url={url} id={id} restricted={restricted} />],
           ]}
         />
-        {url && <CopyLine>{`curl -sSo blob ${shellQuote(url)}`}</CopyLine>}
+        {url && <CopyableCommand>{`curl -sSo blob ${shellQuote(url)}`}</CopyableCommand>}
       </PanelBody>
     </Panel>
   );
 }
 
-function FactNote({ children }: { children: ReactNode }) {
+function PropertyFootnote({ children }: { children: ReactNode }) {
   return <small className="block text-xs text-muted-foreground">{children}</small>;
 }
 
@@ -96,7 +96,7 @@ function BlobFileList({
   blobFiles: BlobFiles;
   id: string;
 }) {
-  if (files.length === 0) return <FactNote>{words.noFile}</FactNote>;
+  if (files.length === 0) return <PropertyFootnote>{words.noFile}</PropertyFootnote>;
   return (
     <ul className="grid gap-1">
       {files.map((file) => (
@@ -104,12 +104,12 @@ function BlobFileList({
           <Link to="/files" search={{ id: file.id }} className="link break-all">
             <UntrustedText text={`${file.vault}/${file.name}`} />
           </Link>
-          <FactNote>{describeFileVersion(file, id)}</FactNote>
+          <PropertyFootnote>{describeFileVersion(file, id)}</PropertyFootnote>
         </li>
       ))}
       {hasMore && (
         <li>
-          <FactNote>{words.moreFiles}</FactNote>
+          <PropertyFootnote>{words.moreFiles}</PropertyFootnote>
         </li>
       )}
     </ul>
@@ -118,11 +118,13 @@ function BlobFileList({
 
 function describeFileVersion(file: File, id: string): string {
   const { version, versions, trashedAt } = file;
-  const description = isStoredIn(file, id) ? words.version(version, versions) : words.formerVersion;
+  const description = isVersionStoredInBlob(file, id)
+    ? words.version(version, versions)
+    : words.formerVersion;
   return trashedAt ? `${description}, ${words.inTrash}` : description;
 }
 
-function PinnedBy({ id }: { id: string }) {
+function BlobPinSummary({ id }: { id: string }) {
   const { data } = useApiQuery("getPin", { id }, { enabled: useCanCall("getPin") });
   if (!data) return words.yes;
   return (
@@ -130,17 +132,17 @@ function PinnedBy({ id }: { id: string }) {
       <Link to="/pins" search={{ id }} className="link">
         <UntrustedText text={words.pinnedBy(data.by)} />
       </Link>
-      , <Time at={data.pinnedAt} />
+      , <FormattedTimestamp at={data.pinnedAt} />
       {data.note && (
-        <FactNote>
+        <PropertyFootnote>
           <UntrustedText text={data.note} />
-        </FactNote>
+        </PropertyFootnote>
       )}
     </>
   );
 }
 
-function BlockedBy({ id }: { id: string }) {
+function BlocklistEntryLink({ id }: { id: string }) {
   if (!useCanCall("listBlocks")) return words.yes;
   return (
     <Link to="/blocks" search={{ id }} className="link">
@@ -153,11 +155,11 @@ function StorageExpiry({ version: { endsAt, endEpoch } }: { version: Version }) 
   const epoch = typeof endEpoch === "number" ? `, ${words.epoch(endEpoch)}` : "";
   return (
     <>
-      {words.expires} <Time at={endsAt} />
-      <FactNote>
-        <Time at={endsAt} relative />
+      {words.expires} <FormattedTimestamp at={endsAt} />
+      <PropertyFootnote>
+        <FormattedTimestamp at={endsAt} relative />
         {epoch}
-      </FactNote>
+      </PropertyFootnote>
     </>
   );
 }
@@ -183,7 +185,7 @@ function BlobUrls({
         </Button>
       )}
       <CopyableUrl url={url} />
-      {restricted.length > 0 && <FactNote>{fileWords.byIdWarning}</FactNote>}
+      {restricted.length > 0 && <PropertyFootnote>{fileWords.byIdWarning}</PropertyFootnote>}
       {file && isSigning && (
         <SignedUrlDialog targets={[toSigningTarget(file)]} close={() => setSigning(false)} />
       )}

@@ -1,26 +1,26 @@
 /** Explorer view of a file, found by ID or name. Shows the blob of its current version. */
 
 import { useApiQuery } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
-import { ExploredBlob } from "./blob";
+import { QueryStateView } from "@/ui/state-view";
+import { BlobLookupView } from "./blob";
 import { parseLookupTarget } from "./target";
 import { words } from "./words";
 
-export function ExploredFile({ id }: { id: string }) {
+export function FileLookupView({ id }: { id: string }) {
   const query = useApiQuery("getFile", { id }, { pollSeconds: 30 });
   const file = query.data;
   const { statusText } = words;
   if (file?.blobId) {
     const isPatch = parseLookupTarget(file.blobId).kind === "patch";
-    return <ExploredBlob id={file.blobId} isPatch={isPatch} file={file} />;
+    return <BlobLookupView id={file.blobId} isPatch={isPatch} file={file} />;
   }
   if (file) {
     const hasFailed = file.status === "failed";
-    const name = inlineName(file.name);
+    const name = formatInlineName(file.name);
     return (
       <PageHeader
         name={shellWords.pages.explorer}
@@ -37,9 +37,9 @@ export function ExploredFile({ id }: { id: string }) {
         summary={query.error ? statusText.lookupFailed : statusText.loading}
       />
       <Panel>
-        <StateView query={query} resourceName={words.fileNoun}>
+        <QueryStateView query={query} resourceName={words.fileNoun}>
           {() => null}
-        </StateView>
+        </QueryStateView>
       </Panel>
     </>
   );

@@ -4,15 +4,15 @@ import { Link } from "@tanstack/react-router";
 import type { File } from "@wcdn/client";
 import { SearchX } from "lucide-react";
 import { useApiQuery } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { words as shellWords } from "@/shell/words";
 import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes } from "@/ui/value";
+import { FormattedByteSize } from "@/ui/value";
 import { words } from "./words";
 
 const COLUMNS: readonly Column<File>[] = [
@@ -32,7 +32,12 @@ const COLUMNS: readonly Column<File>[] = [
     cell: ({ vault }) => <UntrustedText truncate="lines" text={vault} placeholder="–" />,
   },
   { id: "status", header: words.status, hidePriority: 3, cell: ({ status }) => status },
-  { id: "size", header: words.bytes, isNumeric: true, cell: ({ size }) => <Bytes value={size} /> },
+  {
+    id: "size",
+    header: words.bytes,
+    isNumeric: true,
+    cell: ({ size }) => <FormattedByteSize value={size} />,
+  },
 ];
 
 export function MatchingFiles({ text }: { text: string }) {
@@ -41,8 +46,8 @@ export function MatchingFiles({ text }: { text: string }) {
   const { statusText } = words;
   const summary = () => {
     if (!files) return query.error ? statusText.lookupFailed : statusText.loading;
-    if (files.length === 0) return statusText.noMatch(inlineName(text));
-    return statusText.matches(files.length, !query.data?.next, inlineName(text));
+    if (files.length === 0) return statusText.noMatch(formatInlineName(text));
+    return statusText.matches(files.length, !query.data?.next, formatInlineName(text));
   };
   return (
     <>
@@ -59,7 +64,7 @@ export function MatchingFiles({ text }: { text: string }) {
         }
       />
       <Panel>
-        <StateView
+        <QueryStateView
           query={query}
           resourceName={words.filesNoun}
           empty={({ items }) =>
@@ -73,7 +78,7 @@ export function MatchingFiles({ text }: { text: string }) {
           {({ items }) => (
             <Table label={words.filesNoun} items={items} columns={COLUMNS} getId={({ id }) => id} />
           )}
-        </StateView>
+        </QueryStateView>
       </Panel>
     </>
   );

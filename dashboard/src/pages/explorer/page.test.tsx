@@ -3,7 +3,7 @@ import userEvent from "@testing-library/user-event";
 import { describe, expect, it, vi } from "vitest";
 import { DAY, mockFile } from "@/demo/fixtures";
 import { HOSTILE_STRINGS } from "@/demo/hostile";
-import { statusLine, visitPage } from "@/demo/visit";
+import { getPageStatusText, visitPage } from "@/demo/visit";
 
 const BLOB = "wXZPZKidoGyM9Bn0sjQw0jeHb6hoFFGiCGEnhwCX0b8";
 
@@ -65,7 +65,7 @@ describe("the explorer", () => {
       listFiles: () => ({ items }) as never,
     });
     expect(await screen.findByText(HOSTILE_STRINGS.markup)).toBeTruthy();
-    expect(statusLine()).toContain("4 files match");
+    expect(getPageStatusText()).toContain("4 files match");
     expect(container.querySelector("img")).toBeNull();
   });
 });

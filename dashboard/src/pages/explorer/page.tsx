@@ -5,9 +5,9 @@ import type { ReactNode } from "react";
 import { words as shellWords } from "@/shell/words";
 import { buttonVariants } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
-import { ExploredBlob } from "./blob";
-import { ExploredCid } from "./cid";
-import { ExploredFile } from "./file";
+import { BlobLookupView } from "./blob";
+import { CidLookupView } from "./cid";
+import { FileLookupView } from "./file";
 import { LookupForm } from "./find";
 import { MatchingFiles } from "./matches";
 import { type LookupTarget, parseLookupTarget } from "./target";
@@ -36,11 +36,11 @@ function LookupResult({ target }: { target: LookupTarget }): ReactNode {
       return <PageHeader name={name} summary={statusText.start} detail={statusText.startDetail} />;
     case "blob":
     case "patch":
-      return <ExploredBlob id={target.id} isPatch={target.kind === "patch"} />;
+      return <BlobLookupView id={target.id} isPatch={target.kind === "patch"} />;
     case "cid":
-      return <ExploredCid cid={target.id} />;
+      return <CidLookupView cid={target.id} />;
     case "file":
-      return <ExploredFile id={target.id} />;
+      return <FileLookupView id={target.id} />;
     case "words":
       return <MatchingFiles text={target.text} />;
     case "change": {

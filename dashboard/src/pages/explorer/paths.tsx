@@ -5,7 +5,7 @@ import { RotateCw, Route } from "lucide-react";
 import { useState } from "react";
 import { useViewFilter } from "@/api/view";
 import { microsQuantity } from "@/format/numbers";
-import { formatClock, withZone } from "@/format/times";
+import { appendTimeZone, formatTimeOfDay } from "@/format/times";
 import { Badge } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { Panel } from "@/ui/panel";
@@ -13,7 +13,7 @@ import { EmptyState, Skeleton } from "@/ui/state-view";
 import { QuantityValue } from "@/ui/value";
 import { CACHE_TIERS, edgeUrlForPath, type ProbeResult, probeEdge } from "./edges";
 import { CacheHopCell } from "./hop";
-import { ProbeResponse } from "./probe-response";
+import { ProbeResponseViewer } from "./probe-response";
 import { words } from "./words";
 
 interface Props {
@@ -23,7 +23,7 @@ interface Props {
   path: string;
 }
 
-export function RequestPaths({ nodes, path }: Props) {
+export function EdgeProbePanel({ nodes, path }: Props) {
   const { region } = useViewFilter();
   const [results, setResults] = useState<Record<string, ProbeResult>>({});
   const [at, setAt] = useState<Date>();
@@ -45,7 +45,9 @@ export function RequestPaths({ nodes, path }: Props) {
       <Panel
         title={words.path}
         note={
-          at ? `${words.pathNote}, ${withZone(formatClock(at, { seconds: true }))}` : words.pathNote
+          at
+            ? `${words.pathNote}, ${appendTimeZone(formatTimeOfDay(at, { seconds: true }))}`
+            : words.pathNote
         }
         aside={
           at && (
@@ -67,7 +69,7 @@ export function RequestPaths({ nodes, path }: Props) {
           </EmptyState>
         )}
       </Panel>
-      {done.length > 0 && <ProbeResponse results={done} />}
+      {done.length > 0 && <ProbeResponseViewer results={done} />}
     </>
   );
 }
@@ -109,7 +111,7 @@ function RequestPathTable({ probedNodes, results }: TableProps) {
             <ProbeResultCells result={results[region]} />
             <td className={`${CELL_CLASS} @max-[560px]:hidden`}>{node}</td>
             <td className={`${CELL_CLASS} pr-4! text-right max-sm:pr-3!`}>
-              <EdgeTime result={results[region]} />
+              <EdgeDurationValue result={results[region]} />
             </td>
           </tr>
         ))}
@@ -136,7 +138,7 @@ function ProbeResultCells({ result }: { result: ProbeResult | undefined }) {
   );
 }
 
-function EdgeTime({ result }: { result: ProbeResult | undefined }) {
+function EdgeDurationValue({ result }: { result: ProbeResult | undefined }) {
   if (!result) return <span className="text-muted-foreground">{words.testing}</span>;
   return result.edgeMs === undefined ? (
     "–"

@@ -2,13 +2,13 @@
 
 import { useState } from "react";
 import { shellQuote } from "@/format/shell";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import type { ProbeResult } from "./edges";
 import { words } from "./words";
 
-export function ProbeResponse({ results: all }: { results: readonly ProbeResult[] }) {
+export function ProbeResponseViewer({ results: all }: { results: readonly ProbeResult[] }) {
   const [selected, setChosen] = useState<string>();
   const visible = all.find(({ region }) => region === selected) ?? all[0];
   if (!visible) return null;
@@ -36,7 +36,7 @@ export function ProbeResponse({ results: all }: { results: readonly ProbeResult[
             {headers.map(([name, value]) => `\n${name}: ${value}`)}
           </pre>
         )}
-        <CopyLine>{`curl -sS -o /dev/null -D - ${shellQuote(url)}`}</CopyLine>
+        <CopyableCommand>{`curl -sS -o /dev/null -D - ${shellQuote(url)}`}</CopyableCommand>
       </PanelBody>
       {status !== undefined && <PanelFoot>{words.headersNote}</PanelFoot>}
     </Panel>

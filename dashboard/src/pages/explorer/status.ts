@@ -1,7 +1,7 @@
 /** Status line of the Explorer page: whether the blob is served, where it is cached and how it was verified. */
 
 import type { Explanation, File, Version } from "@wcdn/client";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { formatDate, formatRelative } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { summarizeCache } from "./cache-summary";
@@ -22,7 +22,11 @@ export function explorerStatus(
   { explanation, isPatch, file, version = file }: ExplorerStatusInput,
   now = new Date(),
 ): PageStatus {
-  const name = file ? inlineName(file.name) : isPatch ? statusText.thisPatch : statusText.thisBlob;
+  const name = file
+    ? formatInlineName(file.name)
+    : isPatch
+      ? statusText.thisPatch
+      : statusText.thisBlob;
   const { regions, uncachedRegions, isFilling, level, unanswered } = summarizeCache(explanation);
   if (explanation.blocked) {
     return { tone: "warn", summary: statusText.blocked(name), detail: statusText.blockedDetail };

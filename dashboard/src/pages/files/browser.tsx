@@ -11,23 +11,23 @@ import { SearchField, Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { Panel } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { canShowFolders, rowsFromPages, showsFolders } from "./folders";
-import { type FilesSearch, useUpdateSearch } from "./search";
+import { canShowFolders, isFolderView, rowsFromPages } from "./folders";
+import { type FilesSearchParams, useUpdateSearchParams } from "./search";
 import { FilesTable } from "./table";
 import { words } from "./words";
 
 interface Props {
-  view: FilesSearch;
+  view: FilesSearchParams;
   vaults: readonly Vault[];
   files: ReturnType<typeof useApiList<"listFiles">>;
 }
 
 export function FileBrowser({ view, vaults, files }: Props) {
-  const updateSearch = useUpdateSearch();
+  const updateSearch = useUpdateSearchParams();
   // The previous folder's rows must not appear under the new path while it loads.
-  const pages = files.isPlaceholderData && showsFolders(view) ? undefined : files.data?.pages;
+  const pages = files.isPlaceholderData && isFolderView(view) ? undefined : files.data?.pages;
   const rows = useMemo(() => pages && rowsFromPages(pages), [pages]);
   const query = { data: rows, error: files.error, refetch: files.refetch };
   const vault = vaults.find(({ id, name }) => id === view.vault || name === view.vault);
@@ -76,7 +76,7 @@ export function FileBrowser({ view, vaults, files }: Props) {
         />
       </div>
       <Panel>
-        <StateView
+        <QueryStateView
           query={query}
           resourceName={words.filesNoun}
           empty={(items) => items.length === 0 && <NoFiles view={view} />}
@@ -89,7 +89,7 @@ export function FileBrowser({ view, vaults, files }: Props) {
               pagination={files}
             />
           )}
-        </StateView>
+        </QueryStateView>
       </Panel>
     </div>
   );
@@ -100,10 +100,10 @@ function Breadcrumbs({
   view: { prefix = "", tag },
   vault,
 }: {
-  view: FilesSearch;
+  view: FilesSearchParams;
   vault: string | undefined;
 }) {
-  const updateSearch = useUpdateSearch();
+  const updateSearch = useUpdateSearchParams();
   const parts = prefix.split("/").filter(Boolean);
   return (
     <nav aria-label={words.breadcrumbs} className="flex min-w-0 flex-wrap items-center gap-1">
@@ -162,8 +162,12 @@ export function FileNameSearch({ q = "", search, className }: SearchProps) {
 }
 
 /** Empty state, which offers to clear the filters or to upload files. */
-function NoFiles({ view: { vault, prefix, q, tag, trashed } }: { view: FilesSearch }): ReactNode {
-  const updateSearch = useUpdateSearch();
+function NoFiles({
+  view: { vault, prefix, q, tag, trashed },
+}: {
+  view: FilesSearchParams;
+}): ReactNode {
+  const updateSearch = useUpdateSearchParams();
   if (q || tag || prefix) {
     const all = { q: undefined, tag: undefined, prefix: undefined };
     const clear = <Button onClick={() => updateSearch(all)}>{words.clear}</Button>;

@@ -7,7 +7,7 @@ import { useState } from "react";
 import { useCanCall } from "@/api/session";
 import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { shellQuote } from "@/format/shell";
-import { CopyLinks } from "@/pages/uploads/copy-links";
+import { CopyLinksButton } from "@/pages/uploads/copy-links";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { runBulkOperation } from "./change";
@@ -37,9 +37,9 @@ export function BulkActions({ files, clear, isTrash }: Props) {
       <span className="mr-2 text-muted-foreground">
         ({words.fileCount(files.length)}, {size})
       </span>
-      <CopyLinks files={files} isGhost>
+      <CopyLinksButton files={files} isGhost>
         {words.copyLinks}
-      </CopyLinks>
+      </CopyLinksButton>
       {canWrite && !isTrash && (
         <>
           <Button kind="ghost" onClick={() => setDialog("move")}>
@@ -86,7 +86,7 @@ export function BulkActions({ files, clear, isTrash }: Props) {
           [words.currentVersionsSize, size],
         ]}
         {...(files.length <= 3 && {
-          command: `wcdn files rm ${files.map(cliArgument).join(" ")} --wait`,
+          command: `wcdn files rm ${files.map(fileCliArgument).join(" ")} --wait`,
         })}
       >
         {words.deleteDetail}
@@ -105,6 +105,6 @@ export function BulkActions({ files, clear, isTrash }: Props) {
 }
 
 /** Returns the CLI argument for a file. Files in the trash can be addressed only by ID. */
-function cliArgument({ id, vault, name, trashedAt }: File): string {
+function fileCliArgument({ id, vault, name, trashedAt }: File): string {
   return trashedAt ? id : shellQuote(`${vault}/${name}`);
 }

@@ -8,7 +8,7 @@ import { toast } from "@/ui/toast";
 import { words } from "./words";
 
 /** Operations whose cached responses a file change invalidates. */
-export const FILE_QUERIES: Operation[] = [
+export const INVALIDATED_BY_FILE_CHANGE: Operation[] = [
   "listFiles",
   "getFile",
   "listVersions",
@@ -17,7 +17,7 @@ export const FILE_QUERIES: Operation[] = [
 ];
 
 /** Maximum number of files that the API accepts per call. */
-const BATCH_SIZE = 1_000;
+const MAX_FILES_PER_API_CALL = 1_000;
 
 type BulkOperation = "trashFiles" | "restoreFiles" | "deleteFiles";
 
@@ -31,9 +31,9 @@ export async function runBulkOperation(
   const results: FileResult[] = [];
   let receipt: string | undefined;
   try {
-    for (let offset = 0; offset < ids.length; offset += BATCH_SIZE) {
+    for (let offset = 0; offset < ids.length; offset += MAX_FILES_PER_API_CALL) {
       const response = await callApi(name, {
-        body: { files: ids.slice(offset, offset + BATCH_SIZE) },
+        body: { files: ids.slice(offset, offset + MAX_FILES_PER_API_CALL) },
       });
       results.push(...response.results);
       if ("purge" in response) receipt = response.purge?.id ?? receipt;
@@ -41,7 +41,7 @@ export async function runBulkOperation(
   } catch (error) {
     toast.error(words.partialFailure(ids.length - results.length), error);
   }
-  void invalidateOperations(FILE_QUERIES);
+  void invalidateOperations(INVALIDATED_BY_FILE_CHANGE);
   const rejected = results.filter(({ error }) => error);
   const done = results.filter(({ error }) => !error).map(({ file }) => ({ id: file }));
   if (rejected.length > 0) {
@@ -67,7 +67,7 @@ export async function updateFile(snapshot: File, body: FilePatch): Promise<void>
   if (latest.changedAt !== snapshot.changedAt) throw new Error(words.editConflict);
   const ifMatch = response.headers.get("etag") ?? "*";
   await callApi("updateFile", { id: snapshot.id, ifMatch, body });
-  await invalidateOperations(FILE_QUERIES);
+  await invalidateOperations(INVALIDATED_BY_FILE_CHANGE);
 }
 
 /** Moves files one at a time. Files that fail to move stay in place. */
@@ -81,7 +81,7 @@ export async function moveFiles(
       problems.push(error),
     );
   }
-  void invalidateOperations(FILE_QUERIES);
+  void invalidateOperations(INVALIDATED_BY_FILE_CHANGE);
   if (problems.length > 0) toast.error(words.partialFailure(problems.length), problems[0]);
   if (problems.length < files.length) toast.success(words.moved(files.length - problems.length));
 }

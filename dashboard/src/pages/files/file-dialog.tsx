@@ -12,7 +12,7 @@ import { updateFile } from "./change";
 import { moveCommand, useVaultName, VaultSelect } from "./move-dialog";
 import { words } from "./words";
 
-export function FileDialog({ file, close }: { file: File; close: () => void }) {
+export function EditFileDialog({ file, close }: { file: File; close: () => void }) {
   // Snapshot the file when the dialog opens, to detect concurrent changes.
   const [snapshot] = useState(file);
   const [name, setName] = useState(file.name);

@@ -10,8 +10,8 @@ import { useViewFilter } from "@/api/view";
 import { escapeInvisible } from "@/format/escape";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate, formatRelative } from "@/format/times";
-import { describeStoreProblem } from "@/pages/uploads/describe-upload";
-import { urlForRegion, useIsPublic } from "@/pages/uploads/links";
+import { describeStorageFailure } from "@/pages/uploads/describe-upload";
+import { urlForRegion, useIsFileInPublicVault } from "@/pages/uploads/links";
 import { regionCoverage } from "@/pages/uploads/upload";
 import { Badge } from "@/ui/badge";
 import { Button, buttonVariants, CloseButton } from "@/ui/button";
@@ -19,12 +19,12 @@ import { CopyableId, CopyButton } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Notice } from "@/ui/notice";
 import { Panel, PanelBody } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { FileDialog } from "./file-dialog";
+import { EditFileDialog } from "./file-dialog";
 import { SignedUrlDialog, toSigningTarget } from "./link-dialog";
 import { RetryButton } from "./retry";
-import { useUpdateSearch } from "./search";
+import { useUpdateSearchParams } from "./search";
 import { splitPath } from "./split-path";
 import { expiresSoon } from "./status";
 import { ServingStatus } from "./table";
@@ -32,15 +32,15 @@ import { FileVersions } from "./versions";
 import { words } from "./words";
 
 export function FilePanel({ id }: { id: string }) {
-  const updateSearch = useUpdateSearch();
+  const updateSearch = useUpdateSearchParams();
   const file = useApiQuery("getFile", { id }, { pollSeconds: 10 });
   const close = <CloseButton close={() => updateSearch({ id: undefined })} />;
   const title = file.data ? splitPath(file.data.name)[1] : words.file;
   return (
     <Panel title={<span className="break-words">{escapeInvisible(title)}</span>} aside={close}>
-      <StateView query={file} resourceName={words.fileNoun}>
+      <QueryStateView query={file} resourceName={words.fileNoun}>
         {(file) => <FileDetails file={file} />}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 }
@@ -54,7 +54,7 @@ function FileDetails({ file }: { file: File }) {
     useCanCall("updateFile"),
   ];
   const close = () => setDialog(undefined);
-  const isPublic = useIsPublic()(file);
+  const isPublic = useIsFileInPublicVault()(file);
   const byId = file.problem ? undefined : urlForRegion(file.urls, region);
   const sign = !file.trashedAt && canLink && (
     <Button onClick={() => setDialog("link")}>
@@ -69,7 +69,7 @@ function FileDetails({ file }: { file: File }) {
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         {file.problem && (
           <Notice tone={file.status === "failed" ? "bad" : "warn"}>
-            {escapeInvisible(describeStoreProblem(file))}
+            {escapeInvisible(describeStorageFailure(file))}
           </Notice>
         )}
         {!isPublic && sign && (
@@ -125,7 +125,7 @@ function FileDetails({ file }: { file: File }) {
       </PanelBody>
       <FileVersions file={file} />
       {dialog === "link" && <SignedUrlDialog targets={[toSigningTarget(file)]} close={close} />}
-      {dialog === "change" && <FileDialog file={file} close={close} />}
+      {dialog === "change" && <EditFileDialog file={file} close={close} />}
     </>
   );
 }

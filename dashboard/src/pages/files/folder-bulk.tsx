@@ -7,7 +7,7 @@ import { BulkActions } from "./bulk";
 import { type FileOrFolder, isFile } from "./folders";
 import { words } from "./words";
 
-const MAX_FILES = 5_000;
+const MAX_FILES_PER_BULK_ACTION = 5_000;
 const PAGE_SIZE = 1_000;
 
 interface Props {
@@ -26,7 +26,8 @@ export function FolderBulkActions({ vault, rows, clear }: Props) {
   });
   if (error) return <span className="ml-1">{words.selectionFailed(error.message)}</span>;
   if (data === undefined) return <span className="ml-1">{words.selectionLoading}</span>;
-  if (data === null) return <span className="ml-1">{words.selectionTooLarge(MAX_FILES)}</span>;
+  if (data === null)
+    return <span className="ml-1">{words.selectionTooLarge(MAX_FILES_PER_BULK_ACTION)}</span>;
   return <BulkActions files={[...data, ...rows.filter(isFile)]} clear={clear} isTrash={false} />;
 }
 
@@ -39,7 +40,7 @@ async function listFilesInFolders(vault: string, folders: string[], signal: Abor
       const query = { vault, prefix, limit: PAGE_SIZE, ...(cursor && { cursor }) };
       const { items, next } = await callApi("listFiles", query, signal);
       files.push(...items);
-      if (files.length > MAX_FILES) return null;
+      if (files.length > MAX_FILES_PER_BULK_ACTION) return null;
       cursor = next ?? undefined;
     } while (cursor);
   }

@@ -1,7 +1,7 @@
 /** The rows of the file list: subfolders and files. */
 
 import type { File, Page } from "@wcdn/client";
-import type { FilesSearch } from "./search";
+import type { FilesSearchParams } from "./search";
 
 export interface Folder {
   /** The folder's full path, ending in "/". */
@@ -13,11 +13,12 @@ export type FileOrFolder = File | Folder;
 export const isFile = (row: FileOrFolder): row is File => "id" in row;
 
 /** Search results, tag filters and the trash are always flat lists. */
-export function canShowFolders({ vault, q, tag, trashed }: FilesSearch): boolean {
+export function canShowFolders({ vault, q, tag, trashed }: FilesSearchParams): boolean {
   return Boolean(vault) && !q && !tag && !trashed;
 }
 
-export const showsFolders = (view: FilesSearch): boolean => canShowFolders(view) && !view.flat;
+export const isFolderView = (view: FilesSearchParams): boolean =>
+  canShowFolders(view) && !view.flat;
 
 export function rowsFromPages(pages: readonly Page<File>[]): FileOrFolder[] {
   return pages.flatMap(({ folders = [], items }) => [

@@ -7,10 +7,10 @@ import { callApi, type RequestError, type ResponseOf } from "@/api/calls";
 import { useViewFilter } from "@/api/view";
 import { escapeInvisible } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
-import { formatTimestamp, withZone } from "@/format/times";
+import { appendTimeZone, formatTimestamp } from "@/format/times";
 import { copyLinks, urlForRegion } from "@/pages/uploads/links";
 import { Button } from "@/ui/button";
-import { CopyButton, CopyLine } from "@/ui/copy";
+import { CopyableCommand, CopyButton } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, Select } from "@/ui/field";
@@ -81,7 +81,9 @@ export function SignedUrlDialog({
       {link ? (
         <>
           <p>
-            {words.linkUntil(link.until ? withZone(formatTimestamp(new Date(link.until))) : "")}
+            {words.linkUntil(
+              link.until ? appendTimeZone(formatTimestamp(new Date(link.until))) : "",
+            )}
           </p>
           {single ? (
             <RegionUrls urls={link.urls} />
@@ -116,12 +118,12 @@ export function SignedUrlDialog({
             )}
           </Field>
           {single && (
-            <CopyLine>
+            <CopyableCommand>
               {wcdnCommand("link", [single], {
                 expires: expiresIn,
                 network: network.trim() || undefined,
               })}
-            </CopyLine>
+            </CopyableCommand>
           )}
         </>
       )}

@@ -6,7 +6,7 @@ import { useApiList } from "@/api/calls";
 import { escapeInvisible } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, Select } from "@/ui/field";
 import { moveFiles } from "./change";
@@ -61,11 +61,11 @@ export function MoveDialog({ files, close }: Props) {
       </Field>
       {/* The CLI moves one file per command. */}
       {files.length <= 3 && (
-        <CopyLine>
+        <CopyableCommand>
           {files
             .map((file) => moveCommand(file, `${to}/${destinationName(file.name) ?? ""}`))
             .join(" && ")}
-        </CopyLine>
+        </CopyableCommand>
       )}
     </Dialog>
   );

@@ -10,21 +10,21 @@ import { Button, buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { FileBrowser, FileNameSearch } from "./browser";
 import { FilePanel } from "./file-panel";
-import { showsFolders } from "./folders";
-import { type FilesSearch, useUpdateSearch } from "./search";
+import { isFolderView } from "./folders";
+import { type FilesSearchParams, useUpdateSearchParams } from "./search";
 import { filesStatus } from "./status";
-import { VaultDialog } from "./vault-dialog";
+import { VaultFormDialog } from "./vault-dialog";
 import { VaultPanel } from "./vault-panel";
-import { VaultList, VaultsTable } from "./vaults";
+import { VaultSideNav, VaultsTable } from "./vaults";
 import { words } from "./words";
 
 /** Number of files in subfolders that are checked for failures and expiry. */
-const CHECKED_FILES = 500;
+const STATUS_CHECK_FILE_LIMIT = 500;
 
-export function FilesPage(view: FilesSearch) {
+export function FilesPage(view: FilesSearchParams) {
   const { vault: vaultParam, prefix, q, tag, trashed, id } = view;
   const isListing = Boolean(vaultParam || prefix || q || tag || trashed || id);
   const vaults = useApiList("listVaults", { limit: 1_000 }, { pollSeconds: 60 });
@@ -36,14 +36,14 @@ export function FilesPage(view: FilesSearch) {
       q,
       tag,
       ...(trashed && { trashed: true }),
-      ...(showsFolders(view) && { delimiter: "/" }),
+      ...(isFolderView(view) && { delimiter: "/" }),
     },
     { enabled: isListing, pollSeconds: 15 },
   );
-  const hasFolders = showsFolders(view) && files.data?.pages.some((item) => item.folders?.length);
+  const hasFolders = isFolderView(view) && files.data?.pages.some((item) => item.folders?.length);
   const nested = useApiQuery(
     "listFiles",
-    { vault: vaultParam, prefix, limit: CHECKED_FILES },
+    { vault: vaultParam, prefix, limit: STATUS_CHECK_FILE_LIMIT },
     { enabled: Boolean(hasFolders), pollSeconds: 60 },
   );
   const checked = hasFolders && !nested.isPlaceholderData ? (nested.data?.items ?? []) : [];
@@ -64,7 +64,7 @@ export function FilesPage(view: FilesSearch) {
         detail={pageStatus.detail}
         actions={<FilesPageActions vault={vault?.name} />}
       />
-      {!isListing && <AllVaults vaults={vaults} />}
+      {!isListing && <AllVaultsView vaults={vaults} />}
       {isListing && (
         <div
           className={cn(
@@ -75,7 +75,7 @@ export function FilesPage(view: FilesSearch) {
               "xl:grid-cols-[minmax(0,1fr)] min-[1400px]:grid-cols-[168px_minmax(0,1fr)]",
           )}
         >
-          <VaultList vaults={vaults.items ?? []} selected={vault} />
+          <VaultSideNav vaults={vaults.items ?? []} selected={vault} />
           {/* On narrow screens, the open file replaces the list. */}
           <div className={cn("min-w-0", id && "max-xl:hidden")}>
             <FileBrowser view={view} vaults={vaults.items ?? []} files={files} />
@@ -114,13 +114,13 @@ function FilesPageActions({ vault }: { vault: string | undefined }) {
           <Upload /> {words.upload}
         </Link>
       )}
-      {isCreating && <VaultDialog close={() => setCreating(false)} />}
+      {isCreating && <VaultFormDialog close={() => setCreating(false)} />}
     </>
   );
 }
 
-function AllVaults({ vaults }: { vaults: ReturnType<typeof useApiList<"listVaults">> }) {
-  const updateSearch = useUpdateSearch();
+function AllVaultsView({ vaults }: { vaults: ReturnType<typeof useApiList<"listVaults">> }) {
+  const updateSearch = useUpdateSearchParams();
   const query = { data: vaults.items, error: vaults.error, refetch: vaults.refetch };
   const search = (
     <FileNameSearch
@@ -131,7 +131,7 @@ function AllVaults({ vaults }: { vaults: ReturnType<typeof useApiList<"listVault
   );
   return (
     <Panel title={words.vaults} aside={search}>
-      <StateView
+      <QueryStateView
         query={query}
         resourceName={words.vaultsNoun}
         empty={(items) =>
@@ -143,7 +143,7 @@ function AllVaults({ vaults }: { vaults: ReturnType<typeof useApiList<"listVault
         }
       >
         {(items) => <VaultsTable vaults={items} />}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 }

@@ -6,13 +6,13 @@ import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { escapeInvisible } from "@/format/escape";
 import { Button } from "@/ui/button";
-import { FILE_QUERIES } from "./change";
+import { INVALIDATED_BY_FILE_CHANGE } from "./change";
 import { words } from "./words";
 
 /** Renders nothing unless the file has failed and the key may retry it. */
 export function RetryButton({ file, done }: { file: File; done?: (file: File) => void }) {
   const retry = useApiMutation("retryFile", {
-    invalidates: FILE_QUERIES,
+    invalidates: INVALIDATED_BY_FILE_CHANGE,
     successMessage: ({ name }) => words.retried(escapeInvisible(name)),
     errorMessage: words.retryFailed,
   });

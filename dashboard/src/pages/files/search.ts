@@ -2,7 +2,7 @@
 
 import { useNavigate } from "@tanstack/react-router";
 
-export interface FilesSearch {
+export interface FilesSearchParams {
   /** Vault ID or name. */
   vault?: string | undefined;
   /** Prefix that file names must start with. */
@@ -18,7 +18,7 @@ export interface FilesSearch {
 }
 
 /** Returns a function that updates the given search parameters and keeps the others. */
-export function useUpdateSearch(): (change: FilesSearch) => void {
+export function useUpdateSearchParams(): (change: FilesSearchParams) => void {
   const navigate = useNavigate();
   return (change) =>
     void navigate({ to: "/files", search: (current) => ({ ...current, ...change }) });

@@ -8,7 +8,7 @@ import { escapeInvisible } from "@/format/escape";
 import { shellQuote } from "@/format/shell";
 import { formatDate } from "@/format/times";
 import { Button } from "@/ui/button";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Input, Select } from "@/ui/field";
 import { Panel, PanelBody } from "@/ui/panel";
@@ -61,7 +61,7 @@ export function VaultMembers({ vault: { id, name, encrypted } }: { vault: Vault 
         {encrypted ? (
           <div className="grid grid-cols-[minmax(0,1fr)] gap-1 text-xs text-muted-foreground">
             {words.encryptedMembersHint}
-            <CopyLine>{`wcdn members ${shellQuote(name)} add KEY --recipient age1…`}</CopyLine>
+            <CopyableCommand>{`wcdn members ${shellQuote(name)} add KEY --recipient age1…`}</CopyableCommand>
           </div>
         ) : (
           <AddMemberForm id={id} />
@@ -152,7 +152,7 @@ function AddMemberForm({ id }: { id: string }) {
         actions={<Button onClick={invite.reset}>{words.close}</Button>}
       >
         <p>{words.inviteDetail}</p>
-        <CopyLine>{`wcdn join ${shellQuote(invite.data?.code ?? "")}`}</CopyLine>
+        <CopyableCommand>{`wcdn join ${shellQuote(invite.data?.code ?? "")}`}</CopyableCommand>
       </Dialog>
     </form>
   );

@@ -17,7 +17,7 @@ export function siteUrl(files: readonly File[], region?: string): string | undef
     .find(Boolean);
 }
 
-export function VisitSite({ url }: { url: string }) {
+export function VisitSiteLink({ url }: { url: string }) {
   return (
     <a href={url} target="_blank" rel="noreferrer" className={buttonVariants()}>
       <ExternalLink /> {words.visitSite}
@@ -39,7 +39,7 @@ export function SiteAddress({ vault }: { vault: Vault }) {
         <UntrustedText text={url} className="font-mono text-xs leading-5" />
         <CopyButton text={url} label={words.copySiteUrl} />
       </span>
-      <VisitSite url={url} />
+      <VisitSiteLink url={url} />
     </div>
   );
 }

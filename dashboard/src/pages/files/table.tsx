@@ -6,33 +6,33 @@ import { CircleDashed, Folder as FolderIcon } from "lucide-react";
 import { useMemo } from "react";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDate } from "@/format/times";
-import { isStalled, regionCoverage } from "@/pages/uploads/upload";
+import { needsOperatorAction, regionCoverage } from "@/pages/uploads/upload";
 import { Badge, Tag } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { BulkActions } from "./bulk";
 import { FolderBulkActions } from "./folder-bulk";
-import { type FileOrFolder, type Folder, isFile, showsFolders } from "./folders";
-import { type FilesSearch, useUpdateSearch } from "./search";
+import { type FileOrFolder, type Folder, isFile, isFolderView } from "./folders";
+import { type FilesSearchParams, useUpdateSearchParams } from "./search";
 import { splitPath } from "./split-path";
 import { words } from "./words";
 
 const getId = (row: FileOrFolder) => (isFile(row) ? row.id : row.name);
 /** Folders and failed files stay at the top in every sort order. */
 const needsAttention = (row: FileOrFolder) => !isFile(row) || row.status === "failed";
-const changedAt = (row: FileOrFolder) => (isFile(row) && row.changedAt) || "";
+const getRowModifiedTime = (row: FileOrFolder) => (isFile(row) && row.changedAt) || "";
 
 interface Props {
   rows: readonly FileOrFolder[];
-  view: FilesSearch;
+  view: FilesSearchParams;
   pagination: { hasNextPage: boolean; isFetchingNextPage: boolean; fetchNextPage: () => unknown };
 }
 
 export function FilesTable({ rows, view, pagination }: Props) {
-  const updateSearch = useUpdateSearch();
+  const updateSearch = useUpdateSearchParams();
   const showsAllVaults = !view.vault;
   const isTrash = view.trashed !== undefined;
-  const isGrouped = showsFolders(view);
+  const isGrouped = isFolderView(view);
   const columns = useMemo(
     (): Column<FileOrFolder>[] => [
       {
@@ -71,8 +71,9 @@ export function FilesTable({ rows, view, pagination }: Props) {
         header: words.changed,
         isNumeric: true,
         hidePriority: 3,
-        sortKey: changedAt,
-        cell: (row) => (changedAt(row) ? formatDate(new Date(changedAt(row))) : "–"),
+        sortKey: getRowModifiedTime,
+        cell: (row) =>
+          getRowModifiedTime(row) ? formatDate(new Date(getRowModifiedTime(row))) : "–",
       },
     ],
     [showsAllVaults, isGrouped],
@@ -109,14 +110,14 @@ function FolderName({ folder: { name } }: { folder: Folder }) {
   );
 }
 
-interface NameProps {
+interface FileNameProps {
   file: File;
   showsAllVaults: boolean;
   showsPath: boolean;
 }
 
 /** In a flat list, the path before the name links to the file's folder. */
-function FileName({ file, showsAllVaults, showsPath }: NameProps) {
+function FileName({ file, showsAllVaults, showsPath }: FileNameProps) {
   const [folder, last] = splitPath(file.name);
   return (
     <div className="flex w-0 min-w-full items-baseline">
@@ -164,7 +165,7 @@ export function ServingStatus({ file }: { file: File }) {
   const { all, servedRegions } = regionCoverage(file);
   if (file.status === "failed") return <Badge tone="bad">{words.notStored}</Badge>;
   if (file.status === "expired") return <Badge tone="warn">{words.expired}</Badge>;
-  if (isStalled(file)) return <Badge tone="warn">{words.stalled}</Badge>;
+  if (needsOperatorAction(file)) return <Badge tone="warn">{words.stalled}</Badge>;
   if (file.status !== "certified") return <Badge icon={CircleDashed}>{words.storing}</Badge>;
   if (all.length === 0) return <Badge tone="warn">{words.noRegions}</Badge>;
   const isEverywhere = servedRegions.length === all.length;

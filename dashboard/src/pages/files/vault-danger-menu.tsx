@@ -5,7 +5,7 @@ import { Ellipsis, Link, Trash2 } from "lucide-react";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { byteQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { wcdnCommand } from "@/format/shell";
 import { useReceiptToast } from "@/pages/purges/receipt-toast";
@@ -13,8 +13,8 @@ import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Menu, MenuItem } from "@/ui/menu";
 import { toast } from "@/ui/toast";
-import { FILE_QUERIES } from "./change";
-import { useUpdateSearch } from "./search";
+import { INVALIDATED_BY_FILE_CHANGE } from "./change";
+import { useUpdateSearchParams } from "./search";
 import { words } from "./words";
 
 const { danger: dangerText } = words;
@@ -44,8 +44,8 @@ export function VaultDangerMenu({ vault }: { vault: Vault }) {
           </MenuItem>
         )}
       </Menu>
-      {dialog === "links" && <RevokeSignedUrls vault={vault} close={close} />}
-      {dialog === "vault" && <DeleteVault vault={vault} close={close} />}
+      {dialog === "links" && <RevokeSignedUrlsDialog vault={vault} close={close} />}
+      {dialog === "vault" && <DeleteVaultDialog vault={vault} close={close} />}
     </>
   );
 }
@@ -55,7 +55,7 @@ interface Props {
   close: () => void;
 }
 
-function RevokeSignedUrls({ vault: { id, name }, close }: Props) {
+function RevokeSignedUrlsDialog({ vault: { id, name }, close }: Props) {
   const showReceiptToast = useReceiptToast();
   const rotate = useApiMutation("rotateLinkKey", { errorMessage: dangerText.linksFailed });
   const run = () =>
@@ -73,7 +73,7 @@ function RevokeSignedUrls({ vault: { id, name }, close }: Props) {
     <ConfirmDialog
       isOpen
       close={close}
-      title={dangerText.linksTitle(inlineName(name))}
+      title={dangerText.linksTitle(formatInlineName(name))}
       confirmLabel={dangerText.linksAction}
       onConfirm={run}
       isRunning={rotate.isPending}
@@ -85,11 +85,11 @@ function RevokeSignedUrls({ vault: { id, name }, close }: Props) {
   );
 }
 
-function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) {
+function DeleteVaultDialog({ vault: { id, name, files, bytes: size }, close }: Props) {
   const showReceiptToast = useReceiptToast();
-  const updateSearch = useUpdateSearch();
+  const updateSearch = useUpdateSearchParams();
   const remove = useApiMutation("deleteVault", {
-    invalidates: FILE_QUERIES,
+    invalidates: INVALIDATED_BY_FILE_CHANGE,
     errorMessage: dangerText.vaultFailed,
   });
   const run = () =>
@@ -99,7 +99,9 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
         onSuccess: ({ changes, running }) => {
           // The last change's receipt covers the earlier ones.
           const last = changes.at(-1);
-          const done = (running ? dangerText.vaultRunning : dangerText.vaultDone)(inlineName(name));
+          const done = (running ? dangerText.vaultRunning : dangerText.vaultDone)(
+            formatInlineName(name),
+          );
           if (last) showReceiptToast(done, last);
           else toast.success(done);
           close();
@@ -111,7 +113,7 @@ function DeleteVault({ vault: { id, name, files, bytes: size }, close }: Props) 
     <ConfirmDialog
       isOpen
       close={close}
-      title={dangerText.vaultTitle(inlineName(name))}
+      title={dangerText.vaultTitle(formatInlineName(name))}
       confirmLabel={dangerText.vaultAction}
       onConfirm={run}
       isRunning={remove.isPending}

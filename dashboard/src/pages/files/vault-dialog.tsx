@@ -4,14 +4,14 @@ import type { Vault } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { escapeInvisible } from "@/format/escape";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Field, Input, Select } from "@/ui/field";
 import { FormDialog } from "@/ui/form-dialog";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { toast } from "@/ui/toast";
-import { FILE_QUERIES } from "./change";
+import { INVALIDATED_BY_FILE_CHANGE } from "./change";
 import { RetentionPeriod } from "./retention";
-import { useUpdateSearch } from "./search";
+import { useUpdateSearchParams } from "./search";
 import {
   changedFields,
   createEncryptedVaultCommand,
@@ -23,8 +23,8 @@ import { words } from "./words";
 
 const GIB = 2 ** 30;
 
-export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void }) {
-  const updateSearch = useUpdateSearch();
+export function VaultFormDialog({ vault, close }: { vault?: Vault; close: () => void }) {
+  const updateSearch = useUpdateSearchParams();
   const [name, setName] = useState(vault?.name ?? "");
   const [access, setAccess] = useState(vault?.access ?? "public");
   const [site, setSite] = useState(vault?.site ?? false);
@@ -33,8 +33,8 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
   const quota = vault?.maxBytes ? String(Number((vault.maxBytes / GIB).toPrecision(4))) : "";
   const [quotaInput, setQuotaInput] = useState(quota);
   const enteredBytes = quotaInput.trim() ? Math.round(Number(quotaInput) * GIB) : null;
-  const create = useApiMutation("createVault", { invalidates: FILE_QUERIES });
-  const update = useApiMutation("updateVault", { invalidates: FILE_QUERIES });
+  const create = useApiMutation("createVault", { invalidates: INVALIDATED_BY_FILE_CHANGE });
+  const update = useApiMutation("updateVault", { invalidates: INVALIDATED_BY_FILE_CHANGE });
 
   const values: VaultFormValues = {
     name,
@@ -138,11 +138,11 @@ export function VaultDialog({ vault, close }: { vault?: Vault; close: () => void
           />
         )}
       </Field>
-      {command && <CopyLine>{command}</CopyLine>}
+      {command && <CopyableCommand>{command}</CopyableCommand>}
       {!vault && (
         <div className="grid grid-cols-[minmax(0,1fr)] gap-1 text-xs text-muted-foreground">
           {words.encryptedHint}
-          <CopyLine>{createEncryptedVaultCommand(name)}</CopyLine>
+          <CopyableCommand>{createEncryptedVaultCommand(name)}</CopyableCommand>
         </div>
       )}
     </FormDialog>

@@ -14,7 +14,7 @@ import { RetentionPeriod } from "./retention";
 import { VaultMembers } from "./share";
 import { SiteAddress } from "./site";
 import { VaultDangerMenu } from "./vault-danger-menu";
-import { VaultDialog } from "./vault-dialog";
+import { VaultFormDialog } from "./vault-dialog";
 import { describeRenewal, VaultUsage } from "./vaults";
 import { words } from "./words";
 
@@ -61,7 +61,7 @@ export function VaultPanel({ vault, prefix = "" }: { vault: Vault; prefix?: stri
       {dialog === "link" && (
         <SignedUrlDialog targets={[{ vault: vault.name, path: prefix }]} close={close} />
       )}
-      {dialog === "change" && <VaultDialog vault={vault} close={close} />}
+      {dialog === "change" && <VaultFormDialog vault={vault} close={close} />}
     </>
   );
 }

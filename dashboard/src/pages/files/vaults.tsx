@@ -8,7 +8,7 @@ import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Meter } from "@/ui/description-list";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { useUpdateSearch } from "./search";
+import { useUpdateSearchParams } from "./search";
 import { words } from "./words";
 
 const getId = ({ id }: Vault) => id;
@@ -59,7 +59,7 @@ export function describeRenewal({ renew, backend }: Vault): string {
 }
 
 export function VaultsTable({ vaults }: { vaults: readonly Vault[] }) {
-  const updateSearch = useUpdateSearch();
+  const updateSearch = useUpdateSearchParams();
   return (
     <DataTable
       label={words.vaults}
@@ -107,7 +107,7 @@ export function VaultUsage({ vault: { bytes: size, maxBytes } }: { vault: Vault 
 }
 
 /** Vault navigation beside the file list, shown on wide screens. */
-export function VaultList({
+export function VaultSideNav({
   vaults,
   selected,
 }: {

@@ -10,14 +10,14 @@ import { Tag } from "@/ui/badge";
 import { Button } from "@/ui/button";
 import { CopyableId } from "@/ui/copy";
 import { PanelFoot } from "@/ui/panel";
-import { Time } from "@/ui/value";
-import { FILE_QUERIES } from "./change";
+import { FormattedTimestamp } from "@/ui/value";
+import { INVALIDATED_BY_FILE_CHANGE } from "./change";
 import { words } from "./words";
 
 export function FileVersions({ file }: { file: File }) {
   const { items = [], hasNextPage, fetchNextPage } = useApiList("listVersions", { id: file.id });
   const rollback = useApiMutation("useVersion", {
-    invalidates: FILE_QUERIES,
+    invalidates: INVALIDATED_BY_FILE_CHANGE,
     successMessage: (_, { body }) => words.rolledBack(body.version),
     errorMessage: words.rollbackFailed,
   });
@@ -35,7 +35,7 @@ export function FileVersions({ file }: { file: File }) {
           >
             <b>{version.version}</b>
             <div className="min-w-0">
-              <Time at={version.uploadedAt} />
+              <FormattedTimestamp at={version.uploadedAt} />
               <small className="block text-xs break-words text-muted-foreground">
                 {escapeInvisible(version.uploadedBy)}, {formatQuantity(byteQuantity(version.size))}
               </small>

@@ -4,13 +4,13 @@ import type { Key } from "@wcdn/client";
 import { Badge, Tag } from "@/ui/badge";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { minimalScopes } from "./scopes";
 import { expiresSoon, isRevokedOrExpired, isRotationOverdue } from "./status";
 import { words } from "./words";
 
 const { columns } = words;
-const parseTimeOr = (at: string | null | undefined, fallback: number) =>
+const parseTimestampOrDefault = (at: string | null | undefined, fallback: number) =>
   at ? Date.parse(at) : fallback;
 
 export const keyColumns = (ownKeyId: string | undefined): readonly Column<Key>[] => [
@@ -32,7 +32,7 @@ export const keyColumns = (ownKeyId: string | undefined): readonly Column<Key>[]
         {isRotationOverdue(key) && (
           // Replaces the rotation column on narrow screens.
           <small className="hidden text-xs text-warn @max-[860px]:block">
-            {columns.rotate} <Time at={key.rotateAt} relative />
+            {columns.rotate} <FormattedTimestamp at={key.rotateAt} relative />
           </small>
         )}
       </>
@@ -47,22 +47,22 @@ export const keyColumns = (ownKeyId: string | undefined): readonly Column<Key>[]
   {
     id: "used",
     header: columns.used,
-    sortKey: ({ usedAt }) => -parseTimeOr(usedAt, 0),
+    sortKey: ({ usedAt }) => -parseTimestampOrDefault(usedAt, 0),
     cell: ({ usedAt }) =>
-      usedAt ? <Time at={usedAt} relative /> : <MutedText>{words.unused}</MutedText>,
+      usedAt ? <FormattedTimestamp at={usedAt} relative /> : <MutedText>{words.unused}</MutedText>,
   },
   {
     id: "rotate",
     header: columns.rotate,
     hidePriority: 4,
-    sortKey: ({ rotateAt }) => parseTimeOr(rotateAt, Number.MAX_SAFE_INTEGER),
+    sortKey: ({ rotateAt }) => parseTimestampOrDefault(rotateAt, Number.MAX_SAFE_INTEGER),
     cell: (key) => <DueDate at={key.rotateAt} needsAttention={isRotationOverdue(key)} />,
   },
   {
     id: "ends",
     header: columns.expires,
     hidePriority: 2,
-    sortKey: ({ expiresAt }) => parseTimeOr(expiresAt, Number.MAX_SAFE_INTEGER),
+    sortKey: ({ expiresAt }) => parseTimestampOrDefault(expiresAt, Number.MAX_SAFE_INTEGER),
     cell: (key) => {
       if (key.revokedAt) return <MutedText>{words.wasRevoked}</MutedText>;
       if (isRevokedOrExpired(key)) return <MutedText>{words.hasExpired}</MutedText>;
@@ -93,10 +93,10 @@ function DueDate({
   needsAttention: boolean;
 }) {
   if (!at) return <MutedText>{words.never}</MutedText>;
-  if (!needsAttention) return <Time at={at} relative />;
+  if (!needsAttention) return <FormattedTimestamp at={at} relative />;
   return (
     <Badge tone="warn">
-      <Time at={at} relative />
+      <FormattedTimestamp at={at} relative />
     </Badge>
   );
 }

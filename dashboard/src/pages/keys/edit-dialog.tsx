@@ -4,7 +4,7 @@ import type { Key } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { signIn, storedKey, useSession } from "@/api/session";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { FormDialog } from "@/ui/form-dialog";
 import { updateKeyCommand } from "./commands";
 import {
@@ -27,7 +27,7 @@ export function EditKeyDialog({ apiKey: key, close }: { apiKey: Key; close: () =
   const isOwn = useSession((session) => session.key?.id === key.id);
   const save = useApiMutation("updateKey", {
     invalidates: ["listKeys", "getKey"],
-    successMessage: () => labels.done(inlineName(key.name)),
+    successMessage: () => labels.done(formatInlineName(key.name)),
   });
   const onChange = (part: Partial<KeyDraft>) => setDraft((previous) => ({ ...previous, ...part }));
   const problems = { ...fieldErrors(save.error), ...validationErrors };
@@ -47,7 +47,7 @@ export function EditKeyDialog({ apiKey: key, close }: { apiKey: Key; close: () =
     <FormDialog
       preventDismiss
       wide
-      title={labels.title(inlineName(key.name))}
+      title={labels.title(formatInlineName(key.name))}
       submitLabel={labels.action}
       close={close}
       onSubmit={submit}

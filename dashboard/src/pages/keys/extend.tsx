@@ -3,7 +3,7 @@
 import type { Key } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
 import { daysFromNow } from "./draft";
@@ -12,11 +12,11 @@ import { words } from "./words";
 
 const { extend } = words;
 
-export function ExtendKey({ apiKey: key, close }: { apiKey: Key; close: () => void }) {
+export function ExtendKeyExpiryDialog({ apiKey: key, close }: { apiKey: Key; close: () => void }) {
   const [days, setDays] = useState("90");
   const onChange = useApiMutation("updateKey", {
     invalidates: ["listKeys", "getKey"],
-    successMessage: () => extend.done(inlineName(key.name)),
+    successMessage: () => extend.done(formatInlineName(key.name)),
     errorMessage: extend.failed,
   });
   // Send only the expiry, so that concurrent changes to other fields are kept.
@@ -25,7 +25,7 @@ export function ExtendKey({ apiKey: key, close }: { apiKey: Key; close: () => vo
     <ConfirmDialog
       isOpen
       close={close}
-      title={extend.title(inlineName(key.name))}
+      title={extend.title(formatInlineName(key.name))}
       confirmLabel={extend.action}
       onConfirm={() => onChange.mutate({ id: key.id, ifMatch: "*", body }, { onSuccess: close })}
       isRunning={onChange.isPending}

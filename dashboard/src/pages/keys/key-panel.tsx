@@ -6,13 +6,13 @@ import { useApiQuery } from "@/api/calls";
 import { Button, CloseButton } from "@/ui/button";
 import { Notice } from "@/ui/notice";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { EditKeyDialog } from "./edit-dialog";
-import { ExtendKey } from "./extend";
+import { ExtendKeyExpiryDialog } from "./extend";
 import { KeyAuditLink, KeyProperties } from "./properties";
-import { RevokeKey } from "./revoke";
-import { RotateKey } from "./rotate";
+import { RevokeKeyDialog } from "./revoke";
+import { RotateKeyDialog } from "./rotate";
 import { KeySecretDialog } from "./secret-dialog";
 import { isRevokedOrExpired } from "./status";
 import { words } from "./words";
@@ -37,7 +37,7 @@ export function KeyPanel({ id, keys, close }: Props) {
       title={found ? <UntrustedText truncate="lines" text={found.name} /> : words.key}
       aside={<CloseButton close={close} />}
     >
-      <StateView query={{ ...query, data: found }} resourceName={words.keyNoun}>
+      <QueryStateView query={{ ...query, data: found }} resourceName={words.keyNoun}>
         {(key) => (
           <>
             <PanelBody className="grid gap-4">
@@ -67,9 +67,9 @@ export function KeyPanel({ id, keys, close }: Props) {
               <KeyAuditLink name={key.name} />
             </PanelFoot>
             {dialog === "change" && <EditKeyDialog apiKey={key} close={handleClose} />}
-            {dialog === "extend" && <ExtendKey apiKey={key} close={handleClose} />}
+            {dialog === "extend" && <ExtendKeyExpiryDialog apiKey={key} close={handleClose} />}
             {dialog === "rotate" && (
-              <RotateKey
+              <RotateKeyDialog
                 apiKey={key}
                 close={handleClose}
                 onRotated={(created) => {
@@ -79,7 +79,7 @@ export function KeyPanel({ id, keys, close }: Props) {
               />
             )}
             {dialog === "revoke" && (
-              <RevokeKey
+              <RevokeKeyDialog
                 apiKey={key}
                 keys={keys}
                 close={handleClose}
@@ -91,7 +91,7 @@ export function KeyPanel({ id, keys, close }: Props) {
             )}
           </>
         )}
-      </StateView>
+      </QueryStateView>
       {newSecret && (
         <KeySecretDialog createdKey={newSecret} onAcknowledge={() => setNewSecret(undefined)} />
       )}

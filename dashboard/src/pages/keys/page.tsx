@@ -13,7 +13,7 @@ import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { ListDetailLayout } from "@/ui/list-detail-layout";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { keyColumns } from "./columns";
 import { CreateKeyDialog } from "./create-dialog";
 import { KeyPanel } from "./key-panel";
@@ -73,7 +73,7 @@ export function KeysPage() {
             </LabeledCheckbox>
           }
         >
-          <StateView
+          <QueryStateView
             query={{ ...list, data: list.items }}
             resourceName={words.keysNoun}
             empty={(items) =>
@@ -97,7 +97,7 @@ export function KeysPage() {
                 pagination={list}
               />
             )}
-          </StateView>
+          </QueryStateView>
         </Panel>
       </ListDetailLayout>
       {isCreating && (

@@ -7,7 +7,7 @@ import { useSession } from "@/api/session";
 import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes, Time } from "@/ui/value";
+import { FormattedByteSize, FormattedTimestamp } from "@/ui/value";
 import { ScopeLabel } from "./scope-label";
 import { describeScope, minimalScopes } from "./scopes";
 import { words } from "./words";
@@ -105,20 +105,20 @@ function renderTime(at: string | null | undefined, suffix = "", ago = false): Re
   if (!at) return undefined;
   return (
     <>
-      <Time at={at} relative={ago} />{" "}
+      <FormattedTimestamp at={at} relative={ago} />{" "}
       <UntrustedText text={suffix} className="text-muted-foreground" />
     </>
   );
 }
 
 function renderSize(value: number | null | undefined): ReactNode {
-  return value ? <Bytes value={value} /> : undefined;
+  return value ? <FormattedByteSize value={value} /> : undefined;
 }
 
 function renderUploadUsage({ uploadedBytes, maxBytes }: Key): ReactNode {
   return (
     <>
-      <Bytes value={uploadedBytes} /> {maxBytes ? propertiesText.ofQuota : ""}{" "}
+      <FormattedByteSize value={uploadedBytes} /> {maxBytes ? propertiesText.ofQuota : ""}{" "}
       {renderSize(maxBytes)}
     </>
   );

@@ -4,12 +4,12 @@ import type { Key } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { signOut, useCanCall, useSession } from "@/api/session";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
 import { wcdnCommand } from "@/format/shell";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Input } from "@/ui/field";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { words } from "./words";
 
 interface Props {
@@ -23,7 +23,7 @@ interface Props {
 
 const { revoke } = words;
 
-export function RevokeKey({ apiKey: key, keys, close, onRevoked }: Props) {
+export function RevokeKeyDialog({ apiKey: key, keys, close, onRevoked }: Props) {
   const [reason, setReason] = useState("");
   const isOwn = useSession((session) => session.key?.id === key.id);
   const canReadHooks = useCanCall("listHooks");
@@ -31,7 +31,7 @@ export function RevokeKey({ apiKey: key, keys, close, onRevoked }: Props) {
   const webhooks = useApiQuery("listWebhooks", {}, { enabled: canReadHooks });
   const onChange = useApiMutation("revokeKey", {
     invalidates: ["listKeys", "getKey", "listHooks", "listWebhooks"],
-    successMessage: () => revoke.done(inlineName(key.name)),
+    successMessage: () => revoke.done(formatInlineName(key.name)),
     errorMessage: revoke.failed,
   });
   const isCreatedByKey = (item: { createdBy?: string | null }) => item.createdBy === key.name;
@@ -56,7 +56,7 @@ export function RevokeKey({ apiKey: key, keys, close, onRevoked }: Props) {
     <ConfirmDialog
       isOpen
       close={close}
-      title={revoke.title(inlineName(key.name))}
+      title={revoke.title(formatInlineName(key.name))}
       confirmLabel={revoke.action}
       onConfirm={run}
       isRunning={onChange.isPending}
@@ -71,7 +71,8 @@ export function RevokeKey({ apiKey: key, keys, close, onRevoked }: Props) {
         <p>{revoke.detail}</p>
         {isOwn && <p className="font-semibold text-destructive">{revoke.ownKeyWarning}</p>}
         <p className="text-muted-foreground">
-          {words.columns.used}: {key.usedAt ? <Time at={key.usedAt} relative /> : words.unused}
+          {words.columns.used}:{" "}
+          {key.usedAt ? <FormattedTimestamp at={key.usedAt} relative /> : words.unused}
           {key.usedFrom && ` ${words.from(key.usedFrom)}`}
         </p>
         <Field label={revoke.reason} hint={revoke.reasonHint}>

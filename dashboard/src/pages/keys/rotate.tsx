@@ -4,7 +4,7 @@ import type { Key, MadeKey } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
 import { signIn, useSession } from "@/api/session";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
 import { toast } from "@/ui/toast";
@@ -18,7 +18,7 @@ interface Props {
 
 const { rotate } = words;
 
-export function RotateKey({ apiKey: key, close, onRotated }: Props) {
+export function RotateKeyDialog({ apiKey: key, close, onRotated }: Props) {
   const [grace, setGrace] = useState("");
   const ownKeyId = useSession((session) => session.key?.id);
   const onChange = useApiMutation("rotateKey", {
@@ -42,7 +42,7 @@ export function RotateKey({ apiKey: key, close, onRotated }: Props) {
     <ConfirmDialog
       isOpen
       close={close}
-      title={rotate.title(inlineName(key.name))}
+      title={rotate.title(formatInlineName(key.name))}
       confirmLabel={rotate.action}
       onConfirm={run}
       isRunning={onChange.isPending}

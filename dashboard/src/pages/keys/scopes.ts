@@ -1,6 +1,6 @@
 /** The scopes of API keys and their descriptions. */
 
-import { impliedBy } from "@/api/scopes";
+import { scopesImpliedBy } from "@/api/scopes";
 import { words } from "./words";
 
 export type Scope = keyof typeof words.scopes;
@@ -11,7 +11,7 @@ export const SCOPES = Object.keys(words.scopes) as Scope[];
 /** Returns the names of a key's scopes, without those that another one implies. */
 export function minimalScopes(scopes: readonly string[]): string[] {
   if (scopes.includes("*")) return ["*"];
-  const implied = new Set(scopes.flatMap(impliedBy));
+  const implied = new Set(scopes.flatMap(scopesImpliedBy));
   return scopes.filter((scope) => !implied.has(scope));
 }
 

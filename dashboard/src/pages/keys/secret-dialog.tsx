@@ -1,9 +1,9 @@
 /** One-time display of the secret of a newly created or rotated key. */
 
 import type { MadeKey } from "@wcdn/client";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { OneTimeSecretDialog } from "@/ui/one-time-secret";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { words } from "./words";
 
 const { secretDialog } = words;
@@ -18,14 +18,14 @@ export function KeySecretDialog({
   const until = created.about?.previousUntil;
   return (
     <OneTimeSecretDialog
-      title={secretDialog.title(inlineName(created.about?.name ?? created.id))}
+      title={secretDialog.title(formatInlineName(created.about?.name ?? created.id))}
       secrets={[[secretDialog.text, created.key]]}
       onAcknowledge={onAcknowledge}
     >
       <p>{secretDialog.explanation}</p>
       {until && (
         <p>
-          {secretDialog.oldSecretUntil} <Time at={until} />
+          {secretDialog.oldSecretUntil} <FormattedTimestamp at={until} />
         </p>
       )}
     </OneTimeSecretDialog>

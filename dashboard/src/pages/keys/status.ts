@@ -1,7 +1,7 @@
 /** Status line of the API keys page: the number of active keys, and any that need attention. */
 
 import type { Key } from "@wcdn/client";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { formatDuration } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
@@ -39,8 +39,8 @@ const { statusText } = words;
 export function keysStatus(keys: readonly Key[], now = Date.now()): PageStatus {
   const active = keys.filter((key) => !isRevokedOrExpired(key, now));
   if (active.length === 0) return { tone: "warn", summary: statusText.none };
-  const expiring = describeExpiring(active, now);
-  const overdue = describeOverdue(active, now);
+  const expiring = describeExpiringKeys(active, now);
+  const overdue = describeOverdueRotations(active, now);
   const idle = active.filter((key) => isIdle(key, now)).length;
   const detail = [expiring && statusText.expiringDetail, idle > 0 && statusText.unused(idle)]
     .filter(Boolean)
@@ -52,22 +52,22 @@ export function keysStatus(keys: readonly Key[], now = Date.now()): PageStatus {
   };
 }
 
-function describeExpiring(active: readonly Key[], now: number): string | undefined {
+function describeExpiringKeys(active: readonly Key[], now: number): string | undefined {
   const [first, ...others] = active.filter((key) => expiresSoon(key, now));
   if (!first) return undefined;
   if (others.length > 0) return statusText.someExpiring(others.length + 1);
   return statusText.expiring(
-    inlineName(first.name),
+    formatInlineName(first.name),
     formatDuration(Date.parse(first.expiresAt ?? "") - now),
   );
 }
 
-function describeOverdue(active: readonly Key[], now: number): string | undefined {
+function describeOverdueRotations(active: readonly Key[], now: number): string | undefined {
   const [first, ...others] = active.filter((key) => isRotationOverdue(key, now));
   if (!first) return undefined;
   if (others.length > 0) return statusText.someOverdue(others.length + 1);
   return statusText.overdue(
-    inlineName(first.name),
+    formatInlineName(first.name),
     formatDuration(now - Date.parse(first.rotateAt ?? "")),
   );
 }

@@ -11,7 +11,7 @@ import { FormDialog } from "@/ui/form-dialog";
 import { Notice } from "@/ui/notice";
 import { words } from "./words";
 
-const INVALIDATE_NODES = { invalidates: ["listNodes" as const] };
+const CORDON_MUTATION_OPTIONS = { invalidates: ["listNodes" as const] };
 
 interface ButtonProps {
   node: Node;
@@ -22,7 +22,7 @@ interface ButtonProps {
 
 export function CordonButton({ node, onRequestConfirm, kind = "default" }: ButtonProps) {
   const uncordon = useApiMutation("uncordonNode", {
-    ...INVALIDATE_NODES,
+    ...CORDON_MUTATION_OPTIONS,
     successMessage: (_, { id }) => words.toasts.uncordoned(id),
     errorMessage: words.toasts.uncordonFailed,
   });
@@ -54,7 +54,7 @@ interface DialogProps {
 
 export function CordonDialog({ node, nodes, close }: DialogProps) {
   const cordon = useApiMutation("cordonNode", {
-    ...INVALIDATE_NODES,
+    ...CORDON_MUTATION_OPTIONS,
     successMessage: (_, { id }) => words.toasts.cordoned(id),
   });
   const { confirm: confirmText } = words;

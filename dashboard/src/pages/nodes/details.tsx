@@ -3,19 +3,19 @@
 import type { Node, NodeLoad } from "@wcdn/client";
 import { Server } from "lucide-react";
 import { useCanCall } from "@/api/session";
-import { useTraffic } from "@/api/traffic";
+import { useTrafficQuery } from "@/api/traffic";
 import { isUnreachable } from "@/format/nodes";
 import { byteQuantity, formatInteger, formatQuantity, rateQuantity } from "@/format/numbers";
 import { formatDuration } from "@/format/times";
 import { CloseButton } from "@/ui/button";
 import { Chart } from "@/ui/chart";
-import { CopyButton, CopyLine } from "@/ui/copy";
+import { CopyableCommand, CopyButton } from "@/ui/copy";
 import { DescriptionList, Meter } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { CordonButton } from "./cordon";
-import { type NodeRow, NodeState } from "./table";
+import { type NodeRow, NodeStateCell } from "./table";
 import { words } from "./words";
 
 interface Props {
@@ -46,12 +46,16 @@ export function NodeDetails({ name, row, close, cordon }: Props) {
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
           items={[
-            [words.state, <NodeState key="state" node={node} />],
+            [words.state, <NodeStateCell key="state" node={node} />],
             [words.region, node.region],
             [detailsText.address, <EdgeUrl key="address" value={node.edgeUrl} />],
             [
               detailsText.confirmed,
-              <Time key="confirmed" relative at={new Date(Date.now() - node.confirmedAgoMs)} />,
+              <FormattedTimestamp
+                key="confirmed"
+                relative
+                at={new Date(Date.now() - node.confirmedAgoMs)}
+              />,
             ],
             [words.lag, lag === undefined ? undefined : words.eventCount(lag)],
             [detailsText.session, node.hasSession ? detailsText.here : detailsText.elsewhere],
@@ -65,7 +69,7 @@ export function NodeDetails({ name, row, close, cordon }: Props) {
         <div className="flex flex-wrap gap-2">
           <CordonButton node={node} onRequestConfirm={cordon} />
         </div>
-        <CopyLine>{`wcdn nodes ${node.cordoned ? "uncordon" : "cordon"} ${node.node}`}</CopyLine>
+        <CopyableCommand>{`wcdn nodes ${node.cordoned ? "uncordon" : "cordon"} ${node.node}`}</CopyableCommand>
       </PanelBody>
       {canReadTraffic && !isUnreachable(node) && <RequestsChart node={node.node} />}
     </Panel>
@@ -89,15 +93,15 @@ function LoadMeters({ load }: { load: NodeLoad }) {
       words.memory,
       load.memoryBytes,
       load.memoryLimitBytes,
-      formatUsage(load.memoryBytes, load.memoryLimitBytes),
+      formatByteUsage(load.memoryBytes, load.memoryLimitBytes),
     ],
     [
       words.cache,
       load.cacheBytes,
       load.cacheLimitBytes,
-      formatUsage(load.cacheBytes, load.cacheLimitBytes),
+      formatByteUsage(load.cacheBytes, load.cacheLimitBytes),
     ],
-    [words.disk, disk, load.diskBytes, formatUsage(disk, load.diskBytes)],
+    [words.disk, disk, load.diskBytes, formatByteUsage(disk, load.diskBytes)],
   ] as const;
   return (
     <div className="grid gap-2">
@@ -119,13 +123,13 @@ function LoadMeters({ load }: { load: NodeLoad }) {
   );
 }
 
-const formatUsage = (value: number, max: number) =>
+const formatByteUsage = (value: number, max: number) =>
   max > 0
     ? words.usage(formatQuantity(byteQuantity(value)), formatQuantity(byteQuantity(max)))
     : formatQuantity(byteQuantity(value));
 
 function RequestsChart({ node }: { node: string }) {
-  const { data } = useTraffic({ node });
+  const { data } = useTrafficQuery({ node });
   if (!data || data.points.length < 2) return null;
   const times = data.points.map(({ at }) => Date.parse(at ?? ""));
   const values = data.points.map(({ figures }) => figures.requests / data.stepS);

@@ -6,7 +6,10 @@ import type { Tone } from "@/ui/badge";
 import { words } from "./words";
 
 /** Returns the number of events that a node has yet to apply, or undefined if it is in another log epoch. */
-export function eventLag(applied: string | null | undefined, head: string | null | undefined) {
+export function countUnappliedEvents(
+  applied: string | null | undefined,
+  head: string | null | undefined,
+) {
   const [epoch, appliedSeq] = parseLogPosition(applied);
   const [headEpoch, headSeq] = parseLogPosition(head);
   if (

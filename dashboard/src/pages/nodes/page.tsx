@@ -11,11 +11,11 @@ import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, TwoColumnLayout } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { CordonDialog } from "./cordon";
 import { NodeDetails } from "./details";
 import { RegionMap } from "./map";
-import { eventLag } from "./node-state";
+import { countUnappliedEvents } from "./node-state";
 import { RegionSummaryPanel } from "./regions";
 import { nodesStatus } from "./status";
 import { type NodeRow, NodesTable } from "./table";
@@ -33,7 +33,7 @@ export function NodesPage() {
     () =>
       (items ?? []).map((node): NodeRow => {
         const live = latestSample?.nodes.find((candidate) => candidate.node === node.node);
-        return { node, live, lag: eventLag(node.applied, head) };
+        return { node, live, lag: countUnappliedEvents(node.applied, head) };
       }),
     [items, head, latestSample],
   );
@@ -47,7 +47,7 @@ export function NodesPage() {
   const selectedRow = all.find(({ node }) => node.node === selected);
   const table = (
     <Panel title={words.nodes} note={latestSample ? undefined : words.waitingForMetrics}>
-      <StateView
+      <QueryStateView
         query={nodes}
         resourceName={words.nodesNoun}
         empty={() =>
@@ -57,7 +57,7 @@ export function NodesPage() {
         }
       >
         {() => <NodesTable rows={rows} openId={selected} open={open} cordon={setCordonTarget} />}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
   return (

@@ -39,7 +39,7 @@ const REGION_LOCATIONS: Record<
 };
 
 /** Long forms of region prefixes, with their short equivalents. */
-const PREFIX_ALIASES: readonly [RegExp, string][] = [
+const REGION_PREFIX_ALIASES: readonly [RegExp, string][] = [
   [/^europe-/, "eu-"],
   [/^(southamerica|south-america)-/, "sa-"],
   [/^(northamerica|north-america)-/, "us-"],
@@ -51,7 +51,10 @@ const PREFIX_ALIASES: readonly [RegExp, string][] = [
 
 /** Returns the location for the longest matching prefix of a region name, or undefined if none matches. */
 export function locateRegion(region: string): MapLocation | undefined {
-  const name = PREFIX_ALIASES.reduce((name, [long, short]) => name.replace(long, short), region);
+  const name = REGION_PREFIX_ALIASES.reduce(
+    (name, [long, short]) => name.replace(long, short),
+    region,
+  );
   const [best] = Object.keys(REGION_LOCATIONS)
     .filter((part) => name.startsWith(part))
     .sort((a, b) => b.length - a.length);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { NODES } from "@/demo/scenario";
-import { eventLag } from "./node-state";
+import { countUnappliedEvents } from "./node-state";
 import { nodesStatus } from "./status";
 
 const healthy = NODES.map((node) => ({ ...node, state: "live", confirmedAgoMs: 400 }));
@@ -57,13 +57,13 @@ describe("the sentence of the nodes", () => {
 
 describe("how far a node is behind", () => {
   it("is counted in changes of the same log", () => {
-    expect(eventLag("7:8842", "7:8851")).toBe(9);
-    expect(eventLag("7:8852", "7:8851")).toBe(0);
+    expect(countUnappliedEvents("7:8842", "7:8851")).toBe(9);
+    expect(countUnappliedEvents("7:8852", "7:8851")).toBe(0);
   });
 
   it("is not known of another log, or of none", () => {
-    expect(eventLag("6:8842", "7:8851")).toBeUndefined();
-    expect(eventLag(null, "7:8851")).toBeUndefined();
-    expect(eventLag("<b>", "<b>")).toBeUndefined();
+    expect(countUnappliedEvents("6:8842", "7:8851")).toBeUndefined();
+    expect(countUnappliedEvents(null, "7:8851")).toBeUndefined();
+    expect(countUnappliedEvents("<b>", "<b>")).toBeUndefined();
   });
 });

@@ -2,7 +2,7 @@
 
 import type { Node } from "@wcdn/client";
 import { isServing, isUnreachable } from "@/format/nodes";
-import { formatClock, formatDuration, withZone } from "@/format/times";
+import { appendTimeZone, formatDuration, formatTimeOfDay } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { downRegions, versionCounts } from "./node-state";
 import { words } from "./words";
@@ -24,7 +24,7 @@ export function nodesStatus(nodes: readonly Node[], now = Date.now()): PageStatu
   const unreachable = nodes.filter(isUnreachable);
   const [first] = unreachable;
   if (first && unreachable.length === 1) {
-    const since = withZone(formatClock(new Date(now - first.confirmedAgoMs)));
+    const since = appendTimeZone(formatTimeOfDay(new Date(now - first.confirmedAgoMs)));
     return {
       tone: "warn",
       summary: serving + statusText.unreachable(first.node, formatDuration(first.confirmedAgoMs)),

@@ -52,7 +52,7 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         id: "state",
         header: words.state,
         sortKey: ({ node }) => describeNodeState(node).name,
-        cell: ({ node }) => <NodeState node={node} />,
+        cell: ({ node }) => <NodeStateCell node={node} />,
       },
       {
         id: "region",
@@ -84,7 +84,7 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         isNumeric: true,
         hidePriority: 4,
         sortKey: ({ live }) => (live && hitRate(live.figures)) ?? -1,
-        cell: ({ live }) => <Percentage value={live && hitRate(live.figures)} />,
+        cell: ({ live }) => <PercentageCell value={live && hitRate(live.figures)} />,
       },
       {
         id: "cpu",
@@ -93,7 +93,7 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         hidePriority: 3,
         sortKey: ({ live }) => live?.load.cpu ?? -1,
         cell: ({ live }) => (
-          <Percentage value={live && live.load.cpu / 1_000} warnFrom={CPU_WARNING_THRESHOLD} />
+          <PercentageCell value={live && live.load.cpu / 1_000} warnFrom={CPU_WARNING_THRESHOLD} />
         ),
       },
       {
@@ -104,7 +104,7 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
         sortKey: ({ live }) =>
           live ? ratioOrZero(live.load.cacheBytes, live.load.cacheLimitBytes) : -1,
         cell: ({ live }) => (
-          <Percentage
+          <PercentageCell
             value={live && ratioOrZero(live.load.cacheBytes, live.load.cacheLimitBytes)}
           />
         ),
@@ -144,7 +144,7 @@ export function NodesTable({ rows, openId, open, cordon }: Props) {
 }
 
 /** Shows a node's status badge and its cordon reason, if any. */
-export function NodeState({ node }: { node: Node }) {
+export function NodeStateCell({ node }: { node: Node }) {
   const { tone, name } = describeNodeState(node);
   return (
     <>
@@ -158,7 +158,7 @@ export function NodeState({ node }: { node: Node }) {
   );
 }
 
-function Percentage({
+function PercentageCell({
   value,
   warnFrom = Infinity,
 }: {

@@ -4,11 +4,11 @@ import type { OriginHealth, StateChange } from "@wcdn/client";
 import { Check, CircleX, TriangleAlert } from "lucide-react";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { words } from "./words";
 
 /** Maximum number of changes shown. The audit log has the rest. */
-const MAX_CHANGES = 12;
+const MAX_STATE_CHANGES_SHOWN = 12;
 
 const ICONS: Record<string, typeof Check> = {
   healthy: Check,
@@ -33,7 +33,7 @@ export function StatusHistory({ origins }: { origins: readonly OriginHealth[] })
               className="grid grid-cols-[84px_16px_minmax(0,1fr)] items-start gap-x-2 px-4 py-1.5 max-sm:px-3"
             >
               <span className="text-xs leading-5 text-muted-foreground">
-                <Time at={at} />
+                <FormattedTimestamp at={at} />
               </span>
               <Icon aria-hidden className="mt-0.5 text-muted-foreground" />
               <span className="min-w-0 break-words">
@@ -62,5 +62,5 @@ export function latestChanges(origins: readonly OriginHealth[]): OriginStateChan
   return origins
     .flatMap(({ name, kind, changes }) => changes.map((change) => ({ name, kind, change })))
     .sort((a, b) => (b.change.at ?? "").localeCompare(a.change.at ?? ""))
-    .slice(0, MAX_CHANGES);
+    .slice(0, MAX_STATE_CHANGES_SHOWN);
 }

@@ -5,16 +5,16 @@ import { Minus, Waypoints } from "lucide-react";
 import { countQuantity, formatInteger, formatQuantity, microsQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { CloseButton } from "@/ui/button";
-import { CopyButton, CopyLine } from "@/ui/copy";
+import { CopyableCommand, CopyButton } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { EmptyState } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { EjectOrRestoreButton } from "./eject";
 import { ProbeButton } from "./probe";
-import { OriginState } from "./table";
+import { OriginStateCell } from "./table";
 import { words } from "./words";
 
 interface Props {
@@ -37,8 +37,8 @@ export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
         <DescriptionList
           items={[
-            [words.state, <OriginState key="state" origin={health} />],
-            [detailsText.since, <Time key="since" at={health.since} />],
+            [words.state, <OriginStateCell key="state" origin={health} />],
+            [detailsText.since, <FormattedTimestamp key="since" at={health.since} />],
             [
               detailsText.ejectedBy,
               isEjected && origin
@@ -49,7 +49,7 @@ export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
             ],
             [
               detailsText.lastCorruptData,
-              health.liedAt ? <Time key="lie" at={health.liedAt} /> : undefined,
+              health.liedAt ? <FormattedTimestamp key="lie" at={health.liedAt} /> : undefined,
             ],
             [words.score, `${health.score} of 100`],
             [detailsText.success, `${health.successPercent} %`],
@@ -65,14 +65,14 @@ export function OriginDetails({ health, origin, isOnly, eject, close }: Props) {
             ],
             [detailsText.trust, origin?.trusted ? detailsText.trusted : undefined],
             [detailsText.weight, origin?.weight || undefined],
-            [detailsText.probed, <Time key="probed" relative at={health.probedAt} />],
+            [detailsText.probed, <FormattedTimestamp key="probed" relative at={health.probedAt} />],
           ]}
         />
         <div className="flex flex-wrap gap-2">
           <EjectOrRestoreButton origin={health} onRequestConfirm={eject} isOnly={isOnly} />
           <ProbeButton names={[name]} />
         </div>
-        <CopyLine>{`wcdn origins ${isEjected ? "restore" : "eject"} ${name}${flag}`}</CopyLine>
+        <CopyableCommand>{`wcdn origins ${isEjected ? "restore" : "eject"} ${name}${flag}`}</CopyableCommand>
       </PanelBody>
       {health.probes.length > 0 && (
         <div className="border-t">
@@ -120,7 +120,7 @@ const INCONCLUSIVE_RESULTS = ["unknown", "skipped"];
 const PROBES_SHOWN = 10;
 
 const PROBE_COLUMNS: readonly Column<Probe>[] = [
-  { id: "at", header: words.recentProbes, cell: ({ at }) => <Time at={at} /> },
+  { id: "at", header: words.recentProbes, cell: ({ at }) => <FormattedTimestamp at={at} /> },
   {
     id: "for",
     header: words.probeType,

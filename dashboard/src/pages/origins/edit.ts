@@ -15,10 +15,13 @@ export interface OriginEdit {
 }
 
 /** Attempts per edit. Another client may change the pool between the read and the write. */
-const MAX_ATTEMPTS = 4;
+const MAX_POOL_UPDATE_ATTEMPTS = 4;
 
 /** Returns the pool with the edit applied, or undefined if the origin is no longer in the pool. */
-export function applyEdit(pool: Pool, { name, kind, reason }: OriginEdit): NewPool | undefined {
+export function applyEditToPool(
+  pool: Pool,
+  { name, kind, reason }: OriginEdit,
+): NewPool | undefined {
   const list = kind === "publisher" ? "publishers" : "origins";
   if (!pool[list].some((origin) => origin.name === name)) return undefined;
   const changed = pool[list].map((origin) => {
@@ -31,7 +34,7 @@ export function applyEdit(pool: Pool, { name, kind, reason }: OriginEdit): NewPo
 
 export function useEditOrigin() {
   return useMutation<void, RequestError | Error, OriginEdit>({
-    mutationFn: submitEdit,
+    mutationFn: submitOriginEdit,
     onSuccess: (_, { name, reason }) =>
       toast.success(
         reason === undefined ? words.toasts.restored(name) : words.toasts.ejected(name),
@@ -44,10 +47,10 @@ export function useEditOrigin() {
   });
 }
 
-async function submitEdit(edit: OriginEdit): Promise<void> {
-  for (let attemptsLeft = MAX_ATTEMPTS; ; attemptsLeft -= 1) {
+async function submitOriginEdit(edit: OriginEdit): Promise<void> {
+  for (let attemptsLeft = MAX_POOL_UPDATE_ATTEMPTS; ; attemptsLeft -= 1) {
     const pool = await callApi("getOrigins");
-    const body = applyEdit(pool, edit);
+    const body = applyEditToPool(pool, edit);
     if (!body) throw new Error(words.toasts.originRemoved);
     try {
       // Build the ETag from the revision, because compressing proxies alter the ETag header.

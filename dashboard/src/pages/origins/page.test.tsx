@@ -1,7 +1,7 @@
 import { screen, waitFor, within } from "@testing-library/react";
 import userEvent from "@testing-library/user-event";
 import { describe, expect, it } from "vitest";
-import { statusLine, visitPage } from "@/demo/visit";
+import { getPageStatusText, visitPage } from "@/demo/visit";
 
 describe("the page of origins", () => {
   it("opens the one that is ejected, and returns it", async () => {
@@ -9,7 +9,7 @@ describe("the page of origins", () => {
     const panel = await screen.findByRole("region", { name: "baltic" });
     await userEvent.click(within(panel).getByRole("button", { name: "Restore" }));
     expect(await screen.findByText("baltic restored")).toBeTruthy();
-    await waitFor(() => expect(statusLine()).toBe("9 origins available"));
+    await waitFor(() => expect(getPageStatusText()).toBe("9 origins available"));
   });
 
   it("ejects a publisher, and says why", async () => {

@@ -11,17 +11,17 @@ import { words as shellWords } from "@/shell/words";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, TwoColumnLayout } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { StatusHistory } from "./changes";
 import { OriginDetails, OriginNotFound } from "./details";
 import { EjectDialog } from "./eject";
 import { ProbeButton } from "./probe";
 import { isUnavailable, originsStatus } from "./status";
-import { ProbeStripLegend } from "./strip";
-import { fetchCount, getId, OriginsTable } from "./table";
+import { ProbeHistoryLegend } from "./strip";
+import { countRecentFetches, getId, OriginsTable } from "./table";
 import { words } from "./words";
 
-const NO_ORIGINS: readonly OriginHealth[] = [];
+const EMPTY_ORIGIN_LIST: readonly OriginHealth[] = [];
 
 export function OriginsPage() {
   const { name, kind } = useSearch({ from: "/origins" });
@@ -29,7 +29,7 @@ export function OriginsPage() {
   const health = useApiQuery("getOriginHealth", {}, { pollSeconds: 30 });
   const pool = useApiQuery("getOrigins", {}, { enabled: useCanCall("getOrigins") }).data;
   const [ejectTarget, setEjectTarget] = useState<OriginHealth>();
-  const all = health.data?.items ?? NO_ORIGINS;
+  const all = health.data?.items ?? EMPTY_ORIGIN_LIST;
   const named = all.find((origin) => origin.name === name && (!kind || origin.kind === kind));
   const shownKind = (kind ?? named?.kind) === "publisher" ? "publisher" : "aggregator";
   const items = useMemo(() => all.filter((origin) => origin.kind === shownKind), [all, shownKind]);
@@ -44,7 +44,7 @@ export function OriginsPage() {
   const table = (
     <Panel
       title={words[shownKind]}
-      note={<ProbeStripLegend />}
+      note={<ProbeHistoryLegend />}
       aside={
         <SegmentedControl
           label={words.kind}
@@ -57,7 +57,7 @@ export function OriginsPage() {
         />
       }
     >
-      <StateView
+      <QueryStateView
         query={health}
         resourceName={words.originsNoun}
         empty={() => items.length === 0 && <NoOrigins kind={shownKind} />}
@@ -70,7 +70,7 @@ export function OriginsPage() {
             eject={setEjectTarget}
           />
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
   const close = () => open({ kind: shownKind });
@@ -121,9 +121,9 @@ function formatFetchShare(
   origin: OriginHealth,
   origins: readonly OriginHealth[],
 ): string | undefined {
-  const all = origins.reduce((sum, origin) => sum + fetchCount(origin), 0);
-  return fetchCount(origin) > 0
-    ? formatQuantity(percentQuantity(fetchCount(origin) / all))
+  const all = origins.reduce((sum, origin) => sum + countRecentFetches(origin), 0);
+  return countRecentFetches(origin) > 0
+    ? formatQuantity(percentQuantity(countRecentFetches(origin) / all))
     : undefined;
 }
 

@@ -1,7 +1,7 @@
 import type { OriginHealth } from "@wcdn/client";
 import { describe, expect, it } from "vitest";
 import { allOriginHealth } from "@/demo/handlers/origins";
-import { applyEdit } from "./edit";
+import { applyEditToPool } from "./edit";
 import { originsStatus } from "./status";
 import { summarizeProbes } from "./strip";
 
@@ -56,7 +56,7 @@ describe("an edit of the pool", () => {
   const pool = { revision: 3, origins: [baltic], publishers: [{ ...baltic, trusted: true }] };
 
   it("ejects one, and leaves all else as it is", () => {
-    expect(applyEdit(pool, { name: "baltic", kind: "aggregator", reason: "slow" })).toEqual({
+    expect(applyEditToPool(pool, { name: "baltic", kind: "aggregator", reason: "slow" })).toEqual({
       origins: [{ ...baltic, ejected: true, reason: "slow" }],
       publishers: pool.publishers,
     });
@@ -64,14 +64,16 @@ describe("an edit of the pool", () => {
 
   it("returns one without the reason that it had", () => {
     const publishers = [{ ...baltic, ejected: true, automatic: true, reason: "slow" }];
-    expect(applyEdit({ ...pool, publishers }, { name: "baltic", kind: "publisher" })).toEqual({
-      origins: [baltic],
-      publishers: [{ ...baltic, ejected: false }],
-    });
+    expect(applyEditToPool({ ...pool, publishers }, { name: "baltic", kind: "publisher" })).toEqual(
+      {
+        origins: [baltic],
+        publishers: [{ ...baltic, ejected: false }],
+      },
+    );
   });
 
   it("is none of what was removed meanwhile", () => {
-    expect(applyEdit(pool, { name: "sierra", kind: "aggregator" })).toBeUndefined();
+    expect(applyEditToPool(pool, { name: "sierra", kind: "aggregator" })).toBeUndefined();
   });
 });
 

@@ -1,7 +1,7 @@
 /** Bar strip of 24 hours of probes in 15-minute intervals. Failures are taller, so they stand out without colour. */
 
 import type { Cell } from "@wcdn/client";
-import { formatClock } from "@/format/times";
+import { formatTimeOfDay } from "@/format/times";
 import { cn } from "@/ui/classes";
 import { words } from "./words";
 
@@ -23,7 +23,7 @@ export function intervalStatus({ good: passed, bad: failed }: Cell): IntervalSta
   return passed === 0 ? "bad" : "some";
 }
 
-export function ProbeStrip({ cells }: { cells: readonly Cell[] }) {
+export function ProbeHistoryStrip({ cells }: { cells: readonly Cell[] }) {
   const first = INTERVALS_PER_DAY - cells.length;
   return (
     <svg
@@ -53,7 +53,7 @@ export function ProbeStrip({ cells }: { cells: readonly Cell[] }) {
 }
 
 function cellTooltip(cell: Cell): string {
-  const time = cell.from ? formatClock(new Date(cell.from)) : "";
+  const time = cell.from ? formatTimeOfDay(new Date(cell.from)) : "";
   if (intervalStatus(cell) === "unknown") return words.cellUnknown(time);
   return words.cell(time, cell.good, cell.bad);
 }
@@ -65,7 +65,7 @@ export function summarizeProbes(cells: readonly Cell[]): string {
   return failed === 0 ? words.stripPassed : words.stripFailed(failed, probed.length);
 }
 
-export function ProbeStripLegend() {
+export function ProbeHistoryLegend() {
   return (
     <span className="inline-flex flex-wrap items-end gap-x-3 @max-[680px]:hidden">
       {(["good", "some", "bad", "unknown"] as const).map((kind) => (

@@ -11,7 +11,7 @@ import { UntrustedText } from "@/ui/untrusted-text";
 import { QuantityValue } from "@/ui/value";
 import { EjectOrRestoreButton } from "./eject";
 import { isUnavailable } from "./status";
-import { ProbeStrip } from "./strip";
+import { ProbeHistoryStrip } from "./strip";
 import { words } from "./words";
 
 interface Props {
@@ -25,7 +25,7 @@ const TONE_BY_STATE: Record<string, Tone> = { degraded: "warn", unhealthy: "bad"
 
 export function OriginsTable({ items, openId, open, eject }: Props) {
   const columns = useMemo((): Column<OriginHealth>[] => {
-    const all = items.reduce((sum, origin) => sum + fetchCount(origin), 0);
+    const all = items.reduce((sum, origin) => sum + countRecentFetches(origin), 0);
     return [
       {
         id: "name",
@@ -53,13 +53,13 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
         header: words.state,
         width: "24%",
         sortKey: ({ state }) => state,
-        cell: (origin) => <OriginState origin={origin} />,
+        cell: (origin) => <OriginStateCell origin={origin} />,
       },
       {
         id: "day",
         header: words.probeHistory,
         width: "20%",
-        cell: ({ strip }) => <ProbeStrip cells={strip} />,
+        cell: ({ strip }) => <ProbeHistoryStrip cells={strip} />,
       },
       {
         id: "score",
@@ -76,9 +76,9 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
               header: words.share,
               isNumeric: true,
               hidePriority: 3 as const,
-              sortKey: fetchCount,
+              sortKey: countRecentFetches,
               cell: (origin: OriginHealth) => (
-                <QuantityValue value={percentQuantity(fetchCount(origin) / all)} />
+                <QuantityValue value={percentQuantity(countRecentFetches(origin) / all)} />
               ),
             },
           ]
@@ -126,10 +126,10 @@ export function OriginsTable({ items, openId, open, eject }: Props) {
 export const getId = ({ kind, name }: { kind: string; name: string }) => `${kind} ${name}`;
 
 /** Returns the number of recent edge requests to an origin. */
-export const fetchCount = ({ regions }: OriginHealth) =>
+export const countRecentFetches = ({ regions }: OriginHealth) =>
   regions.reduce((sum, { requests }) => sum + requests, 0);
 
-export function OriginState({ origin: { state, reason, liedAt } }: { origin: OriginHealth }) {
+export function OriginStateCell({ origin: { state, reason, liedAt } }: { origin: OriginHealth }) {
   const cause = reason || (liedAt && words.corruptData(formatRelative(new Date(liedAt))));
   return (
     <>

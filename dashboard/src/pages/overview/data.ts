@@ -2,7 +2,7 @@
 
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { useTraffic } from "@/api/traffic";
+import { useTrafficQuery } from "@/api/traffic";
 import { useViewFilter } from "@/api/view";
 import { overviewStatus } from "./status";
 
@@ -17,7 +17,7 @@ export function useOverviewData() {
     pollSeconds: 30,
     enabled: canReadOrigins,
   }).data?.items;
-  const traffic = useTraffic({ region }, { enabled: canReadTraffic });
+  const traffic = useTrafficQuery({ region }, { enabled: canReadTraffic });
   const nodes = region ? all?.filter((node) => node.region === region) : all;
   const status = overviewStatus({ nodes, origins, total: traffic.data?.total });
   return { region, nodes, origins, traffic, status, canReadNodes, canReadTraffic };

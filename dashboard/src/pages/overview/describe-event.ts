@@ -1,7 +1,7 @@
 /** Describes audit log entries in plain sentences. */
 
 import type { AuditEntry } from "@wcdn/client";
-import { escapeInvisible, inlineName } from "@/format/escape";
+import { escapeInvisible, formatInlineName } from "@/format/escape";
 import { words } from "./words";
 
 export interface EventDescription {
@@ -44,11 +44,11 @@ export function describeEvent(entry: AuditEntry, context: EventContext = {}): Ev
   return {
     summary,
     note: reason,
-    isWarning: ejected !== undefined || WARNING_ACTIONS.includes(action),
+    isWarning: ejected !== undefined || WARNING_AUDIT_ACTIONS.includes(action),
   };
 }
 
-const WARNING_ACTIONS = [
+const WARNING_AUDIT_ACTIONS = [
   "node.lost",
   "alert.begin",
   "file.fail",
@@ -81,25 +81,25 @@ const FORMATTER_BY_ACTION: Readonly<Record<string, EventFormatter>> = {
   preload: (detail, _, context) => eventText.preload(describeBlobs(detail, context)),
   certify: (detail, _, context) =>
     eventText.certify(
-      context.file ? inlineName(context.file) : eventText.files(asNumber(detail.files)),
+      context.file ? formatInlineName(context.file) : eventText.files(asNumber(detail.files)),
     ),
   "file.upload": (detail, entry, context) =>
     eventText.upload(fileName(entry, context), asNumber(detail.version)),
   "file.import": (_, entry, context) => eventText.imported(fileName(entry, context)),
   "file.serve": ({ files, regions }, _, { file }) =>
     eventText.serve(
-      file ? inlineName(file) : eventText.files(asNumber(files)),
+      file ? formatInlineName(file) : eventText.files(asNumber(files)),
       Array.isArray(regions) ? regions.length : 0,
     ),
   "file.delay": ({ blobs }, _, { file }) =>
-    eventText.delay(file ? inlineName(file) : eventText.files(asNumber(blobs))),
+    eventText.delay(file ? formatInlineName(file) : eventText.files(asNumber(blobs))),
   "file.fail": ({ blobs }, _, { file }) =>
-    eventText.fail(file ? inlineName(file) : eventText.files(asNumber(blobs))),
+    eventText.fail(file ? formatInlineName(file) : eventText.files(asNumber(blobs))),
   "file.update": ({ before, after }, entry, context) => {
     const [previous, current] = [stringField(before, "name"), stringField(after, "name")];
     return previous === current || !previous || !current
       ? eventText.update(fileName(entry, context))
-      : eventText.rename(inlineName(previous), inlineName(current));
+      : eventText.rename(formatInlineName(previous), formatInlineName(current));
   },
   "file.use": (detail, entry, context) =>
     eventText.rollback(fileName(entry, context), asNumber(detail.after)),
@@ -109,8 +109,8 @@ const FORMATTER_BY_ACTION: Readonly<Record<string, EventFormatter>> = {
   "vault.expiring": ({ files, days }, entry, context) =>
     eventText.expiring(asNumber(files), targetName(entry, context), asNumber(days)),
   "region.scale": ({ wanted }, { target }) => eventText.scale(target ?? "", asNumber(wanted)),
-  "control_plane.start": ({ node }) => eventText.started(inlineName(asString(node))),
-  "alert.begin": ({ summary }, { target }) => visibleOr(summary, target),
+  "control_plane.start": ({ node }) => eventText.started(formatInlineName(asString(node))),
+  "alert.begin": ({ summary }, { target }) => escapedTextOrFallback(summary, target),
   "alert.end": ({ rule, subject }) => eventText.alertEnded(asString(rule), asString(subject)),
   origins: describePoolChange,
 };
@@ -123,12 +123,12 @@ function describeGenericEvent(entry: AuditEntry, context: EventContext): string 
 }
 
 /** Returns whether a target is an opaque ID, which is not worth showing to users. */
-function isId(target: string): boolean {
+function isOpaqueId(target: string): boolean {
   return /^[a-z]{3}_[0-9a-z]+$/.test(target) || /^[\w-]{43,50}$/.test(target);
 }
 
 /** Returns the name stored in the entry itself, or "". */
-export function recordedName(entry: AuditEntry): string {
+export function recordedTargetName(entry: AuditEntry): string {
   const { name, after } = eventDetail(entry);
   return asString(name) || stringField(after, "name");
 }
@@ -136,7 +136,9 @@ export function recordedName(entry: AuditEntry): string {
 /** Returns the target's name, or "" if only its ID is known. */
 function targetName(entry: AuditEntry, context: EventContext): string {
   const { target } = entry;
-  return inlineName(recordedName(entry) || context.name || (target && !isId(target) ? target : ""));
+  return formatInlineName(
+    recordedTargetName(entry) || context.name || (target && !isOpaqueId(target) ? target : ""),
+  );
 }
 
 function fileName(entry: AuditEntry, context: EventContext): string {
@@ -146,18 +148,18 @@ function fileName(entry: AuditEntry, context: EventContext): string {
 function describePurgeTarget(detail: EventDetail, context: EventContext): string {
   if (detail.all === true) return eventText.everything;
   const files = asString(detail.files);
-  return files ? inlineName(files) : describeBlobs(detail, context);
+  return files ? formatInlineName(files) : describeBlobs(detail, context);
 }
 
 function describeBlobs({ ids }: EventDetail, { file }: EventContext): string {
-  return file ? inlineName(file) : eventText.blobs(asNumber(ids));
+  return file ? formatInlineName(file) : eventText.blobs(asNumber(ids));
 }
 
 function describePoolChange(detail: EventDetail): string {
   const { ejected, restored } = findEjectionChanges(detail);
-  if (ejected) return eventText.ejected(inlineName(asString(ejected.name)));
+  if (ejected) return eventText.ejected(formatInlineName(asString(ejected.name)));
   return restored
-    ? eventText.restored(inlineName(asString(restored.name)))
+    ? eventText.restored(formatInlineName(asString(restored.name)))
     : eventText.originsChanged;
 }
 
@@ -201,6 +203,6 @@ function asNumber(value: unknown): number {
   return typeof value === "number" ? value : 0;
 }
 
-function visibleOr(value: unknown, fallback: string | null | undefined): string {
+function escapedTextOrFallback(value: unknown, fallback: string | null | undefined): string {
   return escapeInvisible(asString(value) || fallback || "");
 }

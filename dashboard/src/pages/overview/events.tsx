@@ -17,11 +17,11 @@ import {
 import { memo } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { formatClock, useTimeZone } from "@/format/times";
-import { hasApplied, useReceipt } from "@/pages/purges/receipt";
+import { formatTimeOfDay, useTimeZone } from "@/format/times";
+import { hasNodeAppliedChange, useReceipt } from "@/pages/purges/receipt";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
 import { useBlobName } from "./blob-name";
 import { describeEvent, type EventContext, singleBlobId } from "./describe-event";
@@ -46,12 +46,12 @@ const ICONS: readonly (readonly [action: string, icon: LucideIcon])[] = [
 ];
 
 /** Routine actions that are hidden: key use, and an upload being sent to Walrus. */
-const HIDDEN_ACTIONS = ["key.used", "file.store"];
+const HIDDEN_AUDIT_ACTIONS = ["key.used", "file.store"];
 
-const MAX_EVENTS = 8;
+const MAX_EVENTS_SHOWN = 8;
 
 export const RecentEvents = memo(function RecentEvents() {
-  const entries = useApiQuery("listAudit", { limit: 5 * MAX_EVENTS }, { pollSeconds: 10 });
+  const entries = useApiQuery("listAudit", { limit: 5 * MAX_EVENTS_SHOWN }, { pollSeconds: 10 });
   useTimeZone();
   return (
     <Panel
@@ -62,18 +62,18 @@ export const RecentEvents = memo(function RecentEvents() {
         </Link>
       }
     >
-      <StateView query={entries} resourceName={words.eventsNoun}>
+      <QueryStateView query={entries} resourceName={words.eventsNoun}>
         {({ items }) => (
           <ul className="divide-y">
             {items
-              .filter(({ action }) => !HIDDEN_ACTIONS.includes(action))
-              .slice(0, MAX_EVENTS)
+              .filter(({ action }) => !HIDDEN_AUDIT_ACTIONS.includes(action))
+              .slice(0, MAX_EVENTS_SHOWN)
               .map((entry) => (
                 <EventItem key={entry.seq} entry={entry} />
               ))}
           </ul>
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 });
@@ -83,7 +83,7 @@ function usePurgeProgress({ action, outcome, target, count }: AuditEntry): Event
   const isOne = action === "purge" && outcome === "done" && count === 1;
   const canReadReceipt = useCanCall("getReceipt");
   const { data } = useReceipt((isOne && canReadReceipt && target) || undefined);
-  return data && { done: data.nodes.filter(hasApplied).length, all: data.nodes.length };
+  return data && { done: data.nodes.filter(hasNodeAppliedChange).length, all: data.nodes.length };
 }
 
 function EventItem({ entry }: { entry: AuditEntry }) {
@@ -100,7 +100,7 @@ function EventItem({ entry }: { entry: AuditEntry }) {
   return (
     <li className="grid grid-cols-[58px_16px_minmax(0,1fr)] items-start gap-x-2 px-4 py-1.5 max-sm:px-3">
       <time dateTime={at ?? ""} className="pt-0.5 text-xs text-muted-foreground">
-        {at && formatClock(new Date(at), { seconds: true })}
+        {at && formatTimeOfDay(new Date(at), { seconds: true })}
       </time>
       <Icon aria-hidden className={cn("mt-0.5 text-muted-foreground", isWarning && "text-warn")} />
       <div className="min-w-0">

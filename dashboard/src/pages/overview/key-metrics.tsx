@@ -4,8 +4,8 @@ import { Link } from "@tanstack/react-router";
 import type { Figures, Traffic } from "@wcdn/client";
 import { memo, type ReactNode } from "react";
 import type { RequestError } from "@/api/calls";
-import { useTraffic } from "@/api/traffic";
-import { formatChange, timeSeries } from "@/format/change";
+import { useTrafficQuery } from "@/api/traffic";
+import { formatMetricDelta, metricTimeSeries } from "@/format/change";
 import {
   bitrateQuantity,
   byteQuantity,
@@ -17,7 +17,7 @@ import {
 } from "@/format/numbers";
 import { errorRate, hitRate, p95LatencyUs } from "@/format/traffic";
 import { StatTile, StatTileRow } from "@/ui/stat";
-import { LoadError } from "@/ui/state-view";
+import { LoadErrorNotice } from "@/ui/state-view";
 import { words } from "./words";
 
 interface Props {
@@ -29,16 +29,25 @@ interface Props {
 
 const analyticsLink = (content: ReactNode) => <Link to="/analytics">{content}</Link>;
 
-export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region }: Props) {
+export const HeadlineMetricTiles = memo(function HeadlineMetricTiles({
+  data,
+  error,
+  retry,
+  region,
+}: Props) {
   // Load the previous period only after the current one.
-  const past = useTraffic({ region }, { previousPeriod: true, enabled: data !== undefined }).data;
-  if (!data && error) return <LoadError resourceName={words.traffic} error={error} retry={retry} />;
+  const past = useTrafficQuery(
+    { region },
+    { previousPeriod: true, enabled: data !== undefined },
+  ).data;
+  if (!data && error)
+    return <LoadErrorNotice resourceName={words.traffic} error={error} retry={retry} />;
   const seconds = data ? Math.max(1, data.points.length * data.stepS) : 1;
   const perSecond = (value: number) => value / seconds;
   const shared = { data, past };
   return (
     <StatTileRow label={words.keyMetrics}>
-      <MetricStat
+      <MetricTile
         {...shared}
         name={words.hits}
         getValue={hitRate}
@@ -46,21 +55,21 @@ export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region 
         kind="points"
         warnOnDecrease
       />
-      <MetricStat
+      <MetricTile
         {...shared}
         name={words.requests}
         getValue={(figures) => perSecond(figures.requests)}
         format={rateQuantity}
         kind="relative"
       />
-      <MetricStat
+      <MetricTile
         {...shared}
         name={words.bandwidth}
         getValue={(figures) => perSecond(figures.bytes * 8)}
         format={bitrateQuantity}
         kind="relative"
       />
-      <MetricStat
+      <MetricTile
         {...shared}
         name={words.p95}
         getValue={p95LatencyUs}
@@ -68,7 +77,7 @@ export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region 
         kind="absolute"
         increaseThreshold={0.2}
       />
-      <MetricStat
+      <MetricTile
         {...shared}
         name={words.errors}
         getValue={errorRate}
@@ -81,7 +90,7 @@ export const KeyMetrics = memo(function KeyMetrics({ data, error, retry, region 
   );
 });
 
-interface MetricStatProps {
+interface MetricTileProps {
   data: Traffic | undefined;
   past: Traffic | undefined;
   name: string;
@@ -95,7 +104,7 @@ interface MetricStatProps {
   increaseThreshold?: number;
 }
 
-function MetricStat({
+function MetricTile({
   data,
   past,
   name,
@@ -104,10 +113,10 @@ function MetricStat({
   kind,
   warnOnDecrease,
   increaseThreshold,
-}: MetricStatProps) {
+}: MetricTileProps) {
   const now = data && getValue(data.total);
   const before = data && getValue(data.before);
-  const changed = formatChange(now ?? null, before ?? null, kind, format);
+  const changed = formatMetricDelta(now ?? null, before ?? null, kind, format);
   const isDegraded =
     now != null &&
     before != null &&
@@ -120,15 +129,15 @@ function MetricStat({
       change={changed}
       baseline={before != null && changed && words.from(formatQuantity(format(before)))}
       warn={isDegraded}
-      points={timeSeries(data, getValue)}
-      past={timeSeries(past, getValue)}
+      points={metricTimeSeries(data, getValue)}
+      past={metricTimeSeries(past, getValue)}
       link={analyticsLink}
     />
   );
 }
 
 /** Shows the bytes served to viewers that did not have to be fetched from an origin. */
-function BandwidthSaved({ data, past }: Pick<MetricStatProps, "data" | "past">) {
+function BandwidthSaved({ data, past }: Pick<MetricTileProps, "data" | "past">) {
   const savedBytes = (figures: Figures) => Math.max(0, figures.bytes - figures.originBytes);
   const total = data?.total;
   return (
@@ -139,8 +148,8 @@ function BandwidthSaved({ data, past }: Pick<MetricStatProps, "data" | "past">) 
         total && total.bytes > 0 && formatQuantity(percentQuantity(savedBytes(total) / total.bytes))
       }
       baseline={total && total.bytes > 0 && words.ofSent(formatQuantity(byteQuantity(total.bytes)))}
-      points={timeSeries(data, savedBytes)}
-      past={timeSeries(past, savedBytes)}
+      points={metricTimeSeries(data, savedBytes)}
+      past={metricTimeSeries(past, savedBytes)}
       link={analyticsLink}
     />
   );

@@ -1,7 +1,7 @@
 /** Kiosk mode: the overview's status line and region timeline, sized to be read from five metres. */
 
 import { Link } from "@tanstack/react-router";
-import { LiveState } from "@/shell/live-state";
+import { LiveConnectionIndicator } from "@/shell/live-state";
 import { useLiveUpdates } from "@/shell/live-updates";
 import { OfflineNotice } from "@/shell/offline";
 import { words as shellWords } from "@/shell/words";
@@ -26,7 +26,7 @@ export function KioskView() {
         <Link to="/" className="link">
           {words.exitKiosk}
         </Link>
-        <LiveState />
+        <LiveConnectionIndicator />
       </footer>
     </main>
   );

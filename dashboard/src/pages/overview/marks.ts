@@ -4,7 +4,7 @@ import type { Node, OriginHealth } from "@wcdn/client";
 import { isUnreachable } from "@/format/nodes";
 import { words } from "./words";
 
-export interface IncidentMark {
+export interface IncidentMarker {
   at: number;
   /** Position in the time range: 0 is the start and 1 is now. */
   position: number;
@@ -12,15 +12,15 @@ export interface IncidentMark {
 }
 
 /** Maximum number of markers. More would obscure the chart. */
-const MAX_MARKS = 4;
+const MAX_INCIDENT_MARKERS = 4;
 
 /** Returns the most recent markers in chronological order. */
-export function incidentMarks(
+export function buildIncidentMarkers(
   nodes: readonly Node[],
   origins: readonly OriginHealth[],
   from: number,
   until: number,
-): IncidentMark[] {
+): IncidentMarker[] {
   const unreachable = nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
     at: until - confirmedAgoMs,
     name: words.unreachable(node),
@@ -31,6 +31,6 @@ export function incidentMarks(
   return [...unreachable, ...ejected]
     .filter(({ at }) => at >= from && at <= until)
     .sort((a, b) => a.at - b.at)
-    .slice(-MAX_MARKS)
+    .slice(-MAX_INCIDENT_MARKERS)
     .map((mark) => ({ ...mark, position: (mark.at - from) / (until - from) }));
 }

@@ -7,7 +7,7 @@ import { memo, type ReactNode } from "react";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
 import { isUnreachable } from "@/format/nodes";
-import { formatClock, formatRelative, withZone } from "@/format/times";
+import { appendTimeZone, formatRelative, formatTimeOfDay } from "@/format/times";
 import { buttonVariants } from "@/ui/button";
 import { cn } from "@/ui/classes";
 import { Panel, PanelBody } from "@/ui/panel";
@@ -30,7 +30,7 @@ interface Props {
   origins: readonly OriginHealth[];
 }
 
-export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: Props) {
+export const NeedsAttentionPanel = memo(function NeedsAttentionPanel({ nodes, origins }: Props) {
   const { data } = useApiQuery(
     "listAlerts",
     {},
@@ -42,7 +42,9 @@ export const NeedsAttention = memo(function NeedsAttention({ nodes, origins }: P
     ...nodes.filter(isUnreachable).map(({ node, confirmedAgoMs }) => ({
       id: node,
       title: words.isUnreachable(node),
-      detail: words.unreachableDetail(withZone(formatClock(new Date(Date.now() - confirmedAgoMs)))),
+      detail: words.unreachableDetail(
+        appendTimeZone(formatTimeOfDay(new Date(Date.now() - confirmedAgoMs))),
+      ),
       open: (
         <Link to="/nodes" search={{ node }} className={buttonVariants()}>
           {words.open}

@@ -1,7 +1,7 @@
 import { screen, within } from "@testing-library/react";
 import { describe, expect, it } from "vitest";
 import { MockApiError } from "@/demo/control-plane";
-import { statusLine, visitPage } from "@/demo/visit";
+import { getPageStatusText, visitPage } from "@/demo/visit";
 
 const [OLD, NEW] = ["A".repeat(43), "B".repeat(43)] as const;
 const listTop = () => ({
@@ -23,7 +23,9 @@ describe("the Overview page", () => {
   it("has its name as the heading, and the status below", async () => {
     await visitPage("/");
     expect(screen.getByRole("heading", { level: 1 }).textContent).toBe("Overview");
-    await expect.poll(statusLine, { timeout: 15_000 }).toContain("1 of 14 nodes unreachable");
+    await expect
+      .poll(getPageStatusText, { timeout: 15_000 })
+      .toContain("1 of 14 nodes unreachable");
   });
 
   it("shows request counts, and versions only for a repeated file name", async () => {

@@ -10,8 +10,8 @@ import { PageHeader } from "@/ui/page-header";
 import { TwoColumnLayout } from "@/ui/panel";
 import { useOverviewData } from "./data";
 import { RecentEvents } from "./events";
-import { KeyMetrics } from "./key-metrics";
-import { NeedsAttention } from "./needs-attention";
+import { HeadlineMetricTiles } from "./key-metrics";
+import { NeedsAttentionPanel } from "./needs-attention";
 import { RegionTimeline } from "./region-timeline";
 import type { OverviewStatus } from "./status";
 import { TopFiles } from "./top";
@@ -48,7 +48,7 @@ export function OverviewPage() {
         }
       />
       {canReadTraffic && (
-        <KeyMetrics
+        <HeadlineMetricTiles
           data={traffic.data}
           error={traffic.error}
           retry={traffic.refetch}
@@ -59,7 +59,7 @@ export function OverviewPage() {
         aside={
           <>
             {canReadNodes && (
-              <NeedsAttention nodes={nodes ?? EMPTY_ARRAY} origins={origins ?? EMPTY_ARRAY} />
+              <NeedsAttentionPanel nodes={nodes ?? EMPTY_ARRAY} origins={origins ?? EMPTY_ARRAY} />
             )}
             {isBelowFoldReady && canAudit && <RecentEvents />}
           </>

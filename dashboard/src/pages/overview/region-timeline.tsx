@@ -8,9 +8,9 @@ import type { MetricName } from "@/format/traffic";
 import { cn } from "@/ui/classes";
 import { Panel } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { RowsLoading } from "@/ui/state-view";
+import { SkeletonRows } from "@/ui/state-view";
 import { LiveTraffic } from "./live-traffic";
-import { RegionTracks } from "./tracks";
+import { RegionSparklineRows } from "./tracks";
 import { words } from "./words";
 
 interface Props {
@@ -19,9 +19,12 @@ interface Props {
   origins: readonly OriginHealth[];
 }
 
-const NO_NODES: readonly Node[] = [];
+const EMPTY_NODE_LIST: readonly Node[] = [];
 
-export const RegionTimeline = memo(function RegionTimeline({ nodes = NO_NODES, origins }: Props) {
+export const RegionTimeline = memo(function RegionTimeline({
+  nodes = EMPTY_NODE_LIST,
+  origins,
+}: Props) {
   const [metricName, setMeasure] = useState<MetricName>("hits");
   const { range } = useViewFilter();
   const regions = useMemo(() => [...new Set(nodes.map((node) => node.region))].sort(), [nodes]);
@@ -58,9 +61,9 @@ export const RegionTimeline = memo(function RegionTimeline({ nodes = NO_NODES, o
       }
     >
       {deferred.regions.length === 0 ? (
-        <RowsLoading rows={4} />
+        <SkeletonRows rows={4} />
       ) : (
-        <RegionTracks {...deferred} {...{ nodes, origins, metricName, range }} />
+        <RegionSparklineRows {...deferred} {...{ nodes, origins, metricName, range }} />
       )}
       <LiveTraffic />
     </Panel>

@@ -3,7 +3,7 @@
 import type { Figures, Node, OriginHealth } from "@wcdn/client";
 import { isServing, isUnreachable } from "@/format/nodes";
 import { formatQuantity, percentQuantity } from "@/format/numbers";
-import { formatClock, formatDuration, withZone } from "@/format/times";
+import { appendTimeZone, formatDuration, formatTimeOfDay } from "@/format/times";
 import { errorRate } from "@/format/traffic";
 import type { Tone } from "@/ui/badge";
 import { words } from "./words";
@@ -59,7 +59,7 @@ export function overviewStatus(
   const unreachable = nodes.filter(isUnreachable);
   const [first] = unreachable;
   if (first) {
-    const since = withZone(formatClock(new Date(now - first.confirmedAgoMs)));
+    const since = appendTimeZone(formatTimeOfDay(new Date(now - first.confirmedAgoMs)));
     const isOne = unreachable.length === 1;
     return {
       tone: "warn",

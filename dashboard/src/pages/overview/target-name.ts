@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { AuditEntry } from "@wcdn/client";
 import { callApi } from "@/api/calls";
 import { canCall } from "@/api/session";
-import { recordedName } from "./describe-event";
+import { recordedTargetName } from "./describe-event";
 
 function targetNameLookup({ action, outcome, target }: AuditEntry) {
   if (outcome !== "done" || !target) return undefined;
@@ -16,7 +16,7 @@ function targetNameLookup({ action, outcome, target }: AuditEntry) {
 
 /** Returns the target's name, or undefined if the entry records one, the target is gone or the key may not read it. */
 export function useTargetName(entry: AuditEntry): string | undefined {
-  const call = recordedName(entry) ? undefined : targetNameLookup(entry);
+  const call = recordedTargetName(entry) ? undefined : targetNameLookup(entry);
   const id = entry.target ?? "";
   const { data } = useQuery({
     queryKey: ["target name", call, id],

@@ -1,12 +1,12 @@
 /** The time axis that the region tracks share, with incident labels above and times below. */
 
 import { TIME_RANGES_MS } from "@/api/view";
-import { formatClock, formatDate } from "@/format/times";
+import { formatDate, formatTimeOfDay } from "@/format/times";
 import { cn } from "@/ui/classes";
-import type { IncidentMark } from "./marks";
+import type { IncidentMarker } from "./marks";
 
 /** Renders each label against its marker line, at alternating heights so that close labels do not overlap. */
-export function MarkLabels({ marks }: { marks: readonly IncidentMark[] }) {
+export function IncidentMarkerLabels({ marks }: { marks: readonly IncidentMarker[] }) {
   return (
     <div className="relative h-9 @max-[680px]:hidden">
       {marks.map(({ name, position, at }, index) => (
@@ -19,7 +19,7 @@ export function MarkLabels({ marks }: { marks: readonly IncidentMark[] }) {
           )}
           style={{ left: `${position * 100}%` }}
         >
-          {formatClock(new Date(at))} {name}
+          {formatTimeOfDay(new Date(at))} {name}
         </span>
       ))}
     </div>
@@ -34,7 +34,7 @@ export function TimeAxisTicks({ from, until }: { from: number; until: number }) 
         const date = new Date(from + (until - from) * ratio);
         return (
           <span key={ratio} className={cn(ratio % 0.5 > 0 && "@max-[480px]:hidden")}>
-            {isLong ? formatDate(date) : formatClock(date)}
+            {isLong ? formatDate(date) : formatTimeOfDay(date)}
           </span>
         );
       })}

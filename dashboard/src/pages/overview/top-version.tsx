@@ -3,17 +3,23 @@
 import type { Top } from "@wcdn/client";
 import { useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { isStoredIn } from "@/pages/explorer/blob-files";
+import { isVersionStoredInBlob } from "@/pages/explorer/blob-files";
 import { words } from "./words";
 
 /** Shows the row's version if its file is listed more than once, or its short ID if the version is unknown. */
-export function TopVersion({ item, items = [] }: { item: Top; items: readonly Top[] | undefined }) {
+export function TopFileVersionLabel({
+  item,
+  items = [],
+}: {
+  item: Top;
+  items: readonly Top[] | undefined;
+}) {
   const { file, name: id } = item;
   const isRepeated = Boolean(file) && items.some((item) => item.file === file && item.name !== id);
   const enabled = useCanCall("listVersions") && isRepeated;
   const { data } = useApiQuery("listVersions", { id: file ?? "" }, { enabled });
   if (!isRepeated) return null;
-  const version = data?.items.find((version) => isStoredIn(version, id))?.version;
+  const version = data?.items.find((version) => isVersionStoredInBlob(version, id))?.version;
   return (
     <small className="ml-1.5 text-xs whitespace-nowrap text-muted-foreground">
       {version ? words.version(version) : `${id.slice(0, 6)}…${id.slice(-5)}`}

@@ -7,11 +7,11 @@ import { useApiQuery } from "@/api/calls";
 import { TIME_RANGES_MS, useViewFilter } from "@/api/view";
 import { countQuantity } from "@/format/numbers";
 import { Panel, PanelBody } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Bytes, QuantityValue } from "@/ui/value";
-import { TopVersion } from "./top-version";
+import { FormattedByteSize, QuantityValue } from "@/ui/value";
+import { TopFileVersionLabel } from "./top-version";
 import { words } from "./words";
 
 const MINUTE_MS = 60_000;
@@ -38,7 +38,7 @@ export const TopFiles = memo(function TopFiles() {
             >
               <UntrustedText text={item.file ?? item.name} />
             </Link>
-            <TopVersion item={item} items={top.data?.items} />
+            <TopFileVersionLabel item={item} items={top.data?.items} />
           </span>
         ),
       },
@@ -53,7 +53,7 @@ export const TopFiles = memo(function TopFiles() {
         header: words.transferred,
         isNumeric: true,
         hidePriority: 2,
-        cell: (item) => <Bytes value={item.bytes} />,
+        cell: (item) => <FormattedByteSize value={item.bytes} />,
       },
     ],
     [top.data],
@@ -67,7 +67,7 @@ export const TopFiles = memo(function TopFiles() {
         </Link>
       }
     >
-      <StateView
+      <QueryStateView
         query={top}
         resourceName={words.topNoun}
         empty={({ items }) =>
@@ -79,7 +79,7 @@ export const TopFiles = memo(function TopFiles() {
         {({ items }) => (
           <Table label={words.top} items={items} columns={columns} getId={({ name }) => name} />
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 });

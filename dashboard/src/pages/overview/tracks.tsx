@@ -4,17 +4,17 @@ import { Link } from "@tanstack/react-router";
 import type { Node, OriginHealth, Traffic } from "@wcdn/client";
 import { memo } from "react";
 import { TIME_RANGES_MS, type TimeRange } from "@/api/view";
-import { timeSeries } from "@/format/change";
+import { metricTimeSeries } from "@/format/change";
 import { isServing } from "@/format/nodes";
 import { formatQuantity, percentQuantity } from "@/format/numbers";
-import { degradedSince, type MetricName, TRAFFIC_METRICS } from "@/format/traffic";
+import { degradationStartIndex, type MetricName, TRAFFIC_METRICS } from "@/format/traffic";
 import { Badge } from "@/ui/badge";
 import { cn } from "@/ui/classes";
 import { paddedRange, Sparkline } from "@/ui/spark";
 import { Skeleton } from "@/ui/state-view";
 import { QuantityValue } from "@/ui/value";
-import { incidentMarks } from "./marks";
-import { MarkLabels, TimeAxisTicks } from "./time-axis";
+import { buildIncidentMarkers } from "./marks";
+import { IncidentMarkerLabels, TimeAxisTicks } from "./time-axis";
 import { words } from "./words";
 
 interface Props {
@@ -36,21 +36,21 @@ const COLUMNS: readonly (readonly [measure: MetricName, head: string, hideClass:
   ["requests", words.requests, "@max-[680px]:hidden"],
 ];
 
-export const RegionTracks = memo(function RegionTracks(props: Props) {
+export const RegionSparklineRows = memo(function RegionSparklineRows(props: Props) {
   const { regions, nodes, origins, metricName, range, current, past } = props;
   const { getValue, format } = TRAFFIC_METRICS[metricName];
   const lines = current.map((data) =>
-    timeSeries(data, (figures) => getValue(figures, data?.stepS ?? 1)),
+    metricTimeSeries(data, (figures) => getValue(figures, data?.stepS ?? 1)),
   );
   const previousSeries = past.map((data) =>
-    timeSeries(data, (figures) => getValue(figures, data?.stepS ?? 1)),
+    metricTimeSeries(data, (figures) => getValue(figures, data?.stepS ?? 1)),
   );
   const [min, above] = paddedRange([...lines, ...previousSeries].flat());
   // A percentage axis stops at 100%.
   const max = format === percentQuantity ? Math.min(1, above) : above;
   const until = Date.now();
   const from = until - TIME_RANGES_MS[range];
-  const marks = incidentMarks(nodes, origins, from, until);
+  const marks = buildIncidentMarkers(nodes, origins, from, until);
   return (
     <table className="w-full border-collapse">
       <thead>
@@ -59,7 +59,7 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
             {words.region}
           </th>
           <td className="w-3/5 p-0">
-            <MarkLabels marks={marks} />
+            <IncidentMarkerLabels marks={marks} />
           </td>
           {COLUMNS.map(([name, head, hideClass]) => (
             <th
@@ -84,7 +84,7 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
                 {marks.map((mark) => (
                   <span
                     key={mark.name}
-                    className={MARK_CLASS}
+                    className={INCIDENT_MARKER_CLASS}
                     style={{ left: `${mark.position * 100}%` }}
                   />
                 ))}
@@ -92,7 +92,7 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
                   points={line}
                   past={previousSeries[index] ?? []}
                   range={[min, max]}
-                  warnFrom={degradedSince(line, baseline, TRAFFIC_METRICS[metricName])}
+                  warnFrom={degradationStartIndex(line, baseline, TRAFFIC_METRICS[metricName])}
                   className="h-[46px]"
                 />
               </td>
@@ -125,7 +125,7 @@ export const RegionTracks = memo(function RegionTracks(props: Props) {
 });
 
 const CELL_CLASS = "px-3 text-right whitespace-nowrap last:pr-4 @max-[480px]:px-1.5";
-const MARK_CLASS = "absolute inset-y-0 border-l border-dashed border-warn-line";
+const INCIDENT_MARKER_CLASS = "absolute inset-y-0 border-l border-dashed border-warn-line";
 
 function RegionCell({ region, nodes }: { region: string; nodes: readonly Node[] }) {
   const regionNodes = nodes.filter((node) => node.region === region);
@@ -156,7 +156,7 @@ function MetricTotal({
   traffic,
   metricName,
 }: {
-  traffic: Parameters<typeof timeSeries>[0];
+  traffic: Parameters<typeof metricTimeSeries>[0];
   metricName: MetricName;
 }) {
   if (!traffic) return null;

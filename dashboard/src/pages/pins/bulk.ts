@@ -8,13 +8,13 @@ import { toast } from "@/ui/toast";
 /** Maximum IDs per batch. More would take a minute and use much of the key's rate limit. */
 export const MAX_BULK_PINS = 200;
 
-interface ResultMessages {
+interface BulkResultMessages {
   done: (count: number) => string;
   failed: (count: number) => string;
 }
 
 /** Sends the requests in sequence, continuing after failures. Reports the number that failed and the first error. */
-export function useBulkPinChange(name: "pin" | "unpin", resultMessages: ResultMessages) {
+export function useBulkPinChange(name: "pin" | "unpin", resultMessages: BulkResultMessages) {
   const [isRunning, setRunning] = useState(false);
   const run = async (all: readonly ParamsOf<"pin">[]) => {
     setRunning(true);

@@ -7,7 +7,7 @@ import { Badge } from "@/ui/badge";
 import { CopyableId } from "@/ui/copy";
 import type { Column } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import { needsAttention } from "./status";
 import { words } from "./words";
 
@@ -33,7 +33,12 @@ export const COLUMNS: readonly Column<Pin>[] = [
       </>
     ),
   },
-  { id: "state", header: words.state, sortKey: getPinState, cell: (pin) => <PinState pin={pin} /> },
+  {
+    id: "state",
+    header: words.state,
+    sortKey: getPinState,
+    cell: (pin) => <PinStateBadge pin={pin} />,
+  },
   {
     id: "held",
     header: words.nodes,
@@ -58,11 +63,11 @@ export const COLUMNS: readonly Column<Pin>[] = [
     header: words.pinnedAt,
     hidePriority: 3,
     sortKey: ({ pinnedAt }) => pinnedAt ?? "",
-    cell: ({ pinnedAt }) => <Time at={pinnedAt} />,
+    cell: ({ pinnedAt }) => <FormattedTimestamp at={pinnedAt} />,
   },
 ];
 
-export function PinState({ pin }: { pin: Pin }) {
+export function PinStateBadge({ pin }: { pin: Pin }) {
   const state = getPinState(pin);
   const name = words.states[state] ?? state;
   if (needsAttention(pin)) return <Badge tone="warn">{name}</Badge>;

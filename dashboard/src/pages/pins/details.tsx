@@ -9,11 +9,11 @@ import { Button, buttonVariants, CloseButton } from "@/ui/button";
 import { CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
-import { PinState } from "./columns";
+import { FormattedTimestamp } from "@/ui/value";
+import { PinStateBadge } from "./columns";
 import { words } from "./words";
 
 export function PinDetails({ id, close }: { id: string; close: () => void }) {
@@ -53,13 +53,13 @@ export function PinDetails({ id, close }: { id: string; close: () => void }) {
           {words.notPinnedDetail}
         </EmptyState>
       ) : (
-        <StateView query={pin} resourceName={words.pinNoun}>
+        <QueryStateView query={pin} resourceName={words.pinNoun}>
           {(pin) => (
             <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-3">
               <DescriptionList
                 items={[
                   [words.id, <CopyableId key="id" value={pin.id} />],
-                  [words.state, <PinState key="state" pin={pin} />],
+                  [words.state, <PinStateBadge key="state" pin={pin} />],
                   [
                     words.nodes,
                     pin.standing && words.cachedOn(pin.standing.held, pin.standing.expected),
@@ -67,7 +67,7 @@ export function PinDetails({ id, close }: { id: string; close: () => void }) {
                   [words.reason, pin.standing?.reason ?? undefined],
                   [words.note, pin.note ? <UntrustedText key="note" text={pin.note} /> : undefined],
                   [words.pinnedBy, <UntrustedText key="by" text={pin.by} />],
-                  [words.pinnedAt, <Time key="since" at={pin.pinnedAt} />],
+                  [words.pinnedAt, <FormattedTimestamp key="since" at={pin.pinnedAt} />],
                 ]}
               />
               <div className="flex flex-wrap gap-2">
@@ -80,7 +80,7 @@ export function PinDetails({ id, close }: { id: string; close: () => void }) {
               </div>
             </PanelBody>
           )}
-        </StateView>
+        </QueryStateView>
       )}
     </Panel>
   );

@@ -4,7 +4,7 @@ import { useState } from "react";
 import { wcdnCommandWithIds } from "@/format/shell";
 import { parseIds } from "@/pages/purges/form-state";
 import { Button } from "@/ui/button";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { Field, Input, TextArea } from "@/ui/field";
 import { MAX_BULK_PINS, useBulkPinChange } from "./bulk";
@@ -59,7 +59,9 @@ export function PinDialog({ isOpen, close }: { isOpen: boolean; close: () => voi
           <Input {...control} value={note} onChange={(event) => setNote(event.target.value)} />
         )}
       </Field>
-      <CopyLine>{wcdnCommandWithIds("pin", ids, { note: note || undefined, wait: true })}</CopyLine>
+      <CopyableCommand>
+        {wcdnCommandWithIds("pin", ids, { note: note || undefined, wait: true })}
+      </CopyableCommand>
     </Dialog>
   );
 }

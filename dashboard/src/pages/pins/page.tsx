@@ -14,7 +14,7 @@ import { DataTable } from "@/ui/data-table";
 import { Select } from "@/ui/field";
 import { PageHeader } from "@/ui/page-header";
 import { Panel, TwoColumnLayout } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { useBulkPinChange } from "./bulk";
 import { COLUMNS } from "./columns";
 import { PinDetails } from "./details";
@@ -64,7 +64,7 @@ export function PinsPage() {
         </Select>
       }
     >
-      <StateView
+      <QueryStateView
         query={{ ...visible, data: visible.items }}
         resourceName={words.pinsNoun}
         empty={(pins) => pins.length === 0 && <NoPins isFiltered={state !== undefined} />}
@@ -88,7 +88,7 @@ export function PinsPage() {
             })}
           />
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
   return (

@@ -2,11 +2,11 @@
 
 import { Link } from "@tanstack/react-router";
 import type { Change } from "@wcdn/client";
-import { CopyableId, CopyLine } from "@/ui/copy";
+import { CopyableCommand, CopyableId } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
+import { FormattedTimestamp } from "@/ui/value";
 import type { PurgeAuditEntry } from "./list";
 import { words } from "./words";
 
@@ -17,7 +17,7 @@ interface Props {
   entry: PurgeAuditEntry | undefined;
 }
 
-export function ChangeDetails({ id, change, entry }: Props) {
+export function CacheChangeDetails({ id, change, entry }: Props) {
   const purge = entry?.purge;
   const by = change?.by || entry?.keyName;
   const position = change?.last ?? purge?.position;
@@ -35,9 +35,9 @@ export function ChangeDetails({ id, change, entry }: Props) {
               ],
               [
                 words.requestedBy,
-                by ? <Requester key="by" name={by} address={entry?.address} /> : undefined,
+                by ? <RequesterAuditLink key="by" name={by} address={entry?.address} /> : undefined,
               ],
-              [words.time, <Time key="at" at={change?.committedAt ?? entry?.at} />],
+              [words.time, <FormattedTimestamp key="at" at={change?.committedAt ?? entry?.at} />],
               [words.position, position ?? undefined],
               [words.forced, purge?.isForced ? words.forcedValue : undefined],
             ]}
@@ -63,7 +63,7 @@ export function ChangeDetails({ id, change, entry }: Props) {
       </Panel>
       <Panel title={words.cliTitle}>
         <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-2">
-          <CopyLine>{`wcdn receipt ${id} --wait`}</CopyLine>
+          <CopyableCommand>{`wcdn receipt ${id} --wait`}</CopyableCommand>
           <p className="text-muted-foreground">{words.cliNote}</p>
         </PanelBody>
       </Panel>
@@ -71,7 +71,13 @@ export function ChangeDetails({ id, change, entry }: Props) {
   );
 }
 
-function Requester({ name, address }: { name: string; address: string | null | undefined }) {
+function RequesterAuditLink({
+  name,
+  address,
+}: {
+  name: string;
+  address: string | null | undefined;
+}) {
   return (
     <>
       <Link to="/audit" search={{ key: name }} className="link">

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { parsePurgeEntry } from "./audit-entry";
-import { EMPTY_FORM, hasSelection, parseIds, toInvalidation } from "./form-state";
+import { EMPTY_FORM, hasPurgeTarget, parseIds, toPurgeRequest } from "./form-state";
 import { axisMaximum } from "./table";
 
 describe("the form of a purge", () => {
@@ -10,19 +10,19 @@ describe("the form of a purge", () => {
 
   it("asks only for what is chosen", () => {
     const values = { ...EMPTY_FORM, ids: "a b", vault: " site ", prefix: "img/" };
-    expect(toInvalidation(values)).toEqual({ ids: ["a", "b"] });
-    expect(toInvalidation({ ...values, type: "files", force: true })).toEqual({
+    expect(toPurgeRequest(values)).toEqual({ ids: ["a", "b"] });
+    expect(toPurgeRequest({ ...values, type: "files", force: true })).toEqual({
       vault: "site",
       prefix: "img/",
       force: true,
     });
-    expect(toInvalidation({ ...values, type: "all" })).toEqual({ all: true });
+    expect(toPurgeRequest({ ...values, type: "all" })).toEqual({ all: true });
   });
 
   it("is not sent while it names nothing", () => {
-    expect(hasSelection(EMPTY_FORM)).toBe(false);
-    expect(hasSelection({ ...EMPTY_FORM, ids: "a", type: "files" })).toBe(false);
-    expect(hasSelection({ ...EMPTY_FORM, tag: "old", type: "files" })).toBe(true);
+    expect(hasPurgeTarget(EMPTY_FORM)).toBe(false);
+    expect(hasPurgeTarget({ ...EMPTY_FORM, ids: "a", type: "files" })).toBe(false);
+    expect(hasPurgeTarget({ ...EMPTY_FORM, tag: "old", type: "files" })).toBe(true);
   });
 });
 

@@ -3,7 +3,7 @@
 import type { Invalidation } from "@wcdn/client";
 import { wcdnCommand, wcdnCommandWithIds } from "@/format/shell";
 
-export interface PurgeForm {
+export interface PurgeFormValues {
   type: "ids" | "files" | "all";
   ids: string;
   vault: string;
@@ -12,7 +12,7 @@ export interface PurgeForm {
   force: boolean;
 }
 
-export const EMPTY_FORM: PurgeForm = {
+export const EMPTY_FORM: PurgeFormValues = {
   type: "ids",
   ids: "",
   vault: "",
@@ -27,7 +27,14 @@ export function parseIds(text: string): string[] {
 }
 
 /** Builds the request from the selected purge type's fields, ignoring input for the other types. */
-export function toInvalidation({ type, ids, vault, prefix, tag, force }: PurgeForm): Invalidation {
+export function toPurgeRequest({
+  type,
+  ids,
+  vault,
+  prefix,
+  tag,
+  force,
+}: PurgeFormValues): Invalidation {
   const forced = force ? { force } : {};
   if (type === "all") return { all: true, ...forced };
   if (type === "ids") return { ids: parseIds(ids), ...forced };
@@ -41,18 +48,18 @@ export function toInvalidation({ type, ids, vault, prefix, tag, force }: PurgeFo
 }
 
 /** Returns whether the form selects anything. A file purge without filters would purge all files. */
-export function hasSelection(values: PurgeForm): boolean {
+export function hasPurgeTarget(values: PurgeFormValues): boolean {
   if (values.type === "all") return true;
   if (values.type === "ids") return parseIds(values.ids).length > 0;
   return [values.vault, values.prefix, values.tag].some((value) => value.trim() !== "");
 }
 
 /** Returns the equivalent CLI command. */
-export function toCliCommand(values: PurgeForm): string {
-  const { all, ids, vault, prefix, tag, force } = toInvalidation(values);
+export function toCliCommand(values: PurgeFormValues): string {
+  const { all, ids, vault, prefix, tag, force } = toPurgeRequest(values);
   const options = { force, wait: true };
   if (ids) return wcdnCommandWithIds("purge", ids, options);
   if (all) return wcdnCommand("purge", [], { all, ...options });
-  const files = hasSelection(values) ? { vault, prefix, tag } : { vault: "VAULT" };
+  const files = hasPurgeTarget(values) ? { vault, prefix, tag } : { vault: "VAULT" };
   return wcdnCommand("purge", [], { ...files, ...options });
 }

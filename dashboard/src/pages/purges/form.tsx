@@ -7,7 +7,7 @@ import { useCanCall, useSession } from "@/api/session";
 import { formatInteger } from "@/format/numbers";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Dialog } from "@/ui/dialog";
 import { ErrorNotice } from "@/ui/error-notice";
 import { Field, Input, TextArea } from "@/ui/field";
@@ -16,10 +16,10 @@ import { Notice } from "@/ui/notice";
 import { SegmentedControl } from "@/ui/segments";
 import {
   EMPTY_FORM,
-  hasSelection,
-  type PurgeForm,
+  hasPurgeTarget,
+  type PurgeFormValues,
   toCliCommand,
-  toInvalidation,
+  toPurgeRequest,
 } from "./form-state";
 import { words } from "./words";
 
@@ -33,7 +33,7 @@ interface Props {
 }
 
 export function PurgeDialog({ isOpen, close, onCreated }: Props) {
-  const [values, setValues] = useState<PurgeForm>(EMPTY_FORM);
+  const [values, setValues] = useState<PurgeFormValues>(EMPTY_FORM);
   const [matchCount, setMatchCount] = useState<number>();
   const canPurgeAll = useSession(({ key }) => hasScope(key?.scopes ?? [], "cache:purge_all"));
   const purge = useApiMutation("purge", { invalidates: ["listAudit"] });
@@ -43,19 +43,19 @@ export function PurgeDialog({ isOpen, close, onCreated }: Props) {
     purge.reset();
     close();
   };
-  const onChange = (part: Partial<PurgeForm>) => {
+  const onChange = (part: Partial<PurgeFormValues>) => {
     setValues({ ...values, ...part });
     setMatchCount(undefined);
     purge.reset();
   };
   const count = () =>
     purge.mutate(
-      { body: { ...toInvalidation(values), dryRun: true } },
+      { body: { ...toPurgeRequest(values), dryRun: true } },
       { onSuccess: ({ matched }) => setMatchCount(matched ?? 0) },
     );
   const run = () =>
     purge.mutate(
-      { body: toInvalidation(values) },
+      { body: toPurgeRequest(values) },
       {
         onSuccess: (response) => {
           handleClose();
@@ -83,7 +83,7 @@ export function PurgeDialog({ isOpen, close, onCreated }: Props) {
             </Button>
             <Button
               kind="primary"
-              disabled={!hasSelection(values) || purge.isPending}
+              disabled={!hasPurgeTarget(values) || purge.isPending}
               onClick={isAll ? () => setMatchCount(0) : count}
             >
               {isAll ? form.next : form.review}
@@ -105,11 +105,11 @@ export function PurgeDialog({ isOpen, close, onCreated }: Props) {
         <LabeledCheckbox checked={values.force} onCheckedChange={(force) => onChange({ force })}>
           {form.force}
         </LabeledCheckbox>
-        <CopyLine>{toCliCommand(values)}</CopyLine>
+        <CopyableCommand>{toCliCommand(values)}</CopyableCommand>
         {purge.error && <ErrorNotice error={purge.error} title={form.failed} />}
         {hasNoMatches && !purge.error && <Notice>{form.noMatches}</Notice>}
       </Dialog>
-      <ConfirmPurge
+      <ConfirmPurgeDialog
         isOpen={isOpen && isConfirming}
         close={handleClose}
         blobs={isAll ? undefined : matchCount}
@@ -125,8 +125,8 @@ function PurgeFields({
   values,
   onChange,
 }: {
-  values: PurgeForm;
-  onChange: (part: Partial<PurgeForm>) => void;
+  values: PurgeFormValues;
+  onChange: (part: Partial<PurgeFormValues>) => void;
 }) {
   const vaults = useApiQuery("listVaults", {}, { enabled: useCanCall("listVaults") });
   if (values.type === "all") return <p>{form.allNote}</p>;
@@ -181,7 +181,7 @@ interface ConfirmPurgeProps {
   command: string;
 }
 
-function ConfirmPurge({ isOpen, close, blobs, run, isRunning, command }: ConfirmPurgeProps) {
+function ConfirmPurgeDialog({ isOpen, close, blobs, run, isRunning, command }: ConfirmPurgeProps) {
   const canReadNodes = useCanCall("listNodes");
   const nodes = useApiQuery("listNodes", {}, { enabled: isOpen && canReadNodes });
   const isAll = blobs === undefined;

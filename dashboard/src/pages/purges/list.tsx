@@ -8,11 +8,11 @@ import { Badge } from "@/ui/badge";
 import { CopyableId } from "@/ui/copy";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Panel } from "@/ui/panel";
-import { EmptyState, Skeleton, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView, Skeleton } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { QuantityValue, Time } from "@/ui/value";
+import { FormattedTimestamp, QuantityValue } from "@/ui/value";
 import type { PurgeSummary } from "./audit-entry";
-import { slowestUs, unappliedNodes, useReceipt } from "./receipt";
+import { slowestApplyTimeUs, unappliedNodes, useReceipt } from "./receipt";
 import { words } from "./words";
 
 export type PurgeAuditEntry = AuditEntry & { purge: PurgeSummary };
@@ -38,12 +38,12 @@ const COLUMNS: readonly Column<PurgeAuditEntry>[] = [
     hidePriority: 2,
     cell: ({ keyName }) => <UntrustedText truncate="lines" text={keyName} placeholder="–" />,
   },
-  { id: "when", header: words.time, cell: ({ at }) => <Time at={at} /> },
+  { id: "when", header: words.time, cell: ({ at }) => <FormattedTimestamp at={at} /> },
   {
     id: "nodes",
     header: words.nodes,
     isNumeric: true,
-    cell: ({ purge }) => <AppliedCount id={purge.change} />,
+    cell: ({ purge }) => <AppliedNodeCount id={purge.change} />,
   },
   {
     id: "took",
@@ -72,7 +72,7 @@ export function PurgeList({ log, purges, open, openId }: Props) {
   const query = { data: purges, error: log.error, refetch: log.refetch };
   return (
     <Panel title={words.purges}>
-      <StateView
+      <QueryStateView
         query={query}
         resourceName={words.purgesNoun}
         empty={(all) => all.length === 0 && <NoPurges />}
@@ -88,7 +88,7 @@ export function PurgeList({ log, purges, open, openId }: Props) {
             pagination={log}
           />
         )}
-      </StateView>
+      </QueryStateView>
     </Panel>
   );
 }
@@ -101,7 +101,7 @@ function NoPurges() {
   );
 }
 
-function AppliedCount({ id }: { id: string | undefined }) {
+function AppliedNodeCount({ id }: { id: string | undefined }) {
   const { data, error } = useReceipt(id);
   if (!id || error) return <span className="text-muted-foreground">{words.unknown}</span>;
   if (!data) return <Skeleton className="w-10" />;
@@ -118,6 +118,6 @@ function PurgeDuration({ id }: { id: string | undefined }) {
   const { data } = useReceipt(id);
   if (!data) return null;
   if (!data.complete) return <span className="text-muted-foreground">{words.incomplete}</span>;
-  const slowest = slowestUs(data);
+  const slowest = slowestApplyTimeUs(data);
   return slowest === null ? "–" : <QuantityValue value={microsQuantity(slowest)} />;
 }

@@ -11,9 +11,9 @@ import { Button } from "@/ui/button";
 import { downloadFile } from "@/ui/download";
 import { PageHeader, type PageStatus } from "@/ui/page-header";
 import { Panel, TwoColumnLayout } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { parsePurgeEntry } from "./audit-entry";
-import { ChangeDetails } from "./details";
+import { CacheChangeDetails } from "./details";
 import { PurgeDialog } from "./form";
 import { PurgeList } from "./list";
 import { useReceipt } from "./receipt";
@@ -47,7 +47,9 @@ export function PurgesPage() {
         actions={
           <>
             {data && (
-              <Button onClick={() => downloadFile(receiptToBlob(data), `receipt-${id}.json`)}>
+              <Button
+                onClick={() => downloadFile(receiptToJsonDownload(data), `receipt-${id}.json`)}
+              >
                 <Download /> {words.download}
               </Button>
             )}
@@ -62,11 +64,11 @@ export function PurgesPage() {
       {id === undefined ? (
         <PurgeList log={log} purges={purges} open={open} openId={undefined} />
       ) : (
-        <TwoColumnLayout aside={<ChangeDetails id={id} change={data?.change} entry={entry} />}>
+        <TwoColumnLayout aside={<CacheChangeDetails id={id} change={data?.change} entry={entry} />}>
           <Panel title={words.receipt} note={words.receiptNote} className="max-xl:order-first">
-            <StateView query={receipt} resourceName={words.receiptNoun}>
+            <QueryStateView query={receipt} resourceName={words.receiptNoun}>
               {(receipt) => <ReceiptTable receipt={receipt} />}
-            </StateView>
+            </QueryStateView>
           </Panel>
           <PurgeList log={log} purges={purges} open={open} openId={id} />
         </TwoColumnLayout>
@@ -89,5 +91,5 @@ function purgesStatus(
   return { tone: "ok", summary: isEmpty ? statusText.none : statusText.latest };
 }
 
-const receiptToBlob = (receipt: Receipt) =>
+const receiptToJsonDownload = (receipt: Receipt) =>
   new Blob([JSON.stringify(receipt, null, 2), "\n"], { type: "application/json" });

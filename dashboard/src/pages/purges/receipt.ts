@@ -28,17 +28,17 @@ export function useReceipt(id: string | undefined) {
   });
 }
 
-export function hasApplied({ state }: NodeReceipt): boolean {
+export function hasNodeAppliedChange({ state }: NodeReceipt): boolean {
   return state === "applied";
 }
 
 /** Returns the nodes that have not applied the change. */
 export function unappliedNodes({ nodes }: Receipt): NodeReceipt[] {
-  return nodes.filter((node) => !hasApplied(node));
+  return nodes.filter((node) => !hasNodeAppliedChange(node));
 }
 
 /** Returns the longest time that a node took to apply the change, in microseconds, or null if none reported one. */
-export function slowestUs({ nodes }: Receipt): number | null {
+export function slowestApplyTimeUs({ nodes }: Receipt): number | null {
   const times = nodes.flatMap(({ appliedAfterUs }) => appliedAfterUs ?? []);
   return times.length > 0 ? Math.max(...times) : null;
 }

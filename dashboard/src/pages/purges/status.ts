@@ -3,11 +3,11 @@
 import type { NodeReceipt, Receipt } from "@wcdn/client";
 import { formatQuantity, microsQuantity } from "@/format/numbers";
 import type { PageStatus } from "@/ui/page-header";
-import { slowestUs, unappliedNodes } from "./receipt";
+import { slowestApplyTimeUs, unappliedNodes } from "./receipt";
 import { words } from "./words";
 
 /** Maximum number of nodes named in the status line. The table lists all of them. */
-const MAX_NAMED_NODES = 2;
+const MAX_NODE_NAMES_IN_STATUS = 2;
 
 const { statusText } = words;
 
@@ -19,7 +19,7 @@ export function receiptStatus(receipt: Receipt): PageStatus {
   if (nodes.length === 0) return { tone: "warn", summary: statusText.noNodes };
   const prefix = `${statusText.subject(kind, change?.ids ?? 0)} ${statusText.done(kind)}`;
   if (unapplied.length === 0) {
-    const slowest = slowestUs(receipt);
+    const slowest = slowestApplyTimeUs(receipt);
     const within =
       slowest === null ? "" : statusText.within(formatQuantity(microsQuantity(slowest)));
     const detail = kind === "purge" ? { detail: statusText.detail.browsers } : {};
@@ -35,7 +35,7 @@ export function receiptStatus(receipt: Receipt): PageStatus {
 }
 
 function formatNodeNames(nodes: readonly NodeReceipt[]): string {
-  const names = nodes.slice(0, MAX_NAMED_NODES).map(({ node }) => node);
+  const names = nodes.slice(0, MAX_NODE_NAMES_IN_STATUS).map(({ node }) => node);
   const others = nodes.length - names.length;
   if (others > 0) return names.join(", ") + statusText.and + statusText.others(others);
   return names.join(statusText.and);

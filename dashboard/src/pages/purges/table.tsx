@@ -9,11 +9,11 @@ import { Badge } from "@/ui/badge";
 import { type Column, DataTable } from "@/ui/data-table";
 import { PanelFoot } from "@/ui/panel";
 import { QuantityValue } from "@/ui/value";
-import { hasApplied, slowestUs } from "./receipt";
+import { hasNodeAppliedChange, slowestApplyTimeUs } from "./receipt";
 import { words } from "./words";
 
 export function ReceiptTable({ receipt }: { receipt: Receipt }) {
-  const axisMax = axisMaximum(slowestUs(receipt) ?? 0);
+  const axisMax = axisMaximum(slowestApplyTimeUs(receipt) ?? 0);
   const hasOutcome = receipt.nodes.some(({ outcome }) => outcome);
   const columns = useMemo(() => receiptColumns(axisMax, hasOutcome), [axisMax, hasOutcome]);
   return (
@@ -38,7 +38,7 @@ export function axisMaximum(us: number): number {
 }
 
 function isUnresponsive(node: NodeReceipt): boolean {
-  return !hasApplied(node) && node.state !== "pending";
+  return !hasNodeAppliedChange(node) && node.state !== "pending";
 }
 
 function receiptColumns(axisMax: number, hasOutcome: boolean): readonly Column<NodeReceipt>[] {
@@ -58,14 +58,14 @@ function receiptColumns(axisMax: number, hasOutcome: boolean): readonly Column<N
       header: words.axisRange(formatQuantity(microsQuantity(axisMax))),
       hidePriority: 2,
       width: "32%",
-      cell: (node) => <LatencyTrack node={node} axisMax={axisMax} />,
+      cell: (node) => <NodeLatencyPlot node={node} axisMax={axisMax} />,
     },
     {
       id: "after",
       header: words.appliedAfter,
       isNumeric: true,
       sortKey: ({ appliedAfterUs }) => appliedAfterUs ?? Number.MAX_SAFE_INTEGER,
-      cell: (node) => <AppliedAfter node={node} />,
+      cell: (node) => <ApplyLatencyCell node={node} />,
     },
   ];
   if (!hasOutcome) return columns;
@@ -88,12 +88,12 @@ function receiptColumns(axisMax: number, hasOutcome: boolean): readonly Column<N
         return outcome ? formatInteger(outcome.redisRemoved) : "–";
       },
     },
-    { id: "again", header: words.recheck, cell: ReadBack },
+    { id: "again", header: words.recheck, cell: ReadBackResultBadge },
   ];
 }
 
 /** Plots a node's response time on an axis that all nodes share. */
-function LatencyTrack({ node, axisMax }: { node: NodeReceipt; axisMax: number }) {
+function NodeLatencyPlot({ node, axisMax }: { node: NodeReceipt; axisMax: number }) {
   if (isUnresponsive(node)) {
     return (
       <span className="hatched flex h-5 items-center overflow-hidden border-l-2 border-warn-line pl-2 text-xs whitespace-nowrap text-warn">
@@ -115,15 +115,15 @@ function LatencyTrack({ node, axisMax }: { node: NodeReceipt; axisMax: number })
   );
 }
 
-function AppliedAfter({ node }: { node: NodeReceipt }) {
+function ApplyLatencyCell({ node }: { node: NodeReceipt }) {
   const name = words.states[node.state] ?? node.state;
   if (isUnresponsive(node)) return <Badge tone="warn">{name}</Badge>;
-  if (!hasApplied(node)) return <Badge icon={CircleDashed}>{name}</Badge>;
+  if (!hasNodeAppliedChange(node)) return <Badge icon={CircleDashed}>{name}</Badge>;
   if (typeof node.appliedAfterUs !== "number") return name;
   return <QuantityValue value={microsQuantity(node.appliedAfterUs)} />;
 }
 
-function ReadBack({ outcome }: NodeReceipt) {
+function ReadBackResultBadge({ outcome }: NodeReceipt) {
   if (!outcome) return <span className="text-muted-foreground">–</span>;
   const name = words.readBack[outcome.readBack] ?? outcome.readBack;
   return <Badge tone={outcome.readBack === "clean" ? "ok" : "warn"}>{name}</Badge>;

@@ -8,7 +8,7 @@ import { countQuantity, formatInteger, formatQuantity } from "@/format/numbers";
 import { Badge } from "@/ui/badge";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody, PanelFoot } from "@/ui/panel";
-import { StateView } from "@/ui/state-view";
+import { QueryStateView } from "@/ui/state-view";
 import { words } from "./words";
 
 const { control } = words;
@@ -23,7 +23,7 @@ export function ControlPlanePanel() {
   return (
     <Panel title={control.title}>
       <PanelBody>
-        <StateView query={health} resourceName={control.stateNoun}>
+        <QueryStateView query={health} resourceName={control.stateNoun}>
           {({ version, status: state }) => (
             <DescriptionList
               items={[
@@ -33,7 +33,7 @@ export function ControlPlanePanel() {
               ]}
             />
           )}
-        </StateView>
+        </QueryStateView>
       </PanelBody>
       <PanelFoot>
         <a href="/docs/" className="link">
@@ -60,12 +60,12 @@ function statusRows(status: Status): [string, ReactNode][] {
     [control.nodes, formatInteger(nodesLive)],
     [control.head, head ?? undefined],
     [control.floor, formatInteger(floorSeq)],
-    [control.committee, renderCommittee(status)],
+    [control.committee, renderWalrusCommittee(status)],
     [control.checks, checks],
   ];
 }
 
-function renderCommittee({ committee }: Status): ReactNode {
+function renderWalrusCommittee({ committee }: Status): ReactNode {
   if (!committee) return control.noCommittee;
   const { epoch, nodes, leftOut, problem } = committee;
   return (

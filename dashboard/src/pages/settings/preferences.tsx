@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import { formatTimestamp, setTimeZone, useTimeZone, zoneName } from "@/format/times";
-import { chooseTheme, chosenTheme } from "@/shell/theme";
+import { getThemePreference, setThemePreference } from "@/shell/theme";
 import { DescriptionList } from "@/ui/description-list";
 import { Panel, PanelBody } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
@@ -13,10 +13,10 @@ const { preferences: preferencesText } = words;
 type Theme = keyof typeof preferencesText.themes;
 
 export function Preferences() {
-  const [theme, setTheme] = useState<Theme>(chosenTheme() ?? "system");
+  const [theme, setTheme] = useState<Theme>(getThemePreference() ?? "system");
   const { zone } = useTimeZone();
   const choose = (next: Theme) => {
-    chooseTheme(next === "system" ? undefined : next);
+    setThemePreference(next === "system" ? undefined : next);
     setTheme(next);
   };
   return (

@@ -1,7 +1,7 @@
 /** Status line of the Settings page: the signed-in key and when it expires. */
 
 import type { Key } from "@wcdn/client";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { formatDuration } from "@/format/times";
 import { minimalScopes } from "@/pages/keys/scopes";
 import type { Tone } from "@/ui/badge";
@@ -13,7 +13,7 @@ const EXPIRY_WARNING_MS = 14 * 86_400_000;
 const { statusText } = words;
 
 export function settingsStatus(key: Key, now = Date.now()) {
-  const name = inlineName(key.name);
+  const name = formatInlineName(key.name);
   const summary = key.scopes.includes("*")
     ? statusText.fullAccess(name)
     : statusText.scopedAccess(name, minimalScopes(key.scopes).length);

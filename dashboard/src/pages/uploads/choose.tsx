@@ -14,7 +14,13 @@ interface Props {
   children: ReactNode;
 }
 
-export function ChooseButton({ choose, pickerType, kind = "default", disabled, children }: Props) {
+export function FilePickerButton({
+  choose,
+  pickerType,
+  kind = "default",
+  disabled,
+  children,
+}: Props) {
   const input = useRef<HTMLInputElement>(null);
   return (
     <>

@@ -8,7 +8,7 @@ import { useViewFilter } from "@/api/view";
 import { SignedUrlDialog, toSigningTarget } from "@/pages/files/link-dialog";
 import { Button } from "@/ui/button";
 import { Menu, MenuItem } from "@/ui/menu";
-import { copyLinks, urlForRegion, useIsPublic } from "./links";
+import { copyLinks, urlForRegion, useIsFileInPublicVault } from "./links";
 import { words } from "./words";
 
 interface Props {
@@ -18,10 +18,10 @@ interface Props {
   children: ReactNode;
 }
 
-export function CopyLinks({ files, isGhost = false, children }: Props) {
+export function CopyLinksButton({ files, isGhost = false, children }: Props) {
   const [isSigning, setSigning] = useState(false);
   const { region } = useViewFilter();
-  const isPublic = files.every(useIsPublic());
+  const isPublic = files.every(useIsFileInPublicVault());
   const named = files.filter(({ trashedAt }) => !trashedAt);
   const canSign = useCanCall("createLink") && named.length > 0;
   const byName = named.flatMap(({ urlsByName }) => urlForRegion(urlsByName, region) ?? []);

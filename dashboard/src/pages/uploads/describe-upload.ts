@@ -4,7 +4,12 @@ import type { File as Stored } from "@wcdn/client";
 import { byteQuantity, formatQuantity } from "@/format/numbers";
 import { formatDuration, formatRelative } from "@/format/times";
 import type { Tone } from "@/ui/badge";
-import { isStalled, regionCoverage, secondsLeft, type Upload } from "./upload";
+import {
+  estimateSecondsRemaining,
+  needsOperatorAction,
+  regionCoverage,
+  type Upload,
+} from "./upload";
 import { words } from "./words";
 
 export interface UploadDescription {
@@ -28,7 +33,7 @@ export function describeUpload(upload: Upload): UploadDescription {
     case "waiting":
       return { tone: "ok", title: stateText.waiting, stages };
     case "sending": {
-      const left = secondsLeft([upload]);
+      const left = estimateSecondsRemaining([upload]);
       const speedText =
         left &&
         stateText.speed(
@@ -66,16 +71,16 @@ export function describeUpload(upload: Upload): UploadDescription {
 
 /** Describes a fully sent upload, from the file status that the control plane reports. */
 function describeSentUpload({ file }: Upload): UploadDescription {
-  if (file && isStalled(file)) {
+  if (file && needsOperatorAction(file)) {
     return {
       tone: "warn",
       title: stateText.stalled,
-      detail: describeStoreProblem(file),
+      detail: describeStorageFailure(file),
       stages: [1, 0, 0],
     };
   }
   if (!file || file.status === "received") {
-    const detail = (file && describeStoreProblem(file)) || stateText.receivedDetail;
+    const detail = (file && describeStorageFailure(file)) || stateText.receivedDetail;
     return { tone: "ok", title: stateText.received, detail, stages: [1, 0, 0], isBusy: true };
   }
   const detail = file.problem ?? undefined;
@@ -86,7 +91,7 @@ function describeSentUpload({ file }: Upload): UploadDescription {
     return {
       tone: "bad",
       title: stateText.failed,
-      detail: describeStoreProblem(file),
+      detail: describeStorageFailure(file),
       stages: [1, 0, 0],
     };
   }
@@ -114,7 +119,7 @@ function describeSentUpload({ file }: Upload): UploadDescription {
 }
 
 /** Explains why a file is not stored, and whether it will be retried. */
-export function describeStoreProblem(
+export function describeStorageFailure(
   { status, problem, nextTryAt }: Stored,
   now = new Date(),
 ): string {

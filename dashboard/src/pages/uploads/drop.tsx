@@ -12,7 +12,7 @@ interface Props {
   onFiles: (files: SelectedFile[]) => void;
 }
 
-export function DropAnywhere({ vault, onFiles }: Props) {
+export function FullPageDropZone({ vault, onFiles }: Props) {
   const [isDraggingOver, setDraggingOver] = useState(false);
   const latest = useRef({ vault, onFiles });
   latest.current = { vault, onFiles };

@@ -2,8 +2,8 @@
 
 import type { Vault } from "@wcdn/client";
 import { useViewFilter } from "@/api/view";
-import { inlineName } from "@/format/escape";
-import { siteUrl, VisitSite } from "@/pages/files/site";
+import { formatInlineName } from "@/format/escape";
+import { siteUrl, VisitSiteLink } from "@/pages/files/site";
 import { Notice } from "@/ui/notice";
 import { getUploadStage, type Upload } from "./upload";
 import { words } from "./words";
@@ -13,7 +13,7 @@ interface Props {
   uploads: readonly Upload[];
 }
 
-export function FinishedSites({ vaults, uploads }: Props) {
+export function UploadedSiteNotices({ vaults, uploads }: Props) {
   const { region } = useViewFilter();
   const sites = vaults.filter(({ site, access }) => site && access === "public");
   return sites.map(({ id, name }) => {
@@ -23,10 +23,10 @@ export function FinishedSites({ vaults, uploads }: Props) {
     const url = siteUrl(stored, region);
     if (!url || stored.length + failed < siteUploads.length) return null;
     return (
-      <Notice key={id} tone={failed > 0 ? "warn" : "ok"} action={<VisitSite url={url} />}>
+      <Notice key={id} tone={failed > 0 ? "warn" : "ok"} action={<VisitSiteLink url={url} />}>
         {failed > 0
-          ? words.siteIncomplete(inlineName(name), failed)
-          : words.siteUploaded(inlineName(name))}
+          ? words.siteIncomplete(formatInlineName(name), failed)
+          : words.siteUploaded(formatInlineName(name))}
       </Notice>
     );
   });

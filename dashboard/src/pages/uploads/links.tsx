@@ -19,7 +19,7 @@ export function copyLinks(links: readonly string[]): void {
 }
 
 /** Returns a test for whether a file's vault is public. A vault that is not known counts as not public. */
-export function useIsPublic(): (file: Stored) => boolean {
+export function useIsFileInPublicVault(): (file: Stored) => boolean {
   const { items } = useApiList(
     "listVaults",
     { limit: 1_000 },

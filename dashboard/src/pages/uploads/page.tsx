@@ -13,8 +13,8 @@ import { PageHeader } from "@/ui/page-header";
 import { Panel, PanelBody } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
 import { EmptyState } from "@/ui/state-view";
-import { CopyLinks } from "./copy-links";
-import { FinishedSites } from "./finished-sites";
+import { CopyLinksButton } from "./copy-links";
+import { UploadedSiteNotices } from "./finished-sites";
 import { useUploadPolling } from "./polling";
 import { pauseUploads, removeUploads, resumeUploads, useUploads } from "./queue";
 import { uploadsStatus } from "./status";
@@ -50,7 +50,7 @@ export function UploadsPage({ vault }: { vault?: string | undefined }) {
           choose={choose}
         />
       )}
-      <FinishedSites vaults={vaults.items ?? []} uploads={uploads} />
+      <UploadedSiteNotices vaults={vaults.items ?? []} uploads={uploads} />
       <UploadQueuePanel uploads={uploads} />
     </>
   );
@@ -74,7 +74,7 @@ function QueueActions({ uploads }: { uploads: readonly Upload[] }) {
           <Play /> {words.resumeAll}
         </Button>
       )}
-      <CopyLinks files={stored}>{words.copyLinks}</CopyLinks>
+      <CopyLinksButton files={stored}>{words.copyLinks}</CopyLinksButton>
     </>
   );
 }

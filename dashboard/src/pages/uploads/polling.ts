@@ -4,14 +4,14 @@ import { ApiError } from "@wcdn/client";
 import { useEffect } from "react";
 import { callApi } from "@/api/calls";
 import { removeUploads, updateUploads, useUploads } from "./queue";
-import { getUploadStage, isDelayed, isFailedOrExpired, type Upload } from "./upload";
+import { getUploadStage, isAwaitingPublisherRetry, isFailedOrExpired, type Upload } from "./upload";
 
 /** Maximum status requests per second, to stay within the key's per-minute rate limit. */
 const POLL_BATCH_SIZE = 4;
 const POLL_INTERVAL_MS = 1_000;
 
 /** Poll interval for a file that no publisher has accepted, which can last a day. */
-const DELAYED_POLL_INTERVAL_MS = 10_000;
+const AWAITING_RETRY_POLL_INTERVAL_MS = 10_000;
 
 export function useUploadPolling(): void {
   const isOpen = useUploads(({ uploads }) => uploads.some(needsPolling));
@@ -35,7 +35,9 @@ async function pollUploads(signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const age = ({ id }: Upload) => polledAt.get(id) ?? 0;
     const isDue = ({ id, file }: Upload) =>
-      !file || !isDelayed(file) || Date.now() - (polledAt.get(id) ?? 0) >= DELAYED_POLL_INTERVAL_MS;
+      !file ||
+      !isAwaitingPublisherRetry(file) ||
+      Date.now() - (polledAt.get(id) ?? 0) >= AWAITING_RETRY_POLL_INTERVAL_MS;
     const open = useUploads
       .getState()
       .uploads.filter((upload) => needsPolling(upload) && isDue(upload));

@@ -4,7 +4,12 @@ import { create } from "zustand";
 import { useSession } from "@/api/session";
 import { transport } from "./send";
 import { loadUploads, type SavedUploads, saveUploads } from "./storage";
-import { addSample, averageBytesPerSecond, type ProgressSample, type Upload } from "./upload";
+import {
+  appendProgressSample,
+  averageBytesPerSecond,
+  type ProgressSample,
+  type Upload,
+} from "./upload";
 
 const MAX_CONCURRENT_UPLOADS = 4;
 
@@ -16,7 +21,7 @@ export const useUploads = create<{ uploads: readonly Upload[] }>(() => ({ upload
 /** Files of unfinished uploads, by upload ID. They stay readable only until the page reloads. */
 const filesByUploadId = new Map<string, File>();
 /** Abort functions of the active uploads, by upload ID. */
-const abortByUploadId = new Map<string, () => void>();
+const abortCallbacksByUploadId = new Map<string, () => void>();
 const progressSamples = new Map<string, ProgressSample[]>();
 /** The ID of the API key that owns the queue. */
 let owner: string | undefined;
@@ -53,7 +58,7 @@ export function enqueueUploads(
   }
   updateUploads(found);
   useUploads.setState(({ uploads }) => ({ uploads: [...uploads, ...started] }));
-  startQueued();
+  startQueuedUploads();
 }
 
 /** Resumes an upload with a file that was chosen again. Returns false if it is a different file. */
@@ -67,7 +72,7 @@ export function resumeWithFile({ id, size, modified }: Upload, file: File): bool
 export function pauseUploads(ids: readonly string[]): void {
   for (const id of ids) abortUpload(id);
   updateUploads(new Map(ids.map((id) => [id, { state: "paused", perSecond: 0 }])));
-  startQueued();
+  startQueuedUploads();
 }
 
 /** Resumes paused uploads and retries failed ones. */
@@ -81,7 +86,7 @@ export function resumeUploads(ids: readonly string[]): void {
     return [[upload.id, { state, problem: undefined, ...restart }]];
   });
   updateUploads(new Map(parts));
-  startQueued();
+  startQueuedUploads();
 }
 
 /** Removes uploads from the list. Partial uploads are deleted on the server, and finished files are kept. */
@@ -96,7 +101,7 @@ export function removeUploads(ids: readonly string[]): void {
     if (url && state !== "sent") transport.terminate(url).catch(() => undefined);
   }
   useUploads.setState({ uploads: uploads.filter(({ id }) => !removedIds.has(id)) });
-  startQueued();
+  startQueuedUploads();
 }
 
 /** Merges partial updates into uploads, by upload ID. */
@@ -110,9 +115,9 @@ export function updateUploads(parts: ReadonlyMap<string, Partial<Upload>>): void
 }
 
 /** Starts queued uploads, up to the concurrency limit. */
-function startQueued(): void {
+function startQueuedUploads(): void {
   for (const upload of useUploads.getState().uploads) {
-    if (abortByUploadId.size >= MAX_CONCURRENT_UPLOADS) return;
+    if (abortCallbacksByUploadId.size >= MAX_CONCURRENT_UPLOADS) return;
     if (upload.state === "waiting") startUpload(upload);
   }
 }
@@ -127,11 +132,11 @@ function startUpload(upload: Upload): void {
   const finish = (part: Partial<Upload>) => {
     abortUpload(id);
     updateUploads(new Map([[id, { perSecond: 0, ...part }]]));
-    startQueued();
+    startQueuedUploads();
   };
   updateUploads(new Map([[id, { state: "sending" }]]));
   // Register a placeholder first, because `send` may report a rejection before it returns.
-  abortByUploadId.set(id, () => {});
+  abortCallbacksByUploadId.set(id, () => {});
   const abort = transport.send(file, upload, {
     onUrl: (url) => updateUploads(new Map([[id, { url }]])),
     onProgress: (sent) => recordProgress(id, sent),
@@ -141,24 +146,24 @@ function startUpload(upload: Upload): void {
     },
     onError: (state, problem) => finish({ state, problem }),
   });
-  if (abortByUploadId.has(id)) abortByUploadId.set(id, abort);
+  if (abortCallbacksByUploadId.has(id)) abortCallbacksByUploadId.set(id, abort);
 }
 
 function abortUpload(id: string): void {
-  abortByUploadId.get(id)?.();
-  abortByUploadId.delete(id);
+  abortCallbacksByUploadId.get(id)?.();
+  abortCallbacksByUploadId.delete(id);
   progressSamples.delete(id);
 }
 
 const pendingProgress = new Map<string, Partial<Upload>>();
 
 function recordProgress(id: string, sent: number): void {
-  const existing = addSample(progressSamples.get(id) ?? [], { at: Date.now(), sent });
+  const existing = appendProgressSample(progressSamples.get(id) ?? [], { at: Date.now(), sent });
   progressSamples.set(id, existing);
   if (pendingProgress.size === 0) {
     setTimeout(() => {
       // Discard stale progress of uploads that have ended in the meantime.
-      const parts = [...pendingProgress].filter(([id]) => abortByUploadId.has(id));
+      const parts = [...pendingProgress].filter(([id]) => abortCallbacksByUploadId.has(id));
       pendingProgress.clear();
       updateUploads(new Map(parts));
     }, PROGRESS_THROTTLE_MS);
@@ -171,21 +176,21 @@ function uploadFingerprint(value: Pick<Upload, "vaultId" | "name" | "size" | "mo
 }
 
 /** Switches the queue to another API key, which must neither see nor pay for the previous key's uploads. */
-function setQueueOwner(key: string | undefined): void {
+function switchQueueToApiKey(key: string | undefined): void {
   if (key === owner) return;
-  for (const id of abortByUploadId.keys()) abortUpload(id);
+  for (const id of abortCallbacksByUploadId.keys()) abortUpload(id);
   filesByUploadId.clear();
   owner = key;
   useUploads.setState({ uploads: key ? loadUploads(key) : [] });
 }
 
-setQueueOwner(useSession.getState().key?.id);
-useSession.subscribe(({ key }) => setQueueOwner(key?.id));
+switchQueueToApiKey(useSession.getState().key?.id);
+useSession.subscribe(({ key }) => switchQueueToApiKey(key?.id));
 
 useUploads.subscribe(({ uploads }) => {
   if (owner) saveUploads({ owner, uploads } satisfies SavedUploads);
 });
 
 window.addEventListener("beforeunload", (event) => {
-  if (abortByUploadId.size > 0) event.preventDefault();
+  if (abortCallbacksByUploadId.size > 0) event.preventDefault();
 });

@@ -21,7 +21,7 @@ interface Props {
 }
 
 /** Skips each sensitive file or folder unless the user selects it. */
-export function SensitiveDialog({ selection: { vault, files }, close }: Props) {
+export function SensitiveFilesDialog({ selection: { vault, files }, close }: Props) {
   const [included, setIncluded] = useState<readonly string[]>([]);
   const reasons = new Map(
     files.flatMap(({ finding }) => (finding ? [[finding.path, finding.reason] as const] : [])),

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import cli from "../../../../cli/src/commands/upload/sensitive.rs?raw";
-import { findSensitive, SENSITIVE_FILES, SENSITIVE_FOLDERS } from "./sensitive";
+import { matchSensitivePath, SENSITIVE_FILES, SENSITIVE_FOLDERS } from "./sensitive";
 
 it.each([
   [".env", ".env", "environment"],
@@ -10,12 +10,12 @@ it.each([
   ["tls/server.pem", "tls/server.pem", "key"],
   ["img/.DS_Store", "img/.DS_Store", "history"],
 ])("reports %s as %s", (name, path, reason) => {
-  expect(findSensitive(name)).toEqual({ path, reason });
+  expect(matchSensitivePath(name)).toEqual({ path, reason });
 });
 
 it.each([".well-known/a", ".gitignore", "env.js", "id_rsa.pub", "monkey", "credentials/a.html"])(
   "accepts %s",
-  (name) => expect(findSensitive(name)).toBeUndefined(),
+  (name) => expect(matchSensitivePath(name)).toBeUndefined(),
 );
 
 it("has the same patterns as the CLI", () => {

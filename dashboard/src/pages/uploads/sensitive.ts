@@ -32,7 +32,7 @@ export interface SensitivePath {
   reason: SensitiveCategory;
 }
 
-export function findSensitive(path: string): SensitivePath | undefined {
+export function matchSensitivePath(path: string): SensitivePath | undefined {
   const folders = path.split("/");
   const name = folders.pop()?.toLowerCase() ?? "";
   for (const [index, folder] of folders.entries()) {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { mockFile } from "@/demo/fixtures";
-import { describeStoreProblem, describeUpload } from "./describe-upload";
+import { describeStorageFailure, describeUpload } from "./describe-upload";
 import { uploadsStatus } from "./status";
-import { addSample, averageBytesPerSecond, type Upload } from "./upload";
+import { appendProgressSample, averageBytesPerSecond, type Upload } from "./upload";
 
 const upload = (part: Partial<Upload>): Upload => ({
   id: crypto.randomUUID(),
@@ -66,8 +66,8 @@ describe("an upload", () => {
     const nextTryAt = "2026-12-22T03:12:40Z";
     const refused = { status: "received", problem, nextTryAt, needsOperator: true };
     const file = mockFile(1, "film.mp4", 2e7, refused);
-    expect(describeStoreProblem(file, now)).toBe(`${problem}. Next retry in 40 seconds.`);
-    expect(describeStoreProblem(file, new Date(nextTryAt))).toBe(`${problem}. Retrying now.`);
+    expect(describeStorageFailure(file, now)).toBe(`${problem}. Next retry in 40 seconds.`);
+    expect(describeStorageFailure(file, new Date(nextTryAt))).toBe(`${problem}. Retrying now.`);
     const stalled = upload({ state: "sent", file });
     expect(describeUpload(stalled)).toMatchObject({ tone: "warn", title: "Stalled" });
     expect(uploadsStatus([stalled]).summary).toBe("1 file needs attention");
@@ -95,8 +95,8 @@ describe("an upload", () => {
   });
 
   it("has the speed of the last seconds, not that of the whole time", () => {
-    const early = addSample([], { at: 0, sent: 0 });
-    const late = addSample(addSample(early, { at: 20_000, sent: 100 }), {
+    const early = appendProgressSample([], { at: 0, sent: 0 });
+    const late = appendProgressSample(appendProgressSample(early, { at: 20_000, sent: 100 }), {
       at: 22_000,
       sent: 1_100,
     });

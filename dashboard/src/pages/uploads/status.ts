@@ -2,7 +2,7 @@
 
 import { formatDuration } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
-import { getUploadStage, secondsLeft, type Upload } from "./upload";
+import { estimateSecondsRemaining, getUploadStage, type Upload } from "./upload";
 import { words } from "./words";
 
 const { statusText } = words;
@@ -16,7 +16,7 @@ export function uploadsStatus(uploads: readonly Upload[]): PageStatus {
     (upload) => upload.state === "sent" && getUploadStage(upload) === "active",
   );
   if (uploads.length === 0) return { tone: "ok", summary: statusText.idle };
-  const left = secondsLeft(uploads);
+  const left = estimateSecondsRemaining(uploads);
   const parts = [
     sending > 0 && statusText.uploading(sending),
     left !== undefined && statusText.timeLeft(formatDuration(left * 1_000)),

@@ -12,8 +12,8 @@ import { cn } from "@/ui/classes";
 import { type Column, DataTable } from "@/ui/data-table";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { ChooseButton } from "./choose";
-import { CopyLinks } from "./copy-links";
+import { FilePickerButton } from "./choose";
+import { CopyLinksButton } from "./copy-links";
 import { describeUpload } from "./describe-upload";
 import { pauseUploads, removeUploads, resumeUploads, resumeWithFile, updateUploads } from "./queue";
 import { getUploadStage, isFailedOrExpired, type Upload } from "./upload";
@@ -152,9 +152,9 @@ function UploadRowActions({ upload }: { upload: Upload }) {
         <RetryButton file={file} done={(file) => updateUploads(new Map([[id, { file }]]))} />
       )}
       {(state === "lost" || isNotStored) && (
-        <ChooseButton pickerType="file" choose={([first]) => selected(first?.file)}>
+        <FilePickerButton pickerType="file" choose={([first]) => selected(first?.file)}>
           <FileUp /> <span className={LABEL_CLASS}>{words.chooseFile}</span>
-        </ChooseButton>
+        </FilePickerButton>
       )}
       {(state === "refused" || state === "broken") && (
         <Button onClick={() => resumeUploads([id])}>
@@ -162,9 +162,9 @@ function UploadRowActions({ upload }: { upload: Upload }) {
         </Button>
       )}
       {file?.status === "certified" && (
-        <CopyLinks files={[file]} isGhost>
+        <CopyLinksButton files={[file]} isGhost>
           <span className={LABEL_CLASS}>{words.copyLink}</span>
-        </CopyLinks>
+        </CopyLinksButton>
       )}
       {(needsAttention(upload) || state === "paused") && (
         <Button

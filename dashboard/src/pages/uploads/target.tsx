@@ -8,16 +8,16 @@ import { escapeInvisible } from "@/format/escape";
 import { shellQuote } from "@/format/shell";
 import { RetentionPeriod } from "@/pages/files/retention";
 import { buttonVariants } from "@/ui/button";
-import { CopyLine } from "@/ui/copy";
+import { CopyableCommand } from "@/ui/copy";
 import { Input, Select } from "@/ui/field";
 import { LabeledCheckbox } from "@/ui/labeled-checkbox";
 import { Notice } from "@/ui/notice";
-import { ChooseButton } from "./choose";
-import { DropAnywhere } from "./drop";
+import { FilePickerButton } from "./choose";
+import { FullPageDropZone } from "./drop";
 import { withoutTopFolder } from "./dropped";
 import { enqueueUploads, type SelectedFile } from "./queue";
-import { findSensitive } from "./sensitive";
-import { SensitiveDialog, type UploadSelection } from "./sensitive-dialog";
+import { matchSensitivePath } from "./sensitive";
+import { SensitiveFilesDialog, type UploadSelection } from "./sensitive-dialog";
 import { words } from "./words";
 
 interface Props {
@@ -43,7 +43,7 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   const onFiles = (picked: SelectedFile[]) => {
     if (!vault) return;
     // The local path is checked, because the top folder may itself be sensitive.
-    const findings = picked.map(({ name }) => findSensitive(name));
+    const findings = picked.map(({ name }) => matchSensitivePath(name));
     const files = (isContentsOnly ? withoutTopFolder(picked) : picked).map(
       ({ file, name }, index) => ({ file, name: inFolder(name), finding: findings[index] }),
     );
@@ -54,9 +54,9 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   if (vaults?.length === 0) return <NoVaults />;
   return (
     <>
-      <DropAnywhere vault={vault && escapeInvisible(vault.name)} onFiles={onFiles} />
+      <FullPageDropZone vault={vault && escapeInvisible(vault.name)} onFiles={onFiles} />
       {unconfirmed[0] && (
-        <SensitiveDialog
+        <SensitiveFilesDialog
           key={unconfirmed[0].id}
           selection={unconfirmed[0]}
           close={() => setUnconfirmed((all) => all.slice(1))}
@@ -101,12 +101,12 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
           <FileUp aria-hidden /> {words.drop}
         </span>
         <span className="flex flex-wrap gap-2 max-md:ml-auto max-sm:ml-0 max-sm:basis-full">
-          <ChooseButton pickerType="files" kind="primary" choose={onFiles} disabled={!vault}>
+          <FilePickerButton pickerType="files" kind="primary" choose={onFiles} disabled={!vault}>
             {words.chooseFiles}
-          </ChooseButton>
-          <ChooseButton pickerType="folder" choose={onFiles} disabled={!vault}>
+          </FilePickerButton>
+          <FilePickerButton pickerType="folder" choose={onFiles} disabled={!vault}>
             {words.chooseFolder}
-          </ChooseButton>
+          </FilePickerButton>
         </span>
         {vault && (
           <LabeledCheckbox
@@ -122,13 +122,13 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
             </small>
           </LabeledCheckbox>
         )}
-        {listedVault && !listedVault.encrypted && <StorageTerms vault={listedVault} />}
+        {listedVault && !listedVault.encrypted && <VaultRetentionNote vault={listedVault} />}
       </section>
       {listedVault?.encrypted && (
         <Notice>
           {words.encrypted(escapeInvisible(listedVault.name))}
           <div className="mt-1">
-            <CopyLine>{`wcdn upload --encrypt --vault=${shellQuote(listedVault.name)} PATHS…`}</CopyLine>
+            <CopyableCommand>{`wcdn upload --encrypt --vault=${shellQuote(listedVault.name)} PATHS…`}</CopyableCommand>
           </div>
         </Notice>
       )}
@@ -136,7 +136,7 @@ export function UploadDestination({ vaults, selected, choose }: Props) {
   );
 }
 
-function StorageTerms({ vault: { epochs, renew, backend } }: { vault: Vault }) {
+function VaultRetentionNote({ vault: { epochs, renew, backend } }: { vault: Vault }) {
   return (
     <p className="basis-full text-xs text-muted-foreground">
       {!backend && (

@@ -35,18 +35,18 @@ export type UploadStage = "active" | "blocked" | "served";
 
 export function getUploadStage({ state, file }: Upload): UploadStage {
   if (state === "lost" || state === "refused" || state === "broken") return "blocked";
-  if (file && (isStalled(file) || isFailedOrExpired(file))) return "blocked";
-  return state === "sent" && file && isServed(file) ? "served" : "active";
+  if (file && (needsOperatorAction(file) || isFailedOrExpired(file))) return "blocked";
+  return state === "sent" && file && isServedInAllRegions(file) ? "served" : "active";
 }
 
 /** Returns whether no publisher has accepted the file yet, so that it awaits a retry. */
-export function isDelayed({ status, problem }: Stored): boolean {
+export function isAwaitingPublisherRetry({ status, problem }: Stored): boolean {
   return status === "received" && Boolean(problem);
 }
 
 /** Returns whether the file is delayed by a problem that retries cannot fix until an operator acts. */
-export function isStalled(file: Stored): boolean {
-  return isDelayed(file) && Boolean(file.needsOperator);
+export function needsOperatorAction(file: Stored): boolean {
+  return isAwaitingPublisherRetry(file) && Boolean(file.needsOperator);
 }
 
 /** Returns whether the file has failed or expired, and will make no further progress by itself. */
@@ -63,13 +63,13 @@ export function regionCoverage({ urls, served }: Stored): {
   return { all, servedRegions: all.filter((region) => served.includes(region)) };
 }
 
-function isServed(file: Stored): boolean {
+function isServedInAllRegions(file: Stored): boolean {
   const { all, servedRegions } = regionCoverage(file);
   return file.status === "certified" && servedRegions.length === all.length;
 }
 
 /** Estimates the seconds needed to send the remaining bytes, or returns undefined if the speed is unknown. */
-export function secondsLeft(uploads: readonly Upload[]): number | undefined {
+export function estimateSecondsRemaining(uploads: readonly Upload[]): number | undefined {
   const active = uploads.filter(({ state }) => state === "waiting" || state === "sending");
   const left = active.reduce((sum, { size, sent }) => sum + size - sent, 0);
   const perSecond = active.reduce((sum, upload) => sum + upload.perSecond, 0);
@@ -85,7 +85,7 @@ export interface ProgressSample {
 const SPEED_WINDOW_MS = 8_000;
 
 /** Appends a sample, and drops those outside the averaging window. */
-export function addSample(
+export function appendProgressSample(
   samples: readonly ProgressSample[],
   sample: ProgressSample,
 ): ProgressSample[] {

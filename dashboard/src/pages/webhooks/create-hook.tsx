@@ -2,7 +2,7 @@
 
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { fieldErrors } from "@/pages/keys/draft";
 import { Field, Input } from "@/ui/field";
@@ -14,7 +14,7 @@ import { words } from "./words";
 const { hooks, secretDialog } = words;
 const { form } = hooks;
 
-export function CreateHookDialog({ close }: { close: () => void }) {
+export function CreatePurgeHookDialog({ close }: { close: () => void }) {
   const [name, setName] = useState("");
   const [all, setAll] = useState(false);
   const [force, setForce] = useState(false);
@@ -24,7 +24,7 @@ export function CreateHookDialog({ close }: { close: () => void }) {
     const secrets = [[secretDialog.path, path] as const, [secretDialog.secret, secret] as const];
     return (
       <OneTimeSecretDialog
-        title={hooks.secretTitle(inlineName(name))}
+        title={hooks.secretTitle(formatInlineName(name))}
         secrets={secrets}
         onAcknowledge={close}
       >

@@ -2,7 +2,7 @@
 
 import type { Webhook } from "@wcdn/client";
 import { useApiMutation } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { words } from "./words";
@@ -15,17 +15,17 @@ interface Props {
 
 const { deleteDialog } = words;
 
-export function DeleteWebhook({ webhook: { id, name, waiting }, close, onDeleted }: Props) {
+export function DeleteWebhookDialog({ webhook: { id, name, waiting }, close, onDeleted }: Props) {
   const change = useApiMutation("deleteWebhook", {
     invalidates: ["listWebhooks"],
-    successMessage: () => deleteDialog.done(inlineName(name)),
+    successMessage: () => deleteDialog.done(formatInlineName(name)),
     errorMessage: deleteDialog.failed,
   });
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={deleteDialog.title(inlineName(name))}
+      title={deleteDialog.title(formatInlineName(name))}
       confirmLabel={deleteDialog.action}
       onConfirm={() => change.mutate({ id }, { onSuccess: onDeleted })}
       isRunning={change.isPending}

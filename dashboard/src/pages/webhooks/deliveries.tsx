@@ -7,10 +7,10 @@ import { useApiList } from "@/api/calls";
 import { type Column, DataTable } from "@/ui/data-table";
 import { Panel, PanelFoot } from "@/ui/panel";
 import { SegmentedControl } from "@/ui/segments";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
-import { ProgressBadge } from "./badges";
+import { FormattedTimestamp } from "@/ui/value";
+import { DeliveryStateBadge } from "./badges";
 import { DeliveryDialog } from "./delivery";
 import { words } from "./words";
 
@@ -25,7 +25,7 @@ const COLUMNS: readonly Column<Delivery>[] = [
     header: columns.event,
     cell: ({ event }) => <UntrustedText truncate="lines" text={event} />,
   },
-  { id: "state", header: columns.state, cell: ({ state }) => <ProgressBadge value={state} /> },
+  { id: "state", header: columns.state, cell: ({ state }) => <DeliveryStateBadge value={state} /> },
   {
     id: "status",
     header: columns.status,
@@ -44,7 +44,7 @@ const COLUMNS: readonly Column<Delivery>[] = [
   {
     id: "tried",
     header: columns.lastAttempt,
-    cell: ({ triedAt, createdAt }) => <Time at={triedAt ?? createdAt} />,
+    cell: ({ triedAt, createdAt }) => <FormattedTimestamp at={triedAt ?? createdAt} />,
   },
 ];
 
@@ -73,7 +73,7 @@ export function DeliveriesPanel({ webhook, openId, open }: Props) {
         />
       }
     >
-      <StateView
+      <QueryStateView
         query={{ ...list, data: list.items }}
         resourceName={deliveries.deliveriesNoun}
         empty={(items) =>
@@ -98,7 +98,7 @@ export function DeliveriesPanel({ webhook, openId, open }: Props) {
             pagination={list}
           />
         )}
-      </StateView>
+      </QueryStateView>
       <PanelFoot>{deliveries.retentionNote}</PanelFoot>
       {selected && <DeliveryDialog delivery={selected} close={() => open(undefined)} />}
     </Panel>

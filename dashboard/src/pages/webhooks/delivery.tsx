@@ -3,14 +3,14 @@
 import type { Delivery } from "@wcdn/client";
 import type { ReactNode } from "react";
 import { useApiMutation } from "@/api/calls";
-import { escapeInvisible, inlineName } from "@/format/escape";
+import { escapeInvisible, formatInlineName } from "@/format/escape";
 import { Button } from "@/ui/button";
 import { CopyableId, CopyButton } from "@/ui/copy";
 import { DescriptionList } from "@/ui/description-list";
 import { Dialog } from "@/ui/dialog";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
-import { ProgressBadge } from "./badges";
+import { FormattedTimestamp } from "@/ui/value";
+import { DeliveryStateBadge } from "./badges";
 import { words } from "./words";
 
 const { deliveries } = words;
@@ -19,7 +19,7 @@ export function DeliveryDialog({ delivery, close }: { delivery: Delivery; close:
   const { id, event, body, state, status, answer: response, problem } = delivery;
   const resend = useApiMutation("resendDelivery", {
     invalidates: ["listDeliveries", "listWebhooks"],
-    successMessage: () => deliveries.resent(inlineName(event)),
+    successMessage: () => deliveries.resent(formatInlineName(event)),
     errorMessage: deliveries.resendFailed,
   });
   const sent = JSON.stringify(body, null, 2);
@@ -38,7 +38,7 @@ export function DeliveryDialog({ delivery, close }: { delivery: Delivery; close:
     </>
   );
   return (
-    <Dialog isOpen wide close={close} title={inlineName(event)} actions={actions}>
+    <Dialog isOpen wide close={close} title={formatInlineName(event)} actions={actions}>
       <DescriptionList
         items={[
           ["webhook-id", <CopyableId key="id" value={id} showFull />],
@@ -64,11 +64,11 @@ export function DeliveryDialog({ delivery, close }: { delivery: Delivery; close:
 }
 
 function renderStateBadge(state: string): ReactNode {
-  return <ProgressBadge value={state} />;
+  return <DeliveryStateBadge value={state} />;
 }
 
 function renderTime(at: string | null | undefined): ReactNode {
-  return at ? <Time at={at} /> : undefined;
+  return at ? <FormattedTimestamp at={at} /> : undefined;
 }
 
 interface BodySectionProps {

@@ -3,7 +3,7 @@
 import type { Webhook } from "@wcdn/client";
 import { type ReactNode, useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { formatInteger } from "@/format/numbers";
 import { Button, CloseButton } from "@/ui/button";
 import { DescriptionList } from "@/ui/description-list";
@@ -11,11 +11,11 @@ import { Notice } from "@/ui/notice";
 import { Panel, PanelBody } from "@/ui/panel";
 import { toast } from "@/ui/toast";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
-import { StateBadge } from "./badges";
-import { DeleteWebhook } from "./delete";
+import { FormattedTimestamp } from "@/ui/value";
+import { WebhookStateBadge } from "./badges";
+import { DeleteWebhookDialog } from "./delete";
 import { WebhookForm } from "./form";
-import { RotateSecret } from "./rotate";
+import { RotateSecretDialog } from "./rotate";
 import { getWebhookState } from "./status";
 import { words } from "./words";
 
@@ -36,7 +36,7 @@ export function WebhookDetails({ webhook, close, openDelivery }: Props) {
   const change = useApiMutation("updateWebhook", {
     invalidates: [...invalidates],
     successMessage: ({ enabled }) =>
-      enabled ? words.enabled(inlineName(name)) : words.disabledToast(inlineName(name)),
+      enabled ? words.enabled(formatInlineName(name)) : words.disabledToast(formatInlineName(name)),
     errorMessage: words.updateFailed,
   });
   const testMutation = useApiMutation("testWebhook", {
@@ -57,12 +57,12 @@ export function WebhookDetails({ webhook, close, openDelivery }: Props) {
   return (
     <Panel
       title={<UntrustedText truncate="lines" text={name} />}
-      note={<StateBadge state={getWebhookState(webhook)} />}
+      note={<WebhookStateBadge state={getWebhookState(webhook)} />}
       aside={<CloseButton close={close} />}
     >
       <PanelBody className="grid grid-cols-[minmax(0,1fr)] gap-4">
         <DisabledNotice webhook={webhook} />
-        <AboutWebhook webhook={webhook} />
+        <WebhookProperties webhook={webhook} />
         <div className="flex flex-wrap gap-2">
           <Button onClick={sendTest} disabled={testMutation.isPending}>
             {test.action}
@@ -72,7 +72,7 @@ export function WebhookDetails({ webhook, close, openDelivery }: Props) {
             disabled={change.isPending}
             onClick={() => change.mutate({ id, body: { enabled: !webhook.enabled } })}
           >
-            {toggleLabel(webhook)}
+            {enableButtonLabel(webhook)}
           </Button>
           <Button onClick={() => setDialog("change")}>{words.edit}</Button>
           <Button onClick={() => setDialog("rotate")}>{words.rotate.open}</Button>
@@ -82,15 +82,15 @@ export function WebhookDetails({ webhook, close, openDelivery }: Props) {
         </div>
       </PanelBody>
       {dialog === "change" && <WebhookForm webhook={webhook} close={handleClose} />}
-      {dialog === "rotate" && <RotateSecret webhook={webhook} close={handleClose} />}
+      {dialog === "rotate" && <RotateSecretDialog webhook={webhook} close={handleClose} />}
       {dialog === "delete" && (
-        <DeleteWebhook webhook={webhook} close={handleClose} onDeleted={close} />
+        <DeleteWebhookDialog webhook={webhook} close={handleClose} onDeleted={close} />
       )}
     </Panel>
   );
 }
 
-function toggleLabel({ enabled, waiting }: Webhook): string {
+function enableButtonLabel({ enabled, waiting }: Webhook): string {
   if (enabled) return words.disable;
   return waiting > 0 ? words.enableWaiting(waiting) : words.enable;
 }
@@ -106,7 +106,7 @@ function DisabledNotice({ webhook }: { webhook: Webhook }) {
   );
 }
 
-function AboutWebhook({ webhook }: { webhook: Webhook }) {
+function WebhookProperties({ webhook }: { webhook: Webhook }) {
   const { url, events, vaults, failures, waiting, createdBy } = webhook;
   return (
     <DescriptionList
@@ -132,7 +132,8 @@ function renderTime(at: string | null | undefined, suffix = ""): ReactNode {
   if (!at) return undefined;
   return (
     <>
-      <Time at={at} /> <UntrustedText text={suffix} className="text-muted-foreground" />
+      <FormattedTimestamp at={at} />{" "}
+      <UntrustedText text={suffix} className="text-muted-foreground" />
     </>
   );
 }

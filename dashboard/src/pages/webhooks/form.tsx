@@ -4,7 +4,7 @@ import type { MadeWebhook, Webhook } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
 import { useCanCall } from "@/api/session";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { fieldErrors } from "@/pages/keys/draft";
 import { ScopeLabel } from "@/pages/keys/scope-label";
@@ -34,7 +34,7 @@ export function WebhookForm({ webhook: existing, close, onCreated }: Props) {
   const all = useApiQuery("listVaults", { limit: 1_000 }, { enabled: useCanCall("listVaults") });
   const update = useApiMutation("updateWebhook", {
     invalidates: ["listWebhooks"],
-    successMessage: ({ name }) => words.updated(inlineName(name)),
+    successMessage: ({ name }) => words.updated(formatInlineName(name)),
   });
   const mutation = existing ? update : create;
   const problems = fieldErrors(mutation.error);
@@ -58,7 +58,7 @@ export function WebhookForm({ webhook: existing, close, onCreated }: Props) {
     <FormDialog
       preventDismiss
       wide
-      title={existing ? form.changeTitle(inlineName(existing.name)) : form.title}
+      title={existing ? form.changeTitle(formatInlineName(existing.name)) : form.title}
       submitLabel={existing ? form.changeAction : form.action}
       close={close}
       onSubmit={submit}

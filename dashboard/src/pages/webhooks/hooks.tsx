@@ -4,16 +4,16 @@ import type { Hook } from "@wcdn/client";
 import { Plus, Trash2, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
 import { useApiMutation, useApiQuery } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { wcdnCommand } from "@/format/shell";
 import { Button } from "@/ui/button";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Panel, PanelFoot } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { type Column, Table } from "@/ui/table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
-import { CreateHookDialog } from "./create-hook";
+import { FormattedTimestamp } from "@/ui/value";
+import { CreatePurgeHookDialog } from "./create-hook";
 import { words } from "./words";
 
 const { hooks } = words;
@@ -43,7 +43,7 @@ const purgeHookColumns = (onDelete: (hook: Hook) => void): readonly Column<Hook>
     hidePriority: 2,
     cell: ({ usedAt }) =>
       usedAt ? (
-        <Time at={usedAt} relative />
+        <FormattedTimestamp at={usedAt} relative />
       ) : (
         <span className="text-muted-foreground">{words.never}</span>
       ),
@@ -66,7 +66,7 @@ const purgeHookColumns = (onDelete: (hook: Hook) => void): readonly Column<Hook>
   },
 ];
 
-export function PurgeHooks() {
+export function PurgeHooksPanel() {
   const [isCreating, setCreating] = useState(false);
   const [deleting, setDeleting] = useState<Hook>();
   const list = useApiQuery("listHooks", {}, { pollSeconds: 30 });
@@ -77,7 +77,7 @@ export function PurgeHooks() {
   );
   return (
     <Panel title={hooks.title} note={hooks.note} aside={createButton}>
-      <StateView
+      <QueryStateView
         query={list}
         resourceName={hooks.hooksNoun}
         empty={({ items }) =>
@@ -94,25 +94,25 @@ export function PurgeHooks() {
             getId={({ id }) => id}
           />
         )}
-      </StateView>
+      </QueryStateView>
       <PanelFoot>{hooks.explanation}</PanelFoot>
-      {isCreating && <CreateHookDialog close={() => setCreating(false)} />}
-      {deleting && <DeleteHook hook={deleting} close={() => setDeleting(undefined)} />}
+      {isCreating && <CreatePurgeHookDialog close={() => setCreating(false)} />}
+      {deleting && <DeletePurgeHookDialog hook={deleting} close={() => setDeleting(undefined)} />}
     </Panel>
   );
 }
 
-function DeleteHook({ hook: { id, name }, close }: { hook: Hook; close: () => void }) {
+function DeletePurgeHookDialog({ hook: { id, name }, close }: { hook: Hook; close: () => void }) {
   const change = useApiMutation("deleteHook", {
     invalidates: ["listHooks"],
-    successMessage: () => hooks.done(inlineName(name)),
+    successMessage: () => hooks.done(formatInlineName(name)),
     errorMessage: hooks.failed,
   });
   return (
     <ConfirmDialog
       isOpen
       close={close}
-      title={hooks.deleteTitle(inlineName(name))}
+      title={hooks.deleteTitle(formatInlineName(name))}
       confirmLabel={hooks.action}
       onConfirm={() => change.mutate({ id }, { onSuccess: close })}
       isRunning={change.isPending}

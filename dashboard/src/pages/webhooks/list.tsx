@@ -3,8 +3,8 @@
 import type { Webhook } from "@wcdn/client";
 import { type Column, DataTable } from "@/ui/data-table";
 import { UntrustedText } from "@/ui/untrusted-text";
-import { Time } from "@/ui/value";
-import { StateBadge } from "./badges";
+import { FormattedTimestamp } from "@/ui/value";
+import { WebhookStateBadge } from "./badges";
 import { getWebhookState } from "./status";
 import { words } from "./words";
 
@@ -31,7 +31,7 @@ const COLUMNS: readonly Column<Webhook>[] = [
     id: "state",
     header: columns.state,
     sortKey: getWebhookState,
-    cell: (webhook) => <StateBadge state={getWebhookState(webhook)} />,
+    cell: (webhook) => <WebhookStateBadge state={getWebhookState(webhook)} />,
   },
   {
     id: "events",
@@ -46,7 +46,7 @@ const COLUMNS: readonly Column<Webhook>[] = [
     sortKey: ({ lastSuccessAt }) => lastSuccessAt ?? "",
     cell: ({ lastSuccessAt }) =>
       lastSuccessAt ? (
-        <Time at={lastSuccessAt} relative />
+        <FormattedTimestamp at={lastSuccessAt} relative />
       ) : (
         <span className="text-muted-foreground">{words.never}</span>
       ),

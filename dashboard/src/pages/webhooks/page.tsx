@@ -5,18 +5,18 @@ import type { MadeWebhook } from "@wcdn/client";
 import { Plus, Webhook as WebhookIcon } from "lucide-react";
 import { useState } from "react";
 import { useApiQuery } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { words as shellWords } from "@/shell/words";
 import { Button } from "@/ui/button";
 import { ListDetailLayout } from "@/ui/list-detail-layout";
 import { OneTimeSecretDialog } from "@/ui/one-time-secret";
 import { PageHeader } from "@/ui/page-header";
 import { Panel } from "@/ui/panel";
-import { EmptyState, StateView } from "@/ui/state-view";
+import { EmptyState, QueryStateView } from "@/ui/state-view";
 import { DeliveriesPanel } from "./deliveries";
 import { WebhookDetails } from "./details";
 import { WebhookForm } from "./form";
-import { PurgeHooks } from "./hooks";
+import { PurgeHooksPanel } from "./hooks";
 import { WebhookList } from "./list";
 import { webhooksStatus } from "./status";
 import { words } from "./words";
@@ -60,7 +60,7 @@ export function WebhooksPage() {
         }
       >
         <Panel title={words.list} note={words.listNote}>
-          <StateView
+          <QueryStateView
             query={list}
             resourceName={words.webhooksNoun}
             empty={({ items }) =>
@@ -82,7 +82,7 @@ export function WebhooksPage() {
                 open={({ id }) => open(id === selected?.id ? undefined : id)}
               />
             )}
-          </StateView>
+          </QueryStateView>
         </Panel>
         {selected && (
           <DeliveriesPanel
@@ -92,7 +92,7 @@ export function WebhooksPage() {
             open={(delivery) => open(selected.id, delivery)}
           />
         )}
-        <PurgeHooks />
+        <PurgeHooksPanel />
       </ListDetailLayout>
       {isCreating && (
         <WebhookForm
@@ -106,7 +106,7 @@ export function WebhooksPage() {
       )}
       {created && (
         <OneTimeSecretDialog
-          title={words.secretDialog.title(inlineName(created.webhook?.name ?? ""))}
+          title={words.secretDialog.title(formatInlineName(created.webhook?.name ?? ""))}
           secrets={[[words.secretDialog.secret, created.secret]]}
           onAcknowledge={() => setCreated(undefined)}
         >

@@ -3,7 +3,7 @@
 import type { Webhook } from "@wcdn/client";
 import { useState } from "react";
 import { useApiMutation } from "@/api/calls";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { ConfirmDialog } from "@/ui/confirm-dialog";
 import { Field, Select } from "@/ui/field";
 import { OneTimeSecretDialog } from "@/ui/one-time-secret";
@@ -11,7 +11,7 @@ import { words } from "./words";
 
 const { rotate, secretDialog } = words;
 
-export function RotateSecret({
+export function RotateSecretDialog({
   webhook: { id, name },
   close,
 }: {
@@ -23,7 +23,7 @@ export function RotateSecret({
   if (change.data) {
     return (
       <OneTimeSecretDialog
-        title={secretDialog.title(inlineName(name))}
+        title={secretDialog.title(formatInlineName(name))}
         secrets={[[secretDialog.secret, change.data.secret]]}
         onAcknowledge={close}
       >
@@ -35,7 +35,7 @@ export function RotateSecret({
     <ConfirmDialog
       isOpen
       close={close}
-      title={rotate.title(inlineName(name))}
+      title={rotate.title(formatInlineName(name))}
       confirmLabel={rotate.action}
       onConfirm={() => change.mutate({ id, body: grace === "" ? {} : { grace } })}
       isRunning={change.isPending}

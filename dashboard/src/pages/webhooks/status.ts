@@ -1,7 +1,7 @@
 /** Status line of the Webhooks page: whether deliveries are succeeding. */
 
 import type { Webhook } from "@wcdn/client";
-import { inlineName } from "@/format/escape";
+import { formatInlineName } from "@/format/escape";
 import { formatDuration } from "@/format/times";
 import type { PageStatus } from "@/ui/page-header";
 import { words } from "./words";
@@ -29,7 +29,7 @@ export function webhooksStatus(webhooks: readonly Webhook[], now = Date.now()): 
   if (firstDisabled) {
     const { name, lastSuccessAt: at } = firstDisabled;
     const description = statusText.disabled(
-      inlineName(name),
+      formatInlineName(name),
       at ? formatDuration(now - Date.parse(at)) : "",
     );
     const waiting =
@@ -42,7 +42,7 @@ export function webhooksStatus(webhooks: readonly Webhook[], now = Date.now()): 
     return {
       tone: "warn",
       summary,
-      detail: statusText.failing(inlineName(first.name), first.failures) + waiting,
+      detail: statusText.failing(formatInlineName(first.name), first.failures) + waiting,
     };
   }
   return {

@@ -4,7 +4,7 @@ import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { useEffect, useRef } from "react";
 import { formatQuantity } from "@/format/numbers";
-import { formatClock, formatDate, useTimeZone } from "@/format/times";
+import { formatDate, formatTimeOfDay, useTimeZone } from "@/format/times";
 import type { ChartProps } from "./props";
 
 interface Props extends ChartProps {
@@ -116,7 +116,7 @@ function buildPlotOptions(
       setCursor: [({ cursor }) => onHover(cursor.idx ?? undefined)],
       draw: [
         (plot) =>
-          drawMarks(plot, marks, resolveCssColour("--warn-line"), resolveCssColour("--warn")),
+          drawTimeMarkers(plot, marks, resolveCssColour("--warn-line"), resolveCssColour("--warn")),
       ],
     },
   };
@@ -125,11 +125,11 @@ function buildPlotOptions(
 /** Formats an axis tick as a time such as "03:00", or as the date at midnight. */
 function formatTimeTick(seconds: number): string {
   const date = new Date(seconds * 1_000);
-  const time = formatClock(date);
+  const time = formatTimeOfDay(date);
   return time === "00:00" ? formatDate(date) : time;
 }
 
-function drawMarks(
+function drawTimeMarkers(
   plot: uPlot,
   marks: NonNullable<ChartProps["marks"]>,
   lineColour: string,

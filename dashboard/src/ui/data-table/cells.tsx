@@ -89,7 +89,7 @@ function HeadCell<Item>({ column, table }: { column: Column<Item>; table: TableA
   );
 }
 
-export function SelectCell<Item>({ row }: { row: RowApi<Item> }) {
+export function RowCheckboxCell<Item>({ row }: { row: RowApi<Item> }) {
   return (
     <td className="w-px pl-4">
       <Checkbox

@@ -4,7 +4,7 @@ import { type KeyboardEvent, type RefObject, useEffect, useRef } from "react";
 import { isTyping } from "@/shell/shortcuts";
 import type { RowApi } from "./cells";
 
-interface RowKeyOptions<Item> {
+interface RowNavigationOptions<Item> {
   body: RefObject<HTMLElement | null>;
   open: ((item: Item) => void) | undefined;
   /** Scrolls to a row, so that it is rendered even if it was off screen. */
@@ -12,9 +12,9 @@ interface RowKeyOptions<Item> {
 }
 
 /** Listens for `j` and `k` on the whole page, and returns the key handler for the rows. */
-export function useRowKeys<Item>(
+export function useRowKeyboardNavigation<Item>(
   rows: readonly RowApi<Item>[],
-  { body, open, scrollToRow }: RowKeyOptions<Item>,
+  { body, open, scrollToRow }: RowNavigationOptions<Item>,
 ) {
   const focusedIndex = useRef(-1);
   const step = (offset: number) => {
