@@ -29,7 +29,10 @@ fn generate_request_table(pool: &DescriptorPool) -> String {
     for service in pool.services() {
         for request in service.methods().map(|method| method.input()) {
             let (package, name) = (request.package_name(), request.name());
-            rows.insert(format!("({package:?}, {name:?}, &[{}]),\n", counted_fields(&request)));
+            rows.insert(format!(
+                "({package:?}, {name:?}, &[{}]),\n",
+                generate_repeated_field_table(&request)
+            ));
         }
     }
     format!("&[\n{}]", rows.into_iter().collect::<String>())
@@ -37,11 +40,11 @@ fn generate_request_table(pool: &DescriptorPool) -> String {
 
 /// Generates the fields of a message that are repeated or contain repeated fields. Packed numbers are omitted: they need no
 /// allocation of their own, and grow at most eightfold.
-fn counted_fields(message: &MessageDescriptor) -> String {
+fn generate_repeated_field_table(message: &MessageDescriptor) -> String {
     let mut fields = Vec::new();
     for field in message.fields() {
         let nested = match field.kind() {
-            Kind::Message(nested) => counted_fields(&nested),
+            Kind::Message(nested) => generate_repeated_field_table(&nested),
             Kind::String | Kind::Bytes => String::new(),
             _ => continue,
         };

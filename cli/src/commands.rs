@@ -8,7 +8,7 @@ use crate::{
     client::Client,
     config::Connection,
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
 };
 
@@ -51,7 +51,7 @@ pub(crate) async fn run(
     connection: ConnectionArgs,
     command: Command,
     output: Output,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let connect = async || {
         Client::connect(Connection::read(connection.clone(), |name| std::env::var_os(name))?).await
     };
@@ -135,7 +135,7 @@ async fn audit_log(
     connect: impl AsyncFnOnce() -> Result<Client, Failure>,
     output: &Output,
     args: AuditArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     match args.command {
         None => audit::list(&mut connect().await?, output, args.filter, args.limit).await,
         Some(AuditCommand::Export { filter, format, to }) => {
@@ -149,9 +149,9 @@ async fn audit_log(
     }
 }
 
-fn completions(output: &Output, shell: Shell) -> Result<Outcome, Failure> {
+fn completions(output: &Output, shell: Shell) -> Result<CommandOutcome, Failure> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Args::command(), "wcdn", &mut script);
     output.write(&String::from_utf8_lossy(&script))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }

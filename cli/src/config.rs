@@ -153,7 +153,7 @@ impl Connection {
             let endpoint = endpoint(address, ca_file.clone())?;
             Ok(Way { endpoint, address: address.to_owned() })
         };
-        let ways = addresses.split(',').map(|address| way(written::bare(address)));
+        let ways = addresses.split(',').map(|address| way(written::trim_pasted_text(address)));
         Ok(Self { ways: ways.collect::<Result<_, ConfigError>>()?, key, call_timeout })
     }
 }
@@ -340,7 +340,7 @@ impl ApiKey {
     /// Validates a key. `place` names its source in the error, which never contains the key.
     pub(crate) fn parse(text: &str, place: String) -> Result<Self, ConfigError> {
         // None of ours has quotes; one that somebody made up may.
-        let own = Some(written::bare(text)).filter(|text| text.starts_with("wcdn_"));
+        let own = Some(written::trim_pasted_text(text)).filter(|text| text.starts_with("wcdn_"));
         let text = own.unwrap_or(text.trim());
         let is_sound = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic());
         let value = text.parse::<MetadataValue<Ascii>>().ok().filter(|_| is_sound);

@@ -16,7 +16,7 @@ use tonic_types::StatusExt as _;
 
 pub(crate) use self::{
     encryption::EncryptionError,
-    fetch::{FetchError, SignedUrlObstacle},
+    fetch::{FetchError, SignedUrlFallbackError},
     pool::OriginPoolError,
     upload::UploadError,
     verify::AuditVerifyError,

@@ -19,7 +19,7 @@ use wcdn_proto::pb::admin::v1::{File, VersionState};
 
 pub(crate) use self::signed::SigningScope;
 use self::{
-    remote::{EdgeHttpClient, EdgeReader, is_restricted},
+    remote::{EdgeHttpClient, EdgeReader, is_content_restricted_error},
     signed::SignedUrlProvider,
     verify::VerifyingDownloader,
 };
@@ -134,7 +134,7 @@ impl FileDownloader {
             (result, writer) = attempt.await.expect("fetching does not panic, and is not aborted");
             match result {
                 Err(DownloadAttemptError::Transfer(cause))
-                    if !is_signed && is_restricted(&cause) =>
+                    if !is_signed && is_content_restricted_error(&cause) =>
                 {
                     is_signed = true
                 }
@@ -193,7 +193,7 @@ fn decrypt_range<W: Write>(
     writer: W,
 ) -> Result<W, DownloadAttemptError> {
     let opened = Decryptor::new_buffered(BufReader::with_capacity(BUFFER_SIZE, sealed))
-        .and_then(|file| file.decrypt(keys.iter().map(|opened| opened.key.as_identity())));
+        .and_then(|file| file.decrypt(keys.iter().map(|opened| opened.key.as_age_identity())));
     match opened {
         Ok(plain) => copy_range(plain, range, writer),
         Err(age::DecryptError::Io(cause)) => Err(DownloadAttemptError::Transfer(cause)),

@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, fmt};
 
-use wcdn_proto::{Denylist, InvalidLine, ListedUrl, Removable, VaultUrl};
+use wcdn_proto::{Denylist, InvalidLine, ListedUrl, RemovalTarget, VaultUrl};
 
 use crate::{
     args::IdArgs,
@@ -63,14 +63,14 @@ pub(crate) fn read_blobs(args: &IdArgs, most: usize) -> Result<Vec<String>, Inva
 }
 
 /// All that an argument names.
-fn named(text: &str) -> Result<Vec<Removable>, InvalidLine> {
-    match Removable::all_named(text) {
+fn named(text: &str) -> Result<Vec<RemovalTarget>, InvalidLine> {
+    match RemovalTarget::all_named(text) {
         Some(all) => Ok(all),
-        None => Removable::named(text).map(|one| vec![one]),
+        None => RemovalTarget::named(text).map(|one| vec![one]),
     }
 }
 
-fn named_blobs(text: &str) -> Result<Vec<Removable>, InvalidLine> {
+fn named_blobs(text: &str) -> Result<Vec<RemovalTarget>, InvalidLine> {
     let all = named(text)?;
     if all.iter().any(|it| it.cid().is_some()) { Err(InvalidLine::Ipfs) } else { Ok(all) }
 }
@@ -83,7 +83,7 @@ fn leave_out(lines: u64, why: &str) {
 
 fn checked(
     args: &[String],
-    named: fn(&str) -> Result<Vec<Removable>, InvalidLine>,
+    named: fn(&str) -> Result<Vec<RemovalTarget>, InvalidLine>,
     (list, urls): (&Denylist, &[ListedUrl]),
     most: usize,
 ) -> Result<Vec<String>, InvalidIds> {
@@ -101,7 +101,7 @@ fn checked(
             continue;
         }
         match named(text) {
-            Ok(all) => ids.extend(all.iter().map(Removable::to_string)),
+            Ok(all) => ids.extend(all.iter().map(RemovalTarget::to_string)),
             Err(problem) => match named_url(text) {
                 Some(url) => ids.push(url),
                 None => wrong.push(told(None, text, &problem)),

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 
-use crate::{args::Args, failure::Failure, outcome::Outcome, output::Output};
+use crate::{args::Args, failure::Failure, outcome::CommandOutcome, output::Output};
 
 mod args;
 mod client;
@@ -38,7 +38,7 @@ fn main() -> ExitCode {
 }
 
 /// One thread is plenty: there is one call at a time.
-fn run(args: Args) -> Result<Outcome, Failure> {
+fn run(args: Args) -> Result<CommandOutcome, Failure> {
     let output = Output::new(args.output);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let outcome = runtime.block_on(commands::run(args.connection, args.command, output));

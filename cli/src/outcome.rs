@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 /// The outcome of a command that ran without an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum CommandOutcome {
     Done,
     /// A node has not applied the change, or does not have the expected content.
     Incomplete,
@@ -12,7 +12,7 @@ pub(crate) enum Outcome {
     Interrupted,
 }
 
-impl Outcome {
+impl CommandOutcome {
     /// Returns the exit code that `--help` documents.
     pub(crate) fn exit_code(self) -> ExitCode {
         ExitCode::from(match self {

@@ -9,7 +9,7 @@ use crate::{
     args::WaitArgs,
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     text,
@@ -43,7 +43,7 @@ pub(crate) async fn committed(
     output: &Output,
     change: Change,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     announce(output, &change)?;
     if wait.wait {
         return settled(client, output, &change.id, wait, Some(&change)).await;
@@ -51,7 +51,7 @@ pub(crate) async fn committed(
     if output.is_json() {
         output.document(&Committed::from(&change))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Tells people which change was committed.
@@ -70,7 +70,7 @@ pub(crate) async fn settled(
     change: &str,
     wait: &WaitArgs,
     committed: Option<&Change>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let progress = Progress::new(output.is_quiet());
     let mut waiting = Wait { client, change, progress, receipt: None };
     let ended = waiting.follow(wait.timeout.duration()).await;
@@ -93,13 +93,13 @@ pub(crate) async fn settled(
                 "timed out after {waited} waiting for change {change}: {standing}; to keep waiting, run: wcdn \
                  receipt {change} --wait"
             ));
-            Ok(Outcome::Incomplete)
+            Ok(CommandOutcome::Incomplete)
         }
         Ended::Interrupted => {
             complain(&format!(
                 "interrupted, but change {change} continues: {standing}; to check it, run: wcdn receipt {change}"
             ));
-            Ok(Outcome::Interrupted)
+            Ok(CommandOutcome::Interrupted)
         }
     }
 }
@@ -114,9 +114,9 @@ pub(crate) fn print(output: &Output, receipt: &Receipt) -> io::Result<()> {
 }
 
 /// What a receipt means for scripts.
-pub(crate) fn outcome(receipt: Option<&Receipt>) -> Outcome {
+pub(crate) fn outcome(receipt: Option<&Receipt>) -> CommandOutcome {
     let is_complete = receipt.is_some_and(|receipt| receipt.complete);
-    if is_complete { Outcome::Done } else { Outcome::Incomplete }
+    if is_complete { CommandOutcome::Done } else { CommandOutcome::Incomplete }
 }
 
 /// What was asked for, and under which name its receipt is found.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use wcdn_proto::{
-    ContentId, InvalidLine, InvalidMoment, Position, Removable, Span, VaultUrl, parse_time_ms,
+    ContentId, InvalidLine, InvalidMoment, Position, RemovalTarget, Span, VaultUrl, parse_time_ms,
     written::is_invisible,
 };
 
@@ -16,7 +16,7 @@ pub(crate) const NOTHING: &str = "-";
 pub(crate) fn parse_id(text: &str) -> Result<String, InvalidLine> {
     match VaultUrl::parse(text) {
         Some(url) => Ok(url.expose().to_owned()),
-        None => match Removable::named(text) {
+        None => match RemovalTarget::named(text) {
             Ok(id) => Ok(id.to_string()),
             Err(problem) => named_url(text).ok_or(problem),
         },
@@ -34,8 +34,8 @@ pub(crate) fn named_url(text: &str) -> Option<String> {
     let word = text.replace(|c: char| c.is_whitespace() || ",;|".contains(c), "_");
     let is_other = text.contains("://")
         || text.contains("/cdn/")
-        || Removable::named(vault).is_ok()
-        || !matches!(Removable::named(&word), Err(InvalidLine::Unknown));
+        || RemovalTarget::named(vault).is_ok()
+        || !matches!(RemovalTarget::named(&word), Err(InvalidLine::Unknown));
     (is_file && !is_other).then(|| format!("/cdn/n/{}", utf8_percent_encode(text, ENCODED)))
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::{
     Cluster, ProcessCluster,
-    process_cluster::Run,
+    process_cluster::ProcessInfo,
     read_only_key,
     redis::RedisServer,
     seed::Seeded,
@@ -28,7 +28,7 @@ struct Edge<'a> {
     region: &'a str,
     url: &'a str,
     admin_url: &'a str,
-    run: Option<&'a Run>,
+    run: Option<&'a ProcessInfo>,
 }
 
 #[derive(Debug)]
@@ -37,7 +37,7 @@ struct ControlPlane<'a> {
     http: String,
     admin: String,
     key: &'a str,
-    run: Option<&'a Run>,
+    run: Option<&'a ProcessInfo>,
 }
 
 impl ControlPlane<'_> {
@@ -324,7 +324,7 @@ fn encoded(key: &str) -> String {
     key.bytes().map(encode).collect()
 }
 
-fn process(run: Option<&Run>) -> String {
+fn process(run: Option<&ProcessInfo>) -> String {
     run.map_or_else(String::new, |run| format!(", PID {}", run.pid))
 }
 
@@ -340,7 +340,7 @@ mod tests {
     #[tokio::test]
     async fn the_largest_banner_fits_25_lines_and_starts_with_the_dashboard() {
         let cluster = Cluster::start_infrastructure(&Topology::for_tests()).await.unwrap();
-        let run = Run { pid: 4242, command: "wcdn-node".to_owned() };
+        let run = ProcessInfo { pid: 4242, command: "wcdn-node".to_owned() };
         let run = Some(&run);
         let regions = ["us-west", "eu-west", "asia-pacific"].map(|region| [region; 5]);
         let edge =

@@ -20,7 +20,7 @@ use crate::{
     redis::{self, RedisAddress, RedisServer},
     standin::Standin,
     topology::{Ports, REDIS_PORT, REGIONS, Topology, WalrusNetwork},
-    tusky::Tuskys,
+    tusky::TuskySimulators,
     walrus,
 };
 
@@ -29,7 +29,7 @@ use crate::{
 pub struct Cluster {
     pub(crate) topology: Box<Topology>,
     standin: Option<Standin>,
-    tusky: Option<Tuskys>,
+    tusky: Option<TuskySimulators>,
     ipfs: Option<Gateways>,
     control_planes: ControlPlanes,
     edges: Vec<Edge>,
@@ -206,7 +206,7 @@ impl Cluster {
     }
 
     /// The stand-ins for Tusky, if there are any.
-    pub fn tusky(&self) -> Option<&Tuskys> {
+    pub fn tusky(&self) -> Option<&TuskySimulators> {
         self.tusky.as_ref()
     }
 
@@ -276,9 +276,9 @@ async fn start_tusky(
     topology: &Topology,
     standin: Option<&Standin>,
     shutdown: &CancellationToken,
-) -> anyhow::Result<Option<Tuskys>> {
+) -> anyhow::Result<Option<TuskySimulators>> {
     let Some(standin) = standin.filter(|_| topology.tusky) else { return Ok(None) };
-    let tusky = Tuskys::start(topology, &standin.publisher_url, shutdown.clone()).await?;
+    let tusky = TuskySimulators::start(topology, &standin.publisher_url, shutdown.clone()).await?;
     if topology.tusky_files > 0 {
         tusky.seed(topology.tusky_files).await?;
     }

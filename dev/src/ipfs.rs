@@ -2,7 +2,7 @@
 //!
 //! They follow the trustless gateway specification: they serve blocks (`format=raw`) and CAR archives (`format=car`),
 //! and the client verifies these and assembles the files. Content is added by method calls or `PUT /_add`, and is kept
-//! in memory. Each gateway supports fault injection ([`faults`]) and can serve malicious content ([`Hostile`]).
+//! in memory. Each gateway supports fault injection ([`faults`]) and can serve malicious content ([`MaliciousDagKind`]).
 
 mod adding;
 mod blocks;
@@ -25,11 +25,13 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_ipfs::Cid;
 use wcdn_walrus::BaseUrl;
 
+#[allow(deprecated)]
+pub use self::hostile::Hostile;
 use self::{
     blocks::BlockStore,
     faults::{Faults, RequestStats},
 };
-pub use self::{hostile::Hostile, sample::Sample};
+pub use self::{hostile::MaliciousDagKind, sample::Sample};
 use crate::{
     standin,
     topology::{GATEWAYS, IPFS_PORT, Ports, Topology},
@@ -51,12 +53,12 @@ pub struct Gateways {
 struct Gateway {
     blocks: Arc<BlockStore>,
     /// Files added with a path, grouped by top-level folder.
-    folders: Arc<Mutex<Folders>>,
+    folders: Arc<Mutex<FilesByFolder>>,
     faults: Mutex<Faults>,
     stats: Mutex<RequestStats>,
 }
 
-type Folders = BTreeMap<String, BTreeMap<String, Bytes>>;
+type FilesByFolder = BTreeMap<String, BTreeMap<String, Bytes>>;
 
 impl Gateways {
     /// Starts the gateways, which run until `shutdown`.
@@ -64,7 +66,8 @@ impl Gateways {
     /// # Errors
     /// Fails if a port is in use.
     pub async fn start(topology: &Topology, shutdown: CancellationToken) -> anyhow::Result<Self> {
-        let (blocks, folders) = (Arc::<BlockStore>::default(), Arc::<Mutex<Folders>>::default());
+        let (blocks, folders) =
+            (Arc::<BlockStore>::default(), Arc::<Mutex<FilesByFolder>>::default());
         let (tasks, mut urls) = (TaskTracker::new(), Vec::new());
         for n in 0..GATEWAYS {
             let port = if topology.ports == Ports::Documented { IPFS_PORT + n } else { 0 };
@@ -97,8 +100,14 @@ impl Gateways {
     }
 
     /// Adds a malicious block graph.
-    pub fn add_hostile(&self, graph: Hostile) -> Cid {
+    pub fn add_malicious_dag(&self, graph: MaliciousDagKind) -> Cid {
         hostile::add_hostile_dag(&self.blocks, graph)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `add_malicious_dag`")]
+    pub fn add_hostile(&self, graph: MaliciousDagKind) -> Cid {
+        self.add_malicious_dag(graph)
     }
 
     /// Waits until all gateways have stopped.

@@ -134,7 +134,7 @@ fn main() -> ExitCode {
             return Ok(());
         }
         if let WalrusNetwork::Public(network) = topology.network {
-            network_check::any_aggregator(network).await?;
+            network_check::require_reachable_aggregator(network).await?;
         }
         // Whoever stops it while it starts does not wait until it has.
         if args.processes {

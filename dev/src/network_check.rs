@@ -17,7 +17,7 @@ const PROBE_CONCURRENCY: usize = 16;
 ///
 /// # Errors
 /// Fails if none responds. The message includes one example cause and the next step.
-pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
+pub async fn require_reachable_aggregator(network: Network) -> anyhow::Result<()> {
     let http = HttpClient::new(HttpOptions::default());
     let operators = network.aggregators();
     let count = operators.len();
@@ -27,7 +27,7 @@ pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
             async move {
                 match timeout(PROBE_TIMEOUT, aggregator.status()).await {
                     Ok(Ok(())) => Ok(()),
-                    Ok(Err(error)) => Err((operator.url, with_causes(&error))),
+                    Ok(Err(error)) => Err((operator.url, format_error_chain(&error))),
                     Err(_) => Err((operator.url, format!("no response within {PROBE_TIMEOUT:?}"))),
                 }
             }
@@ -48,7 +48,13 @@ pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
     )
 }
 
-fn with_causes(error: &dyn std::error::Error) -> String {
+#[doc(hidden)]
+#[deprecated(note = "renamed to `require_reachable_aggregator`")]
+pub async fn any_aggregator(network: Network) -> anyhow::Result<()> {
+    require_reachable_aggregator(network).await
+}
+
+fn format_error_chain(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(error.source(), |cause| cause.source());
     causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }

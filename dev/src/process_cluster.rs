@@ -47,7 +47,7 @@ pub struct ControlPlaneProcess {
     pub key: String,
     issuer_key: String,
     /// Process ID and command line.
-    pub run: Run,
+    pub run: ProcessInfo,
 }
 
 /// An edge process.
@@ -62,17 +62,21 @@ pub struct EdgeProcess {
     /// Base URL of the admin listener.
     pub admin_url: String,
     /// Process ID and command line.
-    pub run: Run,
+    pub run: ProcessInfo,
 }
 
 /// The ID and command line of a process.
 #[derive(Debug, Clone)]
-pub struct Run {
+pub struct ProcessInfo {
     /// Process ID at the first start.
     pub pid: u32,
     /// Command that restarts the process.
     pub command: String,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `ProcessInfo`")]
+pub type Run = ProcessInfo;
 
 impl ProcessCluster {
     /// Starts the Walrus simulator and the supporting servers, then the control planes, then the edges. Each process
@@ -108,7 +112,7 @@ impl ProcessCluster {
         n: usize,
     ) -> anyhow::Result<ControlPlaneProcess> {
         let (ports, documented) =
-            (self.infrastructure.topology.ports, ControlPlanePorts::documented_for_index(n)?);
+            (self.infrastructure.topology.ports, ControlPlanePorts::default_ports_for_instance(n)?);
         let grpc = local_address(ports, documented.grpc)?;
         let (http, admin) =
             (local_address(ports, documented.http)?, local_address(ports, documented.admin)?);
@@ -143,7 +147,8 @@ impl ProcessCluster {
     ) -> anyhow::Result<EdgeProcess> {
         let mut config = self.infrastructure.edge_config(&region, number)?;
         let name = config.node.id.to_string();
-        let (edge, admin) = address_pair(self.infrastructure.topology.ports, port)?;
+        let (edge, admin) =
+            allocate_two_listen_addresses(self.infrastructure.topology.ports, port)?;
         (config.listen.edge, config.listen.admin) = (edge, admin);
         if self.infrastructure.topology.peers {
             config.listen.peer =
@@ -202,8 +207,8 @@ fn supervise(
     mut process: Process,
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
-) -> Run {
-    let run = Run { pid: process.pid(), command: process.command().to_owned() };
+) -> ProcessInfo {
+    let run = ProcessInfo { pid: process.pid(), command: process.command().to_owned() };
     let (name, command, shutdown) = (name.to_owned(), run.command.clone(), shutdown.clone());
     tasks.spawn(async move {
         match shutdown.run_until_cancelled(process.ended()).await {
@@ -220,7 +225,10 @@ fn supervise(
 }
 
 /// Returns addresses for a documented port and the next one, or for two free ports.
-fn address_pair(ports: Ports, documented: u16) -> anyhow::Result<(SocketAddr, SocketAddr)> {
+fn allocate_two_listen_addresses(
+    ports: Ports,
+    documented: u16,
+) -> anyhow::Result<(SocketAddr, SocketAddr)> {
     Ok((local_address(ports, documented)?, local_address(ports, documented + 1)?))
 }
 

@@ -45,7 +45,7 @@ pub const KEY_V2: &str = "tsk_live_standin";
 
 /// The two running simulators.
 #[derive(Debug)]
-pub struct Tuskys {
+pub struct TuskySimulators {
     /// The v1 endpoint: an API, and a CDN on another port.
     pub v1: Endpoint,
     /// The v2 endpoint.
@@ -54,7 +54,11 @@ pub struct Tuskys {
     tasks: TaskTracker,
 }
 
-impl Tuskys {
+#[doc(hidden)]
+#[deprecated(note = "renamed to `TuskySimulators`")]
+pub type Tuskys = TuskySimulators;
+
+impl TuskySimulators {
     /// Starts both simulators, which run until `shutdown`.
     ///
     /// # Errors

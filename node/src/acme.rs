@@ -29,7 +29,7 @@ use self::{
     renewer::{Renewer, Status},
     store::Store,
 };
-use crate::{acme::metrics::Orders, config::Config};
+use crate::{acme::metrics::OrderMetrics, config::Config};
 
 /// What is known of the certificate, for the operator.
 #[derive(Debug, Clone)]
@@ -60,7 +60,7 @@ pub(crate) fn start(
 ) -> Option<Watch> {
     let (acme, store) = (config.tls.acme.clone()?, store(config)?);
     let certificates = certificates?.clone();
-    let orders = Orders::register(registry);
+    let orders = OrderMetrics::register(registry);
     let (shown, roots) = (certificates.clone(), roots.cloned());
     let renewer = Renewer::new(acme, store, shown, challenges.clone(), orders, roots);
     let status = renewer.status();

@@ -32,7 +32,7 @@ use self::{
 };
 use crate::{
     config,
-    content::Absence,
+    content::UnavailableReason,
     entry::{
         Entry, Key, Part,
         budget::{Budget, Reservation},
@@ -47,7 +47,7 @@ pub enum Lookup {
     /// Here it is.
     Hit(Arc<Entry>),
     /// Origins said no a moment ago.
-    Refused(Absence),
+    Refused(UnavailableReason),
     /// Nothing is known.
     Miss,
 }
@@ -206,7 +206,7 @@ impl Cache {
     /// served.
     pub fn still_holds(&self, id: &BlobId) -> bool {
         let is_removed = |token| self.log.removed.covers(id, token);
-        self.indexes.get(id).is_some_and(|indexed| is_removed(indexed.token()))
+        self.indexes.get(id).is_some_and(|indexed| is_removed(indexed.fetch_log_position()))
             || self.memory.entries_of(id).any(|entry| is_removed(entry.record().token))
             || self
                 .pinned

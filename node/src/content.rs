@@ -47,7 +47,7 @@ impl Source {
 
 /// Metadata that the content's owner supplied.
 #[derive(Debug, Clone)]
-pub struct Described {
+pub struct OwnerMetadata {
     /// The `ETag`, including quotes.
     pub etag: HeaderValue,
     /// The media type; `None` if it was neither declared nor detected.
@@ -58,11 +58,19 @@ pub struct Described {
     pub age: Duration,
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `OwnerMetadata`")]
+pub type Described = OwnerMetadata;
+
 /// Reason that content cannot be served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Absence {
+pub enum UnavailableReason {
     /// No such blob: 404.
     NotFound,
     /// Blocked for legal reasons: 451.
     Blocked,
 }
+
+/// Deprecated. This is a re-export because variants cannot be imported through a type alias.
+#[doc(hidden)]
+pub use UnavailableReason as Absence;

@@ -62,7 +62,7 @@ pub(crate) use self::{
     connection::Transport,
     cordon::Cordon,
     cors::Cors,
-    named::{SiteRulesCache, rule_file},
+    named::{SiteRulesCache, fetch_rule_file},
     own_content::OwnContent,
     response_headers::ResponseHeaders,
 };
@@ -74,7 +74,7 @@ use crate::{
     config::{self, Config},
     event_log::Log,
     ipfs::IpfsClient,
-    names::Names,
+    names::NameCache,
     object::Objects,
     peer::view::View,
     quilt::Quilts,
@@ -93,7 +93,7 @@ pub struct Edge {
     /// Content of IPFS.
     pub(crate) ipfs: IpfsClient,
     /// What names in vaults lead to.
-    pub(crate) names: Arc<Names>,
+    pub(crate) names: Arc<NameCache>,
     /// The rules of vaults that are websites.
     pub(crate) sites: SiteRulesCache,
     pub(crate) metrics: Arc<EdgeMetrics>,

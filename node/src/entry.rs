@@ -24,7 +24,7 @@ use crate::{
         media_type::{MediaType, SNIFFED, TextEncoding},
         owner_headers::OwnerHeaders,
     },
-    traffic::EntryCounters,
+    traffic::EntryTrafficCounters,
 };
 
 /// What the cache finds an entry by.
@@ -136,7 +136,7 @@ pub struct Entry {
     sendfile: Option<Box<SendFile>>,
     held: Arc<Reservation>,
     /// Where it is counted how often it is sent.
-    tally: EntryCounters,
+    tally: EntryTrafficCounters,
 }
 
 /// How long bytes that were not checked are served, here and by caches downstream.
@@ -172,7 +172,7 @@ impl Entry {
             slices: slices.into(),
             sendfile,
             held: Arc::new(held),
-            tally: EntryCounters::default(),
+            tally: EntryTrafficCounters::default(),
         }
     }
 
@@ -193,7 +193,7 @@ impl Entry {
             encoding: self.encoding,
             sendfile: SendFile::of(self.record.length),
             held: Arc::clone(&self.held),
-            tally: EntryCounters::default(),
+            tally: EntryTrafficCounters::default(),
         }
     }
 
@@ -208,7 +208,7 @@ impl Entry {
             encoding: self.encoding,
             sendfile: None,
             held: Arc::new(held),
-            tally: EntryCounters::default(),
+            tally: EntryTrafficCounters::default(),
         }
     }
 
@@ -222,7 +222,7 @@ impl Entry {
             encoding: self.encoding,
             sendfile: None,
             held: Arc::clone(&self.held),
-            tally: EntryCounters::default(),
+            tally: EntryTrafficCounters::default(),
         }
     }
 
@@ -242,7 +242,7 @@ impl Entry {
     }
 
     /// Where it is counted how often it is sent.
-    pub(crate) fn tally(&self) -> &EntryCounters {
+    pub(crate) fn tally(&self) -> &EntryTrafficCounters {
         &self.tally
     }
 

@@ -74,12 +74,16 @@ pub struct Log {
 
 /// Whether and how a node follows an event log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Follows {
+pub enum LogFollowMode {
     /// There is no log; local state is authoritative.
     None,
     /// The node follows a control plane's log, and periodically confirms its head.
     Log(Lease),
 }
+
+/// Deprecated. This is a re-export because variants cannot be imported through a type alias.
+#[doc(hidden)]
+pub use LogFollowMode as Follows;
 
 /// Validity period of a confirmation of the log's head, and the behavior on expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,7 +96,7 @@ pub struct Lease {
 
 /// Freshness of this node's view of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Confirmation {
+pub enum LogFreshness {
     /// The view is current, or there is no log.
     Confirmed,
     /// The view may be stale, and responses indicate that.
@@ -101,9 +105,13 @@ pub enum Confirmation {
     Fenced,
 }
 
+/// Deprecated. This is a re-export because variants cannot be imported through a type alias.
+#[doc(hidden)]
+pub use LogFreshness as Confirmation;
+
 impl Log {
     /// Creates the log state, restoring `saved` if present.
-    pub fn new(follows: Follows, saved: Option<&Kept>, metrics: Arc<EventMetrics>) -> Self {
+    pub fn new(follows: LogFollowMode, saved: Option<&Kept>, metrics: Arc<EventMetrics>) -> Self {
         let position = saved.map_or(Position::ORIGIN, |saved| saved.position);
         let (removed, blocked, pins) = (Removed::default(), Blocked::default(), Pins::default());
         if let Some(saved) = saved {
@@ -119,8 +127,8 @@ impl Log {
         // Purges are saved out of order. Anything fetched from now on is newer than all of them.
         let latest = saved.map_or(0, |saved| saved.removals.latest());
         let lease = match follows {
-            Follows::Log(lease) => Some(lease),
-            Follows::None => None,
+            LogFollowMode::Log(lease) => Some(lease),
+            LogFollowMode::None => None,
         };
         let positions = Positions::new(position, lease.is_some());
         positions.hear(Position { epoch: removed.epoch(), seq: latest });
@@ -140,7 +148,7 @@ impl Log {
 
     /// Returns the state of a node that follows no log: nothing is purged or blocked.
     pub fn none() -> Arc<Self> {
-        Arc::new(Self::new(Follows::None, None, Arc::default()))
+        Arc::new(Self::new(LogFollowMode::None, None, Arc::default()))
     }
 
     /// Returns whether bytes of `id` whose fetch began at `token` may be served. Counts rejections.
@@ -154,12 +162,18 @@ impl Log {
 
     /// Like `admits`, for bytes that another node attests. Bytes from a position ahead of this node's are rejected for
     /// now: otherwise an attacker with the cluster key could create entries that no purge removes.
-    pub fn admits_from_others(&self, id: &BlobId, token: Position, tier: Tier) -> bool {
+    pub fn admits_peer_attested(&self, id: &BlobId, token: Position, tier: Tier) -> bool {
         let is_possible = token <= self.positions.known();
         if !is_possible {
             self.metrics.rejected(tier);
         }
         is_possible && self.admits(id, token, tier)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `admits_peer_attested`")]
+    pub fn admits_from_others(&self, id: &BlobId, token: Position, tier: Tier) -> bool {
+        self.admits_peer_attested(id, token, tier)
     }
 
     /// Returns whether the content is blocked.
@@ -198,32 +212,50 @@ impl Log {
     }
 
     /// Returns a token that is cancelled at the next block.
-    pub fn next_block(&self) -> CancellationToken {
+    pub fn next_block_cancellation(&self) -> CancellationToken {
         self.block_signal.lock().child_token()
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `next_block_cancellation`")]
+    pub fn next_block(&self) -> CancellationToken {
+        self.next_block_cancellation()
+    }
+
     /// Starts serving, because the node has enough state or cannot obtain it.
-    pub fn begin(&self) {
+    pub fn start_serving(&self) {
         self.is_serving.store(true, Release);
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `start_serving`")]
+    pub fn begin(&self) {
+        self.start_serving()
+    }
+
     /// Returns whether the node has started serving.
-    pub fn has_begun(&self) -> bool {
+    pub fn has_started_serving(&self) -> bool {
         self.is_serving.load(Acquire)
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `has_started_serving`")]
+    pub fn has_begun(&self) -> bool {
+        self.has_started_serving()
+    }
+
     /// Returns whether this node's view of the log is fresh enough to serve.
-    pub fn confirmation(&self) -> Confirmation {
-        if !self.has_begun() {
-            return Confirmation::Fenced;
+    pub fn confirmation(&self) -> LogFreshness {
+        if !self.has_started_serving() {
+            return LogFreshness::Fenced;
         }
         match self.lease {
-            None => Confirmation::Confirmed,
+            None => LogFreshness::Confirmed,
             Some(lease) if self.positions.confirmed_ago().is_some_and(|ago| ago < lease.window) => {
-                Confirmation::Confirmed
+                LogFreshness::Confirmed
             }
-            Some(Lease { is_strict: true, .. }) => Confirmation::Fenced,
-            Some(_) => Confirmation::Unconfirmed,
+            Some(Lease { is_strict: true, .. }) => LogFreshness::Fenced,
+            Some(_) => LogFreshness::Unconfirmed,
         }
     }
 }

@@ -10,5 +10,9 @@ pub mod outcome;
 pub mod redis;
 #[doc(hidden)]
 pub use self::old_names::*;
+#[allow(deprecated)]
+pub use crate::event_log::Confirmation;
+#[allow(deprecated)]
+pub use crate::event_log::Follows;
 #[doc(hidden)]
-pub use crate::event_log::{Confirmation, Follows, Lease, Log};
+pub use crate::event_log::{Lease, Log, LogFollowMode, LogFreshness};

@@ -39,8 +39,8 @@ use wcdn_walrus::HttpClient;
 
 pub(crate) use self::body::IpfsBody;
 use self::{
-    copies::CopyResolver, error::IpfsError, failover::GatewayFailover, gateway::GatewayResponse,
-    metrics::IpfsMetrics,
+    copies::WalrusIpfsCopyResolver, error::IpfsError, failover::GatewayFailover,
+    gateway::GatewayResponse, metrics::IpfsMetrics,
 };
 use crate::{
     config::Config,
@@ -63,7 +63,7 @@ struct IpfsClientInner {
     /// Source of purges.
     log: Arc<Log>,
     /// Cached nodes of folders and multi-block files.
-    nodes: Cache<Cid, CachedNode>,
+    nodes: Cache<Cid, CachedDagNode>,
     /// Negative cache of recent failures, so that other requests fail fast.
     recent_failures: Cache<Cid, IpfsError>,
     single_flight: SingleFlight<Cid>,
@@ -77,13 +77,13 @@ struct IpfsClientInner {
     without_archives: Cache<OriginName, ()>,
     /// Rate limit for file blocks that are requested individually.
     block_rate_limit: Mutex<RateLimit>,
-    copies: CopyResolver,
+    copies: WalrusIpfsCopyResolver,
     metrics: Arc<IpfsMetrics>,
 }
 
 /// A cached node and its memory weight.
 #[derive(Debug, Clone)]
-struct CachedNode {
+struct CachedDagNode {
     node: Arc<Node>,
     weight: u32,
     /// Event log position when the block was requested. A later purge invalidates the node.
@@ -99,22 +99,22 @@ const HEDGE_DELAY_RANGE: (Duration, Duration) =
 const MIN_PROGRESS_BYTES: usize = 16 << 10;
 
 /// Timeout and retry interval when gateways are busy in the middle of a file.
-const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
-const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+const GATEWAY_BUSY_TIMEOUT: Duration = Duration::from_secs(10);
+const GATEWAY_BUSY_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// TTL and capacity of the negative cache.
 const NEGATIVE_CACHE_TTL: Duration = Duration::from_secs(2);
 const NEGATIVE_CACHE_CAPACITY: u64 = 16_384;
 
 /// Time to remember that a gateway does not support CAR.
-const NO_ARCHIVES_TTL: Duration = Duration::from_secs(600);
+const CAR_UNSUPPORTED_TTL: Duration = Duration::from_secs(600);
 
 /// Maximum concurrent node lookups.
-const MAX_NODE_LOOKUPS: usize = 1_024;
+const MAX_CONCURRENT_DAG_LOOKUPS: usize = 1_024;
 
 /// Memory overhead of a cached node in bytes: fixed, and per link.
-const NODE_OVERHEAD: usize = 512;
-const LINK_OVERHEAD: usize = 192;
+const DAG_NODE_OVERHEAD_BYTES: usize = 512;
+const DAG_LINK_OVERHEAD_BYTES: usize = 192;
 
 const KIB: usize = 1 << 10;
 
@@ -142,15 +142,15 @@ impl IpfsClient {
             pool: Pool::new(gateways, http, fetch, &metrics.gateways),
             http: http.clone(),
             log,
-            nodes: nodes.weigher(|_, cached: &CachedNode| cached.weight).build(),
+            nodes: nodes.weigher(|_, cached: &CachedDagNode| cached.weight).build(),
             recent_failures: recent_failures.build(),
-            single_flight: SingleFlight::new(MAX_NODE_LOOKUPS),
+            single_flight: SingleFlight::new(MAX_CONCURRENT_DAG_LOOKUPS),
             receive_budget: new_budget(),
             prefetch_budget: Arc::new(new_budget()),
             archives: Arc::new(Semaphore::new((quarter / MAX_BLOCK).min(Semaphore::MAX_PERMITS))),
-            without_archives: Cache::builder().time_to_live(NO_ARCHIVES_TTL).build(),
+            without_archives: Cache::builder().time_to_live(CAR_UNSUPPORTED_TTL).build(),
             block_rate_limit: Mutex::new(block_rate_limit),
-            copies: CopyResolver::new(config.control.is_given()),
+            copies: WalrusIpfsCopyResolver::new(config.control.is_given()),
             metrics: Arc::clone(metrics),
         };
         Self { shared: Arc::new(shared) }
@@ -162,7 +162,7 @@ impl IpfsClient {
     }
 
     /// Returns the mapping between CIDs and their Walrus copies.
-    pub(crate) fn copies(&self) -> &CopyResolver {
+    pub(crate) fn copy_resolver(&self) -> &WalrusIpfsCopyResolver {
         &self.shared.copies
     }
 
@@ -218,12 +218,13 @@ impl IpfsClient {
         let bytes = block.len();
         let node = Node::read(cid, block).map_err(|error| IpfsError::unreadable(cid, error))?;
         let weight =
-            u32::try_from(NODE_OVERHEAD + bytes + LINK_OVERHEAD * node.links()).unwrap_or(u32::MAX);
+            u32::try_from(DAG_NODE_OVERHEAD_BYTES + bytes + DAG_LINK_OVERHEAD_BYTES * node.links())
+                .unwrap_or(u32::MAX);
         let node = Arc::new(node);
         if cid.codec() == Codec::DagPb {
             self.shared
                 .nodes
-                .insert(cid.clone(), CachedNode { node: Arc::clone(&node), weight, token });
+                .insert(cid.clone(), CachedDagNode { node: Arc::clone(&node), weight, token });
         }
         Ok(node)
     }
@@ -232,15 +233,15 @@ impl IpfsClient {
     /// progress.
     async fn fetch_file_block(&self, cid: &Cid, max_bytes: usize) -> Result<Bytes, IpfsError> {
         while cid.inline().is_none() && !self.shared.block_rate_limit.lock().take(Instant::now()) {
-            sleep(RETRY_INTERVAL).await;
+            sleep(GATEWAY_BUSY_RETRY_INTERVAL).await;
         }
-        let deadline = Instant::now() + BUSY_TIMEOUT;
+        let deadline = Instant::now() + GATEWAY_BUSY_TIMEOUT;
         loop {
             match self.fetch_block(cid, max_bytes).await {
                 Err(IpfsError::Exhausted(failures))
                     if failures.is_busy && Instant::now() < deadline =>
                 {
-                    sleep(RETRY_INTERVAL).await;
+                    sleep(GATEWAY_BUSY_RETRY_INTERVAL).await;
                 }
                 block => return block,
             }
@@ -317,7 +318,7 @@ impl IpfsClient {
         let response =
             GatewayResponse::open(http, permit, &path, gateway::RAW_MEDIA_TYPE, pool.fetch())
                 .await?;
-        let max_bytes = response.checked_length(max_bytes)?;
+        let max_bytes = response.checked_content_length(max_bytes)?;
         // Reserve memory only after the headers arrive, so that searches for missing content hold none.
         let _reservation = receive_budget.acquire_many(bytes_to_kib(max_bytes)).await;
         let block = response.read_to_end(max_bytes, bytes_received).await?;

@@ -13,10 +13,14 @@ pub use self::old_names::*;
 pub use crate::cache::fill::metrics::FillResult;
 #[doc(hidden)]
 pub use crate::cache::metrics::register_cache;
+#[allow(deprecated)]
+pub use crate::overload::Shed;
 #[doc(hidden)]
-pub use crate::overload::{Shed, ShedReason};
-#[doc(hidden)]
+pub use crate::overload::{ShedReason, ShedReasonLabel};
+#[allow(deprecated)]
 pub use crate::verify::metrics::Checked;
+#[doc(hidden)]
+pub use crate::verify::metrics::VerificationResultLabel;
 use crate::{
     cache::{fill::metrics::FillMetrics, metrics::CacheMetrics, redis::metrics::RedisMetrics},
     edge::metrics::EdgeMetrics,
@@ -24,7 +28,7 @@ use crate::{
     ipfs::metrics::IpfsMetrics,
     names::metrics::NameMetrics,
     origin::metrics::OriginMetrics,
-    overload::Overload,
+    overload::LoadShedMetrics,
     peer::metrics::PeerMetrics,
     pins::metrics::PinMetrics,
     preload::PreloadMetrics,
@@ -70,7 +74,7 @@ impl Metrics {
             .map(|(key, value)| (key.into(), value.to_owned().into()));
         let mut registry = Registry::with_prefix_and_labels("wcdn", labels.into_iter());
         let to = &mut registry;
-        let overload = Overload::default();
+        let overload = LoadShedMetrics::default();
         let edge = Arc::new(EdgeMetrics::new(&overload, to));
         overload.register(to);
         let (origin, peer, proof) = (Arc::default(), Arc::default(), Arc::default());

@@ -41,41 +41,45 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use wcdn_types::{KeyId, LeadsTo, Name, NameKey, Position};
+use wcdn_types::{KeyId, Name, NameKey, NameTarget, Position};
 
 use self::{
     clock::SyncedClock, files::FileNameCache, lookups::PendingLookups, metrics::NameMetrics,
-    reachability::Reachability, recent::RecentCache,
+    reachability::ControlPlaneReachability, recent::RecentlyUsedCache,
 };
 pub(crate) use self::{
     files::{FileVersion, NameEntry},
     lookups::{LOOKUP_TIMEOUT, LookupUnavailable},
     response::LookupResponse,
     vault::VaultSettings,
-    view::{NameView, Resolution},
+    view::{NameCacheView, NameResolution},
 };
 use crate::{config, event_log::Log};
 
 /// Cache of file names, vaults and API key permissions.
 #[derive(Debug)]
-pub struct Names {
+pub struct NameCache {
     log: Arc<Log>,
     /// Whether a control plane is configured.
     is_control_plane_configured: bool,
     files: FileNameCache,
     /// Vaults by ID or name.
-    vaults: RecentCache<Box<str>, CachedVault>,
+    vaults: RecentlyUsedCache<Box<str>, CachedVault>,
     /// Read permissions, by a hash of the vault and the API key.
-    read_permissions: RecentCache<NameKey, ReadPermission>,
+    read_permissions: RecentlyUsedCache<NameKey, ReadPermission>,
     /// Entries that are valid only up to an earlier position are stale.
     min_fresh_position: ArcSwap<Position>,
     lookups: PendingLookups,
-    reachability: Reachability,
+    reachability: ControlPlaneReachability,
     clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
     is_dirty: AtomicBool,
     metrics: Arc<NameMetrics>,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `NameCache`")]
+pub type Names = NameCache;
 
 #[derive(Debug, Clone)]
 struct CachedVault {
@@ -99,7 +103,7 @@ const VAULT_MEMORY_DIVISOR: u64 = 16;
 /// Generous estimate of the bytes for one vault and one permission.
 const BYTES_PER_VAULT: u64 = 1 << 10;
 
-impl Names {
+impl NameCache {
     /// Creates an empty cache that starts at the log's applied position.
     pub fn new(
         config: &config::Names,
@@ -116,11 +120,11 @@ impl Names {
             log,
             is_control_plane_configured,
             files: FileNameCache::new(memory - memory / VAULT_MEMORY_DIVISOR),
-            vaults: RecentCache::new(vaults),
-            read_permissions: RecentCache::new(vaults),
+            vaults: RecentlyUsedCache::new(vaults),
+            read_permissions: RecentlyUsedCache::new(vaults),
             min_fresh_position: ArcSwap::from_pointee(min_fresh_position),
             lookups: PendingLookups::new(),
-            reachability: Reachability::default(),
+            reachability: ControlPlaneReachability::default(),
             clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),
             metrics,
@@ -133,8 +137,8 @@ impl Names {
         for Name { key, leads_to } in names {
             let leads_to = match leads_to {
                 None => None,
-                Some(LeadsTo::File(file)) => Some(Arc::new(FileVersion::from(file))),
-                Some(LeadsTo::ChangedVault) => {
+                Some(NameTarget::File(file)) => Some(Arc::new(FileVersion::from(file))),
+                Some(NameTarget::ChangedVault) => {
                     self.files.invalidate(key, at);
                     changed.insert(*key);
                     continue;
@@ -214,7 +218,8 @@ impl Names {
     fn is_response_current(&self, response: &LookupResponse) -> bool {
         let LookupResponse { request, at, vault, .. } = response;
         let key = request.key_id.parse::<KeyId>().ok();
-        let keys_of_vault = vault.iter().flat_map(|vault| vault_keys(&request.vault, vault));
+        let keys_of_vault =
+            vault.iter().flat_map(|vault| vault_invalidation_keys(&request.vault, vault));
         let mut keys = response.entries().map(|(key, _)| key).chain(keys_of_vault);
         *at >= self.fresh_from()
             && key.is_none_or(|key| *at >= self.log.keys.changed_at(&key))
@@ -222,7 +227,7 @@ impl Names {
     }
 
     /// Returns whether a lookup result contains a file that was not cached.
-    fn has_new_file(&self, response: &LookupResponse) -> bool {
+    fn contains_uncached_file(&self, response: &LookupResponse) -> bool {
         let is_cached = |key: &NameKey| {
             let cached = self.files.find(key);
             cached.is_some_and(|cached| cached.leads_to.is_some() && self.is_fresh(cached.at))
@@ -245,7 +250,7 @@ impl Names {
             self.vaults.remove(&*request.vault);
             return;
         };
-        let keys = vault_keys(&request.vault, vault);
+        let keys = vault_invalidation_keys(&request.vault, vault);
         let cached = CachedVault { at: *at, keys, vault: Arc::clone(vault) };
         // The check runs under the table's lock, and an event sets its watermark before it removes a vault.
         self.vaults.insert_if(request.vault.as_str().into(), cached, |existing| {
@@ -267,6 +272,6 @@ fn read_permission_key(vault: &VaultSettings, key: &str) -> NameKey {
 }
 
 /// Returns the keys under which events announce changes to a vault: the requested name, and its ID.
-fn vault_keys(name: &str, vault: &VaultSettings) -> [NameKey; 2] {
+fn vault_invalidation_keys(name: &str, vault: &VaultSettings) -> [NameKey; 2] {
     [name, vault.id()].map(NameKey::of_vault)
 }

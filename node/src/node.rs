@@ -147,7 +147,7 @@ pub fn start(
     }
     cache::metrics::register_cache(&mut registry, &edge.cache);
     event_log::metrics::register_log(&mut registry, &log);
-    names::metrics::register_names(&mut registry, &edge.names);
+    names::metrics::register_name_cache_gauges(&mut registry, &edge.names);
     if let Some(following) = &following {
         pins::metrics::register_pins(&mut registry, &edge.cache, &following.pins);
     }
@@ -183,7 +183,10 @@ pub fn start(
     }
     peering.serve(&config, &edge, listeners.peer, &connections, &refuse, &accepting);
     let (starting, redis) = (health.clone(), edge.fills.redis().cloned());
-    let knowing = startup::wait_for_log(Arc::clone(&log), config.control.start_grace.duration());
+    let knowing = startup::wait_for_event_log_catch_up(
+        Arc::clone(&log),
+        config.control.start_grace.duration(),
+    );
     services.spawn(close.clone().run_until_cancelled_owned(async move {
         if let Some(redis) = redis {
             redis.settled().await;
@@ -271,13 +274,13 @@ fn assemble(
         shutdown: cut.clone(),
     };
     let fills = Fills::new(config, encoding, context);
-    let quilts = quilt::Context {
+    let quilts = quilt::QuiltReadContext {
         encoding,
         cache: Arc::clone(&cache),
         fills: fills.clone(),
         storage_nodes,
         metrics: Arc::clone(&metrics.verify),
-        cores: quilt::Context::cores(),
+        cores: quilt::QuiltReadContext::new_cpu_semaphore(),
     };
     Ok(Edge {
         quilts: Quilts::new(quilts),

@@ -8,10 +8,14 @@ use prometheus_client::{
 
 /// Metric label for rejected work.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct Shed {
+pub struct ShedReasonLabel {
     /// The limit that was reached.
     pub reason: &'static str,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `ShedReasonLabel`")]
+pub type Shed = ShedReasonLabel;
 
 /// The limit that caused work to be rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,14 +67,18 @@ impl ShedReason {
 
 /// Counters of rejected work, shared between clones.
 #[derive(Debug, Clone, Default)]
-pub struct Overload {
-    shed: Family<Shed, Counter>,
+pub struct LoadShedMetrics {
+    shed: Family<ShedReasonLabel, Counter>,
 }
 
-impl Overload {
+#[doc(hidden)]
+#[deprecated(note = "renamed to `LoadShedMetrics`")]
+pub type Overload = LoadShedMetrics;
+
+impl LoadShedMetrics {
     /// Counts one rejection.
     pub fn shed(&self, reason: ShedReason) {
-        self.shed.get_or_create(&Shed { reason: reason.as_str() }).inc();
+        self.shed.get_or_create(&ShedReasonLabel { reason: reason.as_str() }).inc();
     }
 
     /// Registers the counters.

@@ -29,7 +29,7 @@ use crate::{
     config::Config,
     content::Source,
     entry::{Entry, Key, Part, Record},
-    event_log::{Confirmation, Log, guard::BlockGuard},
+    event_log::{Log, LogFreshness, guard::BlocklistGuard},
     peer::{
         attestation::Voucher,
         error::PeerError,
@@ -59,7 +59,7 @@ struct Answer {
     found: Found,
     range: Range<u64>,
     held: Held,
-    guard: BlockGuard,
+    guard: BlocklistGuard,
     place: Place,
 }
 
@@ -112,9 +112,9 @@ impl Server {
     }
 
     async fn find(&self, ask: &Ask, node: &NodeId) -> Result<Answer, Refusal> {
-        let guard = BlockGuard::new(&self.log, ContentId::Blob(ask.key.id));
+        let guard = BlocklistGuard::new(&self.log, ContentId::Blob(ask.key.id));
         let guard = guard.map_err(|_| Refusal::Withheld)?;
-        if self.log.confirmation() == Confirmation::Fenced {
+        if self.log.confirmation() == LogFreshness::Fenced {
             return Err(Refusal::Busy(None));
         }
         // Whatever is fetched now would be too old for whoever asks.

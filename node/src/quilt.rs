@@ -13,9 +13,13 @@ use wcdn_types::{BlobId, Position, QuiltPatchId};
 use wcdn_walrus::quilt::{self, QuiltError, QuiltIndex};
 
 #[doc(hidden)]
-pub use self::Context as Means;
+pub use self::QuiltReadContext as Means;
+#[allow(deprecated)]
+pub use self::context::Context;
 use self::part_source::timeout_error;
-pub use self::{context::Context, large_file::LargeFile};
+pub use self::{context::QuiltReadContext, large_file::LargeFile};
+pub use crate::entry::quilt_index::CachedQuiltIndex;
+#[allow(deprecated)]
 pub use crate::entry::quilt_index::Indexed;
 use crate::{
     cache::{
@@ -24,7 +28,7 @@ use crate::{
         length,
     },
     clients::Account,
-    entry::{self, Entry, Key, Part, quilt_index::UnreservedIndex},
+    entry::{self, Entry, Key, Part, quilt_index::IndexWithoutReservation},
     event_log::metrics::Tier,
     single_flight::SingleFlight,
 };
@@ -36,7 +40,7 @@ use crate::{
 /// the file.
 #[derive(Debug)]
 pub struct Quilts {
-    context: Context,
+    context: QuiltReadContext,
     /// One fetches an index or a file, and the others wait.
     single_flight: SingleFlight<Key>,
 }
@@ -78,7 +82,7 @@ enum Strategy {
     /// Out of the whole quilt.
     Whole,
     /// By their columns.
-    Columns(Arc<Indexed>),
+    Columns(Arc<CachedQuiltIndex>),
 }
 
 /// How often a request begins anew because its quilt was purged while it was cut.
@@ -93,7 +97,7 @@ const MAX_FETCHING: usize = 512;
 
 impl Quilts {
     /// No quilts yet.
-    pub fn new(context: Context) -> Self {
+    pub fn new(context: QuiltReadContext) -> Self {
         Self { context, single_flight: SingleFlight::new(MAX_FETCHING) }
     }
 
@@ -140,11 +144,11 @@ impl Quilts {
         id: BlobId,
         account: &Account,
         patience: Duration,
-    ) -> Result<Arc<Indexed>, QuiltServeError> {
+    ) -> Result<Arc<CachedQuiltIndex>, QuiltServeError> {
         for _ in 0..MAX_OVERTAKEN {
             let reading = timeout(patience, Box::pin(self.read_index(id, account, patience)));
             let indexed = reading.await.map_err(|_| timeout_error(patience))??;
-            if self.admits(&id, indexed.token()) {
+            if self.admits(&id, indexed.fetch_log_position()) {
                 return Ok(indexed);
             }
         }
@@ -280,9 +284,10 @@ impl Quilts {
     }
 
     /// The index of a quilt that was not removed since.
-    fn kept(&self, quilt: &BlobId) -> Option<Arc<Indexed>> {
+    fn kept(&self, quilt: &BlobId) -> Option<Arc<CachedQuiltIndex>> {
         let indexed = self.cache().indexes().get(quilt)?;
-        let is_admitted = self.cache().log().admits(quilt, indexed.token(), Tier::Index);
+        let is_admitted =
+            self.cache().log().admits(quilt, indexed.fetch_log_position(), Tier::Index);
         if is_admitted && indexed.is_fresh() {
             return Some(indexed);
         }
@@ -295,7 +300,7 @@ impl Quilts {
         id: BlobId,
         account: &Account,
         patience: Duration,
-    ) -> Result<Arc<Indexed>, QuiltServeError> {
+    ) -> Result<Arc<CachedQuiltIndex>, QuiltServeError> {
         if let Some(indexed) = self.kept(&id) {
             return Ok(indexed);
         }
@@ -311,9 +316,9 @@ impl Quilts {
         let token = quilt.record().token;
         let read = tokio::task::spawn_blocking(move || {
             let index = QuiltIndex::read(encoding, quilt.slices())?;
-            Ok(UnreservedIndex::new(index, id))
+            Ok(IndexWithoutReservation::new(index, id))
         });
-        let read: Result<UnreservedIndex, QuiltError> =
+        let read: Result<IndexWithoutReservation, QuiltError> =
             read.await.map_err(|_| QuiltServeError::NoRoom)?;
         let read = read.map_err(QuiltServeError::NotAQuilt)?;
         let held = self.cache().reserve(read.weight()).ok_or(QuiltServeError::NoRoom)?;

@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Aggregators, and storage nodes, that one self-test contacts at most. Mainnet has about 50 and 100.
-const MAX_PROBES: usize = 256;
+const MAX_PROBE_TARGETS: usize = 256;
 
 /// Timeout of one request. Walrus's own client allows 10 s for a read; two in a row must fit into 20 s.
 const TIMEOUT: Duration = Duration::from_secs(9);
@@ -82,7 +82,7 @@ impl SelfTest {
         };
         if request.probe {
             let blob = <[u8; 32]>::try_from(&request.blob[..]).ok().map(BlobId::from_bytes);
-            let nodes = self.membership.sample_nodes(MAX_PROBES);
+            let nodes = self.membership.sample_nodes(MAX_PROBE_TARGETS);
             (result.aggregators, result.storage_nodes) = tokio::join!(
                 aggregators::probe_all(&self.pool, self.encoding, blob),
                 join_all(nodes.iter().map(|node| self.probe_storage_node(node, blob))),

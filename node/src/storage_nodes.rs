@@ -54,10 +54,10 @@ pub struct PendingHashes {
 type HashesResult = Option<Option<Arc<SliverHashes>>>;
 
 /// Number of storage nodes to try per blob. If three lack it, it is too new or no longer stored.
-const MAX_NODES_PER_BLOB: usize = 3;
+const MAX_NODES_TRIED_PER_BLOB: usize = 3;
 
 /// Maximum concurrent hash requests.
-const MAX_HASH_REQUESTS: usize = 512;
+const MAX_CONCURRENT_HASH_REQUESTS: usize = 512;
 
 impl StorageNodes {
     /// Creates a client for these storage nodes.
@@ -68,7 +68,7 @@ impl StorageNodes {
         (tasks, shutdown): (TaskTracker, CancellationToken),
     ) -> Self {
         let (nodes, request_permits) =
-            (Arc::new(Nodes::new(nodes)), Arc::new(Semaphore::new(MAX_HASH_REQUESTS)));
+            (Arc::new(Nodes::new(nodes)), Arc::new(Semaphore::new(MAX_CONCURRENT_HASH_REQUESTS)));
         let hash_cache = Arc::default();
         Self {
             nodes,
@@ -125,7 +125,7 @@ impl StorageNodes {
 
     /// Tries nodes in turn, starting the next as soon as one fails or is slow. The first success wins.
     async fn fetch_hashes(&self, id: &BlobId) -> Option<SliverHashes> {
-        let mut untried = self.nodes.pick(MAX_NODES_PER_BLOB).into_iter();
+        let mut untried = self.nodes.pick_healthiest(MAX_NODES_TRIED_PER_BLOB).into_iter();
         let mut in_flight = FuturesUnordered::new();
         in_flight.push(self.fetch_hashes_from(untried.next()?, id));
         loop {
@@ -207,8 +207,14 @@ impl PendingHashes {
     ///
     /// # Cancel safety
     /// Cancel safe.
-    pub async fn until_overdue(&self, at_least: Duration) -> Option<Arc<SliverHashes>> {
+    pub async fn wait_until_overdue(&self, at_least: Duration) -> Option<Arc<SliverHashes>> {
         self.within(at_least.max(self.overdue_at.duration_since(Instant::now()))).await
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `wait_until_overdue`")]
+    pub async fn until_overdue(&self, at_least: Duration) -> Option<Arc<SliverHashes>> {
+        self.wait_until_overdue(at_least).await
     }
 }
 

@@ -33,10 +33,10 @@ use self::{
     viewers::UniqueViewerCounter,
 };
 pub(crate) use self::{
-    contents::{CountTarget, EntryCounters},
+    contents::{EntryTrafficCounters, IdWithCounters},
     counts::TrafficCount,
     spool::{ReportBatch, Spool},
-    totals::{STATUS_CLASSES, TrafficTotals, heads_to_wire},
+    totals::{STATUS_CLASSES, TrafficTotals, latency_histogram_to_wire},
 };
 
 /// Request counters that are kept only for control planes.
@@ -44,7 +44,7 @@ pub(crate) use self::{
 pub(crate) struct TrafficCounters {
     contents: ContentCounters<ContentId>,
     /// Requests whose URL names a vault. They are not in `contents`.
-    names: ContentCounters<NamedKey>,
+    names: ContentCounters<NamedFileCounterKey>,
     keys: ShardedCounts<KeyId>,
     samples: RequestSampler,
     viewers: UniqueViewerCounter,
@@ -52,7 +52,7 @@ pub(crate) struct TrafficCounters {
 
 /// The IDs under which requests by name are counted.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct NamedKey {
+pub(crate) struct NamedFileCounterKey {
     vault: Box<str>,
     file: Box<str>,
     content: ContentId,
@@ -60,13 +60,13 @@ pub(crate) struct NamedKey {
 
 /// The target of a request by name, website path or signed URL.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct NamedTarget<'a> {
+pub(crate) struct NamedRequestTarget<'a> {
     /// The ID of the vault in the URL, which is billed for the request.
     pub(crate) vault: &'a str,
     pub(crate) file: &'a str,
     pub(crate) content: ContentId,
     /// The file's own counter.
-    pub(crate) tally: &'a EntryCounters<NamedKey>,
+    pub(crate) tally: &'a EntryTrafficCounters<NamedFileCounterKey>,
 }
 
 /// The viewer of a request, as identified by the connection and its proxy.
@@ -108,15 +108,15 @@ impl TrafficCounters {
     /// file and the API key, where present.
     pub(crate) fn record_sent(
         &self,
-        content: Option<CountTarget<'_, ContentId>>,
-        named: Option<NamedTarget<'_>>,
+        content: Option<IdWithCounters<'_, ContentId>>,
+        named: Option<NamedRequestTarget<'_>>,
         key: Option<&KeyId>,
         count: TrafficCount,
     ) {
-        if let Some(NamedTarget { vault, file, content, tally }) = named {
-            let id = || NamedKey { vault: vault.into(), file: file.into(), content };
+        if let Some(NamedRequestTarget { vault, file, content, tally }) = named {
+            let id = || NamedFileCounterKey { vault: vault.into(), file: file.into(), content };
             // A cached version keeps its counter when its file moves to another vault.
-            self.names.add_lazily(tally, id, |counted| *counted.vault == *vault, count);
+            self.names.add_with_lazy_id(tally, id, |counted| *counted.vault == *vault, count);
         } else if let Some(content) = content {
             self.contents.add(content, count);
         }
@@ -135,7 +135,7 @@ impl TrafficCounters {
         };
         let by_id = self.contents.take_counts().map(|(id, count)| entry(id, String::new(), count));
         (traffic.contents, traffic.names) = (by_id.collect(), Vec::new());
-        for (NamedKey { vault, file, content }, count) in self.names.take_counts() {
+        for (NamedFileCounterKey { vault, file, content }, count) in self.names.take_counts() {
             let TrafficCount { requests, bytes } = count;
             traffic.contents.push(entry(content, vault.into(), count));
             traffic.names.push(NameTraffic { file: file.into(), requests, bytes });
@@ -182,10 +182,11 @@ mod tests {
     fn a_request_by_name_counts_once_for_its_vault_and_its_file() {
         let counters = TrafficCounters::new(None, &[7; 32]);
         let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
-        let (tally, count) = (EntryCounters::default(), TrafficCount { requests: 1, bytes: 5 });
+        let (tally, count) =
+            (EntryTrafficCounters::default(), TrafficCount { requests: 1, bytes: 5 });
         // The file moves to another vault after two requests.
         for vault in ["vlt_1", "vlt_1", "vlt_2"] {
-            let named = NamedTarget { vault, file: "fil_1", content, tally: &tally };
+            let named = NamedRequestTarget { vault, file: "fil_1", content, tally: &tally };
             counters.record_sent(Some((&content, None)), Some(named), None, count);
         }
         counters.record_sent(Some((&content, None)), None, None, count);

@@ -18,7 +18,7 @@ use wcdn_walrus::{Encoding, SliverHashes};
 pub use self::queue::Finding;
 use self::{
     body::VerifiableBody,
-    metrics::{Checked, VerifyMetrics},
+    metrics::{VerificationResultLabel, VerifyMetrics},
     queue::Queue,
 };
 use crate::{
@@ -170,12 +170,12 @@ impl Verifier {
 
     /// Counts a body all of whose rows were proved as they came.
     pub fn proved(&self) {
-        self.metrics.proof.record_check("proof");
+        self.metrics.proof.record_verification("proof");
         self.count("match");
     }
 
     fn count(&self, result: &'static str) {
-        self.metrics.verified.get_or_create(&Checked { result }).inc();
+        self.metrics.verified.get_or_create(&VerificationResultLabel { result }).inc();
     }
 }
 

@@ -95,7 +95,7 @@ impl Scene {
         let following = node.following().unwrap();
         let (catchup, log) = (Arc::clone(&following.catchup), Arc::clone(&following.log));
         let reading = async move {
-            while !log.has_begun() && catchup.catch_up(Position::ORIGIN).await.is_err() {
+            while !log.has_started_serving() && catchup.catch_up(Position::ORIGIN).await.is_err() {
                 sleep(Duration::from_millis(10)).await;
             }
         };

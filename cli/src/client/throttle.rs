@@ -11,7 +11,7 @@ const MAX_TOTAL_WAIT: Duration = Duration::from_secs(300);
 const MIN_DELAY: Duration = Duration::from_millis(20);
 
 /// Shortest delay that the user is notified of.
-const NOTICE_THRESHOLD: Duration = Duration::from_secs(5);
+const MIN_DELAY_TO_NOTIFY_USER: Duration = Duration::from_secs(5);
 
 /// The retries of one request. A rate-limited request has changed nothing, so any request can be retried.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ impl RateLimitRetries {
         if self.waited > MAX_TOTAL_WAIT {
             return None;
         }
-        if delay >= NOTICE_THRESHOLD {
+        if delay >= MIN_DELAY_TO_NOTIFY_USER {
             NOTICE.call_once(|| complain("the API key reached its rate limit; waiting to retry"));
         }
         Some(delay)

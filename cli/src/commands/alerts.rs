@@ -16,7 +16,7 @@ use crate::{
     args::{AlertsArgs, AlertsCommand, SeverityArg},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{self, Moment, NOTHING},
@@ -38,7 +38,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: AlertsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     use AlertsCommand as C;
     match args.command {
         None => list(client, output, args.ended, args.limit).await,
@@ -70,7 +70,7 @@ pub(super) async fn run(
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_silence(request).await;
             client.call(SILENCE_LABEL, DeleteSilenceRequest { id }, rpc).await?;
             output.remark("silence deleted")?;
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
     }
 }
@@ -80,7 +80,7 @@ async fn list(
     output: &Output,
     include_resolved: bool,
     limit: u32,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let (mut alerts, mut page_token) = (Vec::new(), String::new());
     // A page is also limited in bytes, so it can be shorter than requested.
     while let Ok(page_size @ 1..) = u32::try_from((limit as usize).saturating_sub(alerts.len())) {
@@ -95,7 +95,7 @@ async fn list(
     }
     if output.is_json() {
         output.document(&AlertListJson { alerts: alerts.into_iter().map(Into::into).collect() })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["SEVERITY", "STARTED", "RESOLVED", "RULE", "NOTIFIED", "SUMMARY"]);
     for alert in &alerts {
@@ -117,14 +117,14 @@ async fn list(
     if alerts.is_empty() {
         output.remark(if include_resolved { "no alerts found" } else { "no alerts are firing" })?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<Outcome, Failure> {
+fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<CommandOutcome, Failure> {
     let silences: Vec<_> = silences.into_iter().map(json::Silence::from).collect();
     if output.is_json() {
         output.document(&SilenceListJson { silences })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["ID", "RULE", "SUBJECT", "EXPIRES", "CREATED BY", "REASON"]);
     for silence in &silences {
@@ -141,7 +141,7 @@ fn print_silences(output: &Output, silences: Vec<Silence>) -> Result<Outcome, Fa
     if silences.is_empty() {
         output.remark("no active silences")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 fn severity_cell(alert: &Alert) -> Cell {

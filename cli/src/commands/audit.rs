@@ -16,7 +16,7 @@ use crate::{
     args::{FilterArgs, Format},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{self, Output},
     table::{Cell, Table, Tone},
     text::{self, Moment, NOTHING},
@@ -38,7 +38,7 @@ pub(super) async fn list(
     output: &Output,
     filter: FilterArgs,
     limit: u32,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let filter = asked(filter);
     let (mut entries, mut page_token) = (Vec::new(), String::new());
     while entries.len() < limit as usize {
@@ -57,7 +57,7 @@ pub(super) async fn list(
     if output.is_json() {
         let entries = entries.into_iter().map(entry_document).collect();
         output.document(&Document { entries })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table =
         Table::new(["SEQ", "TIME", "KEY", "SOURCE IP", "ACTION", "OUTCOME", "COUNT", "TARGET"]);
@@ -81,7 +81,7 @@ pub(super) async fn list(
     if entries.is_empty() {
         output.remark("no matching audit log entries")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Writes entries to a file that only its owner may read, or to standard output.
@@ -91,7 +91,7 @@ pub(super) async fn export(
     filter: FilterArgs,
     format: Format,
     to: Option<PathBuf>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let format = match format {
         Format::Jsonl => AuditFormat::Jsonl,
         Format::Csv => AuditFormat::Csv,
@@ -119,7 +119,7 @@ pub(super) async fn export(
         }
         None => stdout.flush()?,
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 fn asked(args: FilterArgs) -> AuditFilter {

@@ -9,7 +9,7 @@ use wcdn_proto::{
 use crate::{
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::Table,
     text::{self, NOTHING},
@@ -45,11 +45,11 @@ struct BlockDocument<'a> {
     blocked_at: Option<String>,
 }
 
-pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+pub(super) async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     let blocks = all(client).await?;
     if output.is_json() {
         output.document(&Document { blocks: blocks.iter().map(BlockDocument::from).collect() })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["ID", "BLOCKED AT", "BLOCKED BY", "REASON"]);
     for block in &blocks {
@@ -62,7 +62,7 @@ pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome
     if blocks.is_empty() {
         output.remark("no content is blocked")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Returns whether an ID, or the quilt that contains it, is blocked; `false` if the API key cannot find out.

@@ -12,7 +12,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     ids::{self, InvalidIds},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     receipt,
 };
@@ -85,7 +85,7 @@ impl Asked {
         client: &mut Client,
         output: &Output,
         wait: &WaitArgs,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         let (is_block, given) =
             (matches!(self, Self::Block(_) | Self::Unblock(_)), self.ids().len());
         let change = self.surely(client).await?;
@@ -175,7 +175,7 @@ pub(super) async fn receipt(
     client: &mut Client,
     output: &Output,
     args: &ReceiptArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     const WHAT: &str = "the receipt";
     if args.wait.wait {
         return receipt::settled(client, output, &args.change, &args.wait, None).await;

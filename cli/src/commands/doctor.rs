@@ -9,7 +9,7 @@ use crate::{
     args::DoctorArgs,
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{NOTHING, count},
@@ -22,7 +22,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: DoctorArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     client.raise_call_timeout(CALL_TIMEOUT);
     let request =
         DiagnoseRequest { blob_id: args.blob.map(|id| id.to_string()).unwrap_or_default() };
@@ -46,7 +46,7 @@ pub(super) async fn run(
         output.remark(&format!("{passed} passed, {warnings}, {failed} failed"))?;
     }
     match failed {
-        0 => Ok(Outcome::Done),
+        0 => Ok(CommandOutcome::Done),
         _ => Err(Failure::NotAll { failed, of: total, what: "checks failed" }),
     }
 }

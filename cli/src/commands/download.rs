@@ -15,7 +15,7 @@ use crate::{
     failure::{Failure, FetchError},
     fetching::{DownloadRange, FileDownloader, SigningScope},
     files,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{self, Output},
 };
 
@@ -33,7 +33,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: DownloadArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.get_file(request).await;
     let response = client.call(FILE_LABEL, GetFileRequest { file: args.file }, rpc).await?;
     let file = client.present(FILE_LABEL, response.file, "no file")?;
@@ -42,7 +42,7 @@ pub(super) async fn run(
     if args.output.as_deref().is_some_and(|path| path.as_os_str() == "-") {
         let mut fetcher = FileDownloader::new(env::temp_dir(), SigningScope::File);
         fetcher.fetch(client, &file, range, output::data()).await?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let path = destination_path(args.output, &file.name)?;
     let partial_path =
@@ -70,7 +70,7 @@ pub(super) async fn run(
     } else {
         output.remark(&format!("downloaded {}/{} to {}", file.vault, file.name, path.display()))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Returns the path to save a file to. Without `output`, or if that is a folder, the file keeps the last part of its name.

@@ -13,7 +13,7 @@ use crate::{
     args::EventsArgs,
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     text::{self, NOTHING, count},
 };
@@ -55,7 +55,7 @@ pub(super) async fn tail(
     client: &mut Client,
     output: &Output,
     args: &EventsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let after = match args.after {
         Some(after) => after,
         None => before_the_last(client, args.follow).await?,
@@ -64,7 +64,7 @@ pub(super) async fn tail(
     loop {
         let began = Instant::now();
         let failure = match tail.stream().await {
-            Ok(()) if !args.follow => return Ok(Outcome::Done),
+            Ok(()) if !args.follow => return Ok(CommandOutcome::Done),
             // A control plane that stops ends its streams; the next one has the rest.
             Ok(()) => None,
             Err(failure) if !args.follow || !failure.may_heal() => return Err(failure),
@@ -75,7 +75,7 @@ pub(super) async fn tail(
             tail.heard = Instant::now();
         }
         if tail.heard.elapsed() > PATIENCE {
-            return failure.map_or(Ok(Outcome::Done), Err);
+            return failure.map_or(Ok(CommandOutcome::Done), Err);
         }
         tail.client.turn().await;
     }

@@ -9,7 +9,7 @@ use wcdn_proto::pb::{
 use crate::{
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{self, NOTHING},
@@ -59,16 +59,16 @@ pub(super) async fn id(
     client: &mut Client,
     output: &Output,
     id: String,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.explain(request).await;
     let found = client.call("explain", ExplainRequest { id }, rpc).await?;
     if output.is_json() {
         output.document(&Document::from(&found))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     output.table(&table(output, &found.nodes))?;
     output.remark(&summary(&found))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 fn table(output: &Output, nodes: &[NodeHolding]) -> Table<9> {

@@ -18,7 +18,7 @@ use crate::{
     args::ExportArgs,
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     text::count,
@@ -43,7 +43,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: ExportArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.vaults.get_vault(request).await;
     let response = client.call(VAULT_LABEL, GetVaultRequest { vault: args.vault }, rpc).await?;
     let vault = client.present(VAULT_LABEL, response.vault, "no vault")?;
@@ -66,7 +66,7 @@ pub(super) async fn run(
     progress.clear();
     let Some(result) = result else {
         complain("interrupted; run the same command again to resume");
-        return Ok(Outcome::Interrupted);
+        return Ok(CommandOutcome::Interrupted);
     };
     let ExportCounts { files, failed } = result?;
     if let Some(manifest) = manifest {
@@ -79,7 +79,7 @@ pub(super) async fn run(
     if !output.is_quiet() {
         complain(&format!("exported {} from {}", count(files as u64, "file"), vault.name));
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn export_vault(
@@ -101,7 +101,7 @@ async fn export_vault(
         let page = client.call(FILE_LIST_LABEL, req, rpc).await?;
         for file in page.files {
             if let Some(manifest) = manifest
-                && let Err(failure) = add_versions(client, manifest, &file).await
+                && let Err(failure) = add_versions_to_manifest(client, manifest, &file).await
             {
                 // The file was deleted after it was listed.
                 if failure.is_refused_for("FILE_UNKNOWN") {
@@ -136,7 +136,7 @@ async fn export_vault(
 
 /// Adds all versions of a file, oldest first and the current one last, so that importing them in order restores the
 /// current version.
-async fn add_versions(
+async fn add_versions_to_manifest(
     client: &mut Client,
     manifest: &mut ManifestWriter,
     file: &File,

@@ -15,7 +15,7 @@ use crate::{
     args::{Destination, FilesArgs, FilesCommand, FilesListArgs, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
 };
 
@@ -33,7 +33,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: FilesArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     use FilesCommand as C;
     let Some(command) = args.command else { return list(client, output, args.list).await };
     match command {
@@ -41,13 +41,13 @@ pub(super) async fn run(
         C::Show { file } => {
             let file = fetch_file(client, file).await?;
             let extras = fetch_display_details(client, output, &file).await;
-            print::file_details(output, file, None, &extras)?;
-            Ok(Outcome::Done)
+            print::print_file_details(output, file, None, &extras)?;
+            Ok(CommandOutcome::Done)
         }
         C::Versions { file } => {
             let file = fetch_file(client, file).await?;
             let versions = fetch_versions(client, &file.id).await?;
-            Ok(print::version_list(output, &file, versions)?)
+            Ok(print::print_version_list(output, &file, versions)?)
         }
         C::Use { file, version, wait } => {
             let req = UseVersionRequest { file, number: version };
@@ -65,8 +65,8 @@ pub(super) async fn run(
             let response = update_tags(client, file, &add, &remove).await?;
             let file = client.present(FILE_LABEL, response.file, "no file")?;
             let extras = fetch_display_details(client, output, &file).await;
-            print::file_details(output, file, None, &extras)?;
-            Ok(Outcome::Done)
+            print::print_file_details(output, file, None, &extras)?;
+            Ok(CommandOutcome::Done)
         }
         C::Trash { files, wait } => batch::move_to_trash(client, output, files, &wait).await,
         C::Restore { files, wait } => batch::restore_from_trash(client, output, files, &wait).await,
@@ -79,7 +79,7 @@ async fn list(
     client: &mut Client,
     output: &Output,
     args: FilesListArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let max_files = args.limit.map_or(usize::MAX, |limit| limit as usize);
     let (mut files, mut page_token) = (Vec::new(), String::new());
     for _ in 0..MAX_PAGES {
@@ -100,7 +100,7 @@ async fn list(
         files.extend(page.files);
         page_token = page.next_page_token;
         if page_token.is_empty() || files.len() >= max_files {
-            return Ok(print::file_list(output, files, !page_token.is_empty())?);
+            return Ok(print::print_file_list(output, files, !page_token.is_empty())?);
         }
     }
     client.present(FILE_LIST_LABEL, None, "no last page")
@@ -150,7 +150,10 @@ async fn fetch_display_details(
     }
     let id = file.current.as_ref().map_or("", |version| version.content_id.as_str());
     let is_blocked = blocks::is_blocked(client, id).await;
-    print::FileDisplayDetails { signed: signed::signed_url_offer(client, file).await, is_blocked }
+    print::FileDisplayDetails {
+        signed: signed::signed_url_hint_if_not_public(client, file).await,
+        is_blocked,
+    }
 }
 
 /// Prints the updated file, and the change that propagates the update to edges.
@@ -160,10 +163,10 @@ async fn report_update(
     file: Option<File>,
     change: Option<Change>,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let file = client.present(FILE_LABEL, file, "no file")?;
     let extras = fetch_display_details(client, output, &file).await;
-    let show = |change: Option<&Change>| print::file_details(output, file, change, &extras);
+    let show = |change: Option<&Change>| print::print_file_details(output, file, change, &extras);
     propagation::report_change(client, output, change, wait, show).await
 }
 

@@ -8,7 +8,7 @@ use crate::{
     args::{HooksArgs, HooksCommand},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::Table,
     text::{self, NOTHING},
@@ -23,7 +23,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: HooksArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     match args.command {
         None => list(client, output).await,
         Some(HooksCommand::Create { name, all, force }) => {
@@ -33,18 +33,18 @@ pub(super) async fn run(
             let rpc = async |admin: &mut Admin, request| admin.hooks.delete_hook(request).await;
             client.call("the purge hook", DeleteHookRequest { id }, rpc).await?;
             output.remark("purge hook deleted")?;
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
     }
 }
 
-async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.hooks.list_hooks(request).await;
     let told = client.call("the purge hook list", ListHooksRequest {}, rpc).await?;
     let hooks: Vec<json::Hook> = told.hooks.into_iter().map(hook_document).collect();
     if output.is_json() {
         output.document(&Document { hooks })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["ID", "NAME", "PERMISSIONS", "LAST USED", "CREATED BY", "EXPIRES"]);
     for hook in &hooks {
@@ -63,21 +63,21 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
     if hooks.is_empty() {
         output.remark("no purge hooks found")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn create(
     client: &mut Client,
     output: &Output,
     question: CreateHookRequest,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.hooks.create_hook(request).await;
     let made = client.call("the purge hook", question, rpc).await?;
     let (path, secret) = (made.path, made.secret);
     if output.is_json() {
         let hook = made.hook.map(hook_document);
         output.document(&json::MadeHook { path, secret, hook })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     output.line(&text::plain(&format!("{:<15} {path}", "path")))?;
     output.line(&text::plain(&format!("{:<15} {secret}", "secret")))?;
@@ -87,7 +87,7 @@ async fn create(
             "this purge hook expires at {end}, together with the API key that created it"
         ))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Differs from REST: an unset `createdAt` is the Unix epoch, not null.

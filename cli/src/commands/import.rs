@@ -14,7 +14,7 @@ use crate::{
     client::Client,
     failure::Failure,
     list::InvalidList,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
 };
 
@@ -39,7 +39,7 @@ impl ImportAction {
         self,
         client: &mut Client,
         output: &Output,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         match self {
             Self::Account(args) => account::import_account(client, output, args).await,
             Self::List(listed) => listed.execute(client, output).await,

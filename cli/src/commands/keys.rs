@@ -16,7 +16,7 @@ use crate::{
     args::{KeysArgs, KeysCommand, SettingsArgs, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     receipt,
     table::Table,
@@ -46,7 +46,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: KeysArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     match args.command {
         None => list(client, output, args.ended).await,
         Some(KeysCommand::Create { name, settings }) => {
@@ -90,11 +90,15 @@ async fn all(client: &mut Client, ended: bool) -> Result<Vec<ApiKey>, Failure> {
     Ok(keys)
 }
 
-async fn list(client: &mut Client, output: &Output, ended: bool) -> Result<Outcome, Failure> {
+async fn list(
+    client: &mut Client,
+    output: &Output,
+    ended: bool,
+) -> Result<CommandOutcome, Failure> {
     let keys = all(client, ended).await?;
     if output.is_json() {
         output.document(&Document { keys: keys.into_iter().map(key_document).collect() })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["ID", "NAME", "STATE", "LAST USED", "LAST IP", "SCOPES"]);
     for key in keys {
@@ -112,7 +116,7 @@ async fn list(client: &mut Client, output: &Output, ended: bool) -> Result<Outco
         ]);
     }
     output.table(&table)?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn create(
@@ -120,7 +124,7 @@ async fn create(
     output: &Output,
     name: String,
     args: SettingsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let settings = Some(applied(args, KeySettings::default()));
     let question = CreateKeyRequest { name, settings };
     let rpc = async |admin: &mut Admin, request| admin.keys.create_key(request).await;
@@ -140,7 +144,7 @@ async fn set(
     output: &Output,
     key: String,
     args: SettingsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let before = get(client, key.clone()).await?;
     let revision = before.revision;
     let settings = Some(applied(args, before.settings.unwrap_or_default()));
@@ -155,7 +159,7 @@ async fn rotate(
     client: &mut Client,
     output: &Output,
     question: RotateKeyRequest,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.keys.rotate_key(request).await;
     let is_at_once = question.grace_ms == Some(0);
     let made = client.call(KEY, question, rpc).await?;
@@ -173,7 +177,7 @@ async fn revoke(
     output: &Output,
     question: RevokeKeyRequest,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.keys.revoke_key(request).await;
     let told = client.call(KEY, question, rpc).await?;
     let change = client.present(KEY, told.change, "no change")?;
@@ -229,10 +233,10 @@ fn applied(args: SettingsArgs, before: KeySettings) -> KeySettings {
     }
 }
 
-fn print_made(output: &Output, key: String, about: ApiKey) -> Result<Outcome, Failure> {
+fn print_made(output: &Output, key: String, about: ApiKey) -> Result<CommandOutcome, Failure> {
     if output.is_json() {
         output.document(&MadeDocument { key, about: key_document(about) })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     output.line(&key)?;
     let until = Some(about.previous_until_ms).filter(|until| *until > Moment::now().unix_ms());
@@ -240,13 +244,13 @@ fn print_made(output: &Output, key: String, about: ApiKey) -> Result<Outcome, Fa
         output.remark(&format!("the previous secret stays valid until {until}"))?;
     }
     output.remark("save this API key now; it will not be shown again")?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
+fn show(output: &Output, key: ApiKey) -> Result<CommandOutcome, Failure> {
     if output.is_json() {
         output.document(&key_document(key))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let state = state(output, &key);
     let document = key_document(key);
@@ -293,7 +297,7 @@ fn show(output: &Output, key: ApiKey) -> Result<Outcome, Failure> {
         let value = if value.is_empty() { NOTHING } else { &value };
         output.line(&text::plain(&format!("{what:<15} {value}")))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 fn is_good(key: &ApiKey) -> bool {

@@ -17,7 +17,7 @@ use crate::{
     args::{LinkArgs, LinkTarget, LinksArgs, LinksCommand, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     receipt::ChangeDocument,
     table::Table,
@@ -38,7 +38,7 @@ pub(super) async fn create(
     client: &mut Client,
     output: &Output,
     args: LinkArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let LinkArgs { to: target, span, until, region, network, head_only } = args;
     let expiry_after =
         |span: Span| Moment::now().unix_ms().saturating_add(text::millis(span.duration()));
@@ -57,7 +57,7 @@ pub(super) async fn create(
             "warning: {vault}/{path} does not exist yet; the signed URL will work once it is uploaded"
         ));
     }
-    if !output.is_json() && !output.is_quiet() && is_public(client, &target.vault).await {
+    if !output.is_json() && !output.is_quiet() && is_vault_public(client, &target.vault).await {
         let vault = text::quoted(&target.vault);
         complain(&format!(
             "warning: vault {vault} is public, so edges ignore this URL's expiry and restrictions; to enforce them, \
@@ -68,7 +68,7 @@ pub(super) async fn create(
 }
 
 /// Returns whether a vault is public; `false` if the API key cannot read its settings.
-async fn is_public(client: &mut Client, vault: &str) -> bool {
+async fn is_vault_public(client: &mut Client, vault: &str) -> bool {
     signed::vault(client, vault).await.is_ok_and(|vault| vault.access() == VaultAccess::Public)
 }
 
@@ -92,7 +92,7 @@ fn print_signed_urls(
     output: &Output,
     link: CreateLinkResponse,
     region: Option<&Region>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let urls: BTreeMap<String, String> = link.urls.into_iter().collect();
     let until = text::time(link.until_ms);
     if let Some(region) = region {
@@ -105,17 +105,17 @@ fn print_signed_urls(
         };
         if !output.is_json() {
             output.line(&text::plain(url))?;
-            return Ok(Outcome::Done);
+            return Ok(CommandOutcome::Done);
         }
     }
     if output.is_json() {
         output.document(&Link { path: link.path, urls, until })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     if urls.is_empty() {
         output.line(&text::plain(&link.path))?;
         complain("no edge is known, so only the path is shown; prefix it with the URL of an edge");
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["REGION", "URL"]);
     for (region, url) in &urls {
@@ -123,14 +123,14 @@ fn print_signed_urls(
     }
     output.table(&table)?;
     output.remark(&format!("expires at {}", until.unwrap_or_default()))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: LinksArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     match args.command {
         LinksCommand::Rotate { vault, grace, wait } => {
             // Round up, so that no URL expires before the grace period ends.
@@ -146,7 +146,7 @@ async fn rotate_signing_key(
     output: &Output,
     request: RotateLinkKeyRequest,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let (vault, grace_s) = (request.vault.clone(), request.grace_s);
     let rpc = async |admin: &mut Admin, request| admin.links.rotate_link_key(request).await;
     let rotated = client.call(SIGNING_KEY_LABEL, request, rpc).await?;
@@ -173,13 +173,13 @@ async fn show_signing_secret(
     client: &mut Client,
     output: &Output,
     vault: String,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.links.get_link_secret(request).await;
     let response = client.call(SIGNING_KEY_LABEL, GetLinkSecretRequest { vault }, rpc).await?;
     let LinkSecret { secret, number } = response.into();
     if output.is_json() {
         output.document(&LinkSecret { secret, number })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["KEY", "SECRET"]);
     table.row([number.to_string().into(), secret.into()]);
@@ -187,5 +187,5 @@ async fn show_signing_secret(
     output.remark(
         "keep this secret safe: anyone who has it can sign URLs for every file in the vault",
     )?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }

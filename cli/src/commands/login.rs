@@ -17,7 +17,7 @@ use crate::{
     client::{Admin, Client},
     config::{ApiKey, ConfigError, Connection, DEFAULT_PROFILE, profile::Profile},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
 };
 
@@ -36,15 +36,15 @@ pub(super) async fn run(
     flags: &ConnectionArgs,
     output: &Output,
     args: LoginArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let name = flags.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
     let profile = Profile::locate(name, |name| env::var_os(name))?;
     let ca_file = flags.ca_file.clone().or_else(|| env_var("WCDN_CA_FILE").map(PathBuf::from));
     let ca_file = ca_file.map(|path| path::absolute(&path).unwrap_or(path));
     let (endpoint, link_key) = split_login_url(&args.url);
     let saved_ca_file = profile.ca_file(&endpoint)?;
-    let Some(key) = read_key(link_key, flags.api_key_file.as_deref()).await? else {
-        return Ok(Outcome::Interrupted);
+    let Some(key) = read_api_key(link_key, flags.api_key_file.as_deref()).await? else {
+        return Ok(CommandOutcome::Interrupted);
     };
 
     let (trusted_ca, timeout) = (ca_file.clone().or(saved_ca_file), flags.call_timeout.duration());
@@ -68,17 +68,17 @@ pub(super) async fn run(
         output.remark(&format!("saved profile {name:?} in {path}"))?;
     }
     if name == DEFAULT_PROFILE {
-        warn_of_override("WCDN_ENDPOINT", endpoint.as_bytes());
-        warn_of_override("WCDN_API_KEY", key.header().as_bytes());
+        warn_if_env_overrides_login("WCDN_ENDPOINT", endpoint.as_bytes());
+        warn_if_env_overrides_login("WCDN_API_KEY", key.header().as_bytes());
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 fn env_var(name: &str) -> Option<String> {
     env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-fn warn_of_override(name: &str, saved: &[u8]) {
+fn warn_if_env_overrides_login(name: &str, saved: &[u8]) {
     if env_var(name).is_some_and(|value| value.trim().as_bytes() != saved) {
         complain(&format!("{name} is set and overrides this login; run `unset {name}`"));
     }
@@ -101,7 +101,10 @@ fn split_login_url(url: &str) -> (String, Option<String>) {
 /// Reads the key from the first source that has one. Returns `None` if the user interrupts the prompt.
 ///
 /// Saved keys are never used: they belong to other control planes.
-async fn read_key(link: Option<String>, file: Option<&Path>) -> Result<Option<ApiKey>, Failure> {
+async fn read_api_key(
+    link: Option<String>,
+    file: Option<&Path>,
+) -> Result<Option<ApiKey>, Failure> {
     let key = match (link, file, env_var("WCDN_API_KEY")) {
         (Some(text), ..) => ApiKey::parse(&text, "the URL".to_owned()),
         (None, Some(path), _) => ApiKey::read(path),

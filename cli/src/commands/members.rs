@@ -16,7 +16,7 @@ use crate::{
     client::{Admin, Client},
     encryption::{self, Identity, PrivateKey, PublicKey, unlock_with_identity, unlock_with_key},
     failure::{EncryptionError, Failure},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     table::Table,
     text::{Moment, NOTHING},
@@ -58,7 +58,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: MembersArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     use MembersCommand as C;
     let vault = args.vault;
     match args.command {
@@ -86,12 +86,16 @@ pub(super) async fn run(
             let rpc =
                 async |admin: &mut Admin, request| admin.members.delete_invitation(request).await;
             client.call(INVITATION_LABEL, delete_request, rpc).await?;
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
     }
 }
 
-async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outcome, Failure> {
+async fn list(
+    client: &mut Client,
+    output: &Output,
+    vault: &str,
+) -> Result<CommandOutcome, Failure> {
     let members = secrets::fetch_members(client, vault).await?;
     let keys = encryption::fetch_vault_secrets(client, vault, None).await?;
     let sealed_to = keys.secrets.first().map(|latest| &latest.sealed_to);
@@ -102,7 +106,7 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
             MemberJson::new(member, can_decrypt)
         });
         output.document(&MemberListJson { members: members.collect() })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["KEY", "ID", "ROLE", "EXPIRES", "CAN DECRYPT", "ADDED BY"]);
     for member in &members {
@@ -121,7 +125,7 @@ async fn list(client: &mut Client, output: &Output, vault: &str) -> Result<Outco
     if members.is_empty() {
         output.remark("this vault has no members")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn add(
@@ -131,7 +135,7 @@ async fn add(
     key: String,
     share: &ShareArgs,
     recipient: Option<String>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let recipient = recipient.map(|text| text.parse::<PublicKey>()).transpose();
     let recipient = recipient.map_err(|_| EncryptionError::InvalidRecipient)?;
     let existing = match share {
@@ -181,7 +185,7 @@ async fn add(
         );
         output.remark(&result)?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn remove(
@@ -190,7 +194,7 @@ async fn remove(
     vault: String,
     key: String,
     keep_keys: bool,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let question = RemoveMemberRequest { vault: vault.clone(), key: key.clone() };
     let rpc = async |admin: &mut Admin, request| admin.members.remove_member(request).await;
     client.call(MEMBERS_LABEL, question, rpc).await?;
@@ -198,14 +202,14 @@ async fn remove(
         output.remark(&format!("removed {key} from vault {vault:?}"))?;
     }
     if !encryption::fetch_vault_secrets(client, &vault, None).await?.encrypted {
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let warning = format!(
         "{key} still has the vault's encryption keys; replace them with `wcdn vaults rotate {vault}`"
     );
     if keep_keys {
         complain(&warning);
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let question = format!(
         "{key} still has the vault's encryption keys. This creates new keys for future uploads."
@@ -215,10 +219,14 @@ async fn remove(
         Err(Failure::Declined { told: message }) => complain(&message),
         Err(failure) => return Err(failure),
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-async fn leave(client: &mut Client, output: &Output, vault: String) -> Result<Outcome, Failure> {
+async fn leave(
+    client: &mut Client,
+    output: &Output,
+    vault: String,
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.keys.get_caller(request).await;
     let caller = client.call("the API key", GetCallerRequest {}, rpc).await?;
     let key = client.present("the API key", caller.key, "no key")?.id;
@@ -227,14 +235,14 @@ async fn leave(client: &mut Client, output: &Output, vault: String) -> Result<Ou
     if !output.is_json() {
         output.remark(&format!("you are no longer a member of vault {vault:?}"))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn invite(
     client: &mut Client,
     output: &Output,
     req: CreateInvitationRequest,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let vault = req.vault.clone();
     // A temporary guest key lets the holder of the code decrypt the vault's keys and seal them to their own identity.
     let keys =
@@ -257,27 +265,27 @@ async fn invite(
             code,
             invitation: invitation_to_json(invitation),
         })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     output.line(&code)?;
     let until = time(invitation.expires_at_ms).unwrap_or_default();
     output
         .remark(&format!("send this code to the person you are inviting; they can accept with `wcdn join CODE` until {until}"))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn show_invitations(
     client: &mut Client,
     output: &Output,
     vault: String,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.members.list_invitations(request).await;
     let response = client.call(INVITATION_LABEL, ListInvitationsRequest { vault }, rpc).await?;
     let invitations: Vec<json::Invitation> =
         response.invitations.into_iter().map(invitation_to_json).collect();
     if output.is_json() {
         output.document(&InvitationListJson { invitations })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["ID", "ROLE", "USES", "EXPIRES", "CREATED BY"]);
     for it in &invitations {
@@ -290,7 +298,7 @@ async fn show_invitations(
         ]);
     }
     output.table(&table)?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Accepts an invitation, and seals any vault keys that came with it to the user's identity.
@@ -298,7 +306,7 @@ pub(super) async fn join(
     client: &mut Client,
     output: &Output,
     code: &str,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let code = code.trim();
     let (code, guest) = match code.split_once(GUEST_KEY_SEPARATOR) {
         None => (code, None),
@@ -332,7 +340,7 @@ pub(super) async fn join(
     } else {
         output.remark(&format!("joined vault {:?} as {role}", joined.vault))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Differs from REST: an unrecognized role is not reported as "viewer".

@@ -11,7 +11,7 @@ use crate::{
     args::{NodesArgs, NodesCommand},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{self, NOTHING},
@@ -27,7 +27,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: NodesArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let (args, cordoned) = match args.command {
         None => return list(client, output).await,
         Some(NodesCommand::Forget { node }) => return forget(client, output, node).await,
@@ -40,7 +40,7 @@ pub(super) async fn run(
     let node = client.present("the node", told.node, "no node")?;
     if output.is_json() {
         output.document(&json::Node::from(node))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let takes = if node.cordoned {
         "is cordoned and receives no new traffic"
@@ -48,10 +48,14 @@ pub(super) async fn run(
         "is uncordoned and can receive traffic"
     };
     output.remark(&format!("{} {takes}", node.node))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-async fn forget(client: &mut Client, output: &Output, node: String) -> Result<Outcome, Failure> {
+async fn forget(
+    client: &mut Client,
+    output: &Output,
+    node: String,
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.forget_node(request).await;
     client.call("the forget request", ForgetNodeRequest { node: node.clone() }, rpc).await?;
     if output.is_json() {
@@ -59,23 +63,23 @@ async fn forget(client: &mut Client, output: &Output, node: String) -> Result<Ou
     } else {
         output.remark(&format!("forgot {node}; receipts omit it until it connects again"))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.list_nodes(request).await;
     let known = client.call("the list of nodes", ListNodesRequest {}, rpc).await?;
     if output.is_json() {
         let nodes = known.nodes.into_iter().map(json::Node::from).collect();
         output.document(&Document { head: wcdn_json::position(known.head), nodes })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     output.table(&table(&known.nodes, known.head))?;
     for node in known.nodes.iter().filter(|node| node.cordoned) {
         output.remark(&format!("{} is cordoned: {}", node.node, node.cordon_reason))?;
     }
     output.remark(&summary(&known.nodes, known.head))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 fn table(nodes: &[Node], head: Option<Position>) -> Table<12> {

@@ -10,7 +10,7 @@ use crate::{
     args::{ListArgs, OriginsArgs, OriginsCommand, WaitArgs},
     client::Client,
     failure::{Failure, OriginPoolError},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
 };
 
@@ -79,7 +79,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     asked: Asked,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     match asked {
         Asked::List(args) => health::list(client, output, &args).await,
         Asked::Show(names) => health::show(client, output, &names).await,

@@ -14,7 +14,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     ids::InvalidIds,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     receipt::{self, Committed},
@@ -67,14 +67,14 @@ impl Pin {
         self,
         client: &mut Client,
         output: &Output,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         let change = self.asked.surely(client).await?;
         receipt::announce(output, &change)?;
         let Some((ids, limit)) = self.wait else {
             if output.is_json() {
                 output.document(&Committed::from(&change))?;
             }
-            return Ok(Outcome::Done);
+            return Ok(CommandOutcome::Done);
         };
         let progress = Progress::new(output.is_quiet());
         let after = change.last;
@@ -91,12 +91,12 @@ fn outcome(
     change: &Change,
     told: Option<&WatchPinsResponse>,
     limit: Duration,
-) -> Outcome {
+) -> CommandOutcome {
     let standing = told.map_or_else(|| "no status received yet".to_owned(), print::standing);
     match ended {
         Ended::Settled => {
             let is_held = told.is_some_and(|told| told.held == print::total(told));
-            if is_held { Outcome::Done } else { Outcome::Incomplete }
+            if is_held { CommandOutcome::Done } else { CommandOutcome::Incomplete }
         }
         Ended::Elapsed => {
             complain(&format!(
@@ -104,14 +104,14 @@ fn outcome(
                  check with `wcdn pins`",
                 change.id
             ));
-            Outcome::Incomplete
+            CommandOutcome::Incomplete
         }
         Ended::Interrupted => {
             complain(&format!(
                 "interrupted, but the pins of {} remain in effect: {standing}; check with `wcdn pins`",
                 change.id
             ));
-            Outcome::Interrupted
+            CommandOutcome::Interrupted
         }
     }
 }
@@ -170,14 +170,14 @@ pub(super) async fn list(
     client: &mut Client,
     output: &Output,
     state: Option<PinWord>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let pins = all(client, state).await?;
     print::list(output, &pins)?;
     if pins.is_empty() && !output.is_json() {
         let nothing = state.map(|state| format!("no pins are in state {}", word(state.into())));
         output.remark(nothing.as_deref().unwrap_or("no content is pinned"))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// What is pinned, of this state if there is one.

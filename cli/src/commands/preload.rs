@@ -14,7 +14,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     ids::{self, InvalidIds},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     table::{Cell, Table, Tone},
@@ -77,7 +77,7 @@ impl Preload {
         self,
         client: &mut Client,
         output: &Output,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         let job = match self.asked {
             Asked::Begin(request) => {
                 let job = begin(client, request).await?;
@@ -86,7 +86,7 @@ impl Preload {
                     if output.is_json() {
                         output.document(&Document::from(&job))?;
                     }
-                    return Ok(Outcome::Done);
+                    return Ok(CommandOutcome::Done);
                 }
                 job
             }
@@ -112,11 +112,11 @@ async fn begin(client: &mut Client, request: PreloadRequest) -> Result<PreloadJo
     client.present("preload", answer.job, "no job")
 }
 
-fn outcome(ended: &Ended, job: &PreloadJob) -> Outcome {
+fn outcome(ended: &Ended, job: &PreloadJob) -> CommandOutcome {
     let told = match ended {
         Ended::Settled => {
             let is_done = job.settled && job.regions.iter().all(|region| region.failed == 0);
-            return if is_done { Outcome::Done } else { Outcome::Incomplete };
+            return if is_done { CommandOutcome::Done } else { CommandOutcome::Incomplete };
         }
         Ended::Elapsed => "timed out",
         Ended::Interrupted => "interrupted",
@@ -126,8 +126,8 @@ fn outcome(ended: &Ended, job: &PreloadJob) -> Outcome {
         "{told}, but preload {id} continues: {standing}; to check it, run: wcdn preload --job {id}"
     ));
     match ended {
-        Ended::Interrupted => Outcome::Interrupted,
-        _ => Outcome::Incomplete,
+        Ended::Interrupted => CommandOutcome::Interrupted,
+        _ => CommandOutcome::Incomplete,
     }
 }
 

@@ -5,7 +5,8 @@ use std::io;
 use wcdn_proto::pb::admin::v1::Change;
 
 use crate::{
-    args::WaitArgs, client::Client, failure::Failure, outcome::Outcome, output::Output, receipt,
+    args::WaitArgs, client::Client, failure::Failure, outcome::CommandOutcome, output::Output,
+    receipt,
 };
 
 /// Prints a command's result, then the change sent to edges, if any, and its receipt if the user asked to wait.
@@ -17,17 +18,17 @@ pub(super) async fn report_change(
     change: Option<Change>,
     wait: &WaitArgs,
     show: impl FnOnce(Option<&Change>) -> io::Result<()>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let is_awaited = wait.wait && change.is_some();
     if !(output.is_json() && is_awaited) {
         show(change.as_ref())?;
     }
-    let Some(change) = change else { return Ok(Outcome::Done) };
+    let Some(change) = change else { return Ok(CommandOutcome::Done) };
     if !output.is_quiet() {
         receipt::announce(output, &change)?;
     }
     if !is_awaited {
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     receipt::settled(client, output, &change.id, wait, Some(&change)).await
 }

@@ -11,7 +11,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     ids::InvalidIds,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     text::count,
 };
@@ -61,14 +61,18 @@ impl PurgeCommand {
         self,
         client: &mut Client,
         output: &Output,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         if self.args.dry_run {
             return self.preview(client, output).await;
         }
         self.change.make(client, output, &self.args.wait).await
     }
 
-    async fn preview(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+    async fn preview(
+        &self,
+        client: &mut Client,
+        output: &Output,
+    ) -> Result<CommandOutcome, Failure> {
         if let Asked::Purge(request) = &self.change
             && (request.files.is_some()
                 || request.ids.iter().any(|id| VaultUrl::parse(id).is_some()))
@@ -105,7 +109,7 @@ impl PurgeCommand {
             let caveat = if pinned.is_none() { ", unless pinned content is included" } else { "" };
             output.remark(&format!("{scope} would be purged from every edge{caveat}"))?;
         }
-        Ok(Outcome::Done)
+        Ok(CommandOutcome::Done)
     }
 }
 
@@ -114,7 +118,7 @@ async fn preview_file_purge(
     client: &mut Client,
     output: &Output,
     request: PurgeRequest,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let (force, request) = (request.force, PurgeRequest { dry_run: true, ..request });
     let rpc = async |admin: &mut Admin, request| admin.purge(request).await;
     let ids = client.call("purge", request, rpc).await?.matched;
@@ -125,5 +129,5 @@ async fn preview_file_purge(
         output
             .remark(&format!("{} would be purged from every edge{caveat}", count(ids, "blob")))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }

@@ -17,7 +17,7 @@ use crate::{
         unlock_with_key,
     },
     failure::{EncryptionError, Failure},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     text::count,
 };
@@ -48,7 +48,7 @@ pub(super) async fn create_encrypted_vault(
     recovery_file: Option<&Path>,
 ) -> Result<Vault, Failure> {
     let (identity, recovery) = (Identity::load_or_create()?, PrivateKey::generate());
-    recovery::deliver_code(&recovery, recovery_file)?;
+    recovery::save_or_show_recovery_code(&recovery, recovery_file)?;
     let request = CreateVaultRequest { encrypted: true, ..request };
     let rpc = async |admin: &mut Admin, request| admin.vaults.create_vault(request).await;
     let response = client.call(VAULT_LABEL, request, rpc).await?;
@@ -66,7 +66,7 @@ pub(super) async fn rotate_vault_keys(
     output: &Output,
     vault: &str,
     recovery_file: Option<&Path>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let identity = Identity::load_or_create()?;
     let response = fetch_vault_secrets(client, vault, None).await?;
     if !response.encrypted {
@@ -80,7 +80,7 @@ pub(super) async fn rotate_vault_keys(
         // Vault creation was interrupted before the first key was added.
         None => {
             let new = PrivateKey::generate();
-            recovery::deliver_code(&new, recovery_file)?;
+            recovery::save_or_show_recovery_code(&new, recovery_file)?;
             (0, new.to_public_key())
         }
     };
@@ -105,7 +105,7 @@ pub(super) async fn rotate_vault_keys(
             .map(|member| KeyHolderJson { key: &member.key, recipient: &member.recipient });
         let (recovery, sealed_to) = (recovery.as_str(), holders.collect());
         output.document(&RotatedKeysJson { vault, recovery, sealed_to })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let sealed = count(with_key.len() as u64, "member");
     output.remark(&format!(
@@ -115,7 +115,7 @@ pub(super) async fn rotate_vault_keys(
         output.remark(&format!("{recipient}  {key}"))?;
     }
     output.remark(&format!("{recovery}  (recovery code)"))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Restores the user's access to a vault's keys from its recovery code.
@@ -123,7 +123,7 @@ pub(super) async fn recover_vault_keys(
     client: &mut Client,
     output: &Output,
     vault: &str,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let (identity, code) = (Identity::load_or_create()?, recovery::read_code()?);
     let keys = match unlock_with_key(client, vault, &code).await {
         Err(Failure::Secrecy(EncryptionError::Locked { vault, .. })) => {
@@ -145,7 +145,7 @@ pub(super) async fn recover_vault_keys(
     }
     output
         .remark(&format!("recovered vault {vault:?}; your identity can decrypt its files again"))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Seals a vault's keys to another recipient. Returns `false` if the vault is not encrypted.
@@ -166,7 +166,8 @@ pub(super) async fn upload_sealed_keys(
     keys: &[VaultKey],
     recipient: &PublicKey,
 ) -> Result<(), Failure> {
-    let copy = |VaultKey { number, key }: &VaultKey| sealed_copy(*number, key, recipient);
+    let copy =
+        |VaultKey { number, key }: &VaultKey| seal_key_for_recipient(*number, key, recipient);
     let copies = keys.iter().map(copy).collect();
     let req = SealVaultSecretsRequest { vault: vault.to_owned(), copies };
     let rpc = async |admin: &mut Admin, request| admin.members.seal_vault_secrets(request).await;
@@ -230,13 +231,13 @@ async fn add_key_pair(
         recovery: recovery.to_string(),
         copies: recipients
             .iter()
-            .map(|recipients| sealed_copy(previous_number + 1, &pair, recipients))
+            .map(|recipients| seal_key_for_recipient(previous_number + 1, &pair, recipients))
             .collect(),
     };
     let rpc = async |admin: &mut Admin, request| admin.members.add_vault_secret(request).await;
     client.call(VAULT_KEYS_LABEL, req, rpc).await.map(drop)
 }
 
-fn sealed_copy(number: u32, key: &PrivateKey, recipient: &PublicKey) -> SealedCopy {
+fn seal_key_for_recipient(number: u32, key: &PrivateKey, recipient: &PublicKey) -> SealedCopy {
     SealedCopy { number, recipient: recipient.to_string(), sealed: recipient.seal(key).into() }
 }

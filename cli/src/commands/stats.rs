@@ -13,12 +13,14 @@ use wcdn_proto::pb::admin::v1::{
     TrafficFilter,
 };
 
-use self::amounts::{describe_change, format_count, format_hit_rate, format_percentage, sparkline};
+use self::amounts::{
+    describe_percent_change, format_count, format_hit_rate, format_percentage, sparkline,
+};
 use crate::{
     args::{StatsArgs, StatsFilterArgs, TopKindArg},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     text::{self, Moment, NOTHING, bytes},
 };
@@ -38,7 +40,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: StatsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     if args.live {
         return live::show_live_traffic(client, output, &args.of).await;
     }
@@ -47,8 +49,8 @@ pub(super) async fn run(
         let req = GetUsageRequest { month, owner: String::new() };
         let rpc = async |admin: &mut Admin, request| admin.analytics.get_usage(request).await;
         let usage = client.call(USAGE_LABEL, req, rpc).await?;
-        tables::print_usage(output, format, usage)?;
-        return Ok(Outcome::Done);
+        tables::print_monthly_vault_usage(output, format, usage)?;
+        return Ok(CommandOutcome::Done);
     }
     let (from_ms, until_ms) = match args.day {
         Some(day_ms) => (day_ms, day_ms.saturating_add(DAY_MS)),
@@ -56,10 +58,10 @@ pub(super) async fn run(
     };
     let time_range = (from_ms, until_ms);
     if let Some(arg) = args.top {
-        let (kind, limit) = (top_kind(arg), args.limit);
-        let top = fetch_top(client, kind, time_range, &args.of, args.by_bytes, limit).await?;
+        let (kind, limit) = (top_list_kind_from_arg(arg), args.limit);
+        let top = fetch_top_list(client, kind, time_range, &args.of, args.by_bytes, limit).await?;
         tables::print_top_list(output, format, &top)?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let filter = Some(traffic_filter(&args.of));
     let req = GetTrafficRequest { from_ms, until_ms, step_ms: 0, filter };
@@ -67,19 +69,20 @@ pub(super) async fn run(
     let traffic = client.call(TRAFFIC_LABEL, req, rpc).await?;
     if format != tables::ReportFormat::Table {
         tables::print_traffic(output, format, traffic)?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     print_summary(output, &traffic)?;
     if args.day.is_some() {
-        for kind in daily_top_kinds(&args.of).iter().copied() {
-            let top = fetch_top(client, kind, time_range, &args.of, false, DAILY_TOP_LIMIT).await?;
+        for kind in daily_report_top_list_kinds(&args.of).iter().copied() {
+            let top =
+                fetch_top_list(client, kind, time_range, &args.of, false, DAILY_TOP_LIMIT).await?;
             tables::print_top_list(output, format, &top)?;
         }
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-async fn fetch_top(
+async fn fetch_top_list(
     client: &mut Client,
     kind: TopKind,
     (from_ms, until_ms): (u64, u64),
@@ -94,7 +97,7 @@ async fn fetch_top(
 }
 
 /// Returns the top lists that a daily report can show under the given filter.
-fn daily_top_kinds(filter_args: &StatsFilterArgs) -> &'static [TopKind] {
+fn daily_report_top_list_kinds(filter_args: &StatsFilterArgs) -> &'static [TopKind] {
     let StatsFilterArgs { region, node, vault, content, key } = filter_args;
     match [region, vault].iter().all(|it| it.is_none()) {
         _ if [node, content, key].iter().any(|it| it.is_some()) => &[],
@@ -110,7 +113,7 @@ fn traffic_filter(filter_args: &StatsFilterArgs) -> TrafficFilter {
     TrafficFilter { region, node, vault, content, key }
 }
 
-fn top_kind(arg: TopKindArg) -> TopKind {
+fn top_list_kind_from_arg(arg: TopKindArg) -> TopKind {
     match arg {
         TopKindArg::Content => TopKind::Content,
         TopKindArg::Name => TopKind::Name,
@@ -170,7 +173,7 @@ fn summary_lines(
     previous: &Figures,
 ) -> Vec<(&'static str, String)> {
     let change_suffix = |now, previous| {
-        describe_change(now, previous).map(|it| format!(", {it}")).unwrap_or_default()
+        describe_percent_change(now, previous).map(|it| format!(", {it}")).unwrap_or_default()
     };
     let mut lines = vec![
         (
@@ -244,7 +247,7 @@ mod tests {
     fn of_a_day_no_first_ones_are_asked_for_that_nobody_knows() {
         let of = |region: Option<&str>, node: Option<&str>| {
             let (region, node) = (region.map(str::to_owned), node.map(str::to_owned));
-            daily_top_kinds(&StatsFilterArgs {
+            daily_report_top_list_kinds(&StatsFilterArgs {
                 region,
                 node,
                 vault: None,

@@ -9,7 +9,7 @@ use wcdn_proto::pb::admin::v1::{Committee, GetStatusRequest, GetStatusResponse};
 use crate::{
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::Table,
     text::{self, NOTHING},
@@ -29,7 +29,7 @@ struct Document<'a> {
     checks_by_id: u64,
 }
 
-pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+pub(super) async fn show(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.get_status(request).await;
     let status = client.call("status", GetStatusRequest {}, rpc).await?;
     let head = wcdn_json::position(status.head);
@@ -44,7 +44,7 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Outcome
             checks_by_proof: status.checks_by_proof,
             checks_by_id: status.checks_by_id,
         })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table =
         Table::new(["CONTROL PLANE", "VERSION", "LOG POSITION", "OLDEST SEQ", "LIVE NODES"]);
@@ -59,7 +59,7 @@ pub(super) async fn show(client: &mut Client, output: &Output) -> Result<Outcome
     for line in status.committee.iter().flat_map(known).chain(proved(&status)) {
         output.remark(&line)?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// What is known of storage nodes, and why it is no more.

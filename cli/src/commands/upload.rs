@@ -25,9 +25,9 @@ use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1::{File, UploadTerms, Vault, VersionState};
 
 use self::{
-    inspect::Inspection,
+    inspect::UploadOrderAndWarnings,
     pool::UploadPool,
-    prune::StaleFile,
+    prune::RemoteOnlyFile,
     scan::{FileSelection, LocalFile},
     source::EncryptionKeys,
     waiting::UploadWaiter,
@@ -40,14 +40,14 @@ use crate::{
     args::UploadArgs,
     client::Client,
     failure::{Failure, UploadError},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     text::{count, quoted},
 };
 
 /// Time after which pages stop waiting for assets that report a problem, unless the user asked to wait.
-const ASSET_STALL_TIMEOUT: Duration = Duration::from_secs(20);
+const SITE_ASSET_STALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sensitive files that a warning lists.
 const MAX_LISTED_SENSITIVE_FILES: usize = 50;
@@ -56,7 +56,7 @@ const MAX_LISTED_SENSITIVE_FILES: usize = 50;
 pub(super) struct PreparedUpload {
     args: UploadArgs,
     selection: FileSelection,
-    inspection: Inspection,
+    inspection: UploadOrderAndWarnings,
 }
 
 /// The results so far.
@@ -68,7 +68,7 @@ struct UploadResults {
     /// Names of the pages that were not sent because their assets are not live.
     held_pages: Vec<String>,
     /// Present with `--delete`.
-    trashed: Option<Vec<StaleFile>>,
+    trashed: Option<Vec<RemoteOnlyFile>>,
     /// IDs of the files that Walrus had before this command.
     already_stored: HashSet<String>,
     /// Upload tokens by file ID.
@@ -97,7 +97,7 @@ impl PreparedUpload {
         self,
         client: &mut Client,
         output: &Output,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         if self.args.dry_run {
             return self.preview(client, output).await;
         }
@@ -121,7 +121,7 @@ impl PreparedUpload {
             total: (files.len(), files.values().map(LocalFile::size).sum()),
         };
         let (terms, trashed) =
-            (vault.as_ref().map(default_upload_terms), self.args.delete.then(Vec::new));
+            (vault.as_ref().map(upload_terms_from_vault), self.args.delete.then(Vec::new));
         let mut results = UploadResults { terms, trashed, ..UploadResults::default() };
         let work = Box::pin(async {
             let outcome = self.run(client, pool, &mut results).await;
@@ -134,13 +134,17 @@ impl PreparedUpload {
         });
         let outcome = tokio::select! {
             outcome = work => outcome,
-            _signal = tokio::signal::ctrl_c() => Ok(Outcome::Interrupted),
+            _signal = tokio::signal::ctrl_c() => Ok(CommandOutcome::Interrupted),
         };
         progress.clear();
         self.report_results(output, results, outcome)
     }
 
-    async fn preview(&self, client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+    async fn preview(
+        &self,
+        client: &mut Client,
+        output: &Output,
+    ) -> Result<CommandOutcome, Failure> {
         let is_encrypted = EncryptionKeys::load_recipients(client, &self.args).await?.is_some();
         self.print_warnings(
             is_encrypted,
@@ -151,12 +155,12 @@ impl PreparedUpload {
             false => Vec::new(),
         };
         dry_run::print(output, self, &stale)?;
-        Ok(Outcome::Done)
+        Ok(CommandOutcome::Done)
     }
 
     /// Warns of ignored rules and sensitive files. Returns whether sensitive files would be published.
     fn print_warnings(&self, is_encrypted: bool, vault: Option<&Vault>) -> bool {
-        let Inspection { sensitive, ignored_rules, .. } = &self.inspection;
+        let UploadOrderAndWarnings { sensitive, ignored_rules, .. } = &self.inspection;
         if is_encrypted {
             return false;
         }
@@ -188,14 +192,14 @@ impl PreparedUpload {
         client: &mut Client,
         pool: UploadPool<'_>,
         results: &mut UploadResults,
-    ) -> Result<Outcome, Failure> {
-        let Inspection { assets, pages, .. } = &self.inspection;
+    ) -> Result<CommandOutcome, Failure> {
+        let UploadOrderAndWarnings { assets, pages, .. } = &self.inspection;
         let (progress, mut timeout) = (pool.progress, self.args.timeout.duration());
         pool.upload_files(client, assets, results).await?;
         // No browser loads the files of an encrypted vault.
         if !pages.is_empty() && !assets.is_empty() && pool.keys.is_none() {
             let started = Instant::now();
-            let may_send = self.wait_for_assets(client, pool, results).await?;
+            let may_send = self.wait_until_site_assets_served(client, pool, results).await?;
             timeout = timeout.saturating_sub(started.elapsed());
             if !may_send {
                 results.held_pages = pages.iter().map(|page| page.name.clone()).collect();
@@ -207,9 +211,9 @@ impl PreparedUpload {
         results.all_attempted = true;
         if !self.args.wait {
             return Ok(if results.held_pages.is_empty() {
-                Outcome::Done
+                CommandOutcome::Done
             } else {
-                Outcome::Incomplete
+                CommandOutcome::Incomplete
             });
         }
         let wait = UploadWaiter { tokens: None, progress, timeout, stall_timeout: Duration::MAX };
@@ -218,19 +222,19 @@ impl PreparedUpload {
             || !results.files.iter().all(is_stored)
             || !results.held_pages.is_empty()
         {
-            return Ok(Outcome::Incomplete);
+            return Ok(CommandOutcome::Incomplete);
         }
         if let Some(trashed) = results.trashed.as_mut().filter(|_| results.failed.is_empty()) {
             let stale = prune::find_stale_files(client, &self.args.vault, &self.selection).await?;
             prune::move_to_trash(client, &stale, trashed).await?;
         }
-        Ok(Outcome::Done)
+        Ok(CommandOutcome::Done)
     }
 
     /// Waits until the assets are served, and returns whether the pages may be sent.
     ///
     /// A website keeps its old pages only if the command fails anyway.
-    async fn wait_for_assets(
+    async fn wait_until_site_assets_served(
         &self,
         client: &mut Client,
         pool: UploadPool<'_>,
@@ -244,7 +248,7 @@ impl PreparedUpload {
             tokens: pool.needs_tokens.then_some(&results.tokens),
             progress: pool.progress,
             timeout: self.args.timeout.duration(),
-            stall_timeout: if self.args.wait { Duration::MAX } else { ASSET_STALL_TIMEOUT },
+            stall_timeout: if self.args.wait { Duration::MAX } else { SITE_ASSET_STALL_TIMEOUT },
         };
         let is_settled = match wait.run(client, &mut results.files).await {
             Err(failure) if self.args.wait => return Err(failure),
@@ -274,17 +278,17 @@ impl PreparedUpload {
         &self,
         output: &Output,
         mut results: UploadResults,
-        outcome: Result<Outcome, Failure>,
-    ) -> Result<Outcome, Failure> {
+        outcome: Result<CommandOutcome, Failure>,
+    ) -> Result<CommandOutcome, Failure> {
         results.files.sort_by(|one, other| one.name.cmp(&other.name));
         results.failed.sort_by(|one, other| one.0.cmp(&other.0));
-        let is_interrupted = matches!(outcome, Ok(Outcome::Interrupted));
+        let is_interrupted = matches!(outcome, Ok(CommandOutcome::Interrupted));
         summary::print_signed_url(output, &results);
-        print::upload_results(output, &results)?;
+        print::print_upload_results(output, &results)?;
         if is_interrupted && !results.all_attempted {
             complain("interrupted; run the same command again to resume");
         } else if outcome.is_ok() && (self.args.wait || results.files.iter().any(is_failed)) {
-            report_unstored(&results.files);
+            report_failed_and_pending_files(&results.files);
         }
         if !results.held_pages.is_empty() {
             complain(&format!(
@@ -293,7 +297,7 @@ impl PreparedUpload {
                 count(results.held_pages.len() as u64, "HTML or rule file")
             ));
         }
-        let is_complete = matches!(outcome, Ok(Outcome::Done)) && results.failed.is_empty();
+        let is_complete = matches!(outcome, Ok(CommandOutcome::Done)) && results.failed.is_empty();
         if !is_complete && results.trashed.as_ref().is_some_and(Vec::is_empty) {
             complain("--delete moved nothing to the trash, because the command did not complete");
         }
@@ -315,7 +319,7 @@ impl PreparedUpload {
 }
 
 /// Names the files that failed, and counts those that are still in progress.
-fn report_unstored(files: &[File]) {
+fn report_failed_and_pending_files(files: &[File]) {
     for file in files.iter().filter(|file| !is_stored(file) && !waiting::is_in_progress(file)) {
         let problem = file.current.as_ref().map_or("", |current| &current.problem);
         let retry = match waiting::version_state(file) {
@@ -344,7 +348,7 @@ fn is_failed(file: &File) -> bool {
 }
 
 /// Returns the terms that follow from the vault alone. The response to an upload replaces them.
-fn default_upload_terms(vault: &Vault) -> UploadTerms {
+fn upload_terms_from_vault(vault: &Vault) -> UploadTerms {
     let Vault { access, site, batch, renew, .. } = *vault;
     UploadTerms { access, site, batch, renew, ..UploadTerms::default() }
 }

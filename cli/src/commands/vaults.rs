@@ -19,7 +19,7 @@ use crate::{
     args::{VaultSettingsArgs, VaultsArgs, VaultsCommand, VaultsListArgs, WaitArgs},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     receipt::{self, ChangeDocument},
     table::Table,
@@ -59,7 +59,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: VaultsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     use VaultsCommand as C;
     match args.command {
         None => list(client, output, args.list).await,
@@ -75,7 +75,7 @@ pub(super) async fn run(
         Some(C::Show { vault }) => {
             let vault = fetch_vault(client, vault).await?;
             print_vault(output, vault, None)?;
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
         Some(C::Update { vault, name, owner, no_tags, change, wait }) => {
             let tags = no_tags || !change.tags.is_empty();
@@ -117,12 +117,12 @@ async fn list(
     client: &mut Client,
     output: &Output,
     args: VaultsListArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let vaults = fetch_all(client, args).await?;
     if output.is_json() {
         let vaults = vaults.into_iter().map(vault_to_json).collect();
         output.document(&VaultListJson { vaults })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["NAME", "OWNER", "FILES", "SIZE", "ID", "ACCESS", "TAGS"]);
     for vault in &vaults {
@@ -140,7 +140,7 @@ async fn list(
     if vaults.is_empty() {
         output.remark("no matching vaults are visible to this API key")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn fetch_all(client: &mut Client, args: VaultsListArgs) -> Result<Vec<Vault>, Failure> {
@@ -173,7 +173,7 @@ async fn create(
     owner: String,
     encryption: Option<Option<PathBuf>>,
     args: VaultSettingsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let request = CreateVaultRequest {
         name,
         owner,
@@ -199,7 +199,7 @@ async fn create(
         }
     };
     print_vault(output, vault, None)?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Converts a duration to whole seconds, rounding up. Overflow saturates, and the control plane rejects that value.
@@ -219,7 +219,7 @@ async fn delete_all_files(
     vault: String,
     yes: bool,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let Vault { id, name, files, .. } = fetch_vault(client, vault).await?;
     if files > 0 && !yes {
         let file_count = count(files, "file");
@@ -245,7 +245,7 @@ async fn remove(
     with_files: bool,
     yes: bool,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let Vault { id, name, files, .. } = fetch_vault(client, vault).await?;
     // The control plane rejects deleting a non-empty vault, unless its files are deleted too.
     if !yes && (files == 0 || with_files) {
@@ -275,19 +275,19 @@ async fn report_deletion(
     files: u64,
     changes: Vec<Change>,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let last = changes.last().cloned();
     if output.is_json() && (last.is_none() || !wait.wait) {
         let changes = changes.iter().map(ChangeDocument::from).collect();
         output.document(&EmptiedVaultJson { files, changes })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     if !output.is_json() {
         output.remark(message)?;
     }
     match last {
         Some(last) => receipt::committed(client, output, last, wait).await,
-        None => Ok(Outcome::Done),
+        None => Ok(CommandOutcome::Done),
     }
 }
 

@@ -13,7 +13,7 @@ use crate::{
     args::{DeliveryStateArg, WebhooksArgs, WebhooksCommand},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{self, NOTHING},
@@ -36,7 +36,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: WebhooksArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     use WebhooksCommand as C;
     match args.command {
         None => list(client, output).await,
@@ -47,7 +47,7 @@ pub(super) async fn run(
         Some(C::Show { webhook }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.get_webhook(request).await;
             let response = client.call(WEBHOOK_LABEL, GetWebhookRequest { webhook }, rpc).await?;
-            show(output, client.present(WEBHOOK_LABEL, response.webhook, "no webhook")?)
+            print_webhook(output, client.present(WEBHOOK_LABEL, response.webhook, "no webhook")?)
         }
         Some(C::Set {
             webhook,
@@ -73,14 +73,14 @@ pub(super) async fn run(
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.update_webhook(request).await;
             let response = client.call(WEBHOOK_LABEL, request, rpc).await?;
-            show(output, client.present(WEBHOOK_LABEL, response.webhook, "no webhook")?)
+            print_webhook(output, client.present(WEBHOOK_LABEL, response.webhook, "no webhook")?)
         }
         Some(C::Delete { webhook }) => {
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.delete_webhook(request).await;
             client.call(WEBHOOK_LABEL, DeleteWebhookRequest { webhook }, rpc).await?;
             output.remark("webhook deleted")?;
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
         Some(C::Rotate { webhook, grace }) => {
             let grace_ms = grace.map(|grace| text::millis(grace.duration()));
@@ -91,13 +91,16 @@ pub(super) async fn run(
         }
         Some(C::Deliveries { webhook, state, limit }) => {
             let state = state.map_or(DeliveryState::Unspecified, DeliveryState::from).into();
-            print(output, fetch_deliveries(client, &webhook, state, limit).await?)
+            print_deliveries(output, fetch_deliveries(client, &webhook, state, limit).await?)
         }
         Some(C::Resend { id }) => {
             let rpc =
                 async |admin: &mut Admin, request| admin.webhooks.resend_delivery(request).await;
             let response = client.call(DELIVERY_LABEL, ResendDeliveryRequest { id }, rpc).await?;
-            print(output, vec![client.present(DELIVERY_LABEL, response.delivery, "no delivery")?])
+            print_deliveries(
+                output,
+                vec![client.present(DELIVERY_LABEL, response.delivery, "no delivery")?],
+            )
         }
         Some(C::Send { name, data, vault }) => {
             let rpc = async |admin: &mut Admin, request| admin.webhooks.send_event(request).await;
@@ -111,7 +114,7 @@ pub(super) async fn run(
                     output.line(&output.wording(format!("event queued for {count}"), count))?;
                 }
             }
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
     }
 }
@@ -138,13 +141,13 @@ async fn fetch_deliveries(
     Ok(all)
 }
 
-async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.list_webhooks(request).await;
     let response = client.call("the list of webhooks", ListWebhooksRequest {}, rpc).await?;
     let webhooks: Vec<_> = response.webhooks.into_iter().map(json::Webhook::from).collect();
     if output.is_json() {
         output.document(&WebhookListJson { webhooks })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["NAME", "STATE", "PENDING", "LAST SUCCESS", "EVENTS", "URL"]);
     for webhook in &webhooks {
@@ -153,7 +156,7 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
         let last = webhook.last_success_at.as_deref().unwrap_or(NOTHING);
         table.row([
             (&webhook.name).into(),
-            state_cell(output, webhook),
+            webhook_state_cell(output, webhook),
             webhook.waiting.to_string().into(),
             last.into(),
             events.into(),
@@ -164,19 +167,19 @@ async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> 
     if webhooks.is_empty() {
         output.remark("no webhooks found")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn create(
     client: &mut Client,
     output: &Output,
     req: CreateWebhookRequest,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.create_webhook(request).await;
     let response = client.call(WEBHOOK_LABEL, req, rpc).await?;
     if output.is_json() {
         output.document(&json::CreatedWebhook::from(response))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     print_secret(output, &response.secret)
 }
@@ -185,42 +188,42 @@ async fn rotate_secret(
     client: &mut Client,
     output: &Output,
     req: RotateWebhookSecretRequest,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc =
         async |admin: &mut Admin, request| admin.webhooks.rotate_webhook_secret(request).await;
     let response = client.call("the secret", req, rpc).await?;
     if output.is_json() {
         output.document(&json::WebhookSecret::from(response))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     print_secret(output, &response.secret)
 }
 
-fn print_secret(output: &Output, secret: &str) -> Result<Outcome, Failure> {
+fn print_secret(output: &Output, secret: &str) -> Result<CommandOutcome, Failure> {
     output.line(&text::plain(secret))?;
     output
         .remark("save this signing secret now to verify deliveries; it will not be shown again")?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn send_test_event(
     client: &mut Client,
     output: &Output,
     req: TestWebhookRequest,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.webhooks.test_webhook(request).await;
     let response = client.call(WEBHOOK_LABEL, req, rpc).await?;
     let delivery = client.present(WEBHOOK_LABEL, response.delivery, "no delivery")?;
     let is_delivered = delivery.state() == DeliveryState::Delivered;
-    print(output, vec![delivery])?;
-    Ok(if is_delivered { Outcome::Done } else { Outcome::Incomplete })
+    print_deliveries(output, vec![delivery])?;
+    Ok(if is_delivered { CommandOutcome::Done } else { CommandOutcome::Incomplete })
 }
 
-fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
+fn print_webhook(output: &Output, webhook: Webhook) -> Result<CommandOutcome, Failure> {
     let webhook = json::Webhook::from(webhook);
     if output.is_json() {
         output.document(&webhook)?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let list = |items: &[String]| match items {
         [] => "all".to_owned(),
@@ -244,14 +247,14 @@ fn show(output: &Output, webhook: Webhook) -> Result<Outcome, Failure> {
     ] {
         output.line(&text::plain(&format!("{label:<15} {value}")))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure> {
+fn print_deliveries(output: &Output, deliveries: Vec<Delivery>) -> Result<CommandOutcome, Failure> {
     let deliveries: Vec<_> = deliveries.into_iter().map(delivery_to_json).collect();
     if output.is_json() {
         output.document(&DeliveryListJson { deliveries })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table =
         Table::new(["ID", "EVENT", "STATE", "ATTEMPTS", "LAST ATTEMPT", "DURATION", "ERROR"]);
@@ -275,10 +278,10 @@ fn print(output: &Output, deliveries: Vec<Delivery>) -> Result<Outcome, Failure>
     if deliveries.is_empty() {
         output.remark("no deliveries found")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
-fn state_cell(output: &Output, webhook: &json::Webhook) -> Cell {
+fn webhook_state_cell(output: &Output, webhook: &json::Webhook) -> Cell {
     match (webhook.enabled, webhook.failures) {
         (false, _) => Cell::toned("disabled", Tone::Bad),
         (true, 0) => Cell::toned(output.wording("active", "good"), Tone::Good),

@@ -62,18 +62,22 @@ impl Profile {
         {
             remove_setting(&mut text, &self.name, "ca_file");
         }
-        let text = with_settings(text, &self.name, &settings).ok_or_else(|| {
+        let text = set_profile_settings_in_toml(text, &self.name, &settings).ok_or_else(|| {
             ConfigError::ProfileLayout { name: self.name.clone(), path: self.path.clone() }
         })?;
         let key_path = self.path.with_file_name("").join(&key_file);
         // Keep a symbolic link, such as one into a dotfiles repository.
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         // Stage both files first, so that a failed write cannot pair the new key with the old endpoint.
-        let staged_key =
-            write_temp_file(&key_path, key.header().as_bytes()).map_err(write_error(&key_path))?;
-        let staged_text = write_temp_file(&path, text.as_bytes()).map_err(write_error(&path))?;
+        let staged_key = write_temp_file(&key_path, key.header().as_bytes())
+            .map_err(write_error_mapper(&key_path))?;
+        let staged_text =
+            write_temp_file(&path, text.as_bytes()).map_err(write_error_mapper(&path))?;
         for (staged, path) in [(staged_key, key_path), (staged_text, path)] {
-            staged.persist(&path).map_err(|failed| failed.error).map_err(write_error(&path))?;
+            staged
+                .persist(&path)
+                .map_err(|failed| failed.error)
+                .map_err(write_error_mapper(&path))?;
         }
         Ok(())
     }
@@ -94,7 +98,7 @@ pub(super) fn key_file_path(profile: &str) -> String {
     format!("credentials/{profile}")
 }
 
-fn write_error(path: &Path) -> impl FnOnce(io::Error) -> ConfigError {
+fn write_error_mapper(path: &Path) -> impl FnOnce(io::Error) -> ConfigError {
     move |cause| ConfigError::Unwritable { path: path.to_owned(), cause }
 }
 
@@ -109,17 +113,21 @@ fn write_temp_file(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
 }
 
 /// Sets values of the profile `name` in TOML text. Returns `None` if a value must be added to an inline or dotted table.
-fn with_settings(mut text: String, name: &str, settings: &[(&str, &str)]) -> Option<String> {
+fn set_profile_settings_in_toml(
+    mut text: String,
+    name: &str,
+    settings: &[(&str, &str)],
+) -> Option<String> {
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
     }
-    if profile_table(&text, name).is_none() {
+    if find_profile_toml_table(&text, name).is_none() {
         let gap = if text.is_empty() { "" } else { "\n" };
         text = format!("{text}{gap}[profile.{name}]\n");
     }
     // New lines go directly below the header, so the last setting is written first.
     for &(key, value) in settings.iter().rev() {
-        let (start, table) = profile_table(&text, name)?;
+        let (start, table) = find_profile_toml_table(&text, name)?;
         let value = Value::from(value);
         match table.get(key).map(toml::Spanned::span) {
             Some(span) => text.replace_range(span, &value.to_string()),
@@ -135,7 +143,7 @@ fn with_settings(mut text: String, name: &str, settings: &[(&str, &str)]) -> Opt
 
 /// Removes a setting from the profile `name` in TOML text, if it is present.
 fn remove_setting(text: &mut String, name: &str, key: &str) {
-    let span = profile_table(text, name).and_then(|(_, table)| {
+    let span = find_profile_toml_table(text, name).and_then(|(_, table)| {
         let (key, value) = table.iter().find(|(found, _)| found.get_ref() == key)?;
         Some(key.span().start..value.span().end)
     });
@@ -145,7 +153,7 @@ fn remove_setting(text: &mut String, name: &str, key: &str) {
 }
 
 /// Returns the offset at which a profile is declared, and its settings with their spans.
-fn profile_table<'t>(text: &'t str, name: &str) -> Option<(usize, DeTable<'t>)> {
+fn find_profile_toml_table<'t>(text: &'t str, name: &str) -> Option<(usize, DeTable<'t>)> {
     let root = DeTable::parse(text).ok()?;
     let profile = root.get_ref().get("profile")?.get_ref().get(name)?;
     Some((profile.span().start, profile.get_ref().as_table()?.clone()))
@@ -156,7 +164,11 @@ mod tests {
     use super::*;
 
     fn edited(text: &str) -> Option<String> {
-        with_settings(text.to_owned(), "a", &[("endpoint", "new"), ("api_key_file", "key")])
+        set_profile_settings_in_toml(
+            text.to_owned(),
+            "a",
+            &[("endpoint", "new"), ("api_key_file", "key")],
+        )
     }
 
     #[test]

@@ -12,7 +12,7 @@ use super::{PrivateKey, PublicKey};
 use crate::{failure::EncryptionError, files, output::complain};
 
 /// Key derivation context for the root of upload seeds.
-const UPLOAD_SEED_CONTEXT: &str = "wcdn 2026 encrypted uploads";
+const UPLOAD_SEED_KDF_CONTEXT: &str = "wcdn 2026 encrypted uploads";
 
 /// Maximum number of bytes to read from an identity file.
 const MAX_IDENTITY_FILE_BYTES: u64 = 1 << 16;
@@ -53,8 +53,8 @@ impl Identity {
     }
 
     /// Derives this identity's root secret for upload seeds.
-    pub(crate) fn upload_seed_root(&self) -> [u8; 32] {
-        blake3::derive_key(UPLOAD_SEED_CONTEXT, self.key.expose_secret_text().as_bytes())
+    pub(crate) fn derive_upload_root_secret(&self) -> [u8; 32] {
+        blake3::derive_key(UPLOAD_SEED_KDF_CONTEXT, self.key.expose_secret_text().as_bytes())
     }
 }
 

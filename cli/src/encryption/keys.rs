@@ -19,7 +19,7 @@ pub(crate) struct PublicKey(String);
 /// The error for text that is not a valid key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid age key: a public key starts with age1, and a private key with AGE-SECRET-KEY-1")]
-pub(crate) struct InvalidKey;
+pub(crate) struct ParseAgeKeyError;
 
 impl PrivateKey {
     /// Generates a random key.
@@ -43,7 +43,7 @@ impl PrivateKey {
     }
 
     /// Returns this key as an identity for the `age` library.
-    pub(crate) fn as_identity(&self) -> &dyn age::Identity {
+    pub(crate) fn as_age_identity(&self) -> &dyn age::Identity {
         &self.0
     }
 }
@@ -68,20 +68,20 @@ impl PublicKey {
 }
 
 impl FromStr for PrivateKey {
-    type Err = InvalidKey;
+    type Err = ParseAgeKeyError;
 
     /// Parses a key, ignoring whitespace and case.
-    fn from_str(text: &str) -> Result<Self, InvalidKey> {
+    fn from_str(text: &str) -> Result<Self, ParseAgeKeyError> {
         let text: String = text.split_whitespace().collect();
-        text.to_ascii_uppercase().parse().map(Self).map_err(|_| InvalidKey)
+        text.to_ascii_uppercase().parse().map(Self).map_err(|_| ParseAgeKeyError)
     }
 }
 
 impl FromStr for PublicKey {
-    type Err = InvalidKey;
+    type Err = ParseAgeKeyError;
 
-    fn from_str(text: &str) -> Result<Self, InvalidKey> {
-        let key: x25519::Recipient = text.trim().parse().map_err(|_| InvalidKey)?;
+    fn from_str(text: &str) -> Result<Self, ParseAgeKeyError> {
+        let key: x25519::Recipient = text.trim().parse().map_err(|_| ParseAgeKeyError)?;
         Ok(Self(key.to_string()))
     }
 }

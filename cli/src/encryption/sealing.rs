@@ -321,7 +321,7 @@ mod tests {
             for key in &keys {
                 let file = age::Decryptor::new_buffered(&sealed[..]).unwrap();
                 let mut opened = Vec::new();
-                let mut reader = file.decrypt(iter::once(key.as_identity())).unwrap();
+                let mut reader = file.decrypt(iter::once(key.as_age_identity())).unwrap();
                 reader.read_to_end(&mut opened).unwrap();
                 assert!(opened == plain, "{length}");
             }

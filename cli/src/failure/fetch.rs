@@ -24,7 +24,7 @@ pub(crate) enum FetchError {
     Restricted {
         file: String,
         #[source]
-        reason: SignedUrlObstacle,
+        reason: SignedUrlFallbackError,
     },
     #[error("cannot decrypt {file}: {problem}")]
     Decrypt { file: String, problem: String },
@@ -42,7 +42,7 @@ pub(crate) enum FetchError {
 
 /// Why a signed URL cannot replace a blob URL that the edges reject.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SignedUrlObstacle {
+pub(crate) enum SignedUrlFallbackError {
     #[error(
         "the file is in the trash and cannot get a signed URL; restore the file with `wcdn files restore`"
     )]

@@ -28,7 +28,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(60);
 const ATTEMPTS_PER_EDGE: usize = 2;
 
 /// Maximum size of an error response that is read for its code.
-const MAX_ERROR_BYTES: usize = 4 << 10;
+const MAX_ERROR_BODY_BYTES: usize = 4 << 10;
 
 /// An edge's rejection of a request for the start of a file, because of `content.only`.
 #[derive(Debug, thiserror::Error)]
@@ -63,13 +63,13 @@ pub(super) fn build_http_client() -> EdgeHttpClient {
 }
 
 /// Whether an edge rejected the download because of `content.only`, before any byte was read.
-pub(super) fn is_restricted(error: &io::Error) -> bool {
+pub(super) fn is_content_restricted_error(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|inner| inner.is::<ContentRestrictedError>())
 }
 
 /// Picks the error to report. A rejection takes priority, because that edge is up and may accept a signed URL.
-fn preferred_error(earlier: io::Error, later: io::Error) -> io::Error {
-    if is_restricted(&earlier) { earlier } else { later }
+fn choose_error_to_report(earlier: io::Error, later: io::Error) -> io::Error {
+    if is_content_restricted_error(&earlier) { earlier } else { later }
 }
 
 /// Returns a URL without its signature, for messages.
@@ -78,7 +78,7 @@ fn redact_signature(url: &Uri) -> String {
 }
 
 async fn error_code(body: Incoming) -> Option<String> {
-    let body = Limited::new(body, MAX_ERROR_BYTES).collect().await.ok()?.to_bytes();
+    let body = Limited::new(body, MAX_ERROR_BODY_BYTES).collect().await.ok()?.to_bytes();
     let json: serde_json::Value = serde_json::from_slice(&body).ok()?;
     json.pointer("/error/code")?.as_str().map(str::to_owned)
 }
@@ -102,8 +102,8 @@ impl EdgeReader {
                 .block_on(async { timeout(READ_TIMEOUT, remote.send_request()).await })
             {
                 Ok(Ok((body, length))) => return Ok(Self { body: Some(body), length, ..remote }),
-                Ok(Err(error)) => last_error = preferred_error(last_error, error),
-                Err(elapsed) => last_error = preferred_error(last_error, elapsed.into()),
+                Ok(Err(error)) => last_error = choose_error_to_report(last_error, error),
+                Err(elapsed) => last_error = choose_error_to_report(last_error, elapsed.into()),
             }
         }
         Err(last_error)
@@ -120,7 +120,7 @@ impl EdgeReader {
                     io::Error::new(io::ErrorKind::TimedOut, "timed out waiting for the edge")
                 }
             };
-            last_error = preferred_error(last_error, error);
+            last_error = choose_error_to_report(last_error, error);
             (self.body, self.edge) = (None, (self.edge + 1) % self.urls.len());
         }
         Err(last_error)

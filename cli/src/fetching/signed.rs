@@ -12,10 +12,10 @@ use wcdn_proto::{
     pb::admin::v1::{CreateLinkRequest, File},
 };
 
-use super::remote::is_restricted;
+use super::remote::is_content_restricted_error;
 use crate::{
     client::{Admin, Client},
-    failure::{Failure, FetchError, SignedUrlObstacle},
+    failure::{Failure, FetchError, SignedUrlFallbackError},
 };
 
 /// How long a signed URL is reused. The control plane's default lifetime is one hour, which leaves time to resume a download.
@@ -62,14 +62,14 @@ impl SignedUrlProvider {
     ) -> Result<HashMap<String, String>, Failure> {
         let version = file.current.clone().unwrap_or_default();
         if file.trashed_at_ms > 0 {
-            return Err(restricted_error(file, SignedUrlObstacle::Trashed).into());
+            return Err(restricted_error(file, SignedUrlFallbackError::Trashed).into());
         }
         if version.digest.is_empty()
             && matches!(version.content_id.parse(), Ok(ContentId::Patch(_)))
         {
             return Err(restricted_error(
                 file,
-                SignedUrlObstacle::Quilt { id: version.content_id },
+                SignedUrlFallbackError::Quilt { id: version.content_id },
             )
             .into());
         }
@@ -112,16 +112,18 @@ impl fmt::Debug for SignedUrlProvider {
 pub(super) fn explain_failure(file: &File, cause: Option<io::Error>) -> FetchError {
     let id = file.current.as_ref().map(|version| version.content_id.clone()).unwrap_or_default();
     let reason = match cause {
-        Some(cause) if is_restricted(&cause) => SignedUrlObstacle::Unpinned { id },
-        _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => {
-            SignedUrlObstacle::SiteRuleFile { id }
+        Some(cause) if is_content_restricted_error(&cause) => {
+            SignedUrlFallbackError::Unpinned { id }
         }
-        Some(cause) => SignedUrlObstacle::Failed(cause),
-        None => SignedUrlObstacle::Mismatch,
+        _ if ["_headers", "_redirects"].contains(&file.name.as_str()) => {
+            SignedUrlFallbackError::SiteRuleFile { id }
+        }
+        Some(cause) => SignedUrlFallbackError::Failed(cause),
+        None => SignedUrlFallbackError::Mismatch,
     };
     restricted_error(file, reason)
 }
 
-fn restricted_error(file: &File, reason: SignedUrlObstacle) -> FetchError {
+fn restricted_error(file: &File, reason: SignedUrlFallbackError) -> FetchError {
     FetchError::Restricted { file: format!("{}/{}", file.vault, file.name), reason }
 }

@@ -20,7 +20,7 @@ use wcdn_walrus::{
 
 use super::{
     DownloadAttemptError, DownloadRange, copy_range,
-    remote::{EdgeHttpClient, EdgeReader, is_restricted},
+    remote::{EdgeHttpClient, EdgeReader, is_content_restricted_error},
 };
 
 /// Size above which a download moves from memory to an unnamed temporary file.
@@ -39,7 +39,7 @@ pub(super) struct VerifyingDownloader {
 
 /// A downloaded blob and working space for computing its ID.
 #[derive(Debug)]
-struct BlobWorkspace {
+struct BlobIdWorkspace {
     blob: SpooledTempFile,
     scratch: SpooledTempFile,
     /// The first I/O error, after which the computed ID means nothing.
@@ -47,7 +47,7 @@ struct BlobWorkspace {
 }
 
 #[derive(Debug)]
-struct SharedWorkspace(Arc<Mutex<BlobWorkspace>>);
+struct SharedBlobIdWorkspace(Arc<Mutex<BlobIdWorkspace>>);
 
 impl VerifyingDownloader {
     pub(super) fn new(http: EdgeHttpClient, scratch: PathBuf) -> Self {
@@ -122,9 +122,9 @@ impl VerifyingDownloader {
     ) -> Result<SpooledTempFile, DownloadAttemptError> {
         let mut blob = self.download_to_temp_file(remote)?;
         let length = blob.seek(SeekFrom::End(0)).map_err(DownloadAttemptError::Unwritable)?;
-        let workspace = BlobWorkspace { blob, scratch: self.new_temp_file(), error: None };
+        let workspace = BlobIdWorkspace { blob, scratch: self.new_temp_file(), error: None };
         let workspace = Arc::new(Mutex::new(workspace));
-        let storage = Box::new(SharedWorkspace(Arc::clone(&workspace)));
+        let storage = Box::new(SharedBlobIdWorkspace(Arc::clone(&workspace)));
         let hashing = Hashing::elsewhere(encoding, storage, length)
             .map_err(|_| DownloadAttemptError::Mismatch)?;
         let computed = loop {
@@ -172,7 +172,7 @@ impl VerifyingDownloader {
         let urls =
             urls.iter().filter_map(|url| url.to_string().replace(&patch, &quilt).parse().ok());
         EdgeReader::open_unknown_length(self.http.clone(), urls.collect()).map_err(|error| {
-            if is_restricted(&error) {
+            if is_content_restricted_error(&error) {
                 return DownloadAttemptError::Transfer(error);
             }
             let problem = format!(
@@ -208,8 +208,8 @@ fn extract_quilt_patch(
     Ok(quilt::read_columns(shape, &[columns.into()], count).map_err(io::Error::other)?.data)
 }
 
-impl SharedWorkspace {
-    fn with(&self, work: impl FnOnce(&mut BlobWorkspace) -> io::Result<()>) {
+impl SharedBlobIdWorkspace {
+    fn with(&self, work: impl FnOnce(&mut BlobIdWorkspace) -> io::Result<()>) {
         let mut workspace = lock(&self.0);
         if let Err(error) = work(&mut workspace) {
             workspace.error.get_or_insert(error);
@@ -217,7 +217,7 @@ impl SharedWorkspace {
     }
 }
 
-impl Place for SharedWorkspace {
+impl Place for SharedBlobIdWorkspace {
     fn read(&self, offset: u64, buf: &mut [u8]) {
         self.with(|workspace| read_zero_padded(&mut workspace.blob, offset, buf));
     }

@@ -115,7 +115,7 @@ impl Alerting {
     }
 
     /// Returns whether a built-in rule has this name.
-    pub(crate) fn is_built_in(name: &str) -> bool {
+    pub(crate) fn is_built_in_rule(name: &str) -> bool {
         defaults::built_in_rules().iter().any(|rule| rule.name == name)
     }
 
@@ -187,7 +187,7 @@ impl Alerting {
         })
     }
 
-    fn timestamps(&self) -> AlertWriteTimestamps {
+    fn alert_write_timestamps(&self) -> AlertWriteTimestamps {
         let (now_ms, group_wait) = (now_ms(), u64::try_from(self.0.group_wait.as_millis()));
         AlertWriteTimestamps {
             now_ms,

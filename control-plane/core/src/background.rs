@@ -10,7 +10,7 @@ use wcdn_proto::{NodeId, Span, pb::admin::v1::Receipt};
 use wcdn_store::{
     Store, StoreError,
     audit::model::{AuditAction, AuditDraft},
-    jobs::Fence,
+    jobs::FencingToken,
     log::prune::Retention,
 };
 
@@ -58,7 +58,7 @@ impl BackgroundTasks {
     /// Detects unresponsive nodes until `shutdown`. Database writes run concurrently, so a stalled database does not
     /// delay receipts.
     pub async fn sweep_loop(&self, shutdown: CancellationToken) {
-        tokio::join!(self.sweep_nodes(&shutdown), self.save_loop(&shutdown));
+        tokio::join!(self.sweep_nodes(&shutdown), self.persist_state_loop(&shutdown));
     }
 
     async fn sweep_nodes(&self, shutdown: &CancellationToken) {
@@ -92,7 +92,7 @@ impl BackgroundTasks {
         }
     }
 
-    async fn save_loop(&self, shutdown: &CancellationToken) {
+    async fn persist_state_loop(&self, shutdown: &CancellationToken) {
         let (mut ticker, mut node_sync, mut key_usage) = (
             new_interval(NODE_SWEEP_INTERVAL),
             new_interval(NODE_SYNC_INTERVAL),
@@ -101,28 +101,28 @@ impl BackgroundTasks {
         let mut audit = new_interval(AUDIT_FLUSH_INTERVAL);
         loop {
             tokio::select! {
-                _ = ticker.tick() => self.save_tracker().await,
+                _ = ticker.tick() => self.persist_tracker_state().await,
                 _ = key_usage.tick() => self.save_key_usage().await,
                 _ = audit.tick() => {
                     self.log_failure("audit", self.records.audit.write(false).await);
                     // This call also reports anything unexpected that it finds in the audit log.
                     self.log_failure("audit", self.records.audit.ends().await.map(drop));
                 }
-                _ = node_sync.tick(), if self.records.store.is_shared() => self.sync_nodes().await,
+                _ = node_sync.tick(), if self.records.store.is_shared() => self.load_peer_registered_nodes().await,
                 () = shutdown.cancelled() => break,
             }
         }
         // Save once more, so that nodes that just registered are still awaited after a restart.
-        self.save_tracker().await;
+        self.persist_tracker_state().await;
         self.save_key_usage().await;
         self.records.audit.note(AuditDraft::system(AuditAction::CONTROL_PLANE_STOP, "", json!({})));
         self.log_failure("audit", self.records.audit.write(true).await);
     }
 
-    async fn save_tracker(&self) {
+    async fn persist_tracker_state(&self) {
         let unsaved = self.nodes.tracker.lock().unsaved(Instant::now());
         self.save_nodes(&unsaved).await;
-        self.find_lost_changes(&unsaved.doubtful).await;
+        self.find_changes_lost_at_new_epoch(&unsaved.doubtful).await;
         for receipts in unsaved.done.chunks(RECEIPT_BATCH_SIZE) {
             self.save_receipts(receipts).await;
         }
@@ -140,7 +140,7 @@ impl BackgroundTasks {
     }
 
     /// Loads the nodes that registered with other control planes.
-    async fn sync_nodes(&self) {
+    async fn load_peer_registered_nodes(&self) {
         match self.records.store.in_time(self.records.store.nodes()).await {
             Ok(nodes) => self.nodes.tracker.lock().learn(nodes, Instant::now()),
             Err(error) => self.log_failure("nodes", Err(error)),
@@ -148,7 +148,7 @@ impl BackgroundTasks {
     }
 
     /// Determines which changes were lost when a new log epoch began.
-    async fn find_lost_changes(&self, uncertain_ids: &[String]) {
+    async fn find_changes_lost_at_new_epoch(&self, uncertain_ids: &[String]) {
         let epoch = self.nodes.tracker.lock().epoch();
         for ids in uncertain_ids.chunks(RECEIPT_BATCH_SIZE) {
             match self.records.store.in_time(self.records.store.those_there(ids)).await {
@@ -222,7 +222,7 @@ impl BackgroundTasks {
     }
 
     /// Periodically deletes old log frames, changes and audit entries.
-    pub async fn prune_loop(&self, log: config::Log, audit: config::Audit, fence: Fence) {
+    pub async fn prune_loop(&self, log: config::Log, audit: config::Audit, fence: FencingToken) {
         let mut ticker = new_interval(LOG_PRUNE_INTERVAL);
         loop {
             ticker.tick().await;
@@ -239,7 +239,7 @@ impl BackgroundTasks {
             match self.records.store.in_time(self.records.store.beyond(log.max_frames)).await {
                 Ok(up_to) => {
                     let retention = Retention { before_ms, upto: up_to };
-                    self.log_failure("prune_log", self.prune_log(retention, fence).await);
+                    self.log_failure("prune_log", self.prune_change_log(retention, fence).await);
                 }
                 Err(error) => self.log_failure("prune_log", Err(error)),
             }
@@ -253,7 +253,11 @@ impl BackgroundTasks {
     }
 
     /// Prunes the log in small batches so that changes are not starved.
-    async fn prune_log(&self, retention: Retention, fence: Fence) -> Result<(), LogError> {
+    async fn prune_change_log(
+        &self,
+        retention: Retention,
+        fence: FencingToken,
+    ) -> Result<(), LogError> {
         let log = &self.records.log;
         loop {
             match log.paced(log.prune(retention, fence)).await? {
@@ -264,7 +268,7 @@ impl BackgroundTasks {
     }
 
     /// Prunes the audit log in small batches, and by whole days, because each pruning adds an entry.
-    async fn prune_audit_log(&self, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
+    async fn prune_audit_log(&self, before_ms: u64, fence: FencingToken) -> Result<(), StoreError> {
         let Records { store, log, .. } = &self.records;
         let before_ms = before_ms - before_ms % DAY_MS;
         store.in_time(store.reserve_freed_names()).await?;
@@ -285,7 +289,7 @@ async fn prune_old_changes(
     store: &Store,
     before_ms: u64,
     now_ms: u64,
-    fence: Fence,
+    fence: FencingToken,
 ) -> Result<(), StoreError> {
     while store.in_time(store.prune_changes(before_ms, now_ms, fence)).await? {}
     Ok(())

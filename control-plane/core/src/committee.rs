@@ -44,7 +44,7 @@ struct CommitteeTrackerInner {
     network: Option<Network>,
     /// Whether a committee source is configured.
     has_source: bool,
-    /// Settings for [`CommitteeTracker::test_source`].
+    /// Settings for [`CommitteeTracker::probe_source_for_error`].
     source: (config::Walrus, Headers),
     status_client: BlobStatusClient,
     metrics: CommitteeMetrics,
@@ -148,7 +148,7 @@ impl CommitteeTracker {
     }
 
     /// Reads the committee from its source without applying it. Returns the error, if any.
-    pub(crate) async fn test_source(&self) -> Option<String> {
+    pub(crate) async fn probe_source_for_error(&self) -> Option<String> {
         let (walrus, headers) = &self.shared.source;
         let snapshot = CommitteeSource::from_config(walrus, headers.clone())?
             .read(self.shared.allow_private)
@@ -162,16 +162,16 @@ impl CommitteeTracker {
     }
 
     /// Estimates the start of `epoch` in Unix milliseconds. Returns `None` if the current epoch is unknown.
-    pub(crate) fn begins_at_ms(&self, epoch: u32) -> Option<u64> {
+    pub(crate) fn epoch_start_ms(&self, epoch: u32) -> Option<u64> {
         let current = self.epoch().filter(|_| epoch > 0)?;
         let ends_at_ms = self.shared.state.borrow().epoch.ends_at_ms;
-        Some(begins_at_ms(epoch, current, ends_at_ms, self.shared.epoch_duration_ms()))
+        Some(estimate_epoch_start_ms(epoch, current, ends_at_ms, self.shared.epoch_duration_ms()))
     }
 
     /// Returns the length of an epoch in seconds. On a local network with a full node, this is the one day that
     /// expiry dates assume.
     pub fn epoch_seconds(&self) -> Option<u64> {
-        epoch_seconds(self.shared.network)
+        network_epoch_duration_secs(self.shared.network)
             .or(self.epoch().map(|_| self.shared.epoch_duration_ms() / 1_000))
     }
 
@@ -200,7 +200,7 @@ impl CommitteeTracker {
         loop {
             let delay = match chain.read().await {
                 Ok(snapshot) => {
-                    let epoch = self.shared.epoch_of(&snapshot);
+                    let epoch = self.shared.epoch_from_snapshot(&snapshot);
                     self.shared.state.send_if_modified(|state| state.set_epoch(epoch));
                     schedule.after_success(snapshot.ends_at_ms, now_ms())
                 }
@@ -225,12 +225,13 @@ impl CommitteeTracker {
         let committee = edge::Committee {
             epoch: snapshot.epoch,
             read_at_ms: snapshot.read_at_ms,
-            nodes: snapshot.committee.members().iter().map(to_wire).collect(),
+            nodes: snapshot.committee.members().iter().map(member_to_wire).collect(),
             allow_private: *allow_private,
             network: network.map(|network| network.to_string()).unwrap_or_default(),
         };
-        metrics.record_read(&committee);
-        let (left_out, epoch) = (snapshot.committee.left_out(), self.shared.epoch_of(snapshot));
+        metrics.record_committee_read(&committee);
+        let (left_out, epoch) =
+            (snapshot.committee.skipped_member_count(), self.shared.epoch_from_snapshot(snapshot));
         // Notify edges only if the committee changed.
         let is_new = state.send_if_modified(|state| {
             let previous_read_ms =
@@ -276,7 +277,7 @@ impl CommitteeState {
 }
 
 impl CommitteeTrackerInner {
-    fn epoch_of(&self, snapshot: &source::CommitteeSnapshot) -> Epoch {
+    fn epoch_from_snapshot(&self, snapshot: &source::CommitteeSnapshot) -> Epoch {
         // During an epoch change the end is unknown, but the epoch has only just begun.
         let ends_at_ms =
             snapshot.ends_at_ms.unwrap_or(snapshot.read_at_ms + self.epoch_duration_ms());
@@ -284,11 +285,12 @@ impl CommitteeTrackerInner {
     }
 
     fn epoch_duration_ms(&self) -> u64 {
-        epoch_seconds(self.network).map_or(TESTNET_EPOCH_MS, |seconds| seconds * 1_000)
+        network_epoch_duration_secs(self.network)
+            .map_or(TESTNET_EPOCH_MS, |seconds| seconds * 1_000)
     }
 }
 
-fn epoch_seconds(network: Option<Network>) -> Option<u64> {
+fn network_epoch_duration_secs(network: Option<Network>) -> Option<u64> {
     Some(match network? {
         Network::Mainnet => MAINNET_EPOCH_MS / 1_000,
         Network::Testnet => TESTNET_EPOCH_MS / 1_000,
@@ -296,13 +298,13 @@ fn epoch_seconds(network: Option<Network>) -> Option<u64> {
 }
 
 /// Computes the start of `epoch` from the end of the current one, assuming equal lengths.
-fn begins_at_ms(epoch: u32, current: u32, ends_at_ms: u64, epoch_ms: u64) -> u64 {
+fn estimate_epoch_start_ms(epoch: u32, current: u32, ends_at_ms: u64, epoch_ms: u64) -> u64 {
     let span_ms = |from: u32, to: u32| u64::from(to.saturating_sub(from)).saturating_mul(epoch_ms);
     let next = current.saturating_add(1);
     ends_at_ms.saturating_add(span_ms(next, epoch)).saturating_sub(span_ms(epoch, next))
 }
 
-fn to_wire(member: &Member) -> edge::StorageNode {
+fn member_to_wire(member: &Member) -> edge::StorageNode {
     edge::StorageNode {
         name: member.name.clone(),
         address: member.url.authority().to_owned(),
@@ -323,7 +325,7 @@ impl CommitteeMetrics {
         registry.register("committee_failures", help, self.failures.clone());
     }
 
-    fn record_read(&self, committee: &edge::Committee) {
+    fn record_committee_read(&self, committee: &edge::Committee) {
         self.epoch.set(committee.epoch.into());
         self.nodes.set(i64::try_from(committee.nodes.len()).unwrap_or(i64::MAX));
         self.last_read.set(i64::try_from(committee.read_at_ms / 1_000).unwrap_or(i64::MAX));
@@ -336,7 +338,8 @@ mod tests {
 
     #[test]
     fn the_epoch_length_is_known_only_for_public_networks() {
-        let lengths = [Some(Network::Mainnet), Some(Network::Testnet), None].map(epoch_seconds);
+        let lengths =
+            [Some(Network::Mainnet), Some(Network::Testnet), None].map(network_epoch_duration_secs);
         assert_eq!(lengths, [Some(1_209_600), Some(86_400), None]);
     }
 
@@ -351,7 +354,7 @@ mod tests {
 
     #[test]
     fn an_epoch_begins_as_many_whole_ones_after_the_end_of_the_present_one_as_lie_between() {
-        let begins = |epoch| begins_at_ms(epoch, 34, 1_000, 10);
+        let begins = |epoch| estimate_epoch_start_ms(epoch, 34, 1_000, 10);
         assert_eq!([35, 36, 61].map(begins), [1_000, 1_010, 1_260]);
         assert_eq!([34, 33, 1].map(begins), [990, 980, 660], "those before have begun");
     }

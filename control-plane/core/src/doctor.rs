@@ -73,12 +73,12 @@ impl Doctor {
         let blob = blob.or(health.prober.known_blob());
         let statuses = nodes.tracker.lock().nodes(Instant::now());
         let stopped = nodes.tracker.lock().stopped_nodes(Instant::now());
-        let edges = self_tests::describe_edges(nodes, &statuses).await;
+        let edges = self_tests::fetch_edge_clocks_and_settings(nodes, &statuses).await;
         let (regions, urls, publishers, database, committee, quilts) = tokio::join!(
             self_tests::probe_regions(nodes, &edges.tested, blob),
             public_urls::check(&self.http, health, &edges.tested, blob, self.is_public_network),
             publishers::check(health, store),
-            fleet::measure_database_skew(store),
+            fleet::measure_database_clock_skew(store),
             storage_nodes::read_committee(committees),
             Box::pin(quilts::check(store)),
         );

@@ -23,19 +23,19 @@ use tokio::{
 };
 use wcdn_config::Config;
 use wcdn_proto::pb::admin::v1::ImportState;
-use wcdn_store::{Store, StoreError, imports::model::Import, jobs::Fence};
+use wcdn_store::{Store, StoreError, imports::model::Import, jobs::FencingToken};
 use wcdn_tusky::{Tusky, TuskyError, with_timeout};
 use wcdn_walrus::Encoding;
 
-pub(crate) use self::linking::LinkableContent;
-use self::presence::PresenceProber;
+pub(crate) use self::linking::ExistingWalrusContent;
+use self::presence::ContentPresenceProber;
 use crate::{
     committee::CommitteeTracker,
     fleet::Nodes,
     jobs::Jobs,
     origins::Monitor,
     publishing::{EndEpochResolver, TuskyAccount, TuskyEndpoints},
-    uploads::Intake,
+    uploads::UploadPipeline,
 };
 
 /// Handle to the import service. Clones share the same state.
@@ -46,7 +46,7 @@ pub struct Importer(Arc<ImporterInner>);
 pub struct ImporterDeps {
     pub accounts: TuskyEndpoints,
     pub store: Store,
-    pub intake: Intake,
+    pub intake: UploadPipeline,
     pub committees: CommitteeTracker,
     pub nodes: Arc<Nodes>,
     pub health: Monitor,
@@ -55,20 +55,20 @@ pub struct ImporterDeps {
 struct ImporterInner {
     accounts: TuskyEndpoints,
     store: Store,
-    intake: Intake,
+    intake: UploadPipeline,
     end_epochs: EndEpochResolver,
     committees: CommitteeTracker,
     encoding: Encoding,
     /// The value of `storing.epochs`.
     default_epochs: u32,
-    sources: PresenceProber,
+    sources: ContentPresenceProber,
     wake: Notify,
 }
 
 /// Worker that runs imports while this control plane holds the job.
 struct ImportWorker {
     shared: Arc<ImporterInner>,
-    fence: Fence,
+    fence: FencingToken,
 }
 
 /// Reason for ending an import early.
@@ -101,7 +101,7 @@ impl Importer {
     pub fn start(config: &Config, deps: ImporterDeps, jobs: &Jobs) -> Self {
         let ImporterDeps { accounts, store, intake, committees, nodes, health } = deps;
         let (end_epochs, sources) =
-            (EndEpochResolver::new(committees.clone()), PresenceProber::new(nodes, health));
+            (EndEpochResolver::new(committees.clone()), ContentPresenceProber::new(nodes, health));
         let wake = Notify::new();
         let (encoding, default_epochs) = (config.walrus.encoding(), config.storing.epochs);
         let shared = Arc::new(ImporterInner {
@@ -138,14 +138,14 @@ impl ImportWorker {
     async fn run(self) {
         loop {
             match self.retry_forever(|| self.store().next_unfinished_import()).await {
-                Some(import) => Box::pin(self.import(&import)).await,
+                Some(import) => Box::pin(self.run_or_resume_import(&import)).await,
                 None => drop(timeout(POLL_INTERVAL, self.shared.wake.notified()).await),
             }
         }
     }
 
     /// Runs or resumes an import, and records its outcome.
-    async fn import(&self, import: &Import) {
+    async fn run_or_resume_import(&self, import: &Import) {
         while self.retry_forever(|| self.store().prune_old_imports(self.fence, import)).await {}
         let (state, problem) = match self.shared.accounts.get(&import.publisher) {
             None => (
@@ -167,7 +167,7 @@ impl ImportWorker {
 
     async fn run_phases(&self, account: &Tusky, import: &Import) -> Result<(), ImportStopReason> {
         if import.state == ImportState::Reading {
-            self.list_account(account, import).await?;
+            self.list_and_record_account_files(account, import).await?;
         }
         if import.is_dry_run {
             return Ok(());

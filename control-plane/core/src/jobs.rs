@@ -2,14 +2,14 @@
 //!
 //! A job is held for a lease by the database's clock, and renewed while it is done. Whoever cannot renew
 //! it stops, by its own clock, before the lease ends; and whoever wrote all the same, because it stood
-//! still, is refused by the number of its turn: see [`Fence::hold`].
+//! still, is refused by the number of its turn: see [`FencingToken::hold`].
 
 use std::{sync::Arc, time::Duration};
 
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use wcdn_proto::NodeId;
-use wcdn_store::{Store, StoreError, jobs::Fence};
+use wcdn_store::{Store, StoreError, jobs::FencingToken};
 
 /// When a holder does what.
 #[derive(Debug, Clone, Copy)]
@@ -59,8 +59,11 @@ impl Jobs {
 
     /// Does this whenever no other control plane does; it is dropped when the turn is over, at any await,
     /// and begun again with the next one. Each write of it must hold the fence in its transaction.
-    pub fn run_as_singleton<W>(&self, job: &'static str, work: impl Fn(Fence) -> W + Send + 'static)
-    where
+    pub fn run_as_singleton<W>(
+        &self,
+        job: &'static str,
+        work: impl Fn(FencingToken) -> W + Send + 'static,
+    ) where
         W: Future<Output = ()> + Send + 'static,
     {
         let jobs = self.clone();
@@ -82,7 +85,7 @@ impl Jobs {
     }
 
     /// A turn, and until when it may be used.
-    async fn wait_for(&self, job: &'static str) -> (Fence, Instant) {
+    async fn wait_for(&self, job: &'static str) -> (FencingToken, Instant) {
         let Timing { lease, renew, margin } = self.timing;
         loop {
             let asked = Instant::now();
@@ -97,7 +100,7 @@ impl Jobs {
     }
 
     /// Renews a turn until it is over.
-    async fn keep(&self, fence: Fence, mut until: Instant) {
+    async fn keep(&self, fence: FencingToken, mut until: Instant) {
         let Timing { lease, renew, margin } = self.timing;
         loop {
             sleep(renew.min(until.saturating_duration_since(Instant::now()))).await;
@@ -111,7 +114,7 @@ impl Jobs {
     }
 
     /// Lets another one have it at once.
-    async fn leave(&self, fence: Fence) {
+    async fn leave(&self, fence: FencingToken) {
         if let Err(error) = self.store.in_time(self.store.leave_job(fence)).await {
             report(fence.job(), &error);
         }

@@ -33,7 +33,7 @@ use wcdn_gossip::frame::{Frame, SigningKey};
 use wcdn_proto::{Position, pb::edge::v1::OriginPool};
 use wcdn_store::{
     Store, StoreError,
-    jobs::Fence,
+    jobs::FencingToken,
     log::{
         LogRequestRefused, Most,
         model::{CommittedChange, Request},
@@ -42,7 +42,7 @@ use wcdn_store::{
     },
 };
 
-use self::{pacer::Pacer, writer::Writer};
+use self::{pacer::BulkWorkPacer, writer::Writer};
 use crate::metrics::Metrics;
 
 /// How long whoever wants to know of others' commits waits for them.
@@ -74,7 +74,7 @@ pub struct Log {
     state: Arc<RwLock<LogState>>,
     key_changes: Arc<AtomicU64>,
     most: Most,
-    pacer: Arc<Pacer>,
+    pacer: Arc<BulkWorkPacer>,
     queue: Arc<bulk::BulkJobQueue>,
 }
 
@@ -99,7 +99,7 @@ pub enum LogError {
 enum Job {
     Append(Box<Waiting>),
     Raise(Position, oneshot::Sender<Result<Position, LogError>>),
-    Prune(Retention, Fence, oneshot::Sender<Result<u64, LogError>>),
+    Prune(Retention, FencingToken, oneshot::Sender<Result<u64, LogError>>),
     Look(oneshot::Sender<()>),
 }
 
@@ -198,7 +198,7 @@ impl Log {
     }
 
     /// Forgets some old frames. Says how many.
-    pub async fn prune(&self, retention: Retention, fence: Fence) -> Result<u64, LogError> {
+    pub async fn prune(&self, retention: Retention, fence: FencingToken) -> Result<u64, LogError> {
         let (answer, answered) = oneshot::channel();
         self.jobs.send(Job::Prune(retention, fence, answer)).await.map_err(|_| LogError::Closed)?;
         answered.await.map_err(|_| LogError::Closed)?

@@ -30,7 +30,7 @@ use wcdn_proto::pb::edge::v1::{Lie, OriginTraffic};
 use wcdn_store::{
     Store,
     fleet::model::NodeRegistration,
-    jobs::Fence,
+    jobs::FencingToken,
     origins::model::{
         probe::Probe,
         record::Rules,
@@ -158,7 +158,7 @@ impl Monitor {
         self.send(probes, None).await;
     }
 
-    async fn send(&self, probes: HashMap<Key, Vec<Probe>>, turn: Option<Fence>) {
+    async fn send(&self, probes: HashMap<Key, Vec<Probe>>, turn: Option<FencingToken>) {
         let (done, taken) = oneshot::channel();
         if self.answers.send(Answers { probes, turn, done }).await.is_ok() {
             // At the end of the process they are lost.

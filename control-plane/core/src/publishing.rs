@@ -36,7 +36,7 @@ use wcdn_config as config;
 use wcdn_config::Config;
 use wcdn_store::{
     Store, StoreError,
-    jobs::Fence,
+    jobs::FencingToken,
     publishing::{blob_key::BlobKey, expiry::ExpiryCounts, pending::BackendKind},
 };
 use wcdn_walrus::Encoding;
@@ -50,7 +50,7 @@ pub use self::{
 };
 use self::{
     metrics::PublishingMetrics, plan::BatchingLimits, preload::PreloadQueues,
-    publishers::Publishers, tusky::TuskyState, worker::JobQueue,
+    publishers::Publishers, tusky::TuskyEndpointState, worker::JobQueue,
 };
 use crate::{
     committee::CommitteeTracker,
@@ -121,7 +121,7 @@ struct PublishingContext {
 #[derive(Debug)]
 struct PublishingLeader {
     shared: Arc<PublishingContext>,
-    fence: Fence,
+    fence: FencingToken,
     /// One queue per [`BackendKind`], each with its own workers.
     queues: [AsyncMutex<JobQueue>; 2],
     /// The uploads and quilts that workers are processing.
@@ -129,7 +129,7 @@ struct PublishingLeader {
     /// Held while a quilt is unpacked, which needs several times its size in memory.
     unpack_lock: AsyncMutex<()>,
     preloads: PreloadQueues,
-    tusky_state: TuskyState,
+    tusky_state: TuskyEndpointState,
 }
 
 impl Publishing {
@@ -191,14 +191,16 @@ fn batching_limits(config: &config::Storing, encoding: Encoding) -> BatchingLimi
 }
 
 impl PublishingLeader {
-    fn new(shared: Arc<PublishingContext>, fence: Fence) -> Self {
+    fn new(shared: Arc<PublishingContext>, fence: FencingToken) -> Self {
         let (queues, in_flight, unpack_lock, preloads, tusky_state) = Default::default();
         Self { shared, fence, queues, in_flight, unpack_lock, preloads, tusky_state }
     }
 
     async fn run(self) {
-        self.retry_forever("take over storing", || self.store().take_over_storing(self.fence))
-            .await;
+        self.retry_forever("take over storing", || {
+            self.store().take_over_pending_uploads(self.fence)
+        })
+        .await;
         let (leader, concurrency) = (&self, self.shared.config.at_once);
         let workers = [BackendKind::Publishers, BackendKind::Tusky]
             .into_iter()
@@ -250,8 +252,8 @@ impl Drop for PublishingLeader {
     fn drop(&mut self) {
         // The next leader reports these metrics, and will have newer information about the publishers.
         self.shared.metrics.pending_blobs.set(0);
-        self.shared.metrics.set_expiry(ExpiryCounts::default());
-        self.shared.metrics.clear_failing();
+        self.shared.metrics.set_expiry_gauges(ExpiryCounts::default());
+        self.shared.metrics.clear_publisher_failing_gauges();
         self.shared.publishers.clear_history();
     }
 }

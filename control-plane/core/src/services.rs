@@ -20,7 +20,7 @@ use crate::{
     origins::Monitor,
     publishing::TuskyEndpoints,
     records::Records,
-    uploads::Intake,
+    uploads::UploadPipeline,
     webhooks::WebhookSender,
 };
 
@@ -49,7 +49,7 @@ pub struct Services {
     pub streams: StreamFactory,
     /// Renders files for API responses.
     pub file_view: Arc<FileView>,
-    pub intake: Intake,
+    pub intake: UploadPipeline,
     pub importer: Importer,
     /// Webhook delivery and outbound HTTP.
     pub webhook_sender: WebhookSender,

@@ -31,7 +31,7 @@ use wcdn_store::{
     Store,
     audit::author::Author,
     files::model::{File, FileName},
-    jobs::fence::Fence,
+    jobs::fence::FencingToken,
     members::model::is_sealed,
     vaults::model::Vault,
 };
@@ -43,7 +43,7 @@ pub use self::{
     spool_writer::UploadStream,
 };
 use self::{
-    early_hashing::{EarlyHashing, PausedHashers},
+    early_hashing::{EarlyHashState, PausedHashers},
     identity::UploadProgress,
     media::{DetectedType, MediaRules},
     scanner::{MAX_SCANNABLE_BYTES, VirusScanner},
@@ -55,13 +55,13 @@ use crate::{jobs::Jobs, lifecycle::Lifecycle, refusal::Refusal};
 
 /// Handle to the upload pipeline. Clones share the same state.
 #[derive(Debug, Clone)]
-pub struct Intake(Arc<IntakeInner>);
+pub struct UploadPipeline(Arc<UploadPipelineInner>);
 
 /// Callback invoked when new bytes are ready to be published.
 pub(crate) type OnIngested = Box<dyn Fn() + Send + Sync>;
 
 /// Dependencies of the upload pipeline.
-pub struct IntakeDeps {
+pub struct UploadPipelineDeps {
     pub store: Store,
     pub spool: Spool,
     pub lifecycle: Lifecycle,
@@ -71,7 +71,7 @@ pub struct IntakeDeps {
     pub on_ingested: OnIngested,
 }
 
-struct IntakeInner {
+struct UploadPipelineInner {
     store: Store,
     spool: Spool,
     lifecycle: Lifecycle,
@@ -103,7 +103,7 @@ pub struct UploadSpec {
     pub size: Option<u64>,
     pub author: Author,
     /// Fencing token, if the upload comes from a job that only one control plane may run.
-    pub fence: Option<Fence>,
+    pub fence: Option<FencingToken>,
 }
 
 impl From<SpoolError> for Refusal {
@@ -123,11 +123,12 @@ impl From<SpoolError> for Refusal {
     }
 }
 
-impl Intake {
+impl UploadPipeline {
     /// Starts the pipeline, and the cleanup of abandoned uploads.
-    pub fn start(config: &Uploads, deps: IntakeDeps, jobs: &Jobs) -> Self {
-        let IntakeDeps { store, spool, lifecycle, hasher, stall_timeout, on_ingested } = deps;
-        let intake = Self(Arc::new(IntakeInner {
+    pub fn start(config: &Uploads, deps: UploadPipelineDeps, jobs: &Jobs) -> Self {
+        let UploadPipelineDeps { store, spool, lifecycle, hasher, stall_timeout, on_ingested } =
+            deps;
+        let intake = Self(Arc::new(UploadPipelineInner {
             store,
             spool,
             lifecycle,
@@ -184,11 +185,11 @@ impl Intake {
         let _permit = self.acquire_upload_permit()?;
         let size = spec.size.unwrap_or(0);
         self.check_size_limits(&spec.vault, spec.max_file, size)?;
-        self.check_spool_share(&spec.vault, size).await?;
+        self.check_owner_spool_limit(&spec.vault, size).await?;
         if self.0.spool.free_bytes().await? < size {
             return Err(Refusal::SpoolFull);
         }
-        let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashing::Possible);
+        let (name, mut early_hashing) = (Spool::new_entry_name(), EarlyHashState::Possible);
         let result = match self.spool_stream(spec, &name, &mut bytes, &mut early_hashing).await {
             Ok(length) => {
                 self.admit_spooled_file(spec, &name, length, early_hashing.take(), None).await
@@ -209,7 +210,7 @@ impl Intake {
         spec: &UploadSpec,
         name: &str,
         bytes: &mut UploadStream<'_>,
-        early_hashing: &mut EarlyHashing,
+        early_hashing: &mut EarlyHashState,
     ) -> Result<u64, Refusal> {
         let max_length = self.size_limit(spec.max_file);
         let mut writer = SpoolWriter::new(&self.0.spool, name, None, 0);
@@ -218,12 +219,12 @@ impl Intake {
             self.check_size_limits(
                 &spec.vault,
                 spec.max_file,
-                writer.length() + chunk.len() as u64,
+                writer.total_bytes() + chunk.len() as u64,
             )?;
-            writer.buffer(&chunk);
+            writer.append_to_buffer(&chunk);
             // Check the media type early, so that a rejected file need not be sent in full.
             if !type_checked
-                && let Some(prefix) = writer.prefix()
+                && let Some(prefix) = writer.buffered_file_prefix()
                 && prefix.len() >= media::SNIFF_LEN
             {
                 self.check_media_type(spec, prefix)?;
@@ -290,7 +291,7 @@ impl Intake {
     ///
     /// # Errors
     /// [`Refusal::MediaRefused`].
-    pub(crate) fn check_rename(
+    pub(crate) fn check_media_type_on_rename(
         &self,
         vault: &Vault,
         media: &str,
@@ -322,7 +323,7 @@ impl Intake {
     }
 }
 
-impl fmt::Debug for IntakeInner {
+impl fmt::Debug for UploadPipelineInner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Shared").field("config", &self.config).finish_non_exhaustive()
     }

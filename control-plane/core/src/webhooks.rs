@@ -35,11 +35,11 @@ pub struct WebhookSender {
     custom_events: CustomEventQueue,
     /// The root key from which webhook secrets are derived.
     root_key: Root,
-    attempts: Family<AttemptLabels, Counter>,
+    attempts: Family<DeliveryAttemptLabels, Counter>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct AttemptLabels {
+struct DeliveryAttemptLabels {
     result: &'static str,
 }
 
@@ -92,9 +92,9 @@ impl WebhookSender {
         let headers = signing::signed_headers(&self.root_key, webhook, delivery, at_ms);
         let body = delivery.body.clone().into();
         let response = self.client.post(&webhook.url, headers, body, timeout).await;
-        let attempt = retry::attempt_record(at_ms, &response);
+        let attempt = retry::build_attempt_record(at_ms, &response);
         let result = if attempt.problem.is_empty() { "delivered" } else { "failed" };
-        self.attempts.get_or_create(&AttemptLabels { result }).inc();
+        self.attempts.get_or_create(&DeliveryAttemptLabels { result }).inc();
         (attempt, response.ok())
     }
 }

@@ -57,7 +57,7 @@ impl WebhookService for GrpcHandlers {
         &self,
         request: Request<admin::TestWebhookRequest>,
     ) -> GrpcResult<admin::TestWebhookResponse> {
-        answer!(self, request, ops::send_test, records, webhook_sender)
+        answer!(self, request, ops::send_test_delivery, records, webhook_sender)
     }
 
     async fn list_deliveries(

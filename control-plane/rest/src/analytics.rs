@@ -34,7 +34,7 @@ use crate::{
 const DAY_MS: u64 = 86_400_000;
 
 /// Number of top content items and vaults in a daily report.
-const REPORT_TOP_COUNT: u32 = 10;
+const DAILY_REPORT_TOP_ITEMS: u32 = 10;
 
 /// Query parameters for traffic: a time range, and at most one of region, node, vault, content or key.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -241,15 +241,15 @@ pub(crate) async fn report(call: ApiCall) -> Result<Json<DailyReport>, Problem> 
     let until_ms = from_ms.saturating_add(DAY_MS);
     let request = admin::GetTrafficRequest { from_ms, until_ms, step_ms: DAY_MS, filter: None };
     let (total, before) = query_traffic(&call.services, &caller, request).await?.into_totals();
-    let contents = top_of_day(&call.services, &caller, TopKind::Content, from_ms).await?;
-    let vaults = top_of_day(&call.services, &caller, TopKind::Vault, from_ms).await?;
+    let contents = top_items_for_day(&call.services, &caller, TopKind::Content, from_ms).await?;
+    let vaults = top_items_for_day(&call.services, &caller, TopKind::Vault, from_ms).await?;
     let day = time(from_ms).unwrap_or_default();
     let day = day.split('T').next().unwrap_or_default().to_owned();
     Ok(Json(DailyReport { day, total, before, contents, vaults }))
 }
 
 /// Returns the most requested items of one day.
-async fn top_of_day(
+async fn top_items_for_day(
     services: &Services,
     caller: &Caller,
     kind: TopKind,
@@ -259,7 +259,7 @@ async fn top_of_day(
         kind: kind.into(),
         from_ms,
         until_ms: from_ms.saturating_add(DAY_MS),
-        limit: REPORT_TOP_COUNT,
+        limit: DAILY_REPORT_TOP_ITEMS,
         ..admin::ListTopRequest::default()
     };
     let Services { records, nodes, retention, .. } = services;

@@ -122,7 +122,9 @@ pub(crate) async fn list(call: ApiCall) -> Result<Json<FilePage>, Problem> {
     responses((status = 200, body = File, headers(("etag" = String)))))]
 pub(crate) async fn get(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let (caller, Wait { wait }) = call.admit_asking(Operation::GetFile).await?;
-    let mut file = load_if_match(&call, &caller, file.read()?, &RevisionPrecondition::Any).await?;
+    let mut file =
+        load_file_and_check_revision(&call, &caller, file.read()?, &RevisionPrecondition::Any)
+            .await?;
     let wait = capped_wait(wait, call.services.limits.call_timeout);
     if !wait.is_zero() {
         file = wait_until_served(&call, &caller, file, wait).await?;
@@ -218,8 +220,9 @@ async fn apply_patch(
     patch: FilePatch,
     if_match: &RevisionPrecondition,
 ) -> Result<admin::UpdateFileResponse, Problem> {
-    let request =
-        patch.into_request(&load_if_match(call, caller, file.to_owned(), if_match).await?);
+    let request = patch.into_request(
+        &load_file_and_check_revision(call, caller, file.to_owned(), if_match).await?,
+    );
     let Services { records, intake, file_view: view, .. } = &*call.services;
     Ok(ops::update(records, intake, view, caller, request).await?)
 }
@@ -236,7 +239,7 @@ pub(crate) async fn delete(call: ApiCall, file: Id) -> Result<Response, Problem>
     let caller = call.admit(Operation::DeleteFiles).await?;
     let file = file.read()?;
     let if_match = etags::if_match_is_sent(&call.head.headers)?;
-    let file = load_if_match(&call, &caller, file, &if_match).await?.id;
+    let file = load_file_and_check_revision(&call, &caller, file, &if_match).await?.id;
     let request = admin::DeleteFilesRequest { files: vec![file.clone()] };
     let response = ops::delete(&call.services.records, &caller, request).await?;
     // A concurrent request may have deleted the file.
@@ -290,7 +293,9 @@ pub(crate) async fn use_version(call: ApiCall, file: Id, body: Body) -> Result<R
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(crate) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::TrashFiles).await?;
-    let file = load_if_match(&call, &caller, file.read()?, &RevisionPrecondition::Any).await?;
+    let file =
+        load_file_and_check_revision(&call, &caller, file.read()?, &RevisionPrecondition::Any)
+            .await?;
     let request = admin::TrashFilesRequest { files: vec![file.id.clone()] };
     let response = ops::trash(&call.services.records, &caller, request).await?;
     trash_response(&call, &caller, file, response.results, response.change).await
@@ -302,7 +307,9 @@ pub(crate) async fn trash(call: ApiCall, file: Id) -> Result<Response, Problem> 
     responses((status = 200, body = ChangedFile, headers(("etag" = String)))))]
 pub(crate) async fn restore(call: ApiCall, file: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::RestoreFiles).await?;
-    let file = load_if_match(&call, &caller, file.read()?, &RevisionPrecondition::Any).await?;
+    let file =
+        load_file_and_check_revision(&call, &caller, file.read()?, &RevisionPrecondition::Any)
+            .await?;
     let request = admin::RestoreFilesRequest { files: vec![file.id.clone()] };
     let response = ops::restore(&call.services.records, &caller, request).await?;
     trash_response(&call, &caller, file, response.results, response.change).await
@@ -353,7 +360,7 @@ pub(crate) async fn delete_many(call: ApiCall, body: Body) -> Result<Response, P
 }
 
 /// Loads a file and checks its revision against `if_match`.
-async fn load_if_match(
+async fn load_file_and_check_revision(
     call: &ApiCall,
     caller: &Caller,
     file: String,
@@ -379,7 +386,8 @@ async fn trash_response(
 ) -> Result<Response, Problem> {
     match results.first().map(|result| result.reason.as_str()) {
         Some("") => Ok(changed_file_response(
-            load_if_match(call, caller, before.id, &RevisionPrecondition::Any).await?,
+            load_file_and_check_revision(call, caller, before.id, &RevisionPrecondition::Any)
+                .await?,
             change,
         )),
         Some("FILE_NAME_TAKEN") => Err(Refusal::FileNameTaken { name: before.name }.into()),

@@ -16,7 +16,8 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::server::{
-    accepted::change_response, error::Problem, id::Id, read, read::Nothing, request::ApiCall,
+    accepted::accepted_change_response, error::Problem, id::Id, read, read::Nothing,
+    request::ApiCall,
 };
 
 /// List nodes
@@ -82,7 +83,7 @@ pub(crate) async fn barrier(call: ApiCall) -> Result<Response, Problem> {
     let caller = call.admit(Operation::Barrier).await?;
     let done =
         purge::ops::barrier(&call.services.records, &caller, admin::BarrierRequest {}).await?;
-    Ok(change_response(done.change))
+    Ok(accepted_change_response(done.change))
 }
 
 /// Check the control plane's health

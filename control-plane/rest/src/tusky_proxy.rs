@@ -22,7 +22,7 @@ use wcdn_core::{
 };
 use wcdn_daemon::api_key;
 use wcdn_store::audit::model::{AuditAction, AuditCategory, AuditDraft, AuditOutcome};
-use wcdn_walrus::{HttpClient, Payload, Pieces};
+use wcdn_walrus::{HttpClient, Payload, StreamingBody};
 
 use crate::server::{error::Problem, paths::TUSKY_PREFIX, read, request::ApiCall};
 
@@ -34,7 +34,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Proxies a request to a Tusky endpoint.
 pub(crate) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Problem> {
-    move_api_key_header(&mut call.head.headers);
+    translate_api_key_header(&mut call.head.headers);
     // The override can name any method, so treat the request as a write.
     let has_method_override = call.head.headers.contains_key("x-http-method-override");
     let is_read_only = !has_method_override
@@ -74,7 +74,7 @@ pub(crate) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Pro
             .await?;
     let (head, body) = response.into_parts();
     if !is_read_only {
-        audit_write(&call, &caller, name, head.status);
+        audit_proxied_write(&call, &caller, name, head.status);
     }
     let base_path = format!("{TUSKY_PREFIX}{name}");
     let mut headers =
@@ -88,16 +88,19 @@ pub(crate) async fn proxy(mut call: ApiCall, body: Body) -> Result<Response, Pro
 }
 
 /// Moves the API key from Tusky's header to WCDN's.
-fn move_api_key_header(headers: &mut HeaderMap) {
+fn translate_api_key_header(headers: &mut HeaderMap) {
     if let Some(key) = headers.remove(API_KEY_HEADER) {
         headers.entry(HeaderName::from_static(api_key::HEADER)).or_insert(key);
     }
 }
 
 /// Records a write in the audit log, because Tusky sees only the operator's account.
-fn audit_write(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
-    let draft =
-        AuditDraft::done(AuditCategory::Operation, AuditAction::TUSKY_WRITE, caller.author());
+fn audit_proxied_write(call: &ApiCall, caller: &Caller, endpoint: &str, status: StatusCode) {
+    let draft = AuditDraft::new_successful(
+        AuditCategory::Operation,
+        AuditAction::TUSKY_WRITE,
+        caller.author(),
+    );
     let outcome = if status.is_success() { AuditOutcome::Done } else { AuditOutcome::Failed };
     let draft = AuditDraft { outcome, target: endpoint.to_owned(), ..draft };
     call.services.records.audit.note_often(draft, Instant::now());
@@ -111,7 +114,7 @@ async fn send_upstream(
     chunk_timeout: Duration,
 ) -> Result<http::Response<wcdn_walrus::Body>, Problem> {
     let length = body.size_hint().lower();
-    let (sender, pieces) = Pieces::new(length);
+    let (sender, pieces) = StreamingBody::new(length);
     let payload = match length {
         0 => Payload::Whole(Full::default()),
         _ => pieces.into(),

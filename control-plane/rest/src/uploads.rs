@@ -175,7 +175,7 @@ pub(crate) async fn get(call: ApiCall, upload: Id) -> Result<Json<Upload>, Probl
             {
                 None
             }
-            Ok(file) => Some(File::from(ops::uploader_view(view, &caller, &file))),
+            Ok(file) => Some(File::from(ops::file_visible_to_uploader(view, &caller, &file))),
             // The file has been deleted since the upload.
             Err(Refusal::NoFile { .. }) => None,
             Err(refusal) => return Err(refusal.into()),

@@ -88,7 +88,8 @@ pub(crate) async fn create(call: ApiCall, body: Body) -> Result<Response, Proble
 pub(crate) async fn get(call: ApiCall, vault: Id) -> Result<Response, Problem> {
     let caller = call.admit(Operation::GetVault).await?;
     Ok(vault_response(
-        load_if_match(&call, &caller, vault.read()?, &RevisionPrecondition::Any).await?,
+        load_vault_and_check_revision(&call, &caller, vault.read()?, &RevisionPrecondition::Any)
+            .await?,
     ))
 }
 
@@ -130,7 +131,7 @@ async fn apply_patch(
     patch: VaultPatch,
     if_match: &RevisionPrecondition,
 ) -> Result<admin::UpdateVaultResponse, Problem> {
-    let before = load_if_match(call, caller, vault.to_owned(), if_match).await?;
+    let before = load_vault_and_check_revision(call, caller, vault.to_owned(), if_match).await?;
     let request = patch.into_request(before.id, before.revision);
     let Services { records, tusky, .. } = &*call.services;
     Ok(ops::update_with_backend(records, tusky, caller, request).await?)
@@ -159,7 +160,7 @@ pub(crate) async fn delete(call: ApiCall, vault: Id) -> Result<Response, Problem
     let (caller, DeleteVaultQuery { files }) = call.admit_asking(Operation::DeleteVault).await?;
     let vault = vault.read()?;
     let if_match = etags::if_match_is_sent(&call.head.headers)?;
-    let vault = load_if_match(&call, &caller, vault, &if_match).await?.id;
+    let vault = load_vault_and_check_revision(&call, &caller, vault, &if_match).await?.id;
     let request = admin::DeleteVaultRequest { vault, files };
     let response = ops::delete(&call.services.records, &caller, request).await?;
     Ok(deletion_response(response.files, response.changes))
@@ -180,7 +181,7 @@ pub(crate) async fn empty(call: ApiCall, vault: Id) -> Result<Response, Problem>
 }
 
 /// Loads a vault and checks its revision against `if_match`.
-async fn load_if_match(
+async fn load_vault_and_check_revision(
     call: &ApiCall,
     caller: &Caller,
     vault: String,

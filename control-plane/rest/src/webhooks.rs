@@ -122,7 +122,7 @@ pub(crate) async fn test(call: ApiCall, webhook: Id) -> Result<Json<Delivery>, P
     let caller = call.admit(Operation::TestWebhook).await?;
     let request = admin::TestWebhookRequest { webhook: webhook.read()? };
     let Services { records, webhook_sender: sending, .. } = &*call.services;
-    let response = ops::send_test(records, sending, &caller, request).await?;
+    let response = ops::send_test_delivery(records, sending, &caller, request).await?;
     Ok(Json(response.delivery.unwrap_or_default().into()))
 }
 

@@ -42,7 +42,7 @@ use wcdn_core::{
     secrets::{Secrets, ServerTls},
     services::Services,
     uploads,
-    uploads::{ContentHasher, Intake, spool::Spool},
+    uploads::{ContentHasher, UploadPipeline, spool::Spool},
     webhooks::WebhookSender,
 };
 use wcdn_daemon::{
@@ -138,7 +138,7 @@ async fn start_components(
     let stop_background = close.child_token();
     let cancel_guard = close.clone().drop_guard();
 
-    let tracker = Arc::new(Mutex::new(restore_tracker(&config, &store).await?));
+    let tracker = Arc::new(Mutex::new(restore_fleet_tracker(&config, &store).await?));
     let gossip = match (listeners.gossip, secrets.sealing) {
         (Some(socket), Some(keys)) => {
             let (signing, store) = (Arc::clone(&secrets.signing), store.clone());
@@ -156,7 +156,7 @@ async fn start_components(
         store.clone(),
         Arc::clone(&secrets.signing),
         LogLimits { max_waiting: config.log.max_waiting, most: max_counts },
-        commit_callback(&tracker, gossip.clone()),
+        build_log_commit_callback(&tracker, gossip.clone()),
         Arc::clone(&metrics),
         close.clone(),
         &writer_tasks,
@@ -215,7 +215,7 @@ async fn start_components(
     };
     let sub_registry = registry.sub_registry_with_prefix("wcdn");
     let storing = Publishing::start(&config, deps, sub_registry, &jobs);
-    let deps = uploads::IntakeDeps {
+    let deps = uploads::UploadPipelineDeps {
         store: records.store.clone(),
         spool,
         lifecycle: lifecycle.clone(),
@@ -223,7 +223,7 @@ async fn start_components(
         stall_timeout: config.limits.stall_timeout.duration(),
         on_ingested: Box::new(move || storing.wake()),
     };
-    let intake = Intake::start(&config.uploads, deps, &jobs);
+    let intake = UploadPipeline::start(&config.uploads, deps, &jobs);
     let deps = imports::ImporterDeps {
         accounts: tusky.clone(),
         store: records.store.clone(),
@@ -318,7 +318,7 @@ impl Addresses {
 }
 
 /// Restores the tracker with the previous run's nodes, and reopens unsettled receipts.
-async fn restore_tracker(config: &Config, store: &Store) -> Result<Tracker, StoreError> {
+async fn restore_fleet_tracker(config: &Config, store: &Store) -> Result<Tracker, StoreError> {
     let now = Instant::now();
     let (head, now_ms) = store.head_and_time().await?;
     let mut tracker = Tracker::new(Windows::of(&config.receipts), head, store.nodes().await?, now);
@@ -334,7 +334,7 @@ async fn restore_tracker(config: &Config, store: &Store) -> Result<Tracker, Stor
 }
 
 /// Builds the callback that notifies the tracker and gossip of a commit before the caller gets its response.
-fn commit_callback(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossip>) -> OnCommit {
+fn build_log_commit_callback(tracker: &Arc<Mutex<Tracker>>, gossip: Option<Gossip>) -> OnCommit {
     let tracker = Arc::clone(tracker);
     Box::new(move |commit| {
         // Open the receipts before the frames are sent, so that confirmations find them.

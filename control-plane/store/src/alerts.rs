@@ -221,7 +221,7 @@ async fn append_audit(
     detail: serde_json::Value,
     author: &Author,
 ) -> Result<(), StoreError> {
-    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     audit::append(tx, &[AuditDraft { target: target.to_owned(), detail, ..draft }]).await
 }
 

@@ -11,7 +11,7 @@ use wcdn_proto::audit::{AuditEntry, AuditHash, AuditLink};
 pub use self::list::{Filter, Forgotten, Order};
 use self::model::{AuditAction, AuditDraft};
 use crate::{
-    ROWS, Store, StoreError, Tx, db::statement::Statement, jobs::Fence, number, sql,
+    ROWS, Store, StoreError, Tx, db::statement::Statement, jobs::FencingToken, number, sql,
     webhooks::outbox,
 };
 
@@ -189,7 +189,11 @@ impl Store {
 
     /// Forgets some entries from before this time, from the beginning on, and writes down that it did. Says
     /// whether there may be more.
-    pub async fn prune_audit(&self, before_ms: u64, fence: Fence) -> Result<bool, StoreError> {
+    pub async fn prune_audit(
+        &self,
+        before_ms: u64,
+        fence: FencingToken,
+    ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         let (floor, end): (i64, i64) = sqlx::query_as(

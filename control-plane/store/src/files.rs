@@ -189,7 +189,7 @@ async fn find_file_by_id(
 }
 
 /// Loads a file that must exist, within a transaction.
-async fn load_existing(tx: &mut Tx, id: &FileId) -> Result<File, StoreError> {
+async fn load_existing_file(tx: &mut Tx, id: &FileId) -> Result<File, StoreError> {
     find_file_by_id(&mut *tx, id.as_str()).await?.ok_or(CORRUPT_FILE_ERROR)
 }
 

@@ -10,7 +10,7 @@ use wcdn_store::{
         BucketCounters, ContentTraffic, IntervalTraffic, NodeTrafficReport, SampledCount,
         viewers::{SKETCH_REGISTERS, encode_sketch},
     },
-    jobs::Fence,
+    jobs::FencingToken,
     uploads::{CreateUploadOutcome, Upload, UploadConcatRole, UploadLease},
     vaults::model::VaultId,
 };
@@ -115,7 +115,7 @@ pub(crate) fn record(number: u64, at_ms: u64, contents: &[(u8, u64)]) -> Interva
     }
 }
 
-pub(crate) async fn turn(store: &Store) -> Fence {
+pub(crate) async fn turn(store: &Store) -> FencingToken {
     store.take_job("analytics", "test", Duration::ZERO).await.unwrap().unwrap()
 }
 

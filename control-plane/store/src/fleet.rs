@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::json;
 use wcdn_proto::{NodeId, Position};
 
-use self::model::{Departure, NodeRegistration, PersistedNode};
+use self::model::{NodeDepartureKind, NodeRegistration, PersistedNode};
 use crate::{
     ROWS, Store, StoreError, Tx, audit,
     audit::{
@@ -60,7 +60,11 @@ impl Row {
             applied: Position { epoch: number(self.epoch), seq: number(self.seq) },
             lost_ago: self.lost_for_ms.map(|ms| Duration::from_millis(number(ms.max(0)))),
             departure: self.forgotten.map(|forgotten| {
-                if forgotten == 0 { Departure::Stopped } else { Departure::Forgotten }
+                if forgotten == 0 {
+                    NodeDepartureKind::Stopped
+                } else {
+                    NodeDepartureKind::Forgotten
+                }
             }),
         })
     }
@@ -73,7 +77,7 @@ impl Store {
         &self,
         registered: &[(NodeRegistration, Position)],
         lost: &[NodeId],
-        departed: &[(NodeRegistration, Departure)],
+        departed: &[(NodeRegistration, NodeDepartureKind)],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         for registered in registered.chunks(ROWS) {
@@ -127,8 +131,12 @@ impl Store {
     /// Marks a node as forgotten, and records that in the audit log.
     pub async fn forget_node(&self, who: &NodeRegistration, by: &Author) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
-        depart(&mut tx, who, Departure::Forgotten).await?;
-        let done = AuditDraft::done(AuditCategory::Operation, AuditAction::NODE_FORGET, by.clone());
+        depart(&mut tx, who, NodeDepartureKind::Forgotten).await?;
+        let done = AuditDraft::new_successful(
+            AuditCategory::Operation,
+            AuditAction::NODE_FORGET,
+            by.clone(),
+        );
         let detail = json!({"region": who.region.as_str()});
         audit::append(&mut tx, &[AuditDraft { target: who.node.to_string(), detail, ..done }])
             .await?;
@@ -154,14 +162,14 @@ impl Store {
 async fn depart(
     tx: &mut Tx,
     who: &NodeRegistration,
-    departure: Departure,
+    departure: NodeDepartureKind,
 ) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE nodes SET forgotten = $1, (lost_at_ms, departed_at_ms) = (SELECT now_ms, now_ms \
          FROM (SELECT CAST(unixepoch('subsec') * 1000 AS BIGINT) AS now_ms) AS clock) \
          WHERE node = $2 AND (incarnation <= $3 OR $1 = 1)",
     )
-    .bind(i64::from(departure == Departure::Forgotten))
+    .bind(i64::from(departure == NodeDepartureKind::Forgotten))
     .bind(who.node.as_str())
     .bind(who.incarnation.cast_signed())
     .execute(&mut **tx)
@@ -189,14 +197,14 @@ mod tests {
             let known = store.nodes().await.unwrap().remove(0);
             (known.lost_ago.is_some(), known.departure)
         };
-        let stop = [(who(1), Departure::Stopped)];
+        let stop = [(who(1), NodeDepartureKind::Stopped)];
         store.remember(&[(who(1), Position::ORIGIN)], &[], &stop).await.unwrap();
         store.remember(&[], &[who(1).node], &[]).await.unwrap();
-        assert_eq!(state().await, (true, Some(Departure::Stopped)));
+        assert_eq!(state().await, (true, Some(NodeDepartureKind::Stopped)));
         store.remember(&[(who(2), Position::ORIGIN)], &[], &stop).await.unwrap();
         assert_eq!(state().await, (false, None), "the stop is of an earlier process");
         store.forget_node(&who(0), &Author::internal("test")).await.unwrap();
-        assert_eq!(state().await, (true, Some(Departure::Forgotten)));
+        assert_eq!(state().await, (true, Some(NodeDepartureKind::Forgotten)));
         // An earlier version registers the node, and loses it later.
         let lost_later = sqlx::query("UPDATE nodes SET lost_at_ms = lost_at_ms + 1");
         lost_later.execute(&store.writer).await.unwrap();

@@ -18,7 +18,7 @@ use crate::{
         model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms, number, sql,
 };
 
@@ -95,7 +95,7 @@ fn audit_entry(action: AuditAction, import: &Import, author: Author) -> AuditDra
         "known": files(ImportOutcome::Known),
         "failed": files(ImportOutcome::Failed),
     });
-    let draft = AuditDraft::done(AuditCategory::Operation, action, author);
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author);
     AuditDraft { target: import.id.to_string(), detail, ..draft }
 }
 
@@ -231,7 +231,7 @@ impl Store {
     /// Updates the state of an import. Returns false if it has been stopped.
     pub async fn set_import_state(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         id: &ImportId,
         state: ImportState,
         problem: &str,
@@ -255,7 +255,7 @@ impl Store {
     /// Deletes one batch of rows from earlier imports of the same account. Returns false if none were left.
     pub async fn prune_old_imports(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         current: &Import,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;

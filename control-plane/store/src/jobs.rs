@@ -4,10 +4,10 @@ pub mod fence;
 
 use std::time::Duration;
 
-pub use self::fence::Fence;
+pub use self::fence::FencingToken;
 use crate::{Store, StoreError, Tx, sql};
 
-impl Fence {
+impl FencingToken {
     /// Of which job.
     pub fn job(self) -> &'static str {
         self.job
@@ -43,7 +43,7 @@ impl Store {
         job: &'static str,
         holder: &str,
         lease: Duration,
-    ) -> Result<Option<Fence>, StoreError> {
+    ) -> Result<Option<FencingToken>, StoreError> {
         let mut tx = self.write().await?;
         let taken: Option<i64> = sqlx::query_scalar(
             "INSERT INTO jobs (name, holder, fence, until_ms) \
@@ -60,11 +60,15 @@ impl Store {
         .fetch_optional(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(taken.map(|number| Fence { job, number }))
+        Ok(taken.map(|number| FencingToken { job, number }))
     }
 
     /// Has it for longer. Says whether one still had it.
-    pub async fn renew_job(&self, fence: Fence, lease: Duration) -> Result<bool, StoreError> {
+    pub async fn renew_job(
+        &self,
+        fence: FencingToken,
+        lease: Duration,
+    ) -> Result<bool, StoreError> {
         self.set_job(fence, millis(lease)).await
     }
 
@@ -72,18 +76,18 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::Superseded`], if somebody has.
-    pub async fn must_have(&self, fence: Fence) -> Result<(), StoreError> {
+    pub async fn must_have(&self, fence: FencingToken) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         Ok(tx.commit().await?)
     }
 
     /// Gives it back.
-    pub async fn leave_job(&self, fence: Fence) -> Result<(), StoreError> {
+    pub async fn leave_job(&self, fence: FencingToken) -> Result<(), StoreError> {
         self.set_job(fence, 0).await.map(drop)
     }
 
-    async fn set_job(&self, fence: Fence, lease_ms: i64) -> Result<bool, StoreError> {
+    async fn set_job(&self, fence: FencingToken, lease_ms: i64) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         let set = sqlx::query(
             "UPDATE jobs SET until_ms = CAST(unixepoch('subsec') * 1000 AS BIGINT) + $1 \

@@ -161,8 +161,11 @@ impl Store {
         let mut tx = self.write().await?;
         let is_new = change::insert(&mut tx, &new, by, sql(now_ms())).await?;
         if is_new {
-            let draft =
-                AuditDraft::done(AuditCategory::Operation, AuditAction::KEY_CREATE, by.clone());
+            let draft = AuditDraft::new_successful(
+                AuditCategory::Operation,
+                AuditAction::KEY_CREATE,
+                by.clone(),
+            );
             let detail = json!({"name": name, "after": {"scopes": scopes.names()}});
             let draft = AuditDraft { target: new.id.to_string(), detail, ..draft };
             audit::append(&mut tx, &[draft]).await?;

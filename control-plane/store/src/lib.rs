@@ -55,7 +55,7 @@ pub use self::db::{
     lock::{StoreLock, create_folder},
 };
 use self::{
-    db::{lineage::HeadQueries, location::Pools, to_postgres},
+    db::{lineage::LogHeadQueries, location::Pools, to_postgres},
     purge::hooks,
 };
 
@@ -74,7 +74,7 @@ pub struct Store {
     pub writer: AnyPool,
     pub readers: AnyPool,
     traffic: Arc<analytics::TrafficWriteQueue>,
-    head_queries: HeadQueries,
+    head_queries: LogHeadQueries,
 }
 
 /// The end of the log, and what is known of it at one moment.
@@ -186,8 +186,8 @@ impl Store {
     pub async fn open(location: &Location) -> Result<Self, StoreError> {
         let Pools { writer, readers } = location.open().await?;
         let (teller, traffic) = (rand::random(), Arc::default());
-        to_postgres::reject_incomplete(location, &writer).await?;
-        let head_queries = HeadQueries::probe(location, &writer).await?;
+        to_postgres::reject_incomplete_migration(location, &writer).await?;
+        let head_queries = LogHeadQueries::probe(location, &writer).await?;
         let store =
             Self { location: location.clone(), teller, writer, readers, traffic, head_queries };
         store.begin_log().await?;

@@ -165,11 +165,11 @@ impl Batch {
         }
         // Of what was asked for, whatever that comes to now.
         let digest = request.action.digest();
-        let request = self.resolve_request(request).await?;
+        let request = self.complete_request_from_state(request).await?;
         if let Some(refused) = self.check_admission(&request.action).await? {
             return Ok(Err(refused));
         }
-        let before = self.state_before(&request.action).await?;
+        let before = self.audit_state_before_change(&request.action).await?;
         let mut effect = match self.apply_effect(&request).await? {
             Ok(effect) => effect,
             Err(refused) => return Ok(Err(refused)),

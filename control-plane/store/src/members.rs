@@ -133,7 +133,7 @@ async fn upsert_member(
     .bind(i64::from(consents))
     .execute(&mut **tx)
     .await?;
-    vaults::invalidate_access(tx, vault).await?;
+    vaults::invalidate_edge_access_cache(tx, vault).await?;
     Ok(true)
 }
 
@@ -195,7 +195,8 @@ impl Store {
         if load_and_lock(&mut tx, vault).await?.is_none() {
             return Ok(Err(MemberRefused::NoVault));
         }
-        let consents = consent::is_implied(&mut tx, &author.key_id, member.key.as_str()).await?;
+        let consents =
+            consent::is_consent_implied(&mut tx, &author.key_id, member.key.as_str()).await?;
         if !upsert_member(&mut tx, vault, member, consents).await? {
             return Ok(Err(MemberRefused::LimitReached {
                 resource: "members",
@@ -233,7 +234,7 @@ impl Store {
         .fetch_optional(&mut *tx)
         .await?;
         let Some(recipient) = removed else { return Ok(false) };
-        vaults::invalidate_access(&mut tx, vault).await?;
+        vaults::invalidate_edge_access_cache(&mut tx, vault).await?;
         revoke_invitations(&mut tx, Some(vault), key, author).await?;
         secrets::delete_sealed_copies(&mut tx, vault.as_str(), &recipient).await?;
         let detail = json!({"key": key.as_str()});
@@ -259,7 +260,7 @@ fn audit_entry(
     detail: Value,
     author: &Author,
 ) -> AuditDraft {
-    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: vault.to_string(), detail, ..draft }
 }
 

@@ -13,7 +13,7 @@ use self::model::{
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement},
-    jobs::Fence,
+    jobs::FencingToken,
     log, number, sql,
 };
 
@@ -219,7 +219,7 @@ impl Store {
         &self,
         Revision(revision): Revision,
         Notes { noted, changes, gone }: &Notes,
-        turn: Option<Fence>,
+        turn: Option<FencingToken>,
         now_ms: u64,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;

@@ -19,7 +19,7 @@ mod served;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use self::blob_key::BlobKey;
-pub(crate) use self::served::content_upper_bound;
+pub(crate) use self::served::content_id_upper_bound;
 use crate::{StoreError, Tx, files::model::NewVersion, now_ms, sql, vaults::model::Vault};
 
 const CORRUPT_BLOB_ERROR: StoreError = StoreError::Damaged { what: "uploaded blob" };

@@ -11,7 +11,7 @@ pub enum RevisionPrecondition {
 
 impl RevisionPrecondition {
     /// This one alone.
-    pub fn only(revision: u64) -> Self {
+    pub fn exact_revision(revision: u64) -> Self {
         Self::OneOf(vec![revision])
     }
 

@@ -72,8 +72,11 @@ impl Store {
         names::enqueue_vault(&mut tx, &[id, &vault.name]).await?;
         let number = keys.into_vec().last().map_or(0, |latest| latest.number);
         let detail = json!({"name": vault.name, "key": number, "graceMs": grace_ms});
-        let draft =
-            AuditDraft::done(AuditCategory::Operation, AuditAction::LINK_ROTATE, author.clone());
+        let draft = AuditDraft::new_successful(
+            AuditCategory::Operation,
+            AuditAction::LINK_ROTATE,
+            author.clone(),
+        );
         audit::append(&mut tx, &[AuditDraft { target: id.to_owned(), detail, ..draft }]).await?;
         tx.commit().await?;
         Ok(Ok(number))

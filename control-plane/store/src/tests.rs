@@ -10,7 +10,7 @@ use std::{sync::Arc, time::Duration};
 use proptest::prelude::*;
 use wcdn_gossip::frame::SigningKey;
 use wcdn_proto::{
-    BlobId, ContentId, Purge, Removable, Scopes,
+    BlobId, ContentId, Purge, RemovalTarget, Scopes,
     pb::admin::v1::{NodeReceipt, NodeState, Receipt},
 };
 
@@ -50,7 +50,7 @@ fn blob(n: u8) -> BlobId {
 
 fn action() -> impl Strategy<Value = Action> {
     let ids = || proptest::collection::vec((0..6_u8).prop_map(blob), 1..4);
-    let content = |id| Removable::Walrus(ContentId::Blob(id));
+    let content = |id| RemovalTarget::Walrus(ContentId::Blob(id));
     let contents = move || ids().prop_map(move |ids| ids.into_iter().map(content).collect());
     let blocked = move |reason: &'static str| {
         let named = move |id| (ContentId::Blob(id), reason.into());
@@ -75,7 +75,7 @@ async fn keep_only(store: &Store, max_frames: u64) -> u64 {
 }
 
 /// The right to prune.
-async fn turn(store: &Store) -> jobs::Fence {
+async fn turn(store: &Store) -> jobs::FencingToken {
     store.take_job("prune", "test", Duration::ZERO).await.unwrap().unwrap()
 }
 

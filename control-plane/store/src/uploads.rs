@@ -190,7 +190,7 @@ impl fmt::Display for UploadedVersion {
     }
 }
 
-fn encode_length(upload: &Upload) -> i64 {
+fn upload_length_to_db(upload: &Upload) -> i64 {
     upload.length.map_or(-1, sql)
 }
 
@@ -223,7 +223,7 @@ impl Store {
         .bind(&upload.key)
         .bind(upload.head.encode_to_vec())
         .bind(&upload.metadata)
-        .bind(encode_length(upload))
+        .bind(upload_length_to_db(upload))
         .bind(sql(upload.received))
         .bind(kind)
         .bind(parts)
@@ -297,7 +297,7 @@ impl Store {
              ELSE CAST(unixepoch('subsec') * 1000 AS BIGINT) + $5 END \
              WHERE id = $6 AND writer = $7",
         )
-        .bind(encode_length(upload))
+        .bind(upload_length_to_db(upload))
         .bind(sql(upload.received))
         .bind(sql(upload.expires_at_ms))
         .bind(i64::from(keep_lease))

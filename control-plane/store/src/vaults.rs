@@ -162,7 +162,7 @@ pub(crate) async fn load_and_lock(tx: &mut Tx, id: &VaultId) -> Result<Option<Va
 }
 
 /// Adjusts a vault's file and byte counters. The deltas may be negative.
-pub(crate) async fn adjust_counters(
+pub(crate) async fn adjust_file_and_byte_counts(
     tx: &mut Tx,
     id: &str,
     files: i64,
@@ -193,7 +193,10 @@ async fn find_by_normalized_name(
 }
 
 /// Makes edges refetch who may read a vault, after its members changed.
-pub(crate) async fn invalidate_access(tx: &mut Tx, id: &VaultId) -> Result<(), StoreError> {
+pub(crate) async fn invalidate_edge_access_cache(
+    tx: &mut Tx,
+    id: &VaultId,
+) -> Result<(), StoreError> {
     let name: Option<String> = sqlx::query_scalar("SELECT name FROM vaults WHERE id = $1")
         .bind(id.as_str())
         .fetch_optional(&mut **tx)
@@ -252,7 +255,7 @@ pub(crate) async fn insert_vault(
     if inserted.rows_affected() == 0 {
         return taken();
     }
-    let caller = size_limit::scope_of_key(tx, &author.key_id).await?;
+    let caller = size_limit::vault_scope_of_api_key(tx, &author.key_id).await?;
     let inherited = match reserved::claim_name(tx, vault, &caller).await? {
         Ok(limit) => limit,
         Err(refused) => return Ok(Err(refused)),
@@ -365,7 +368,7 @@ fn audit_detail(settings: &VaultSettings) -> Value {
 }
 
 fn audit_entry(action: AuditAction, id: &VaultId, detail: Value, author: &Author) -> AuditDraft {
-    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }
 

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use sqlx::AnyConnection;
 
 pub use self::change::WebhookChange;
-pub(crate) use self::change::disable_for_key;
+pub(crate) use self::change::disable_webhooks_of_api_key;
 use self::model::{Webhook, WebhookId, events::EventPattern};
 use crate::{
     Store, StoreError, Tx, audit,
@@ -27,7 +27,7 @@ use crate::{
 
 /// Maximum number of webhooks in total, and per API key.
 const MAX_WEBHOOKS: i64 = 1_000;
-const MAX_WEBHOOKS_PER_KEY: i64 = 50;
+const MAX_WEBHOOKS_PER_API_KEY: i64 = 50;
 
 const CORRUPT_WEBHOOK_ERROR: StoreError = StoreError::Damaged { what: "webhook" };
 
@@ -114,7 +114,7 @@ fn parse_event_patterns(text: &str) -> Vec<EventPattern> {
 }
 
 /// Encodes a list for storage, one item per line.
-fn encode_lines<T: ToString>(items: &[T]) -> String {
+fn join_with_newlines<T: ToString>(items: &[T]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
@@ -129,13 +129,15 @@ async fn update_subscriptions(tx: &mut Tx) -> Result<(), StoreError> {
         match events.as_str() {
             "" => all.extend([EventPattern::all()]),
             events => all.extend(
-                parse_event_patterns(events).into_iter().map(EventPattern::widen_custom_name),
+                parse_event_patterns(events)
+                    .into_iter()
+                    .map(EventPattern::collapse_custom_to_wildcard),
             ),
         }
     }
     let all: Vec<EventPattern> = all.into_iter().collect();
     sqlx::query("UPDATE audit_head SET wanted = $1")
-        .bind(encode_lines(&all))
+        .bind(join_with_newlines(&all))
         .execute(&mut **tx)
         .await?;
     Ok(())
@@ -186,7 +188,7 @@ impl Store {
         .fetch_one(&mut *tx)
         .await?;
         for (count, resource, limit) in [
-            (key_total, "webhooks per key", MAX_WEBHOOKS_PER_KEY),
+            (key_total, "webhooks per key", MAX_WEBHOOKS_PER_API_KEY),
             (total, "webhooks in total", MAX_WEBHOOKS),
         ] {
             if count >= limit {
@@ -200,8 +202,8 @@ impl Store {
         .bind(webhook.id.as_str())
         .bind(&webhook.name)
         .bind(webhook.url.to_string())
-        .bind(encode_lines(&webhook.events))
-        .bind(encode_lines(&webhook.vaults))
+        .bind(join_with_newlines(&webhook.events))
+        .bind(join_with_newlines(&webhook.vaults))
         .bind(sql(webhook.created_at_ms))
         .bind(&webhook.created_by)
         .execute(&mut *tx)
@@ -234,7 +236,7 @@ fn audit_detail(webhook: &Webhook) -> Value {
 }
 
 fn audit_entry(action: AuditAction, id: &WebhookId, detail: Value, author: &Author) -> AuditDraft {
-    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }
 

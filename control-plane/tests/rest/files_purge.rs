@@ -2,7 +2,7 @@
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
-use wcdn_proto::link::{Covers, Link};
+use wcdn_proto::link::{Link, SignedUrlScope};
 
 use crate::{
     files::upload,
@@ -141,7 +141,7 @@ async fn by_url(stage: &Stage, key: &str, method: &str, route: &str, url: &str) 
 }
 
 /// Returns a signed URL for `path` in the vault `photos` that expired long ago.
-async fn expired(stage: &Stage, covers: Covers, path: &str) -> String {
+async fn expired(stage: &Stage, covers: SignedUrlScope, path: &str) -> String {
     let secret = stage.ask("GET", "/vaults/photos/link-secret").send().await.json();
     let digits = secret["secret"].as_str().unwrap();
     let byte = |n: usize| u8::from_str_radix(digits.get(2 * n..2 * n + 2).unwrap(), 16).unwrap();
@@ -155,7 +155,7 @@ async fn every_call_that_takes_an_id_takes_a_named_or_signed_url() {
     let stage = stage().await;
     let first = upload(&stage, &stage.key, "photos", "a/größe.txt", "one").await;
     let second = upload(&stage, &stage.key, "photos", "a/größe.txt", "two").await;
-    let signed = expired(&stage, Covers::File, "a/größe.txt").await;
+    let signed = expired(&stage, SignedUrlScope::File, "a/größe.txt").await;
     for (url, file) in [
         ("https://cdn.example/cdn/n/photos/a/gro%CC%88%C3%9Fe.txt", &second),
         ("/cdn/n/photos/a/größe.txt?x=y&version=1", &first),
@@ -173,7 +173,7 @@ async fn every_call_that_takes_an_id_takes_a_named_or_signed_url() {
         }
         assert_eq!(purge(&stage, &stage.key, &json!({"ids": [url]})).await.status, 202);
     }
-    let folder = expired(&stage, Covers::Folder(0), "").await;
+    let folder = expired(&stage, SignedUrlScope::Folder(0), "").await;
     assert_eq!(
         purge(&stage, &stage.key, &json!({"ids": [folder]})).await.json()["purge"]["ids"],
         3
@@ -185,7 +185,7 @@ async fn a_url_reveals_neither_its_signature_nor_files_beyond_the_callers_access
     let stage = stage().await;
     let private = stage.ask("PATCH", "/vaults/photos").header("if-match", "*");
     assert_eq!(private.json(&json!({"access": "private"})).send().await.status, 200);
-    let signed = expired(&stage, Covers::File, "cat.png").await;
+    let signed = expired(&stage, SignedUrlScope::File, "cat.png").await;
     let signature = signed.split(['/', '~']).find(|part| part.len() == 43).unwrap();
     for url in [signed.replace("cat.png", "dog.png"), format!("see {signed}")] {
         let rejected = by_url(&stage, &stage.key, "PUT", "/blocks/{}", &url).await;

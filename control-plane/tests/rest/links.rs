@@ -4,7 +4,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
-use wcdn_proto::link::{Covers, Link, LinkRefused, LinkSecret, LinkUse, SignedLink};
+use wcdn_proto::link::{
+    Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope,
+};
 
 use crate::stage::{Answer, Stage};
 
@@ -40,7 +42,7 @@ fn opened(
     let (signed, named) = path.strip_prefix("/cdn/l/").unwrap().split_once("/photos/").unwrap();
     let named = percent_decode_str(named).decode_utf8().unwrap();
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + later;
-    let asked = LinkUse { now_s, client: [203, 0, 113, 7].into(), is_head: false };
+    let asked = SignedUrlRequest { now_s, client: [203, 0, 113, 7].into(), is_head: false };
     SignedLink::new(signed)?.check(&named, asked, |key| (key == number).then_some(secret))
 }
 
@@ -57,7 +59,7 @@ async fn a_link_opens_what_it_names_until_it_ends_whether_or_not_that_is_there_y
     let path = made.json()["path"].as_str().unwrap().to_owned();
     assert!(path.ends_with("/photos/2026/Gr%C3%B6%C3%9Fe%20%233.txt"), "{path}");
     let link_of = opened(&path, secret(&stage).await, 0).unwrap();
-    assert_eq!((link_of.key, link_of.covers), (1, Covers::File));
+    assert_eq!((link_of.key, link_of.covers), (1, SignedUrlScope::File));
     assert!(made.json()["until"].as_str().unwrap().ends_with(".000Z"), "whole seconds");
     assert!(opened(&path, secret(&stage).await, 7_000).is_ok());
     assert_eq!(opened(&path, secret(&stage).await, 7_201), Err(LinkRefused::Ended));
@@ -67,7 +69,10 @@ async fn a_link_opens_what_it_names_until_it_ends_whether_or_not_that_is_there_y
     let inside = format!("{}a/b.txt", folder["path"].as_str().unwrap());
     let link_of = opened(&inside, secret(&stage).await, 3_000).unwrap();
     let network = link_of.network.map(|network| network.to_string());
-    assert_eq!((link_of.covers, network.as_deref()), (Covers::Folder(1), Some("203.0.113.7/32")));
+    assert_eq!(
+        (link_of.covers, network.as_deref()),
+        (SignedUrlScope::Folder(1), Some("203.0.113.7/32"))
+    );
     assert_eq!(opened(&inside, secret(&stage).await, 3_601), Err(LinkRefused::Ended), "an hour");
 }
 

@@ -43,7 +43,7 @@ struct ControlPlaneSlot {
 
 impl ControlPlanePorts {
     /// Returns the documented ports of control plane `n`, counting from 0.
-    pub(crate) fn documented_for_index(n: usize) -> anyhow::Result<Self> {
+    pub(crate) fn default_ports_for_instance(n: usize) -> anyhow::Result<Self> {
         let n = u16::try_from(n)?;
         let http = CONTROL_PORT + 2 * n;
         Ok(Self { grpc: http + 1, http, admin: CONTROL_ADMIN_PORT + n })
@@ -149,7 +149,7 @@ impl Cluster {
             return Ok(ControlPlanePorts { grpc, admin, http: 0 });
         }
         Ok(match self.topology.ports {
-            Ports::Documented => ControlPlanePorts::documented_for_index(n)?,
+            Ports::Documented => ControlPlanePorts::default_ports_for_instance(n)?,
             Ports::Any => ControlPlanePorts::default(),
         })
     }

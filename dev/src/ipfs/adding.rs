@@ -10,7 +10,7 @@ use axum::{
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{Gateway, hostile, hostile::Hostile};
+use super::{Gateway, hostile, hostile::MaliciousDagKind};
 
 /// Maximum file size in bytes.
 const MAX_FILE_BYTES: usize = 1 << 30;
@@ -22,7 +22,7 @@ struct AddQuery {
     #[serde(default)]
     name: String,
     /// A malicious graph to add instead of a file.
-    hostile: Option<Hostile>,
+    hostile: Option<MaliciousDagKind>,
 }
 
 #[derive(Debug, Serialize)]

@@ -10,7 +10,7 @@ use super::blocks::BlockStore;
 /// A kind of malicious graph.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Hostile {
+pub enum MaliciousDagKind {
     /// A single-block file that exceeds the block size limit.
     LargeBlock,
     /// A two-part file whose second part does not match its CID.
@@ -29,36 +29,42 @@ pub enum Hostile {
     WideShard,
 }
 
+/// Deprecated. This is a re-export because variants cannot be imported through a type alias.
+#[doc(hidden)]
+pub use MaliciousDagKind as Hostile;
+
 /// Returns the content of a file part, distinct for each `n`.
-fn part_content(n: u8) -> Bytes {
+fn distinct_file_chunk(n: u8) -> Bytes {
     vec![n; 100_000].into()
 }
 
 /// Adds a graph and returns its root CID.
-pub(super) fn add_hostile_dag(blocks: &BlockStore, graph: Hostile) -> Cid {
-    let leaf = |n: u8| store_block(blocks, RAW_CODEC, part_content(n));
-    let length = part_content(0).len() as u64;
+pub(super) fn add_hostile_dag(blocks: &BlockStore, graph: MaliciousDagKind) -> Cid {
+    let leaf = |n: u8| store_block(blocks, RAW_CODEC, distinct_file_chunk(n));
+    let length = distinct_file_chunk(0).len() as u64;
     match graph {
-        Hostile::LargeBlock => store_block(blocks, RAW_CODEC, vec![7_u8; (2 << 20) + 1].into()),
-        Hostile::OtherBytes => {
-            let (first, second) = (leaf(1), compute_cid(RAW_CODEC, &part_content(2)));
-            blocks.insert(second.clone(), part_content(3));
+        MaliciousDagKind::LargeBlock => {
+            store_block(blocks, RAW_CODEC, vec![7_u8; (2 << 20) + 1].into())
+        }
+        MaliciousDagKind::OtherBytes => {
+            let (first, second) = (leaf(1), compute_cid(RAW_CODEC, &distinct_file_chunk(2)));
+            blocks.insert(second.clone(), distinct_file_chunk(3));
             store_block(blocks, DAG_PB, encode_file_node(&[(first, length), (second, length)]))
         }
-        Hostile::LongerPart => store_block(
+        MaliciousDagKind::LongerPart => store_block(
             blocks,
             DAG_PB,
             encode_file_node(&[(leaf(1), length), (leaf(4), length + 1)]),
         ),
-        Hostile::ShorterPart => store_block(
+        MaliciousDagKind::ShorterPart => store_block(
             blocks,
             DAG_PB,
             encode_file_node(&[(leaf(1), length), (leaf(5), length - 1)]),
         ),
-        Hostile::Deep => (0..1_000).fold(leaf(6), |child, _| {
+        MaliciousDagKind::Deep => (0..1_000).fold(leaf(6), |child, _| {
             store_block(blocks, DAG_PB, encode_file_node(&[(child, length)]))
         }),
-        Hostile::Endless => {
+        MaliciousDagKind::Endless => {
             let end = (store_block(blocks, RAW_CODEC, vec![0_u8; 1 << 18].into()), 1 << 18);
             let twice = |(cid, size): (Cid, u64), _| {
                 let node = encode_file_node(&[(cid.clone(), size), (cid, size)]);
@@ -66,12 +72,12 @@ pub(super) fn add_hostile_dag(blocks: &BlockStore, graph: Hostile) -> Cid {
             };
             (0..43).fold(end, twice).0
         }
-        Hostile::Names => {
+        MaliciousDagKind::Names => {
             let links = [("../out", 7), ("twice", 8), ("twice", 9)];
             let links = links.map(|(name, n)| (name, leaf(n), length));
             store_block(blocks, DAG_PB, encode_dag_pb_node(&links, &[0x08, 1]))
         }
-        Hostile::WideShard => {
+        MaliciousDagKind::WideShard => {
             let mut unixfs = vec![0x08, 5, 0x28, 0x22, 0x30];
             put_varint(&mut unixfs, 1 << 30);
             store_block(blocks, DAG_PB, encode_dag_pb_node(&[], &unixfs))

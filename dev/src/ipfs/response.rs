@@ -22,7 +22,7 @@ use super::{
     Gateway,
     faults::Faults,
     request::{CAR, CarOptions, GatewayQuery, RAW_MEDIA_TYPE, ResponseFormat},
-    walk::{BlockView, DagWalk, ResolvedPath},
+    walk::{DagWalk, GatewayBlockStoreView, ResolvedPath},
 };
 use crate::standin::socket::Cut;
 
@@ -55,7 +55,10 @@ async fn serve_content(
     let requested = parameters.requested_format(&request.headers)?;
     let faults = gateway.faults.lock().clone();
     let path: Vec<&str> = path.collect();
-    let view = BlockView { blocks: Arc::clone(&gateway.blocks), missing: faults.missing_block() };
+    let view = GatewayBlockStoreView {
+        blocks: Arc::clone(&gateway.blocks),
+        missing: faults.missing_block(),
+    };
     let resolved = view.resolve_path(root, &path).ok_or_else(|| missing_content_error(&request))?;
     gateway.stats.lock().record_response(&requested);
     let (etag, roots) = (etag(&resolved, &path, &requested), roots_header(&resolved));
@@ -91,7 +94,7 @@ async fn serve_content(
 
 /// Serves a block, or a range of it.
 fn serve_block(
-    view: &BlockView,
+    view: &GatewayBlockStoreView,
     cid: &Cid,
     faults: &Faults,
     request: &Parts,
@@ -104,7 +107,7 @@ fn serve_block(
         None => (0..length, StatusCode::OK),
     };
     let body = stream::iter([block.slice(part.clone())]).boxed();
-    let mut response = Response::new(faults.stream_body(body, connection_cutter(request)));
+    let mut response = Response::new(faults.stream_body(body, connection_abort_handle(request)));
     *response.status_mut() = status;
     set_header(&mut response, header::CONTENT_TYPE, RAW_MEDIA_TYPE);
     set_header(&mut response, header::CONTENT_LENGTH, &part.len().to_string());
@@ -120,7 +123,7 @@ fn serve_block(
 
 /// Serves a CAR archive, looking up blocks as they are sent.
 fn serve_car(
-    view: BlockView,
+    view: GatewayBlockStoreView,
     resolved: ResolvedPath,
     options: &CarOptions,
     faults: &Faults,
@@ -145,7 +148,7 @@ fn serve_car(
         Bytes::from(car::section(&cid, &stream_faults.maybe_corrupt(&cid, block)))
     });
     let body = stream::iter([head].into_iter().chain(sections)).boxed();
-    let mut response = Response::new(faults.stream_body(body, connection_cutter(request)));
+    let mut response = Response::new(faults.stream_body(body, connection_abort_handle(request)));
     let order = if faults.unordered { "unk" } else { "dfs" };
     let duplicates = if *has_duplicates { "y" } else { "n" };
     let kind = format!("{CAR}; version=1; order={order}; dups={duplicates}");
@@ -216,7 +219,7 @@ fn parse_range_header(
     read().map(Some).ok_or_else(refused)
 }
 
-fn connection_cutter(request: &Parts) -> Cut {
+fn connection_abort_handle(request: &Parts) -> Cut {
     request.extensions.get::<Cut>().cloned().unwrap_or_default()
 }
 

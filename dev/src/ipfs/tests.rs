@@ -24,7 +24,7 @@ impl Reply {
 #[derive(Default)]
 struct Scene {
     blocks: Arc<BlockStore>,
-    folders: Arc<Mutex<Folders>>,
+    folders: Arc<Mutex<FilesByFolder>>,
     faults: Faults,
 }
 
@@ -221,7 +221,7 @@ async fn every_hostile_graph_has_a_root() {
         "names",
         "wide-shard",
     ] {
-        let graph = serde_json::from_value::<Hostile>(name.into()).unwrap();
+        let graph = serde_json::from_value::<MaliciousDagKind>(name.into()).unwrap();
         let cid = hostile::add_hostile_dag(&scene.blocks, graph);
         let root = scene.get(&format!("/ipfs/{cid}?format=raw")).await;
         assert!(root.status == StatusCode::OK && cid.verifies(&root.body), "{name}");

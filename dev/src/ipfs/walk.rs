@@ -15,7 +15,7 @@ use super::{
 
 /// One gateway's view of the block store.
 #[derive(Debug, Clone)]
-pub(super) struct BlockView {
+pub(super) struct GatewayBlockStoreView {
     pub(super) blocks: Arc<BlockStore>,
     /// A block to treat as missing.
     pub(super) missing: Option<Cid>,
@@ -34,7 +34,7 @@ pub(super) struct ResolvedPath {
 /// An iterator over the blocks of an archive.
 #[derive(Debug)]
 pub(super) struct DagWalk {
-    view: BlockView,
+    view: GatewayBlockStoreView,
     /// Stack of blocks still to visit.
     stack: Vec<PendingBlock>,
     /// Blocks already sent, and whether their descendants were included. `None` if duplicates are sent.
@@ -44,12 +44,12 @@ pub(super) struct DagWalk {
 #[derive(Debug)]
 struct PendingBlock {
     cid: Cid,
-    descendants: Descendants,
+    descendants: DescendantSelection,
 }
 
 /// Which descendants of a block to send.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Descendants {
+enum DescendantSelection {
     Nothing,
     /// The blocks of the same file or folder.
     Entity,
@@ -58,7 +58,7 @@ enum Descendants {
     All,
 }
 
-impl BlockView {
+impl GatewayBlockStoreView {
     pub(super) fn get(&self, cid: &Cid) -> Option<Bytes> {
         if self.missing.as_ref() == Some(cid) { None } else { self.blocks.get(cid) }
     }
@@ -115,22 +115,22 @@ impl BlockView {
 impl DagWalk {
     /// Creates a traversal of the path's blocks, followed by the requested scope at its end.
     pub(super) fn new(
-        view: BlockView,
+        view: GatewayBlockStoreView,
         resolved: ResolvedPath,
         scope: DagScope,
         bytes: Option<Range<u64>>,
         has_duplicates: bool,
     ) -> Self {
         let descendants = match (scope, bytes) {
-            (DagScope::Block, _) => Descendants::Nothing,
-            (_, Some(bytes)) => Descendants::Bytes(bytes),
-            (DagScope::Entity, None) => Descendants::Entity,
-            (DagScope::All, None) => Descendants::All,
+            (DagScope::Block, _) => DescendantSelection::Nothing,
+            (_, Some(bytes)) => DescendantSelection::Bytes(bytes),
+            (DagScope::Entity, None) => DescendantSelection::Entity,
+            (DagScope::All, None) => DescendantSelection::All,
         };
         let traversed = resolved
             .traversed
             .into_iter()
-            .map(|cid| PendingBlock { cid, descendants: Descendants::Nothing });
+            .map(|cid| PendingBlock { cid, descendants: DescendantSelection::Nothing });
         let mut stack: Vec<_> =
             traversed.chain([PendingBlock { cid: resolved.target, descendants }]).collect();
         stack.reverse();
@@ -140,7 +140,7 @@ impl DagWalk {
     /// Marks a block as sent. Returns whether it had been sent before, and whether its descendants had.
     fn mark_sent(&mut self, PendingBlock { cid, descendants }: &PendingBlock) -> (bool, bool) {
         let Some(sent) = &mut self.sent else { return (false, false) };
-        let is_all = matches!(descendants, Descendants::Entity | Descendants::All);
+        let is_all = matches!(descendants, DescendantSelection::Entity | DescendantSelection::All);
         let before = sent.get(cid).copied();
         sent.insert(cid.clone(), is_all || before == Some(true));
         (before.is_some(), before == Some(true))
@@ -174,31 +174,39 @@ impl Iterator for DagWalk {
 }
 
 /// Selects the children of a node to send.
-fn select_children(node: Node, descendants: &Descendants) -> Vec<PendingBlock> {
+fn select_children(node: Node, descendants: &DescendantSelection) -> Vec<PendingBlock> {
     let (kind, mut offset) = (node.kind, node.inline_len);
     let step = |link: Link| {
         let begin = offset;
         offset = offset.saturating_add(link.bytes);
         let descendants = match (descendants, kind) {
-            (Descendants::Nothing, _) => return None,
-            (Descendants::All, _) => Descendants::All,
-            (Descendants::Entity | Descendants::Bytes(_), NodeKind::Folder | NodeKind::Other) => {
+            (DescendantSelection::Nothing, _) => return None,
+            (DescendantSelection::All, _) => DescendantSelection::All,
+            (
+                DescendantSelection::Entity | DescendantSelection::Bytes(_),
+                NodeKind::Folder | NodeKind::Other,
+            ) => {
                 return None;
             }
-            (Descendants::Entity | Descendants::Bytes(_), NodeKind::Shard { digits }) => {
+            (
+                DescendantSelection::Entity | DescendantSelection::Bytes(_),
+                NodeKind::Shard { digits },
+            ) => {
                 // Longer names belong to entries rather than child shards.
-                return (link.name.len() == digits)
-                    .then_some(PendingBlock { cid: link.cid, descendants: Descendants::Entity });
+                return (link.name.len() == digits).then_some(PendingBlock {
+                    cid: link.cid,
+                    descendants: DescendantSelection::Entity,
+                });
             }
-            (Descendants::Entity, NodeKind::File) => Descendants::Entity,
-            (Descendants::Bytes(range), NodeKind::File) => {
+            (DescendantSelection::Entity, NodeKind::File) => DescendantSelection::Entity,
+            (DescendantSelection::Bytes(range), NodeKind::File) => {
                 let part = range.start.max(begin)..range.end.min(offset);
                 if part.is_empty() {
                     return None;
                 }
                 match part == (begin..offset) {
-                    true => Descendants::Entity,
-                    false => Descendants::Bytes(part.start - begin..part.end - begin),
+                    true => DescendantSelection::Entity,
+                    false => DescendantSelection::Bytes(part.start - begin..part.end - begin),
                 }
             }
         };

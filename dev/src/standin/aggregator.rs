@@ -20,9 +20,9 @@ use wcdn_walrus::{
 use super::{
     Daemon,
     answer::{Aip, Refusal, internal, invalid_byte_range, json_response},
-    path_id::PathId,
+    path_id::IdPathParam,
     range,
-    reading::RequestedPart,
+    reading::RequestedBlobRange,
 };
 
 pub(super) fn routes() -> Router<Arc<Daemon>> {
@@ -64,7 +64,7 @@ struct Window {
 
 async fn blob(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(id)): Path<PathId<BlobId>>,
+    Path(IdPathParam(id)): Path<IdPathParam<BlobId>>,
     Query(checks): Query<Checks>,
     asked: Parts,
 ) -> Result<Response, Refusal> {
@@ -73,7 +73,7 @@ async fn blob(
 
 async fn by_object(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(object)): Path<PathId<ObjectId>>,
+    Path(IdPathParam(object)): Path<IdPathParam<ObjectId>>,
     Query(checks): Query<Checks>,
     asked: Parts,
 ) -> Result<Response, Refusal> {
@@ -96,7 +96,8 @@ async fn read(
     let bytes = daemon.find(id)?;
     let ignores_ranges = daemon.faults.lock().ignore_ranges;
     let range = if ignores_ranges { None } else { range::of(&asked.headers, bytes.len())? };
-    let part = range.clone().map_or(RequestedPart::Whole { is_checked }, RequestedPart::Bytes);
+    let part =
+        range.clone().map_or(RequestedBlobRange::Whole { is_checked }, RequestedBlobRange::Bytes);
     daemon.stats.lock().whole_reads += u64::from(range.is_none());
     daemon.simulate_read(id, bytes.len(), &part).await?;
     let body = range.clone().map_or_else(|| bytes.clone(), |range| bytes.slice(range));
@@ -111,7 +112,7 @@ async fn read(
 
 async fn byte_range(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(id)): Path<PathId<BlobId>>,
+    Path(IdPathParam(id)): Path<IdPathParam<BlobId>>,
     Query(Window { start, length }): Query<Window>,
     asked: Parts,
 ) -> Result<Response, Refusal> {
@@ -127,7 +128,7 @@ async fn byte_range(
     })?;
     // This route has no other word for what storage nodes do not give.
     let gathered =
-        daemon.simulate_read(&id, bytes.len(), &RequestedPart::Bytes(window.clone())).await;
+        daemon.simulate_read(&id, bytes.len(), &RequestedBlobRange::Bytes(window.clone())).await;
     gathered.map_err(|_| internal())?;
     let etag = format!("{id}-{start}-{length}");
     Ok(success(bytes.slice(window), &etag, &asked, &Tags::new()))
@@ -135,7 +136,7 @@ async fn byte_range(
 
 async fn by_patch(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(id)): Path<PathId<QuiltPatchId>>,
+    Path(IdPathParam(id)): Path<IdPathParam<QuiltPatchId>>,
     asked: Parts,
 ) -> Result<Response, Refusal> {
     let quilt = daemon.find(&id.quilt())?;
@@ -144,7 +145,7 @@ async fn by_patch(
 
 async fn by_name(
     State(daemon): State<Arc<Daemon>>,
-    Path((PathId(quilt_id), identifier)): Path<(PathId<BlobId>, String)>,
+    Path((IdPathParam(quilt_id), identifier)): Path<(IdPathParam<BlobId>, String)>,
     asked: Parts,
 ) -> Result<Response, Refusal> {
     let (quilt, index) = index(&daemon, &quilt_id).await?;
@@ -158,7 +159,7 @@ async fn index(daemon: &Daemon, id: &BlobId) -> Result<(Bytes, QuiltIndex), Refu
     let index = QuiltIndex::read(daemon.store.encoding(), std::slice::from_ref(&quilt));
     let index = index.map_err(|_| internal())?;
     let columns = index.patches().first().map_or(1, |patch| patch.start);
-    daemon.simulate_read(id, quilt.len(), &RequestedPart::Columns(columns)).await?;
+    daemon.simulate_read(id, quilt.len(), &RequestedBlobRange::Columns(columns)).await?;
     Ok((quilt, index))
 }
 
@@ -168,7 +169,7 @@ async fn patch(
     quilt: Bytes,
     asked: &Parts,
 ) -> Result<Response, Refusal> {
-    let columns = RequestedPart::Columns(id.end().saturating_sub(id.start()));
+    let columns = RequestedBlobRange::Columns(id.end().saturating_sub(id.start()));
     daemon.simulate_read(&id.quilt(), quilt.len(), &columns).await?;
     let patch = quilt::read_patch(daemon.store.encoding(), &[quilt], id.start(), id.end());
     let patch = patch.map_err(|_| internal())?;
@@ -179,7 +180,7 @@ async fn patch(
 
 async fn patches(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(quilt_id)): Path<PathId<BlobId>>,
+    Path(IdPathParam(quilt_id)): Path<IdPathParam<BlobId>>,
 ) -> Result<Response, Refusal> {
     let (_, index) = index(&daemon, &quilt_id).await?;
     let list = index.patches().iter().map(|patch| {

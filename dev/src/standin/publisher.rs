@@ -32,7 +32,7 @@ use super::{
     answer::{Aip, Refusal, event, internal, json_response, malformed},
     faults::Faults,
     form,
-    path_id::PathId,
+    path_id::IdPathParam,
     store::{Encoded, KeepError},
 };
 
@@ -66,7 +66,7 @@ pub(super) fn own_routes() -> Router<Arc<Daemon>> {
 /// Takes JSON whatever its `Content-Type`, as the faults do.
 async fn set_attributes(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(object)): Path<PathId<ObjectId>>,
+    Path(IdPathParam(object)): Path<IdPathParam<ObjectId>>,
     body: Bytes,
 ) -> Response {
     let Some(id) = daemon.store.of_object(&object) else {

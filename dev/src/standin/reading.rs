@@ -19,14 +19,14 @@ use super::{
 };
 
 /// Time that an aggregator waits for a row that no storage node returns.
-pub(super) const DEAD_ROW_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const MISSING_SLIVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time that an aggregator spends on an unavailable blob: six attempts with backoff.
-const UNAVAILABLE_MS: u64 = 17_000;
+const UNAVAILABLE_BLOB_DELAY_MS: u64 = 17_000;
 
 /// The part of a blob that a request needs.
 #[derive(Debug)]
-pub(super) enum RequestedPart {
+pub(super) enum RequestedBlobRange {
     /// The whole blob, with or without a consistency check.
     Whole { is_checked: bool },
     /// A byte range, which requires every row that overlaps it.
@@ -72,33 +72,33 @@ impl Daemon {
         &self,
         id: &BlobId,
         length: usize,
-        part: &RequestedPart,
+        part: &RequestedBlobRange,
     ) -> Result<(), Refusal> {
         let faults = self.faults.lock().clone();
         if faults.unavailable {
-            let after = faults.unavailable_after_ms.unwrap_or(UNAVAILABLE_MS);
+            let after = faults.unavailable_after_ms.unwrap_or(UNAVAILABLE_BLOB_DELAY_MS);
             sleep(Duration::from_millis(after)).await;
             return Err(Aip::UNAVAILABLE.into());
         }
         let encoding = self.store.encoding();
         let symbol = encoding.symbol_size(length as u64).map_err(|_| internal())?;
         let bytes = match part {
-            RequestedPart::Whole { .. } => length,
-            RequestedPart::Bytes(range) => {
+            RequestedBlobRange::Whole { .. } => length,
+            RequestedBlobRange::Bytes(range) => {
                 let row = usize::from(encoding.columns()) * symbol;
                 let rows = range.start / row..range.end.div_ceil(row);
                 if rows.clone().any(|row| faults.is_row_lost(id, row)) {
-                    sleep(DEAD_ROW_TIMEOUT).await;
+                    sleep(MISSING_SLIVER_TIMEOUT).await;
                     return Err(internal().into());
                 }
                 rows.len() * row
             }
-            RequestedPart::Columns(count) => {
+            RequestedBlobRange::Columns(count) => {
                 usize::from(*count) * usize::from(encoding.rows()) * symbol
             }
         };
         self.line.occupy_for(faults.time_to_read(bytes)).await;
-        if faults.inconsistent && matches!(part, RequestedPart::Whole { is_checked: true }) {
+        if faults.inconsistent && matches!(part, RequestedBlobRange::Whole { is_checked: true }) {
             return Err(internal().into());
         }
         Ok(())

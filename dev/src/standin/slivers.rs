@@ -55,7 +55,7 @@ pub(super) fn encode_recovery_row(
 
 fn encode_sliver(symbols: &[u8], symbol: usize, number: u16) -> Vec<u8> {
     let mut out = Vec::with_capacity(symbols.len() + 8);
-    put_length(&mut out, symbols.len());
+    put_uleb128_length(&mut out, symbols.len());
     out.extend_from_slice(symbols);
     let symbol = u16::try_from(symbol).expect("a symbol is at most 65,534 bytes");
     out.extend_from_slice(&symbol.to_le_bytes());
@@ -64,7 +64,7 @@ fn encode_sliver(symbols: &[u8], symbol: usize, number: u16) -> Vec<u8> {
 }
 
 /// Appends a length as ULEB128.
-pub(super) fn put_length(out: &mut Vec<u8>, mut length: usize) {
+pub(super) fn put_uleb128_length(out: &mut Vec<u8>, mut length: usize) {
     while length >= 0x80 {
         out.push(length.to_le_bytes()[0] | 0x80);
         length >>= 7;

@@ -17,8 +17,8 @@ use wcdn_walrus::{BlobId, shard_of};
 use super::{
     Daemon, EPOCH, Kind,
     answer::{Aip, Refusal, event, internal, json_response},
-    path_id::PathId,
-    reading::DEAD_ROW_TIMEOUT,
+    path_id::IdPathParam,
+    reading::MISSING_SLIVER_TIMEOUT,
     slivers,
 };
 
@@ -75,7 +75,7 @@ pub(super) const INDEX_OUT_OF_RANGE: Aip = Aip {
 
 async fn serve_metadata(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(id)): Path<PathId<BlobId>>,
+    Path(IdPathParam(id)): Path<IdPathParam<BlobId>>,
 ) -> Result<Response, Refusal> {
     if !daemon.serves_blob(&id) {
         return Err(METADATA_NOT_FOUND.into());
@@ -100,7 +100,7 @@ async fn serve_metadata(
 
 async fn serve_blob_status(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(id)): Path<PathId<BlobId>>,
+    Path(IdPathParam(id)): Path<IdPathParam<BlobId>>,
 ) -> Response {
     let deletable =
         |count: u8| json!({"count_deletable_total": count, "count_deletable_certified": count});
@@ -108,7 +108,8 @@ async fn serve_blob_status(
     let (object, is_stored) = (daemon.store.object(&id), daemon.store.registered(&id).is_some());
     // A certified purchase takes precedence over one that is only registered.
     let permanent_until = object.permanent_until.or(object.bought_until);
-    let status = if daemon.is_missing(&id) || !(is_stored || permanent_until.is_some()) {
+    let status = if daemon.simulates_missing_blob(&id) || !(is_stored || permanent_until.is_some())
+    {
         json!("nonexistent")
     } else if is_invalid {
         json!({"invalid": {"event": event()}})
@@ -136,7 +137,7 @@ enum SliverType {
 
 async fn serve_sliver(
     State(daemon): State<Arc<Daemon>>,
-    Path((PathId(id), pair, sliver)): Path<(PathId<BlobId>, u16, SliverType)>,
+    Path((IdPathParam(id), pair, sliver)): Path<(IdPathParam<BlobId>, u16, SliverType)>,
 ) -> Result<Response, Refusal> {
     let encoding = daemon.store.encoding();
     let n = encoding.n_shards();
@@ -159,7 +160,7 @@ async fn serve_sliver(
     }
     if daemon.faults.lock().is_row_lost(&id, pair.into()) {
         // A dead node would not respond at all.
-        sleep(DEAD_ROW_TIMEOUT).await;
+        sleep(MISSING_SLIVER_TIMEOUT).await;
         return Err(internal().into());
     }
     let sliver = match sliver {
@@ -211,11 +212,11 @@ impl Daemon {
     /// Returns whether this node serves a blob. No node serves a blob marked invalid.
     pub(super) fn serves_blob(&self, id: &BlobId) -> bool {
         let is_invalid = self.faults.lock().inconsistent;
-        !self.is_missing(id) && !is_invalid
+        !self.simulates_missing_blob(id) && !is_invalid
     }
 
     /// Returns whether to simulate that a blob has not reached this node yet.
-    fn is_missing(&self, id: &BlobId) -> bool {
+    fn simulates_missing_blob(&self, id: &BlobId) -> bool {
         let first = self.faults.lock().missing_first;
         if first == 0 {
             return false;

@@ -18,9 +18,9 @@ use wcdn_walrus::{BlobId, shard_of, symbols::Symbol};
 use super::{
     Daemon,
     answer::{Aip, Refusal},
-    path_id::PathId,
-    reading::DEAD_ROW_TIMEOUT,
-    slivers::put_length,
+    path_id::IdPathParam,
+    reading::MISSING_SLIVER_TIMEOUT,
+    slivers::put_uleb128_length,
     storage_node::{INDEX_OUT_OF_RANGE, SHARD_NOT_ASSIGNED, SLIVER_NOT_FOUND, bcs_response},
 };
 
@@ -30,7 +30,7 @@ pub(super) fn routes() -> Router<Arc<Daemon>> {
         .route("/v1/blobs/{blob_id}/decodingSymbols", get(decoding_symbols))
 }
 
-const NOT_AT_SHARDS: Aip = Aip {
+const SYMBOL_NOT_AT_SHARDS_ERROR: Aip = Aip {
     reason: "SYMBOL_NOT_PRESENT_AT_SHARDS",
     message: "none of this node's shards has the requested symbols",
     ..SHARD_NOT_ASSIGNED
@@ -56,7 +56,7 @@ enum SliverAxis {
 /// Returns the requested symbols that this node has. Without `proofAxis`, it prefers row proofs.
 async fn recovery_symbols(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(id)): Path<PathId<BlobId>>,
+    Path(IdPathParam(id)): Path<IdPathParam<BlobId>>,
     Query(query): Query<QueryPairs>,
 ) -> Result<Response, Refusal> {
     let positions: Vec<(u16, u16)> = parse_required_values(&query, "id", |text| {
@@ -73,7 +73,7 @@ async fn recovery_symbols(
     let blob =
         daemon.store.registered(&id).filter(|_| daemon.serves_blob(&id)).ok_or(SLIVER_NOT_FOUND)?;
     let n = daemon.store.encoding().n_shards();
-    let (mut available, mut error) = (Vec::new(), NOT_AT_SHARDS);
+    let (mut available, mut error) = (Vec::new(), SYMBOL_NOT_AT_SHARDS_ERROR);
     for (row, column) in positions {
         if row >= n || column >= n {
             error = INDEX_OUT_OF_RANGE;
@@ -89,13 +89,13 @@ async fn recovery_symbols(
             }
         }
     }
-    let available = filter_dead_rows(&daemon, &id, available).await;
+    let available = drop_lost_sliver_pairs(&daemon, &id, available).await;
     if available.is_empty() {
         return Err(error.into());
     }
     let matrix = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
     let mut out = Vec::new();
-    put_length(&mut out, available.len());
+    put_uleb128_length(&mut out, available.len());
     for (axis, row, column) in available {
         let (symbol, target) = match axis {
             SliverAxis::Row => (matrix.get_with_row_proof(row, column), column),
@@ -112,7 +112,7 @@ async fn recovery_symbols(
 /// Returns the symbols of the requested source rows in all columns that this node has. Column targets are not simulated.
 async fn decoding_symbols(
     State(daemon): State<Arc<Daemon>>,
-    Path(PathId(id)): Path<PathId<BlobId>>,
+    Path(IdPathParam(id)): Path<IdPathParam<BlobId>>,
     Query(query): Query<QueryPairs>,
 ) -> Result<Response, Refusal> {
     let mut rows: Vec<u16> =
@@ -127,7 +127,7 @@ async fn decoding_symbols(
     let n = encoding.n_shards();
     let available = (0..n).filter(|pair| daemon.serves_symbols(&id, *pair));
     let available = available.map(|pair| (pair, n - 1 - pair)).collect();
-    let columns = filter_dead_rows(&daemon, &id, available).await;
+    let columns = drop_lost_sliver_pairs(&daemon, &id, available).await;
     if columns.is_empty() {
         rows.clear();
     }
@@ -136,10 +136,10 @@ async fn decoding_symbols(
     rows.dedup();
     let matrix = daemon.store.symbols(&id, &blob).await.ok_or(SLIVER_NOT_FOUND)?;
     let mut out = Vec::new();
-    put_length(&mut out, rows.len());
+    put_uleb128_length(&mut out, rows.len());
     for row in rows {
         out.extend(row.to_le_bytes());
-        put_length(&mut out, columns.len());
+        put_uleb128_length(&mut out, columns.len());
         for column in &columns {
             put_symbol(
                 &mut out,
@@ -160,12 +160,12 @@ impl Daemon {
 }
 
 /// Drops the items whose sliver pair is lost to the `dead_rows` fault. If all are, it hangs as a dead node would.
-async fn filter_dead_rows<T>(daemon: &Daemon, id: &BlobId, items: Vec<(u16, T)>) -> Vec<T> {
+async fn drop_lost_sliver_pairs<T>(daemon: &Daemon, id: &BlobId, items: Vec<(u16, T)>) -> Vec<T> {
     let (faults, count) = (daemon.faults.lock().clone(), items.len());
     let alive = items.into_iter().filter(|(pair, _)| !faults.is_row_lost(id, (*pair).into()));
     let alive: Vec<_> = alive.map(|(_, item)| item).collect();
     if alive.is_empty() && count > 0 {
-        sleep(DEAD_ROW_TIMEOUT).await;
+        sleep(MISSING_SLIVER_TIMEOUT).await;
     }
     alive
 }
@@ -196,12 +196,12 @@ fn put_symbol(out: &mut Vec<u8>, axis: SliverAxis, symbol: &Symbol) {
     };
     out.push(tag);
     out.extend(source.to_le_bytes());
-    put_length(out, symbol.bytes.len());
+    put_uleb128_length(out, symbol.bytes.len());
     out.extend_from_slice(&symbol.bytes);
 }
 
 fn put_proof(out: &mut Vec<u8>, path: &[[u8; 32]]) {
-    put_length(out, path.len());
+    put_uleb128_length(out, path.len());
     for hash in path {
         if *hash == [0; 32] {
             out.push(0);

@@ -88,7 +88,7 @@ pub(super) async fn inject_faults(
 
 impl Faults {
     /// Returns the duration of each step in storing a file on Walrus.
-    pub(super) fn step_duration(&self) -> Duration {
+    pub(super) fn storage_step_delay(&self) -> Duration {
         Duration::from_millis(self.step_ms.unwrap_or(300))
     }
 }

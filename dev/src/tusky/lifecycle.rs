@@ -17,7 +17,7 @@ use super::{
 };
 
 /// Size in bytes below which files are batched into quilts.
-const BATCH_THRESHOLD: usize = 1 << 20;
+const QUILT_FILE_SIZE_THRESHOLD: usize = 1 << 20;
 
 /// Number of epochs that Tusky buys. An epoch lasts one day in the Walrus simulator.
 const STORAGE_EPOCHS: u32 = 26;
@@ -52,14 +52,14 @@ impl Account {
         };
         for (id, name, content) in files {
             self.add_file(&id, name, &metadata, content.clone())?;
-            let mode = if content.len() < BATCH_THRESHOLD {
+            let mode = if content.len() < QUILT_FILE_SIZE_THRESHOLD {
                 StorageMode::Batched
             } else {
                 StorageMode::Single
             };
             let (account, stop) = (Arc::clone(self), self.shutdown.clone());
             self.tasks.spawn(async move {
-                let storing = account.store_in_steps(vec![(id, content)], mode);
+                let storing = account.store_with_status_updates(vec![(id, content)], mode);
                 if let Some(Err(error)) = stop.run_until_cancelled(storing).await {
                     tracing::warn!(%error, "the Tusky simulator cannot store a file on Walrus");
                 }
@@ -90,12 +90,12 @@ impl Account {
     }
 
     /// Stores files on Walrus, updating their status after each step.
-    async fn store_in_steps(
+    async fn store_with_status_updates(
         &self,
         files: Vec<(String, Bytes)>,
         mode: StorageMode,
     ) -> anyhow::Result<()> {
-        self.wait_one_step().await;
+        self.sleep_between_storage_steps().await;
         for (id, content) in &files {
             let (encoding, content) = (self.walrus.encoding, content.clone());
             let blob = spawn_blocking(move || blob_id(encoding, &[content])).await??.to_string();
@@ -104,13 +104,13 @@ impl Account {
                 to_resource(json!({"encodedAt": now_ms_string(), "blobId": blob})),
             );
         }
-        self.wait_one_step().await;
+        self.sleep_between_storage_steps().await;
         if self.faults.lock().uncertified {
             return Ok(());
         }
         let ids: Vec<_> = files.iter().map(|(id, _)| id.clone()).collect();
         self.store_on_walrus(files, mode).await?;
-        self.wait_one_step().await;
+        self.sleep_between_storage_steps().await;
         for id in ids {
             self.update_file(&id, to_resource(json!({"certifiedEpoch": 34})));
         }
@@ -166,8 +166,8 @@ impl Account {
         let _updated = self.resources.lock().apply_patch(ResourceKind::File, id, fields).is_ok();
     }
 
-    async fn wait_one_step(&self) {
-        let step = self.faults.lock().step_duration();
+    async fn sleep_between_storage_steps(&self) {
+        let step = self.faults.lock().storage_step_delay();
         sleep(step).await;
     }
 }

@@ -31,7 +31,11 @@ impl Account {
     }
 
     /// Revokes a membership or key. It stays listed with the status `revoked`.
-    pub(super) fn revoke(&self, kind: ResourceKind, id: &str) -> Result<Resource, ApiError> {
+    pub(super) fn revoke_member_or_api_key(
+        &self,
+        kind: ResourceKind,
+        id: &str,
+    ) -> Result<Resource, ApiError> {
         self.resources.lock().apply_patch(kind, id, to_resource(json!({"status": "revoked"})))
     }
 }

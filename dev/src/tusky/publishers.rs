@@ -8,10 +8,10 @@ use wcdn_control_plane::{
 };
 use wcdn_proto::{OriginName, Span};
 
-use super::{KEY_V1, KEY_V2, Tuskys};
+use super::{KEY_V1, KEY_V2, TuskySimulators};
 use crate::secret_file;
 
-impl Tuskys {
+impl TuskySimulators {
     /// Adds the publishers `tusky-v1` and `tusky-v2` to `config`, and writes their keys to `home`.
     pub(crate) fn add_as_publishers(&self, config: &mut Config, home: &Path) -> anyhow::Result<()> {
         let dialects = [PublisherDialect::TuskyV1, PublisherDialect::TuskyV2];

@@ -15,7 +15,7 @@ use super::{
 };
 
 /// One in this many files gets its own blob. Each blob takes the Walrus simulator up to 250 ms.
-const UNBATCHED_INTERVAL: usize = 100;
+const FILES_PER_STANDALONE_BLOB: usize = 100;
 
 const VAULT_NAMES: [&str; 2] = ["photos", "papers"];
 const FOLDER_NAMES: [&str; 2] = ["2024", "2025"];
@@ -47,7 +47,8 @@ pub(super) async fn seed_account(account: &Arc<Account>, files: usize) -> anyhow
         let metadata: UploadMetadata =
             metadata.map(|(key, it)| (key.to_owned(), it.to_owned())).into();
         account.add_file(&id, name, &metadata, content.clone()).map_err(to_error)?;
-        let group = if n.is_multiple_of(UNBATCHED_INTERVAL) { &mut single } else { &mut batched };
+        let group =
+            if n.is_multiple_of(FILES_PER_STANDALONE_BLOB) { &mut single } else { &mut batched };
         group.push((id, content));
     }
     // A quilt holds two files for every three shards, minus the space for its index.

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use wcdn_tusky::{NewFile, RemoteFile, RemoteId, Status, Tusky, TuskyError, Upload};
-use wcdn_walrus::{Aggregator, HttpClient, HttpOptions, Pieces};
+use wcdn_walrus::{Aggregator, HttpClient, HttpOptions, StreamingBody};
 
 use super::*;
 use crate::{standin::Standin, walrus};
@@ -13,13 +13,13 @@ const DEADLINE: Duration = Duration::from_secs(60);
 struct Both {
     http: HttpClient,
     walrus: Standin,
-    tuskys: Tuskys,
+    tuskys: TuskySimulators,
 }
 
 async fn both() -> Both {
     let (topology, end) = (Topology::for_tests(), CancellationToken::new());
     let walrus = walrus::start(&topology, [127, 0, 0, 1].into(), end.clone()).await.unwrap();
-    let tuskys = Tuskys::start(&topology, &walrus.publisher_url, end).await.unwrap();
+    let tuskys = TuskySimulators::start(&topology, &walrus.publisher_url, end).await.unwrap();
     Both { http: HttpClient::new(HttpOptions::default()), walrus, tuskys }
 }
 
@@ -61,7 +61,7 @@ fn new_file(vault: &RemoteId, length: usize) -> NewFile {
 async fn push(upload: &mut Upload, bytes: &[u8]) -> Result<(), TuskyError> {
     let range = upload.next().unwrap();
     let (start, end) = (usize::try_from(range.start).unwrap(), usize::try_from(range.end).unwrap());
-    let (into, pieces) = Pieces::new(range.end - range.start);
+    let (into, pieces) = StreamingBody::new(range.end - range.start);
     let piece = bytes[start..end].to_vec().into();
     let feeding = async move {
         // Who refuses takes nothing more.
@@ -71,7 +71,7 @@ async fn push(upload: &mut Upload, bytes: &[u8]) -> Result<(), TuskyError> {
 }
 
 async fn sent(tusky: &Tusky, vault: &RemoteId, bytes: &[u8]) -> RemoteId {
-    let mut upload = tusky.begin(&new_file(vault, bytes.len())).await.unwrap();
+    let mut upload = tusky.start_upload(&new_file(vault, bytes.len())).await.unwrap();
     while upload.next().is_some() {
         push(&mut upload, bytes).await.unwrap();
     }
@@ -142,7 +142,7 @@ async fn a_lost_session_begins_anew() {
     let [tusky, _] = both.clients();
     let vault = tusky.create_vault("films").await.unwrap();
     let bytes = vec![7; 6_000_000];
-    let mut upload = tusky.begin(&new_file(&vault.id, bytes.len())).await.unwrap();
+    let mut upload = tusky.start_upload(&new_file(&vault.id, bytes.len())).await.unwrap();
     push(&mut upload, &bytes).await.unwrap();
     let resumed = tusky.resume(upload.id().clone(), bytes.len() as u64).await.unwrap();
     let rest = Some(5_000_000..6_000_000);
@@ -159,7 +159,7 @@ async fn a_full_account_a_dead_one_and_a_file_that_never_arrives() {
     let [tusky, _] = both.clients();
     let vault = tusky.create_vault("films").await.unwrap();
     both.misbehave(|faults| faults.full = true);
-    let refused = tusky.begin(&new_file(&vault.id, 5)).await;
+    let refused = tusky.start_upload(&new_file(&vault.id, 5)).await;
     assert!(matches!(refused, Err(TuskyError::Quota { .. })), "{refused:?}");
     both.misbehave(|faults| *faults = faults::Faults { uncertified: true, ..Default::default() });
     let id = sent(&tusky, &vault.id, b"12345").await;

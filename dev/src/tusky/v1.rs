@@ -49,8 +49,8 @@ pub(super) fn router(account: Arc<Account>) -> Router {
         .route("/folders/tree", post(add_folders))
         .route("/folders/{id}", item_routes(ResourceKind::Folder))
         .route("/trash", get(get_trash).delete(empty_trash))
-        .route("/api-keys", list_route(ResourceKind::ApiKey).post(add_key))
-        .route("/api-keys/{id}", delete(revoke_key))
+        .route("/api-keys", list_route(ResourceKind::ApiKey).post(create_api_key))
+        .route("/api-keys/{id}", delete(revoke_api_key))
         .route("/nfts", list_route(ResourceKind::Nft).post(mint_nft))
         .route("/nfts/{id}", item_routes(ResourceKind::Nft))
         .route("/collections", list_route(ResourceKind::Collection).post(mint_collection))
@@ -94,7 +94,7 @@ fn update_resource(account: &Account, kind: ResourceKind, id: &str, body: &Bytes
 
 fn delete_resource(account: &Account, kind: ResourceKind, id: &str) -> JsonResult {
     if kind == ResourceKind::Member {
-        return Ok(Json(account.revoke(kind, id)?.into()));
+        return Ok(Json(account.revoke_member_or_api_key(kind, id)?.into()));
     }
     account.delete_permanently(kind, id)?;
     Ok(Json(json!({})))
@@ -205,14 +205,14 @@ async fn empty_trash(State(account): AccountState) -> Json<Value> {
     Json(account.trash_folder().into())
 }
 
-async fn add_key(State(account): AccountState) -> Json<Value> {
+async fn create_api_key(State(account): AccountState) -> Json<Value> {
     let key = new_id();
     let created = json!({"id": key, "key": key, "address": OWNER_ADDRESS, "status": "active"});
     Json(account.resources.lock().add(ResourceKind::ApiKey, to_resource(created)).into())
 }
 
-async fn revoke_key(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
-    Ok(Json(account.revoke(ResourceKind::ApiKey, &id)?.into()))
+async fn revoke_api_key(State(account): AccountState, Path(id): Path<String>) -> JsonResult {
+    Ok(Json(account.revoke_member_or_api_key(ResourceKind::ApiKey, &id)?.into()))
 }
 
 async fn mint_nft(State(account): AccountState, body: Bytes) -> JsonResult {

@@ -166,7 +166,7 @@ fn all_problems<T: DeserializeOwned>(text: &str, first: toml::de::Error) -> Stri
     let (mut told, mut left, mut error) = (Vec::new(), text.to_owned(), first);
     let is_toml = text.parse::<Table>().is_ok();
     loop {
-        told.push(serde_text::with_example(&without_secrets(error.to_string().trim_end())));
+        told.push(serde_text::add_example_to_error(&without_secrets(error.to_string().trim_end())));
         let Some(span) = error.span().filter(|_| is_toml && told.len() < MOST) else { break };
         let begin = left.get(..span.start).and_then(|it| it.rfind('\n')).map_or(0, |at| at + 1);
         let rest = left.get(span.end..).and_then(|it| it.find('\n'));
@@ -236,7 +236,7 @@ fn fitted<'a, T: DeserializeOwned>(
     }
     let whole = Value::Table(table).try_into();
     whole.map_err(|error: toml::de::Error| {
-        serde_text::with_example(error.to_string().trim_end()).replace('\n', " ")
+        serde_text::add_example_to_error(error.to_string().trim_end()).replace('\n', " ")
     })
 }
 

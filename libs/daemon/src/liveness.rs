@@ -42,7 +42,7 @@ pub(crate) struct WorkerProgress {
 }
 
 /// Time without progress after which a thread counts as stuck. WCDN's tasks take milliseconds.
-const STUCK_THRESHOLD: Duration = Duration::from_secs(30);
+const STUCK_THREAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum time counted between two checks. A suspended process or paused host is not evidence of a hang.
 const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(15);
@@ -64,7 +64,7 @@ impl HangDetector {
             _ => Duration::ZERO,
         };
         self.threads = threads.enumerate().map(|(n, it)| (it, stalled_for(n, it))).collect();
-        let count = self.threads.iter().filter(|(_, stuck)| *stuck >= STUCK_THRESHOLD).count();
+        let count = self.threads.iter().filter(|(_, stuck)| *stuck >= STUCK_THREAD_TIMEOUT).count();
         let hang = (count > 0).then_some(Hang::Threads { count, all: self.threads.len() });
         self.stopped_component.map(Hang::Part).or(hang)
     }

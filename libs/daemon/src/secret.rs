@@ -105,7 +105,7 @@ impl Key {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let text = written::bare(text);
+        let text = written::trim_pasted_text(text);
         match text.len() {
             64 => HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?.try_into().ok(),
             43 | 44 => [alphabet::URL_SAFE, alphabet::STANDARD].iter().find_map(|alphabet| {

@@ -145,7 +145,7 @@ impl Reader {
 
 fn parse_block(section: &Bytes) -> Result<(Cid, Bytes), InvalidCar> {
     let mut rest = &section[..];
-    let cid = Cid::read_prefix(&mut rest)?;
+    let cid = Cid::consume_supported_cid(&mut rest)?;
     if rest.len() > MAX_BLOCK {
         return Err(InvalidCar::Length);
     }

@@ -90,7 +90,7 @@ const MAX_TEXT_LEN: usize = 1 + 2 * (4 * varint::MAX_BYTES + MAX_INLINE_BYTES);
 const WALRUS_ID_LENGTHS: [usize; 2] = [43, 50];
 
 /// Multicodec codes of the hash functions.
-const IDENTITY: u64 = 0;
+const IDENTITY_HASH_CODE: u64 = 0;
 const SHA2_256: u64 = 0x12;
 const BLAKE3: u64 = 0x1e;
 const BLAKE2B_256: u64 = 0xb220;
@@ -155,8 +155,14 @@ impl Cid {
     ///
     /// Some blob IDs parse as CIDs with inline content. No hashed CID has the length of a Walrus ID, so text of that
     /// length is rejected. Where only CIDs are allowed, parse the text instead.
-    pub fn is_text(text: &str) -> bool {
+    pub fn is_cid_path_segment(text: &str) -> bool {
         !WALRUS_ID_LENGTHS.contains(&text.len()) && text.parse::<Self>().is_ok()
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `is_cid_path_segment`")]
+    pub fn is_text(text: &str) -> bool {
+        Self::is_cid_path_segment(text)
     }
 
     /// Computes the SHA2-256 CID of a block.
@@ -171,18 +177,18 @@ impl Cid {
     }
 
     /// Consumes a CID from the front of `bytes`.
-    pub(crate) fn read_prefix(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
-        let cid = Self::read_any_prefix(bytes)?;
+    pub(crate) fn consume_supported_cid(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
+        let cid = Self::consume_cid_with_any_hash(bytes)?;
         cid.verifiable().map(|()| cid)
     }
 
     /// Reads the CID of a link. An unsupported hash is an error only when the link is followed.
     pub(crate) fn from_link(mut bytes: &[u8]) -> Result<Self, InvalidCid> {
-        let cid = Self::read_any_prefix(&mut bytes)?;
+        let cid = Self::consume_cid_with_any_hash(&mut bytes)?;
         if bytes.is_empty() { Ok(cid) } else { Err(InvalidCid::Length) }
     }
 
-    fn read_any_prefix(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
+    fn consume_cid_with_any_hash(bytes: &mut &[u8]) -> Result<Self, InvalidCid> {
         let all = *bytes;
         if let [0x12, 0x20, rest @ ..] = all {
             let (digest, rest) = rest.split_first_chunk::<32>().ok_or(InvalidCid::Length)?;
@@ -215,8 +221,8 @@ impl Multihash {
         let error = InvalidCid::Digest { bytes: digest.len() };
         let full_digest = || <[u8; 32]>::try_from(digest).map_err(|_| error.clone());
         match function {
-            IDENTITY if digest.len() > MAX_INLINE_BYTES => Err(error),
-            IDENTITY => Ok(Self::Identity(digest.into())),
+            IDENTITY_HASH_CODE if digest.len() > MAX_INLINE_BYTES => Err(error),
+            IDENTITY_HASH_CODE => Ok(Self::Identity(digest.into())),
             SHA2_256 => full_digest().map(Self::Sha2),
             BLAKE3 => full_digest().map(Self::Blake3),
             BLAKE2B_256 => full_digest().map(Self::Blake2b),
@@ -226,7 +232,7 @@ impl Multihash {
 
     fn code_and_digest(&self) -> (u64, &[u8]) {
         match self {
-            Self::Identity(inline) => (IDENTITY, inline),
+            Self::Identity(inline) => (IDENTITY_HASH_CODE, inline),
             Self::Sha2(hash) => (SHA2_256, hash),
             Self::Blake3(hash) => (BLAKE3, hash),
             Self::Blake2b(hash) => (BLAKE2B_256, hash),
@@ -239,7 +245,7 @@ impl TryFrom<&[u8]> for Cid {
     type Error = InvalidCid;
 
     fn try_from(mut bytes: &[u8]) -> Result<Self, Self::Error> {
-        let cid = Self::read_prefix(&mut bytes)?;
+        let cid = Self::consume_supported_cid(&mut bytes)?;
         if bytes.is_empty() { Ok(cid) } else { Err(InvalidCid::Length) }
     }
 }

@@ -8,7 +8,7 @@ pub(crate) fn hash(bytes: &[u8]) -> u64 {
     let (mut h1, mut h2) = (0_u64, 0_u64);
     let (blocks, tail) = bytes.as_chunks::<16>();
     for block in blocks {
-        let (k1, k2) = halves(block);
+        let (k1, k2) = split_into_u64_pair(block);
         h1 = (h1 ^ k1).rotate_left(27).wrapping_add(h2);
         h1 = h1.wrapping_mul(5).wrapping_add(0x52dc_e729);
         h2 = (h2 ^ k2).rotate_left(31).wrapping_add(h1);
@@ -16,7 +16,7 @@ pub(crate) fn hash(bytes: &[u8]) -> u64 {
     }
     let mut last = [0; 16];
     last[..tail.len()].copy_from_slice(tail);
-    let (k1, k2) = halves(&last);
+    let (k1, k2) = split_into_u64_pair(&last);
     let length = bytes.len() as u64;
     (h1, h2) = (h1 ^ k1 ^ length, h2 ^ k2 ^ length);
     h1 = h1.wrapping_add(h2);
@@ -24,7 +24,7 @@ pub(crate) fn hash(bytes: &[u8]) -> u64 {
     mix(h1).wrapping_add(mix(h2))
 }
 
-fn halves(block: &[u8; 16]) -> (u64, u64) {
+fn split_into_u64_pair(block: &[u8; 16]) -> (u64, u64) {
     let half = |at: usize| u64::from_le_bytes(std::array::from_fn(|n| block[at + n]));
     let k1 = half(0).wrapping_mul(C1).rotate_left(31).wrapping_mul(C2);
     let k2 = half(8).wrapping_mul(C2).rotate_left(33).wrapping_mul(C1);

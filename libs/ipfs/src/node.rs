@@ -103,7 +103,7 @@ impl Node {
         match self {
             Self::File(file) => file.parts.len(),
             Self::Folder(entries) => entries.len(),
-            Self::Shard(shard) => shard.entries().count() + shard.deeper().count(),
+            Self::Shard(shard) => shard.entries().count() + shard.child_shards().count(),
             Self::Symlink(_) => 0,
         }
     }

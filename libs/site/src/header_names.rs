@@ -42,7 +42,7 @@ const HOST_WIDE_HEADERS: [&str; 13] = [
 ];
 
 /// Headers that the edge sets to describe itself or enforce its guarantees.
-const EDGE_HEADERS: [&str; 9] = [
+const EDGE_CONTROLLED_HEADERS: [&str; 9] = [
     "cache-status",
     "server",
     "server-timing",
@@ -65,7 +65,7 @@ const TARGETED_CACHE_CONTROL_SUFFIX: &str = "-cache-control";
 /// Returns whether a site may set this header on its files.
 pub(super) fn is_allowed_header(name: &HeaderName) -> bool {
     let name = name.as_str();
-    let is_listed = [&TRANSFER_HEADERS[..], &HOST_WIDE_HEADERS, &EDGE_HEADERS]
+    let is_listed = [&TRANSFER_HEADERS[..], &HOST_WIDE_HEADERS, &EDGE_CONTROLLED_HEADERS]
         .iter()
         .any(|it| it.contains(&name));
     let has_reserved_prefix = RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix));

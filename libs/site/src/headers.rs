@@ -11,7 +11,7 @@ use http::{
 use super::{
     header_names::is_allowed_header,
     ignored::{Ignored, Reason, excerpt},
-    lines::{check_limit, decode_line, numbered_lines},
+    lines::{check_count_below_limit, decode_line, numbered_lines},
     media_type::{MediaType, content_coding},
     pattern::PathPattern,
     table::RuleTable,
@@ -41,14 +41,14 @@ struct HeaderBlock {
 }
 
 /// Limits on blocks per file, lines per file and characters per line. Security policies can be long.
-const MAX_BLOCKS: usize = 1_000;
+const MAX_RULE_BLOCKS_PER_FILE: usize = 1_000;
 const MAX_LINES: usize = 10_000;
 const MAX_LINE_CHARS: usize = 2_000;
 
 /// Maximum size in bytes of a block, and of all blocks for one path. Many clients reject larger response headers.
-const MAX_BYTES: usize = 16 << 10;
+const MAX_HEADER_BYTES_PER_PATH: usize = 16 << 10;
 
-const HEADERS_TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_BYTES };
+const HEADERS_TOO_LARGE: Reason = Reason::HeadersTooLarge { limit: MAX_HEADER_BYTES_PER_PATH };
 
 /// Headers whose values accumulate across blocks.
 const MULTI_VALUE_HEADERS: [HeaderName; 5] = [
@@ -66,9 +66,9 @@ impl HeaderRules {
         // Headers after an ignored path line must not join the block before it.
         let mut has_path = false;
         for (number, line) in numbered_lines(file) {
-            let text = check_limit(headers.lines, MAX_LINES, "lines")
+            let text = check_count_below_limit(headers.lines, MAX_LINES, "lines")
                 .and_then(|()| decode_line(line, MAX_LINE_CHARS));
-            let result = if is_path(line) {
+            let result = if is_path_pattern_line(line) {
                 let result = text.and_then(|text| headers.begin_block(number, text));
                 has_path = result.is_ok();
                 result
@@ -87,7 +87,7 @@ impl HeaderRules {
     }
 
     fn begin_block(&mut self, line: usize, path: &str) -> Result<(), Reason> {
-        check_limit(self.blocks.len(), MAX_BLOCKS, "paths")?;
+        check_count_below_limit(self.blocks.len(), MAX_RULE_BLOCKS_PER_FILE, "paths")?;
         let pattern = PathPattern::parse(path).ok_or_else(|| Reason::Path(excerpt(path)))?;
         self.blocks.add(pattern, HeaderBlock { line, ..HeaderBlock::default() });
         Ok(())
@@ -98,7 +98,7 @@ impl HeaderRules {
         let oversized = self.blocks.iter().filter(|(pattern, block)| {
             let path = pattern.example_path();
             let preceding = self.blocks.matching(&path).take_while(|(_, it)| it.line <= block.line);
-            preceding.map(|(_, it)| it.bytes).sum::<usize>() > MAX_BYTES
+            preceding.map(|(_, it)| it.bytes).sum::<usize>() > MAX_HEADER_BYTES_PER_PATH
         });
         oversized.map(|(_, block)| Ignored { line: Some(block.line), reason: HEADERS_TOO_LARGE })
     }
@@ -110,7 +110,7 @@ impl HeaderRules {
 
     /// Merges the headers of all blocks that match a path. The last block wins, except for multi-value headers.
     pub(super) fn for_path(&self, path: &str) -> HeaderMap {
-        let (mut headers, mut remaining_bytes) = (HeaderMap::new(), MAX_BYTES);
+        let (mut headers, mut remaining_bytes) = (HeaderMap::new(), MAX_HEADER_BYTES_PER_PATH);
         for (_, block) in self.blocks.matching(path) {
             let Some(left) = remaining_bytes.checked_sub(block.bytes) else { break };
             remaining_bytes = left;
@@ -137,7 +137,7 @@ impl HeaderBlock {
     /// Adds a line of the form `Name: value` or `! Name`.
     fn add_line(&mut self, line: &str) -> Result<(), Reason> {
         self.bytes = Some(self.bytes + line.len())
-            .filter(|bytes| *bytes <= MAX_BYTES)
+            .filter(|bytes| *bytes <= MAX_HEADER_BYTES_PER_PATH)
             .ok_or(HEADERS_TOO_LARGE)?;
         if let Some(name) = line.strip_prefix('!') {
             self.replaced.push(parse_header_name(name)?);
@@ -180,7 +180,7 @@ fn parse_header_name(text: &str) -> Result<HeaderName, Reason> {
 }
 
 /// Returns whether a line starts a block. A full URL also does, although host-specific rules are unsupported.
-fn is_path(line: &[u8]) -> bool {
+fn is_path_pattern_line(line: &[u8]) -> bool {
     [&b"/"[..], b"https://", b"http://"].into_iter().any(|prefix| line.starts_with(prefix))
 }
 
@@ -287,7 +287,8 @@ mod tests {
 
     #[test]
     fn blocks_and_bytes_have_a_limit() {
-        let blocks: String = (0..=MAX_BLOCKS).map(|n| format!("/{n}\n  X-N: {n}\n")).collect();
+        let blocks: String =
+            (0..=MAX_RULE_BLOCKS_PER_FILE).map(|n| format!("/{n}\n  X-N: {n}\n")).collect();
         assert_eq!(said(&blocks, "999"), ["x-n: 999"]);
         assert_eq!(said(&blocks, "1000"), [""; 0]);
         assert_eq!(HeaderRules::parse(blocks.as_bytes()).1.len(), 2);

@@ -67,11 +67,11 @@ pub enum Reason {
 }
 
 /// Characters of a value that a message quotes.
-const MAX_QUOTED: usize = 60;
+const MAX_EXCERPT_CHARS: usize = 60;
 
 /// Shortens a value for a message.
 pub(crate) fn excerpt(value: &str) -> String {
     let mut characters = value.chars();
-    let start: String = characters.by_ref().take(MAX_QUOTED).collect();
+    let start: String = characters.by_ref().take(MAX_EXCERPT_CHARS).collect();
     if characters.next().is_some() { start + "…" } else { start }
 }

@@ -1,7 +1,7 @@
 //! Serves a vault as a website: resolves paths to files, and applies the vault's `_redirects` and `_headers` files as
 //! Netlify, Cloudflare Pages and IPFS gateways do.
 //!
-//! This crate performs no I/O. The caller reads both files and reports to a [`Search`] which file names exist.
+//! This crate performs no I/O. The caller reads both files and reports to a [`PathResolution`] which file names exist.
 
 mod destination;
 mod header_names;
@@ -21,10 +21,12 @@ use std::borrow::Cow;
 use http::HeaderMap;
 use wcdn_types::written;
 
+#[allow(deprecated)]
+pub use self::search::Search;
 use self::{headers::HeaderRules, media_type::MediaType, redirects::Redirects};
 pub use self::{
     ignored::{Ignored, Reason},
-    search::{Search, Step},
+    search::{PathResolution, Step},
 };
 
 /// Name of the redirect rules file in a vault.
@@ -79,7 +81,7 @@ impl Rules {
         self.ignored_count()
     }
 
-    /// Returns the headers to add to the edge's own for a path, which must be decoded and composed as for a [`Search`].
+    /// Returns the headers to add to the edge's own for a path, which must be decoded and composed as for a [`PathResolution`].
     ///
     /// None of them can harm other sites on the same origin. Append a `Content-Security-Policy` to the edge's policy
     /// instead of replacing it: each additional policy restricts further.

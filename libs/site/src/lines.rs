@@ -20,7 +20,11 @@ pub(super) fn decode_line(line: &[u8], limit: usize) -> Result<&str, Reason> {
 }
 
 /// Checks that there is space for another item after `count` of them.
-pub(super) fn check_limit(count: usize, limit: usize, unit: &'static str) -> Result<(), Reason> {
+pub(super) fn check_count_below_limit(
+    count: usize,
+    limit: usize,
+    unit: &'static str,
+) -> Result<(), Reason> {
     if count < limit { Ok(()) } else { Err(Reason::TooMany { limit, unit }) }
 }
 

@@ -41,7 +41,7 @@ impl PathPattern {
             if at > 0 {
                 text.push('/');
             }
-            match part.strip_prefix(':').filter(|name| is_name(name)) {
+            match part.strip_prefix(':').filter(|name| is_placeholder_name(name)) {
                 Some(name) => {
                     pieces.push(PatternToken::Literal(mem::take(&mut text).into()));
                     pieces.push(PatternToken::Placeholder(name.into()));
@@ -131,7 +131,7 @@ fn decode_and_normalize(text: &str) -> Option<String> {
     Some(normalize_nfc(&text).into_owned())
 }
 
-fn is_name(text: &str) -> bool {
+fn is_placeholder_name(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_alphabetic()) && text.chars().all(is_placeholder_char)
 }
 

@@ -5,7 +5,7 @@ use http::StatusCode;
 use super::{
     destination::{RedirectTarget, decode_path, with_query},
     ignored::{Ignored, Reason, excerpt},
-    lines::{check_limit, decode_line, numbered_lines},
+    lines::{check_count_below_limit, decode_line, numbered_lines},
     pattern::PathPattern,
     table::RuleTable,
 };
@@ -44,7 +44,7 @@ impl Redirects {
     pub(super) fn parse(file: &[u8]) -> (Self, Vec<Ignored>) {
         let (mut rules, mut ignored) = (RuleTable::default(), Vec::new());
         for (number, line) in numbered_lines(file) {
-            let parsed = check_limit(rules.len(), MAX_RULES, "rules")
+            let parsed = check_count_below_limit(rules.len(), MAX_RULES, "rules")
                 .and_then(|()| decode_line(line, MAX_LINE_CHARS))
                 .and_then(parse_rule);
             match parsed {

@@ -16,7 +16,7 @@ use super::{
 /// `path.html` and `path/index.html` are all missing. The nearest `404.html` comes last. The target of a rule is not
 /// matched against other rules, so every search ends.
 #[derive(Debug, Clone)]
-pub struct Search<'r> {
+pub struct PathResolution<'r> {
     rules: &'r Rules,
     path: String,
     query: Option<String>,
@@ -25,12 +25,16 @@ pub struct Search<'r> {
     /// The stage to enter once `candidates` is exhausted.
     stage: SearchStage,
     /// Candidate file names, each with the action to take if the file exists.
-    candidates: vec::IntoIter<(String, OnMatch)>,
+    candidates: vec::IntoIter<(String, FileFoundAction)>,
     /// The action to take if the last candidate exists.
-    on_match: Option<OnMatch>,
+    on_match: Option<FileFoundAction>,
     /// Whether the candidates are fallbacks or rewrite targets, rather than the path's own files.
     is_fallback: bool,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `PathResolution`")]
+pub type Search<'r> = PathResolution<'r>;
 
 /// The caller's next action.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +57,7 @@ pub enum Step {
 
 /// The action to take if a candidate file exists.
 #[derive(Debug, Clone, Copy)]
-enum OnMatch {
+enum FileFoundAction {
     /// Serve the file.
     Serve(StatusCode),
     /// Redirect to the same path with the trailing slash added or removed.
@@ -70,9 +74,9 @@ enum SearchStage {
 }
 
 /// Maximum number of folders, starting at the root, that are checked for a `404.html`.
-const MAX_FOLDERS: usize = 8;
+const MAX_404_PAGE_SEARCH_DEPTH: usize = 8;
 
-impl<'r> Search<'r> {
+impl<'r> PathResolution<'r> {
     /// Starts a search. `path` must be decoded and [composed](wcdn_types::composed), without a leading slash. `query`
     /// is the raw query string.
     pub fn new(rules: &'r Rules, path: &str, query: Option<&str>) -> Self {
@@ -94,8 +98,8 @@ impl<'r> Search<'r> {
         if let Some(on_match) = self.on_match.take().filter(|_| exists) {
             (self.stage, self.candidates) = (SearchStage::End, Vec::new().into_iter());
             return match on_match {
-                OnMatch::Serve(status) => Step::Serve(status),
-                OnMatch::ToggleSlash => self.trailing_slash_redirect(),
+                FileFoundAction::Serve(status) => Step::Serve(status),
+                FileFoundAction::ToggleSlash => self.trailing_slash_redirect(),
             };
         }
         loop {
@@ -170,10 +174,10 @@ impl<'r> Search<'r> {
     }
 
     /// Returns the candidate files for the path itself.
-    fn candidate_files(&self) -> Vec<(String, OnMatch)> {
+    fn candidate_files(&self) -> Vec<(String, FileFoundAction)> {
         let mut files = serve_candidates(candidate_names(&self.path), StatusCode::OK);
         if let [_, .., (_, on_match)] = files.as_mut_slice() {
-            *on_match = OnMatch::ToggleSlash;
+            *on_match = FileFoundAction::ToggleSlash;
         }
         files
     }
@@ -192,7 +196,7 @@ impl<'r> Search<'r> {
     /// Returns the `404.html` names of the ancestor folders, nearest first.
     fn not_found_pages(&self) -> Vec<String> {
         let folders = self.path.match_indices('/').filter_map(|(at, _)| self.path.get(..=at));
-        let folders = iter::once("").chain(folders).take(MAX_FOLDERS);
+        let folders = iter::once("").chain(folders).take(MAX_404_PAGE_SEARCH_DEPTH);
         let mut pages: Vec<_> = folders.map(|folder| format!("{folder}404.html")).collect();
         pages.reverse();
         pages
@@ -209,6 +213,6 @@ fn candidate_names(path: &str) -> Vec<String> {
     }
 }
 
-fn serve_candidates(names: Vec<String>, status: StatusCode) -> Vec<(String, OnMatch)> {
-    names.into_iter().map(|name| (name, OnMatch::Serve(status))).collect()
+fn serve_candidates(names: Vec<String>, status: StatusCode) -> Vec<(String, FileFoundAction)> {
+    names.into_iter().map(|name| (name, FileFoundAction::Serve(status))).collect()
 }

@@ -8,7 +8,7 @@ fn answer(rules: &Rules, files: &[&str], asked: &str) -> String {
         Some((path, query)) => (path, Some(query)),
         None => (asked, None),
     };
-    let mut search = Search::new(rules, path, query);
+    let mut search = PathResolution::new(rules, path, query);
     let (mut is_there, mut looked_for) = (false, String::new());
     loop {
         match search.next(is_there) {
@@ -204,7 +204,7 @@ fn an_app_of_a_single_page_answers_wherever_there_is_no_file() {
 fn a_page_that_stands_in_for_a_file_is_told_apart() {
     let rules = redirects("/app/* /app/index.html 200\n/x /about 200!\n/y /gone.html 410");
     let stands_in = |asked: &str| {
-        let (mut search, mut is_there) = (Search::new(&rules, asked, None), false);
+        let (mut search, mut is_there) = (PathResolution::new(&rules, asked, None), false);
         while let Step::Look(name) = search.next(is_there) {
             is_there = FILES.contains(&name.as_str());
         }
@@ -241,10 +241,10 @@ fn a_path_cannot_lead_to_another_host() {
 fn a_search_has_few_names_however_deep_a_path_is() {
     let rules = redirects("/* /app 200");
     let deep = "a/".repeat(1_000) + "b";
-    let names = Search::new(&rules, &deep, None).names();
+    let names = PathResolution::new(&rules, &deep, None).names();
     assert_eq!(names.len(), 14);
     assert_eq!(names.last().unwrap(), "404.html");
-    let names = Search::new(&rules, "x/y", None).names();
+    let names = PathResolution::new(&rules, "x/y", None).names();
     let expected = [
         "x/y",
         "x/y.html",
@@ -296,7 +296,7 @@ proptest! {
         there in 0usize..16,
     ) {
         let rules = Rules::parse(file.as_bytes(), file.as_bytes());
-        let new = || Search::new(&rules, &path, query.as_deref());
+        let new = || PathResolution::new(&rules, &path, query.as_deref());
         prop_assert!(new().names().len() <= 14);
         let mut search = new();
         let mut steps = (0..16).map(|at| search.next(at == there + 1));

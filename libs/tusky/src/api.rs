@@ -62,7 +62,10 @@ impl ApiClient {
     }
 
     pub(crate) async fn get_file(&self, id: &RemoteId) -> Result<RemoteFile, TuskyError> {
-        response::parse_one(&self.get(&format!("/files/{id}")).await?, self.endpoint.dialect)
+        response::parse_single_resource(
+            &self.get(&format!("/files/{id}")).await?,
+            self.endpoint.dialect,
+        )
     }
 }
 

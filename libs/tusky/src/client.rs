@@ -74,7 +74,7 @@ impl Tusky {
         let mut request = self.api.build_request(Method::POST, self.vaults_path(), body);
         let media = HeaderValue::from_static("application/json");
         request.headers_mut().insert(header::CONTENT_TYPE, media);
-        response::parse_one(
+        response::parse_single_resource(
             &read_body(self.api.send(request).await?).await?,
             self.api.endpoint.dialect,
         )
@@ -89,7 +89,7 @@ impl Tusky {
         vault: &RemoteId,
         after: Option<&str>,
     ) -> Result<Page<RemoteFolder>, TuskyError> {
-        self.list_within("folders", vault, after).await
+        self.list_in_vault("folders", vault, after).await
     }
 
     /// Lists a vault's files in all folders, excluding those in the trash.
@@ -101,7 +101,7 @@ impl Tusky {
         vault: &RemoteId,
         after: Option<&str>,
     ) -> Result<Page<RemoteFile>, TuskyError> {
-        self.list_within("files", vault, after).await
+        self.list_in_vault("files", vault, after).await
     }
 
     /// Fetches a file's metadata.
@@ -129,8 +129,14 @@ impl Tusky {
     ///
     /// # Errors
     /// [`TuskyError`]. [`TuskyError::Empty`] and [`TuskyError::TooLarge`] are returned without sending a request.
-    pub async fn begin(&self, file: &NewFile) -> Result<Upload, TuskyError> {
+    pub async fn start_upload(&self, file: &NewFile) -> Result<Upload, TuskyError> {
         Upload::begin(self.api.clone(), file).await
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `start_upload`")]
+    pub async fn begin(&self, file: &NewFile) -> Result<Upload, TuskyError> {
+        self.start_upload(file).await
     }
 
     /// Resumes an upload of `length` bytes that another process started.
@@ -148,7 +154,7 @@ impl Tusky {
         }
     }
 
-    async fn list_within<T: FromResponse>(
+    async fn list_in_vault<T: FromResponse>(
         &self,
         resource: &str,
         vault: &RemoteId,

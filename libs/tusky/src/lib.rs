@@ -23,7 +23,10 @@ pub use client::{Tusky, with_timeout};
 pub use content::Content;
 pub use endpoint::{Dialect, Endpoint, InvalidDialect, InvalidKey, Key};
 pub use error::TuskyError;
+#[allow(deprecated)]
+pub use remote::Sealing;
 pub use remote::{
-    InvalidRemoteId, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault, Sealing, Status,
+    EncryptionParams, InvalidRemoteId, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault,
+    Status,
 };
 pub use upload::{MAX_FILE, NewFile, Upload};

@@ -74,7 +74,7 @@ pub struct RemoteFile {
     /// Patch ID, if the file is in a quilt.
     pub patch: Option<QuiltPatchId>,
     /// Encryption parameters, if the owner encrypted the file.
-    pub sealing: Option<Sealing>,
+    pub sealing: Option<EncryptionParams>,
     /// Creation time in Unix milliseconds.
     pub created_ms: Option<u64>,
     /// Expiry time on Walrus in Unix milliseconds.
@@ -100,7 +100,7 @@ pub enum Status {
 
 /// Parameters of Tusky's client-side encryption. WCDN passes them through and cannot decrypt the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sealing {
+pub struct EncryptionParams {
     /// The file's key, encrypted with the vault's key.
     pub key: String,
     /// Number of separately encrypted chunks.
@@ -109,8 +109,12 @@ pub struct Sealing {
     pub chunk_size: u64,
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `EncryptionParams`")]
+pub type Sealing = EncryptionParams;
+
 /// Maximum ID length. A UUID has 36 characters; API v2 does not specify a length.
-const MAX_ID: usize = 128;
+const MAX_REMOTE_ID_LEN: usize = 128;
 
 impl RemoteFile {
     /// Returns the file's Walrus ID once it is stored. The patch ID takes precedence, because a batched file also has a
@@ -141,7 +145,7 @@ impl FromStr for RemoteId {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let is_allowed = |it: u8| it.is_ascii_alphanumeric() || b"-_.".contains(&it);
         // A segment of only dots would allow path traversal.
-        let is_id = (1..=MAX_ID).contains(&text.len())
+        let is_id = (1..=MAX_REMOTE_ID_LEN).contains(&text.len())
             && text.bytes().all(is_allowed)
             && text.bytes().any(|it| it != b'.');
         if is_id {

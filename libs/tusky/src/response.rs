@@ -7,7 +7,8 @@ use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 use wcdn_types::parse_time_ms;
 
 use crate::{
-    Dialect, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault, Sealing, Status, TuskyError,
+    Dialect, EncryptionParams, Page, RemoteFile, RemoteFolder, RemoteId, RemoteVault, Status,
+    TuskyError,
 };
 
 /// A resource that can be parsed from a Tusky response.
@@ -82,7 +83,10 @@ const INVALID_JSON: TuskyError = TuskyError::Answer { why: "unexpected JSON form
 const INVALID_ID: TuskyError = TuskyError::Answer { why: "it contains a malformed ID" };
 
 /// Parses a single resource.
-pub(crate) fn parse_one<T: FromResponse>(body: &[u8], dialect: Dialect) -> Result<T, TuskyError> {
+pub(crate) fn parse_single_resource<T: FromResponse>(
+    body: &[u8],
+    dialect: Dialect,
+) -> Result<T, TuskyError> {
     T::read(serde_json::from_slice(body).map_err(|_| INVALID_JSON)?, dialect)
 }
 
@@ -133,7 +137,7 @@ impl FromResponse for RemoteFile {
             let chunk_size =
                 json.chunk_size.filter(|size| *size > 0).unwrap_or(ENCRYPTED_CHUNK_BYTES);
             let chunks = json.number_of_chunks.unwrap_or_else(|| size.div_ceil(chunk_size));
-            Sealing { key, chunks, chunk_size }
+            EncryptionParams { key, chunks, chunk_size }
         });
         Ok(Self {
             id: parse_id(&json.id)?,

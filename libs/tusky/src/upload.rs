@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, ops::Range, time::Duration};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Request, header};
 use tokio::time::sleep;
-use wcdn_walrus::{Payload, Pieces};
+use wcdn_walrus::{Payload, StreamingBody};
 
 use crate::{
     RemoteId, TuskyError,
@@ -116,7 +116,7 @@ impl Upload {
     /// # Cancel safety
     /// After cancellation, [`Self::next`] may return a range that the server already has. The next call corrects the
     /// offset.
-    pub async fn send(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
+    pub async fn send(&mut self, pieces: StreamingBody) -> Result<(), TuskyError> {
         let start_offset = self.offset;
         let mut last_error = match self.send_patch(pieces).await {
             Ok(()) if self.offset > start_offset => {
@@ -147,7 +147,7 @@ impl Upload {
         Err(last_error)
     }
 
-    async fn send_patch(&mut self, pieces: Pieces) -> Result<(), TuskyError> {
+    async fn send_patch(&mut self, pieces: StreamingBody) -> Result<(), TuskyError> {
         let mut request = self.build_request(Method::PATCH, pieces.into());
         let headers = request.headers_mut();
         headers.insert(UPLOAD_OFFSET, self.offset.into());

@@ -127,8 +127,14 @@ impl Committee {
     }
 
     /// Returns the number of entries skipped for an unusable address or key.
-    pub fn left_out(&self) -> usize {
+    pub fn skipped_member_count(&self) -> usize {
         self.left_out
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `skipped_member_count`")]
+    pub fn left_out(&self) -> usize {
+        self.skipped_member_count()
     }
 }
 
@@ -207,7 +213,7 @@ mod tests {
         ];
         let found = committee(&[&right[..], &wrong, &right].concat()).unwrap();
         assert_eq!(urls(&found), right.map(|address| format!("https://{address}")));
-        assert_eq!(found.left_out(), wrong.len());
+        assert_eq!(found.skipped_member_count(), wrong.len());
     }
 
     #[test]
@@ -229,7 +235,7 @@ mod tests {
         let [one, last] = found.members() else { panic!("{found:?}") };
         assert_eq!((one.name.as_str(), &one.shards[..]), ("one", &[3, 999][..]));
         assert_eq!((one.key, last.key), (KEY.parse().ok(), None));
-        assert_eq!(found.left_out(), 1);
+        assert_eq!(found.skipped_member_count(), 1);
     }
 
     #[test]
@@ -237,7 +243,10 @@ mod tests {
         let inside = ["127.0.0.1:9185", "169.254.169.254:80", "[::1]:9185", "10.0.0.1:9185"];
         let found = committee(&[&inside[..], &["a.example:1", "x"]].concat()).unwrap();
         let found = found.public_only().unwrap();
-        assert_eq!((urls(&found), found.left_out()), (vec!["https://a.example:1".into()], 5));
+        assert_eq!(
+            (urls(&found), found.skipped_member_count()),
+            (vec!["https://a.example:1".into()], 5)
+        );
         assert!(committee(&inside).unwrap().public_only().is_err());
     }
 }

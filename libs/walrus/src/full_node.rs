@@ -49,7 +49,7 @@ struct FullNodeConnection<'a> {
 
 /// The committee and epoch state read from the chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OnChain {
+pub struct CommitteeSnapshot {
     /// The current committee. During an epoch change it also contains the previous one, and a shard that moves is
     /// listed for both owners: the previous owner has the older blobs, and the new owner those of the new epoch.
     pub committee: Committee,
@@ -62,6 +62,10 @@ pub struct OnChain {
     /// Object version, which increases whenever the committee changes.
     pub version: u64,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `CommitteeSnapshot`")]
+pub type OnChain = CommitteeSnapshot;
 
 /// An error from reading the committee from a full node.
 #[derive(Debug, thiserror::Error)]
@@ -92,7 +96,7 @@ pub enum FullNodeError {
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Number of nodes requested per call. The limit is 1,000.
-const BATCH_SIZE: usize = 200;
+const OBJECTS_PER_BATCH_CALL: usize = 200;
 
 /// Maximum response size in bytes. One node's object is about 1,500 bytes.
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
@@ -110,7 +114,7 @@ impl FullNode {
     ///
     /// # Errors
     /// [`FullNodeError`].
-    pub async fn committee(&self, staking: &ObjectId) -> Result<OnChain, FullNodeError> {
+    pub async fn committee(&self, staking: &ObjectId) -> Result<CommitteeSnapshot, FullNodeError> {
         let connection = FullNodeConnection {
             channel: channel::connect_lazy(&self.http, &self.url),
             headers: &self.headers,
@@ -124,11 +128,11 @@ impl FullNode {
         let (n_shards, epoch, ends_at_ms) = (staking.n_shards, staking.epoch, staking.ends_at_ms);
         let seats = staking.seats();
         let mut members = Vec::new();
-        for seats in seats.chunks(BATCH_SIZE) {
+        for seats in seats.chunks(OBJECTS_PER_BATCH_CALL) {
             members.extend(connection.fetch_members(seats).await?);
         }
         let committee = Committee::new(members)?;
-        Ok(OnChain { committee, epoch, ends_at_ms, n_shards, version })
+        Ok(CommitteeSnapshot { committee, epoch, ends_at_ms, n_shards, version })
     }
 }
 

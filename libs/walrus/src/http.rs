@@ -17,7 +17,9 @@ use http_body_util::BodyExt;
 pub use hyper::body::Incoming as Body;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 
-pub use self::payload::{Payload, Pieces};
+#[allow(deprecated)]
+pub use self::payload::Pieces;
+pub use self::payload::{Payload, StreamingBody};
 use self::{
     dial::Dial,
     dns::{DnsOptions, Resolver},

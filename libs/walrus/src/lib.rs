@@ -30,11 +30,16 @@ pub use aggregator::{
 };
 pub use base_url::{BaseUrl, InvalidBaseUrl};
 pub use committee::{Committee, InvalidCommittee, Member};
+#[allow(deprecated)]
+pub use full_node::OnChain;
 pub use full_node::{
-    FullNode, FullNodeError, Headers, InvalidHeaders, OnChain, field::field_id, messages as sui,
+    CommitteeSnapshot, FullNode, FullNodeError, Headers, InvalidHeaders, field::field_id,
+    messages as sui,
 };
+#[allow(deprecated)]
+pub use http::Pieces;
 pub use http::{
-    Body, HttpClient, HttpOptions, Payload, Pieces,
+    Body, HttpClient, HttpOptions, Payload, StreamingBody,
     dns::{DnsOptions, Resolver, Unresolved},
     outage::{Outage, Unanswered},
     public::is_public,
@@ -47,8 +52,10 @@ pub use publisher::{
     StoredQuilt, TokenSecret,
 };
 pub use storage_node::{BlobStatus, StorageNode, StorageNodeError, shard_of};
+#[allow(deprecated)]
+pub use wcdn_encoding::Proving;
 pub use wcdn_encoding::{
     BlobTooLarge, ColumnMismatch, Encoding, Engine, Hashing, InvalidMetadata, InvalidShards, Place,
-    Proving, Rope, RowMismatch, SliverHashes, Turn, blob_id, recovery, symbols,
+    Rope, RowMismatch, RowVerification, SliverHashes, Turn, blob_id, recovery, symbols,
 };
 pub use wcdn_types::{BlobId, ObjectId, QuiltPatchId};

@@ -21,7 +21,7 @@ pub use self::{
 };
 use crate::{
     BaseUrl, HttpClient,
-    http::{Payload, Pieces, error_text},
+    http::{Payload, StreamingBody, error_text},
 };
 
 /// One publisher. Cheap to clone.
@@ -110,7 +110,7 @@ impl Publisher {
     /// [`PublisherError`]; [`PublisherError::Connect`] also if the pieces break off.
     pub async fn store_pieces(
         &self,
-        blob: Pieces,
+        blob: StreamingBody,
         options: StoreOptions,
     ) -> Result<Stored, PublisherError> {
         let size = blob.remaining();

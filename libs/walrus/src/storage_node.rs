@@ -86,9 +86,15 @@ impl StorageNode {
     }
 
     /// Creates a client for a committee member, pinned to its network key if that is known.
-    pub fn of(http: &HttpClient, member: &Member) -> Self {
+    pub fn for_member(http: &HttpClient, member: &Member) -> Self {
         let http = member.key.map_or_else(|| http.clone(), |key| http.pinned(key));
         Self { http, base: member.url.clone(), key: member.key }
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `for_member`")]
+    pub fn of(http: &HttpClient, member: &Member) -> Self {
+        Self::for_member(http, member)
     }
 
     /// Returns the node's base URL.

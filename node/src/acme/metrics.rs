@@ -8,12 +8,16 @@ use prometheus_client::{
 
 /// Counters of certificate orders, by result.
 #[derive(Debug, Clone)]
-pub struct Orders {
+pub struct OrderMetrics {
     /// Orders that produced a certificate.
     pub issued: Counter,
     /// Orders that failed.
     pub failed: Counter,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `OrderMetrics`")]
+pub type Orders = OrderMetrics;
 
 /// Metric label for the result of an order.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -21,7 +25,7 @@ struct OrderResultLabel {
     result: &'static str,
 }
 
-impl Orders {
+impl OrderMetrics {
     /// Creates the counters and registers them.
     pub fn register(registry: &mut Registry) -> Self {
         let orders = Family::<OrderResultLabel, Counter>::default();

@@ -30,7 +30,7 @@ use super::{
     schedule::{self, Tries},
     store::{self, Store},
 };
-use crate::{acme::metrics::Orders, config::Acme};
+use crate::{acme::metrics::OrderMetrics, config::Acme};
 
 /// What one task keeps, and by what means.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ pub(super) struct Renewer {
     store: Store,
     certificates: Certificates,
     challenges: Challenges,
-    orders: Orders,
+    orders: OrderMetrics,
     status: Status,
     tries: Tries,
     /// What the authority says of the certificate.
@@ -75,7 +75,7 @@ impl Renewer {
         store: Store,
         certificates: Certificates,
         challenges: Challenges,
-        orders: Orders,
+        orders: OrderMetrics,
         roots: Option<Arc<RootCertStore>>,
     ) -> Self {
         let is_damaged = |error: &TlsError| match error {

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use wcdn_types::BlobId;
 
 use super::s3fifo::S3Fifo;
-use crate::entry::quilt_index::Indexed;
+use crate::entry::quilt_index::CachedQuiltIndex;
 
 /// Parsed indexes, by quilt.
 #[derive(Debug)]
 pub struct Indexes {
-    entries: S3Fifo<BlobId, Arc<Indexed>>,
+    entries: S3Fifo<BlobId, Arc<CachedQuiltIndex>>,
     capacity: u64,
 }
 
@@ -21,12 +21,12 @@ impl Indexes {
     }
 
     /// That of a quilt, however old.
-    pub fn get(&self, quilt: &BlobId) -> Option<Arc<Indexed>> {
+    pub fn get(&self, quilt: &BlobId) -> Option<Arc<CachedQuiltIndex>> {
         self.entries.get(quilt)
     }
 
     /// Keeps one, unless it is larger than all may be.
-    pub fn insert(&self, quilt: BlobId, indexed: Arc<Indexed>) {
+    pub fn insert(&self, quilt: BlobId, indexed: Arc<CachedQuiltIndex>) {
         if indexed.weight() <= self.capacity {
             self.entries.insert(quilt, indexed);
             self.entries.trim(self.capacity);

@@ -10,13 +10,13 @@ use prometheus_client::{
 };
 
 use super::Cache;
-use crate::verify::metrics::Checked;
+use crate::verify::metrics::VerificationResultLabel;
 
 /// Metrics for long-lived cache entries.
 #[derive(Debug, Default)]
 pub struct CacheMetrics {
     /// Long-lived entries rechecked for memory corruption, by result.
-    pub scrubbed: Family<Checked, Counter>,
+    pub scrubbed: Family<VerificationResultLabel, Counter>,
 }
 
 impl CacheMetrics {

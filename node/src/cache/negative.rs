@@ -2,8 +2,10 @@
 
 use std::{collections::HashMap, time::Duration};
 
-#[doc(hidden)]
+#[allow(deprecated)]
 pub use crate::content::Absence;
+#[doc(hidden)]
+pub use crate::content::UnavailableReason;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use wcdn_types::{BlobId, Position};
@@ -33,7 +35,7 @@ struct Known {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Refusal {
     /// What they said.
-    pub absence: Absence,
+    pub absence: UnavailableReason,
     /// The position that was known when they were asked.
     pub token: Position,
     said: Instant,
@@ -54,7 +56,7 @@ const SWEEP_PAUSE: Duration = Duration::from_millis(100);
 
 impl Refusal {
     /// What was said so long ago.
-    pub fn new(absence: Absence, token: Position, ago: Duration) -> Self {
+    pub fn new(absence: UnavailableReason, token: Position, ago: Duration) -> Self {
         let now = Instant::now();
         Self { absence, token, said: now.checked_sub(ago).unwrap_or(now) }
     }
@@ -66,7 +68,7 @@ impl Refusal {
 
     /// Whether it says that there is none of a blob that there is since this event, and was asked for before.
     fn is_over(&self, certified: Position) -> bool {
-        self.absence == Absence::NotFound && self.token < certified
+        self.absence == UnavailableReason::NotFound && self.token < certified
     }
 }
 
@@ -143,8 +145,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_absence_is_believed_for_its_time_and_no_longer() {
         let negative = Negative::new(Duration::from_secs(2));
-        let fresh = Refusal::new(Absence::NotFound, Position::ORIGIN, Duration::ZERO);
-        let older = Refusal::new(Absence::Blocked, Position::ORIGIN, Duration::from_secs(1));
+        let fresh = Refusal::new(UnavailableReason::NotFound, Position::ORIGIN, Duration::ZERO);
+        let older =
+            Refusal::new(UnavailableReason::Blocked, Position::ORIGIN, Duration::from_secs(1));
         negative.insert(id(1), fresh);
         negative.insert(id(2), older);
         tokio::time::advance(Duration::from_millis(999)).await;
@@ -161,15 +164,15 @@ mod tests {
         let negative = Negative::new(Duration::from_secs(2));
         let at = |seq| Position { epoch: 1, seq };
         let said = |absence, seq| Refusal::new(absence, at(seq), Duration::ZERO);
-        negative.insert(id(1), said(Absence::NotFound, 4));
-        negative.insert(id(2), said(Absence::Blocked, 4));
+        negative.insert(id(1), said(UnavailableReason::NotFound, 4));
+        negative.insert(id(2), said(UnavailableReason::Blocked, 4));
         negative.certified(id(1), at(5));
         negative.certified(id(2), at(5));
         assert_eq!(negative.get(&id(1)), None);
         assert!(negative.get(&id(2)).is_some(), "it is withheld, not absent");
-        negative.insert(id(1), said(Absence::NotFound, 4));
+        negative.insert(id(1), said(UnavailableReason::NotFound, 4));
         assert_eq!(negative.get(&id(1)), None, "an origin was asked before");
-        negative.insert(id(1), said(Absence::NotFound, 5));
+        negative.insert(id(1), said(UnavailableReason::NotFound, 5));
         assert!(negative.get(&id(1)).is_some());
     }
 
@@ -189,7 +192,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_flood_of_random_ids_is_bounded_and_passes() {
         let negative = Negative::new(Duration::from_secs(2));
-        let refusal = || Refusal::new(Absence::NotFound, Position::ORIGIN, Duration::ZERO);
+        let refusal =
+            || Refusal::new(UnavailableReason::NotFound, Position::ORIGIN, Duration::ZERO);
         for n in 0..=u16::MAX {
             negative.insert(id(n), refusal());
         }

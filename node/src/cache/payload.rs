@@ -44,12 +44,12 @@ pub(crate) type PayloadStream =
 #[derive(Debug)]
 pub(crate) struct BodyChunk {
     bytes: Bytes,
-    owner: MemoryOwner,
+    owner: MemoryReservationOwner,
 }
 
 /// Owner of a chunk's memory reservation.
 #[derive(Debug)]
-enum MemoryOwner {
+enum MemoryReservationOwner {
     /// No owner, or the buffer itself.
     Untracked,
     /// A cache entry, and the chunk's offset in it.
@@ -72,7 +72,9 @@ impl BodyChunk {
     /// Returns a file with the same bytes and their offset in it, if the chunk is large and frequently sent.
     pub(crate) fn sendfile_source(&self, cache: &Cache) -> Option<(&File, u64)> {
         match &self.owner {
-            MemoryOwner::Entry(entry, offset) if self.bytes.len() >= MIN_SENDFILE_BYTES => {
+            MemoryReservationOwner::Entry(entry, offset)
+                if self.bytes.len() >= MIN_SENDFILE_BYTES =>
+            {
                 Some((entry.file(cache, *offset)?, *offset))
             }
             _ => None,
@@ -91,7 +93,7 @@ impl Buf for BodyChunk {
 
     fn advance(&mut self, count: usize) {
         self.bytes.advance(count);
-        if let MemoryOwner::Entry(_, offset) = &mut self.owner {
+        if let MemoryReservationOwner::Entry(_, offset) = &mut self.owner {
             *offset += count as u64;
         }
     }
@@ -119,20 +121,22 @@ impl PayloadSource {
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<BodyChunk, Arc<FillError>>>> {
         let (bytes, owner) = match self {
-            Self::Bytes(bytes) => (split_off_chunk(bytes, max_bytes), MemoryOwner::Untracked),
+            Self::Bytes(bytes) => {
+                (split_off_chunk(bytes, max_bytes), MemoryReservationOwner::Untracked)
+            }
             Self::Reserved(bytes, owner) => (
                 split_off_chunk(bytes, max_bytes),
-                MemoryOwner::Other { _owner: Arc::clone(owner) },
+                MemoryReservationOwner::Other { _owner: Arc::clone(owner) },
             ),
             Self::Entry(entry, range) => {
-                let owner = MemoryOwner::Entry(Arc::clone(entry), range.start);
+                let owner = MemoryReservationOwner::Entry(Arc::clone(entry), range.start);
                 (next_entry_chunk(entry, range, max_bytes), owner)
             }
             Self::Parts(entry, parts) => (
-                next_part(entry, parts, max_bytes),
-                MemoryOwner::Other { _owner: Arc::clone(entry) as _ },
+                next_multipart_chunk(entry, parts, max_bytes),
+                MemoryReservationOwner::Other { _owner: Arc::clone(entry) as _ },
             ),
-            Self::Empty => (None, MemoryOwner::Untracked),
+            Self::Empty => (None, MemoryReservationOwner::Untracked),
             Self::Stream(contents, content) => loop {
                 if let Some(piece) = ready!(content.poll_chunk(max_bytes, cx)) {
                     return Poll::Ready(Some(piece));
@@ -160,7 +164,7 @@ fn next_entry_chunk(entry: &Entry, range: &mut Range<u64>, max_bytes: usize) -> 
     Some(piece)
 }
 
-fn next_part(
+fn next_multipart_chunk(
     entry: &Entry,
     parts: &mut VecDeque<MultipartSegment>,
     max_bytes: usize,

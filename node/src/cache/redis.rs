@@ -168,7 +168,7 @@ impl Redis {
 
     /// Whether no event removed the blob that a record tells of.
     fn admits(&self, id: &BlobId, attested: &Attested) -> bool {
-        self.shared.log.admits_from_others(id, attested.record.token, Tier::Redis)
+        self.shared.log.admits_peer_attested(id, attested.record.token, Tier::Redis)
     }
 
     fn believed(&self, place: Place, (value, first): (Bytes, Bytes)) -> Option<Found> {

@@ -8,7 +8,7 @@ use super::Cache;
 use crate::{
     cache::metrics::CacheMetrics,
     entry::{Entry, Key},
-    verify::metrics::Checked,
+    verify::metrics::VerificationResultLabel,
 };
 
 /// Entries looked at in one go.
@@ -46,7 +46,7 @@ async fn pass(cache: &Cache, metrics: &CacheMetrics, after: Duration) {
 
 fn note(cache: &Cache, metrics: &CacheMetrics, key: &Key, sound: bool) {
     let result = if sound { "match" } else { "mismatch" };
-    metrics.scrubbed.get_or_create(&Checked { result }).inc();
+    metrics.scrubbed.get_or_create(&VerificationResultLabel { result }).inc();
     if !sound {
         tracing::error!(blob = %key.id, "cached data is corrupt; check this host for faulty memory");
         cache.remove(key);

@@ -25,10 +25,16 @@ pub fn unchecked_etag(id: &impl Display) -> HeaderValue {
 }
 
 /// Appends `mark` to an `ETag`, so that viewers revalidate when mutable metadata of the same bytes changes.
-pub fn marked(etag: &HeaderValue, mark: u32) -> HeaderValue {
+pub fn with_metadata_suffix(etag: &HeaderValue, mark: u32) -> HeaderValue {
     if etag.is_empty() {
         return NONE;
     }
     let text = etag.to_str().unwrap_or_default().trim_matches('"');
     self::etag(&format_args!("{text}.{mark:08x}"))
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `with_metadata_suffix`")]
+pub fn marked(etag: &HeaderValue, mark: u32) -> HeaderValue {
+    with_metadata_suffix(etag, mark)
 }

@@ -18,14 +18,18 @@ use crate::{event_log::disk::Disk, storage_nodes::Membership};
 
 /// Receiver of committee updates from control planes.
 #[derive(Debug)]
-pub struct Committees {
+pub struct CommitteeUpdater {
     members: Arc<Membership>,
     /// Storage for the current committee.
     disk: Option<Arc<Disk>>,
     current: Mutex<Committee>,
 }
 
-impl Committees {
+#[doc(hidden)]
+#[deprecated(note = "renamed to `CommitteeUpdater`")]
+pub type Committees = CommitteeUpdater;
+
+impl CommitteeUpdater {
     /// Starts from the committee saved on disk, if any.
     pub fn new(members: Arc<Membership>, disk: Option<Arc<Disk>>) -> Self {
         let saved = disk.as_ref().and_then(|disk| Committee::decode(&disk.committee()?[..]).ok());
@@ -75,7 +79,7 @@ impl Committees {
                  edge's blobs; check walrus.network"
             );
         }
-        self.members.take(&members, committee.allow_private);
+        self.members.update_members(&members, committee.allow_private);
     }
 }
 
@@ -109,7 +113,7 @@ mod tests {
 
     /// What an edge keeps in a folder, and whom it asks.
     struct Edge {
-        committees: Committees,
+        committees: CommitteeUpdater,
         proofs: StorageNodes,
         disk: Arc<Disk>,
     }
@@ -122,7 +126,7 @@ mod tests {
         let members = Membership::new(config, proofs.nodes(), &Arc::default(), &http, options);
         let disk = Disk::open(folder, &"n".parse().unwrap(), Arc::default()).unwrap().0;
         let disk = Arc::new(disk);
-        let committees = Committees::new(Arc::new(members), Some(Arc::clone(&disk)));
+        let committees = CommitteeUpdater::new(Arc::new(members), Some(Arc::clone(&disk)));
         Edge { committees, proofs, disk }
     }
 

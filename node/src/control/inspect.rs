@@ -9,7 +9,7 @@ use wcdn_types::{
 
 use crate::{
     cache::{Cache, Lookup, fill::Fills},
-    edge::{Edge, rule_file},
+    edge::{Edge, fetch_rule_file},
     entry::{Key, Part, Record},
     quilt,
     self_test::SelfTest,
@@ -45,7 +45,7 @@ impl Inspector {
         if let Some(edge) = self.edge.as_ref().filter(|_| read_rules)
             && let Ok(content) = ContentId::try_from(&content[..])
         {
-            let rules = Box::pin(rule_file(edge, content)).await.map(Into::into);
+            let rules = Box::pin(fetch_rule_file(edge, content)).await.map(Into::into);
             return Answer { id, rules, ..Answer::default() };
         }
         if let Some((runner, request)) = self.self_test.as_ref().zip(self_test) {

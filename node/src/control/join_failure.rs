@@ -40,7 +40,7 @@ impl JoinFailure {
                 None => error.source(),
             })
         };
-        let by_text = || causes().any(is_flattened_alert).then_some(Self::ClientCertificate);
+        let by_text = || causes().any(is_tls_alert_message).then_some(Self::ClientCertificate);
         causes().find_map(Self::from_cause).or_else(by_text).unwrap_or(Self::Other)
     }
 
@@ -78,7 +78,7 @@ impl JoinFailure {
     }
 
     /// Returns the advice for the log and for `/readyz/control-plane`.
-    pub(super) fn next_step(self) -> &'static str {
+    pub(super) fn troubleshooting_hint(self) -> &'static str {
         match self {
             Self::UntrustedIssuer => {
                 "add this key to gossip.issuer_keys; until then, this edge cannot apply purges or blocks"
@@ -119,7 +119,7 @@ impl JoinFailure {
 
 /// Matches third-party error text. TLS 1.3 sends these alerts after the handshake, and the h2 crate then keeps only
 /// their message. The expected text comes from rustls itself.
-fn is_flattened_alert(cause: &(dyn Error + 'static)) -> bool {
+fn is_tls_alert_message(cause: &(dyn Error + 'static)) -> bool {
     let text = cause.to_string();
     let message = |alert| rustls::Error::AlertReceived(alert).to_string();
     CLIENT_CERTIFICATE_ALERTS.into_iter().any(|alert| text.contains(&message(alert)))

@@ -13,10 +13,10 @@ use super::{endpoint::Route, join_failure::JoinFailure};
 
 /// The state of each control-plane address. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct JoinStatus(Arc<Mutex<BTreeMap<EndpointAddress, AddressState>>>);
+pub(crate) struct JoinStatus(Arc<Mutex<BTreeMap<EndpointAddress, EndpointJoinState>>>);
 
 #[derive(Debug)]
-enum AddressState {
+enum EndpointJoinState {
     Connected,
     /// The latest failure and its next step.
     Failed(String),
@@ -41,8 +41,8 @@ impl JoinStatus {
         let mut causes = Vec::new();
         for state in self.0.lock().values() {
             match state {
-                AddressState::Connected => return Ok("connected".to_owned()),
-                AddressState::Failed(cause) => causes.push(cause.clone()),
+                EndpointJoinState::Connected => return Ok("connected".to_owned()),
+                EndpointJoinState::Failed(cause) => causes.push(cause.clone()),
             }
         }
         if causes.is_empty() {
@@ -61,14 +61,14 @@ impl FailureReporter {
     /// Records a failure, and logs it unless one of its kind was logged since the last success.
     pub(super) fn report_failure(&mut self, kind: JoinFailure, error: &dyn Error) {
         let error = with_causes(error);
-        let next_step = kind.next_step();
+        let next_step = kind.troubleshooting_hint();
         let (endpoint, route) = &self.target;
         let address = match route {
             Some(Route::Address(address)) => format!(" at {address}"),
             Some(Route::Listed) | None => String::new(),
         };
         let line = format!("{endpoint}{address}: {error}; {next_step}");
-        self.status.0.lock().insert(self.target.clone(), AddressState::Failed(line));
+        self.status.0.lock().insert(self.target.clone(), EndpointJoinState::Failed(line));
         if !self.logged.insert(kind) {
             return;
         }
@@ -88,7 +88,7 @@ impl FailureReporter {
 
     /// Records that a session is open.
     pub(super) fn report_connected(&mut self) {
-        self.status.0.lock().insert(self.target.clone(), AddressState::Connected);
+        self.status.0.lock().insert(self.target.clone(), EndpointJoinState::Connected);
     }
 
     /// Clears the recorded state. The next failure is logged again.

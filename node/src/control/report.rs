@@ -28,7 +28,7 @@ use crate::{
     origin::Pool,
     pins::reports::{Mark, Reports},
     storage_nodes::metrics::ProofMetrics,
-    traffic::heads_to_wire,
+    traffic::latency_histogram_to_wire,
 };
 
 /// What there is to tell.
@@ -64,12 +64,12 @@ impl Sources {
             disk_bytes,
             disk_free_bytes,
         } = machine.latest_usage();
-        let (head_classes, heads) = heads_to_wire(&totals.latency_buckets);
+        let (head_classes, heads) = latency_histogram_to_wire(&totals.latency_buckets);
         Live {
-            requests: totals.responses_from(&Source::ALL),
-            memory_hits: totals.responses_from(&[Source::Memory]),
-            redis_hits: totals.responses_from(&[Source::Redis]),
-            misses: totals.responses_from(&[Source::Peer, Source::Walrus, Source::Ipfs]),
+            requests: totals.responses_from_sources(&Source::ALL),
+            memory_hits: totals.responses_from_sources(&[Source::Memory]),
+            redis_hits: totals.responses_from_sources(&[Source::Redis]),
+            misses: totals.responses_from_sources(&[Source::Peer, Source::Walrus, Source::Ipfs]),
             redirects: totals.responses_in_class(1),
             client_errors: totals.responses_in_class(2),
             server_errors: totals.responses_in_class(3),
@@ -173,7 +173,7 @@ impl Reporter {
         let pinned = self.sources.pins.after(self.pins, MAX_PINS);
         self.pins = Some(pinned.last);
         let (first_outcome, outcomes, pins) = (batch.first, batch.outcomes, pinned.pins);
-        let checks = Some(self.sources.proofs.check_counts());
+        let checks = Some(self.sources.proofs.verification_counts());
         let checks = checks.filter(|now| self.checks.replace(*now) != Some(*now));
         let now = Instant::now();
         let live = self.live(now);
@@ -206,14 +206,16 @@ mod tests {
     use wcdn_types::{BlobId, pb::edge::v1::Keeping};
 
     use super::*;
-    use crate::{config, edge::metrics::EdgeMetrics, events::outcome::Dropped, overload::Overload};
+    use crate::{
+        config, edge::metrics::EdgeMetrics, events::outcome::Dropped, overload::LoadShedMetrics,
+    };
 
     fn sources(outcomes: u64) -> Sources {
         let (log, batch) = (Log::none(), Arc::new(Outcomes::new(Arc::default())));
         (1..=outcomes)
             .for_each(|seq| batch.done(Position { epoch: 1, seq }, Dropped::default(), None));
         let pool = crate::origin::pool::tests::pool(&["a"]);
-        let edge = EdgeMetrics::new(&Overload::default(), &mut Registry::default());
+        let edge = EdgeMetrics::new(&LoadShedMetrics::default(), &mut Registry::default());
         let meters =
             TrafficMeters { edge: Arc::new(edge), origin: Arc::default(), ipfs: Arc::default() };
         let cache = Cache::new(&config::Cache::default(), true, Arc::clone(&log));
@@ -272,7 +274,7 @@ mod tests {
         let mut reporter = Reporter::new(sources.clone(), &welcome, Marks::default());
         assert_eq!(reporter.report().0.checks, Some(Checks::default()));
         assert_eq!(reporter.report().0.checks, None);
-        sources.proofs.record_check("proof");
+        sources.proofs.record_verification("proof");
         assert_eq!(reporter.report().0.checks, Some(Checks { by_proof: 1, by_id: 0 }));
     }
 

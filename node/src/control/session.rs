@@ -27,7 +27,7 @@ use wcdn_types::{
 pub use self::Context as Means;
 use super::{
     Client, OpenSessions,
-    committee::Committees,
+    committee::CommitteeUpdater,
     endpoint::{Endpoint, Route},
     inspect::Inspector,
     join_failure::JoinFailure,
@@ -39,7 +39,7 @@ use super::{
 use crate::{
     cache::fill::prefetch::Prefetcher,
     edge::Cordon,
-    names::Names,
+    names::NameCache,
     preload::{PreloadMetrics, Preloads},
 };
 
@@ -59,9 +59,9 @@ pub struct Context {
     /// Where origins go.
     pub origins: PoolSelection,
     /// Where storage nodes go.
-    pub committees: Committees,
+    pub committees: CommitteeUpdater,
     /// Who asks control planes what names lead to, and what time it is for them.
-    pub names: Arc<Names>,
+    pub names: Arc<NameCache>,
     /// How what is to be preloaded is fetched.
     pub prefetcher: Prefetcher,
     /// Where that is counted.

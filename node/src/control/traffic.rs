@@ -27,7 +27,7 @@ use crate::{
     edge::metrics::EdgeMetrics,
     ipfs::metrics::IpfsMetrics,
     machine::ResourceSampler,
-    names::Names,
+    names::NameCache,
     origin::metrics::OriginMetrics,
     traffic::{ReportBatch, Spool, TrafficTotals},
 };
@@ -47,7 +47,7 @@ pub(crate) struct RecorderContext {
     pub(crate) region: String,
     pub(crate) meters: TrafficMeters,
     /// Provides the control planes' clock.
-    pub(crate) names: Arc<Names>,
+    pub(crate) names: Arc<NameCache>,
     pub(crate) open_sessions: OpenSessions,
     pub(crate) spool: Arc<Spool>,
     /// Host metrics, sampled every second for status reports.
@@ -58,7 +58,7 @@ pub(crate) struct RecorderContext {
 #[derive(Debug)]
 pub(crate) struct TrafficRecorder {
     context: RecorderContext,
-    checkpoint: Mutex<Checkpoint>,
+    checkpoint: Mutex<LastAggregation>,
     /// Clients of the last open sessions, kept for the final report because sessions close earlier in shutdown.
     clients: Mutex<Vec<(u64, Client)>>,
     is_save_failing: AtomicBool,
@@ -66,7 +66,7 @@ pub(crate) struct TrafficRecorder {
 
 /// Time and totals of the last aggregation.
 #[derive(Debug)]
-struct Checkpoint {
+struct LastAggregation {
     until_ms: u64,
     totals: TrafficTotals,
 }
@@ -85,7 +85,7 @@ enum ReportError {
 const SECOND_MS: u64 = 1_000;
 
 /// Duration of a record. Divides a minute evenly.
-const RECORD_DURATION_MS: u64 = 10_000;
+const TRAFFIC_RECORD_WINDOW_MS: u64 = 10_000;
 
 /// Timeouts for one report: normally, when the control plane's database may be busy, and at shutdown, which has one
 /// second in total.
@@ -113,7 +113,7 @@ impl TrafficRecorder {
         let until_ms = context.names.clock().now_ms();
         Self {
             context,
-            checkpoint: Mutex::new(Checkpoint { until_ms, totals: TrafficTotals::default() }),
+            checkpoint: Mutex::new(LastAggregation { until_ms, totals: TrafficTotals::default() }),
             clients: Mutex::default(),
             is_save_failing: AtomicBool::new(false),
         }
@@ -132,7 +132,10 @@ impl TrafficRecorder {
         let clients = std::mem::take(&mut *self.clients.lock());
         // Records not sent by the timeout are sent after the next start.
         let final_reports = async {
-            while let Ok(true) = self.report_next(clients.clone(), SHUTDOWN_REPORT_TIMEOUT).await {}
+            while let Ok(true) =
+                self.send_pending_records(clients.clone(), SHUTDOWN_REPORT_TIMEOUT).await
+            {
+            }
         };
         drop(timeout(SHUTDOWN_REPORT_TIMEOUT, final_reports).await);
         self.save().await;
@@ -160,7 +163,7 @@ impl TrafficRecorder {
         let mut checkpoint = self.checkpoint.lock();
         let (now_ms, totals) = (names.clock().now_ms(), meters.read_totals());
         let mut delta = totals.since(&checkpoint.totals);
-        if let Some(counters) = meters.edge.counters() {
+        if let Some(counters) = meters.edge.traffic_counters() {
             counters.drain_into(&mut delta);
         }
         let (until_ms, next_ms) = interval_end(checkpoint.until_ms, now_ms);
@@ -169,7 +172,7 @@ impl TrafficRecorder {
         if closes_record || delta != Traffic::default() {
             (delta.from_ms, delta.until_ms) = (checkpoint.until_ms, until_ms);
             spool.add_part(&delta, closes_record);
-            *checkpoint = Checkpoint { until_ms: next_ms.unwrap_or(until_ms), totals };
+            *checkpoint = LastAggregation { until_ms: next_ms.unwrap_or(until_ms), totals };
         }
     }
 
@@ -201,7 +204,7 @@ impl TrafficRecorder {
                 continue;
             }
             self.clients.lock().clone_from(&clients);
-            match self.report_next(clients, REPORT_TIMEOUT).await {
+            match self.send_pending_records(clients, REPORT_TIMEOUT).await {
                 Ok(true) => (backoff, has_warned) = (INITIAL_BACKOFF, false),
                 Ok(false) => {
                     self.context.spool.wait_for_closed_record().await;
@@ -223,7 +226,7 @@ impl TrafficRecorder {
     }
 
     /// Sends the next records to one of `clients`. Returns `false` if none are pending.
-    async fn report_next(
+    async fn send_pending_records(
         &self,
         clients: Vec<(u64, Client)>,
         report_timeout: Duration,
@@ -257,10 +260,10 @@ impl TrafficRecorder {
 /// Returns the end of the interval that began at `from_ms` and, if this closes the record, the start of the next. The
 /// clock may be adjusted, so a record closes when time leaves it in either direction.
 fn interval_end(from_ms: u64, now_ms: u64) -> (u64, Option<u64>) {
-    let [from, now] = [from_ms, now_ms].map(|ms| ms - ms % RECORD_DURATION_MS);
+    let [from, now] = [from_ms, now_ms].map(|ms| ms - ms % TRAFFIC_RECORD_WINDOW_MS);
     match from == now {
         true => (now_ms.max(from_ms), None),
-        false => (from.saturating_add(RECORD_DURATION_MS), Some(now)),
+        false => (from.saturating_add(TRAFFIC_RECORD_WINDOW_MS), Some(now)),
     }
 }
 

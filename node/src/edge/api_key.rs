@@ -15,7 +15,7 @@ use crate::{clients::Account, event_log::keys::KnownKey};
 pub(super) fn of_request(edge: &Edge, headers: &HeaderMap) -> (Option<KeyId>, Option<Account>) {
     let clients = &edge.viewers.clients;
     // Where keys count for nothing, nothing is hashed.
-    let counts = clients.limits_keys() || edge.metrics.counters().is_some();
+    let counts = clients.limits_keys() || edge.metrics.traffic_counters().is_some();
     // Most requests have neither header, and cost no more than to see that.
     let shows_any = || headers.keys().any(|name| *name == AUTHORIZATION || *name == HEADER);
     let Some(key) = (counts && shows_any()).then(|| known(edge, headers)).flatten() else {

@@ -3,7 +3,7 @@
 use wcdn_types::ContentId;
 
 use super::error::ServeError;
-use crate::event_log::{Confirmation, Log, guard};
+use crate::event_log::{Log, LogFreshness, guard};
 
 /// Whether anything may be served now.
 ///
@@ -11,8 +11,8 @@ use crate::event_log::{Confirmation, Log, guard};
 /// [`Code::Unconfirmed`](super::error::Code::Unconfirmed).
 pub(super) fn is_confirmed(log: &Log) -> Result<(), ServeError> {
     match log.confirmation() {
-        Confirmation::Confirmed | Confirmation::Unconfirmed => Ok(()),
-        Confirmation::Fenced => {
+        LogFreshness::Confirmed | LogFreshness::Unconfirmed => Ok(()),
+        LogFreshness::Fenced => {
             log.metrics.fenced.inc();
             Err(ServeError::unconfirmed())
         }

@@ -19,9 +19,9 @@ use crate::{
         fill::error::FillError,
         payload::{self, PayloadSource},
     },
-    event_log::guard::BlockGuard,
+    event_log::guard::BlocklistGuard,
     names::{FileVersion as NamedFile, VaultSettings},
-    traffic::{EntryCounters, NamedTarget, TrafficCount},
+    traffic::{EntryTrafficCounters, NamedRequestTarget, TrafficCount},
 };
 
 /// A body of known length.
@@ -78,7 +78,7 @@ pub(super) struct End {
     /// The request, over HTTP/2.
     pub(super) stream: Option<Arc<streams::Stream>>,
     /// What may come to be withheld while it is sent.
-    pub(super) guard: Option<BlockGuard>,
+    pub(super) guard: Option<BlocklistGuard>,
     pub(super) log: Option<Box<Pending>>,
     /// The vault and the file that the URL names.
     pub(super) file: Option<(Arc<VaultSettings>, Arc<NamedFile>)>,
@@ -100,25 +100,25 @@ const COUNTED_AT_ONCE: u64 = 1 << 20;
 
 impl End {
     /// Counts what was sent since the last time, and the request with the first of it.
-    fn count(&mut self, tally: Option<&EntryCounters>) {
+    fn count(&mut self, tally: Option<&EntryTrafficCounters>) {
         let Sent { bytes, counted } = &mut self.sent;
         let count = TrafficCount { requests: u64::from(*counted == 0), bytes: *bytes - *counted };
         *counted = *bytes;
         if count != TrafficCount::default() {
             let content = self.guard.as_ref().map(|guard| (guard.content_id(), tally));
-            let file = self.file.as_ref().map(|(vault, file)| NamedTarget {
+            let file = self.file.as_ref().map(|(vault, file)| NamedRequestTarget {
                 vault: vault.id(),
                 file: &file.id,
                 content: file.content,
                 tally: &file.tally,
             });
-            self.connection.metrics.record_sent(content, file, self.key.as_ref(), count);
+            self.connection.metrics.record_bytes_sent(content, file, self.key.as_ref(), count);
         }
     }
 }
 
 /// Where it is counted what is sent of an entry.
-fn tally(bytes: &PayloadSource) -> Option<&EntryCounters> {
+fn tally(bytes: &PayloadSource) -> Option<&EntryTrafficCounters> {
     match bytes {
         PayloadSource::Entry(entry, _) | PayloadSource::Parts(entry, _) => Some(entry.tally()),
         PayloadSource::Bytes(_)

@@ -36,7 +36,7 @@ use super::{
 use crate::{
     clients::{Account, Admitted},
     config::Limits,
-    event_log::{Log, guard::GuardedIds},
+    event_log::{Log, guard::BlockableIds},
     overload::ShedReason,
 };
 
@@ -60,7 +60,7 @@ pub(super) struct Connection {
     /// Where responses are counted: by way of the connection, so that cores share no count of who does so.
     pub(super) metrics: Arc<EdgeMetrics>,
     /// Over HTTP/1.1, what was sent last, and may still be on its way.
-    pub(super) sending: Mutex<Option<GuardedIds>>,
+    pub(super) sending: Mutex<Option<BlockableIds>>,
     reset: ResetFlag,
 }
 
@@ -279,7 +279,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
 ) {
     pin!(serving);
     let interval = Timeouts::interval(&edge.viewers.limits.load());
-    let mut signals = Signals::new(interval, edge.log.next_block(), shutdown);
+    let mut signals = Signals::new(interval, edge.log.next_block_cancellation(), shutdown);
     let mut asked = false;
     loop {
         let signal = tokio::select! {
@@ -321,7 +321,7 @@ pub(super) async fn watch<C: Future<Output = Result<(), E>>, E: Error + 'static>
                 }
             }
             Signal::Block => {
-                signals.next_block(edge.log.next_block());
+                signals.next_block(edge.log.next_block_cancellation());
                 if let Some(responses) = connection.cut_withheld() {
                     edge.log.metrics.cut.inc_by(responses);
                     connection.reset.set();

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     cache::fill::error::{Exhaustion, FillError},
-    content::Absence,
+    content::UnavailableReason,
     event_log::guard::ContentBlocked,
     names::LookupUnavailable,
     quilt::QuiltServeError,
@@ -263,8 +263,8 @@ impl From<&FillError> for ServeError {
         // reads this wants to know whom to ask.
         let message = error.to_string();
         match error {
-            FillError::NotFound => Self::from(Absence::NotFound),
-            FillError::Blocked => Self::from(Absence::Blocked),
+            FillError::NotFound => Self::from(UnavailableReason::NotFound),
+            FillError::Blocked => Self::from(UnavailableReason::Blocked),
             FillError::Withheld => Self::withheld(),
             FillError::Shed(_) | FillError::Abandoned | FillError::Overtaken => {
                 Self::new(Code::Overloaded, "the edge is overloaded; try again later")
@@ -286,14 +286,14 @@ impl From<&FillError> for ServeError {
     }
 }
 
-impl From<Absence> for ServeError {
-    fn from(absence: Absence) -> Self {
+impl From<UnavailableReason> for ServeError {
+    fn from(absence: UnavailableReason) -> Self {
         match absence {
-            Absence::NotFound => Self::new(
+            UnavailableReason::NotFound => Self::new(
                 Code::BlobNotFound,
                 "the blob was not found on Walrus; a newly stored blob can take a few seconds to appear",
             ),
-            Absence::Blocked => {
+            UnavailableReason::Blocked => {
                 Self::new(Code::Blocked, "this content is blocked for legal reasons")
             }
         }

@@ -37,12 +37,12 @@ use super::{
 use crate::{
     cache::{Lookup, fill::FillSource},
     content::{
-        Described, Source, etag,
+        OwnerMetadata, Source, etag,
         media_type::{self, MediaType},
         owner_headers::OwnerHeaders,
     },
     entry::Level,
-    event_log::{Log, guard::BlockGuard},
+    event_log::{Log, guard::BlocklistGuard},
     ipfs,
 };
 
@@ -121,7 +121,7 @@ impl IpfsHandler<'_> {
             return;
         }
         headers.append(VARY, HeaderValue::from_static("accept"));
-        if self.is_block() {
+        if self.is_raw_block_request() {
             // Some shared caches ignore `Vary`.
             let private = HeaderValue::from_static("private, max-age=31536000, immutable");
             headers.insert(CACHE_CONTROL, private);
@@ -129,7 +129,7 @@ impl IpfsHandler<'_> {
     }
 
     /// Returns whether the request is for the CID's raw block rather than its file.
-    fn is_block(&self) -> bool {
+    fn is_raw_block_request(&self) -> bool {
         self.ipfs_request.format == ResponseFormat::Block
     }
 
@@ -148,7 +148,7 @@ impl IpfsHandler<'_> {
             let message = "the folder has no index.html and is too large to list";
             return Err(ServeError::new(Code::IpfsNotFound, message));
         };
-        let guard = BlockGuard::new(&self.edge.log, content_id_of(cid))?;
+        let guard = BlocklistGuard::new(&self.edge.log, content_id_of(cid))?;
         let page = listing::listing_response(self.edge, self.request, cid, entries)?;
         Ok(Reply { guard: Some(guard), ..page.into() })
     }
@@ -165,11 +165,11 @@ impl IpfsHandler<'_> {
         check_hash_supported(cid)?;
         // Blocking applies to both the file and the raw block, from any source.
         check_not_blocked(&self.edge.log, cid)?;
-        if self.is_block() || self.resolver.is_only_if_cached {
+        if self.is_raw_block_request() || self.resolver.is_only_if_cached {
             return self.fetch_from_gateways(cid, target).await;
         }
         // Skip the gateways for content known to be on Walrus.
-        if self.edge.ipfs.copies().is_on_walrus(cid)
+        if self.edge.ipfs.copy_resolver().is_on_walrus(cid)
             && !self.resolver.is_known_file(cid)
             && let Some(found) = self.fetch_from_walrus(cid).await
         {
@@ -192,7 +192,8 @@ impl IpfsHandler<'_> {
     }
 
     async fn fetch_from_walrus(&self, cid: &Cid) -> Option<ResolvedCid> {
-        let found = Box::pin(copies::cid_from_walrus(self.edge, self.request, cid)).await?;
+        let found =
+            Box::pin(copies::fetch_walrus_copy_of_cid(self.edge, self.request, cid)).await?;
         Some(ResolvedCid::File(Box::new(found)))
     }
 
@@ -201,11 +202,17 @@ impl IpfsHandler<'_> {
         cid: &Cid,
         target: &Cid,
     ) -> Result<ResolvedCid, ServeError> {
-        let kind = if self.is_block() { CidKind::File } else { self.resolver.kind_of(cid).await? };
+        let kind = if self.is_raw_block_request() {
+            CidKind::File
+        } else {
+            self.resolver.kind_of(cid).await?
+        };
         match kind {
             CidKind::File => {
                 let found = match self.fetch_through_cache(cid, target).await {
-                    Err(error) if !self.is_block() && !self.resolver.is_only_if_cached => {
+                    Err(error)
+                        if !self.is_raw_block_request() && !self.resolver.is_only_if_cached =>
+                    {
                         let (edge, request, etag) = (self.edge, self.request, self.etag(target));
                         Box::pin(partial::fall_back_to_range(edge, request, cid, etag, error))
                             .await?
@@ -221,7 +228,7 @@ impl IpfsHandler<'_> {
     /// Fetches a file or raw block through the cache.
     async fn fetch_through_cache(&self, cid: &Cid, target: &Cid) -> Result<Found, ServeError> {
         let Self { edge, request, .. } = self;
-        let body = match self.is_block() {
+        let body = match self.is_raw_block_request() {
             true => edge.ipfs.block_body(cid),
             false => edge.ipfs.file_body(cid),
         };
@@ -261,15 +268,15 @@ impl IpfsHandler<'_> {
     }
 
     /// Returns the metadata of a body requested as `name`.
-    fn body_metadata(&self, cid: &Cid, name: &str, facts: &Facts) -> Described {
-        let (media, disposition) = if self.is_block() {
+    fn body_metadata(&self, cid: &Cid, name: &str, facts: &Facts) -> OwnerMetadata {
+        let (media, disposition) = if self.is_raw_block_request() {
             let name = download::format_disposition("attachment", &format!("{cid}.bin"));
             (MediaType::declared(RAW_BLOCK_MEDIA_TYPE), Some(name))
         } else {
-            (file_type(name, &facts.about), self.ipfs_request.disposition())
+            (detect_media_type(name, &facts.about), self.ipfs_request.disposition())
         };
         let attributes = disposition.iter().map(|text| ("content-disposition", text.as_str()));
-        Described {
+        OwnerMetadata {
             etag: match facts.result.level().is_verified() {
                 true => self.etag(cid),
                 false => etag::NONE,
@@ -282,12 +289,16 @@ impl IpfsHandler<'_> {
 
     /// Returns the `ETag`, which is the CID because it identifies the bytes exactly.
     fn etag(&self, cid: &Cid) -> HeaderValue {
-        if self.is_block() { etag::etag(&format_args!("{cid}.raw")) } else { etag::etag(cid) }
+        if self.is_raw_block_request() {
+            etag::etag(&format_args!("{cid}.raw"))
+        } else {
+            etag::etag(cid)
+        }
     }
 }
 
 /// Returns the type of a file by its extension, else by its first bytes.
-fn file_type(name: &str, about: &About) -> Option<MediaType> {
+fn detect_media_type(name: &str, about: &About) -> Option<MediaType> {
     let About::Entry(entry) = about else {
         return about.media().map(|sniffed| media_type::of_seen_file(name, sniffed));
     };

@@ -254,7 +254,7 @@ pub(super) async fn patch(
         }
         File::Large(file) => {
             let result = CacheResult::Miss(file.level());
-            let about = About::Described(Box::new(file.described()));
+            let about = About::Described(Box::new(file.file_metadata()));
             let facts = Facts::of_id(about, result, Source::Walrus);
             Ok(Found { content, facts, length: file.length(), held: Held::File(file) })
         }

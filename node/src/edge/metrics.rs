@@ -13,10 +13,10 @@ use wcdn_types::{ContentId, KeyId, latency};
 use crate::{
     content::Source,
     histogram::Latencies,
-    overload::{Overload, ShedReason},
+    overload::{LoadShedMetrics, ShedReason},
     traffic::{
-        CountTarget, NamedTarget, STATUS_CLASSES, TrafficCount, TrafficCounters, TrafficTotals,
-        ViewerInfo,
+        IdWithCounters, NamedRequestTarget, STATUS_CLASSES, TrafficCount, TrafficCounters,
+        TrafficTotals, ViewerInfo,
     },
 };
 
@@ -37,7 +37,7 @@ pub struct EdgeMetrics {
     pub connections: Gauge,
     /// Traffic records not yet stored by a control plane.
     pub(crate) records_waiting: Gauge,
-    overload: Overload,
+    overload: LoadShedMetrics,
     /// Detailed traffic counters, set only if control planes are configured.
     counters: OnceLock<TrafficCounters>,
 }
@@ -51,16 +51,16 @@ struct ResponseLabels {
 
 /// Label of the latency histogram: content source.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct SourceLabel {
+struct ContentSourceLabel {
     source: &'static str,
 }
 
 impl EdgeMetrics {
     /// Creates the metrics and registers them.
-    pub fn new(overload: &Overload, registry: &mut Registry) -> Self {
+    pub fn new(overload: &LoadShedMetrics, registry: &mut Registry) -> Self {
         let (requests, seconds) = (
             Family::<ResponseLabels, Counter>::default(),
-            Family::<SourceLabel, Latencies>::default(),
+            Family::<ContentSourceLabel, Latencies>::default(),
         );
         let metrics = Self {
             requests: Source::ALL.map(Source::as_str).map(|source| {
@@ -69,7 +69,7 @@ impl EdgeMetrics {
             }),
             head_seconds: Source::ALL
                 .map(Source::as_str)
-                .map(|source| seconds.get_or_create_owned(&SourceLabel { source })),
+                .map(|source| seconds.get_or_create_owned(&ContentSourceLabel { source })),
             log_dropped: Counter::default(),
             response_bytes: Counter::default(),
             responses_cut: Counter::default(),
@@ -122,13 +122,13 @@ impl EdgeMetrics {
     }
 
     /// Returns the detailed traffic counters, if enabled.
-    pub(crate) fn counters(&self) -> Option<&TrafficCounters> {
+    pub(crate) fn traffic_counters(&self) -> Option<&TrafficCounters> {
         self.counters.get()
     }
 
     /// Records a response whose headers were ready `seconds` after the request.
     pub fn responded(&self, source: Source, status: StatusCode, seconds: f64) {
-        self.count_response(
+        self.increment_response_counters(
             source,
             status,
             Duration::try_from_secs_f64(seconds).unwrap_or_default(),
@@ -143,14 +143,19 @@ impl EdgeMetrics {
         elapsed: Duration,
         viewer: &ViewerInfo<'_>,
     ) {
-        let previous_count = self.count_response(source, status, elapsed);
-        if let Some(counters) = self.counters() {
+        let previous_count = self.increment_response_counters(source, status, elapsed);
+        if let Some(counters) = self.traffic_counters() {
             counters.record_response(previous_count, status, viewer);
         }
     }
 
     /// Records a response, and returns the previous count for its source and status class.
-    fn count_response(&self, source: Source, status: StatusCode, elapsed: Duration) -> u64 {
+    fn increment_response_counters(
+        &self,
+        source: Source,
+        status: StatusCode,
+        elapsed: Duration,
+    ) -> u64 {
         let class = usize::from(status.as_u16() / 100).saturating_sub(2);
         self.head_seconds[source as usize].observe(elapsed);
         self.requests[source as usize][class.min(STATUS_CLASSES.len() - 1)].inc()
@@ -158,15 +163,15 @@ impl EdgeMetrics {
 
     /// Records bytes sent to a viewer, and counts the request with its first bytes. They are attributed to the content,
     /// the named file and the API key, where present.
-    pub(crate) fn record_sent(
+    pub(crate) fn record_bytes_sent(
         &self,
-        content: Option<CountTarget<'_, ContentId>>,
-        file: Option<NamedTarget<'_>>,
+        content: Option<IdWithCounters<'_, ContentId>>,
+        file: Option<NamedRequestTarget<'_>>,
         key: Option<&KeyId>,
         count: TrafficCount,
     ) {
         self.response_bytes.inc_by(count.bytes);
-        if let Some(counters) = self.counters() {
+        if let Some(counters) = self.traffic_counters() {
             counters.record_sent(content, file, key, count);
         }
     }

@@ -6,7 +6,7 @@
 //! - `overrides`: headers that depend on the stored bytes or on the query
 //! - `headers`: headers that a named response adds to the content's own
 //!
-//! [`NamedRequest::route_file_request`] routes a request in one step from cached state. If something is missing, it is fetched and the
+//! [`NamedUrlRequest::route_file_request`] routes a request in one step from cached state. If something is missing, it is fetched and the
 //! decision is made again. A response therefore reflects the names and permissions at the time it starts, however long
 //! its bytes took to fetch.
 
@@ -25,12 +25,14 @@ use http::{
 };
 use wcdn_types::pb::edge::v1::FindNamesRequest;
 
-pub(crate) use self::site::{SiteRulesCache, rule_file};
+pub(crate) use self::site::{SiteRulesCache, fetch_rule_file};
 pub(super) use self::{
     access::AccessDenied,
     headers::{NamedHeaders, ResolvedFile},
 };
-use self::{access::Audience, headers::HeaderOverrides, path::NamedPath, site::RuleFileIds};
+use self::{
+    access::ResponseAudience, headers::HeaderOverrides, path::NamedUrlPath, site::RuleFileIds,
+};
 use super::{
     Edge, api_key,
     blocked::may_ask,
@@ -43,12 +45,12 @@ use super::{
 use crate::{
     cache::Lookup,
     content::etag,
-    names::{FileVersion, NameView, Resolution, VaultSettings},
+    names::{FileVersion, NameCacheView, NameResolution, VaultSettings},
     site::Rules,
 };
 
 /// The next step for a request, given the cached state.
-enum NextStep {
+enum ResolutionStep {
     /// Query a control plane first.
     Lookup(FindNamesRequest),
     /// Load the website's rules first.
@@ -60,36 +62,39 @@ enum NextStep {
 }
 
 /// A request for a named URL, and the state gathered for it.
-struct NamedRequest<'a> {
+struct NamedUrlRequest<'a> {
     edge: &'a Edge,
     request: &'a Asked,
-    path: NamedPath<'a>,
-    view: NameView<'a>,
+    path: NamedUrlPath<'a>,
+    view: NameCacheView<'a>,
     /// Website rules that this request loaded, kept here in case the cache evicts them.
     rules: Option<(RuleFileIds, Arc<Rules>)>,
 }
 
 /// A request that is authorized to read a vault.
 struct AuthorizedRequest<'a> {
-    named_request: &'a NamedRequest<'a>,
+    named_request: &'a NamedUrlRequest<'a>,
     vault: Arc<VaultSettings>,
-    audience: Audience,
+    audience: ResponseAudience,
 }
 
 /// Maximum lookups and fetches per request. A request needs fewer than half, unless its name keeps changing.
-const MAX_STEPS: usize = 16;
+const MAX_RESOLUTION_STEPS: usize = 16;
 
 /// Responds from cached state, or returns `None` if the request needs I/O.
-pub(super) fn try_cached(edge: &Edge, request: &Asked) -> Option<Result<Reply, ServeError>> {
-    match NamedRequest::new(edge, request).and_then(|named_request| named_request.next_step()) {
-        Ok(NextStep::Serve(resolved)) => {
+pub(super) fn try_respond_from_cache(
+    edge: &Edge,
+    request: &Asked,
+) -> Option<Result<Reply, ServeError>> {
+    match NamedUrlRequest::new(edge, request).and_then(|named_request| named_request.next_step()) {
+        Ok(ResolutionStep::Serve(resolved)) => {
             let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
             Some(respond_from_memory(edge, request, resolved)?.map(|reply| reply.by_name_of(file)))
         }
-        Ok(NextStep::Redirect { to, status, cache_control }) => {
+        Ok(ResolutionStep::Redirect { to, status, cache_control }) => {
             Some(Ok(redirect_response(to, status, cache_control).into()))
         }
-        Ok(NextStep::Lookup(_) | NextStep::LoadRules(_)) => None,
+        Ok(ResolutionStep::Lookup(_) | ResolutionStep::LoadRules(_)) => None,
         Err(error) => Some(Err(error)),
     }
 }
@@ -97,10 +102,10 @@ pub(super) fn try_cached(edge: &Edge, request: &Asked) -> Option<Result<Reply, S
 /// Responds after performing any lookups and fetches that the request needs.
 pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
     let (mut named_request, mut failure, mut fetched) =
-        (NamedRequest::new(edge, request)?, None, None::<Found>);
-    for _ in 0..MAX_STEPS {
+        (NamedUrlRequest::new(edge, request)?, None, None::<Found>);
+    for _ in 0..MAX_RESOLUTION_STEPS {
         match named_request.next_step()? {
-            NextStep::Lookup(names_query) => {
+            ResolutionStep::Lookup(names_query) => {
                 if let Some(failure) = failure.take().filter(|_| edge.names.is_control_plane_down())
                 {
                     return Err(failure);
@@ -115,15 +120,15 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                     Err(error) => return Err(error),
                 }
             }
-            NextStep::LoadRules(files) => {
+            ResolutionStep::LoadRules(files) => {
                 let rules = site::load_rules(edge, request, files).await;
                 named_request.rules =
                     Some((files, rules.map_err(ServeError::without_origin_details)?));
             }
-            NextStep::Redirect { to, status, cache_control } => {
+            ResolutionStep::Redirect { to, status, cache_control } => {
                 return Ok(redirect_response(to, status, cache_control).into());
             }
-            NextStep::Serve(resolved) => match fetched.take() {
+            ResolutionStep::Serve(resolved) => match fetched.take() {
                 Some(found) if found.content == resolved.file.content => {
                     let file = (Arc::clone(&resolved.vault), Arc::clone(&resolved.file));
                     let reply = respond(edge, request, found.led_by(edge, resolved));
@@ -132,8 +137,8 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                 _ => {
                     let found = lookup::content(edge, request, resolved.file.content).await;
                     fetched = Some(match resolved.audience {
-                        Audience::Public => found?,
-                        Audience::PrivateUntil(_) => {
+                        ResponseAudience::Public => found?,
+                        ResponseAudience::PrivateUntil(_) => {
                             found.map_err(ServeError::without_origin_details)?
                         }
                     });
@@ -144,28 +149,28 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
     Err(ServeError::unresolved())
 }
 
-impl<'a> NamedRequest<'a> {
+impl<'a> NamedUrlRequest<'a> {
     /// Parses the request's path, without any lookups.
     fn new(edge: &'a Edge, request: &'a Asked) -> Result<Self, ServeError> {
-        let path = NamedPath::parse(path_and_query(request).path())?;
-        Ok(Self { edge, request, path, view: NameView::new(&edge.names), rules: None })
+        let path = NamedUrlPath::parse(path_and_query(request).path())?;
+        Ok(Self { edge, request, path, view: NameCacheView::new(&edge.names), rules: None })
     }
 
-    fn next_step(&self) -> Result<NextStep, ServeError> {
+    fn next_step(&self) -> Result<ResolutionStep, ServeError> {
         if !self.edge.names.has_control_plane() {
             return Err(ServeError::untold());
         }
         let vault = match self.view.find_vault(&self.path.vault) {
-            Resolution::Found(vault) => vault,
-            Resolution::NotFound => return Err(ServeError::nameless()),
-            Resolution::Unknown => return Ok(NextStep::Lookup(self.initial_lookup())),
+            NameResolution::Found(vault) => vault,
+            NameResolution::NotFound => return Err(ServeError::nameless()),
+            NameResolution::Unknown => return Ok(ResolutionStep::Lookup(self.initial_lookup())),
         };
         let audience = match access::authorize(self, &vault)? {
             ControlFlow::Continue(audience) => audience,
             ControlFlow::Break(key) => {
                 let names_query =
                     FindNamesRequest { key_id: key.to_string(), ..self.base_lookup() };
-                return Ok(NextStep::Lookup(names_query));
+                return Ok(ResolutionStep::Lookup(names_query));
             }
         };
         let authorized = AuthorizedRequest { named_request: self, vault, audience };
@@ -218,30 +223,30 @@ fn is_file_name(name: &str) -> bool {
 
 impl AuthorizedRequest<'_> {
     /// Routes a request to a vault that is not a website.
-    fn route_file_request(self) -> Result<NextStep, ServeError> {
+    fn route_file_request(self) -> Result<ResolutionStep, ServeError> {
         let name = self.named_request.path.name();
         if path::has_empty_segment(name) {
-            return Err(path::INVALID_SEGMENT.into());
+            return Err(path::INVALID_SEGMENT_ERROR.into());
         }
         if !is_file_name(name) || !self.may_serve(name, false) {
             return Err(ServeError::nameless());
         }
         match self.named_request.view.find_file(&self.vault, name) {
-            Resolution::Found(file) => self.serve(file, StatusCode::OK, None),
-            Resolution::NotFound => Err(ServeError::nameless()),
-            Resolution::Unknown => Ok(self.lookup_paths(vec![name.to_owned()])),
+            NameResolution::Found(file) => self.serve(file, StatusCode::OK, None),
+            NameResolution::NotFound => Err(ServeError::nameless()),
+            NameResolution::Unknown => Ok(self.lookup_paths(vec![name.to_owned()])),
         }
     }
 
     /// Returns whether the file `name` may be served. A signed URL grants access only to the files that it was signed for.
     /// `is_fallback` is true for the target of a rewrite and for a 404 page.
     fn may_serve(&self, name: &str, is_fallback: bool) -> bool {
-        self.audience == Audience::Public
+        self.audience == ResponseAudience::Public
             || self.named_request.path.signature_covers(name, is_fallback)
     }
 
-    fn lookup_paths(&self, paths: Vec<String>) -> NextStep {
-        NextStep::Lookup(FindNamesRequest { paths, ..self.named_request.base_lookup() })
+    fn lookup_paths(&self, paths: Vec<String>) -> ResolutionStep {
+        ResolutionStep::Lookup(FindNamesRequest { paths, ..self.named_request.base_lookup() })
     }
 
     /// Serves the file, or the version that the query selects, unless it is blocked or not served by this edge.
@@ -250,7 +255,7 @@ impl AuthorizedRequest<'_> {
         file: Arc<FileVersion>,
         status: StatusCode,
         overrides: Option<Box<HeaderOverrides>>,
-    ) -> Result<NextStep, ServeError> {
+    ) -> Result<ResolutionStep, ServeError> {
         let Self { named_request, vault, audience } = self;
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
         let version = path::version_from_query(named_request.query_string())
@@ -258,13 +263,13 @@ impl AuthorizedRequest<'_> {
         let file = match version.filter(|number| *number != file.version) {
             None => file,
             Some(version) => match named_request.view.find_version(&file, version) {
-                Resolution::Found(file) => file,
-                Resolution::NotFound => return Err(ServeError::nameless()),
-                Resolution::Unknown => {
+                NameResolution::Found(file) => file,
+                NameResolution::NotFound => return Err(ServeError::nameless()),
+                NameResolution::Unknown => {
                     let file = file.id.to_string();
                     let names_query =
                         FindNamesRequest { file, version, ..named_request.base_lookup() };
-                    return Ok(NextStep::Lookup(names_query));
+                    return Ok(ResolutionStep::Lookup(names_query));
                 }
             },
         };
@@ -278,7 +283,7 @@ impl AuthorizedRequest<'_> {
             status,
         );
         let is_signed_url = named_request.path.link.is_some();
-        Ok(NextStep::Serve(ResolvedFile {
+        Ok(ResolutionStep::Serve(ResolvedFile {
             vault,
             file,
             status,
@@ -290,7 +295,7 @@ impl AuthorizedRequest<'_> {
 
     /// Redirects to another path in the vault, or to another site. A path in the vault keeps the URL prefix, including
     /// a signature.
-    fn redirect(&self, to: &str, status: StatusCode) -> Result<NextStep, ServeError> {
+    fn redirect(&self, to: &str, status: StatusCode) -> Result<ResolutionStep, ServeError> {
         let edge = self.named_request.edge;
         let base = match to.starts_with('/') {
             true => access::redirect_base(self.named_request, &self.vault, to),
@@ -299,7 +304,7 @@ impl AuthorizedRequest<'_> {
         let to =
             HeaderValue::try_from(format!("{base}{to}")).map_err(|_| ServeError::nameless())?;
         let cache_control = self.audience.cache_control(&self.vault, &edge.names, true);
-        Ok(NextStep::Redirect { to, status, cache_control })
+        Ok(ResolutionStep::Redirect { to, status, cache_control })
     }
 }
 

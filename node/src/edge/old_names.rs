@@ -12,6 +12,8 @@ pub mod told {
 }
 
 pub mod validator {
-    pub use crate::content::etag::{NONE, etag, marked, unchecked_etag};
+    #[allow(deprecated)]
+    pub use crate::content::etag::marked;
+    pub use crate::content::etag::{NONE, etag, unchecked_etag};
     pub use crate::edge::conditions::{Match, if_match_holds, if_none_match, if_range_holds};
 }

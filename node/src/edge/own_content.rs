@@ -109,11 +109,11 @@ mod tests {
     use wcdn_types::QuiltPatchId;
 
     use super::*;
-    use crate::event_log::{Follows, Lease, disk::Kept, words::Word};
+    use crate::event_log::{Lease, LogFollowMode, disk::Kept, words::Word};
 
     fn log(kept: Option<&Kept>) -> Log {
         let lease = Lease { window: Duration::from_secs(5), is_strict: false };
-        Log::new(Follows::Log(lease), kept, Arc::default())
+        Log::new(LogFollowMode::Log(lease), kept, Arc::default())
     }
 
     fn id(n: u8) -> BlobId {
@@ -191,7 +191,7 @@ mod tests {
         assert_eq!(error.code().status(), StatusCode::SERVICE_UNAVAILABLE);
         assert_eq!(error.retry_after().unwrap(), "1");
         // Nor if the node serves all the same, having waited long enough.
-        new.begin();
+        new.start_serving();
         assert_eq!(pinned().may_ask(&new, &id(1)), Err(error));
         // A pin may be heard of before the rest of the log is.
         new.pins.hear(&[id(1)], word(7, true));

@@ -115,7 +115,7 @@ pub fn parse(path: &str) -> Result<Target, PathError> {
 /// a vault. What begins with a CID, which no id of Walrus looks like, is of IPFS.
 fn cdn(rest: &str) -> Result<Target, PathError> {
     let id = id_in(rest.split('/').next().unwrap_or_default());
-    if Cid::is_text(&id) {
+    if Cid::is_cid_path_segment(&id) {
         return Ok(Target::Ipfs);
     }
     match rest.split_once('/') {

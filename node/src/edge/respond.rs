@@ -33,7 +33,7 @@ use crate::{
         owner_headers::{self, OwnerHeaders},
     },
     entry::Entry,
-    event_log::guard::BlockGuard,
+    event_log::guard::BlocklistGuard,
     names::{FileVersion, VaultSettings},
     quilt::LargeFile,
 };
@@ -46,7 +46,7 @@ pub(super) struct Reply {
     pub(super) source: Source,
     pub(super) result: Option<CacheResult>,
     /// What it is of, if that may come to be withheld; it counts for that.
-    pub(super) guard: Option<BlockGuard>,
+    pub(super) guard: Option<BlocklistGuard>,
     /// The vault and the file that the URL names. The response is counted for them.
     pub(super) file: Option<(Arc<VaultSettings>, Arc<FileVersion>)>,
 }
@@ -61,7 +61,7 @@ impl Reply {
         content: ContentId,
         response: Response<Body>,
     ) -> Result<Self, ServeError> {
-        let guard = BlockGuard::new(&edge.log, content)?;
+        let guard = BlocklistGuard::new(&edge.log, content)?;
         Ok(Self { guard: Some(guard), ..response.into() })
     }
 
@@ -152,7 +152,7 @@ enum Window {
 /// # Errors
 /// Ids that are withheld by now, conditions that fail, and ranges that cannot be satisfied.
 pub(super) fn respond(edge: &Edge, asked: &Asked, found: Found) -> Result<Reply, ServeError> {
-    let guard = BlockGuard::new(&edge.log, found.content)?;
+    let guard = BlocklistGuard::new(&edge.log, found.content)?;
     let (source, result) = (found.facts.source, Some(found.facts.result));
     let reply = |(hit, response)| {
         let (guard, file) = (Some(guard), None);

@@ -8,8 +8,10 @@ use http::{
 };
 
 use super::named::NamedHeaders;
+#[allow(deprecated)]
+pub use crate::content::Described;
 #[doc(hidden)]
-pub use crate::content::{Described, Source};
+pub use crate::content::{OwnerMetadata, Source};
 use crate::{
     config::Hsts,
     content::{etag, media_type::MediaType, owner_headers::OwnerHeaders},
@@ -86,7 +88,7 @@ pub enum About {
         media: Option<MediaType>,
     },
     /// Wherever they are, somebody says more of them.
-    Described(Box<Described>),
+    Described(Box<OwnerMetadata>),
 }
 
 impl About {
@@ -138,11 +140,11 @@ impl About {
         let packed = said.owner_headers.is_compressed().then_some(MediaType::OCTET_STREAM);
         let media = said.media.clone().or(packed).or_else(|| self.media().cloned());
         let etag = match said.mark {
-            Some(mark) => etag::marked(self.etag(), mark),
+            Some(mark) => etag::with_metadata_suffix(self.etag(), mark),
             None => self.etag().clone(),
         };
         let owner_headers = Arc::clone(&said.owner_headers);
-        Self::Described(Box::new(Described { etag, media, owner_headers, age: object.age() }))
+        Self::Described(Box::new(OwnerMetadata { etag, media, owner_headers, age: object.age() }))
     }
 }
 

@@ -21,7 +21,7 @@ use super::{
 use crate::{
     content::{Source, owner_headers::X_QUILT_PATCH_IDENTIFIER},
     entry::{Entry, Level},
-    event_log::Confirmation,
+    event_log::LogFreshness,
 };
 
 /// Header values that are the same for every response of a node, made once.
@@ -51,7 +51,7 @@ struct Template {
 pub(super) struct Hit {
     entry: Arc<Entry>,
     level: Level,
-    log: Confirmation,
+    log: LogFreshness,
     terms: Option<NamedHeaders>,
 }
 
@@ -89,14 +89,14 @@ impl ResponseHeaders {
             }
             Template { fields, lines, before_last }
         };
-        response_headers.hits = [Confirmation::Confirmed, Confirmation::Unconfirmed]
+        response_headers.hits = [LogFreshness::Confirmed, LogFreshness::Unconfirmed]
             .map(|log| Level::ALL.map(|level| template(log, level)));
         response_headers
     }
 
     /// What a response says that has, or stands for, a body: a hit that is written later, or fields. Where
     /// a purge or a block may not have been heard of yet, `Cache-Status` says `unconfirmed`.
-    pub(super) fn head(&self, facts: Facts, log: Confirmation) -> (Option<Hit>, HeaderMap) {
+    pub(super) fn head(&self, facts: Facts, log: LogFreshness) -> (Option<Hit>, HeaderMap) {
         match facts {
             Facts {
                 about: About::Entry(entry),
@@ -112,7 +112,7 @@ impl ResponseHeaders {
     }
 
     /// The same as fields in any case, for a response that says something else in the place of one.
-    pub(super) fn fields(&self, facts: &Facts, log: Confirmation) -> HeaderMap {
+    pub(super) fn fields(&self, facts: &Facts, log: LogFreshness) -> HeaderMap {
         let mut headers = HeaderMap::with_capacity(24);
         common(&mut headers, self, facts.result, facts.source, log);
         validators(&mut headers, None, facts.lasts());
@@ -165,7 +165,7 @@ impl ResponseHeaders {
     }
 
     fn template(&self, hit: &Hit) -> &Template {
-        &self.hits[usize::from(hit.log != Confirmation::Confirmed)][hit.level as usize]
+        &self.hits[usize::from(hit.log != LogFreshness::Confirmed)][hit.level as usize]
     }
 
     /// The name of the node.
@@ -173,8 +173,8 @@ impl ResponseHeaders {
         self.node.as_str()
     }
 
-    fn cache_status(&self, result: CacheResult, log: Confirmation) -> HeaderValue {
-        let is_unconfirmed = log != Confirmation::Confirmed;
+    fn cache_status(&self, result: CacheResult, log: LogFreshness) -> HeaderValue {
+        let is_unconfirmed = log != LogFreshness::Confirmed;
         self.cache_status[usize::from(is_unconfirmed)][result.index()].clone()
     }
 }
@@ -192,7 +192,7 @@ fn common(
     response_headers: &ResponseHeaders,
     result: CacheResult,
     source: Source,
-    log: Confirmation,
+    log: LogFreshness,
 ) {
     headers.insert(ACCEPT_RANGES, HeaderValue::from_static("bytes"));
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -271,7 +271,7 @@ mod tests {
         let svg = media_type::sniff(b"", Some("image/svg+xml"));
         let kinds = [MediaType::OCTET_STREAM, svg.clone(), svg];
         for (level, media) in Level::ALL.into_iter().zip(kinds) {
-            for log in [Confirmation::Confirmed, Confirmation::Unconfirmed] {
+            for log in [LogFreshness::Confirmed, LogFreshness::Unconfirmed] {
                 let about = About::Entry(entry(level, media.clone()));
                 let facts = Facts::of_id(about, CacheResult::Hit(level), Source::Memory);
                 let mut built = response_headers.fields(&facts, log);
@@ -314,7 +314,7 @@ mod tests {
     fn cache_status_names_the_node_the_way_and_the_level() {
         let response_headers = response_headers();
         let status = |result| {
-            let value = response_headers.cache_status(result, Confirmation::Confirmed);
+            let value = response_headers.cache_status(result, LogFreshness::Confirmed);
             value.to_str().unwrap().to_owned()
         };
         assert_eq!(status(CacheResult::Hit(Level::Full)), "\"eu-west-1\"; hit; detail=full");
@@ -331,7 +331,7 @@ mod tests {
             "\"eu-west-1\"; fwd=miss; fwd-status=200; detail=full"
         );
         let hit = CacheResult::Hit(Level::Full);
-        let unconfirmed = response_headers.cache_status(hit, Confirmation::Unconfirmed);
+        let unconfirmed = response_headers.cache_status(hit, LogFreshness::Unconfirmed);
         assert_eq!(unconfirmed, "\"eu-west-1\"; hit; detail=full; unconfirmed");
     }
 }

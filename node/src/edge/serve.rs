@@ -33,8 +33,8 @@ use crate::{
     cache::payload::PayloadSource,
     clients::Account,
     edge::trace,
-    entry::quilt_index::Indexed,
-    event_log::{Log, guard::BlockGuard},
+    entry::quilt_index::CachedQuiltIndex,
+    event_log::{Log, guard::BlocklistGuard},
     traffic::ViewerInfo,
 };
 
@@ -163,7 +163,7 @@ fn quickly(edge: &Edge, asked: &Asked, target: &Target) -> Option<Result<Reply, 
     }
     match target {
         Target::Status => None,
-        Target::Named => named::try_cached(edge, asked),
+        Target::Named => named::try_respond_from_cache(edge, asked),
         Target::Blob(id) => lookup::known(edge, asked, ContentId::Blob(*id)),
         Target::ByteRange(id) => lookup::held(edge, asked, ContentId::Blob(*id)),
         Target::Patch(id) => lookup::known(edge, asked, ContentId::Patch(*id)),
@@ -227,7 +227,7 @@ async fn fetched(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Se
         }
         Target::QuiltPatches(quilt) => {
             let list = edge.quilts.list(quilt, asked.account(), edge.patience).await?;
-            let guard = BlockGuard::new(&edge.log, ContentId::Blob(quilt))?;
+            let guard = BlocklistGuard::new(&edge.log, ContentId::Blob(quilt))?;
             Ok(Reply { guard: Some(guard), ..listing(&list).into() })
         }
         Target::Named => Box::pin(named::fetch_and_respond(edge, asked)).await,
@@ -245,7 +245,7 @@ fn status() -> Response<Body> {
     response
 }
 
-fn listing(indexed: &Arc<Indexed>) -> Response<Body> {
+fn listing(indexed: &Arc<CachedQuiltIndex>) -> Response<Body> {
     let bytes = indexed.listing();
     let length = bytes.len() as u64;
     let held = PayloadSource::Reserved(bytes, Arc::clone(indexed) as _);
@@ -282,7 +282,7 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     let cache = result.map(CacheResult::as_str);
     let log = asked.log.map(|log| log.answered(status, cache, source.as_str()));
     let (connection, stream) = (asked.connection, asked.stream);
-    let subject = guard.as_ref().map(BlockGuard::ids);
+    let subject = guard.as_ref().map(BlocklistGuard::ids);
     match (&stream, subject) {
         (None, subject) => *connection.sending.lock() = subject,
         (Some(stream), Some(subject)) => stream.sends(subject),

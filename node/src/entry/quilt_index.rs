@@ -14,7 +14,7 @@ use crate::entry::budget::Reservation;
 
 /// A cached quilt index, with its JSON listing and memory reservation.
 #[derive(Debug)]
-pub struct Indexed {
+pub struct CachedQuiltIndex {
     pub(crate) index: QuiltIndex,
     listing: Bytes,
     /// Event log position at which the index was fetched.
@@ -25,6 +25,10 @@ pub struct Indexed {
     expires_at: Option<Instant>,
     reservation: Reservation,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `CachedQuiltIndex`")]
+pub type Indexed = CachedQuiltIndex;
 
 /// Layout of a quilt that is fetched by column rather than whole.
 #[derive(Debug, Clone)]
@@ -38,12 +42,12 @@ pub(crate) struct QuiltLayout {
 }
 
 /// A quilt index for which no memory is reserved yet.
-pub(crate) struct UnreservedIndex {
+pub(crate) struct IndexWithoutReservation {
     pub(crate) index: QuiltIndex,
     listing: Bytes,
 }
 
-impl UnreservedIndex {
+impl IndexWithoutReservation {
     /// Renders the JSON listing for the index of `quilt`, which is slow for a large index.
     pub(crate) fn new(index: QuiltIndex, quilt: BlobId) -> Self {
         let listing = build_listing(&index, quilt).to_string().into();
@@ -62,20 +66,20 @@ impl UnreservedIndex {
         layout: Option<QuiltLayout>,
         expires_at: Option<Instant>,
         reservation: Reservation,
-    ) -> Indexed {
+    ) -> CachedQuiltIndex {
         let Self { index, listing } = self;
-        Indexed { index, listing, token, layout, expires_at, reservation }
+        CachedQuiltIndex { index, listing, token, layout, expires_at, reservation }
     }
 }
 
-impl Indexed {
+impl CachedQuiltIndex {
     /// Returns the list of files as JSON.
     pub fn listing(&self) -> Bytes {
         self.listing.clone()
     }
 
     /// Returns the event log position at which the index was fetched.
-    pub(crate) fn token(&self) -> Position {
+    pub(crate) fn fetch_log_position(&self) -> Position {
         self.token
     }
 

@@ -16,7 +16,7 @@ pub(crate) struct ContentBlocked;
 
 /// All IDs under which a response's content can be blocked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct GuardedIds {
+pub(crate) struct BlockableIds {
     /// The ID under which the content is cached.
     pub(crate) content: ContentId,
     /// Another ID that it was requested by: the CID of a Walrus copy.
@@ -25,13 +25,13 @@ pub(crate) struct GuardedIds {
 
 /// Block check for one response, valid until the block generation changes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct BlockGuard {
-    guarded: GuardedIds,
+pub(crate) struct BlocklistGuard {
+    guarded: BlockableIds,
     /// Block generation at the last check.
     generation: u64,
 }
 
-impl BlockGuard {
+impl BlocklistGuard {
     /// Checks that `content` is not blocked.
     ///
     /// # Errors
@@ -52,7 +52,7 @@ impl BlockGuard {
         }
         // The recorded generation predates this check as well.
         check_not_blocked(log, &ContentId::Blob(name))?;
-        Ok(Self { guarded: GuardedIds { alias: Some(name), ..self.guarded }, ..self })
+        Ok(Self { guarded: BlockableIds { alias: Some(name), ..self.guarded }, ..self })
     }
 
     /// Returns whether the response may continue, rechecking only if the block generation changed.
@@ -71,12 +71,12 @@ impl BlockGuard {
     }
 
     /// Returns all IDs of the response's content.
-    pub(crate) fn ids(&self) -> GuardedIds {
+    pub(crate) fn ids(&self) -> BlockableIds {
         self.guarded
     }
 }
 
-impl GuardedIds {
+impl BlockableIds {
     /// Returns whether any of the IDs is blocked.
     pub(crate) fn is_blocked(&self, log: &Log) -> bool {
         let Self { content, alias } = self;
@@ -85,7 +85,7 @@ impl GuardedIds {
     }
 }
 
-impl From<ContentId> for GuardedIds {
+impl From<ContentId> for BlockableIds {
     fn from(content: ContentId) -> Self {
         Self { content, alias: None }
     }
@@ -119,7 +119,7 @@ mod tests {
             log.blocked.hear(&[ContentId::Blob(id(n))], Word { at, is_set: true });
             log.abort_blocked_responses();
         };
-        let by_id = |n| BlockGuard::new(&log, ContentId::Blob(id(n))).unwrap();
+        let by_id = |n| BlocklistGuard::new(&log, ContentId::Blob(id(n))).unwrap();
         let mut guards = [by_id(1), by_id(2), by_id(3).with_alias(&log, id(1)).unwrap()];
         let mut holding = |n| {
             block(n);

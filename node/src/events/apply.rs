@@ -23,7 +23,7 @@ use super::{
 use crate::{
     cache::{Cache, fill::Fills},
     event_log::{Log, disk::Disk, removed::Removals, words::Word},
-    names::Names,
+    names::NameCache,
 };
 
 /// Applies events to all that this node holds.
@@ -34,7 +34,7 @@ pub struct Applier {
     fills: Fills,
     redis: Option<RedisRemovals>,
     disk: Option<Arc<Disk>>,
-    names: Option<Arc<Names>>,
+    names: Option<Arc<NameCache>>,
     outcomes: Arc<Outcomes>,
     /// Held by whoever makes something true, to the end.
     turn: Mutex<()>,
@@ -100,7 +100,7 @@ impl Applier {
     }
 
     /// The same, and to what is known of names.
-    pub fn with_names(self, names: Arc<Names>) -> Self {
+    pub fn with_names(self, names: Arc<NameCache>) -> Self {
         Self { names: Some(names), ..self }
     }
 
@@ -124,7 +124,7 @@ impl Applier {
             self.log.positions.head(at);
         }
         // First: whoever waits for the position then looks whether the node has begun.
-        self.log.begin();
+        self.log.start_serving();
         self.log.positions.advance(at);
         true
     }

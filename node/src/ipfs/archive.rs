@@ -28,7 +28,7 @@ pub(super) struct CarStream {
 }
 
 /// Timeout for the headers and for each chunk. It is short because single blocks are available as a fallback.
-const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(3);
+const CAR_READ_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum blocks to skip before the wanted one. A stream starts with the path from the root, which is already known.
 const MAX_SKIPPED_BLOCKS: usize = 8;
@@ -57,9 +57,9 @@ impl IpfsClient {
         let part = format!("dag-scope=entity&entity-bytes={from}:{to}");
         let path = format!("/ipfs/{file}?format=car&car-order=dfs&car-dups=y&{part}");
         let opening = GatewayResponse::open(http, permit, &path, CAR_MEDIA_TYPE, pool.fetch());
-        match timeout(ARCHIVE_TIMEOUT, opening).await {
+        match timeout(CAR_READ_TIMEOUT, opening).await {
             Ok(Ok(mut response)) => {
-                response.limit_idle_timeout(ARCHIVE_TIMEOUT);
+                response.limit_idle_timeout(CAR_READ_TIMEOUT);
                 Some(CarStream { id, response, reader: Reader::new(), _permit })
             }
             Ok(Err(error)) if is_car_unsupported(&error) => {
@@ -71,7 +71,7 @@ impl IpfsClient {
                 None
             }
             Err(_) => {
-                origin.kept_waiting(ARCHIVE_TIMEOUT);
+                origin.kept_waiting(CAR_READ_TIMEOUT);
                 None
             }
         }

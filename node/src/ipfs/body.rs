@@ -95,7 +95,7 @@ impl OpenedBody {
                 vec![Piece::Bytes(block.slice(clamp(range.start)..clamp(range.end)))]
             }
             FirstBlock::File(node) => match &**node {
-                Node::File(file) => file.within(range.clone()),
+                Node::File(file) => file.pieces_in_range(range.clone()),
                 _ => Vec::new(),
             },
         };

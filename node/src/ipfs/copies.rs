@@ -22,20 +22,20 @@ use crate::single_flight::SingleFlight;
 
 /// Cache of copy lookups, and the queue of pending ones.
 #[derive(Debug)]
-pub(crate) struct CopyResolver {
+pub(crate) struct WalrusIpfsCopyResolver {
     /// Whether a control plane is configured.
     has_control_plane: bool,
     /// Results by requested ID. `None` if there is no copy or no control plane responded.
-    cache: Cache<BlobId, Option<CopyMapping>>,
+    cache: Cache<BlobId, Option<BlobCidMapping>>,
     single_flight: SingleFlight<BlobId>,
-    sender: mpsc::Sender<CopyLookup>,
+    sender: mpsc::Sender<BlobCidLookup>,
     /// Receiving end of the queue, until the lookup task takes it.
-    receiver: Mutex<Option<mpsc::Receiver<CopyLookup>>>,
+    receiver: Mutex<Option<mpsc::Receiver<BlobCidLookup>>>,
 }
 
 /// The blob ID and CID of the same content.
 #[derive(Debug, Clone)]
-pub(crate) struct CopyMapping {
+pub(crate) struct BlobCidMapping {
     pub(crate) blob: BlobId,
     pub(crate) cid: Cid,
     /// Length in bytes.
@@ -43,26 +43,27 @@ pub(crate) struct CopyMapping {
 }
 
 #[derive(Debug)]
-struct CopyLookup {
+struct BlobCidLookup {
     request: FindCopyRequest,
-    reply: oneshot::Sender<Option<CopyMapping>>,
+    reply: oneshot::Sender<Option<BlobCidMapping>>,
 }
 
 /// Timeout for a lookup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Maximum lookups in flight, and maximum distinct IDs awaited at once.
-const MAX_IN_FLIGHT: usize = 64;
+const MAX_LOOKUPS_IN_FLIGHT: usize = 64;
 const MAX_PENDING_IDS: usize = 1_024;
 
 /// TTL and capacity of the cache. The TTL is short because an upload gets its second ID within seconds.
 const MAPPING_TTL: Duration = Duration::from_secs(30);
-const MAX_CACHED: u64 = 16_384;
+const MAX_CACHED_MAPPINGS: u64 = 16_384;
 
-impl CopyResolver {
+impl WalrusIpfsCopyResolver {
     pub(super) fn new(has_control_plane: bool) -> Self {
-        let (sender, receiver) = mpsc::channel(MAX_IN_FLIGHT);
-        let cache = Cache::builder().max_capacity(MAX_CACHED).time_to_live(MAPPING_TTL).build();
+        let (sender, receiver) = mpsc::channel(MAX_LOOKUPS_IN_FLIGHT);
+        let cache =
+            Cache::builder().max_capacity(MAX_CACHED_MAPPINGS).time_to_live(MAPPING_TTL).build();
         let single_flight = SingleFlight::new(MAX_PENDING_IDS);
         Self {
             has_control_plane,
@@ -79,19 +80,19 @@ impl CopyResolver {
     }
 
     /// Looks up the IPFS copy of a blob.
-    pub(crate) async fn find_ipfs_copy(&self, blob: &BlobId) -> Option<CopyMapping> {
+    pub(crate) async fn find_ipfs_copy(&self, blob: &BlobId) -> Option<BlobCidMapping> {
         let found =
             self.find_mapping(*blob, Content::Blob(blob.as_bytes().to_vec().into())).await?;
         (found.blob == *blob).then_some(found)
     }
 
     /// Looks up the Walrus copy of an IPFS file.
-    pub(crate) async fn find_walrus_copy(&self, cid: &Cid) -> Option<CopyMapping> {
+    pub(crate) async fn find_walrus_copy(&self, cid: &Cid) -> Option<BlobCidMapping> {
         let found = self.find_mapping(id(cid), Content::Cid(cid.to_bytes().into())).await?;
         (found.cid == *cid).then_some(found)
     }
 
-    async fn find_mapping(&self, key: BlobId, content: Content) -> Option<CopyMapping> {
+    async fn find_mapping(&self, key: BlobId, content: Content) -> Option<BlobCidMapping> {
         if !self.has_control_plane {
             return None;
         }
@@ -104,7 +105,7 @@ impl CopyResolver {
         }
         let (reply, reply_rx) = oneshot::channel();
         let request = FindCopyRequest { content: Some(content) };
-        self.sender.try_send(CopyLookup { request, reply }).ok()?;
+        self.sender.try_send(BlobCidLookup { request, reply }).ok()?;
         // Cache timeouts too, so that other requests do not wait again.
         let found = timeout(LOOKUP_TIMEOUT, reply_rx).await.ok().and_then(Result::ok).flatten();
         self.cache.insert(key, found.clone());
@@ -121,10 +122,10 @@ impl CopyResolver {
         let mut in_flight = FuturesUnordered::new();
         loop {
             tokio::select! {
-                Some(CopyLookup { request, reply }) = lookups.recv(), if in_flight.len() < MAX_IN_FLIGHT => {
+                Some(BlobCidLookup { request, reply }) = lookups.recv(), if in_flight.len() < MAX_LOOKUPS_IN_FLIGHT => {
                     let lookup = timeout(LOOKUP_TIMEOUT, find(request));
                     in_flight.push(async move {
-                        let found = lookup.await.ok().flatten().and_then(CopyMapping::from_response);
+                        let found = lookup.await.ok().flatten().and_then(BlobCidMapping::from_response);
                         // The requester may be gone.
                         drop(reply.send(found));
                     });
@@ -136,7 +137,7 @@ impl CopyResolver {
     }
 }
 
-impl CopyMapping {
+impl BlobCidMapping {
     fn from_response(response: FindCopyResponse) -> Option<Self> {
         let blob = BlobId::try_from(&response.blob[..]).ok()?;
         let cid = Cid::try_from(&response.cid[..]).ok()?;
@@ -161,7 +162,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_answer_counts_for_all_who_want_the_same_and_for_a_while() {
-        let (copies, asked) = (CopyResolver::new(true), AtomicU32::new(0));
+        let (copies, asked) = (WalrusIpfsCopyResolver::new(true), AtomicU32::new(0));
         let find = |question: FindCopyRequest| {
             asked.fetch_add(1, Relaxed);
             let is_known = question.content == Some(Content::Cid(cid().to_bytes().into()));
@@ -187,13 +188,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn one_alone_waits_where_nobody_answers_and_not_for_long() {
-        let (copies, began) = (CopyResolver::new(true), tokio::time::Instant::now());
+        let (copies, began) = (WalrusIpfsCopyResolver::new(true), tokio::time::Instant::now());
         let cid = cid();
         let all = tokio::join!(copies.find_walrus_copy(&cid), copies.find_walrus_copy(&cid));
         assert!(all.0.is_none() && all.1.is_none() && began.elapsed() < 2 * LOOKUP_TIMEOUT);
         let began = tokio::time::Instant::now();
         assert!(copies.find_walrus_copy(&cid).await.is_none() && !copies.is_on_walrus(&cid));
-        assert!(CopyResolver::new(false).find_walrus_copy(&cid).await.is_none());
+        assert!(WalrusIpfsCopyResolver::new(false).find_walrus_copy(&cid).await.is_none());
         assert!(began.elapsed().is_zero());
     }
 }

@@ -44,14 +44,14 @@ struct PendingRange {
     range: Range<u64>,
     /// Number of ancestor blocks.
     depth: usize,
-    block: BlockState,
+    block: BlockFetchState,
     /// Memory reserved for the block while it is prefetched.
     reservation: Option<OwnedSemaphorePermit>,
 }
 
 /// Fetch state of a block.
 #[derive(Default)]
-enum BlockState {
+enum BlockFetchState {
     #[default]
     Idle,
     InFlight(BoxFuture<'static, Result<Bytes, IpfsError>>),
@@ -62,11 +62,11 @@ enum BlockState {
 const PREFETCH_BLOCKS: usize = 4;
 
 /// Minimum range in bytes for which a CAR stream is tried, and the maximum number of gateways to try.
-const MIN_ARCHIVE_BYTES: u64 = 2 << 20;
-const MAX_ARCHIVES: usize = 2;
+const MIN_CAR_RANGE_BYTES: u64 = 2 << 20;
+const MAX_CAR_GATEWAY_ATTEMPTS: usize = 2;
 
 /// Maximum depth of a file's block tree.
-const MAX_DEPTH: usize = 64;
+const MAX_DAG_DEPTH: usize = 64;
 
 /// Minimum average bytes per block, after an initial allowance of blocks. Smaller blocks indicate abuse: IPFS tools use
 /// 256 KiB.
@@ -110,7 +110,7 @@ impl FileReader {
                 self.archive.take().into_iter().for_each(CarStream::record_success);
                 return Ok(None);
             };
-            let block = match self.block_from_archive(&cid).await {
+            let block = match self.block_from_car_stream(&cid).await {
                 Some(block) => block,
                 None => self.fetch_single_block().await?,
             };
@@ -119,14 +119,16 @@ impl FileReader {
     }
 
     /// Takes the first part's block from a CAR stream, opening one if the remaining range is large.
-    async fn block_from_archive(&mut self, cid: &Cid) -> Option<Bytes> {
-        let is_requested = !matches!(self.parts.front()?.block, BlockState::Idle);
-        let is_large = self.remaining.end - self.remaining.start >= MIN_ARCHIVE_BYTES;
+    async fn block_from_car_stream(&mut self, cid: &Cid) -> Option<Bytes> {
+        let is_requested = !matches!(self.parts.front()?.block, BlockFetchState::Idle);
+        let is_large = self.remaining.end - self.remaining.start >= MIN_CAR_RANGE_BYTES;
         // CAR streams omit blocks that are inlined in their CIDs.
         if is_requested || cid.inline().is_some() {
             return None;
         }
-        while self.archive.is_some() || is_large && self.tried_gateways.len() < MAX_ARCHIVES {
+        while self.archive.is_some()
+            || is_large && self.tried_gateways.len() < MAX_CAR_GATEWAY_ATTEMPTS
+        {
             if self.archive.is_none() {
                 // The stream will include the blocks that were being prefetched.
                 self.parts.iter_mut().for_each(PendingRange::cancel_fetch);
@@ -154,13 +156,13 @@ impl FileReader {
                 part.poll_fetch(ipfs, n == 0, cx);
             }
             match parts.front() {
-                Some(PendingRange { block: BlockState::InFlight(_), .. }) => Poll::Pending,
+                Some(PendingRange { block: BlockFetchState::InFlight(_), .. }) => Poll::Pending,
                 _ => Poll::Ready(()),
             }
         })
         .await;
         match parts.front_mut().map(|part| mem::take(&mut part.block)) {
-            Some(BlockState::Done(block)) => block,
+            Some(BlockFetchState::Done(block)) => block,
             _ => unreachable!("it was waited for"),
         }
     }
@@ -174,7 +176,7 @@ impl FileReader {
         self.block_budget -= 1;
         match node {
             Node::File(file) if file.size == size => {
-                self.prepend_parts(file.within(range), depth + 1)
+                self.prepend_parts(file.pieces_in_range(range), depth + 1)
             }
             _ => Err(IpfsError::unreadable(
                 &cid,
@@ -186,7 +188,7 @@ impl FileReader {
     /// Prepends `pieces` to the queue, enforcing the depth limit and the block budget.
     fn prepend_parts(&mut self, pieces: Vec<Piece>, depth: usize) -> Result<(), IpfsError> {
         let parts = pieces.iter().filter(|piece| matches!(piece, Piece::Part { .. })).count();
-        if depth > MAX_DEPTH || self.parts.len() + parts > self.block_budget {
+        if depth > MAX_DAG_DEPTH || self.parts.len() + parts > self.block_budget {
             return Err(IpfsError::TooManyBlocks);
         }
         for piece in pieces.into_iter().rev() {
@@ -194,7 +196,7 @@ impl FileReader {
                 // A block's own bytes precede its child parts.
                 Piece::Bytes(bytes) => self.ready = Some(bytes).filter(|bytes| !bytes.is_empty()),
                 Piece::Part { cid, size, range } => {
-                    let (block, reservation) = (BlockState::Idle, None);
+                    let (block, reservation) = (BlockFetchState::Idle, None);
                     self.parts.push_front(PendingRange {
                         cid,
                         size,
@@ -214,7 +216,7 @@ impl PendingRange {
     /// Starts or polls the block's request. A prefetch starts only if memory is available. It never waits for memory,
     /// because the holders may be waiting too.
     fn poll_fetch(&mut self, ipfs: &IpfsClient, is_first: bool, cx: &mut Context<'_>) {
-        if let BlockState::Idle = self.block {
+        if let BlockFetchState::Idle = self.block {
             let max_bytes = self.max_block_len();
             let reservation = Arc::clone(&ipfs.shared.prefetch_budget)
                 .try_acquire_many_owned(bytes_to_kib(max_bytes))
@@ -224,20 +226,20 @@ impl PendingRange {
             }
             let (ipfs, cid) = (ipfs.clone(), self.cid.clone());
             self.reservation = reservation;
-            self.block = BlockState::InFlight(Box::pin(async move {
+            self.block = BlockFetchState::InFlight(Box::pin(async move {
                 ipfs.fetch_file_block(&cid, max_bytes).await
             }));
         }
-        if let BlockState::InFlight(request) = &mut self.block
+        if let BlockFetchState::InFlight(request) = &mut self.block
             && let Poll::Ready(block) = request.as_mut().poll(cx)
         {
-            self.block = BlockState::Done(block);
+            self.block = BlockFetchState::Done(block);
         }
     }
 
     /// Cancels the block's request and releases its memory.
     fn cancel_fetch(&mut self) {
-        (self.block, self.reservation) = (BlockState::Idle, None);
+        (self.block, self.reservation) = (BlockFetchState::Idle, None);
     }
 
     /// Returns the maximum size of the block in bytes.

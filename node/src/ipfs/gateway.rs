@@ -81,7 +81,7 @@ impl GatewayResponse {
     ///
     /// # Errors
     /// If the announced length exceeds `max_bytes`.
-    pub(super) fn checked_length(&self, max_bytes: usize) -> Result<usize, AttemptError> {
+    pub(super) fn checked_content_length(&self, max_bytes: usize) -> Result<usize, AttemptError> {
         let Some(length) = self.length else { return Ok(max_bytes) };
         let length = usize::try_from(length).ok().filter(|length| *length <= max_bytes);
         length.ok_or_else(|| BodyError::Long { length: max_bytes as u64 }.into())
@@ -168,7 +168,7 @@ fn status_error(status: StatusCode, headers: &HeaderMap) -> AggregatorError {
 pub(super) fn record_failure(origin: &Origin, id: &BlobId, error: &AttemptError) -> bool {
     match error {
         AttemptError::Lied => origin.lied(id),
-        error if may_be_about_content(error) => {
+        error if may_be_caused_by_content(error) => {
             origin.failed_with_blob(error);
             return true;
         }
@@ -179,7 +179,7 @@ pub(super) fn record_failure(origin: &Origin, id: &BlobId, error: &AttemptError)
 
 /// Returns whether the content, rather than the gateway, may have caused the failure. A gateway that searches for
 /// missing content fails late or times out.
-fn may_be_about_content(error: &AttemptError) -> bool {
+fn may_be_caused_by_content(error: &AttemptError) -> bool {
     let is_gateway_error = |error: &AggregatorError| match error {
         AggregatorError::Gateway { status } => matches!(status.as_u16(), 502 | 504),
         _ => false,
@@ -205,10 +205,10 @@ mod tests {
     fn what_nobody_has_speaks_against_no_gateway() {
         assert!(of(404).is_not_found());
         for status in [500, 502, 504] {
-            assert!(may_be_about_content(&of(status)), "{status}");
+            assert!(may_be_caused_by_content(&of(status)), "{status}");
         }
         for status in [301, 400, 429, 503, 520] {
-            assert!(!may_be_about_content(&of(status)), "{status}");
+            assert!(!may_be_caused_by_content(&of(status)), "{status}");
         }
         assert!(of(429).is_busy() && of(503).is_busy());
     }

@@ -20,12 +20,12 @@ pub struct IpfsMetrics {
     /// Bytes of verified blocks.
     pub bytes: Counter,
     /// Fallback fetches from the other network.
-    pub copies: Family<Copied, Counter>,
+    pub copies: Family<FallbackFetchLabels, Counter>,
 }
 
 /// Metric labels for a fallback fetch.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct Copied {
+pub struct FallbackFetchLabels {
     /// The fallback network: `ipfs` or `walrus`.
     pub network: &'static str,
     /// `served` or `failed`.
@@ -62,6 +62,6 @@ impl IpfsMetrics {
 
     /// Counts a fallback fetch.
     pub(crate) fn record_fallback(&self, network: &'static str, result: &'static str) {
-        self.copies.get_or_create(&Copied { network, result }).inc();
+        self.copies.get_or_create(&FallbackFetchLabels { network, result }).inc();
     }
 }

@@ -3,6 +3,8 @@
 use std::time::UNIX_EPOCH;
 
 #[doc(hidden)]
+pub use crate::acme::metrics::OrderMetrics;
+#[allow(deprecated)]
 pub use crate::acme::metrics::Orders;
 use prometheus_client::{
     collector::Collector,

@@ -33,19 +33,19 @@ use prost::Message as _;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use wcdn_types::{
-    LeadsTo, Name, Position,
+    Name, NameTarget, Position,
     pb::{edge::v1::NamedVault, event::v1 as event},
 };
 
-use super::{CachedVault, NameEntry, Names, VaultSettings, files, vault_keys};
+use super::{CachedVault, NameCache, NameEntry, VaultSettings, files, vault_invalidation_keys};
 
 const FILE: &str = "names";
 const MAGIC: &[u8] = b"wcdn names 1\n";
 const DIGEST_BYTES: usize = 32;
 
-/// Minimum interval between saves. A large file is saved less often, to stay within [`MAX_BYTES_PER_SECOND`].
+/// Minimum interval between saves. A large file is saved less often, to stay within [`MAX_SAVE_BYTES_PER_SECOND`].
 const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(10);
-const MAX_BYTES_PER_SECOND: u64 = 512 << 10;
+const MAX_SAVE_BYTES_PER_SECOND: u64 = 512 << 10;
 
 /// A file writer that computes a checksum.
 struct ChecksumWriter {
@@ -77,7 +77,7 @@ impl ChecksumWriter {
     }
 }
 
-impl Names {
+impl NameCache {
     /// Loads the cache that the previous run saved in `dir`. Blocks on disk I/O.
     pub(crate) fn restore(&self, dir: &Path) {
         let bytes = match fs::read(dir.join(FILE)) {
@@ -106,7 +106,7 @@ impl Names {
             if self.is_dirty.swap(false, Relaxed) || applied != saved_position {
                 saved_position = applied;
                 interval = MIN_SAVE_INTERVAL
-                    .max(Duration::from_secs(self.save(dir).await / MAX_BYTES_PER_SECOND));
+                    .max(Duration::from_secs(self.save(dir).await / MAX_SAVE_BYTES_PER_SECOND));
             }
         }
     }
@@ -181,14 +181,14 @@ impl Names {
         if vault_name.is_empty() {
             let Name { key, leads_to } =
                 Name::from_wire(&event::Name::decode(message).ok()?).ok()?;
-            if let Some(LeadsTo::File(file)) = leads_to {
+            if let Some(NameTarget::File(file)) = leads_to {
                 let leads_to = Some(Arc::new(files::FileVersion::from(&file)));
                 self.files.insert_if_current(key, NameEntry { at, leads_to });
             }
             return Some(());
         }
         let vault = Arc::new(VaultSettings::new(NamedVault::decode(message).ok()?)?);
-        let cached = CachedVault { at, keys: vault_keys(vault_name, &vault), vault };
+        let cached = CachedVault { at, keys: vault_invalidation_keys(vault_name, &vault), vault };
         self.vaults.insert_if(vault_name.into(), cached, |existing| existing.is_none());
         Some(())
     }

@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 use moka::sync::Cache;
 use parking_lot::Mutex;
-use wcdn_types::{ContentId, LeadsTo, Name, NameKey, NamedFile, Position};
+use wcdn_types::{ContentId, Name, NameKey, NameTarget, NamedFile, Position};
 
 use crate::{
     content::media_type::MediaType,
-    traffic::{EntryCounters, NamedKey},
+    traffic::{EntryTrafficCounters, NamedFileCounterKey},
 };
 
 /// The file version that a name resolves to.
@@ -28,7 +28,7 @@ pub(crate) struct FileVersion {
     /// The declared media type; `None` if it is detected from the bytes.
     pub(crate) media: Option<MediaType>,
     /// Traffic counters for requests by this name.
-    pub(crate) tally: EntryCounters<NamedKey>,
+    pub(crate) tally: EntryTrafficCounters<NamedFileCounterKey>,
 }
 
 /// The target of a name at a log position.
@@ -51,10 +51,10 @@ pub(super) struct FileNameCache {
 }
 
 /// Number of watermark groups, of 24 bytes each.
-const WATERMARK_GROUPS: usize = 1 << 14;
+const INVALIDATION_WATERMARK_SLOTS: usize = 1 << 14;
 
 /// Negative entries get one part in this many of the memory.
-const NEGATIVE_MEMORY_DIVISOR: u64 = 16;
+const NEGATIVE_CACHE_MEMORY_DIVISOR: u64 = 16;
 
 /// The cache's own overhead per entry in bytes, estimated from its record sizes.
 const ENTRY_OVERHEAD_BYTES: usize = 300;
@@ -63,7 +63,7 @@ const ENTRY_OVERHEAD_BYTES: usize = 300;
 const ARC_OVERHEAD: usize = 32;
 
 /// Bytes of a file's traffic counters, including its IDs.
-const TALLY_BYTES: usize = 176;
+const TRAFFIC_COUNTERS_BYTES: usize = 176;
 
 impl FileVersion {
     /// Converts the file to its protobuf form.
@@ -74,7 +74,7 @@ impl FileVersion {
             version: self.version,
             media_type: self.media.as_ref().map_or("", MediaType::as_str).into(),
         };
-        Name { key, leads_to: Some(LeadsTo::File(file)) }.to_wire()
+        Name { key, leads_to: Some(NameTarget::File(file)) }.to_wire()
     }
 
     fn weight(&self) -> u32 {
@@ -84,7 +84,7 @@ impl FileVersion {
             + size_of::<Self>()
             + self.id.len()
             + media
-            + TALLY_BYTES;
+            + TRAFFIC_COUNTERS_BYTES;
         u32::try_from(bytes).unwrap_or(u32::MAX)
     }
 }
@@ -96,7 +96,7 @@ impl From<&NamedFile> for FileVersion {
             id: file.file.clone(),
             version: file.version,
             media: MediaType::declared(&file.media_type),
-            tally: EntryCounters::default(),
+            tally: EntryTrafficCounters::default(),
         }
     }
 }
@@ -108,14 +108,14 @@ impl FileNameCache {
         let negative_weight = u32::try_from(ENTRY_OVERHEAD_BYTES).unwrap_or(u32::MAX);
         Self {
             positive: Cache::builder()
-                .max_capacity(memory - memory / NEGATIVE_MEMORY_DIVISOR)
+                .max_capacity(memory - memory / NEGATIVE_CACHE_MEMORY_DIVISOR)
                 .weigher(weight)
                 .build_with_hasher(foldhash::fast::RandomState::default()),
             negative: Cache::builder()
-                .max_capacity(memory / NEGATIVE_MEMORY_DIVISOR)
+                .max_capacity(memory / NEGATIVE_CACHE_MEMORY_DIVISOR)
                 .weigher(move |_: &NameKey, _: &Position| negative_weight)
                 .build_with_hasher(foldhash::fast::RandomState::default()),
-            watermarks: (0..WATERMARK_GROUPS).map(|_| Mutex::default()).collect(),
+            watermarks: (0..INVALIDATION_WATERMARK_SLOTS).map(|_| Mutex::default()).collect(),
         }
     }
 
@@ -130,7 +130,7 @@ impl FileNameCache {
     /// Applies an event. An out-of-order event changes nothing, except to evict an even older entry. A lookup result at
     /// the same position wins, because it was read after the event was created.
     pub(super) fn apply_event(&self, key: NameKey, entry: NameEntry) {
-        let mut watermark = self.watermark(&key).lock();
+        let mut watermark = self.invalidation_watermark(&key).lock();
         let cached = self.find(&key).map(|cached| cached.at);
         if cached.is_some_and(|cached| cached >= entry.at) {
             *watermark = entry.at.max(*watermark);
@@ -145,7 +145,7 @@ impl FileNameCache {
 
     /// Invalidates a name after an event that announces a change without the new value.
     pub(super) fn invalidate(&self, key: &NameKey, at: Position) {
-        let mut watermark = self.watermark(key).lock();
+        let mut watermark = self.invalidation_watermark(key).lock();
         *watermark = at.max(*watermark);
         if self.find(key).is_some_and(|cached| cached.at < at) {
             self.remove(key);
@@ -154,7 +154,7 @@ impl FileNameCache {
 
     /// Caches a lookup result, unless an event supersedes it.
     pub(super) fn insert_if_current(&self, key: NameKey, entry: NameEntry) {
-        let watermark = self.watermark(&key).lock();
+        let watermark = self.invalidation_watermark(&key).lock();
         if entry.at >= *watermark && self.find(&key).is_none_or(|cached| cached.at <= entry.at) {
             self.replace_entry(key, entry);
         }
@@ -162,7 +162,7 @@ impl FileNameCache {
 
     /// Returns whether no event after `at` has changed a name in this key's group.
     pub(super) fn is_unchanged_since(&self, key: &NameKey, at: Position) -> bool {
-        *self.watermark(key).lock() <= at
+        *self.invalidation_watermark(key).lock() <= at
     }
 
     /// Returns the number of cached names that resolve to a file.
@@ -196,8 +196,8 @@ impl FileNameCache {
         self.negative.invalidate(key);
     }
 
-    fn watermark(&self, key: &NameKey) -> &Mutex<Position> {
+    fn invalidation_watermark(&self, key: &NameKey) -> &Mutex<Position> {
         let [a, b, ..] = *key.as_bytes();
-        &self.watermarks[usize::from(u16::from_le_bytes([a, b])) % WATERMARK_GROUPS]
+        &self.watermarks[usize::from(u16::from_le_bytes([a, b])) % INVALIDATION_WATERMARK_SLOTS]
     }
 }

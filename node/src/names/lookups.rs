@@ -10,7 +10,7 @@ use tokio::{
 };
 use wcdn_types::pb::edge::v1::{FindNamesRequest, FindNamesResponse};
 
-use super::{Names, metrics::LookupOutcome, response::LookupResponse};
+use super::{NameCache, metrics::LookupOutcome, response::LookupResponse};
 use crate::clients::Charge;
 
 /// Error for a name lookup that got no response.
@@ -45,11 +45,11 @@ pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Maximum pending lookups. Further ones fail immediately.
-const MAX_PENDING: usize = 256;
+const MAX_PENDING_LOOKUPS: usize = 256;
 
 impl PendingLookups {
     pub(super) fn new() -> Self {
-        let (sender, receiver) = mpsc::channel(MAX_PENDING);
+        let (sender, receiver) = mpsc::channel(MAX_PENDING_LOOKUPS);
         let in_flight = Mutex::default();
         Self { in_flight, sender, receiver: Mutex::new(Some(receiver)) }
     }
@@ -64,7 +64,7 @@ impl PendingLookups {
         if let Some(answer) = in_flight.get(&request) {
             return Ok(answer.clone());
         }
-        if in_flight.len() >= MAX_PENDING {
+        if in_flight.len() >= MAX_PENDING_LOOKUPS {
             return Err(LookupUnavailable.into());
         }
         let slot = self.sender.try_reserve().map_err(|_| LookupUnavailable)?;
@@ -76,7 +76,7 @@ impl PendingLookups {
     }
 }
 
-impl Names {
+impl NameCache {
     /// Queries a control plane. Only the first of several identical requests is charged.
     ///
     /// # Errors
@@ -117,14 +117,14 @@ impl Names {
     {
         let PendingLookup { request, answer: reply, charge } = lookup;
         let started_at = Instant::now();
-        let found = timeout(LOOKUP_TIMEOUT, self.fetch_current(&request, find))
+        let found = timeout(LOOKUP_TIMEOUT, self.lookup_until_current(&request, find))
             .await
             .ok()
             .flatten()
             .map(Arc::new);
         let result = match &found {
             // No charge: fetching the file is charged instead. Existing files are finite, but missing names are not.
-            Some(answer) if self.has_new_file(answer) => LookupOutcome::Found,
+            Some(answer) if self.contains_uncached_file(answer) => LookupOutcome::Found,
             Some(_) => {
                 charge.spend();
                 LookupOutcome::NothingNew
@@ -145,7 +145,7 @@ impl Names {
     }
 
     /// Repeats a lookup until no known event supersedes its result. Returns `None` if there is no valid response.
-    async fn fetch_current<F>(
+    async fn lookup_until_current<F>(
         &self,
         request: &FindNamesRequest,
         find: &impl Fn(FindNamesRequest) -> F,

@@ -9,7 +9,7 @@ use prometheus_client::{
     registry::Registry,
 };
 
-use super::Names;
+use super::NameCache;
 
 /// Counters of name lookups and denied requests.
 #[derive(Debug, Default)]
@@ -71,12 +71,18 @@ impl NameMetrics {
 }
 
 /// Registers gauges that read the name cache at each scrape.
-pub fn register_names(registry: &mut Registry, names: &Arc<Names>) {
+pub fn register_name_cache_gauges(registry: &mut Registry, names: &Arc<NameCache>) {
     registry.register_collector(Box::new(NameGauges(Arc::clone(names))));
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `register_name_cache_gauges`")]
+pub fn register_names(registry: &mut Registry, names: &Arc<NameCache>) {
+    register_name_cache_gauges(registry, names)
+}
+
 #[derive(Debug)]
-struct NameGauges(Arc<Names>);
+struct NameGauges(Arc<NameCache>);
 
 impl Collector for NameGauges {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 /// Tracker of the latest control plane response and lookup failure.
 #[derive(Debug, Default)]
-pub(super) struct Reachability(Mutex<ReachabilityState>);
+pub(super) struct ControlPlaneReachability(Mutex<ReachabilityState>);
 
 #[derive(Debug, Default)]
 struct ReachabilityState {
@@ -20,7 +20,7 @@ struct ReachabilityState {
 /// Time after a failed lookup during which cached entries are served without waiting for a control plane.
 pub(super) const UNREACHABLE_PERIOD: Duration = Duration::from_secs(5);
 
-impl Reachability {
+impl ControlPlaneReachability {
     /// Records that a control plane responded.
     pub(super) fn record_response(&self) {
         *self.0.lock() =
@@ -49,7 +49,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn silence_ends_by_itself_and_with_the_first_word() {
-        let contact = Reachability::default();
+        let contact = ControlPlaneReachability::default();
         assert!(!contact.is_unreachable());
         let asked = Instant::now();
         contact.record_timeout(asked);

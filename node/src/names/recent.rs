@@ -14,18 +14,18 @@ use parking_lot::RwLock;
 
 /// A bounded map that, when full, evicts the entries unused since the last eviction.
 #[derive(Debug)]
-pub(super) struct RecentCache<K, V> {
-    entries: RwLock<HashMap<K, Slot<V>, foldhash::fast::RandomState>>,
+pub(super) struct RecentlyUsedCache<K, V> {
+    entries: RwLock<HashMap<K, CacheSlot<V>, foldhash::fast::RandomState>>,
     capacity: usize,
 }
 
 #[derive(Debug)]
-struct Slot<V> {
+struct CacheSlot<V> {
     value: V,
     is_used: AtomicBool,
 }
 
-impl<K: Clone + Eq + Hash, V: Clone> RecentCache<K, V> {
+impl<K: Clone + Eq + Hash, V: Clone> RecentlyUsedCache<K, V> {
     /// Creates an empty cache for at most `capacity` entries.
     pub(super) fn new(capacity: usize) -> Self {
         Self { entries: RwLock::default(), capacity }
@@ -66,7 +66,7 @@ impl<K: Clone + Eq + Hash, V: Clone> RecentCache<K, V> {
                 });
             }
         }
-        entries.insert(key, Slot { value, is_used: AtomicBool::new(false) });
+        entries.insert(key, CacheSlot { value, is_used: AtomicBool::new(false) });
     }
 
     pub(super) fn remove_if(&self, should_remove: impl Fn(&K, &V) -> bool) {
@@ -96,7 +96,7 @@ mod tests {
 
     #[test]
     fn what_is_asked_for_outlasts_what_is_not() {
-        let recent = RecentCache::new(4);
+        let recent = RecentlyUsedCache::new(4);
         for n in 0..4 {
             recent.insert_if(n, n, |there| there.is_none());
         }
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn there_are_never_too_many_though_all_are_used() {
-        let recent = RecentCache::new(3);
+        let recent = RecentlyUsedCache::new(3);
         for n in 0..100 {
             recent.insert_if(n, (), |_| true);
             let found = (0..=n).filter(|n| recent.find(n).is_some()).count();

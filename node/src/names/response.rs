@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use wcdn_types::{
-    LeadsTo, Name, NameKey, Position,
+    Name, NameKey, NameTarget, Position,
     pb::edge::v1::{FindNamesRequest, FindNamesResponse, KeyReads},
 };
 
@@ -33,8 +33,8 @@ impl LookupResponse {
         let name = |name: &_| {
             let Name { key, leads_to } = Name::from_wire(name).ok()?;
             let file = leads_to.and_then(|leads_to| match leads_to {
-                LeadsTo::File(file) => Some(Arc::new(FileVersion::from(&file))),
-                LeadsTo::ChangedVault => None,
+                NameTarget::File(file) => Some(Arc::new(FileVersion::from(&file))),
+                NameTarget::ChangedVault => None,
             });
             Some((key, file))
         };

@@ -18,7 +18,7 @@ use super::{reachability::UNREACHABLE_PERIOD, *};
 use crate::{
     clients::{Charge, Clients},
     config::Limits,
-    event_log::{Follows, Lease, disk::Kept},
+    event_log::{Lease, LogFollowMode, disk::Kept},
 };
 
 const VAULT: &str = "vlt_1";
@@ -28,27 +28,27 @@ fn at(seq: u64) -> Position {
 }
 
 /// What a node knows that goes on in the log here, where it ends.
-fn names(position: Position) -> Arc<Names> {
+fn names(position: Position) -> Arc<NameCache> {
     let names = started(position);
     names.log.positions.head(position);
     names
 }
 
 /// The same before anybody has told it where the log ends.
-fn started(position: Position) -> Arc<Names> {
+fn started(position: Position) -> Arc<NameCache> {
     let lease = Lease { window: Duration::from_secs(5), is_strict: false };
     let kept = Kept { position, ..Kept::default() };
-    let log = Log::new(Follows::Log(lease), Some(&kept), Arc::default());
+    let log = Log::new(LogFollowMode::Log(lease), Some(&kept), Arc::default());
     let config = config::Names { memory: wcdn_types::ByteSize::mib(4) };
-    Arc::new(Names::new(&config, true, Arc::new(log), Arc::default()))
+    Arc::new(NameCache::new(&config, true, Arc::new(log), Arc::default()))
 }
 
 fn key(path: &str) -> NameKey {
     NameKey::of_file(VAULT, path)
 }
 
-fn file(version: u8) -> LeadsTo {
-    LeadsTo::File(NamedFile {
+fn file(version: u8) -> NameTarget {
+    NameTarget::File(NamedFile {
         content: ContentId::Blob(BlobId::from_bytes([version; 32])),
         file: "fil_1".into(),
         version: version.into(),
@@ -56,13 +56,13 @@ fn file(version: u8) -> LeadsTo {
     })
 }
 
-fn moved(path: &str, leads_to: Option<LeadsTo>) -> Name {
+fn moved(path: &str, leads_to: Option<NameTarget>) -> Name {
     Name { key: key(path), leads_to }
 }
 
 /// That a name moved, as if there had been no room to keep where to.
 fn moved_somewhere(path: &str) -> Name {
-    moved(path, Some(LeadsTo::ChangedVault))
+    moved(path, Some(NameTarget::ChangedVault))
 }
 
 fn question(path: &str) -> FindNamesRequest {
@@ -87,18 +87,18 @@ fn answered(question: &FindNamesRequest, at: Position, version: u8) -> LookupRes
     LookupResponse::new(question.clone(), answer(question, at, version)).unwrap()
 }
 
-fn told(names: &Names, question: &FindNamesRequest, at: Position, version: u8) {
+fn told(names: &NameCache, question: &FindNamesRequest, at: Position, version: u8) {
     names.cache_response(&answered(question, at, version));
 }
 
 /// The version that a path leads to; 0 if it leads nowhere, `None` if that must be asked.
-fn version(view: &NameView<'_>, path: &str) -> Option<u32> {
+fn version(view: &NameCacheView<'_>, path: &str) -> Option<u32> {
     let vault =
         VaultSettings::new(NamedVault { id: VAULT.to_owned(), ..NamedVault::default() }).unwrap();
     match view.find_file(&vault, path) {
-        Resolution::Found(file) => Some(file.version),
-        Resolution::NotFound => Some(0),
-        Resolution::Unknown => None,
+        NameResolution::Found(file) => Some(file.version),
+        NameResolution::NotFound => Some(0),
+        NameResolution::Unknown => None,
     }
 }
 
@@ -108,7 +108,7 @@ fn free() -> Result<Charge, LookupUnavailable> {
 
 /// Does something while a control plane answers as `find` says.
 async fn beside<T>(
-    names: &Names,
+    names: &NameCache,
     find: impl Fn(&FindNamesRequest) -> FindNamesResponse,
     doing: impl Future<Output = T>,
 ) -> T {
@@ -135,7 +135,7 @@ proptest! {
             let leads_to = is_there.then(|| file(u8::try_from(n + 1).unwrap()));
             names.apply_event(&[moved(&path(name), leads_to)], at(n as u64 + 1));
         }
-        let view = NameView::new(&names);
+        let view = NameCacheView::new(&names);
         for (n, (name, is_there)) in says.iter().enumerate() {
             if says[n + 1..].iter().all(|(other, _)| other != name) {
                 let expected = if *is_there { u32::try_from(n + 1).unwrap() } else { 0 };
@@ -156,7 +156,7 @@ async fn an_answer_that_an_event_overtakes_on_its_way_is_neither_followed_nor_ke
     };
     let told = beside(&names, find, names.lookup(question("a"), free)).await.unwrap();
     assert_eq!((asked.load(SeqCst), told.at), (3, at(6)), "until it has heard of the event");
-    assert_eq!(version(&NameView::new(&names), "a"), Some(6));
+    assert_eq!(version(&NameCacheView::new(&names), "a"), Some(6));
 }
 
 #[tokio::test(start_paused = true)]
@@ -166,18 +166,18 @@ async fn nothing_is_followed_where_every_control_plane_is_behind() {
     let behind = |question: &FindNamesRequest| answer(question, at(5), 5);
     let told = beside(&names, behind, names.lookup(question("a"), free)).await;
     assert_eq!(told.map(|answer| answer.at), Err(LookupUnavailable));
-    assert_eq!(version(&NameView::new(&names), "a"), None);
-    assert_eq!(version(&NameView::new(&names), "b"), None);
+    assert_eq!(version(&NameCacheView::new(&names), "a"), None);
+    assert_eq!(version(&NameCacheView::new(&names), "b"), None);
 }
 
 #[tokio::test]
 async fn what_a_request_was_told_counts_until_an_event_passes() {
     let names = names(at(4));
-    let mut view = NameView::new(&names);
+    let mut view = NameCacheView::new(&names);
     // As if there had been no room to keep it.
     view.add_response(Arc::new(answered(&question("a"), at(5), 5)));
     assert_eq!(version(&view, "a"), Some(5));
-    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
+    assert!(matches!(view.find_vault("photos"), NameResolution::Found(_)));
     names.apply_event(&[moved_somewhere("a")], at(6));
     assert_eq!(version(&view, "a"), None);
     names.apply_event(&[moved("a", Some(file(7)))], at(7));
@@ -221,19 +221,19 @@ async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers(
     told(&names, &question("a"), at(5), 5);
     names.apply_event(&[moved("b", Some(file(6)))], at(6));
     names.mark_stale_before(at(9));
-    let view = NameView::new(&names);
+    let view = NameCacheView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None));
-    assert_eq!(view.find_vault("photos"), Resolution::Unknown);
+    assert_eq!(view.find_vault("photos"), NameResolution::Unknown);
     names.reachability.record_timeout(Instant::now());
     assert_eq!((version(&view, "a"), version(&view, "b")), (Some(5), Some(6)));
-    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
+    assert!(matches!(view.find_vault("photos"), NameResolution::Found(_)));
     names.on_session_start(0);
     assert_eq!((version(&view, "a"), version(&view, "b")), (None, None), "one is there again");
     let find = |question: &FindNamesRequest| answer(question, at(head.load(SeqCst)), 9);
     let asking = async {
         let behind = names.lookup(question("a"), free).await;
         assert!(behind.is_err(), "what it tells is of before the snapshot");
-        let view = NameView::new(&names);
+        let view = NameCacheView::new(&names);
         assert_eq!(version(&view, "b"), Some(6), "nobody waits for one that is silent");
         advance(UNREACHABLE_PERIOD).await;
         assert_eq!(version(&view, "b"), None);
@@ -242,7 +242,7 @@ async fn after_a_snapshot_names_are_asked_for_again_and_serve_if_nobody_answers(
     };
     beside(&names, find, asking).await;
     names.apply_event(&[moved("b", None)], at(10));
-    let view = NameView::new(&names);
+    let view = NameCacheView::new(&names);
     assert_eq!((version(&view, "a"), version(&view, "b")), (Some(9), Some(0)));
 }
 
@@ -252,21 +252,21 @@ async fn a_vault_that_changed_is_asked_for_again_by_whatever_it_is_called() {
     for called in ["photos", VAULT] {
         told(&names, &FindNamesRequest { vault: called.to_owned(), ..question("a") }, at(5), 5);
     }
-    let view = NameView::new(&names);
-    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
-    let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(LeadsTo::ChangedVault) };
+    let view = NameCacheView::new(&names);
+    assert!(matches!(view.find_vault("photos"), NameResolution::Found(_)));
+    let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(NameTarget::ChangedVault) };
     names.apply_event(&[changed], at(6));
     assert_eq!(
         (view.find_vault("photos"), view.find_vault(VAULT)),
-        (Resolution::Unknown, Resolution::Unknown)
+        (NameResolution::Unknown, NameResolution::Unknown)
     );
     told(&names, &question("a"), at(5), 5);
-    assert_eq!(view.find_vault("photos"), Resolution::Unknown, "that answer was overtaken");
+    assert_eq!(view.find_vault("photos"), NameResolution::Unknown, "that answer was overtaken");
     told(&names, &question("a"), at(6), 5);
-    assert!(matches!(view.find_vault("photos"), Resolution::Found(_)));
+    assert!(matches!(view.find_vault("photos"), NameResolution::Found(_)));
     let gone = FindNamesResponse { position: Some(at(7).into()), ..FindNamesResponse::default() };
     names.cache_response(&LookupResponse::new(question("a"), gone).unwrap());
-    assert_eq!(view.find_vault("photos"), Resolution::NotFound);
+    assert_eq!(view.find_vault("photos"), NameResolution::NotFound);
 }
 
 #[tokio::test]
@@ -276,17 +276,17 @@ async fn whether_a_key_reads_a_vault_is_asked_again_once_either_changed() {
     let question = FindNamesRequest { key_id: id.to_string(), ..question("a") };
     let reads = || {
         let told = NamedVault { id: VAULT.to_owned(), ..NamedVault::default() };
-        NameView::new(&names).read_access_until(&VaultSettings::new(told).unwrap(), &id)
+        NameCacheView::new(&names).read_access_until(&VaultSettings::new(told).unwrap(), &id)
     };
     told(&names, &question, at(5), 5);
-    assert_eq!(reads(), Resolution::Found(u64::MAX));
+    assert_eq!(reads(), NameResolution::Found(u64::MAX));
     names.log.keys.hear(&KeyState { id: id.clone(), secrets: vec![], per_minute: 0 }, at(6));
-    assert_eq!(reads(), Resolution::Unknown);
+    assert_eq!(reads(), NameResolution::Unknown);
     told(&names, &question, at(6), 5);
-    assert_eq!(reads(), Resolution::Found(u64::MAX));
-    let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(LeadsTo::ChangedVault) };
+    assert_eq!(reads(), NameResolution::Found(u64::MAX));
+    let changed = Name { key: NameKey::of_vault(VAULT), leads_to: Some(NameTarget::ChangedVault) };
     names.apply_event(&[changed], at(7));
-    assert_eq!(reads(), Resolution::Unknown);
+    assert_eq!(reads(), NameResolution::Unknown);
 }
 
 #[tokio::test]
@@ -306,14 +306,14 @@ async fn a_version_that_is_missing_may_appear_without_a_word() {
 async fn a_node_that_was_started_asks_until_it_has_caught_up() {
     let names = started(at(4));
     told(&names, &question("a"), at(5), 5);
-    let mut view = NameView::new(&names);
-    assert_eq!((version(&view, "a"), view.find_vault("photos")), (None, Resolution::Unknown));
+    let mut view = NameCacheView::new(&names);
+    assert_eq!((version(&view, "a"), view.find_vault("photos")), (None, NameResolution::Unknown));
     view.add_response(Arc::new(answered(&question("a"), at(6), 6)));
     assert_eq!(version(&view, "a"), Some(6), "what it is told itself counts");
     names.log.positions.head(at(6));
-    assert_eq!(version(&NameView::new(&names), "a"), None);
+    assert_eq!(version(&NameCacheView::new(&names), "a"), None);
     names.log.positions.advance(at(6));
-    assert_eq!(version(&NameView::new(&names), "a"), Some(5));
+    assert_eq!(version(&NameCacheView::new(&names), "a"), Some(5));
 }
 
 #[tokio::test]
@@ -332,16 +332,16 @@ async fn names_outlast_a_restart_and_are_proven_if_the_log_goes_on_no_later() {
     {
         let again = names(goes_on);
         again.restore(dir.path());
-        let view = NameView::new(&again);
+        let view = NameCacheView::new(&again);
         assert_eq!(version(&view, "a").is_some(), is_proven, "{goes_on:?}");
         assert_eq!(
-            matches!(view.find_vault("photos"), Resolution::Found(_)),
+            matches!(view.find_vault("photos"), NameResolution::Found(_)),
             is_proven,
             "{goes_on:?}"
         );
         again.reachability.record_timeout(Instant::now());
         assert_eq!(version(&view, "a"), Some(5));
-        let Resolution::Found(vault) = view.find_vault("photos") else { panic!("it is known") };
+        let NameResolution::Found(vault) = view.find_vault("photos") else { panic!("it is known") };
         let pepper = again.log.keys.pepper().unwrap();
         assert!(vault.signing_secret(1, &pepper, 0).is_some(), "links can be checked");
     }

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use wcdn_types::{KeyId, NameKey, Position};
 
-use super::{FileVersion, LookupResponse, NameEntry, Names, VaultSettings, read_permission_key};
+use super::{
+    FileVersion, LookupResponse, NameCache, NameEntry, VaultSettings, read_permission_key,
+};
 
 /// Result of a name cache lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Resolution<T> {
+pub(crate) enum NameResolution<T> {
     /// The item exists.
     Found(T),
     /// The item is known not to exist.
@@ -19,15 +21,15 @@ pub(crate) enum Resolution<T> {
 
 /// One request's view of the name cache. Every read returns the current state.
 #[derive(Debug)]
-pub(crate) struct NameView<'n> {
-    names: &'n Names,
+pub(crate) struct NameCacheView<'n> {
+    names: &'n NameCache,
     /// This request's lookup results, kept here in case the cache evicts them.
     responses: Vec<Arc<LookupResponse>>,
 }
 
-impl<'n> NameView<'n> {
+impl<'n> NameCacheView<'n> {
     /// Creates a view with no lookup results.
-    pub(crate) fn new(names: &'n Names) -> Self {
+    pub(crate) fn new(names: &'n NameCache) -> Self {
         Self { names, responses: Vec::new() }
     }
 
@@ -37,19 +39,20 @@ impl<'n> NameView<'n> {
     }
 
     /// Looks up a vault by ID or name.
-    pub(crate) fn find_vault(&self, name: &str) -> Resolution<Arc<VaultSettings>> {
-        let cached = self.names.vaults.find(name).filter(|entry| self.may_use(entry.at));
+    pub(crate) fn find_vault(&self, name: &str) -> NameResolution<Arc<VaultSettings>> {
+        let cached =
+            self.names.vaults.find(name).filter(|entry| self.may_use_cached_entry(entry.at));
         let vault = cached.map(|entry| entry.vault).or_else(|| {
             let mut responses =
                 self.current_responses().filter(|response| response.request.vault == name);
             responses.find_map(|response| response.vault.clone())
         });
         if let Some(vault) = vault {
-            return Resolution::Found(vault);
+            return NameResolution::Found(vault);
         }
         match self.resolve(&NameKey::of_vault(name)) {
-            Resolution::NotFound => Resolution::NotFound,
-            Resolution::Found(_) | Resolution::Unknown => Resolution::Unknown,
+            NameResolution::NotFound => NameResolution::NotFound,
+            NameResolution::Found(_) | NameResolution::Unknown => NameResolution::Unknown,
         }
     }
 
@@ -58,7 +61,7 @@ impl<'n> NameView<'n> {
         &self,
         vault: &VaultSettings,
         path: &str,
-    ) -> Resolution<Arc<FileVersion>> {
+    ) -> NameResolution<Arc<FileVersion>> {
         self.resolve(&NameKey::of_file(vault.id(), path))
     }
 
@@ -67,14 +70,18 @@ impl<'n> NameView<'n> {
         &self,
         file: &FileVersion,
         number: u32,
-    ) -> Resolution<Arc<FileVersion>> {
+    ) -> NameResolution<Arc<FileVersion>> {
         self.resolve(&NameKey::of_version(&file.id, number))
     }
 
     /// Returns when an API key's read access to a vault expires, in Unix milliseconds.
-    pub(crate) fn read_access_until(&self, vault: &VaultSettings, key: &KeyId) -> Resolution<u64> {
+    pub(crate) fn read_access_until(
+        &self,
+        vault: &VaultSettings,
+        key: &KeyId,
+    ) -> NameResolution<u64> {
         let is_current = |at| {
-            self.may_use(at)
+            self.may_use_cached_entry(at)
                 && at >= self.names.log.keys.changed_at(key)
                 && self.names.files.is_unchanged_since(&NameKey::of_vault(vault.id()), at)
         };
@@ -87,17 +94,19 @@ impl<'n> NameView<'n> {
             self.current_responses().find(is_matching)?.read_permission()
         });
         match permission {
-            None => Resolution::Unknown,
-            Some(permission) => permission.until_ms.map_or(Resolution::NotFound, Resolution::Found),
+            None => NameResolution::Unknown,
+            Some(permission) => {
+                permission.until_ms.map_or(NameResolution::NotFound, NameResolution::Found)
+            }
         }
     }
 
-    fn resolve(&self, key: &NameKey) -> Resolution<Arc<FileVersion>> {
-        let cached = self.names.files.find(key).filter(|entry| self.may_use(entry.at));
+    fn resolve(&self, key: &NameKey) -> NameResolution<Arc<FileVersion>> {
+        let cached = self.names.files.find(key).filter(|entry| self.may_use_cached_entry(entry.at));
         match cached.or_else(|| self.current_responses().find_map(|response| response.entry(key))) {
-            None => Resolution::Unknown,
+            None => NameResolution::Unknown,
             Some(NameEntry { leads_to, .. }) => {
-                leads_to.map_or(Resolution::NotFound, Resolution::Found)
+                leads_to.map_or(NameResolution::NotFound, NameResolution::Found)
             }
         }
     }
@@ -112,7 +121,7 @@ impl<'n> NameView<'n> {
     }
 
     /// Returns whether a cached entry that was valid up to `at` may be used.
-    fn may_use(&self, at: Position) -> bool {
+    fn may_use_cached_entry(&self, at: Position) -> bool {
         self.names.is_fresh(at) || self.names.is_control_plane_down()
     }
 }

@@ -22,7 +22,7 @@ use crate::{
     config::Config,
     control::{
         Client, ControlCatchup, OpenSessions, Sessions,
-        committee::Committees,
+        committee::CommitteeUpdater,
         endpoint,
         inspect::Inspector,
         join_status::JoinStatus,
@@ -33,14 +33,14 @@ use crate::{
     },
     edge::Edge,
     event_log::{
-        Follows, Lease, Log,
+        Lease, Log, LogFollowMode,
         disk::{Disk, Kept, by_clock},
     },
     events::{apply::Applier, outcome::Outcomes, redis::RedisRemovals},
     ipfs::IpfsClient,
     machine::ResourceSampler,
     metrics::Metrics,
-    names::{self, Names},
+    names::{self, NameCache},
     peer::view::View,
     pins::{Reconciler, reconciler, reports::Reports},
     secrets::Secrets,
@@ -91,14 +91,15 @@ pub(super) fn kept(config: &Config, metrics: &Metrics) -> io::Result<Option<(Arc
 /// What is known of the log at the start.
 pub(super) fn log(config: &Config, kept: Option<&Kept>, metrics: &Metrics) -> Arc<Log> {
     let lease = Lease { window: config.cluster.lease.duration(), is_strict: config.cluster.strict };
-    let follows = if config.control.is_given() { Follows::Log(lease) } else { Follows::None };
+    let follows =
+        if config.control.is_given() { LogFollowMode::Log(lease) } else { LogFollowMode::None };
     Arc::new(Log::new(follows, kept, Arc::clone(&metrics.events)))
 }
 
 /// What is known of names at the start.
-pub(super) fn names(config: &Config, log: &Arc<Log>, metrics: &Metrics) -> Arc<Names> {
+pub(super) fn names(config: &Config, log: &Arc<Log>, metrics: &Metrics) -> Arc<NameCache> {
     let (is_told, log) = (config.control.is_given(), Arc::clone(log));
-    Arc::new(Names::new(&config.names, is_told, log, Arc::clone(&metrics.names)))
+    Arc::new(NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names)))
 }
 
 /// Begins to follow, if there is a control plane.
@@ -125,7 +126,7 @@ pub(super) fn start(
     let (disk, kept) = kept.unzip();
     let kept = kept.and_then(|kept| kept.origins);
     let origins = PoolSelection::new(edge.fills.pool().clone(), disk.clone(), kept);
-    let committees = Committees::new(Arc::clone(&edge.membership), disk.clone());
+    let committees = CommitteeUpdater::new(Arc::clone(&edge.membership), disk.clone());
     if let (Some(disk), Some(dir)) = (&disk, &config.node.state_dir) {
         let names = Arc::clone(&edge.names);
         names.restore(dir);
@@ -207,7 +208,7 @@ pub(super) fn session_check(
 async fn keep(
     disk: Arc<Disk>,
     log: Arc<Log>,
-    names: Arc<Names>,
+    names: Arc<NameCache>,
     dir: PathBuf,
     shutdown: CancellationToken,
 ) {
@@ -217,7 +218,7 @@ async fn keep(
 
 /// Begins to have the names told that requests ask for.
 fn tell_names(
-    names: Arc<Names>,
+    names: Arc<NameCache>,
     open_sessions: OpenSessions,
     tasks: &TaskTracker,
     shutdown: &CancellationToken,
@@ -258,7 +259,9 @@ fn tell_copies(
     shutdown: &CancellationToken,
 ) {
     let telling = async move {
-        ipfs.copies().serve_lookups(|question| find_copy(open_sessions.clone(), question)).await;
+        ipfs.copy_resolver()
+            .serve_lookups(|question| find_copy(open_sessions.clone(), question))
+            .await;
     };
     tasks.spawn(shutdown.clone().run_until_cancelled_owned(telling));
 }

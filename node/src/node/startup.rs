@@ -15,9 +15,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Waits until the edge knows the current purges and blocks, for at most `grace`.
 ///
 /// Receipts omit an edge that stopped cleanly, so it should receive no traffic until it has caught up.
-pub(super) async fn wait_for_log(log: Arc<Log>, grace: Duration) {
-    let has_state = log.has_begun();
-    let is_current = || if has_state { log.positions.has_caught_up() } else { log.has_begun() };
+pub(super) async fn wait_for_event_log_catch_up(log: Arc<Log>, grace: Duration) {
+    let has_state = log.has_started_serving();
+    let is_current =
+        || if has_state { log.positions.has_caught_up() } else { log.has_started_serving() };
     let limit = if has_state { grace.min(CATCH_UP_TIMEOUT) } else { grace };
     let waiting = async {
         while !is_current() {
@@ -30,7 +31,7 @@ pub(super) async fn wait_for_log(log: Arc<Log>, grace: Duration) {
             "not in sync with a control plane; serving without the latest purges and blocks"
         );
     }
-    log.begin();
+    log.start_serving();
 }
 
 #[cfg(test)]
@@ -39,14 +40,14 @@ mod tests {
     use wcdn_types::Position;
 
     use super::*;
-    use crate::event_log::{Follows, Lease, disk::Kept};
+    use crate::event_log::{Lease, LogFollowMode, disk::Kept};
 
     const GRACE: Duration = Duration::from_secs(10);
 
     fn restarted_at(seq: u64) -> Arc<Log> {
         let lease = Lease { window: Duration::from_secs(5), is_strict: false };
         let kept = Kept { position: Position { epoch: 1, seq }, ..Kept::default() };
-        Arc::new(Log::new(Follows::Log(lease), Some(&kept), Arc::default()))
+        Arc::new(Log::new(LogFollowMode::Log(lease), Some(&kept), Arc::default()))
     }
 
     #[tokio::test(start_paused = true)]
@@ -59,7 +60,7 @@ mod tests {
             log.positions.advance(head);
         };
         let ready = async {
-            wait_for_log(Arc::clone(&log), GRACE).await;
+            wait_for_event_log_catch_up(Arc::clone(&log), GRACE).await;
             log.positions.applied()
         };
         assert_eq!(tokio::join!(catch_up, ready).1, head);
@@ -69,9 +70,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn without_a_control_plane_it_waits_only_briefly_and_an_edge_without_one_not_at_all() {
         let started = Instant::now();
-        wait_for_log(Log::none(), GRACE).await;
+        wait_for_event_log_catch_up(Log::none(), GRACE).await;
         assert_eq!(started.elapsed(), Duration::ZERO);
-        wait_for_log(restarted_at(5), GRACE).await;
+        wait_for_event_log_catch_up(restarted_at(5), GRACE).await;
         assert_eq!(started.elapsed(), CATCH_UP_TIMEOUT);
     }
 }

@@ -7,7 +7,7 @@ use super::{
     wire::{InvalidField, Refusal},
 };
 use crate::{
-    content::Absence,
+    content::UnavailableReason,
     origin::{min_rate::Trickle, outlier_detection::Verdict},
 };
 
@@ -79,8 +79,10 @@ impl PeerError {
             Self::Full(_) => "full",
             Self::Silent(_) => "silent",
             Self::Refused(Refusal::Malformed) => "not_understood",
-            Self::Refused(Refusal::Absent { absence: Absence::Blocked, .. }) => "blocked",
-            Self::Refused(Refusal::Absent { absence: Absence::NotFound, .. }) => "not_found",
+            Self::Refused(Refusal::Absent { absence: UnavailableReason::Blocked, .. }) => "blocked",
+            Self::Refused(Refusal::Absent { absence: UnavailableReason::NotFound, .. }) => {
+                "not_found"
+            }
             Self::Refused(Refusal::Behind) | Self::Older => "behind",
             Self::Refused(Refusal::Large { .. }) => "large",
             Self::Refused(Refusal::Withheld) => "withheld",

@@ -189,7 +189,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        event_log::{Follows, Lease},
+        event_log::{Lease, LogFollowMode},
         peer::ring::RingNode,
     };
 
@@ -201,7 +201,7 @@ mod tests {
 
     fn notes() -> (Notes, ToTell, Arc<Log>) {
         let lease = Lease { window: Duration::from_secs(60), is_strict: false };
-        let log = Arc::new(Log::new(Follows::Log(lease), None, Arc::default()));
+        let log = Arc::new(Log::new(LogFollowMode::Log(lease), None, Arc::default()));
         log.removed.begin(1);
         log.positions.hear(at(10));
         let voucher = Arc::new(Voucher::new(&[7; 32], None));

@@ -28,7 +28,7 @@ use wcdn_types::{BlobId, NodeId, Position};
 pub use self::InvalidField as Odd;
 use super::attestation::LENGTH;
 use crate::{
-    content::{Absence, Source},
+    content::{Source, UnavailableReason},
     entry::{Key, Part},
 };
 
@@ -72,7 +72,7 @@ pub enum Refusal {
     #[error("the peer edge could not get the blob from its origins: {absence:?}")]
     Absent {
         /// What they said.
-        absence: Absence,
+        absence: UnavailableReason,
         /// The position that was known when they were asked.
         token: Position,
         /// How long ago they were.
@@ -213,8 +213,8 @@ impl Refusal {
     pub fn status(&self) -> StatusCode {
         match self {
             Self::Malformed => StatusCode::BAD_REQUEST,
-            Self::Absent { absence: Absence::Blocked, .. } => StatusCode::FORBIDDEN,
-            Self::Absent { absence: Absence::NotFound, .. } => StatusCode::NOT_FOUND,
+            Self::Absent { absence: UnavailableReason::Blocked, .. } => StatusCode::FORBIDDEN,
+            Self::Absent { absence: UnavailableReason::NotFound, .. } => StatusCode::NOT_FOUND,
             Self::Behind => StatusCode::CONFLICT,
             Self::Large { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Self::Withheld => StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS,
@@ -245,8 +245,8 @@ impl Refusal {
     fn read(status: StatusCode, headers: &HeaderMap) -> Result<Self, InvalidField> {
         Ok(match status {
             StatusCode::BAD_REQUEST => Self::Malformed,
-            StatusCode::FORBIDDEN => Self::absent(Absence::Blocked, headers)?,
-            StatusCode::NOT_FOUND => Self::absent(Absence::NotFound, headers)?,
+            StatusCode::FORBIDDEN => Self::absent(UnavailableReason::Blocked, headers)?,
+            StatusCode::NOT_FOUND => Self::absent(UnavailableReason::NotFound, headers)?,
             StatusCode::CONFLICT => Self::Behind,
             StatusCode::PAYLOAD_TOO_LARGE => {
                 Self::Large { total: number(headers, TOTAL)?, token: position(headers, TOKEN)? }
@@ -264,7 +264,7 @@ impl Refusal {
 }
 
 impl Refusal {
-    fn absent(absence: Absence, headers: &HeaderMap) -> Result<Self, InvalidField> {
+    fn absent(absence: UnavailableReason, headers: &HeaderMap) -> Result<Self, InvalidField> {
         let age = Duration::from_millis(number(headers, AGE)?);
         Ok(Self::Absent { absence, token: position(headers, TOKEN)?, age })
     }

@@ -19,7 +19,7 @@ use crate::{
         payload::{BodyChunk, PayloadSource},
     },
     entry::Record,
-    event_log::{Log, guard::BlockGuard},
+    event_log::{Log, guard::BlocklistGuard},
     peer::{
         attestation::{Attestation, Voucher},
         wire,
@@ -42,7 +42,7 @@ struct End {
     /// Vouches for the bytes, if they are a whole blob.
     voucher: Option<Arc<Voucher>>,
     log: Arc<Log>,
-    guard: BlockGuard,
+    guard: BlocklistGuard,
     _place: Place,
 }
 

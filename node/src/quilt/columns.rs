@@ -20,7 +20,7 @@ use crate::{
     clients::Account,
     entry::{
         self, Level, UNCHECKED_TTL,
-        quilt_index::{Indexed, QuiltLayout, UnreservedIndex},
+        quilt_index::{CachedQuiltIndex, IndexWithoutReservation, QuiltLayout},
     },
     origin::{
         Origin,
@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Timeout for a quilt's hashes, which determine how it is fetched. They usually take one round trip.
-const HASHES_TIMEOUT: Duration = Duration::from_secs(1);
+const SLIVER_HASHES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A quilt file fetched from an origin.
 enum FetchedFile {
@@ -54,7 +54,7 @@ impl Quilts {
         let pending_hashes =
             if fills.checks() { self.context.storage_nodes.request_hashes(id) } else { None };
         let hashes = match pending_hashes {
-            Some(pending_hashes) => pending_hashes.until_overdue(HASHES_TIMEOUT).await,
+            Some(pending_hashes) => pending_hashes.wait_until_overdue(SLIVER_HASHES_TIMEOUT).await,
             None => None,
         };
         drop(charge);
@@ -89,7 +89,7 @@ impl Quilts {
         &self,
         layout: QuiltLayout,
         account: &Account,
-    ) -> Result<Arc<Indexed>, QuiltServeError> {
+    ) -> Result<Arc<CachedQuiltIndex>, QuiltServeError> {
         let (cache, fills, id) = (&self.context.cache, &self.context.fills, layout.id);
         let charge = fills.charge(account)?;
         charge.spend();
@@ -98,7 +98,7 @@ impl Quilts {
         if !is_verified && !fills.probes() {
             return Err(FillError::Unverifiable { total: layout.length }.into());
         }
-        let unreserved = UnreservedIndex::new(index, id);
+        let unreserved = IndexWithoutReservation::new(index, id);
         let hashes = layout.hashes.as_ref().map_or(0, |hashes| hashes.encoding().n_shards());
         let reservation = cache.reserve(unreserved.weight() + 64 * u64::from(hashes));
         let reservation = reservation.ok_or(QuiltServeError::NoRoom)?;
@@ -131,7 +131,7 @@ impl Quilts {
             };
             let (count, bytes) = index.to_columns();
             let is_valid = self.context.verify_columns(hashes, 0..count, vec![bytes.into()]).await;
-            self.context.record_check(is_valid);
+            self.context.record_column_verification(is_valid);
             if is_valid {
                 source.record_success(&origin);
                 suspects.iter().filter(|(other, _)| *other != index).for_each(|it| it.1.lied(&id));
@@ -164,14 +164,15 @@ impl Quilts {
     /// Fetches one file by its columns.
     pub(super) async fn fetch_file_by_columns(
         &self,
-        indexed: &Indexed,
+        indexed: &CachedQuiltIndex,
         id: QuiltPatchId,
         account: &Account,
         timeout: Duration,
     ) -> Result<File, QuiltServeError> {
         let (cache, fills) = (&self.context.cache, &self.context.fills);
         let no_file = || QuiltServeError::NotAQuilt(QuiltError::Malformed { what: "file" });
-        let patch = indexed.index.patches().iter().find(|patch| file_entry::matches_id(patch, &id));
+        let patch =
+            indexed.index.patches().iter().find(|patch| file_entry::matches_patch_id(patch, &id));
         let (patch, layout) = patch.zip(indexed.layout.as_ref()).ok_or_else(no_file)?;
         let max_bytes = u64::from(id.end() - id.start()) * layout.shape.column_len() as u64;
         if max_bytes > fills.whole() {
@@ -241,7 +242,7 @@ impl Quilts {
             };
             let head = patch.head(data.len() as u64).unwrap_or_default().into();
             let is_valid = context.verify_columns(hashes, columns.clone(), vec![head, data]).await;
-            context.record_check(is_valid);
+            context.record_column_verification(is_valid);
             let digest = blake3::hash(&file.data);
             if is_valid {
                 source.record_success(&origin);

@@ -13,12 +13,12 @@ use crate::{
     cache::{Cache, fill::Fills},
     entry::quilt_index::QuiltLayout,
     storage_nodes::StorageNodes,
-    verify::metrics::{Checked, VerifyMetrics},
+    verify::metrics::{VerificationResultLabel, VerifyMetrics},
 };
 
 /// Dependencies for reading quilts. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct Context {
+pub struct QuiltReadContext {
     /// The network's erasure coding parameters.
     pub encoding: Encoding,
     /// Cache for quilt files.
@@ -33,11 +33,21 @@ pub struct Context {
     pub cores: Arc<Semaphore>,
 }
 
-impl Context {
+#[doc(hidden)]
+#[deprecated(note = "renamed to `QuiltReadContext`")]
+pub type Context = QuiltReadContext;
+
+impl QuiltReadContext {
     /// Creates a concurrency limit of half the CPUs, and at least one.
-    pub fn cores() -> Arc<Semaphore> {
+    pub fn new_cpu_semaphore() -> Arc<Semaphore> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Arc::new(Semaphore::new(cores.div_ceil(2)))
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `new_cpu_semaphore`")]
+    pub fn cores() -> Arc<Semaphore> {
+        Self::new_cpu_semaphore()
     }
 
     /// Returns whether `bytes`, concatenated, match the hashes of these columns.
@@ -55,10 +65,10 @@ impl Context {
     }
 
     /// Counts the result of a column verification.
-    pub(super) fn record_check(&self, is_match: bool) {
+    pub(super) fn record_column_verification(&self, is_match: bool) {
         let result = if is_match { "match" } else { "mismatch" };
-        self.metrics.proof.record_check("proof");
-        self.metrics.verified.get_or_create(&Checked { result }).inc();
+        self.metrics.proof.record_verification("proof");
+        self.metrics.verified.get_or_create(&VerificationResultLabel { result }).inc();
     }
 
     /// Fetches a column from its storage node and verifies it.

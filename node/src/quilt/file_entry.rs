@@ -73,6 +73,6 @@ pub(super) fn etag(id: &QuiltPatchId, is_checked: bool) -> HeaderValue {
 }
 
 /// Returns whether a patch occupies the columns that `id` specifies.
-pub(super) fn matches_id(patch: &QuiltPatch, id: &QuiltPatchId) -> bool {
+pub(super) fn matches_patch_id(patch: &QuiltPatch, id: &QuiltPatchId) -> bool {
     (patch.start, patch.end) == (id.start(), id.end())
 }

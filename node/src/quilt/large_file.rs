@@ -10,11 +10,11 @@ use wcdn_walrus::{
     quilt::{self, QuiltPatch},
 };
 
-use super::{context::Context, file_entry, part_source::OriginFailover};
+use super::{context::QuiltReadContext, file_entry, part_source::OriginFailover};
 use crate::{
     cache::{fill::error::FillError, payload::PayloadSource},
     clients::{Account, Charge},
-    content::Described,
+    content::OwnerMetadata,
     entry::{Level, budget::Reservation, quilt_index::QuiltLayout},
     origin::{
         Origin,
@@ -27,7 +27,7 @@ use crate::{
 #[derive(Debug)]
 pub struct LargeFile {
     reader: ColumnReader,
-    described: Described,
+    described: OwnerMetadata,
     token: Position,
 }
 
@@ -37,7 +37,7 @@ pub struct LargeFile {
 /// storage nodes. An aggregator is the fallback, and is read from the start whatever range is wanted.
 #[derive(Debug)]
 struct ColumnReader {
-    context: Context,
+    context: QuiltReadContext,
     layout: QuiltLayout,
     patch: QuiltPatch,
     /// The header that precedes the content in the first column.
@@ -45,7 +45,7 @@ struct ColumnReader {
     /// Length of the content in bytes.
     length: u64,
     source: OriginFailover,
-    open: Option<OpenDownload>,
+    open: Option<ActiveOriginDownload>,
     /// A column that was read ahead.
     ready: Option<ColumnContent>,
     _charge: Charge,
@@ -53,7 +53,7 @@ struct ColumnReader {
 
 /// A download of the file's content from an origin.
 #[derive(Debug)]
-struct OpenDownload {
+struct ActiveOriginDownload {
     download: Download,
     /// Bytes consumed so far.
     offset: u64,
@@ -73,7 +73,7 @@ struct ColumnContent {
 impl LargeFile {
     /// Opens a file, and reads its first column.
     pub(super) async fn open(
-        context: &Context,
+        context: &QuiltReadContext,
         layout: &QuiltLayout,
         patch: &QuiltPatch,
         account: &Account,
@@ -105,7 +105,7 @@ impl LargeFile {
         let is_checked = reader.layout.hashes.is_some() || !context.fills.checks();
         let etag = file_entry::etag(&patch.id(layout.id), is_checked);
         let (media, owner_headers) = (Some(media), Arc::new(owner_headers));
-        let described = Described { etag, media, owner_headers, age: Duration::ZERO };
+        let described = OwnerMetadata { etag, media, owner_headers, age: Duration::ZERO };
         Ok(Self { reader, described, token })
     }
 
@@ -125,8 +125,14 @@ impl LargeFile {
     }
 
     /// Returns the file's metadata.
-    pub fn described(&self) -> Described {
+    pub fn file_metadata(&self) -> OwnerMetadata {
         self.described.clone()
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `file_metadata`")]
+    pub fn described(&self) -> OwnerMetadata {
+        self.file_metadata()
     }
 
     /// Streams the bytes of `range`.
@@ -164,7 +170,7 @@ impl ColumnReader {
 
     /// Reads the first column with content, which gives the file's length.
     async fn read_first_column(&mut self) -> Result<ColumnContent, FillError> {
-        if let Some(first) = self.first_from_storage_node().await {
+        if let Some(first) = self.first_column_from_storage_node().await {
             return first;
         }
         loop {
@@ -185,7 +191,7 @@ impl ColumnReader {
     }
 
     /// Reads the first column from its storage node.
-    async fn first_from_storage_node(&mut self) -> Option<Result<ColumnContent, FillError>> {
+    async fn first_column_from_storage_node(&mut self) -> Option<Result<ColumnContent, FillError>> {
         let column = self.context.fetch_column(&self.layout, self.patch.start).await?;
         let (head, length) = quilt::measure(&column)?;
         if head as u64 + length > self.max_length() {
@@ -290,7 +296,7 @@ impl ColumnReader {
                 self.length = says;
                 self.head = self.patch.head(says).unwrap_or_default().into();
             }
-            self.open = Some(OpenDownload { download, offset: 0, buffered: Bytes::new() });
+            self.open = Some(ActiveOriginDownload { download, offset: 0, buffered: Bytes::new() });
             return Ok(());
         }
     }
@@ -316,7 +322,7 @@ impl ColumnReader {
         let head = self.head.slice(before.min(self.head.len())..);
         let all = vec![head, bytes.clone()];
         let is_valid = self.context.verify_columns(hashes, column..column + 1, all).await;
-        self.context.record_check(is_valid);
+        self.context.record_column_verification(is_valid);
         Some((bytes, is_valid))
     }
 
@@ -337,7 +343,7 @@ impl ColumnReader {
     }
 }
 
-impl OpenDownload {
+impl ActiveOriginDownload {
     /// Reads `span`, skipping any bytes before it. It must not start before the current offset.
     async fn read_span(&mut self, span: &Range<u64>) -> Result<Bytes, AttemptError> {
         let capacity = usize::try_from(span.end - span.start).unwrap_or_default();

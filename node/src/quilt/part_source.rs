@@ -70,7 +70,7 @@ impl OriginFailover {
                     match response {
                         Ok(response) => {
                             self.origins.heard_of(&origin);
-                            self.release_hedged(in_flight, started_at);
+                            self.release_hedged_origins(in_flight, started_at);
                             return Ok(response);
                         }
                         Err(error) => self.origins.failed(&origin, &error),
@@ -88,7 +88,7 @@ impl OriginFailover {
     }
 
     /// Records the hedge result for abandoned requests, and makes their origins available again.
-    fn release_hedged(
+    fn release_hedged_origins(
         &mut self,
         in_flight: Vec<(Arc<Origin>, Instant)>,
         winner_started_at: Instant,

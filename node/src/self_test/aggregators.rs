@@ -14,14 +14,14 @@ use wcdn_types::{
 };
 use wcdn_walrus::{Aggregator, AggregatorError, BlobResponse, BodyError, Encoding, blob_id};
 
-use super::{MAX_PROBES, TIMEOUT, format_error, timeout_message};
+use super::{MAX_PROBE_TARGETS, TIMEOUT, format_error, timeout_message};
 use crate::origin::Pool;
 
 /// The largest blob that is read.
 const MAX_BLOB: u64 = 16 << 20;
 
 /// Bytes requested by a range probe.
-const RANGE_LENGTH: usize = 16;
+const RANGE_PROBE_BYTES: usize = 16;
 
 /// State that the probes of one self-test share.
 struct ProbeContext {
@@ -66,7 +66,7 @@ pub(super) async fn probe_all(
     let run = &ProbeContext { encoding, verified: Mutex::default() };
     let reports = pool.reports();
     let mut origins = pool.ranked(&BlobId::from_bytes([0; 32]), None);
-    origins.truncate(MAX_PROBES);
+    origins.truncate(MAX_PROBE_TARGETS);
     origins.sort_by(|a, b| a.name().cmp(b.name()));
     let probes = origins.iter().map(|origin| {
         let ejected = reports.iter().any(|it| it.name == *origin.name() && it.is_banned);
@@ -90,7 +90,7 @@ impl ProbeContext {
         aggregator: &Aggregator,
         blob: Option<BlobId>,
     ) -> Result<AggregatorProbe, ProbeFailure> {
-        let (is_up, read) = tokio::join!(with_timeout(check_backend(aggregator)), async {
+        let (is_up, read) = tokio::join!(with_timeout(probe_behind_cache(aggregator)), async {
             match blob {
                 Some(id) => Box::pin(self.probe_blob_read(aggregator, id)).await,
                 None => Ok(AggregatorProbe {
@@ -112,7 +112,7 @@ impl ProbeContext {
     ) -> Result<AggregatorProbe, ProbeFailure> {
         let started = Instant::now();
         let DownloadSummary { total, digest, sample } =
-            with_timeout(download_summary(aggregator, &id)).await?;
+            with_timeout(download_and_summarize(aggregator, &id)).await?;
         let duration_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
         let range = total / 2..=(total / 2 + sample.len() as u64).saturating_sub(1);
         let ranges = async {
@@ -178,7 +178,7 @@ async fn request_blob(aggregator: &Aggregator, id: &BlobId) -> Result<BlobRespon
 }
 
 /// Downloads the blob without keeping it.
-async fn download_summary(
+async fn download_and_summarize(
     aggregator: &Aggregator,
     id: &BlobId,
 ) -> Result<DownloadSummary, ProbeFailure> {
@@ -187,14 +187,14 @@ async fn download_summary(
     let mut before_sample = usize::try_from(total / 2).unwrap_or(usize::MAX);
     while let Some(chunk) = response.chunk().await? {
         hasher.update(&chunk);
-        sample.extend(chunk.iter().skip(before_sample).take(RANGE_LENGTH - sample.len()));
+        sample.extend(chunk.iter().skip(before_sample).take(RANGE_PROBE_BYTES - sample.len()));
         before_sample = before_sample.saturating_sub(chunk.len());
     }
     Ok(DownloadSummary { total, digest: hasher.finalize(), sample })
 }
 
 /// Requests a random ID. A caching proxy can serve the known blob while the aggregator behind it is down.
-async fn check_backend(aggregator: &Aggregator) -> Result<(), ProbeFailure> {
+async fn probe_behind_cache(aggregator: &Aggregator) -> Result<(), ProbeFailure> {
     match aggregator.presence(&BlobId::from_bytes(rand::random())).await? {
         StatusCode::NOT_FOUND => Ok(()),
         status => {

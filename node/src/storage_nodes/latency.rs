@@ -23,7 +23,7 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(10);
 const TIMEOUT_PER_BYTE: Duration = Duration::from_micros(1);
 
 /// Transfer time per byte that is normal (10 MB/s).
-const NORMAL_PER_BYTE: Duration = Duration::from_nanos(100);
+const EXPECTED_TRANSFER_TIME_PER_BYTE: Duration = Duration::from_nanos(100);
 
 impl LatencyEstimator {
     pub(super) fn record(&mut self, sample: Duration) {
@@ -40,7 +40,7 @@ impl LatencyEstimator {
     /// This is four times the average, because a request on a new connection takes three round trips and the samples
     /// may all have taken one.
     pub(super) fn overdue_after(self, bytes: usize) -> Duration {
-        self.hedge_delay() * 2 + transfer_time(NORMAL_PER_BYTE, bytes)
+        self.hedge_delay() * 2 + transfer_time(EXPECTED_TRANSFER_TIME_PER_BYTE, bytes)
     }
 
     /// Returns the time after which a request for `bytes` counts as a failure of the node.

@@ -54,7 +54,7 @@ impl Membership {
         let configured = config.storage_nodes.iter().cloned();
         let configured = configured.map(|url| (StorageNode::new(http.clone(), url), Vec::new()));
         if let Some(committee) = &committee {
-            let (nodes, left_out) = (committee.members().len(), committee.left_out());
+            let (nodes, left_out) = (committee.members().len(), committee.skipped_member_count());
             tracing::info!(
                 nodes,
                 left_out,
@@ -74,16 +74,22 @@ impl Membership {
     }
 
     /// Replaces the set of nodes, unless the configuration lists its own.
-    pub fn take(&self, members: &[Member], allow_private: bool) {
+    pub fn update_members(&self, members: &[Member], allow_private: bool) {
         let http = if allow_private { &self.unrestricted_http } else { &self.public_http };
         if !self.has_static_nodes {
             self.replace_nodes(members.iter().map(|member| member_client(http, member)));
         }
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `update_members`")]
+    pub fn take(&self, members: &[Member], allow_private: bool) {
+        self.update_members(members, allow_private)
+    }
+
     /// Returns the clients of up to `count` storage nodes.
     pub(crate) fn sample_nodes(&self, count: usize) -> Vec<StorageNode> {
-        self.nodes.pick(count).iter().map(|node| node.client.clone()).collect()
+        self.nodes.pick_healthiest(count).iter().map(|node| node.client.clone()).collect()
     }
 
     fn replace_nodes(&self, nodes: impl Iterator<Item = (StorageNode, Vec<u16>)>) {
@@ -94,5 +100,5 @@ impl Membership {
 }
 
 fn member_client(http: &HttpClient, member: &Member) -> (StorageNode, Vec<u16>) {
-    (StorageNode::of(http, member), member.shards.clone())
+    (StorageNode::for_member(http, member), member.shards.clone())
 }

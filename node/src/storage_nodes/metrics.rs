@@ -11,7 +11,7 @@ use wcdn_types::pb::edge::v1::Checks;
 #[derive(Debug, Default)]
 pub struct ProofMetrics {
     hash_requests: Family<ResultLabel, Counter>,
-    checks: Family<MethodLabel, Counter>,
+    checks: Family<VerificationMethodLabel, Counter>,
     nodes: Gauge,
     node_failures: Counter,
 }
@@ -22,7 +22,7 @@ struct ResultLabel {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct MethodLabel {
+struct VerificationMethodLabel {
     by: &'static str,
 }
 
@@ -67,13 +67,13 @@ impl ProofMetrics {
     }
 
     /// Returns the number of verifications by method since startup.
-    pub(crate) fn check_counts(&self) -> Checks {
-        let count = |by| self.checks.get_or_create(&MethodLabel { by }).get();
+    pub(crate) fn verification_counts(&self) -> Checks {
+        let count = |by| self.checks.get_or_create(&VerificationMethodLabel { by }).get();
         Checks { by_proof: count("proof"), by_id: count("id") }
     }
 
     /// Counts a verification by method: `proof` or `id`.
-    pub(crate) fn record_check(&self, by: &'static str) {
-        self.checks.get_or_create(&MethodLabel { by }).inc();
+    pub(crate) fn record_verification(&self, by: &'static str) {
+        self.checks.get_or_create(&VerificationMethodLabel { by }).inc();
     }
 }

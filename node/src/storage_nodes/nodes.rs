@@ -41,7 +41,7 @@ struct NodeHealth {
 }
 
 /// Owners of one shard: the previous and the new one during an epoch change.
-const MAX_OWNERS: usize = 2;
+const MAX_OWNERS_PER_SHARD: usize = 2;
 
 /// Backoff after the first failure. It doubles with each further one.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
@@ -65,7 +65,7 @@ impl Nodes {
             let node = Arc::new(Node { client, health });
             for shard in shards {
                 let owners = updated.owners_by_shard.entry(shard).or_default();
-                if owners.len() < MAX_OWNERS {
+                if owners.len() < MAX_OWNERS_PER_SHARD {
                     owners.push(Arc::clone(&node));
                 }
             }
@@ -79,7 +79,7 @@ impl Nodes {
     }
 
     /// Returns up to `count` nodes: healthy ones in random order, then those whose backoff ends soonest.
-    pub(super) fn pick(&self, count: usize) -> Vec<Arc<Node>> {
+    pub(super) fn pick_healthiest(&self, count: usize) -> Vec<Arc<Node>> {
         let now = Instant::now();
         let mut order = self.current.load().nodes.clone();
         order.shuffle(&mut rand::rng());
@@ -177,14 +177,14 @@ mod tests {
         a.failed();
         b.failed();
         for _ in 0..20 {
-            assert_eq!(hosts(&nodes.pick(3)), "cba");
+            assert_eq!(hosts(&nodes.pick_healthiest(3)), "cba");
         }
         advance(INITIAL_BACKOFF * 3).await;
-        assert!((0..100).any(|_| hosts(&nodes.pick(1)) == "a"), "it has another chance");
+        assert!((0..100).any(|_| hosts(&nodes.pick_healthiest(1)) == "a"), "it has another chance");
         a.record_success();
         a.failed();
         advance(INITIAL_BACKOFF * 2).await;
-        assert!((0..100).any(|_| hosts(&nodes.pick(1)) == "a"), "an answer makes good");
+        assert!((0..100).any(|_| hosts(&nodes.pick_healthiest(1)) == "a"), "an answer makes good");
     }
 
     #[tokio::test(start_paused = true)]
@@ -195,7 +195,7 @@ mod tests {
         let [a, c] = clients(["http://a", "http://c"]);
         nodes.replace([(a, vec![1, 3]), (c, vec![2])]);
         for _ in 0..20 {
-            assert_eq!(hosts(&nodes.pick(3)), "ca", "a has failed before");
+            assert_eq!(hosts(&nodes.pick_healthiest(3)), "ca", "a has failed before");
         }
         let of = |shard| nodes.of_shard(shard).map(|node| hosts(&[node]));
         assert_eq!(

@@ -25,7 +25,7 @@ use wcdn_walrus::{
     symbols::{self, Symbol},
 };
 
-use super::{MAX_NODES_PER_BLOB, Node, StorageNodes};
+use super::{MAX_NODES_TRIED_PER_BLOB, Node, StorageNodes};
 
 /// Maximum concurrent symbol requests.
 const MAX_CONCURRENT_REQUESTS: usize = 128;
@@ -34,14 +34,14 @@ const MAX_CONCURRENT_REQUESTS: usize = 128;
 const MAX_SYMBOLS_PER_REQUEST: usize = 500;
 
 /// Columns that a node may return beyond twice the expected number. The committee can be outdated.
-const EXTRA_COLUMNS: usize = 8;
+const MAX_EXTRA_COLUMNS_PER_NODE: usize = 8;
 
 /// Symbols received so far, by row and column.
 type SymbolsByRow = BTreeMap<u16, BTreeMap<u16, Bytes>>;
 
 /// The storage node route that symbols are requested from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum SymbolRoute {
+enum SymbolEndpoint {
     /// `decodingSymbols`: cheap for the node, but one wrong symbol spoils the decoded row.
     Unverified,
     /// `recoverySymbols`: each symbol has a proof, which the node must compute.
@@ -117,7 +117,7 @@ impl StorageNodes {
         rows: &[u16],
     ) -> Option<BTreeMap<u16, Bytes>> {
         let mut unreachable = Vec::new();
-        for route in [SymbolRoute::Unverified, SymbolRoute::Verified] {
+        for route in [SymbolEndpoint::Unverified, SymbolEndpoint::Verified] {
             if let Some(found) =
                 self.collect_symbols(route, id, hashes, rows, &mut unreachable).await
                 && let Some(rows) = decode_and_verify_rows(found, Arc::clone(hashes)).await
@@ -131,7 +131,7 @@ impl StorageNodes {
     /// Collects enough symbols to decode every row. Skips the `unreachable` nodes, and adds those that do not respond.
     async fn collect_symbols(
         &self,
-        route: SymbolRoute,
+        route: SymbolEndpoint,
         id: &BlobId,
         hashes: &SliverHashes,
         rows: &[u16],
@@ -140,8 +140,8 @@ impl StorageNodes {
         let needed = usize::from(self.encoding.columns());
         let mut found: SymbolsByRow = rows.iter().map(|row| (*row, BTreeMap::new())).collect();
         let per_request = match route {
-            SymbolRoute::Unverified => usize::MAX,
-            SymbolRoute::Verified => MAX_SYMBOLS_PER_REQUEST / rows.len(),
+            SymbolEndpoint::Unverified => usize::MAX,
+            SymbolEndpoint::Verified => MAX_SYMBOLS_PER_REQUEST / rows.len(),
         };
         let mut batches = self.column_batches(id, per_request);
         batches.retain(|(node, _)| !unreachable.iter().any(|other| Arc::ptr_eq(node, other)));
@@ -185,7 +185,7 @@ impl StorageNodes {
     fn column_batches(&self, id: &BlobId, batch_size: usize) -> Vec<(Arc<Node>, Vec<u16>)> {
         let n = self.encoding.n_shards();
         // Fallback for columns whose owner is unknown.
-        let fallback_nodes = self.nodes.pick(MAX_NODES_PER_BLOB);
+        let fallback_nodes = self.nodes.pick_healthiest(MAX_NODES_TRIED_PER_BLOB);
         let mut columns: HashMap<*const Node, (Arc<Node>, Vec<u16>)> = HashMap::new();
         for column in 0..n {
             let owners = self.nodes.shard_owners(shard_of(id, n - 1 - column, n));
@@ -208,7 +208,7 @@ impl StorageNodes {
 
 /// Requests symbols from one node. Errors that say nothing about the node's other routes become an empty list.
 async fn request_symbols(
-    route: SymbolRoute,
+    route: SymbolEndpoint,
     node: &Node,
     id: &BlobId,
     hashes: &SliverHashes,
@@ -216,16 +216,16 @@ async fn request_symbols(
     columns: &[u16],
 ) -> Result<Vec<Symbol>, StorageNodeError> {
     let result = match route {
-        SymbolRoute::Unverified => {
-            let max_columns = 2 * columns.len() + EXTRA_COLUMNS;
+        SymbolEndpoint::Unverified => {
+            let max_columns = 2 * columns.len() + MAX_EXTRA_COLUMNS_PER_NODE;
             node.client.unverified_symbols(id, hashes, rows, max_columns).await
         }
-        SymbolRoute::Verified => node.client.symbols(id, hashes, rows, columns).await,
+        SymbolEndpoint::Verified => node.client.symbols(id, hashes, rows, columns).await,
     };
     match result {
         Err(StorageNodeError::Connect { .. }) => result,
         // An older node, or a proxy in front of it, may not support this route.
-        Err(_) if route == SymbolRoute::Unverified => Ok(Vec::new()),
+        Err(_) if route == SymbolEndpoint::Unverified => Ok(Vec::new()),
         // The node's symbol workers are busy. It still serves metadata and slivers.
         Err(StorageNodeError::Refused { status: StatusCode::SERVICE_UNAVAILABLE }) => {
             Ok(Vec::new())
@@ -241,7 +241,7 @@ async fn decode_and_verify_rows(
 ) -> Option<BTreeMap<u16, Bytes>> {
     let row = move |(row, symbols): (u16, BTreeMap<u16, Bytes>)| {
         let symbols: Vec<_> = symbols.into_iter().collect();
-        let bytes = symbols::row(hashes.encoding(), &symbols).ok()?;
+        let bytes = symbols::decode_source_row(hashes.encoding(), &symbols).ok()?;
         hashes.is_row(row, &bytes).then_some((row, bytes))
     };
     spawn_blocking(move || found.into_iter().map(row).collect()).await.ok()?

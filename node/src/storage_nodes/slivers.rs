@@ -4,7 +4,7 @@ use bytes::Bytes;
 use wcdn_types::BlobId;
 use wcdn_walrus::{SliverHashes, shard_of};
 
-use super::{MAX_NODES_PER_BLOB, StorageNodes};
+use super::{MAX_NODES_TRIED_PER_BLOB, StorageNodes};
 
 /// A row or column of a blob, held by one storage node.
 #[derive(Debug, Clone, Copy)]
@@ -44,7 +44,7 @@ impl StorageNodes {
         };
         let mut nodes = self.nodes.shard_owners(shard_of(id, pair, n));
         if nodes.is_empty() {
-            nodes = self.nodes.pick(MAX_NODES_PER_BLOB);
+            nodes = self.nodes.pick_healthiest(MAX_NODES_TRIED_PER_BLOB);
         }
         for node in nodes {
             let request = async {

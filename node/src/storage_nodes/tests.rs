@@ -95,7 +95,7 @@ async fn when_three_do_not_have_them_no_other_is_asked() {
     assert_eq!(found(&urls).await, None);
     assert_eq!(
         nodes.iter().map(|(_, asked)| asked.load(Relaxed)).sum::<usize>(),
-        MAX_NODES_PER_BLOB
+        MAX_NODES_TRIED_PER_BLOB
     );
 }
 

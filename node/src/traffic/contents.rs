@@ -22,13 +22,13 @@ use super::counts::{SHARDS, ShardedCounts, TrafficCount};
 
 /// The traffic counters of one entry. They are allocated on first use, and may outlive the entry.
 #[derive(Debug)]
-pub(crate) struct EntryCounters<K = ContentId>(OnceLock<Arc<AtomicCounts<K>>>);
+pub(crate) struct EntryTrafficCounters<K = ContentId>(OnceLock<Arc<AtomicTrafficCounts<K>>>);
 
 /// An ID to count, and its entry's counters if it has any.
-pub(crate) type CountTarget<'a, K> = (&'a K, Option<&'a EntryCounters<K>>);
+pub(crate) type IdWithCounters<'a, K> = (&'a K, Option<&'a EntryTrafficCounters<K>>);
 
 #[derive(Debug)]
-struct AtomicCounts<K> {
+struct AtomicTrafficCounts<K> {
     id: K,
     requests: AtomicU64,
     bytes: AtomicU64,
@@ -38,25 +38,25 @@ struct AtomicCounts<K> {
 #[derive(Debug)]
 pub(super) struct ContentCounters<K> {
     /// Dirty list: entry counters that are not zero.
-    dirty: [Mutex<Vec<Arc<AtomicCounts<K>>>>; SHARDS],
+    dirty: [Mutex<Vec<Arc<AtomicTrafficCounts<K>>>>; SHARDS],
     /// Traffic that was not counted on an entry.
     others: ShardedCounts<K>,
 }
 
-impl<K> Default for EntryCounters<K> {
+impl<K> Default for EntryTrafficCounters<K> {
     fn default() -> Self {
         Self(OnceLock::new())
     }
 }
 
 /// Counters do not affect the equality of their owner.
-impl<K> PartialEq for EntryCounters<K> {
+impl<K> PartialEq for EntryTrafficCounters<K> {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl<K> Eq for EntryCounters<K> {}
+impl<K> Eq for EntryTrafficCounters<K> {}
 
 impl<K> Default for ContentCounters<K> {
     fn default() -> Self {
@@ -66,18 +66,18 @@ impl<K> Default for ContentCounters<K> {
 
 impl<K: Clone + Eq + Hash> ContentCounters<K> {
     /// Records traffic, on the entry's own counters if it has any.
-    pub(super) fn add(&self, (id, tally): CountTarget<'_, K>, count: TrafficCount) {
+    pub(super) fn add(&self, (id, tally): IdWithCounters<'_, K>, count: TrafficCount) {
         match tally {
             // Only a request puts counters on the dirty list, so bytes without one go to the table.
-            Some(tally) if count.requests > 0 => self.add_to(tally, id, count),
+            Some(tally) if count.requests > 0 => self.add_to_entry_counters(tally, id, count),
             _ => self.others.add(id, count),
         }
     }
 
     /// Counts a response without building its ID, which would allocate. `matches` checks that the tally belongs to that ID.
-    pub(super) fn add_lazily(
+    pub(super) fn add_with_lazy_id(
         &self,
-        tally: &EntryCounters<K>,
+        tally: &EntryTrafficCounters<K>,
         id: impl Fn() -> K,
         matches: impl Fn(&K) -> bool,
         count: TrafficCount,
@@ -88,7 +88,7 @@ impl<K: Clone + Eq + Hash> ContentCounters<K> {
         }
     }
 
-    fn add_to(&self, tally: &EntryCounters<K>, id: &K, count: TrafficCount) {
+    fn add_to_entry_counters(&self, tally: &EntryTrafficCounters<K>, id: &K, count: TrafficCount) {
         let sums = tally.get_or_init_counts(|| id.clone());
         debug_assert!(sums.id == *id, "an entry is of one id");
         // Add the bytes first, so that a collector that sees the request sees them too.
@@ -105,10 +105,10 @@ impl<K: Clone + Eq + Hash> ContentCounters<K> {
     }
 }
 
-impl<K> EntryCounters<K> {
-    fn get_or_init_counts(&self, id: impl FnOnce() -> K) -> &Arc<AtomicCounts<K>> {
+impl<K> EntryTrafficCounters<K> {
+    fn get_or_init_counts(&self, id: impl FnOnce() -> K) -> &Arc<AtomicTrafficCounts<K>> {
         self.0.get_or_init(|| {
-            Arc::new(AtomicCounts {
+            Arc::new(AtomicTrafficCounts {
                 id: id(),
                 requests: AtomicU64::new(0),
                 bytes: AtomicU64::new(0),
@@ -117,7 +117,7 @@ impl<K> EntryCounters<K> {
     }
 }
 
-impl<K> AtomicCounts<K> {
+impl<K> AtomicTrafficCounts<K> {
     fn take_count(&self) -> TrafficCount {
         // The next request puts these counters on the dirty list again.
         let requests = self.requests.swap(0, Acquire);
@@ -147,7 +147,7 @@ mod tests {
     #[test]
     fn each_request_and_byte_is_gathered_once_however_many_count_meanwhile() {
         let (contents, counting) = (ContentCounters::default(), AtomicUsize::new(THREADS));
-        let blobs = [1, 2, 3].map(|n| (blob(n), EntryCounters::default()));
+        let blobs = [1, 2, 3].map(|n| (blob(n), EntryTrafficCounters::default()));
         let count = || {
             for n in 0..REQUESTS {
                 for (blob, tally) in &blobs {
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn what_an_entry_counted_outlives_it() {
-        let (contents, tally) = (ContentCounters::default(), EntryCounters::default());
+        let (contents, tally) = (ContentCounters::default(), EntryTrafficCounters::default());
         contents.add((&blob(1), Some(&tally)), TrafficCount { requests: 1, bytes: 5 });
         drop(tally);
         let told: Vec<_> = contents.take_counts().collect();

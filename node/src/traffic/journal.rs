@@ -15,28 +15,30 @@ use bytes::Bytes;
 use prost::Message as _;
 use wcdn_types::pb::edge::v1::Traffic;
 
-use super::records::{ClosedRecord, Numbering, RecordQueue};
+use super::records::{ClosedRecord, RecordQueue, SequenceNumbering};
 
 const MAGIC: &[u8] = b"wcdn traffic 1\n";
 
 const NUMBERING_ENTRY_KIND: u8 = 1;
-const PART_ENTRY_KIND: u8 = 2;
-const CLOSED_ENTRY_KIND: u8 = 3;
+const RECORD_PART_ENTRY_KIND: u8 = 2;
+const CLOSED_RECORDS_ENTRY_KIND: u8 = 3;
 
 /// Encodes a complete journal file.
 pub(super) fn encode_journal(records: &RecordQueue) -> Vec<u8> {
-    let closed = records.closed_records().map(|record| closed_entry(std::slice::from_ref(record)));
-    let parts = records.open_parts().iter().map(|part| self::part_entry(part));
+    let closed = records
+        .closed_records()
+        .map(|record| encode_closed_records_entry(std::slice::from_ref(record)));
+    let parts = records.open_record_parts().iter().map(|part| self::encode_record_part_entry(part));
     let mut bytes = MAGIC.to_vec();
     closed.for_each(|entry| bytes.extend(entry));
-    bytes.extend(numbering_entry(records.numbering(), 0));
+    bytes.extend(encode_numbering_entry(records.numbering(), 0));
     parts.for_each(|entry| bytes.extend(entry));
     bytes
 }
 
 /// Encodes an entry that sets the numbering and removes the first `removed` records.
-pub(super) fn numbering_entry(
-    Numbering { series, first, sent }: Numbering,
+pub(super) fn encode_numbering_entry(
+    SequenceNumbering { series, first, sent }: SequenceNumbering,
     gone: usize,
 ) -> Vec<u8> {
     let numbers = [series, first, sent as u64, gone as u64].map(u64::to_le_bytes);
@@ -44,18 +46,18 @@ pub(super) fn numbering_entry(
 }
 
 /// Encodes an entry that adds a part to the open record.
-pub(super) fn part_entry(part: &[u8]) -> Vec<u8> {
-    encode_entry(PART_ENTRY_KIND, part)
+pub(super) fn encode_record_part_entry(part: &[u8]) -> Vec<u8> {
+    encode_entry(RECORD_PART_ENTRY_KIND, part)
 }
 
 /// Encodes an entry that replaces the open record with these closed ones.
-pub(super) fn closed_entry(records: &[ClosedRecord]) -> Vec<u8> {
+pub(super) fn encode_closed_records_entry(records: &[ClosedRecord]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for record in records {
         bytes.extend_from_slice(&length_prefix(&record.encoded).to_le_bytes());
         bytes.extend_from_slice(&record.encoded);
     }
-    encode_entry(CLOSED_ENTRY_KIND, &bytes)
+    encode_entry(CLOSED_RECORDS_ENTRY_KIND, &bytes)
 }
 
 fn encode_entry(kind: u8, bytes: &[u8]) -> Vec<u8> {
@@ -79,7 +81,7 @@ fn checksum(kind: u8, bytes: &[u8]) -> [u8; 8] {
 /// Decodes a journal up to its first corrupt entry. Returns `None` if it has no numbering entry.
 pub(super) fn decode_journal(bytes: &[u8]) -> Option<RecordQueue> {
     let mut rest = bytes.strip_prefix(MAGIC)?;
-    let unset = Numbering { series: 0, first: 0, sent: 0 };
+    let unset = SequenceNumbering { series: 0, first: 0, sent: 0 };
     let mut records = RecordQueue::new(unset);
     while read_next_entry(&mut rest)
         .and_then(|(kind, bytes)| apply_entry(&mut records, kind, bytes))
@@ -112,14 +114,14 @@ fn apply_entry(records: &mut RecordQueue, kind: u8, mut bytes: &[u8]) -> Option<
             let (series, first) = (numbers.next()?, numbers.next()?);
             let sent = usize::try_from(numbers.next()?).ok()?;
             let removed = usize::try_from(numbers.next()?).ok()?;
-            records.renumber(Numbering { series, first, sent }, removed)
+            records.renumber(SequenceNumbering { series, first, sent }, removed)
         }
-        PART_ENTRY_KIND => {
+        RECORD_PART_ENTRY_KIND => {
             Traffic::decode(bytes).ok()?;
             records.add_part(Bytes::copy_from_slice(bytes));
             Some(())
         }
-        CLOSED_ENTRY_KIND => {
+        CLOSED_RECORDS_ENTRY_KIND => {
             let mut closed = Vec::new();
             while !bytes.is_empty() {
                 let (record, tail) = split_length_prefixed(bytes)?;
@@ -149,17 +151,17 @@ mod tests {
 
     /// Records, and a journal to which each change was added.
     fn written() -> (RecordQueue, Vec<u8>) {
-        let mut records = RecordQueue::new(Numbering { series: 7, first: 1, sent: 0 });
+        let mut records = RecordQueue::new(SequenceNumbering { series: 7, first: 1, sent: 0 });
         let mut journal = encode_journal(&records);
         for n in 1..=4 {
-            journal.extend(part_entry(&part_of(n)));
+            journal.extend(encode_record_part_entry(&part_of(n)));
             records.add_part(part_of(n).into());
-            journal.extend(closed_entry(&records.close_open_record()));
+            journal.extend(encode_closed_records_entry(&records.close_open_record()));
         }
         records.next_batch();
         let gone = records.acknowledge(2);
-        journal.extend(numbering_entry(records.numbering(), gone));
-        journal.extend(part_entry(&part_of(9)));
+        journal.extend(encode_numbering_entry(records.numbering(), gone));
+        journal.extend(encode_record_part_entry(&part_of(9)));
         records.add_part(part_of(9).into());
         (records, journal)
     }
@@ -169,7 +171,7 @@ mod tests {
         let (records, journal) = written();
         for bytes in [journal, encode_journal(&records)] {
             let mut kept = decode_journal(&bytes).unwrap();
-            assert_eq!(kept.numbering(), Numbering { series: 7, first: 3, sent: 2 });
+            assert_eq!(kept.numbering(), SequenceNumbering { series: 7, first: 3, sent: 2 });
             kept.close_open_record();
             assert_eq!(told(&mut kept), [(3, 3), (4, 4), (5, 9)]);
         }

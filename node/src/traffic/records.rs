@@ -15,7 +15,7 @@ use crate::event_log::disk::by_clock;
 /// One node's pending records, in order.
 #[derive(Debug)]
 pub(super) struct RecordQueue {
-    numbers: Numbering,
+    numbers: SequenceNumbering,
     closed: VecDeque<ClosedRecord>,
     /// Total size of the closed records in bytes.
     bytes: usize,
@@ -25,7 +25,7 @@ pub(super) struct RecordQueue {
 
 /// Sequence numbering of the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Numbering {
+pub(super) struct SequenceNumbering {
     pub(super) series: u64,
     /// Sequence number of the first pending record.
     pub(super) first: u64,
@@ -42,8 +42,8 @@ pub(super) struct ClosedRecord {
 }
 
 /// Queue limits: one day of records, and their total size in bytes.
-const MAX_RECORDS: usize = 8_640;
-const MAX_BYTES: usize = 32 << 20;
+const MAX_QUEUED_RECORDS: usize = 8_640;
+const MAX_QUEUE_BYTES: usize = 32 << 20;
 
 /// When either limit is exceeded, merging frees one part in this many of both.
 const HEADROOM_DIVISOR: usize = 8;
@@ -56,9 +56,9 @@ const MAX_REPORT_RECORDS: usize = 64;
 const MAX_REPORT_BYTES: usize = 1_000_000;
 
 /// Size in bytes at which the open record is closed early: about 100,000 contents.
-const MAX_OPEN_BYTES: usize = 4 << 20;
+const MAX_OPEN_RECORD_BYTES: usize = 4 << 20;
 
-impl Numbering {
+impl SequenceNumbering {
     /// Starts a new series after `series`, with no records sent.
     pub(super) fn new_series_after(series: u64) -> Self {
         Self { series: by_clock().max(series.saturating_add(1)), first: 1, sent: 0 }
@@ -79,11 +79,11 @@ impl ClosedRecord {
 
 impl RecordQueue {
     /// Creates an empty queue.
-    pub(super) fn new(numbers: Numbering) -> Self {
+    pub(super) fn new(numbers: SequenceNumbering) -> Self {
         Self { numbers, closed: VecDeque::new(), bytes: 0, open: Vec::new() }
     }
 
-    pub(super) fn numbering(&self) -> Numbering {
+    pub(super) fn numbering(&self) -> SequenceNumbering {
         self.numbers
     }
 
@@ -91,7 +91,7 @@ impl RecordQueue {
         self.closed.iter()
     }
 
-    pub(super) fn open_parts(&self) -> &[Bytes] {
+    pub(super) fn open_record_parts(&self) -> &[Bytes] {
         &self.open
     }
 
@@ -101,14 +101,14 @@ impl RecordQueue {
     }
 
     /// Returns the size of the closed records in bytes.
-    pub(super) fn closed_bytes(&self) -> usize {
+    pub(super) fn closed_record_bytes(&self) -> usize {
         self.bytes
     }
 
     /// Adds a part to the open record. Returns whether the record is full and must be closed early.
     pub(super) fn add_part(&mut self, part: Bytes) -> bool {
         self.open.push(part);
-        self.open.iter().map(Bytes::len).sum::<usize>() > MAX_OPEN_BYTES
+        self.open.iter().map(Bytes::len).sum::<usize>() > MAX_OPEN_RECORD_BYTES
     }
 
     /// Closes the open record, and returns the resulting queued records.
@@ -155,29 +155,29 @@ impl RecordQueue {
     /// high. In both cases the pending records start a new series, because their old numbers would be mistaken for
     /// other records.
     pub(super) fn acknowledge(&mut self, number: u64) -> usize {
-        let Numbering { series, first, sent } = self.numbers;
+        let SequenceNumbering { series, first, sent } = self.numbers;
         let stored = number.saturating_add(1).checked_sub(first);
         let stored = stored.map(|stored| usize::try_from(stored).unwrap_or(usize::MAX));
         let removed = stored.unwrap_or_default().min(sent);
-        self.drop_first(removed);
+        self.drop_oldest_records(removed);
         self.numbers = match stored == Some(removed) {
-            true => Numbering { series, first: number + 1, sent: sent - removed },
-            false => Numbering::new_series_after(series),
+            true => SequenceNumbering { series, first: number + 1, sent: sent - removed },
+            false => SequenceNumbering::new_series_after(series),
         };
         removed
     }
 
     /// Replays a journal entry: drops the first `removed` records and sets the numbering. Returns `None` if that is
     /// inconsistent.
-    pub(super) fn renumber(&mut self, numbers: Numbering, removed: usize) -> Option<()> {
+    pub(super) fn renumber(&mut self, numbers: SequenceNumbering, removed: usize) -> Option<()> {
         let remaining = self.closed.len().checked_sub(removed)?;
         (numbers.sent <= remaining).then(|| {
-            self.drop_first(removed);
+            self.drop_oldest_records(removed);
             self.numbers = numbers;
         })
     }
 
-    fn drop_first(&mut self, removed: usize) {
+    fn drop_oldest_records(&mut self, removed: usize) {
         for record in self.closed.drain(..removed) {
             self.bytes -= record.encoded.len();
         }
@@ -185,11 +185,11 @@ impl RecordQueue {
 
     /// Merges the oldest records if the queue exceeds its limits. Returns whether it did exceed them.
     pub(super) fn merge_to_fit(&mut self) -> bool {
-        if self.closed.len() <= MAX_RECORDS && self.bytes <= MAX_BYTES {
+        if self.closed.len() <= MAX_QUEUED_RECORDS && self.bytes <= MAX_QUEUE_BYTES {
             return false;
         }
         let [records, bytes] =
-            [MAX_RECORDS, MAX_BYTES].map(|limit| limit - limit / HEADROOM_DIVISOR);
+            [MAX_QUEUED_RECORDS, MAX_QUEUE_BYTES].map(|limit| limit - limit / HEADROOM_DIVISOR);
         while self.closed.len() > records || self.bytes > bytes {
             let Some(run) = MERGE_WINDOWS_MS.iter().find_map(|span| self.mergeable_run(*span))
             else {

@@ -19,20 +19,20 @@ pub(super) struct RequestSampler {
 
 #[derive(Debug, Default)]
 struct SampleCounts {
-    referrers: CountsByName,
-    countries: CountsByName,
-    statuses: CountsByName,
+    referrers: RequestCountsByLabel,
+    countries: RequestCountsByLabel,
+    statuses: RequestCountsByLabel,
 }
 
 /// Request counts by a string that viewers control.
 #[derive(Debug, Default)]
-pub(super) struct CountsByName(BTreeMap<String, u64>);
+pub(super) struct RequestCountsByLabel(BTreeMap<String, u64>);
 
 /// Sampling rate: one in this many requests of each kind.
-const SAMPLE_INTERVAL: u32 = 64;
+const REQUESTS_PER_SAMPLE: u32 = 64;
 
 /// Maximum distinct names. Further ones are counted under the empty name.
-const MAX_NAMES: usize = 1_000;
+const MAX_DISTINCT_LABELS: usize = 1_000;
 
 /// Maximum length of a host name (RFC 1035 §2.3.4).
 const MAX_HOST_LEN: usize = 253;
@@ -44,7 +44,7 @@ impl RequestSampler {
 
     /// Returns whether to sample the request that follows `previous_count` others of its kind.
     pub(super) fn should_sample(&self, previous_count: u64) -> bool {
-        previous_count.wrapping_add(self.offset).is_multiple_of(SAMPLE_INTERVAL.into())
+        previous_count.wrapping_add(self.offset).is_multiple_of(REQUESTS_PER_SAMPLE.into())
     }
 
     /// Samples a request. Never blocks: if another is being sampled, this one is skipped.
@@ -66,16 +66,16 @@ impl RequestSampler {
         let SampleCounts { referrers, countries, statuses } =
             std::mem::take(&mut *self.counts.lock());
         // Every sample has a status.
-        traffic.sampled = if statuses.0.is_empty() { 0 } else { SAMPLE_INTERVAL };
+        traffic.sampled = if statuses.0.is_empty() { 0 } else { REQUESTS_PER_SAMPLE };
         (traffic.referrers, traffic.countries) = (referrers.to_wire(), countries.to_wire());
         traffic.statuses = statuses.to_wire();
     }
 }
 
-impl CountsByName {
+impl RequestCountsByLabel {
     /// Adds `requests` to the count for `name`.
     pub(super) fn add(&mut self, name: &str, requests: u64) {
-        let has_capacity = self.0.len() < MAX_NAMES || self.0.contains_key(name);
+        let has_capacity = self.0.len() < MAX_DISTINCT_LABELS || self.0.contains_key(name);
         let name = if has_capacity { name } else { "" };
         let sum = self.0.entry(name.to_owned()).or_default();
         *sum = sum.saturating_add(requests);
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn names_have_a_bound_and_none_is_lost() {
-        let mut names = CountsByName::default();
+        let mut names = RequestCountsByLabel::default();
         (0..2_000).for_each(|n| names.add(&format!("{n}.example"), 1));
         names.add("7.example", 1);
         let told = names.to_wire();

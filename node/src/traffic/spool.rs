@@ -21,7 +21,7 @@ use wcdn_types::pb::edge::v1::Traffic;
 
 use super::{
     journal,
-    records::{Numbering, RecordQueue},
+    records::{RecordQueue, SequenceNumbering},
 };
 use crate::event_log::disk::replace;
 
@@ -80,7 +80,7 @@ impl Spool {
     /// records.
     pub(crate) fn new(dir: Option<PathBuf>, pending_gauge: Gauge) -> Self {
         let state = SpoolState {
-            records: RecordQueue::new(Numbering::new_series_after(0)),
+            records: RecordQueue::new(SequenceNumbering::new_series_after(0)),
             unsaved: Vec::new(),
             is_outdated: true,
             length: 0,
@@ -101,10 +101,10 @@ impl Spool {
     pub(crate) fn add_part(&self, part: &Traffic, closes: bool) {
         let part = Bytes::from(part.encode_to_vec());
         let mut state = self.state.lock();
-        state.queue_entry(|| journal::part_entry(&part));
+        state.queue_entry(|| journal::encode_record_part_entry(&part));
         if state.records.add_part(part) || closes {
             let closed = state.records.close_open_record();
-            state.queue_entry(|| journal::closed_entry(&closed));
+            state.queue_entry(|| journal::encode_closed_records_entry(&closed));
             state.is_outdated |= state.records.merge_to_fit();
             self.closed.notify_one();
         }
@@ -119,7 +119,7 @@ impl Spool {
         }
         let records = state.records.next_batch();
         let numbers = state.records.numbering();
-        state.queue_entry(|| journal::numbering_entry(numbers, 0));
+        state.queue_entry(|| journal::encode_numbering_entry(numbers, 0));
         Some(ReportBatch { series: numbers.series, records })
     }
 
@@ -139,7 +139,7 @@ impl Spool {
                  restored to an earlier state"
             );
         }
-        state.queue_entry(|| journal::numbering_entry(numbers, removed));
+        state.queue_entry(|| journal::encode_numbering_entry(numbers, removed));
         self.after_change(&mut state);
         removed > 0
     }
@@ -182,7 +182,7 @@ impl Spool {
     }
 
     fn after_change(&self, state: &mut SpoolState) {
-        let twice_live_bytes = 2 * state.records.closed_bytes();
+        let twice_live_bytes = 2 * state.records.closed_record_bytes();
         state.is_outdated |=
             state.length + state.unsaved.len() > twice_live_bytes + COMPACTION_SLACK_BYTES;
         self.pending_gauge.set(i64::try_from(state.records.len()).unwrap_or(i64::MAX));

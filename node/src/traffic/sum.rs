@@ -8,7 +8,7 @@ use wcdn_types::{
     pb::edge::v1::{ContentTraffic, KeyTraffic, NameTraffic, SourceTraffic, Traffic},
 };
 
-use super::{counts::TrafficCount, samples::CountsByName, viewers::Sketch};
+use super::{counts::TrafficCount, samples::RequestCountsByLabel, viewers::HyperLogLogSketch};
 
 /// Merged traffic, from the start of the first interval to the end of the last.
 #[derive(Debug, Default)]
@@ -26,19 +26,19 @@ pub(super) struct TrafficSum {
     names: HashMap<String, TrafficCount, RandomState>,
     keys: BTreeMap<String, TrafficCount>,
     sampled: u32,
-    referrers: CountsByName,
-    countries: CountsByName,
-    statuses: CountsByName,
-    viewers: Sketch,
+    referrers: RequestCountsByLabel,
+    countries: RequestCountsByLabel,
+    statuses: RequestCountsByLabel,
+    viewers: HyperLogLogSketch,
 }
 
 /// Maximum distinct contents, and maximum distinct file names.
-const MAX_CONTENTS: usize = 200_000;
+const MAX_DISTINCT_CONTENT_IDS: usize = 200_000;
 
 /// Maximum contents and API keys per record, which must fit in a 1 MiB message along with 1,000 hosts of 253
 /// characters. Named files have shorter IDs, and use the slots that contents leave free.
 const CONTENTS_PER_RECORD: usize = 5_000;
-const KEYS_PER_RECORD: usize = 4_000;
+const API_KEYS_PER_RECORD: usize = 4_000;
 
 impl TrafficSum {
     pub(super) fn add(&mut self, other: Traffic) {
@@ -65,7 +65,7 @@ impl TrafficSum {
         self.has_vaults |= other.has_vaults;
         for NameTraffic { file, requests, bytes } in other.names {
             // Names beyond the limit are dropped, because their combined total is never queried.
-            if self.names.len() < MAX_CONTENTS || self.names.contains_key(&file) {
+            if self.names.len() < MAX_DISTINCT_CONTENT_IDS || self.names.contains_key(&file) {
                 *self.names.entry(file).or_default() += TrafficCount { requests, bytes };
             }
         }
@@ -80,12 +80,12 @@ impl TrafficSum {
         ] {
             names.iter().for_each(|it| sums.add(&it.name, it.requests));
         }
-        self.viewers.merge(Sketch::unpack(&other.viewers));
+        self.viewers.merge(HyperLogLogSketch::unpack(&other.viewers));
     }
 
     fn add_content(&mut self, content: Option<ContentId>, vault: String, count: TrafficCount) {
         let mut key = (content, vault);
-        if self.contents.len() >= MAX_CONTENTS && !self.contents.contains_key(&key) {
+        if self.contents.len() >= MAX_DISTINCT_CONTENT_IDS && !self.contents.contains_key(&key) {
             key.0 = None;
         }
         *self.contents.entry(key).or_default() += count;
@@ -115,7 +115,7 @@ impl TrafficSum {
         let mut next = || {
             let contents: Vec<_> = contents.by_ref().take(CONTENTS_PER_RECORD).collect();
             let names = names.by_ref().take(CONTENTS_PER_RECORD - contents.len()).collect();
-            let keys = keys.by_ref().take(KEYS_PER_RECORD).collect();
+            let keys = keys.by_ref().take(API_KEYS_PER_RECORD).collect();
             let has_vaults = self.has_vaults;
             Traffic { from_ms, until_ms, contents, names, keys, has_vaults, ..Traffic::default() }
         };
@@ -238,7 +238,8 @@ mod tests {
 
     #[test]
     fn contents_beyond_the_most_are_counted_together() {
-        let (most, mut sum) = (u32::try_from(MAX_CONTENTS).unwrap(), TrafficSum::default());
+        let (most, mut sum) =
+            (u32::try_from(MAX_DISTINCT_CONTENT_IDS).unwrap(), TrafficSum::default());
         let contents = (0..most + 10).map(|n| content(n, 1)).collect();
         sum.add(Traffic { contents, ..Traffic::default() });
         let named = ContentTraffic { vault: "vlt_1".to_owned(), ..content(0, 3) };
@@ -247,7 +248,7 @@ mod tests {
         let (contents, named): (Vec<_>, Vec<_>) = all.partition(|it| it.vault.is_empty());
         assert_eq!((named.len(), named[0].content.len(), named[0].requests), (1, 0, 3));
         let others = contents.iter().find(|it| it.content.is_empty()).unwrap();
-        assert_eq!((contents.len(), others.requests), (MAX_CONTENTS + 1, 10));
+        assert_eq!((contents.len(), others.requests), (MAX_DISTINCT_CONTENT_IDS + 1, 10));
         assert_eq!(contents.iter().map(|it| it.requests).sum::<u64>(), u64::from(most) + 11);
     }
 }

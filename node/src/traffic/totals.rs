@@ -26,7 +26,7 @@ pub(crate) const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
 
 impl TrafficTotals {
     /// Returns the number of responses served from any of `sources`.
-    pub(crate) fn responses_from(&self, sources: &[Source]) -> u64 {
+    pub(crate) fn responses_from_sources(&self, sources: &[Source]) -> u64 {
         sources.iter().flat_map(|source| &self.responses[*source as usize]).sum()
     }
 
@@ -49,7 +49,7 @@ impl TrafficTotals {
             ),
         });
         let (head_classes, heads) =
-            heads_to_wire(&delta(&self.latency_buckets, &before.latency_buckets));
+            latency_histogram_to_wire(&delta(&self.latency_buckets, &before.latency_buckets));
         Traffic {
             sources: sources.filter(|it| it.responses.iter().any(|count| *count > 0)).collect(),
             bytes: self.bytes.saturating_sub(before.bytes),
@@ -63,7 +63,7 @@ impl TrafficTotals {
 }
 
 /// Encodes the latency histogram sparsely: the non-empty buckets and their counts.
-pub(crate) fn heads_to_wire(heads: &[u64]) -> (Vec<u32>, Vec<u64>) {
+pub(crate) fn latency_histogram_to_wire(heads: &[u64]) -> (Vec<u32>, Vec<u64>) {
     (0..).zip(heads.iter().copied()).filter(|(_, count)| *count > 0).unzip()
 }
 
@@ -86,7 +86,10 @@ mod tests {
         assert_eq!(now.since(&now), Traffic::default());
         assert_eq!(now.since(&TrafficTotals::default()).heads, [3, 1, 4]);
         assert_eq!(
-            (now.responses_from(&[Source::Memory, Source::Ipfs]), now.responses_in_class(2)),
+            (
+                now.responses_from_sources(&[Source::Memory, Source::Ipfs]),
+                now.responses_in_class(2)
+            ),
             (8, 2)
         );
     }

@@ -10,10 +10,10 @@ use bytes::Bytes;
 use wcdn_daemon::proxy::Customer;
 
 /// Number of registers. Gives a standard error of 1.6%.
-const REGISTERS: usize = 4_096;
+const HYPERLOGLOG_REGISTERS: usize = 4_096;
 
 /// Encoded size of a sketch in bytes, at six bits per register.
-const PACKED_BYTES: usize = REGISTERS * 6 / 8;
+const PACKED_SKETCH_BYTES: usize = HYPERLOGLOG_REGISTERS * 6 / 8;
 
 /// Key derivation context for the hash keys.
 const HASH_KEY_CONTEXT: &str = "wcdn 2026-12 sketch of client networks";
@@ -23,12 +23,12 @@ const HASH_KEY_CONTEXT: &str = "wcdn 2026-12 sketch of client networks";
 pub(super) struct UniqueViewerCounter {
     /// Hash keys. Without the cluster key, it is impossible to test whether an address is in a sketch.
     keys: [u64; 2],
-    registers: [AtomicU8; REGISTERS],
+    registers: [AtomicU8; HYPERLOGLOG_REGISTERS],
 }
 
 /// A snapshot with one byte per register; empty if there were no viewers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Sketch(Vec<u8>);
+pub(super) struct HyperLogLogSketch(Vec<u8>);
 
 impl UniqueViewerCounter {
     pub(super) fn new(cluster_key: &[u8; 32]) -> Self {
@@ -43,7 +43,7 @@ impl UniqueViewerCounter {
     /// Adds a client. The top 12 bits of its hash select a register, which keeps the longest run of zeros after them,
     /// plus one.
     pub(super) fn observe(&self, client: IpAddr) {
-        let hash = self.hash_network(client.into());
+        let hash = self.hash_client_network(client.into());
         let [high, low, ..] = hash.to_be_bytes();
         let register = &self.registers[usize::from(u16::from_be_bytes([high, low]) >> 4)];
         let [rank, ..] = ((hash << 12).leading_zeros().min(52) + 1).to_le_bytes();
@@ -54,7 +54,7 @@ impl UniqueViewerCounter {
     }
 
     /// Hashes a network with only a few multiplications, because it runs for every request.
-    fn hash_network(&self, network: Customer) -> u64 {
+    fn hash_client_network(&self, network: Customer) -> u64 {
         let network = match network {
             Customer::V4(address) => u64::from(u32::from(address)),
             Customer::V6(network) => u64::from_be_bytes(network),
@@ -63,16 +63,16 @@ impl UniqueViewerCounter {
     }
 
     /// Takes and resets the sketch.
-    pub(super) fn take_sketch(&self) -> Sketch {
+    pub(super) fn take_sketch(&self) -> HyperLogLogSketch {
         let take = |register: &AtomicU8| match register.load(Relaxed) {
             0 => 0,
             _ => register.swap(0, Relaxed),
         };
         let registers: Vec<u8> = self.registers.iter().map(take).collect();
         if registers.iter().all(|register| *register == 0) {
-            return Sketch::default();
+            return HyperLogLogSketch::default();
         }
-        Sketch(registers)
+        HyperLogLogSketch(registers)
     }
 }
 
@@ -83,7 +83,7 @@ fn splitmix64_finalize(hash: u64) -> u64 {
     hash ^ (hash >> 31)
 }
 
-impl Sketch {
+impl HyperLogLogSketch {
     /// Merges another sketch into this one.
     pub(super) fn merge(&mut self, other: Self) {
         if self.0.is_empty() {
@@ -107,7 +107,7 @@ impl Sketch {
 
     /// Decodes a sketch. Invalid input gives an empty one.
     pub(super) fn unpack(packed: &[u8]) -> Self {
-        if packed.len() != PACKED_BYTES {
+        if packed.len() != PACKED_SKETCH_BYTES {
             return Self::default();
         }
         let four = |three: &[u8]| {
@@ -125,8 +125,8 @@ mod tests {
     use super::*;
 
     /// The estimate that control planes make.
-    fn count(sketch: &Sketch) -> f64 {
-        let all = REGISTERS as f64;
+    fn count(sketch: &HyperLogLogSketch) -> f64 {
+        let all = HYPERLOGLOG_REGISTERS as f64;
         let sum: f64 = sketch.0.iter().map(|it| 0.5_f64.powi((*it).into())).sum();
         let silent = sketch.0.iter().filter(|it| **it == 0).count() as f64;
         let raw = 0.7213 / (1.0 + 1.079 / all) * all * all / sum;
@@ -147,7 +147,7 @@ mod tests {
             let (told, truth) = (count(&all), f64::from(networks));
             assert!((told - truth).abs() < truth * 0.08, "{truth}: {told}");
         }
-        assert_eq!(nodes[0].take_sketch(), Sketch::default());
+        assert_eq!(nodes[0].take_sketch(), HyperLogLogSketch::default());
     }
 
     #[test]
@@ -162,15 +162,15 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_sketch_is_read_as_it_was_packed(registers in prop::collection::vec(0_u8..64, REGISTERS)) {
-            let sketch = Sketch(registers);
-            prop_assert_eq!(sketch.pack().len(), PACKED_BYTES);
-            prop_assert_eq!(Sketch::unpack(&sketch.pack()), sketch);
+        fn a_sketch_is_read_as_it_was_packed(registers in prop::collection::vec(0_u8..64, HYPERLOGLOG_REGISTERS)) {
+            let sketch = HyperLogLogSketch(registers);
+            prop_assert_eq!(sketch.pack().len(), PACKED_SKETCH_BYTES);
+            prop_assert_eq!(HyperLogLogSketch::unpack(&sketch.pack()), sketch);
         }
 
         #[test]
         fn any_bytes_are_somebody_or_nobody(bytes: Vec<u8>) {
-            prop_assert_eq!(Sketch::unpack(&bytes).0.len() % REGISTERS, 0);
+            prop_assert_eq!(HyperLogLogSketch::unpack(&bytes).0.len() % HYPERLOGLOG_REGISTERS, 0);
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::{histogram::Histogram, storage_nodes::metrics::ProofMetrics};
 #[derive(Debug, Default)]
 pub struct VerifyMetrics {
     /// Verifications, by result.
-    pub verified: Family<Checked, Counter>,
+    pub verified: Family<VerificationResultLabel, Counter>,
     /// Duration of a verification, excluding time in the queue.
     pub verify_seconds: Histogram,
     /// Verifications waiting for a worker.
@@ -25,10 +25,14 @@ pub struct VerifyMetrics {
 
 /// Metric label for the result of a verification.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct Checked {
+pub struct VerificationResultLabel {
     /// `match`, `mismatch`, `late` (served first, verified afterwards) or `skipped`.
     pub result: &'static str,
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `VerificationResultLabel`")]
+pub type Checked = VerificationResultLabel;
 
 impl VerifyMetrics {
     /// Creates the metrics, all at zero.

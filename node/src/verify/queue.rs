@@ -14,11 +14,11 @@ use tokio::{
     time::Instant,
 };
 use wcdn_types::BlobId;
-use wcdn_walrus::{Encoding, Hashing, Proving, SliverHashes, Turn};
+use wcdn_walrus::{Encoding, Hashing, RowVerification, SliverHashes, Turn};
 
 use super::{
     body::VerifiableBody,
-    metrics::{Checked, VerifyMetrics},
+    metrics::{VerificationResultLabel, VerifyMetrics},
     yielding::Yielding,
 };
 
@@ -49,14 +49,14 @@ enum Work {
     /// Computes the id.
     Id(Hashing),
     /// Compares rows with the hashes of the blob.
-    Rows(Proving),
+    Rows(RowVerification),
 }
 
 impl Work {
     fn turn(&self, id: &BlobId, pause: &mut dyn FnMut()) -> Turn<bool> {
         match self {
             Self::Id(hashing) => hashing.turn(pause).map(|hashes| hashes.blob_id() == *id),
-            Self::Rows(proving) => proving.turn(pause).map(|found| found.is_ok()),
+            Self::Rows(proving) => proving.run_next_step(pause).map(|found| found.is_ok()),
         }
     }
 }
@@ -102,7 +102,7 @@ impl Job {
                 None => Hashing::new(encoding, slices).ok().map(Work::Id),
                 Some(hashes) => {
                     let range = self.body.range_in_blob(hashes.length());
-                    Proving::new(Arc::clone(hashes), &range, slices).ok().map(Work::Rows)
+                    RowVerification::new(Arc::clone(hashes), &range, slices).ok().map(Work::Rows)
                 }
             };
             Begun { at: Instant::now(), work }
@@ -128,7 +128,7 @@ impl Job {
         if let VerifiableBody::Whole(_) = self.body {
             metrics.verify_seconds.observe(begun.at.elapsed().as_secs_f64());
             let result = if matches { "match" } else { "mismatch" };
-            metrics.verified.get_or_create(&Checked { result }).inc();
+            metrics.verified.get_or_create(&VerificationResultLabel { result }).inc();
         }
         let _given_up = waiting.found.send(matches).is_err();
     }
@@ -214,7 +214,7 @@ impl Queue {
             has_room
         });
         if is_added && is_whole {
-            self.metrics.proof.record_check(by);
+            self.metrics.proof.record_verification(by);
         }
         is_added.then_some((begins, finding))
     }

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use wcdn_types::{
-    BlobId, Change, ContentId, LeadsTo, Name, NameKey, NamedFile,
-    link::{Covers, Link, LinkSecret},
+    BlobId, Change, ContentId, Name, NameKey, NameTarget, NamedFile,
+    link::{Link, LinkSecret, SignedUrlScope},
     pb::edge::v1::{Access, ApiKeys, LinkKey, NamedVault, session_response::Kind as Down},
 };
 
@@ -18,19 +18,19 @@ const VAULT_ID: &str = "vlt_1";
 const FILE: &str = "fil_1";
 const PEPPER: [u8; 32] = [7; 32];
 
-fn file(id: BlobId, version: u32, media_type: &str) -> Option<LeadsTo> {
+fn file(id: BlobId, version: u32, media_type: &str) -> Option<NameTarget> {
     let (content, media_type) = (ContentId::Blob(id), media_type.into());
-    Some(LeadsTo::File(NamedFile { content, file: FILE.into(), version, media_type }))
+    Some(NameTarget::File(NamedFile { content, file: FILE.into(), version, media_type }))
 }
 
-fn name(path: &str, leads_to: Option<LeadsTo>) -> Name {
+fn name(path: &str, leads_to: Option<NameTarget>) -> Name {
     Name { key: NameKey::of_file(VAULT_ID, path), leads_to }
 }
 
 /// A link to a file, signed under the vault's first key.
 fn link(path: &str) -> String {
     let secret = LinkSecret::new(&PEPPER, VAULT_ID, 1);
-    let (until_s, covers) = (4_000_000_000, Covers::File);
+    let (until_s, covers) = (4_000_000_000, SignedUrlScope::File);
     let link = Link { until_s, key: 1, covers, is_head_only: false, network: None };
     format!("/cdn/l/{}/{VAULT}/{path}", link.sign(&secret, path))
 }
@@ -125,7 +125,7 @@ async fn a_vault_for_links_tells_strangers_nothing_and_a_withdrawn_link_is_none(
         }
     }
 
-    let covers = Covers::File;
+    let covers = SignedUrlScope::File;
     let expired = Link { until_s: 60, key: 1, covers, is_head_only: false, network: None };
     let expired = expired.sign(&LinkSecret::new(&PEPPER, VAULT_ID, 1), "a.txt");
     let reply = viewer::get(node.edge(), &format!("/cdn/l/{expired}/{VAULT}/a.txt")).await;
@@ -135,7 +135,7 @@ async fn a_vault_for_links_tells_strangers_nothing_and_a_withdrawn_link_is_none(
     let second = vec![LinkKey { number: 2, until_ms: 0 }];
     scene.control_plane.said(|said| said.vault.as_mut().unwrap().link_keys = second);
     let key = NameKey::of_vault(VAULT_ID);
-    scene.tell(&node, 11, Name { key, leads_to: Some(LeadsTo::ChangedVault) }).await;
+    scene.tell(&node, 11, Name { key, leads_to: Some(NameTarget::ChangedVault) }).await;
     let reply = viewer::get(node.edge(), &link).await;
     assert_eq!(reply.status, 403);
     assert!(text(&reply).contains("revoked"), "{reply:?}");

@@ -2,11 +2,11 @@
 
 use wcdn_ipfs::{Cid, InvalidCid};
 
-use crate::{ContentId, InvalidLine, Removable, written};
+use crate::{ContentId, InvalidLine, RemovalTarget, written};
 
 /// A parsed reference to content.
 pub(crate) enum ContentRef {
-    Content(Removable),
+    Content(RemovalTarget),
     Unsupported(UnsupportedRef),
 }
 
@@ -22,16 +22,16 @@ pub(crate) enum UnsupportedRef {
 }
 
 /// Lengths of a word that may be an ID damaged in copying. A valid ID has 43 or 50 characters.
-const DAMAGED_ID_LENGTHS: std::ops::RangeInclusive<usize> = 30..=60;
+const MALFORMED_ID_LENGTHS: std::ops::RangeInclusive<usize> = 30..=60;
 
-impl Removable {
+impl RemovalTarget {
     /// Parses an ID, a CID, `/walrus/ID`, `/ipfs/CID`, or a path or URL of an edge, aggregator or gateway. Surrounding
     /// whitespace and quotes are ignored.
     ///
     /// # Errors
     /// [`InvalidLine`], which explains how to fix the input.
     pub fn named(text: &str) -> Result<Self, InvalidLine> {
-        match parse_ref(written::bare(text))? {
+        match parse_ref(written::trim_pasted_text(text))? {
             ContentRef::Content(content) => Ok(content),
             ContentRef::Unsupported(UnsupportedRef::IpfsPath) => Err(InvalidLine::IpfsPath),
             ContentRef::Unsupported(UnsupportedRef::Cid(problem)) => Err(InvalidLine::Cid(problem)),
@@ -59,7 +59,7 @@ impl Removable {
         split_words(text).map(move |word| word.trim_matches(is_punctuation)).flat_map(|word| {
             match Self::named(word) {
                 Ok(content) => vec![Some(content)],
-                Err(_) if is_damaged_id(word) => vec![None],
+                Err(_) if looks_like_malformed_id(word) => vec![None],
                 Err(_) => embedded_refs(word).map(Some).collect(),
             }
         })
@@ -70,29 +70,29 @@ impl ContentId {
     /// Parses a reference to Walrus content.
     ///
     /// # Errors
-    /// The same as [`Removable::named`], and [`InvalidLine::Ipfs`].
+    /// The same as [`RemovalTarget::named`], and [`InvalidLine::Ipfs`].
     pub fn named(text: &str) -> Result<Self, InvalidLine> {
-        match Removable::named(text)? {
-            Removable::Walrus(content) => Ok(content),
-            Removable::Ipfs(_) => Err(InvalidLine::Ipfs),
+        match RemovalTarget::named(text)? {
+            RemovalTarget::Walrus(content) => Ok(content),
+            RemovalTarget::Ipfs(_) => Err(InvalidLine::Ipfs),
         }
     }
 
-    /// Like [`Removable::all_named`], but returns `None` if any reference is to IPFS.
+    /// Like [`RemovalTarget::all_named`], but returns `None` if any reference is to IPFS.
     pub fn all_named(text: &str) -> Option<Vec<Self>> {
-        let all = Removable::all_named(text)?.into_iter();
+        let all = RemovalTarget::all_named(text)?.into_iter();
         all.map(|content| match content {
-            Removable::Walrus(content) => Some(content),
-            Removable::Ipfs(_) => None,
+            RemovalTarget::Walrus(content) => Some(content),
+            RemovalTarget::Ipfs(_) => None,
         })
         .collect()
     }
 
-    /// Like [`Removable::within`], but skips IPFS references.
+    /// Like [`RemovalTarget::within`], but skips IPFS references.
     pub fn within(text: &str) -> impl Iterator<Item = Option<Self>> {
-        Removable::within(text).filter_map(|content| match content {
-            Some(Removable::Walrus(content)) => Some(Some(content)),
-            Some(Removable::Ipfs(_)) => None,
+        RemovalTarget::within(text).filter_map(|content| match content {
+            Some(RemovalTarget::Walrus(content)) => Some(Some(content)),
+            Some(RemovalTarget::Ipfs(_)) => None,
             None => Some(None),
         })
     }
@@ -108,18 +108,18 @@ fn is_separator(c: char) -> bool {
 }
 
 /// Finds references inside a longer word, such as `id=ID`, `ID.jpg` or `[why](https://a.example/cdn/ID)`.
-fn embedded_refs(word: &str) -> impl Iterator<Item = Removable> {
+fn embedded_refs(word: &str) -> impl Iterator<Item = RemovalTarget> {
     let is_id_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     // A page's slug can be as long as an ID, but is lowercase.
     word.split(move |c: char| !is_id_char(c))
         .filter(|part| has_mixed_case(part) || part.starts_with("baf"))
-        .filter_map(|part| Removable::named(part).ok())
+        .filter_map(|part| RemovalTarget::named(part).ok())
 }
 
 /// Returns whether a word looks like a damaged ID: 30 or more characters in mixed case.
-fn is_damaged_id(word: &str) -> bool {
+fn looks_like_malformed_id(word: &str) -> bool {
     let is_id_char = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
-    DAMAGED_ID_LENGTHS.contains(&word.len())
+    MALFORMED_ID_LENGTHS.contains(&word.len())
         && word.bytes().all(is_id_char)
         && has_mixed_case(word)
         && !is_cid(word)
@@ -143,7 +143,7 @@ pub(crate) fn parse_ref(item: &str) -> Result<ContentRef, InvalidLine> {
         return parse_id(item);
     }
     // Base64 may end with `=`, and spreadsheets wrap literal text in `="…"`.
-    let item = written::bare(item.trim_matches('='));
+    let item = written::trim_pasted_text(item.trim_matches('='));
     if let Some(hash) = item.strip_prefix("//") {
         let is_hash = !hash.is_empty() && hash.bytes().all(|byte| byte.is_ascii_alphanumeric());
         return if is_hash {
@@ -198,7 +198,7 @@ fn parse_path(path: &str) -> Result<ContentRef, InvalidLine> {
     }
     let path = without_query(path);
     if let Some(rest) = path.strip_prefix("/cdn/")
-        && rest.split('/').next().is_some_and(Cid::is_text)
+        && rest.split('/').next().is_some_and(Cid::is_cid_path_segment)
     {
         return parse_ipfs_path(rest);
     }
@@ -218,7 +218,7 @@ fn parse_path(path: &str) -> Result<ContentRef, InvalidLine> {
     let id = id.strip_suffix('*').unwrap_or(id);
     let id = id.strip_suffix('/').unwrap_or(id);
     match id.split_once('/') {
-        None => Ok(ContentRef::Content(Removable::Walrus(id.parse()?))),
+        None => Ok(ContentRef::Content(RemovalTarget::Walrus(id.parse()?))),
         Some(_) if path.starts_with("/v1/") => Err(InvalidLine::Unknown),
         Some(_) => Err(InvalidLine::FileName),
     }
@@ -230,8 +230,8 @@ fn without_query(path: &str) -> &str {
 
 fn parse_id(id: &str) -> Result<ContentRef, InvalidLine> {
     match id.parse() {
-        Ok(content) => Ok(ContentRef::Content(Removable::Walrus(content))),
-        Err(_) if Cid::is_text(id) || is_cid(id) => parse_cid(id),
+        Ok(content) => Ok(ContentRef::Content(RemovalTarget::Walrus(content))),
+        Err(_) if Cid::is_cid_path_segment(id) || is_cid(id) => parse_cid(id),
         Err(error) => Err(InvalidLine::Id(error)),
     }
 }
@@ -252,7 +252,7 @@ fn parse_ipfs_path(path: &str) -> Result<ContentRef, InvalidLine> {
 
 fn parse_cid(cid: &str) -> Result<ContentRef, InvalidLine> {
     match cid.parse() {
-        Ok(cid) => Ok(ContentRef::Content(Removable::Ipfs(cid))),
+        Ok(cid) => Ok(ContentRef::Content(RemovalTarget::Ipfs(cid))),
         Err(problem @ (InvalidCid::Function(_) | InvalidCid::Digest { .. })) => {
             Ok(ContentRef::Unsupported(UnsupportedRef::Cid(problem)))
         }

@@ -37,7 +37,7 @@ use self::{
     line::{Item, Line},
 };
 use crate::{
-    ContentId, MAX_BLOCKS, Removable, VaultUrl, content_ref::UnsupportedRef,
+    ContentId, MAX_BLOCKS, RemovalTarget, VaultUrl, content_ref::UnsupportedRef,
     written::Utf8Transcoder,
 };
 
@@ -272,7 +272,7 @@ impl DenylistReader {
 
     /// What stands above is a title, unless somebody meant to name something there.
     fn begin_table(&mut self, columns: ColumnLayout) {
-        let names_nothing = |line: &DamagedLine| Removable::within(&line.text).next().is_none();
+        let names_nothing = |line: &DamagedLine| RemovalTarget::within(&line.text).next().is_none();
         if self.names_nothing() && self.list.damaged_lines.iter().all(names_nothing) {
             self.list.begin_anew([]);
             // Columns without rows are what a failed export leaves.
@@ -295,10 +295,10 @@ impl DenylistReader {
 
 impl Denylist {
     /// One line that names this and says that, as it is read.
-    pub fn line(content: impl Into<Removable>, reason: &str) -> impl fmt::Display {
+    pub fn line(content: impl Into<RemovalTarget>, reason: &str) -> impl fmt::Display {
         let name = match content.into() {
-            Removable::Walrus(id) => format!("/walrus/{id}"),
-            Removable::Ipfs(cid) => format!("/ipfs/{cid}"),
+            RemovalTarget::Walrus(id) => format!("/walrus/{id}"),
+            RemovalTarget::Ipfs(cid) => format!("/ipfs/{cid}"),
         };
         fmt::from_fn(move |f| match reason.is_empty() {
             true => f.write_str(&name),
@@ -310,10 +310,11 @@ impl Denylist {
     }
 
     /// All that is to be withheld, and what is said of it.
-    pub fn denied(&self) -> impl Iterator<Item = (Removable, &str)> {
-        let blocks = self.blocks.iter().map(|(id, reason)| (Removable::Walrus(*id), &**reason));
-        blocks
-            .chain(self.cids.iter().map(|(cid, reason)| (Removable::Ipfs(cid.clone()), &**reason)))
+    pub fn denied(&self) -> impl Iterator<Item = (RemovalTarget, &str)> {
+        let blocks = self.blocks.iter().map(|(id, reason)| (RemovalTarget::Walrus(*id), &**reason));
+        blocks.chain(
+            self.cids.iter().map(|(cid, reason)| (RemovalTarget::Ipfs(cid.clone()), &**reason)),
+        )
     }
 
     /// How much that is.
@@ -325,8 +326,8 @@ impl Denylist {
         match item {
             Item::Deny(content, reason) => {
                 match content {
-                    Removable::Walrus(id) => self.blocks.insert(id, reason),
-                    Removable::Ipfs(cid) => self.cids.insert(cid, reason),
+                    RemovalTarget::Walrus(id) => self.blocks.insert(id, reason),
+                    RemovalTarget::Ipfs(cid) => self.cids.insert(cid, reason),
                 };
                 if self.denies() > MAX_BLOCKS {
                     return Err(DenylistTooLarge::Ids);
@@ -335,8 +336,8 @@ impl Denylist {
             Item::Allow(content) => {
                 self.allowed += 1;
                 match content {
-                    Removable::Walrus(id) => self.blocks.remove(&id),
-                    Removable::Ipfs(cid) => self.cids.remove(&cid),
+                    RemovalTarget::Walrus(id) => self.blocks.remove(&id),
+                    RemovalTarget::Ipfs(cid) => self.cids.remove(&cid),
                 };
             }
             Item::DenyUrl(..) => drop(self.damage(text, InvalidLine::VaultName)),

@@ -4,7 +4,7 @@
 //! - [`Region`], [`NodeId`], [`OriginName`]: where things are
 //! - [`Position`]: how far in the event log a node has applied
 //! - [`ContentId`], [`Change`], [`Event`]: what becomes true everywhere
-//! - [`Removable`]: content as people name it, of Walrus or of IPFS; [`ipfs`]: the ids that the latter is kept under
+//! - [`RemovalTarget`]: content as people name it, of Walrus or of IPFS; [`ipfs`]: the ids that the latter is kept under
 //! - [`Scope`], [`KeyState`]: what API keys may do, and what nodes know of them
 //! - [`audit`]: who did what, as a chain
 //! - [`Name`], [`link`]: what names in vaults lead to, and who may follow them
@@ -59,11 +59,15 @@ pub use heads::{HEAD_BOUNDS_MS, HEAD_CLASSES, head_class, head_quantile_ms};
 pub use key::{InvalidKey, InvalidKeyId, KeyId, KeySecret, KeyState};
 pub use moment::{InvalidMoment, parse_time_ms};
 pub use name::{InvalidName, NodeId, OriginName, Region};
-pub use named::{LeadsTo, Name, NameKey, NamedFile, normalize_nfc};
+#[allow(deprecated)]
+pub use named::LeadsTo;
+pub use named::{Name, NameKey, NameTarget, NamedFile, normalize_nfc};
 pub use object::{InvalidObjectId, ObjectId};
 pub use patch::{InvalidPatchId, QuiltPatchId};
 pub use position::Position;
+#[allow(deprecated)]
 pub use removable::Removable;
+pub use removable::RemovalTarget;
 pub use scope::{InvalidScope, Scope, Scopes};
 pub use size::{ByteSize, InvalidByteSize};
 pub use slot::{REMOVAL_SLOTS, removal_slot};

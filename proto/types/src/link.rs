@@ -26,7 +26,7 @@ pub struct Link {
     /// Number of the signing key.
     pub key: u32,
     /// The part of the path that the signature covers.
-    pub covers: Covers,
+    pub covers: SignedUrlScope,
     /// Whether only HEAD requests are allowed.
     pub is_head_only: bool,
     /// The client network from which the URL is valid; any network if `None`.
@@ -35,12 +35,16 @@ pub struct Link {
 
 /// The scope of a signed URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Covers {
+pub enum SignedUrlScope {
     /// One file.
     File,
     /// Every path that shares this many leading segments. 0 covers the whole vault.
     Folder(u8),
 }
+
+/// Deprecated. This is a re-export because variants cannot be imported through a type alias.
+#[doc(hidden)]
+pub use SignedUrlScope as Covers;
 
 /// The token of a signed URL, as it appears in the path.
 #[derive(Debug, Clone, Copy)]
@@ -81,7 +85,7 @@ pub enum LinkRefused {
 
 /// The request against which a signed URL is checked.
 #[derive(Debug, Clone, Copy)]
-pub struct LinkUse {
+pub struct SignedUrlRequest {
     /// Unix time in seconds.
     pub now_s: u64,
     /// The client's address.
@@ -90,18 +94,22 @@ pub struct LinkUse {
     pub is_head: bool,
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `SignedUrlRequest`")]
+pub type LinkUse = SignedUrlRequest;
+
 const SIGNATURE_CONTEXT: &str = "wcdn link 1";
 
 /// Context for deriving a vault key's secret from the pepper that nodes use to hash API keys.
-const SECRET_CONTEXT: &str = "wcdn 2026 secret of links";
+const SECRET_DERIVATION_CONTEXT: &str = "wcdn 2026 secret of links";
 
 /// Maximum number of fields in a token, including the signature.
-const MAX_FIELDS: usize = 6;
+const MAX_TOKEN_FIELDS: usize = 6;
 
 impl LinkSecret {
     /// Derives the secret of a vault's signing key from the pepper that nodes receive in a session (`ApiKeys.pepper`).
     pub fn new(pepper: &[u8; 32], vault_id: &str, key: u32) -> Self {
-        let mut hasher = blake3::Hasher::new_derive_key(SECRET_CONTEXT);
+        let mut hasher = blake3::Hasher::new_derive_key(SECRET_DERIVATION_CONTEXT);
         hasher.update(pepper).update(&key.to_be_bytes()).update(vault_id.as_bytes());
         Self(*hasher.finalize().as_bytes())
     }
@@ -148,8 +156,8 @@ impl fmt::Display for Link {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}~{}~", self.until_s, self.key)?;
         match self.covers {
-            Covers::File => f.write_str("f")?,
-            Covers::Folder(parts) => write!(f, "d{parts}")?,
+            SignedUrlScope::File => f.write_str("f")?,
+            SignedUrlScope::Folder(parts) => write!(f, "d{parts}")?,
         }
         if self.is_head_only {
             f.write_str("~h")?;
@@ -176,8 +184,8 @@ fn parse(fields: &str) -> Option<Link> {
     let until_s = parts.next()?.parse().ok()?;
     let key = parts.next()?.parse().ok()?;
     let covers = match parts.next()? {
-        "f" => Covers::File,
-        folder => Covers::Folder(folder.strip_prefix('d')?.parse().ok()?),
+        "f" => SignedUrlScope::File,
+        folder => SignedUrlScope::Folder(folder.strip_prefix('d')?.parse().ok()?),
     };
     let mut link = Link { until_s, key, covers, is_head_only: false, network: None };
     for part in parts {
@@ -190,7 +198,7 @@ fn parse(fields: &str) -> Option<Link> {
     Some(link)
 }
 
-impl Covers {
+impl SignedUrlScope {
     /// Returns the signed part of `path`, or `None` if it has too few segments.
     fn signed_prefix(self, path: &str) -> Option<&str> {
         let Self::Folder(parts) = self else { return Some(path) };
@@ -214,7 +222,7 @@ impl<'a> SignedLink<'a> {
     /// [`LinkRefused::Malformed`].
     pub fn new(text: &'a str) -> Result<Self, LinkRefused> {
         let (fields, signature) = text.rsplit_once('~').ok_or(LinkRefused::Malformed)?;
-        if text.split('~').count() > MAX_FIELDS {
+        if text.split('~').count() > MAX_TOKEN_FIELDS {
             return Err(LinkRefused::Malformed);
         }
         Ok(Self { text, fields, signature })
@@ -233,7 +241,7 @@ impl<'a> SignedLink<'a> {
     pub fn check(
         &self,
         path: &str,
-        request: LinkUse,
+        request: SignedUrlRequest,
         secret: impl FnOnce(u32) -> Option<LinkSecret>,
     ) -> Result<Link, LinkRefused> {
         let link: Link = self.fields.parse()?;

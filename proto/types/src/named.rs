@@ -19,17 +19,21 @@ pub struct Name {
     /// The name's key.
     pub key: NameKey,
     /// The target; `None` if the name does not exist.
-    pub leads_to: Option<LeadsTo>,
+    pub leads_to: Option<NameTarget>,
 }
 
 /// The target of a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LeadsTo {
+pub enum NameTarget {
     /// The current version of a file.
     File(NamedFile),
     /// A vault that was changed or replaced, and must be looked up again.
     ChangedVault,
 }
+
+/// Deprecated. This is a re-export because variants cannot be imported through a type alias.
+#[doc(hidden)]
+pub use NameTarget as LeadsTo;
 
 /// The file version that a name resolves to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,7 +50,7 @@ pub struct NamedFile {
 
 /// Maximum length of a media type on the wire, in bytes. A longer one is omitted, and detected from the content
 /// instead.
-const MAX_MEDIA_TYPE: usize = 64;
+const MAX_MEDIA_TYPE_BYTES: usize = 64;
 
 impl NameKey {
     /// Length of a key in bytes.
@@ -112,16 +116,16 @@ impl Name {
     /// Converts the name to its protobuf form.
     pub fn to_wire(&self) -> event::Name {
         let leads_to = self.leads_to.as_ref().map(|leads_to| match leads_to {
-            LeadsTo::File(file) => Wire::File(event::NamedFile {
+            NameTarget::File(file) => Wire::File(event::NamedFile {
                 content: file.content.to_vec().into(),
                 file: file.file.to_string(),
                 version: file.version,
                 media_type: match file.media_type.len() {
-                    0..=MAX_MEDIA_TYPE => file.media_type.to_string(),
+                    0..=MAX_MEDIA_TYPE_BYTES => file.media_type.to_string(),
                     _ => String::new(),
                 },
             }),
-            LeadsTo::ChangedVault => Wire::Vault(event::ChangedVault {}),
+            NameTarget::ChangedVault => Wire::Vault(event::ChangedVault {}),
         });
         event::Name { key: self.key.0.to_vec().into(), leads_to }
     }
@@ -133,8 +137,8 @@ impl Name {
     pub fn from_wire(wire: &event::Name) -> Result<Self, InvalidEvents> {
         let leads_to = match &wire.leads_to {
             None => None,
-            Some(Wire::Vault(event::ChangedVault {})) => Some(LeadsTo::ChangedVault),
-            Some(Wire::File(file)) => Some(LeadsTo::File(NamedFile {
+            Some(Wire::Vault(event::ChangedVault {})) => Some(NameTarget::ChangedVault),
+            Some(Wire::File(file)) => Some(NameTarget::File(NamedFile {
                 content: ContentId::try_from(&file.content[..])?,
                 file: file.file.as_str().into(),
                 version: file.version,

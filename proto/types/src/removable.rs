@@ -8,14 +8,18 @@ use crate::{BlobId, ContentId, ipfs};
 
 /// The target of a purge or block. Its `Display` form parses back to the same value.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Removable {
+pub enum RemovalTarget {
     /// Walrus content.
     Walrus(ContentId),
     /// IPFS content.
     Ipfs(Cid),
 }
 
-impl Removable {
+/// Deprecated. This is a re-export because variants cannot be imported through a type alias.
+#[doc(hidden)]
+pub use RemovalTarget as Removable;
+
+impl RemovalTarget {
     /// Returns the ID that edges use for the content.
     pub fn id(&self) -> ContentId {
         match self {
@@ -48,32 +52,36 @@ impl Removable {
     }
 }
 
-impl From<ContentId> for Removable {
+impl From<ContentId> for RemovalTarget {
     fn from(content: ContentId) -> Self {
         Self::Walrus(content)
     }
 }
 
-impl From<&ContentId> for Removable {
+impl From<&ContentId> for RemovalTarget {
     fn from(content: &ContentId) -> Self {
         Self::Walrus(*content)
     }
 }
 
-impl From<&Self> for Removable {
+impl From<&Self> for RemovalTarget {
     fn from(content: &Self) -> Self {
         content.clone()
     }
 }
 
-impl fmt::Display for Removable {
+impl fmt::Display for RemovalTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Walrus(content) => content.fmt(f),
             Self::Ipfs(cid) => {
                 let text = cid.to_string();
                 // A CID with inline data can be as long as a Walrus ID, and would be parsed as one.
-                if Cid::is_text(&text) { f.pad(&text) } else { f.pad(&format!("/ipfs/{text}")) }
+                if Cid::is_cid_path_segment(&text) {
+                    f.pad(&text)
+                } else {
+                    f.pad(&format!("/ipfs/{text}"))
+                }
             }
         }
     }

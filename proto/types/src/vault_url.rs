@@ -18,7 +18,7 @@ impl VaultUrl {
     /// Parses a URL or a path, ignoring the scheme, the host, a path prefix and the fragment. Returns `None` for any other text,
     /// including URLs that contain an ID.
     pub fn parse(text: &str) -> Option<Self> {
-        let text = written::bare(text).split('#').next()?;
+        let text = written::trim_pasted_text(text).split('#').next()?;
         let (origin, path) = text.split_at(text.find("/cdn/")?);
         let is_in_vault = path.starts_with("/cdn/n/") || path.starts_with("/cdn/l/");
         let is_origin = !origin.contains(|c: char| c.is_whitespace() || "?,;|!".contains(c))

@@ -55,7 +55,7 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
 /// Trims the whitespace, quotes and invisible characters that copying and pasting adds.
 ///
 /// Use it only for values that cannot start or end with those, such as IDs and URLs.
-pub fn bare(text: &str) -> &str {
+pub fn trim_pasted_text(text: &str) -> &str {
     let is_trimmed = |c: char| {
         c.is_whitespace()
             || is_invisible(c)
@@ -64,9 +64,15 @@ pub fn bare(text: &str) -> &str {
     text.trim_matches(is_trimmed)
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `trim_pasted_text`")]
+pub fn bare(text: &str) -> &str {
+    trim_pasted_text(text)
+}
+
 /// Prefixes a quote to each part that a spreadsheet would run as a formula. Parts start at every possible cell
-/// boundary, because some locales split at semicolons whatever the file's format. [`with_formulas`] reverses this.
-pub fn without_formulas(text: &str) -> String {
+/// boundary, because some locales split at semicolons whatever the file's format. [`unescape_spreadsheet_formulas`] reverses this.
+pub fn escape_spreadsheet_formulas(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for part in split_cells(text) {
         if is_formula(part) {
@@ -77,13 +83,25 @@ pub fn without_formulas(text: &str) -> String {
     safe
 }
 
-/// Reverses [`without_formulas`].
-pub fn with_formulas(safe: &str) -> String {
+#[doc(hidden)]
+#[deprecated(note = "renamed to `escape_spreadsheet_formulas`")]
+pub fn without_formulas(text: &str) -> String {
+    escape_spreadsheet_formulas(text)
+}
+
+/// Reverses [`escape_spreadsheet_formulas`].
+pub fn unescape_spreadsheet_formulas(safe: &str) -> String {
     let original = |part| match str::strip_prefix(part, '\'') {
         Some(original) if is_formula(original) => original,
         _ => part,
     };
     split_cells(safe).map(original).collect()
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `unescape_spreadsheet_formulas`")]
+pub fn with_formulas(safe: &str) -> String {
+    unescape_spreadsheet_formulas(safe)
 }
 
 /// Splits a text wherever a spreadsheet might start a cell.
@@ -174,20 +192,25 @@ impl Utf8Transcoder {
             }
             None => {
                 self.buffer.extend_from_slice(bytes);
-                if self.buffer.len() < MAX_BOM_LEN { Cow::default() } else { self.begin().into() }
+                if self.buffer.len() < MAX_BOM_LEN {
+                    Cow::default()
+                } else {
+                    self.detect_encoding_and_decode().into()
+                }
             }
         }
     }
 
     /// Flushes the remaining input.
     pub(crate) fn flush_remaining(&mut self) -> Vec<u8> {
-        let mut rest = if self.encoding.is_none() { self.begin() } else { Vec::new() };
+        let mut rest =
+            if self.encoding.is_none() { self.detect_encoding_and_decode() } else { Vec::new() };
         // An incomplete character.
         rest.extend(self.buffer.drain(..).take(1).map(|_| 0xff));
         rest
     }
 
-    fn begin(&mut self) -> Vec<u8> {
+    fn detect_encoding_and_decode(&mut self) -> Vec<u8> {
         let (encoding, bom_len) = TextEncoding::detect(&self.buffer);
         self.encoding = Some(encoding);
         self.buffer.drain(..bom_len);
@@ -223,7 +246,7 @@ impl Utf8Transcoder {
 
 /// Appends a CSV field, quoted as RFC 4180 requires and with spreadsheet formulas neutralized.
 pub fn push_csv_field(lines: &mut String, text: &str) {
-    let safe = without_formulas(text);
+    let safe = escape_spreadsheet_formulas(text);
     if safe == text && !text.contains(['"', ',', ';', '\t', '\r', '\n']) {
         lines.push_str(text);
         return;
@@ -267,10 +290,10 @@ mod tests {
 
         #[test]
         fn what_was_kept_from_spreadsheets_is_had_again(text in "([=+@a;\t\n '\"-]|\\PC){0,12}") {
-            let safe = without_formulas(&text);
+            let safe = escape_spreadsheet_formulas(&text);
             let is_formula = |cell: &str| cell.starts_with(['=', '+', '-', '@']);
             prop_assert!(!safe.split(';').any(is_formula), "{}", safe);
-            prop_assert_eq!(with_formulas(&safe), text);
+            prop_assert_eq!(unescape_spreadsheet_formulas(&safe), text);
         }
 
         #[test]
@@ -306,7 +329,7 @@ mod tests {
     fn quotes_and_blanks_around_are_not_meant() {
         for written in ["a-b", " a-b\u{a0}", "\"a-b\"", "'a-b", "„a-b“", "\u{feff}<a-b>\u{200b}\t"]
         {
-            assert_eq!(bare(written), "a-b", "{written:?}");
+            assert_eq!(trim_pasted_text(written), "a-b", "{written:?}");
         }
     }
 }

@@ -12,7 +12,7 @@ use wcdn_node::edge::{
     validator::{self, Match},
 };
 
-use wcdn_node::site::{Rules, Search, Step};
+use wcdn_node::site::{PathResolution, Rules, Step};
 
 use crate::cut;
 
@@ -204,10 +204,10 @@ pub fn site(data: &[u8]) {
     };
     let rules = Rules::parse(file, file);
     assert!(!rules.headers(path).contains_key(header::SET_COOKIE));
-    let names = Search::new(&rules, path, query).names();
+    let names = PathResolution::new(&rules, path, query).names();
     assert!(names.len() <= 14, "one question answers all");
     for there in 0..=names.len() {
-        let mut search = Search::new(&rules, path, query);
+        let mut search = PathResolution::new(&rules, path, query);
         for name in names.iter().take(there + 1) {
             assert_eq!(search.next(false), Step::Look(name.clone()));
         }

@@ -13,7 +13,10 @@ use wcdn_ipfs::{
 pub fn cid(data: &[u8]) {
     let text = std::str::from_utf8(data).ok();
     let in_text = text.and_then(|text| text.parse::<Cid>().ok());
-    assert!(!text.is_some_and(Cid::is_text) || in_text.is_some(), "what is one is read as one");
+    assert!(
+        !text.is_some_and(Cid::is_cid_path_segment) || in_text.is_some(),
+        "what is one is read as one"
+    );
     for cid in in_text.into_iter().chain(Cid::try_from(data)) {
         assert_eq!(cid.to_string().parse().as_ref(), Ok(&cid));
         assert_eq!(Cid::try_from(&cid.to_bytes()[..]).as_ref(), Ok(&cid));
@@ -30,7 +33,7 @@ pub fn unixfs(data: &[u8]) {
     let cid = folder.parse().expect("that of an empty folder");
     match Node::read(&cid, Bytes::copy_from_slice(data)) {
         Ok(Node::File(file)) => {
-            let length = |range| file.within(range).iter().map(length).sum::<u64>();
+            let length = |range| file.pieces_in_range(range).iter().map(length).sum::<u64>();
             let middle = file.size / 2;
             assert_eq!(length(0..u64::MAX), file.size);
             assert_eq!(length(0..middle) + length(middle..file.size), file.size);

@@ -9,7 +9,7 @@ use std::{
 
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
-use wcdn_dev::{ProcessCluster, Topology, apart::Run};
+use wcdn_dev::{ProcessCluster, Topology, apart::ProcessInfo};
 use wcdn_proto::parse_time_ms;
 use wcdn_tests::{bytes, client::Client, eventually, operator::Operator};
 
@@ -96,7 +96,7 @@ async fn traffic(owner: &Uploader, question: &str) -> Value {
 }
 
 /// Has the process of a part end in order, and waits until it is gone with its ports.
-async fn end(run: &Run) {
+async fn end(run: &ProcessInfo) {
     let status = Command::new("kill").args(["-TERM", &run.pid.to_string()]).status();
     assert!(status.unwrap().success());
     let process = format!("/proc/{}", run.pid);

@@ -4,7 +4,7 @@ use std::{os::unix::fs::MetadataExt as _, path::Path, process::Stdio};
 
 use http::{Method, StatusCode};
 use tokio::process::{Child, Command};
-use wcdn_dev::{ProcessCluster, Topology, apart::Run};
+use wcdn_dev::{ProcessCluster, Topology, apart::ProcessInfo};
 use wcdn_proto::pb::admin::v1::NodeState;
 use wcdn_tests::{
     bytes, client::Client, eventually, operator::Operator, program::program, signal::Signal,
@@ -26,13 +26,13 @@ pub(crate) async fn store(apart: &ProcessCluster, body: bytes::Bytes) -> String 
 }
 
 /// Kills the process of a part, and waits until it is gone with its ports.
-pub(crate) async fn kill(run: &Run) {
+pub(crate) async fn kill(run: &ProcessInfo) {
     Signal::Kill.send(run.pid);
     let process = format!("/proc/{}", run.pid);
     eventually("the process is gone", || async { !Path::new(&process).exists() }).await;
 }
 
-pub(crate) async fn again(run: &Run, admin: &str) -> Child {
+pub(crate) async fn again(run: &ProcessInfo, admin: &str) -> Child {
     let mut words = run.command.split_whitespace();
     let mut command = Command::new(words.next().expect("a program"));
     command.args(words).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);

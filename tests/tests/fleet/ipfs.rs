@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde_json::json;
-use wcdn_dev::ipfs::Hostile;
+use wcdn_dev::ipfs::MaliciousDagKind;
 use wcdn_ipfs::Cid;
 use wcdn_proto::ByteSize;
 use wcdn_tests::{Fleet, bytes, client::Reply, ipfs::version_0};
@@ -237,14 +237,14 @@ async fn graphs_that_lie_or_are_a_trap_are_refused_or_cut() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
     let parts = |n: u8| [vec![1; 100_000], vec![n; 100_000]].concat();
     for (graph, truth) in [
-        (Hostile::LargeBlock, Vec::new()),
-        (Hostile::OtherBytes, parts(2)),
-        (Hostile::LongerPart, parts(4)),
-        (Hostile::ShorterPart, parts(5)),
-        (Hostile::Deep, Vec::new()),
-        (Hostile::WideShard, Vec::new()),
+        (MaliciousDagKind::LargeBlock, Vec::new()),
+        (MaliciousDagKind::OtherBytes, parts(2)),
+        (MaliciousDagKind::LongerPart, parts(4)),
+        (MaliciousDagKind::ShorterPart, parts(5)),
+        (MaliciousDagKind::Deep, Vec::new()),
+        (MaliciousDagKind::WideShard, Vec::new()),
     ] {
-        let url = fleet.edge(0, &format!("/ipfs/{}", fleet.ipfs().add_hostile(graph)));
+        let url = fleet.edge(0, &format!("/ipfs/{}", fleet.ipfs().add_malicious_dag(graph)));
         // The second one finds nothing that the first one left.
         for _ in 0..2 {
             assert_cut(&fleet.client.get(&url).await, &truth, &format!("{graph:?}"));
@@ -256,7 +256,7 @@ async fn graphs_that_lie_or_are_a_trap_are_refused_or_cut() {
 #[tokio::test]
 async fn a_file_of_more_bytes_than_there_are_is_read_where_it_is_asked_for() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
-    let endless = fleet.ipfs().add_hostile(Hostile::Endless);
+    let endless = fleet.ipfs().add_malicious_dag(MaliciousDagKind::Endless);
     let url = fleet.edge(0, &format!("/ipfs/{endless}"));
     let part = fleet.client.range(&url, "bytes=1000000000000-1000000000009").await;
     assert_eq!((part.status, &part.body[..]), (StatusCode::PARTIAL_CONTENT, &[0; 10][..]));
@@ -267,7 +267,7 @@ async fn a_file_of_more_bytes_than_there_are_is_read_where_it_is_asked_for() {
 #[tokio::test]
 async fn names_in_a_folder_lead_nowhere_else_and_the_first_of_two_counts() {
     let fleet = Fleet::with_ipfs(|_| {}).await;
-    let folder: Cid = fleet.ipfs().add_hostile(Hostile::Names);
+    let folder: Cid = fleet.ipfs().add_malicious_dag(MaliciousDagKind::Names);
     let page = fleet.get(&format!("/ipfs/{folder}/")).await;
     let page = String::from_utf8_lossy(&page.body);
     assert!(page.contains("..%2Fout") && !page.contains("href=\"../"), "{page}");

@@ -29,7 +29,7 @@ async fn client(fleet: &Fleet) -> StorageNodes {
     let ends = (TaskTracker::new(), CancellationToken::new());
     let client = StorageNodes::new(Vec::new(), fleet.encoding, &Arc::default(), ends);
     Membership::new(&config::Walrus::default(), client.nodes(), &Arc::default(), &http, options)
-        .take(committee.members(), true);
+        .update_members(committee.members(), true);
     walrus(fleet).set_storage_node_rtt(RTT);
     client
 }

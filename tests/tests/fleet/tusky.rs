@@ -7,7 +7,7 @@ use wcdn_dev::Topology;
 use wcdn_proto::Span;
 use wcdn_tests::{Fleet, bytes};
 use wcdn_tusky::{Dialect, Endpoint, Key, NewFile, Tusky, Upload};
-use wcdn_walrus::{HttpClient, HttpOptions, Pieces};
+use wcdn_walrus::{HttpClient, HttpOptions, StreamingBody};
 
 use crate::uploads::{self, Uploader, fault};
 
@@ -42,7 +42,7 @@ fn through(uploader: &Uploader, (name, dialect): (&str, Dialect), key: &str) -> 
 
 async fn send_all(upload: &mut Upload, content: &Bytes) {
     while let Some(range) = upload.next() {
-        let (into, pieces) = Pieces::new(range.end - range.start);
+        let (into, pieces) = StreamingBody::new(range.end - range.start);
         let piece = content.slice(range.start as usize..range.end as usize);
         let feeding = async move { drop(into.send(Ok(piece)).await) };
         let ((), sent) = tokio::join!(feeding, upload.send(pieces));
@@ -156,7 +156,7 @@ async fn a_program_of_tusky_works_through_us_with_a_key_of_ours() {
         let content = bytes(7, 6_000_000);
         let (name, length) = ("film.ts".to_owned(), content.len() as u64);
         let file = NewFile { vault, name, media_type: None, length };
-        let mut upload = tusky.begin(&file).await.unwrap();
+        let mut upload = tusky.start_upload(&file).await.unwrap();
         send_all(&mut upload, &content).await;
         assert_eq!(tusky.file(upload.id()).await.unwrap().size, length);
         let (mut read, mut back) = (tusky.content(upload.id()).await.unwrap(), Vec::new());

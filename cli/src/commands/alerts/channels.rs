@@ -18,7 +18,7 @@ use crate::{
     args::{ChannelArgs, ChannelKindArg, ChannelsArgs, ChannelsCommand},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{self, NOTHING},
@@ -46,7 +46,7 @@ pub(super) async fn run(
     client: &mut Client,
     output: &Output,
     args: ChannelsArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     match args.command {
         None => print_channels(output, fetch_channels(client).await?),
         Some(ChannelsCommand::Create(args)) => {
@@ -62,7 +62,7 @@ pub(super) async fn run(
             let rpc = async |admin: &mut Admin, request| admin.alerts.delete_channel(request).await;
             client.call(CHANNEL_LABEL, DeleteChannelRequest { name: channel }, rpc).await?;
             output.remark("alert channel deleted")?;
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
     }
 }
@@ -72,13 +72,13 @@ async fn save_channel(
     output: &Output,
     args: ChannelArgs,
     mode: SaveMode,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let ChannelArgs { name, kind, settings, least: min_severity, enable, disable } = args;
     let settings: BTreeMap<String, String> =
         settings.into_iter().map(resolve_setting).collect::<Result<_, _>>()?;
     let channels = fetch_channels(client).await?;
     let existing = channels.into_iter().find(|channel| channel.name == name);
-    mode.check("alerts channels", &name, existing.is_some())?;
+    mode.check_existence("alerts channels", &name, existing.is_some())?;
     let existing = existing.unwrap_or_else(|| AlertChannel {
         name,
         least: Severity::Notice.into(),
@@ -107,7 +107,7 @@ pub(super) async fn send_test_alert(
     client: &mut Client,
     output: &Output,
     name: String,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.test_channel(request).await;
     let response = client.call(CHANNEL_LABEL, TestChannelRequest { name }, rpc).await?;
     let delivered = response.delivered;
@@ -120,7 +120,7 @@ pub(super) async fn send_test_alert(
         };
         output.line(&text::plain(&format!("{label}: {}", response.answer)))?;
     }
-    Ok(if delivered { Outcome::Done } else { Outcome::Incomplete })
+    Ok(if delivered { CommandOutcome::Done } else { CommandOutcome::Incomplete })
 }
 
 async fn fetch_channels(client: &mut Client) -> Result<Vec<AlertChannel>, Failure> {
@@ -144,11 +144,11 @@ fn resolve_setting((name, value): (String, String)) -> Result<(String, String), 
     }
 }
 
-fn print_channels(output: &Output, channels: Vec<AlertChannel>) -> Result<Outcome, Failure> {
+fn print_channels(output: &Output, channels: Vec<AlertChannel>) -> Result<CommandOutcome, Failure> {
     let channels: Vec<_> = channels.into_iter().map(ChannelJson::from).collect();
     if output.is_json() {
         output.document(&ChannelListJson { channels })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["NAME", "KIND", "STATE", "MIN SEVERITY", "SETTINGS", "ERROR"]);
     for channel in &channels {
@@ -172,7 +172,7 @@ fn print_channels(output: &Output, channels: Vec<AlertChannel>) -> Result<Outcom
     if channels.is_empty() {
         output.remark("no alert channels are configured, so alerts notify no one; add one with `wcdn alerts channels create`")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 impl From<AlertChannel> for ChannelJson {

@@ -16,7 +16,7 @@ use crate::{
     args::{RuleArgs, RuleKindArg},
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text,
@@ -53,16 +53,19 @@ struct MetricListJson {
     figures: Vec<MetricInfo>,
 }
 
-pub(super) async fn list(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+pub(super) async fn list(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     print_rules(output, fetch_rules(client).await?.rules)
 }
 
-pub(super) async fn list_metrics(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+pub(super) async fn list_metrics(
+    client: &mut Client,
+    output: &Output,
+) -> Result<CommandOutcome, Failure> {
     let metrics = fetch_rules(client).await?.figures;
     if output.is_json() {
         output
             .document(&MetricListJson { figures: metrics.into_iter().map(Into::into).collect() })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["NAME", "UNIT", "GROUP BY", "DESCRIPTION"]);
     for metric in &metrics {
@@ -74,7 +77,7 @@ pub(super) async fn list_metrics(client: &mut Client, output: &Output) -> Result
         ]);
     }
     output.table(&table)?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Saves a rule, applying the given flags on top of its current settings.
@@ -83,10 +86,10 @@ pub(super) async fn save_rule(
     output: &Output,
     args: RuleArgs,
     mode: SaveMode,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rules = fetch_rules(client).await?.rules;
     let existing = rules.into_iter().find(|rule| rule.name == args.name);
-    mode.check("alerts", &args.name, existing.is_some())?;
+    mode.check_existence("alerts", &args.name, existing.is_some())?;
     let existing = existing.unwrap_or_else(|| AlertRule {
         name: args.name.clone(),
         kind: RuleKind::Threshold.into(),
@@ -96,8 +99,10 @@ pub(super) async fn save_rule(
     });
     let rule = Some(apply_flags(existing, args));
     let rpc = async |admin: &mut Admin, request| admin.alerts.set_rule(request).await;
-    let response =
-        client.call(RULE_LABEL, SetRuleRequest { rule }, rpc).await.map_err(with_flag_names)?;
+    let response = client
+        .call(RULE_LABEL, SetRuleRequest { rule }, rpc)
+        .await
+        .map_err(replace_field_names_with_flags)?;
     print_rules(output, vec![client.present(RULE_LABEL, response.rule, "no rule")?])
 }
 
@@ -105,12 +110,12 @@ pub(super) async fn delete(
     client: &mut Client,
     output: &Output,
     name: String,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.alerts.delete_rule(request).await;
     client.call(RULE_LABEL, DeleteRuleRequest { name: name.clone() }, rpc).await?;
     let remaining = fetch_rules(client).await.ok().map(|list| list.rules);
     output.remark(&describe_deletion(&name, remaining.as_deref()))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Describes what deleting a rule did, given the remaining rules if the API key can list them.
@@ -123,7 +128,7 @@ fn describe_deletion(name: &str, remaining: Option<&[AlertRule]>) -> String {
 }
 
 /// Replaces the API's field names in a validation error with the flags that set them.
-fn with_flag_names(mut failure: Failure) -> Failure {
+fn replace_field_names_with_flags(mut failure: Failure) -> Failure {
     const FLAGS: [(&str, &str); 6] = [
         ("rule.name ", "the rule name "),
         ("rule.figure ", "--metric "),
@@ -173,11 +178,11 @@ fn apply_flags(mut rule: AlertRule, args: RuleArgs) -> AlertRule {
     rule
 }
 
-fn print_rules(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failure> {
+fn print_rules(output: &Output, rules: Vec<AlertRule>) -> Result<CommandOutcome, Failure> {
     let rules: Vec<_> = rules.into_iter().map(RuleJson::from).collect();
     if output.is_json() {
         output.document(&RuleListJson { rules })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["NAME", "STATE", "SEVERITY", "CHANNELS", "CONDITION"]);
     for rule in &rules {
@@ -196,7 +201,7 @@ fn print_rules(output: &Output, rules: Vec<AlertRule>) -> Result<Outcome, Failur
         ]);
     }
     output.table(&table)?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 impl RuleJson {
@@ -319,7 +324,7 @@ mod tests {
         let status = Box::new(Status::with_error_details(Code::InvalidArgument, message, details));
         let failure = Failure::Refused { what: RULE_LABEL, address: String::new(), status };
         assert_eq!(
-            with_flag_names(failure).line(),
+            replace_field_names_with_flags(failure).line(),
             "--for is too long; --metric is unknown (INVALID_ARGUMENT); error code INVALID_REQUEST"
         );
     }

@@ -12,7 +12,12 @@ pub(super) enum SaveMode {
 
 impl SaveMode {
     /// Fails if `exists` contradicts the mode. `group` is the parent command, such as `alerts channels`.
-    pub(super) fn check(self, group: &str, name: &str, exists: bool) -> Result<(), Failure> {
+    pub(super) fn check_existence(
+        self,
+        group: &str,
+        name: &str,
+        exists: bool,
+    ) -> Result<(), Failure> {
         let (problem, alternative) = match (self, exists) {
             (Self::Create, true) => ("already exists", "update"),
             (Self::Update, false) => ("does not exist", "create"),

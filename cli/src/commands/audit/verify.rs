@@ -16,7 +16,7 @@ use wcdn_proto::{
 
 use crate::{
     failure::{AuditVerifyError, Failure},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     text::{self, Moment, NOTHING},
 };
@@ -54,7 +54,7 @@ pub(in crate::commands) fn run(
     output: &Output,
     file: &Path,
     expected: &Expected,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let name = file.display().to_string();
     let now = Moment::now();
     let found = match name.as_str() {
@@ -78,7 +78,7 @@ pub(in crate::commands) fn run(
         true => output.document(&document)?,
         false => tell(output, &document)?,
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 fn tell(output: &Output, document: &Document) -> io::Result<()> {

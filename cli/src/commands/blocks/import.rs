@@ -9,7 +9,7 @@ use std::{io, iter::Peekable};
 use serde::Serialize;
 use wcdn_json::purge::denylist as json;
 use wcdn_proto::{
-    Denylist, ListedUrl, NotServed, Removable,
+    Denylist, ListedUrl, NotServed, RemovalTarget,
     pb::admin::v1::{Change, ImportBlocksRequest, ImportBlocksResponse},
 };
 
@@ -18,7 +18,7 @@ use crate::{
     client::{Admin, Client},
     failure::Failure,
     list::{self, InvalidList, Listed},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     receipt::{self, ChangeDocument},
@@ -54,7 +54,7 @@ struct Done {
 }
 
 /// What a list withholds, and why.
-type Denied<'a> = Box<dyn Iterator<Item = (Removable, &'a str)> + Send + 'a>;
+type Denied<'a> = Box<dyn Iterator<Item = (RemovalTarget, &'a str)> + Send + 'a>;
 
 /// A list in pieces that can be sent.
 struct Pieces<'a>(Peekable<Denied<'a>>);
@@ -94,12 +94,12 @@ impl Import {
         self,
         client: &mut Client,
         output: &Output,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         let progress = Progress::new(output.is_quiet());
         let sent = self.send(client, &progress).await;
         progress.clear();
         self.tell(output, &sent?)?;
-        Ok(Outcome::Done)
+        Ok(CommandOutcome::Done)
     }
 
     async fn send(&self, client: &mut Client, progress: &Progress) -> Result<Done, Failure> {

@@ -36,11 +36,11 @@ struct HashingWriter {
 }
 
 /// Name prefix reserved for the export's own files.
-const RESERVED_PREFIX: &str = ".wcdn-";
+const RESERVED_FILE_NAME_PREFIX: &str = ".wcdn-";
 
 /// The download in progress, and the folder for files whose names cannot be used.
-const PARTIAL_FILE: &str = ".wcdn-part";
-const FALLBACK_DIR: &str = ".wcdn-aside";
+const PARTIAL_DOWNLOAD_FILE: &str = ".wcdn-part";
+const UNUSABLE_NAMES_DIR: &str = ".wcdn-aside";
 
 impl ExportFolder {
     pub(super) fn open(path: &Path) -> Result<Self, Failure> {
@@ -68,7 +68,7 @@ impl ExportFolder {
             existing_digest = hash_local_file(&local_file).await?;
         }
         if existing_digest.is_none() || existing_digest != self.journal.recorded_digest(file) {
-            let partial_path = self.path.join(PARTIAL_FILE);
+            let partial_path = self.path.join(PARTIAL_DOWNLOAD_FILE);
             let writer = HashingWriter {
                 inner: BufWriter::new(File::create(&partial_path)?),
                 hasher: Hasher::new(),
@@ -94,9 +94,9 @@ impl ExportFolder {
     }
 
     fn fallback_path(&self, file: &admin::File, problem: &str) -> io::Result<PathBuf> {
-        let fallback = Path::new(FALLBACK_DIR).join(&file.id);
+        let fallback = Path::new(UNUSABLE_NAMES_DIR).join(&file.id);
         complain(&format!("saved {} as {}: {problem}", file.name, fallback.display()));
-        fs::create_dir_all(self.path.join(FALLBACK_DIR))?;
+        fs::create_dir_all(self.path.join(UNUSABLE_NAMES_DIR))?;
         Ok(self.path.join(fallback))
     }
 
@@ -104,7 +104,7 @@ impl ExportFolder {
     fn prepare_path(&self, name: &str, local_file: &Path) -> Result<(), String> {
         // Never write outside the folder, whatever name the control plane returns.
         let is_inside = Path::new(name).components().all(|it| matches!(it, Component::Normal(_)));
-        if !is_inside || name.starts_with(RESERVED_PREFIX) {
+        if !is_inside || name.starts_with(RESERVED_FILE_NAME_PREFIX) {
             return Err("the file name is reserved or points outside the export folder".to_owned());
         }
         fs::create_dir_all(local_file.parent().unwrap_or(local_file))
@@ -177,7 +177,7 @@ mod tests {
         let folder = folder(&path);
         fs::write(path.join("cat"), "a file").unwrap();
         fs::create_dir(path.join("dogs")).unwrap();
-        let (aside, long) = (path.join(FALLBACK_DIR).join("fil_1"), "x".repeat(300));
+        let (aside, long) = (path.join(UNUSABLE_NAMES_DIR).join("fil_1"), "x".repeat(300));
         for name in ["../a", "/etc/a", "a/../../b", ".wcdn-export", "cat/one", "dogs", &long] {
             assert_eq!(folder.local_path(&file(name)).unwrap(), aside, "{name}");
         }
@@ -199,7 +199,7 @@ mod tests {
         folder.seen.insert((about.dev(), about.ino()));
         assert_eq!(
             folder.local_path(&file("a")).unwrap(),
-            home.path().join(FALLBACK_DIR).join("fil_1")
+            home.path().join(UNUSABLE_NAMES_DIR).join("fil_1")
         );
     }
 }

@@ -10,19 +10,19 @@ use std::{
 use serde::Serialize;
 use wcdn_proto::{
     pb::admin::v1::{self as admin, Version},
-    written::{visible_json, without_formulas},
+    written::{escape_spreadsheet_formulas, visible_json},
 };
 
 use crate::{commands::files::print::state_label, files, output, text};
 
 /// A manifest being written. It has a temporary name until it is complete.
 pub(super) struct ManifestWriter {
-    format: FormatWriter,
+    format: ManifestFormatWriter,
     /// The temporary path and the final path.
     paths: Option<[PathBuf; 2]>,
 }
 
-enum FormatWriter {
+enum ManifestFormatWriter {
     Csv(Box<csv::Writer<Box<dyn Write>>>),
     Json { writer: Box<dyn Write>, is_empty: bool },
 }
@@ -61,10 +61,10 @@ impl ManifestWriter {
         };
         let format = if is_json {
             writer.write_all(b"{\"versions\": [")?;
-            FormatWriter::Json { writer, is_empty: true }
+            ManifestFormatWriter::Json { writer, is_empty: true }
         } else {
             // Quote fields with `#`, which readers would otherwise parse as a comment.
-            FormatWriter::Csv(Box::new(
+            ManifestFormatWriter::Csv(Box::new(
                 csv::WriterBuilder::new().comment(Some(b'#')).from_writer(writer),
             ))
         };
@@ -74,9 +74,10 @@ impl ManifestWriter {
     pub(super) fn add(&mut self, file: &admin::File, version: &Version) -> io::Result<()> {
         let current = file.current.as_ref().map(|current| current.number);
         let metadata: BTreeMap<_, _> = file.metadata.iter().collect();
-        let is_csv = matches!(self.format, FormatWriter::Csv(_));
+        let is_csv = matches!(self.format, ManifestFormatWriter::Csv(_));
         // Escape user-supplied text against formula injection. `wcdn import list` reverses this.
-        let escape = |text: &str| if is_csv { without_formulas(text) } else { text.to_owned() };
+        let escape =
+            |text: &str| if is_csv { escape_spreadsheet_formulas(text) } else { text.to_owned() };
         let row = ManifestRow {
             vault: escape(&file.vault),
             name: escape(&file.name),
@@ -95,8 +96,8 @@ impl ManifestWriter {
             file_id: &file.id,
         };
         match &mut self.format {
-            FormatWriter::Csv(table) => table.serialize(row).map_err(io::Error::from),
-            FormatWriter::Json { writer, is_empty } => {
+            ManifestFormatWriter::Csv(table) => table.serialize(row).map_err(io::Error::from),
+            ManifestFormatWriter::Json { writer, is_empty } => {
                 let separator = if std::mem::take(is_empty) { "\n" } else { ",\n" };
                 write!(writer, "{separator}{}", visible_json(serde_json::to_string(&row)?))
             }
@@ -106,8 +107,8 @@ impl ManifestWriter {
     /// Flushes the manifest and renames it to its final path.
     pub(super) fn finish(self) -> io::Result<()> {
         match self.format {
-            FormatWriter::Csv(mut table) => table.flush()?,
-            FormatWriter::Json { mut writer, .. } => {
+            ManifestFormatWriter::Csv(mut table) => table.flush()?,
+            ManifestFormatWriter::Json { mut writer, .. } => {
                 writer.write_all(b"\n]}\n")?;
                 writer.flush()?;
             }

@@ -12,7 +12,7 @@ use crate::{
     client::{Admin, Client},
     commands::{confirm::confirm, propagation},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     receipt::{self, ChangeDocument},
     text::count,
@@ -41,7 +41,7 @@ pub(super) async fn move_to_trash(
     output: &Output,
     files: Vec<String>,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.trash_files(request).await;
     let response = client.call(CALL_LABEL, TrashFilesRequest { files }, rpc).await?;
     let action = "moved to the trash; to undo, run `wcdn files restore`";
@@ -57,7 +57,7 @@ pub(super) async fn restore_from_trash(
     output: &Output,
     files: Vec<String>,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.files.restore_files(request).await;
     let response = client.call(CALL_LABEL, RestoreFilesRequest { files }, rpc).await?;
     let show =
@@ -73,7 +73,7 @@ pub(super) async fn remove_files(
     files: Vec<String>,
     yes: bool,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     if !yes {
         let file_count = count(files.len() as u64, "file");
         let question = format!("This permanently deletes {file_count}, including all versions.");
@@ -90,7 +90,7 @@ pub(super) async fn remove_files(
     print_failures(&response.results);
     let outcome = match response.change {
         Some(change) if !is_printed => receipt::committed(client, output, change, wait).await?,
-        _ => Outcome::Done,
+        _ => CommandOutcome::Done,
     };
     require_all_succeeded(&response.results, "files could not be deleted").map(|_done| outcome)
 }
@@ -128,11 +128,11 @@ fn succeeded(result: &FileResult) -> bool {
 fn require_all_succeeded(
     results: &[FileResult],
     description: &'static str,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let (total, failed) =
         (results.len(), results.iter().filter(|result| !succeeded(result)).count());
     if failed == 0 {
-        Ok(Outcome::Done)
+        Ok(CommandOutcome::Done)
     } else {
         Err(Failure::NotAll { failed, of: total, what: description })
     }

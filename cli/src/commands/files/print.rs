@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{Change, File, Version, VersionState};
 
 use super::signed::BLOB_URLS;
 use crate::{
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     receipt::ChangeDocument,
     table::{Cell, Table, Tone},
@@ -44,11 +44,15 @@ pub(super) struct FileDisplayDetails {
 }
 
 /// Prints a list of files.
-pub(super) fn file_list(output: &Output, files: Vec<File>, has_more: bool) -> io::Result<Outcome> {
+pub(super) fn print_file_list(
+    output: &Output,
+    files: Vec<File>,
+    has_more: bool,
+) -> io::Result<CommandOutcome> {
     if output.is_json() {
         let files = files.into_iter().map(file_document).collect();
         output.document(&FileListJson { files })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["FILE", "SIZE", "STATE", "MODIFIED", "ID", "BLOB ID", "ERROR"]);
     for file in &files {
@@ -70,19 +74,19 @@ pub(super) fn file_list(output: &Output, files: Vec<File>, has_more: bool) -> io
     } else if has_more {
         output.remark("more files match; raise --limit to list them")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Prints a file's versions, marking the current one.
-pub(super) fn version_list(
+pub(super) fn print_version_list(
     output: &Output,
     file: &File,
     versions: Vec<Version>,
-) -> io::Result<Outcome> {
+) -> io::Result<CommandOutcome> {
     if output.is_json() {
         let versions = versions.into_iter().map(version_to_json).collect();
         output.document(&VersionListJson { versions })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let current = file.current.as_ref().map(|current| current.number);
     let mut table =
@@ -101,11 +105,11 @@ pub(super) fn version_list(
         ]);
     }
     output.table(&table)?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Prints one file, or only its ID in quiet mode.
-pub(super) fn file_details(
+pub(super) fn print_file_details(
     output: &Output,
     file: File,
     change: Option<&Change>,

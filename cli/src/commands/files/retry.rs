@@ -6,7 +6,7 @@ use wcdn_proto::pb::admin::v1::RetryUploadsRequest;
 use crate::{
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     text::count,
 };
@@ -16,7 +16,7 @@ pub(super) async fn run(
     output: &Output,
     files: Vec<String>,
     vault: Option<String>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let file_request = |file| RetryUploadsRequest { file, vault: String::new() };
     let vault_request = |vault| RetryUploadsRequest { file: String::new(), vault };
     let mut queued = 0;
@@ -32,5 +32,5 @@ pub(super) async fn run(
         let uploads = count(queued, "upload");
         output.remark(&format!("{uploads} queued; `wcdn files` shows the progress"))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }

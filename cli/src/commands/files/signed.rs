@@ -25,7 +25,10 @@ pub(in crate::commands) fn is_needed(access: VaultAccess) -> bool {
 }
 
 /// Returns the offer for one file; `None` if its vault is public or unknown.
-pub(super) async fn signed_url_offer(client: &mut Client, file: &File) -> Option<String> {
+pub(super) async fn signed_url_hint_if_not_public(
+    client: &mut Client,
+    file: &File,
+) -> Option<String> {
     let access = vault(client, &file.vault_id).await.ok()?.access();
     match is_needed(access) {
         true if file.trashed_at_ms > 0 => Some("none while the file is in the trash".to_owned()),

@@ -14,7 +14,7 @@ use crate::{
     args::ImportAccountArgs,
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     table::Table,
@@ -50,7 +50,7 @@ pub(super) async fn import_account(
     client: &mut Client,
     output: &Output,
     args: ImportAccountArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let ImportAccountArgs { publisher, dry_run, vault_prefix } = args;
     let req = BeginImportRequest { publisher, vault_prefix, dry_run };
     let rpc = async |admin: &mut Admin, request| admin.imports.begin_import(request).await;
@@ -73,7 +73,7 @@ pub(super) async fn import_account(
             "import {id} continues in the background; run the same command to follow it, or stop it with: \
              wcdn import stop {id}"
         ));
-        return Ok(Outcome::Interrupted);
+        return Ok(CommandOutcome::Interrupted);
     }
     report_result(client, output, &import).await
 }
@@ -82,12 +82,12 @@ pub(super) async fn stop(
     client: &mut Client,
     output: &Output,
     id: String,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.imports.stop_import(request).await;
     let response = client.call(CALL_LABEL, StopImportRequest { id }, rpc).await?;
     let import = client.present(CALL_LABEL, response.import, "no import")?;
     print_import(output, &import, &[])?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Polls until the import ends. Transient failures are retried, because another control plane takes the import over.
@@ -127,12 +127,12 @@ async fn report_result(
     client: &mut Client,
     output: &Output,
     import: &Import,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let failures = list_failed_files(client, &import.id).await?;
     print_import(output, import, &failures)?;
     let failed = import.failed.map_or(0, |count| count.files);
     match import.state() {
-        ImportState::Done if failed == 0 || import.dry_run => Ok(Outcome::Done),
+        ImportState::Done if failed == 0 || import.dry_run => Ok(CommandOutcome::Done),
         ImportState::Done => {
             let counts = [import.linked, import.copied, import.known, import.failed];
             let total = counts.iter().flatten().map(|count| count.files).sum::<u64>();

@@ -18,7 +18,7 @@ use crate::{
     failure::Failure,
     files,
     list::InvalidList,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     progress::Progress,
     table::Table,
@@ -34,7 +34,7 @@ const BATCH_SIZE: usize = 100;
 const MAX_LIST_BYTES: u64 = 256 << 20;
 
 /// Maximum number of invalid lines or warnings to print.
-const MAX_REPORTED_LINES: usize = 100;
+const MAX_PRINTED_PROBLEMS: usize = 100;
 
 /// A parsed list, ready to import.
 pub(in crate::commands) struct ListImport {
@@ -75,11 +75,11 @@ impl ListImport {
             return Err(unreadable(io::ErrorKind::FileTooLarge.into()));
         }
         let table::ParsedFileList { rows, invalid_rows, warnings } = table::parse_file_list(&text);
-        for warning in warnings.iter().take(MAX_REPORTED_LINES) {
+        for warning in warnings.iter().take(MAX_PRINTED_PROBLEMS) {
             complain(warning);
         }
-        if warnings.len() > MAX_REPORTED_LINES {
-            complain(&format!("and {} more warnings", warnings.len() - MAX_REPORTED_LINES));
+        if warnings.len() > MAX_PRINTED_PROBLEMS {
+            complain(&format!("and {} more warnings", warnings.len() - MAX_PRINTED_PROBLEMS));
         }
         if !invalid_rows.is_empty() {
             let details = describe_invalid_rows(&invalid_rows);
@@ -101,7 +101,7 @@ impl ListImport {
         self,
         client: &mut Client,
         output: &Output,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<CommandOutcome, Failure> {
         // The control plane may wait for storage nodes before it adds each batch.
         client.raise_call_timeout(std::time::Duration::from_secs(30));
         let (mut results, total) = (Vec::with_capacity(self.rows.len()), self.rows.len());
@@ -119,7 +119,7 @@ impl ListImport {
         progress.clear();
         self.print_results(output, &results)?;
         match results.iter().filter(|result| !result.reason.is_empty()).count() {
-            0 => Ok(Outcome::Done),
+            0 => Ok(CommandOutcome::Done),
             failed => {
                 Err(Failure::NotAll { failed, of: total, what: "files could not be imported" })
             }
@@ -204,8 +204,8 @@ fn renewal_cost(rows: &[FileRow], results: &[ListedResult]) -> Option<u64> {
 
 fn describe_invalid_rows(invalid_rows: &[InvalidRow]) -> String {
     let line = |it: &InvalidRow| format!("line {} ({})", it.line, it.problem);
-    let lines: Vec<String> = invalid_rows.iter().take(MAX_REPORTED_LINES).map(line).collect();
-    match invalid_rows.len().saturating_sub(MAX_REPORTED_LINES) {
+    let lines: Vec<String> = invalid_rows.iter().take(MAX_PRINTED_PROBLEMS).map(line).collect();
+    match invalid_rows.len().saturating_sub(MAX_PRINTED_PROBLEMS) {
         0 => lines.join("; "),
         more => format!("{}; and {more} more", lines.join("; ")),
     }

@@ -7,9 +7,9 @@ mod tests;
 use std::collections::HashSet;
 
 use csv::{ReaderBuilder, StringRecord};
-use wcdn_proto::{ContentId, Removable};
+use wcdn_proto::{ContentId, RemovalTarget};
 
-use self::columns::{ColumnLayout, has_id, is_header};
+use self::columns::{ColumnLayout, has_content_id_cell, is_header};
 
 /// The contents of a list.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -41,31 +41,32 @@ pub(super) struct InvalidRow {
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 
 /// Number of lines from which the separator and the columns are detected.
-const SAMPLE_LINES: usize = 1_000;
+const FORMAT_DETECTION_LINES: usize = 1_000;
 
 /// Prefix that keeps the CSV reader from dropping a line that starts with `#`.
-const DATA_LINE_MARKER: char = '\0';
+const COMMENT_ESCAPE_MARKER: char = '\0';
 
 /// Reads a list. Of rows with the same name and ID the last one is kept, because a file's last version becomes its current one.
 pub(super) fn parse_file_list(text: &str) -> ParsedFileList {
     let (mut list, separator) = (ParsedFileList::default(), detect_separator(text));
-    let text = mark_data_lines(text, separator, &mut list.warnings);
+    let text = escape_comment_like_data_lines(text, separator, &mut list.warnings);
     let mut reader = csv_reader_builder(separator).comment(Some(b'#')).from_reader(text.as_bytes());
     // The text is UTF-8 and rows may have any length, so reading cannot fail.
     let records = reader.records().map_while(Result::ok);
     let mut records = records.map(|it| strip_data_marker(it, &text)).filter(|it| !is_blank(it));
-    let sample: Vec<StringRecord> = records.by_ref().take(SAMPLE_LINES).collect();
+    let sample: Vec<StringRecord> = records.by_ref().take(FORMAT_DETECTION_LINES).collect();
     let (columns, header) = ColumnLayout::detect(&sample, &mut list);
     for (index, record) in sample.into_iter().chain(records).enumerate() {
-        let is_title = header.is_some_and(|header| index < header) && !mentions_id(&record);
-        let is_comment = record.as_slice().starts_with('#') && !has_id(&record);
+        let is_title =
+            header.is_some_and(|header| index < header) && !contains_id_like_text(&record);
+        let is_comment = record.as_slice().starts_with('#') && !has_content_id_cell(&record);
         if is_title || header == Some(index) || is_comment && is_header(&record) {
             continue;
         }
         match columns.parse_row(&record) {
             Ok(row) => list.rows.push(row),
             Err(problem) => {
-                let problem = match index == 0 && !mentions_id(&record) {
+                let problem = match index == 0 && !contains_id_like_text(&record) {
                     true => "no blob ID found; if this line is a header or a title, add the header row name,id"
                         .to_owned(),
                     false => problem.to_string(),
@@ -95,32 +96,33 @@ fn split_cells(line: &str, separator: u8) -> StringRecord {
 
 /// Detects the separator from the first line that it splits into a header or a row. Lines that start with `#` are tried last.
 fn detect_separator(text: &str) -> u8 {
-    let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE_LINES);
+    let lines = text.lines().filter(|line| !line.trim().is_empty()).take(FORMAT_DETECTION_LINES);
     let (comments, others): (Vec<_>, Vec<_>) = lines.partition(|line| line.starts_with('#'));
     let detect_in_line = |line: &str| {
         let present = SEPARATORS.into_iter().filter(|it| line.as_bytes().contains(it));
         let split = present.map(|it| (it, split_cells(line, it)));
-        let candidates = split.filter(|(_, row)| row.len() > 1 && (has_id(row) || is_header(row)));
+        let candidates =
+            split.filter(|(_, row)| row.len() > 1 && (has_content_id_cell(row) || is_header(row)));
         candidates.max_by_key(|(it, row)| (*it != b'|', row.len(), *it == b',')).map(|(it, _)| it)
     };
     others.into_iter().chain(comments).find_map(detect_in_line).unwrap_or(b',')
 }
 
 /// Marks the lines that start with `#` and are data: those with a valid ID in a cell, or with column titles.
-fn mark_data_lines(text: &str, separator: u8, warnings: &mut Vec<String>) -> String {
+fn escape_comment_like_data_lines(text: &str, separator: u8, warnings: &mut Vec<String>) -> String {
     let (mut guarded, mut width) = (String::with_capacity(text.len()), None);
     for (line, number) in text.split_inclusive('\n').zip(1_u64..) {
         if line.starts_with('#') {
             let row = split_cells(line, separator);
-            let is_row = has_id(&row);
-            if is_row || row.len() > 1 && is_header(&row) && !mentions_id(&row) {
-                guarded.push(DATA_LINE_MARKER);
+            let is_row = has_content_id_cell(&row);
+            if is_row || row.len() > 1 && is_header(&row) && !contains_id_like_text(&row) {
+                guarded.push(COMMENT_ESCAPE_MARKER);
                 if is_row && line.starts_with("# ") {
                     warnings.push(format!(
                         "line {number} starts with # but has an ID, so it is imported"
                     ));
                 }
-            } else if mentions_id(&row) || row.len() > 1 && width == Some(row.len()) {
+            } else if contains_id_like_text(&row) || row.len() > 1 && width == Some(row.len()) {
                 warnings.push(format!("line {number} is skipped as a comment: it starts with #"));
             }
         } else if width.is_none() && line.as_bytes().contains(&separator) {
@@ -131,15 +133,15 @@ fn mark_data_lines(text: &str, separator: u8, warnings: &mut Vec<String>) -> Str
     guarded
 }
 
-/// Removes [`DATA_LINE_MARKER`], and corrects the line number, which the CSV reader takes before it skips comments and blank lines.
+/// Removes [`COMMENT_ESCAPE_MARKER`], and corrects the line number, which the CSV reader takes before it skips comments and blank lines.
 fn strip_data_marker(record: StringRecord, text: &str) -> StringRecord {
     let mut position = record.position().cloned().unwrap_or_else(csv::Position::new);
     let rest = usize::try_from(position.byte()).ok().and_then(|at| text.get(at..));
     let lines = rest.unwrap_or_default().lines();
     let skipped = lines.take_while(|line| line.is_empty() || line.starts_with('#')).count();
     position.set_line(position.line() + skipped as u64);
-    let mut record = match record.as_slice().contains(DATA_LINE_MARKER) {
-        true => record.iter().map(|cell| cell.replace(DATA_LINE_MARKER, "")).collect(),
+    let mut record = match record.as_slice().contains(COMMENT_ESCAPE_MARKER) {
+        true => record.iter().map(|cell| cell.replace(COMMENT_ESCAPE_MARKER, "")).collect(),
         false => record,
     };
     record.set_position(Some(position));
@@ -153,8 +155,8 @@ fn is_blank(record: &StringRecord) -> bool {
 }
 
 /// Whether a line contains an ID anywhere, even a damaged one.
-fn mentions_id(record: &StringRecord) -> bool {
-    record.iter().any(|cell| Removable::within(cell).next().is_some())
+fn contains_id_like_text(record: &StringRecord) -> bool {
+    record.iter().any(|cell| RemovalTarget::within(cell).next().is_some())
 }
 
 fn line_number(record: &StringRecord) -> u64 {

@@ -18,7 +18,7 @@ use crate::{
     args::ListArgs,
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{self, NOTHING},
@@ -34,7 +34,7 @@ pub(super) async fn list(
     client: &mut Client,
     output: &Output,
     args: &ListArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let kind = match (args.publishers, args.aggregators) {
         (true, _) => OriginKind::Publisher,
         (_, true) => OriginKind::Aggregator,
@@ -49,11 +49,11 @@ pub(super) async fn list(
     let told = ask(client, question).await?;
     if output.is_json() {
         output.document(&Document::from(&told))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     output.table(&table(&told.origins))?;
     output.remark(&summary(&told))?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Shows some with all that is known of them.
@@ -61,18 +61,18 @@ pub(super) async fn show(
     client: &mut Client,
     output: &Output,
     names: &[OriginName],
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let names = names.iter().map(ToString::to_string).collect();
     let told = ask(client, GetOriginHealthRequest { names, ..GetOriginHealthRequest::default() });
     let told = told.await?;
     if output.is_json() {
         output.document(&Document::from(&told))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     for health in &told.origins {
         one(output, health)?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Asks them now.
@@ -80,7 +80,7 @@ pub(super) async fn probe(
     client: &mut Client,
     output: &Output,
     names: &[OriginName],
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     const WHAT: &str = "the origin probe";
     let names = names.iter().map(ToString::to_string).collect();
     let question = ProbeOriginsRequest { names, ..ProbeOriginsRequest::default() };
@@ -106,7 +106,7 @@ pub(super) async fn probe(
     if !output.is_json() {
         output.remark(&format!("{good} of {} succeeded", text::count(all, "probe")))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn ask(

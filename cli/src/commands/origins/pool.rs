@@ -17,7 +17,7 @@ use crate::{
     client::{Admin, Client},
     failure::{Failure, OriginPoolError},
     files,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::{Output, complain},
     receipt::{self, ChangeDocument},
     table::Table,
@@ -159,7 +159,7 @@ pub(super) async fn edit(
     subject: &Subject,
     edit: &Edit,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let mut tries = TRIES;
     loop {
         let mut pool = present(client).await?;
@@ -185,7 +185,7 @@ pub(super) async fn replace(
     output: &Output,
     pool: Pool,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let changed = send(client, pool.into()).await?;
     tell(client, output, changed, wait).await
 }
@@ -198,11 +198,11 @@ async fn present(client: &mut Client) -> Result<OriginPool, Failure> {
 }
 
 /// Prints them as they are set.
-pub(super) async fn print(client: &mut Client, output: &Output) -> Result<Outcome, Failure> {
+pub(super) async fn print(client: &mut Client, output: &Output) -> Result<CommandOutcome, Failure> {
     let pool = present(client).await?;
     if output.is_json() {
         output.document(&Pool::from(pool))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["NAME", "KIND", "TRUSTED", "WEIGHT", "EJECTED", "URL"]);
     let kinds = [("aggregator", &pool.origins), ("publisher", &pool.publishers)];
@@ -230,7 +230,7 @@ pub(super) async fn print(client: &mut Client, output: &Output) -> Result<Outcom
             format!("{}; revision {revision}", text::count(count as u64, "origin"))
         }
     })?;
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn send(client: &mut Client, pool: OriginPool) -> Result<(Change, OriginPool), Failure> {
@@ -246,10 +246,10 @@ pub(super) async fn tell(
     output: &Output,
     (change, pool): (Change, OriginPool),
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     if output.is_json() && !wait.wait {
         output.document(&Changed { change: (&change).into(), pool: pool.into() })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     receipt::committed(client, output, change, wait).await
 }

@@ -12,7 +12,7 @@ use crate::{
     args::WaitArgs,
     client::{Admin, Client},
     failure::{Failure, OriginPoolError},
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     receipt::{self, ChangeDocument},
     text,
@@ -46,7 +46,7 @@ pub(super) async fn run(
     output: &Output,
     request: RefreshOriginsRequest,
     wait: &WaitArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let rpc = async |admin: &mut Admin, request| admin.refresh_origins(request).await;
     let is_dry = request.dry_run;
     // It may have to wait for whoever has the list.
@@ -56,7 +56,7 @@ pub(super) async fn run(
         let change = change.as_ref().map(ChangeDocument::from);
         let (added, removed, altered) = (&added[..], &removed[..], &altered[..]);
         output.document(&Document { change, added, removed, altered, skipped })?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     if !output.is_json() && !output.is_quiet() {
         for (sign, names) in [("+", &added), ("-", &removed), ("~", &altered)] {
@@ -74,7 +74,7 @@ pub(super) async fn run(
             if is_same || is_dry {
                 output.remark(remark)?;
             }
-            Ok(Outcome::Done)
+            Ok(CommandOutcome::Done)
         }
     }
 }

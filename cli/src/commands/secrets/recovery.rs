@@ -14,7 +14,7 @@ use crate::{
 
 /// The prefix of every code, and the length of each group of characters after it.
 const CODE_PREFIX: &str = "AGE-SECRET-KEY-1";
-const GROUP_LEN: usize = 6;
+const CODE_CHARS_PER_GROUP: usize = 6;
 
 /// Attempts that the user gets to confirm the code.
 const MAX_CONFIRM_ATTEMPTS: usize = 3;
@@ -23,7 +23,10 @@ const MAX_CONFIRM_ATTEMPTS: usize = 3;
 ///
 /// # Errors
 /// If the code was neither saved nor confirmed; [`EncryptionError::NoTerminal`] without a file or a terminal.
-pub(super) fn deliver_code(key: &PrivateKey, file: Option<&Path>) -> Result<(), Failure> {
+pub(super) fn save_or_show_recovery_code(
+    key: &PrivateKey,
+    file: Option<&Path>,
+) -> Result<(), Failure> {
     if let Some(path) = file {
         let written = write_code_file(key, path);
         let path = path.to_owned();
@@ -82,7 +85,7 @@ fn prompt_line(prompt: &str) -> io::Result<String> {
 /// Splits a code into groups that are easy to copy by hand.
 fn format_in_groups(code: &str) -> String {
     let digits: Vec<char> = code.strip_prefix(CODE_PREFIX).unwrap_or(code).chars().collect();
-    let groups = digits.chunks(GROUP_LEN).map(|group| group.iter().collect::<String>());
+    let groups = digits.chunks(CODE_CHARS_PER_GROUP).map(|group| group.iter().collect::<String>());
     std::iter::once(CODE_PREFIX.to_owned()).chain(groups).collect::<Vec<_>>().join(" ")
 }
 

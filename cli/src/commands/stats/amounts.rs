@@ -28,7 +28,7 @@ pub(super) fn format_hit_rate(metrics: &Figures) -> Option<String> {
 }
 
 /// Describes the percentage change from the previous period; `None` if that was 0.
-pub(super) fn describe_change(now: u64, before: u64) -> Option<String> {
+pub(super) fn describe_percent_change(now: u64, before: u64) -> Option<String> {
     let percent = (u128::from(now.abs_diff(before)) * 100).checked_div(u128::from(before))?;
     Some(match percent {
         0 => "as before".to_owned(),
@@ -80,10 +80,10 @@ mod tests {
             (Some("100.0 %"), None)
         );
         let changes = [
-            describe_change(150, 100),
-            describe_change(10, 100),
-            describe_change(100, 100),
-            describe_change(5, 0),
+            describe_percent_change(150, 100),
+            describe_percent_change(10, 100),
+            describe_percent_change(100, 100),
+            describe_percent_change(5, 0),
         ];
         let told = ["50 % more than before", "90 % less than before", "as before"];
         assert_eq!(changes.map(Option::unwrap_or_default), [told[0], told[1], told[2], ""]);
@@ -105,7 +105,7 @@ mod tests {
         #[test]
         fn any_amount_is_written(count: u64, other: u64) {
             prop_assert!(bytes(count).len() < 20);
-            let _text_or_none = (format_percentage(count, other), describe_change(count, other));
+            let _text_or_none = (format_percentage(count, other), describe_percent_change(count, other));
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::{
     args::StatsFilterArgs,
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::{Cell, Table, Tone},
     text::{self, NOTHING, bytes},
@@ -26,21 +26,21 @@ const CALL_LABEL: &str = "live traffic";
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Screen lines reserved for the header and footer.
-const RESERVED_LINES: usize = 4;
+const HEADER_AND_FOOTER_LINES: usize = 4;
 
 /// Shows live traffic until the user presses Ctrl-C.
 pub(super) async fn show_live_traffic(
     client: &mut Client,
     output: &Output,
     filter: &StatsFilterArgs,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let screen = AlternateScreen::enter(output)?;
     let result = tokio::select! {
         result = stream_with_reconnect(client, output, filter, &screen) => result,
         signal = tokio::signal::ctrl_c() => signal.map_err(Failure::from),
     };
     drop(screen);
-    result.map(|()| Outcome::Done)
+    result.map(|()| CommandOutcome::Done)
 }
 
 async fn stream_with_reconnect(
@@ -118,7 +118,8 @@ impl AlternateScreen {
             return Ok(Self { height: None });
         }
         let size = rustix::termios::tcgetwinsize(io::stdout());
-        let height = size.map_or(24, |size| usize::from(size.ws_row)).max(RESERVED_LINES + 2);
+        let height =
+            size.map_or(24, |size| usize::from(size.ws_row)).max(HEADER_AND_FOOTER_LINES + 2);
         output.write("\x1b[?1049h")?;
         Ok(Self { height: Some(height) })
     }
@@ -129,7 +130,7 @@ impl AlternateScreen {
         output.line(&summary_line(&update))?;
         let mut table =
             Table::new(["NODE", "REGION", "REQUESTS", "HIT RATE", "BYTES", "P95", "5XX", "CPU"]);
-        let max_rows = height - RESERVED_LINES;
+        let max_rows = height - HEADER_AND_FOOTER_LINES;
         for node in update.nodes.iter().take(max_rows) {
             table.row(node_row(node));
         }

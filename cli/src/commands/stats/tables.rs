@@ -6,7 +6,7 @@ use serde::Serialize;
 use wcdn_json::analytics::{Figures, MonthlyUsage, TopEntry, Traffic, TrafficPoint};
 use wcdn_proto::{
     pb::admin::v1::{self as admin, GetTrafficResponse, GetUsageResponse},
-    written::without_formulas,
+    written::escape_spreadsheet_formulas,
 };
 
 use super::amounts::format_count;
@@ -92,7 +92,7 @@ pub(super) fn print_top_list(
 }
 
 /// Prints each vault's monthly usage.
-pub(super) fn print_usage(
+pub(super) fn print_monthly_vault_usage(
     output: &Output,
     format: ReportFormat,
     response: GetUsageResponse,
@@ -147,7 +147,7 @@ fn write_csv(names: &[&str], lines: impl Iterator<Item = Vec<String>>) -> io::Re
     let mut table = csv::Writer::from_writer(crate::output::data());
     table.write_record(names)?;
     for line in lines {
-        table.write_record(line.iter().map(|cell| without_formulas(cell)))?;
+        table.write_record(line.iter().map(|cell| escape_spreadsheet_formulas(cell)))?;
     }
     table.flush()
 }

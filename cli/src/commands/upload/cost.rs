@@ -8,7 +8,7 @@ use wcdn_walrus::Encoding;
 use crate::text::{self, count, wal};
 
 /// How many times cheaper batching must be to get a hint.
-const BATCH_HINT_FACTOR: u64 = 3;
+const MIN_SAVINGS_FACTOR_FOR_BATCH_HINT: u64 = 3;
 
 /// The versions that an upload had to pay for, each content once.
 #[derive(Debug)]
@@ -60,7 +60,8 @@ impl<'a> StoragePurchases<'a> {
         let terms = self.terms.filter(|terms| !terms.batch)?;
         let [unbatched, batched] =
             [false, true].map(|batch| self.estimate_cost(&self.versions, terms, batch));
-        (batched > 0 && unbatched / batched >= BATCH_HINT_FACTOR).then_some((unbatched, batched))
+        (batched > 0 && unbatched / batched >= MIN_SAVINGS_FACTOR_FOR_BATCH_HINT)
+            .then_some((unbatched, batched))
     }
 
     fn estimate_cost(&self, versions: &[&Version], terms: UploadTerms, batch: bool) -> u64 {

@@ -5,7 +5,7 @@ use std::{borrow::Cow, io};
 use serde::Serialize;
 use wcdn_proto::normalize_nfc;
 
-use super::{PreparedUpload, prune::StaleFile};
+use super::{PreparedUpload, prune::RemoteOnlyFile};
 use crate::{
     output::{Output, complain},
     table::Table,
@@ -18,7 +18,7 @@ struct DryRunJson<'a> {
     dry_run: bool,
     files: Vec<PlannedFileJson<'a>>,
     excluded: Vec<Cow<'a, str>>,
-    deleted: &'a [StaleFile],
+    deleted: &'a [RemoteOnlyFile],
 }
 
 #[derive(Debug, Serialize)]
@@ -32,7 +32,7 @@ struct PlannedFileJson<'a> {
 pub(super) fn print(
     output: &Output,
     upload: &PreparedUpload,
-    deleted: &[StaleFile],
+    deleted: &[RemoteOnlyFile],
 ) -> io::Result<()> {
     let files = upload.inspection.assets.iter().chain(&upload.inspection.pages);
     let files = files.map(|local_file| PlannedFileJson {

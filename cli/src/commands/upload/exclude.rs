@@ -33,7 +33,7 @@ pub(super) struct ExclusionRules {
 impl ExclusionRules {
     /// Compiles `patterns`, and reads the `.wcdnignore` files from the working directory down to `folder`.
     pub(super) fn new(folder: &Path, patterns: &[String]) -> Result<Self, UploadError> {
-        let relative_folder = below_working_directory(folder);
+        let relative_folder = relative_to_working_directory(folder);
         let base = relative_folder.as_deref().map(normalize_path).unwrap_or_default();
         let folder_prefix = format!("{}/", normalize_path(folder).display());
         let mut flags = GitignoreBuilder::new(".");
@@ -92,7 +92,7 @@ impl ExclusionRules {
     }
 
     /// Whether a file would be excluded if it existed, by itself or with one of its folders.
-    pub(super) fn would_exclude(&self, relative: &str) -> bool {
+    pub(super) fn excludes_path_or_ancestor(&self, relative: &str) -> bool {
         let mut folders = relative.match_indices('/').filter_map(|(at, _)| relative.get(..at));
         folders.any(|folder| self.excludes(folder, true)) || self.excludes(relative, false)
     }
@@ -156,7 +156,7 @@ fn build_matcher(builder: &GitignoreBuilder, location: &str) -> Result<Gitignore
 }
 
 /// Returns the path from the working directory to a folder. Symbolic links are resolved only until the path is inside it.
-fn below_working_directory(folder: &Path) -> Option<PathBuf> {
+fn relative_to_working_directory(folder: &Path) -> Option<PathBuf> {
     let working_dir = canonicalize_path(Path::new(""))?;
     let below = |start: &Path| {
         let relative = canonicalize_path(start)?

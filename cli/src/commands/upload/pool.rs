@@ -144,7 +144,7 @@ impl<'a> UploadQueue<'a> {
                 results.terms = terms.or(results.terms);
                 results.files.push(file);
             }
-            Err(failure) if is_file_specific(&failure) => {
+            Err(failure) if affects_only_one_file(&failure) => {
                 results.failed.push((local_file.name.clone(), failure))
             }
             Err(failure) => self.abort(failure),
@@ -158,7 +158,7 @@ impl<'a> UploadQueue<'a> {
 }
 
 /// Returns whether a failure affects only one file, so that the other uploads can continue.
-fn is_file_specific(failure: &Failure) -> bool {
+fn affects_only_one_file(failure: &Failure) -> bool {
     const REASONS: [&str; 4] =
         ["FILE_TOO_LARGE", "MEDIA_TYPE_REFUSED", "FILE_INFECTED", "FILE_UNSCANNABLE"];
     matches!(failure, Failure::Upload(_))

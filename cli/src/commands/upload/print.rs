@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr as _;
 use wcdn_json::files as json;
 use wcdn_proto::pb::admin::v1::File;
 
-use super::{UploadResults, is_failed, prune::StaleFile};
+use super::{UploadResults, is_failed, prune::RemoteOnlyFile};
 use crate::{
     commands::files::print::{blob, file_document, path, state, url, url_by_name},
     output::{Output, complain},
@@ -27,7 +27,7 @@ struct UploadResultsJson<'a> {
     failed: Vec<FailedUploadJson<'a>>,
     /// Present with `--delete`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    deleted: Option<&'a [StaleFile]>,
+    deleted: Option<&'a [RemoteOnlyFile]>,
 }
 
 #[derive(Debug, Serialize)]
@@ -37,7 +37,7 @@ struct FailedUploadJson<'a> {
 }
 
 /// Prints each file with its blob URL and named URL in one region.
-pub(super) fn upload_results(output: &Output, results: &UploadResults) -> io::Result<()> {
+pub(super) fn print_upload_results(output: &Output, results: &UploadResults) -> io::Result<()> {
     let UploadResults { files, failed, .. } = results;
     for (name, failure) in failed {
         complain(&format!("{name}: {}", failure.line()));

@@ -17,7 +17,7 @@ const TRASH_BATCH_SIZE: usize = 100;
 
 /// A file of the vault that is absent locally.
 #[derive(Debug, Clone, serde::Serialize)]
-pub(super) struct StaleFile {
+pub(super) struct RemoteOnlyFile {
     pub(super) id: String,
     pub(super) name: String,
 }
@@ -27,7 +27,7 @@ pub(super) async fn find_stale_files(
     client: &mut Client,
     vault: &str,
     selection: &FileSelection,
-) -> Result<Vec<StaleFile>, Failure> {
+) -> Result<Vec<RemoteOnlyFile>, Failure> {
     let mut prefixes: Vec<&str> = selection.folders.iter().map(|it| it.prefix.as_str()).collect();
     prefixes.sort_unstable();
     prefixes.dedup_by(|inner, outer| inner.starts_with(*outer));
@@ -39,8 +39,9 @@ pub(super) async fn find_stale_files(
         loop {
             let rpc = async |admin: &mut Admin, request| admin.files.list_files(request).await;
             let page = client.call("the list of files", request.clone(), rpc).await?;
-            let absent = page.files.into_iter().filter(|file| is_stale(selection, &file.name));
-            stale.extend(absent.map(|File { id, name, .. }| StaleFile { id, name }));
+            let absent =
+                page.files.into_iter().filter(|file| is_remote_only(selection, &file.name));
+            stale.extend(absent.map(|File { id, name, .. }| RemoteOnlyFile { id, name }));
             if page.next_page_token.is_empty() {
                 break;
             }
@@ -53,8 +54,8 @@ pub(super) async fn find_stale_files(
 /// Moves files to the trash, and adds each one that was moved to `trashed`.
 pub(super) async fn move_to_trash(
     client: &mut Client,
-    stale: &[StaleFile],
-    trashed: &mut Vec<StaleFile>,
+    stale: &[RemoteOnlyFile],
+    trashed: &mut Vec<RemoteOnlyFile>,
 ) -> Result<(), Failure> {
     let mut failed = 0;
     for batch in stale.chunks(TRASH_BATCH_SIZE) {
@@ -84,7 +85,7 @@ pub(super) async fn move_to_trash(
 }
 
 /// Whether a name is in the destination of a source folder, absent locally, and not excluded.
-fn is_stale(selection: &FileSelection, name: &str) -> bool {
+fn is_remote_only(selection: &FileSelection, name: &str) -> bool {
     // The contents of a skipped link to a folder are unknown, so they are kept too.
     let mut paths = name.match_indices('/').filter_map(|(at, _)| name.get(..at)).chain([name]);
     let is_skipped = paths.any(|path| selection.skipped.contains(path));
@@ -94,5 +95,5 @@ fn is_stale(selection: &FileSelection, name: &str) -> bool {
     !is_local
         && name.rsplit('/').next() != Some(IGNORE_FILE)
         && within.peek().is_some()
-        && !within.any(|(folder, relative)| folder.rules.would_exclude(relative))
+        && !within.any(|(folder, relative)| folder.rules.excludes_path_or_ancestor(relative))
 }

@@ -29,12 +29,12 @@ pub(super) struct LocalFile {
     /// `-` for standard input.
     pub(super) path: PathBuf,
     /// `None` for standard input, whose length is unknown.
-    pub(super) stamp: Option<FileStamp>,
+    pub(super) stamp: Option<FileSizeAndTimestamps>,
 }
 
 /// Size and timestamps, used to detect that a file has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct FileStamp {
+pub(super) struct FileSizeAndTimestamps {
     pub(super) size: u64,
     /// Seconds and nanoseconds of mtime, then of ctime. The mtime alone can be set back.
     timestamps: [i64; 4],
@@ -95,14 +95,24 @@ pub(super) fn collect_files(args: &UploadArgs) -> Result<FileSelection, UploadEr
             if args.name.is_some() {
                 return Err(UploadError::NameNeedsSingleFile);
             }
-            let inner = if selects_contents(path) { String::new() } else { utf8_file_name(path)? };
-            let files = selection.walk_folder(path, &join_name(folder, &inner), &args.exclude)?;
+            let inner =
+                if refers_to_folder_contents(path) { String::new() } else { utf8_file_name(path)? };
+            let files = selection.walk_folder(
+                path,
+                &join_folder_and_name(folder, &inner),
+                &args.exclude,
+            )?;
             if files == 0 && args.delete {
                 return Err(UploadError::EmptySource { path: path.clone() });
             }
         } else if meta.is_file() {
             let name = args.name.clone().map_or_else(|| utf8_file_name(path), Ok)?;
-            selection.add_file(folder, name, path, Some(FileStamp::from_metadata(&meta)))?;
+            selection.add_file(
+                folder,
+                name,
+                path,
+                Some(FileSizeAndTimestamps::from_metadata(&meta)),
+            )?;
         } else {
             return Err(UploadError::NotRegularFile { path: path.clone() });
         }
@@ -151,7 +161,7 @@ fn is_excluded<'a>(
 }
 
 /// Returns whether a path refers to a folder's contents instead of the folder itself: `dist/`, `.`.
-fn selects_contents(folder: &Path) -> bool {
+fn refers_to_folder_contents(folder: &Path) -> bool {
     let text = folder.as_os_str().as_bytes();
     text.ends_with(b"/") || text.ends_with(b"/.") || folder.file_name().is_none()
 }
@@ -173,23 +183,24 @@ impl FileSelection {
                 let entry = entry.map_err(unreadable)?;
                 let path = entry.path();
                 let kind = entry.file_type().map_err(unreadable)?;
-                let relative = join_name(&subfolder, &entry.file_name().to_string_lossy());
-                let full = join_name(name, &relative);
+                let relative =
+                    join_folder_and_name(&subfolder, &entry.file_name().to_string_lossy());
+                let full = join_folder_and_name(name, &relative);
                 if entry.file_name() == IGNORE_FILE || rules.excludes(&relative, kind.is_dir()) {
                     self.exclude(&path, &full, kind.is_dir());
                     continue;
                 }
                 if kind.is_dir() {
-                    let inner = join_name(&subfolder, &utf8_file_name(&path)?);
+                    let inner = join_folder_and_name(&subfolder, &utf8_file_name(&path)?);
                     rules.enter_folder(&path, &inner)?;
                     folders.push((path, inner));
                     continue;
                 }
                 match fs::metadata(&path) {
                     Ok(meta) if meta.is_file() => {
-                        let stamp = Some(FileStamp::from_metadata(&meta));
+                        let stamp = Some(FileSizeAndTimestamps::from_metadata(&meta));
                         self.add_file(
-                            &join_name(name, &subfolder),
+                            &join_folder_and_name(name, &subfolder),
                             utf8_file_name(&path)?,
                             &path,
                             stamp,
@@ -223,14 +234,17 @@ impl FileSelection {
         folder: &str,
         is_folder: bool,
     ) -> Result<(), UploadError> {
-        if !selects_contents(path) {
+        if !refers_to_folder_contents(path) {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            self.exclude(path, &join_name(folder, &name), is_folder);
+            self.exclude(path, &join_folder_and_name(folder, &name), is_folder);
             return Ok(());
         }
         let unreadable = |cause| UploadError::Unreadable { path: path.to_owned(), cause };
         for entry in fs::read_dir(path).map_err(unreadable)? {
-            let name = join_name(folder, &entry.map_err(unreadable)?.file_name().to_string_lossy());
+            let name = join_folder_and_name(
+                folder,
+                &entry.map_err(unreadable)?.file_name().to_string_lossy(),
+            );
             self.skipped.insert(normalize_nfc(&name).into_owned());
         }
         self.excluded.push(path.join(""));
@@ -247,9 +261,9 @@ impl FileSelection {
         folder: &str,
         name: String,
         path: &Path,
-        stamp: Option<FileStamp>,
+        stamp: Option<FileSizeAndTimestamps>,
     ) -> Result<(), UploadError> {
-        let (name, path) = (join_name(folder, &name), path.to_owned());
+        let (name, path) = (join_folder_and_name(folder, &name), path.to_owned());
         let key = normalize_nfc(&name).into_owned();
         match self.files.get(&key) {
             // The same file was given twice.
@@ -272,7 +286,7 @@ impl LocalFile {
     }
 
     /// Whether resuming is pointless: resending the file takes no longer than querying the offset, or it comes from a pipe.
-    pub(super) fn is_small(&self) -> bool {
+    pub(super) fn should_skip_resume(&self) -> bool {
         self.size() <= 1 << 20
     }
 
@@ -281,19 +295,19 @@ impl LocalFile {
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         let path = path.as_os_str().as_bytes();
         match self.stamp {
-            Some(FileStamp { size, timestamps }) => {
+            Some(FileSizeAndTimestamps { size, timestamps }) => {
                 let timestamps = timestamps.map(i64::to_le_bytes);
-                self.token_for_content(
+                self.upload_token_for_content(
                     args,
                     &[path, &size.to_le_bytes(), timestamps.as_flattened()],
                 )
             }
-            None => self.token_for_content(args, &[path]),
+            None => self.upload_token_for_content(args, &[path]),
         }
     }
 
     /// Returns the upload token for content that `content` identifies.
-    pub(super) fn token_for_content(&self, args: &UploadArgs, content: &[&[u8]]) -> String {
+    pub(super) fn upload_token_for_content(&self, args: &UploadArgs, content: &[&[u8]]) -> String {
         let mut hash = blake3::Hasher::new();
         let mut part = |bytes: &[u8]| {
             hash.update(&(bytes.len() as u64).to_le_bytes());
@@ -315,8 +329,8 @@ impl LocalFile {
             return Ok(Box::new(ReplayableStdin::default()));
         }
         self.check_unchanged()?;
-        let mut file = File::open(&self.path).map_err(|cause| self.read_error(cause))?;
-        file.seek(SeekFrom::Start(offset)).map_err(|cause| self.read_error(cause))?;
+        let mut file = File::open(&self.path).map_err(|cause| self.to_upload_read_error(cause))?;
+        file.seek(SeekFrom::Start(offset)).map_err(|cause| self.to_upload_read_error(cause))?;
         Ok(Box::new(file))
     }
 
@@ -328,11 +342,11 @@ impl LocalFile {
             hasher.update_reader(&mut file).map(|hasher| hasher.finalize())
         });
         let hash = hash.await.expect("reading a file does not panic, and is not aborted");
-        hash.map_err(|cause| self.read_error(cause))
+        hash.map_err(|cause| self.to_upload_read_error(cause))
     }
 
     /// Converts a read error. An `UploadError` that the reader wrapped in it is passed through.
-    pub(super) fn read_error(&self, cause: io::Error) -> UploadError {
+    pub(super) fn to_upload_read_error(&self, cause: io::Error) -> UploadError {
         let unreadable = |cause| UploadError::Unreadable { path: self.path.clone(), cause };
         cause.downcast::<UploadError>().unwrap_or_else(unreadable)
     }
@@ -343,14 +357,14 @@ impl LocalFile {
     /// [`UploadError::Changed`] if it has.
     pub(super) fn check_unchanged(&self) -> Result<(), UploadError> {
         let Some(stamp) = self.stamp else { return Ok(()) };
-        match FileStamp::from_metadata(&read_metadata(&self.path)?) == stamp {
+        match FileSizeAndTimestamps::from_metadata(&read_metadata(&self.path)?) == stamp {
             true => Ok(()),
             false => Err(UploadError::Changed { path: self.path.clone() }),
         }
     }
 }
 
-impl FileStamp {
+impl FileSizeAndTimestamps {
     fn from_metadata(meta: &Metadata) -> Self {
         let timestamps = [meta.mtime(), meta.mtime_nsec(), meta.ctime(), meta.ctime_nsec()];
         Self { size: meta.len(), timestamps }
@@ -368,7 +382,7 @@ fn utf8_file_name(path: &Path) -> Result<String, UploadError> {
 }
 
 /// Joins a folder and a name with `/`. Either may be empty.
-fn join_name(folder: &str, name: &str) -> String {
+fn join_folder_and_name(folder: &str, name: &str) -> String {
     match (folder, name) {
         ("", name) => name.to_owned(),
         (folder, "") => folder.to_owned(),

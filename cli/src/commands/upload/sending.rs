@@ -33,7 +33,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Time to keep retrying a file that makes no progress. Long enough for a slow control plane restart.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+const MAX_RETRY_TIME_WITHOUT_PROGRESS: Duration = Duration::from_secs(60);
 
 /// A worker that uploads files one at a time over its own connection.
 #[derive(Debug)]
@@ -81,14 +81,15 @@ impl UploadWorker<'_> {
             }
             let since = *failing_since.get_or_insert_with(Instant::now);
             // Input from a pipe cannot be read again.
-            let gives_up = local_file.stamp.is_none() || since.elapsed() > RETRY_TIMEOUT;
+            let gives_up =
+                local_file.stamp.is_none() || since.elapsed() > MAX_RETRY_TIME_WITHOUT_PROGRESS;
             // The control plane has more or fewer bytes than expected.
             let can_resume =
                 ["UPLOAD_OFFSET", "UPLOAD_BROKEN"].iter().any(|it| failure.is_refused_for(it));
             match failure.retry_after() {
                 _ if gives_up => return Err(failure),
                 _ if failure.may_heal() || can_resume => self.client.turn().await,
-                Some(wait) => sleep(wait.min(RETRY_TIMEOUT)).await,
+                Some(wait) => sleep(wait.min(MAX_RETRY_TIME_WITHOUT_PROGRESS)).await,
                 None => return Err(failure),
             }
         }
@@ -109,7 +110,7 @@ impl UploadWorker<'_> {
             None => UploadSource::new(&mut self.client, local_file, &self.pool).await?,
         };
         let source = &*source.insert(prepared);
-        let token = if is_first && local_file.is_small() { "" } else { &source.token };
+        let token = if is_first && local_file.should_skip_resume() { "" } else { &source.token };
         let offset = match query_progress(&mut self.client, token).await? {
             UploadProgress::Done(file) => {
                 return Ok(AcceptedUpload {
@@ -156,7 +157,7 @@ impl UploadWorker<'_> {
         let response = tokio::select! {
             // The upload may be rejected before it is fully sent.
             response = &mut call => response?,
-            all_sent = send_parts(source, bytes, head, &parts, self.sent_bytes) => {
+            all_sent = send_header_and_content(source, bytes, head, &parts, self.sent_bytes) => {
                 if !all_sent? {
                     return Err(timed_out(STALL_TIMEOUT));
                 }
@@ -195,7 +196,7 @@ pub(super) async fn query_progress(
 }
 
 /// Sends the header, then the content from its offset. Returns `false` if a send times out.
-async fn send_parts(
+async fn send_header_and_content(
     source: &UploadSource<'_>,
     mut bytes: Box<dyn Read + Send>,
     head: UploadHead,
@@ -229,7 +230,7 @@ async fn send_parts(
             return Err(UploadError::Changed { path: source.local_file.path.clone() }.into());
         }
         // Do not send the last chunk of a file that has changed.
-        source.check_before_send(size == Some(offset))?;
+        source.check_unchanged_before_send(size == Some(offset))?;
         if !chunk.is_empty() && !send(Part::Bytes(chunk.into())).await {
             return Ok(false);
         }
@@ -250,5 +251,5 @@ async fn read_chunk(
         source.by_ref().take(max_bytes).read_to_end(&mut chunk).map(|_length| (source, chunk))
     });
     let read = read.await.expect("reading a file does not panic, and is not aborted");
-    read.map_err(|cause| local_file.read_error(cause))
+    read.map_err(|cause| local_file.to_upload_read_error(cause))
 }

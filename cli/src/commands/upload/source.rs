@@ -31,12 +31,12 @@ pub(super) struct UploadSource<'a> {
     pub(super) local_file: &'a LocalFile,
     /// Token for resuming the upload; empty if it restarts from the beginning.
     pub(super) token: String,
-    encryption: Option<FileEncryption>,
+    encryption: Option<FileEncryptionState>,
 }
 
 /// Encryption state of one file.
 #[derive(Debug)]
-struct FileEncryption {
+struct FileEncryptionState {
     encryptor: Arc<FileEncryptor>,
     /// The content hash from which the seed was derived; `None` for standard input.
     content_hash: Option<Hash>,
@@ -44,7 +44,7 @@ struct FileEncryption {
 
 /// A plaintext reader that fails at the end unless the bytes match the hash from which the seed was derived. Writes
 /// through shared memory change neither a file's length nor its timestamps.
-struct VerifyingReader {
+struct HashVerifyingReader {
     file: Box<dyn Read + Send>,
     path: PathBuf,
     /// The running hash, and its expected final value.
@@ -63,7 +63,7 @@ impl EncryptionKeys {
         match Self::load_recipients(client, args).await? {
             Some(recipients) => Ok(Some(Self {
                 recipients,
-                seed_root: Identity::load_or_create()?.upload_seed_root(),
+                seed_root: Identity::load_or_create()?.derive_upload_root_secret(),
             })),
             None => Ok(None),
         }
@@ -114,7 +114,8 @@ impl<'a> UploadSource<'a> {
         pool: &UploadPool<'_>,
     ) -> Result<Self, Failure> {
         let UploadPool { keys, args, needs_tokens, .. } = *pool;
-        let is_small = local_file.is_small() && (!needs_tokens || local_file.stamp.is_none());
+        let is_small =
+            local_file.should_skip_resume() && (!needs_tokens || local_file.stamp.is_none());
         let Some(keys) = keys else {
             let token = if is_small { String::new() } else { local_file.upload_token(args) };
             return Ok(Self { local_file, token, encryption: None });
@@ -136,12 +137,16 @@ impl<'a> UploadSource<'a> {
         let token = if is_small {
             String::new()
         } else {
-            local_file.token_for_content(args, &[&seed.public_id()])
+            local_file.upload_token_for_content(args, &[&seed.public_id()])
         };
         let encryptor = FileEncryptor::new(&recipients, seed).map(Arc::new);
         let encryptor = encryptor
             .ok_or_else(|| EncryptionError::InvalidVaultKey { vault: args.vault.clone() })?;
-        Ok(Self { local_file, token, encryption: Some(FileEncryption { encryptor, content_hash }) })
+        Ok(Self {
+            local_file,
+            token,
+            encryption: Some(FileEncryptionState { encryptor, content_hash }),
+        })
     }
 
     /// Returns the number of bytes to upload; `None` for standard input.
@@ -156,16 +161,20 @@ impl<'a> UploadSource<'a> {
 
     /// Opens the bytes to upload at `offset`. For an encrypted file, the preceding plaintext is read again.
     pub(super) async fn open(&self, offset: u64) -> Result<Box<dyn Read + Send>, UploadError> {
-        let Some(FileEncryption { encryptor, content_hash }) = &self.encryption else {
+        let Some(FileEncryptionState { encryptor, content_hash }) = &self.encryption else {
             return self.local_file.open(offset);
         };
         let (local_file, encryptor, content_hash) =
             (self.local_file.clone(), Arc::clone(encryptor), *content_hash);
         let task = spawn_blocking(move || {
             encryptor.ciphertext_reader(offset, |skip| {
-                let checked =
-                    VerifyingReader::new(local_file.open(0)?, &local_file.path, skip, content_hash);
-                checked.map_err(|cause| local_file.read_error(cause))
+                let checked = HashVerifyingReader::new(
+                    local_file.open(0)?,
+                    &local_file.path,
+                    skip,
+                    content_hash,
+                );
+                checked.map_err(|cause| local_file.to_upload_read_error(cause))
             })
         });
         let sealed = task.await.expect("reading a file does not panic, and is not aborted")?;
@@ -177,7 +186,7 @@ impl<'a> UploadSource<'a> {
     ///
     /// # Errors
     /// [`UploadError::Changed`].
-    pub(super) fn check_before_send(&self, is_last: bool) -> Result<(), UploadError> {
+    pub(super) fn check_unchanged_before_send(&self, is_last: bool) -> Result<(), UploadError> {
         if is_last || self.encryption.is_some() {
             self.local_file.check_unchanged()
         } else {
@@ -186,7 +195,7 @@ impl<'a> UploadSource<'a> {
     }
 }
 
-impl VerifyingReader {
+impl HashVerifyingReader {
     /// Wraps `file`, which must be at its start, and hashes the first `skip` bytes to skip them.
     fn new(
         mut file: Box<dyn Read + Send>,
@@ -202,7 +211,7 @@ impl VerifyingReader {
     }
 }
 
-impl Read for VerifyingReader {
+impl Read for HashVerifyingReader {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         let read = self.file.read(buf)?;
         let Some((hasher, content_hash)) = &mut self.check else { return Ok(read) };
@@ -223,7 +232,7 @@ mod tests {
         let read = |file: &'static str| {
             let (path, content) = (Path::new("film"), blake3::hash(b"the same words"));
             let file = Box::new(file.as_bytes());
-            let mut checked = VerifyingReader::new(file, path, 9, Some(content)).unwrap();
+            let mut checked = HashVerifyingReader::new(file, path, 9, Some(content)).unwrap();
             let mut text = String::new();
             checked.read_to_string(&mut text).map(|_length| text)
         };

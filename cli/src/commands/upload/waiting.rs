@@ -98,7 +98,7 @@ impl UploadWaiter<'_> {
             let batch = tracked.borrow().pending_batch();
             let Some((index, id)) = batch.first() else { return Ok(()) };
             let step = match self.tokens {
-                Some(tokens) => poll_by_token(client, tracked, *index, tokens.get(id)).await,
+                Some(tokens) => poll_by_upload_token(client, tracked, *index, tokens.get(id)).await,
                 None if can_list && batch.len() > 1 => {
                     poll_batch(client, tracked, &batch).await.map(|is_listed| can_list = is_listed)
                 }
@@ -166,7 +166,7 @@ async fn follow_file_stream(
 }
 
 /// Refreshes one file through its upload, which the key that uploaded it may read.
-async fn poll_by_token(
+async fn poll_by_upload_token(
     client: &mut Client,
     tracked: &RefCell<TrackedFiles<'_>>,
     index: usize,

@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1::{
 use crate::{
     client::{Admin, Client},
     failure::Failure,
-    outcome::Outcome,
+    outcome::CommandOutcome,
     output::Output,
     table::Table,
     text,
@@ -24,7 +24,7 @@ pub(super) async fn list(
     client: &mut Client,
     output: &Output,
     owner: String,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     let names = fetch_all(client, owner).await?;
     if output.is_json() {
         let document = |it: &ReservedName| {
@@ -32,7 +32,7 @@ pub(super) async fn list(
             json!({"name": it.name, "owner": it.owner, "vaultId": it.vault_id, "reservedAt": at})
         };
         output.document(&json!({"names": names.iter().map(document).collect::<Vec<_>>()}))?;
-        return Ok(Outcome::Done);
+        return Ok(CommandOutcome::Done);
     }
     let mut table = Table::new(["NAME", "OWNER", "VAULT", "RESERVED AT"]);
     for ReservedName { name, owner, vault_id, reserved_at_ms } in &names {
@@ -43,7 +43,7 @@ pub(super) async fn list(
     if names.is_empty() {
         output.remark("no vault names are reserved")?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Releases names in order, and stops at the first failure.
@@ -51,7 +51,7 @@ pub(super) async fn release(
     client: &mut Client,
     output: &Output,
     names: Vec<String>,
-) -> Result<Outcome, Failure> {
+) -> Result<CommandOutcome, Failure> {
     for name in &names {
         let rpc =
             async |admin: &mut Admin, request| admin.vaults.release_reserved_name(request).await;
@@ -64,7 +64,7 @@ pub(super) async fn release(
     if output.is_json() {
         output.document(&json!({"released": names}))?;
     }
-    Ok(Outcome::Done)
+    Ok(CommandOutcome::Done)
 }
 
 async fn fetch_all(client: &mut Client, owner: String) -> Result<Vec<ReservedName>, Failure> {

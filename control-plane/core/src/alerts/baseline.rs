@@ -10,7 +10,7 @@ pub(crate) struct Baseline {
 
 /// Weeks of history to use, and the minimum that must have data.
 pub(crate) const HISTORY_WEEKS: u64 = 4;
-const MIN_WEEKS: usize = 2;
+const MIN_HISTORY_WEEKS: usize = 2;
 
 /// Factor from the median absolute deviation to the standard deviation, for a normal distribution.
 const MAD_TO_STDDEV: f64 = 1.4826;
@@ -22,7 +22,7 @@ impl Baseline {
     /// Computes a baseline from each week's values at this hour and the adjacent ones. The spread is at least `min_spread`.
     /// Returns `None` until two weeks have data.
     pub(crate) fn from_weeks(weeks: &[Vec<f64>], min_spread: f64) -> Option<Self> {
-        if weeks.iter().filter(|week| !week.is_empty()).count() < MIN_WEEKS {
+        if weeks.iter().filter(|week| !week.is_empty()).count() < MIN_HISTORY_WEEKS {
             return None;
         }
         let median = median(weeks.concat())?;

@@ -59,7 +59,7 @@ struct ProviderRequest {
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Characters of a response body to report.
-const MAX_RESPONSE_CHARS: usize = 200;
+const MAX_REPORTED_RESPONSE_CHARS: usize = 200;
 
 impl Notifier {
     /// Parses a channel's settings.
@@ -196,7 +196,7 @@ impl ProviderRequest {
 
 fn check_response(response: &OutboundResponse) -> Result<String, DeliveryFailure> {
     let plain = response.body.chars().map(|c| if c.is_control() { ' ' } else { c });
-    let body: String = plain.take(MAX_RESPONSE_CHARS).collect();
+    let body: String = plain.take(MAX_REPORTED_RESPONSE_CHARS).collect();
     let status = response.status.as_u16();
     if response.status.is_success() {
         Ok(format!("{status} {body}").trim_end().to_owned())

@@ -47,7 +47,7 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
         build_rule(
             "traffic-gone",
             Warning,
-            anomaly_below(AlertMetric::Requests, 4.0, 10 * MINUTE_SECS),
+            below_baseline_condition(AlertMetric::Requests, 4.0, 10 * MINUTE_SECS),
             "Traffic is far lower than at the same hour in previous weeks. Check that DNS and your load \
              balancers still point to the edges.",
         ),
@@ -126,7 +126,7 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
         build_rule(
             "publisher-failing",
             Critical,
-            audit_pattern(AuditAction::PUBLISHER_FAILING, 1.0, HOUR_SECS),
+            audit_pattern_condition(AuditAction::PUBLISHER_FAILING, 1.0, HOUR_SECS),
             "The publisher's wallet may be empty; fund it with WAL and SUI. Uploads use the other publishers \
              in the meantime.",
         ),
@@ -139,7 +139,7 @@ pub(crate) fn built_in_rules() -> Vec<Rule> {
         build_rule(
             "keys-guessed",
             Notice,
-            audit_pattern(AuditAction::KEY_REFUSED, 500.0, 10 * MINUTE_SECS),
+            audit_pattern_condition(AuditAction::KEY_REFUSED, 500.0, 10 * MINUTE_SECS),
             "Many requests had an invalid API key. Run `wcdn audit --action key.refused` to see their source \
              addresses. The cause may be an attack or a client that uses an old key.",
         ),
@@ -205,7 +205,7 @@ fn trend_condition(
 }
 
 /// Builds an anomaly condition: the given number of deviations below the baseline.
-fn anomaly_below(metric: AlertMetric, deviations: f64, seconds: u64) -> RuleCondition {
+fn below_baseline_condition(metric: AlertMetric, deviations: f64, seconds: u64) -> RuleCondition {
     metric_condition(
         DetectionMethod::Anomaly,
         metric,
@@ -216,7 +216,7 @@ fn anomaly_below(metric: AlertMetric, deviations: f64, seconds: u64) -> RuleCond
     )
 }
 
-fn audit_pattern(action: AuditAction, count: f64, seconds: u64) -> RuleCondition {
+fn audit_pattern_condition(action: AuditAction, count: f64, seconds: u64) -> RuleCondition {
     RuleCondition::AuditEntries {
         action: action.as_str().to_owned(),
         count,

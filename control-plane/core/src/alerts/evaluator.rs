@@ -7,7 +7,7 @@ use std::{
 };
 
 use wcdn_proto::pb::admin::v1 as admin;
-use wcdn_store::alerts::model::{AlertChanges, AlertId, ResolvedAlert, RuleSubject};
+use wcdn_store::alerts::model::{AlertChanges, AlertId, ResolvedAlert, RuleAndSubject};
 
 use super::{
     baseline::Baseline,
@@ -22,7 +22,7 @@ use super::{
 /// The state of each rule and subject. It mirrors the store, and is reloaded if the two may differ.
 #[derive(Debug, Default)]
 pub(crate) struct AlertEvaluator {
-    states: BTreeMap<RuleSubject, AlertState>,
+    states: BTreeMap<RuleAndSubject, AlertState>,
 }
 
 /// The inputs of one evaluation.
@@ -36,7 +36,7 @@ pub(crate) struct EvaluationInput<'a> {
     /// Anomaly baselines by metric and region. An empty region means the whole network.
     pub(crate) baselines: &'a HashMap<(AlertMetric, String), Baseline>,
     /// Matching audit log entries, by rule name.
-    pub(crate) audit_matches: &'a HashMap<String, AuditMatches>,
+    pub(crate) audit_matches: &'a HashMap<String, MatchingAuditEntries>,
     pub(crate) now_ms: u64,
 }
 
@@ -51,7 +51,7 @@ pub(crate) struct ChannelFilter {
 
 /// The audit log entries that match a pattern rule.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct AuditMatches {
+pub(crate) struct MatchingAuditEntries {
     pub(crate) count: f64,
     /// Target of the latest entry.
     pub(crate) latest: String,
@@ -59,14 +59,14 @@ pub(crate) struct AuditMatches {
 
 /// The result of one evaluation.
 #[derive(Debug)]
-pub(crate) struct Evaluation {
+pub(crate) struct AlertEvaluationResult {
     /// Changes to store before calling [`AlertEvaluator::commit`].
     pub(crate) changes: AlertChanges,
-    new_states: Vec<(RuleSubject, AlertState)>,
+    new_states: Vec<(RuleAndSubject, AlertState)>,
 }
 
 /// The result of checking one rule against one subject.
-struct Observation {
+struct RuleCheckResult {
     status: ConditionStatus,
     value: f64,
     summary: String,
@@ -80,17 +80,17 @@ const TREND_HOLD_TIME: Duration = Duration::from_secs(600);
 
 impl AlertEvaluator {
     /// Loads the stored states, skipping any that this version cannot parse.
-    pub(crate) fn from_stored(stored: Vec<(RuleSubject, String)>) -> Self {
-        let state = |(key, text): (RuleSubject, String)| {
+    pub(crate) fn from_stored(stored: Vec<(RuleAndSubject, String)>) -> Self {
+        let state = |(key, text): (RuleAndSubject, String)| {
             Some((key, serde_json::from_str::<AlertState>(&text).ok()?))
         };
         Self { states: stored.into_iter().filter_map(state).collect() }
     }
 
     /// Evaluates all rules. The result takes effect only once it is stored.
-    pub(crate) fn evaluate(&self, input: &EvaluationInput<'_>) -> Evaluation {
+    pub(crate) fn evaluate(&self, input: &EvaluationInput<'_>) -> AlertEvaluationResult {
         let mut evaluation =
-            Evaluation { changes: AlertChanges::default(), new_states: Vec::new() };
+            AlertEvaluationResult { changes: AlertChanges::default(), new_states: Vec::new() };
         let rules: Vec<&Rule> = input.rules.iter().filter(|rule| rule.enabled).collect();
         for rule in &rules {
             self.evaluate_rule(rule, input, &mut evaluation);
@@ -107,7 +107,7 @@ impl AlertEvaluator {
     }
 
     /// Applies an evaluation after its changes have been stored.
-    pub(super) fn commit(&mut self, evaluation: Evaluation) {
+    pub(super) fn commit(&mut self, evaluation: AlertEvaluationResult) {
         for (key, state) in evaluation.new_states {
             if state == AlertState::default() {
                 self.states.remove(&key);
@@ -117,18 +117,23 @@ impl AlertEvaluator {
         }
     }
 
-    fn evaluate_rule(&self, rule: &Rule, input: &EvaluationInput<'_>, evaluation: &mut Evaluation) {
-        let mut observations = observe_subjects(rule, input);
-        let first = RuleSubject { rule: rule.name.clone(), subject: String::new() };
+    fn evaluate_rule(
+        &self,
+        rule: &Rule,
+        input: &EvaluationInput<'_>,
+        evaluation: &mut AlertEvaluationResult,
+    ) {
+        let mut observations = check_rule_for_each_subject(rule, input);
+        let first = RuleAndSubject { rule: rule.name.clone(), subject: String::new() };
         let tracked = self.states.range(first..).take_while(|(it, _)| it.rule == rule.name);
         let mut firing = 0;
         for (key, state) in tracked {
             firing += usize::from(state.alert.is_some());
             // A subject without a current reading has no data.
-            observations.entry(key.subject.clone()).or_insert_with(Observation::unknown);
+            observations.entry(key.subject.clone()).or_insert_with(RuleCheckResult::unknown);
         }
         for (subject, observation) in observations {
-            let key = RuleSubject { rule: rule.name.clone(), subject };
+            let key = RuleAndSubject { rule: rule.name.clone(), subject };
             let before = self.states.get(&key).cloned().unwrap_or_default();
             let mut after = before.clone();
             let mut resolution = None;
@@ -159,10 +164,10 @@ impl AlertEvaluator {
     }
 }
 
-impl Evaluation {
+impl AlertEvaluationResult {
     fn record_change(
         &mut self,
-        key: RuleSubject,
+        key: RuleAndSubject,
         before: &AlertState,
         after: AlertState,
         resolution: Option<(String, &'static str)>,
@@ -181,7 +186,7 @@ impl Evaluation {
 }
 
 impl EvaluationInput<'_> {
-    fn is_silenced(&self, key: &RuleSubject) -> bool {
+    fn is_silenced(&self, key: &RuleAndSubject) -> bool {
         self.silences.iter().any(|silence| silence_applies(silence, key, self.now_ms))
     }
 
@@ -198,7 +203,7 @@ impl EvaluationInput<'_> {
 }
 
 /// Returns whether a silence is active and matches this rule and subject.
-pub(crate) fn silence_applies(silence: &admin::Silence, key: &RuleSubject, now_ms: u64) -> bool {
+pub(crate) fn silence_applies(silence: &admin::Silence, key: &RuleAndSubject, now_ms: u64) -> bool {
     let matches_filter = |wanted: &str, it: &str| wanted.is_empty() || wanted == it;
     silence.until_ms > now_ms
         && matches_filter(&silence.rule, &key.rule)
@@ -219,8 +224,8 @@ impl Rule {
 
     fn build_alert(
         &self,
-        key: &RuleSubject,
-        observation: Observation,
+        key: &RuleAndSubject,
+        observation: RuleCheckResult,
         is_flapping: bool,
         now_ms: u64,
     ) -> admin::Alert {
@@ -238,7 +243,7 @@ impl Rule {
     }
 }
 
-impl Observation {
+impl RuleCheckResult {
     fn unknown() -> Self {
         Self { status: ConditionStatus::Unknown, value: 0.0, summary: String::new() }
     }
@@ -254,7 +259,10 @@ impl ResolveReason {
 }
 
 /// Checks a rule against each of its subjects.
-fn observe_subjects(rule: &Rule, input: &EvaluationInput<'_>) -> BTreeMap<String, Observation> {
+fn check_rule_for_each_subject(
+    rule: &Rule,
+    input: &EvaluationInput<'_>,
+) -> BTreeMap<String, RuleCheckResult> {
     let condition = match &rule.condition {
         RuleCondition::Metric(condition) => condition,
         RuleCondition::AuditEntries { action, count, window: within } => {
@@ -265,24 +273,24 @@ fn observe_subjects(rule: &Rule, input: &EvaluationInput<'_>) -> BTreeMap<String
                 ConditionStatus::Healthy
             };
             let summary = summary::audit_summary(action, entries.count, *within, &entries.latest);
-            let observation = Observation { status, value: entries.count, summary };
+            let observation = RuleCheckResult { status, value: entries.count, summary };
             return BTreeMap::from([(String::new(), observation)]);
         }
     };
     let values = input.readings.values(condition.metric, condition.group_by);
     values
         .map(|(subject, value)| {
-            (subject.to_owned(), observe_metric(condition, subject, value, input))
+            (subject.to_owned(), check_metric_condition(condition, subject, value, input))
         })
         .collect()
 }
 
-fn observe_metric(
+fn check_metric_condition(
     condition: &MetricCondition,
     subject: &str,
     value: f64,
     input: &EvaluationInput<'_>,
-) -> Observation {
+) -> RuleCheckResult {
     let (mut baseline, mut time_to_breach) = (None, None);
     let status = match condition.method {
         DetectionMethod::Threshold => compare_to_threshold(
@@ -329,7 +337,7 @@ fn observe_metric(
         }
         _ => String::new(),
     };
-    Observation { status, value, summary }
+    RuleCheckResult { status, value, summary }
 }
 
 /// Compares a value with a threshold. It counts as healthy only once it clears the threshold by `margin`.

@@ -7,7 +7,7 @@ use wcdn_store::{Store, StoreError};
 use super::{
     baseline::{Baseline, HISTORY_WEEKS},
     metrics::{AlertMetric, GroupBy},
-    readings::traffic_metric,
+    readings::compute_traffic_metric,
     rule::{DetectionMethod, Rule, RuleCondition},
 };
 
@@ -60,10 +60,11 @@ impl BaselineCache {
                 weeks.push(store.in_time(hours).await?);
             }
             for metric in region_metrics {
-                let value = |(_, counters): &(u64, _)| traffic_metric(metric, counters, 3_600.0);
+                let value =
+                    |(_, counters): &(u64, _)| compute_traffic_metric(metric, counters, 3_600.0);
                 let weeks: Vec<Vec<f64>> =
                     weeks.iter().map(|hours| hours.iter().filter_map(value).collect()).collect();
-                let baseline = Baseline::from_weeks(&weeks, metric.min_spread());
+                let baseline = Baseline::from_weeks(&weeks, metric.min_baseline_deviation());
                 baselines.extend(baseline.map(|baseline| ((metric, region.clone()), baseline)));
             }
         }

@@ -7,11 +7,11 @@ use std::{
 };
 
 use tokio::time::{Interval, MissedTickBehavior, interval};
-use wcdn_store::{Store, StoreError, alerts::StoredAlertChannel, jobs::Fence, now_ms};
+use wcdn_store::{Store, StoreError, alerts::StoredAlertChannel, jobs::FencingToken, now_ms};
 
 use super::{
     Alerting, MetricSources,
-    evaluator::{AlertEvaluator, AuditMatches, ChannelFilter, EvaluationInput},
+    evaluator::{AlertEvaluator, ChannelFilter, EvaluationInput, MatchingAuditEntries},
     history::BaselineCache,
     metrics::{AlertMetric, GroupBy},
     readings::MetricReadings,
@@ -24,7 +24,7 @@ use super::{
 pub(super) struct AlertJob {
     alerting: Alerting,
     sources: Arc<MetricSources>,
-    fence: Fence,
+    fence: FencingToken,
 }
 
 /// State kept between evaluations.
@@ -43,7 +43,11 @@ const NOTIFY_INTERVAL: Duration = Duration::from_secs(1);
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(3_600);
 
 impl AlertJob {
-    pub(super) fn new(alerting: Alerting, sources: Arc<MetricSources>, fence: Fence) -> Self {
+    pub(super) fn new(
+        alerting: Alerting,
+        sources: Arc<MetricSources>,
+        fence: FencingToken,
+    ) -> Self {
         Self { alerting, sources, fence }
     }
 
@@ -68,7 +72,7 @@ impl AlertJob {
     }
 
     async fn evaluate(&self, state: &mut EvaluationState) -> Result<(), StoreError> {
-        let (store, times) = (self.store(), self.alerting.timestamps());
+        let (store, times) = (self.store(), self.alerting.alert_write_timestamps());
         let now_ms = times.now_ms;
         let rules = self.alerting.load_rules().await?;
         let rules: Vec<Rule> = rules.into_values().map(|(rule, _)| rule).collect();
@@ -122,7 +126,7 @@ impl AlertJob {
         &self,
         rules: &[Rule],
         now_ms: u64,
-    ) -> Result<HashMap<String, AuditMatches>, StoreError> {
+    ) -> Result<HashMap<String, MatchingAuditEntries>, StoreError> {
         let (store, mut matches) = (self.store(), HashMap::new());
         for rule in rules.iter().filter(|rule| rule.enabled) {
             let RuleCondition::AuditEntries { action, window, .. } = &rule.condition else {
@@ -130,7 +134,7 @@ impl AlertJob {
             };
             let counting = store.count_audit_entries(action, *window, now_ms);
             let (count, latest) = store.in_time(counting).await?;
-            matches.insert(rule.name.clone(), AuditMatches { count: count as f64, latest });
+            matches.insert(rule.name.clone(), MatchingAuditEntries { count: count as f64, latest });
         }
         Ok(matches)
     }

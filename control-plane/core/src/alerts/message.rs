@@ -26,7 +26,10 @@ impl AlertNotification {
         }
         let (resolved, firing): (Vec<&NotificationItem>, Vec<&NotificationItem>) =
             self.items.iter().partition(|item| item.is_resolved());
-        let groups = [group_title(&firing, "firing"), group_title(&resolved, "resolved")];
+        let groups = [
+            title_for_alerts_in_state(&firing, "firing"),
+            title_for_alerts_in_state(&resolved, "resolved"),
+        ];
         groups.into_iter().flatten().collect::<Vec<_>>().join("; ")
     }
 
@@ -75,7 +78,7 @@ impl NotificationItem {
 }
 
 /// Counts alerts that are in the same state and names their first few rules. Returns `None` if there are no alerts.
-fn group_title(items: &[&NotificationItem], state: &str) -> Option<String> {
+fn title_for_alerts_in_state(items: &[&NotificationItem], state: &str) -> Option<String> {
     const MAX_RULES: usize = 3;
     let mut seen = HashSet::new();
     let rules = items.iter().map(|item| item.alert.rule.as_str());

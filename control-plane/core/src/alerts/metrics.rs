@@ -143,7 +143,7 @@ impl AlertMetric {
     }
 
     /// Returns the minimum deviation of an anomaly baseline. Smaller week-to-week differences are noise.
-    pub(crate) fn min_spread(self) -> f64 {
+    pub(crate) fn min_baseline_deviation(self) -> f64 {
         match self.unit() {
             MetricUnit::BytesPerSecond => 10_000.0,
             MetricUnit::Millis => 10.0,

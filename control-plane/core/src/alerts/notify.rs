@@ -8,9 +8,9 @@ use wcdn_store::{
     StoreError,
     alerts::{
         StoredAlertChannel,
-        model::{AlertDeliveryOutcome, NoticeDisposition, QueuedNotification},
+        model::{AlertDeliveryOutcome, NotificationNextStep, QueuedNotification},
     },
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms,
 };
 
@@ -22,11 +22,11 @@ use super::{
 
 /// Time after which a channel starts no more requests in one round, so that it cannot hold up the other channels. The next round
 /// sends the rest.
-const ROUND_TIME_BUDGET: Duration = Duration::from_secs(2);
+const CHANNEL_SEND_TIME_BUDGET: Duration = Duration::from_secs(2);
 
 /// Descriptions of the failures in one round.
 #[derive(Debug, Default)]
-struct DeliveryProblems {
+struct DeliveryFailureMessages {
     permanent: Vec<String>,
     /// Time of the first permanent failure.
     failed_at_ms: Option<u64>,
@@ -35,7 +35,7 @@ struct DeliveryProblems {
 
 impl Alerting {
     /// Sends the due notifications to every channel, with each rule's current note.
-    pub(super) async fn send_notifications(&self, fence: Fence) -> Result<(), StoreError> {
+    pub(super) async fn send_notifications(&self, fence: FencingToken) -> Result<(), StoreError> {
         let store = &self.0.records.store;
         let due = store.in_time(store.due_notices(now_ms())).await?;
         if due.is_empty() {
@@ -58,35 +58,41 @@ impl Alerting {
         channel: Option<&StoredAlertChannel>,
         notices: Vec<QueuedNotification>,
         notes: &BTreeMap<String, String>,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<(), StoreError> {
         let store = &self.0.records.store;
         let Some(channel) = channel else {
             // The channel was deleted or disabled after the notifications were queued.
             let dropped: Vec<_> =
-                notices.into_iter().map(|it| (it, NoticeDisposition::Done)).collect();
-            return store.in_time(store.settle_notices(&name, &dropped, fence)).await;
+                notices.into_iter().map(|it| (it, NotificationNextStep::Done)).collect();
+            return store.in_time(store.delete_or_reschedule_notices(&name, &dropped, fence)).await;
         };
         let notifier = self.build_notifier(channel);
         let recipients =
             notifier.as_ref().map_or_else(|_| vec![String::new()], Notifier::recipients);
         let deliveries = store.in_time(store.alert_deliveries(&name)).await?;
         let mut outbox = Outbox::new(notices, notes, recipients, deliveries);
-        let problems = self.send_due(&name, &notifier, &mut outbox, fence).await?;
+        let problems = self.send_due_requests(&name, &notifier, &mut outbox, fence).await?;
         self.update_channel_status(channel, problems, &outbox).await?;
-        store.in_time(store.settle_notices(&name, &outbox.dispositions(now_ms()), fence)).await
+        store
+            .in_time(store.delete_or_reschedule_notices(
+                &name,
+                &outbox.notices_to_remove_or_postpone(now_ms()),
+                fence,
+            ))
+            .await
     }
 
     /// Sends the requests that are due. Each result is stored before the next request starts.
-    async fn send_due(
+    async fn send_due_requests(
         &self,
         name: &str,
         notifier: &Result<Notifier, String>,
         outbox: &mut Outbox,
-        fence: Fence,
-    ) -> Result<DeliveryProblems, StoreError> {
+        fence: FencingToken,
+    ) -> Result<DeliveryFailureMessages, StoreError> {
         let (store, started) = (&self.0.records.store, Instant::now());
-        let mut problems = DeliveryProblems::default();
+        let mut problems = DeliveryFailureMessages::default();
         let messages = outbox.pending_messages(now_ms());
         let batches = match notifier {
             Ok(notifier) => notifier.split_into_batches(messages),
@@ -109,7 +115,7 @@ impl Alerting {
                     })]
                 }
             };
-            let (times, mut deliveries) = (self.timestamps(), Vec::new());
+            let (times, mut deliveries) = (self.alert_write_timestamps(), Vec::new());
             for (recipient, result) in batch.recipients.iter().zip(results) {
                 let retry = result.as_ref().err().map(|failure| failure.retry);
                 let recorded =
@@ -132,7 +138,7 @@ impl Alerting {
             if let Ok(notifier) = notifier {
                 sleep(notifier.request_interval()).await;
             }
-            if started.elapsed() >= ROUND_TIME_BUDGET {
+            if started.elapsed() >= CHANNEL_SEND_TIME_BUDGET {
                 break;
             }
         }
@@ -144,7 +150,7 @@ impl Alerting {
     async fn update_channel_status(
         &self,
         channel: &StoredAlertChannel,
-        problems: DeliveryProblems,
+        problems: DeliveryFailureMessages,
         outbox: &Outbox,
     ) -> Result<(), StoreError> {
         let since_ms = channel.failing_since_ms;

@@ -8,7 +8,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{
     alerts::{
         RowLimitReached,
-        model::{AlertId, RuleSubject, SilenceId},
+        model::{AlertId, RuleAndSubject, SilenceId},
     },
     now_ms,
 };
@@ -20,7 +20,7 @@ use super::{Alerting, evaluator::silence_applies, metrics::AlertMetric, rule::Ru
 use crate::{
     auth::Caller,
     ops::{
-        page::{PageBuilder, invalid_token},
+        page::{PageBuilder, invalid_page_token_error},
         parse,
     },
     records::Records,
@@ -37,7 +37,7 @@ pub async fn list(
 ) -> Result<admin::ListAlertsResponse, Refusal> {
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     if !page.cursor().is_empty() && page.text_cursor()?.parse::<AlertId>().is_err() {
-        return Err(invalid_token());
+        return Err(invalid_page_token_error());
     }
     let store = &records.store;
     while let Some(rows) = page.next_batch_size() {
@@ -48,7 +48,7 @@ pub async fn list(
     let (mut alerts, next_page_token) = page.finish();
     let (silences, now) = (store.in_time(store.list_active_silences()).await?, now_ms());
     for alert in alerts.iter_mut().filter(|alert| alert.ended_at_ms == 0) {
-        let key = RuleSubject { rule: alert.rule.clone(), subject: alert.subject.clone() };
+        let key = RuleAndSubject { rule: alert.rule.clone(), subject: alert.subject.clone() };
         alert.silenced = silences.iter().any(|silence| silence_applies(silence, &key, now));
     }
     Ok(admin::ListAlertsResponse { alerts, next_page_token })
@@ -105,7 +105,7 @@ pub async fn delete_rule(
     if store.in_time(store.remove_alert_rule(&request.name, &author)).await? {
         return Ok(admin::DeleteRuleResponse {});
     }
-    if Alerting::is_built_in(&request.name) {
+    if Alerting::is_built_in_rule(&request.name) {
         let problem = "is a built-in rule, which cannot be deleted; disable it instead";
         return Err(Refusal::invalid("name", problem));
     }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use wcdn_store::alerts::model::{
-    AlertDeliveryAttempt, AlertDeliveryOutcome, NoticeDisposition, QueuedNotification,
+    AlertDeliveryAttempt, AlertDeliveryOutcome, NotificationNextStep, QueuedNotification,
 };
 
 use super::{
@@ -21,7 +21,7 @@ const FIRST_BACKOFF_MS: u64 = 30_000;
 const MAX_BACKOFF_MS: u64 = 900_000;
 
 /// First backoff when the provider sent `Retry-After`. It keeps `Retry-After: 0` from causing a busy loop.
-const FIRST_THROTTLE_MS: u64 = 1_000;
+const FIRST_RETRY_AFTER_BACKOFF_MS: u64 = 1_000;
 
 /// The alerts queued for one channel, and the delivery state of each recipient.
 #[derive(Debug)]
@@ -126,7 +126,10 @@ impl Outbox {
     }
 
     /// Returns the notices to remove or postpone. Notices that are still due are omitted.
-    pub(super) fn dispositions(&self, now_ms: u64) -> Vec<(QueuedNotification, NoticeDisposition)> {
+    pub(super) fn notices_to_remove_or_postpone(
+        &self,
+        now_ms: u64,
+    ) -> Vec<(QueuedNotification, NotificationNextStep)> {
         let mut dispositions = Vec::new();
         for queued in self.alerts.values() {
             let disposition = match self
@@ -135,8 +138,8 @@ impl Outbox {
                 .filter_map(|recipient| self.due_at(queued, recipient))
                 .min()
             {
-                None => NoticeDisposition::Done,
-                Some(at_ms) if at_ms > now_ms => NoticeDisposition::RetryAt(at_ms),
+                None => NotificationNextStep::Done,
+                Some(at_ms) if at_ms > now_ms => NotificationNextStep::RetryAt(at_ms),
                 Some(_) => continue,
             };
             dispositions.extend(queued.notices.iter().map(|notice| (notice.clone(), disposition)));
@@ -147,9 +150,9 @@ impl Outbox {
     /// Checks whether an alert that was queued at or after this time has reached every recipient.
     pub(super) fn has_delivered_alert_queued_since(&self, since_ms: u64) -> bool {
         self.alerts.values().filter(|queued| queued.queued_at_ms() >= since_ms).any(|queued| {
-            self.recipients
-                .iter()
-                .all(|recipient| queued.outcome(recipient) == Some(AlertDeliveryOutcome::Delivered))
+            self.recipients.iter().all(|recipient| {
+                queued.delivery_outcome_for(recipient) == Some(AlertDeliveryOutcome::Delivered)
+            })
         })
     }
 
@@ -166,7 +169,7 @@ impl Outbox {
 
     /// Returns the time of the next attempt, or `None` if there will be none.
     fn due_at(&self, queued: &QueuedAlert, recipient: &str) -> Option<u64> {
-        let at_ms = match queued.outcome(recipient) {
+        let at_ms = match queued.delivery_outcome_for(recipient) {
             None => 0,
             Some(
                 AlertDeliveryOutcome::RetryAt(at_ms) | AlertDeliveryOutcome::ThrottledUntil(at_ms),
@@ -186,7 +189,7 @@ impl QueuedAlert {
         self.notices.iter().map(|notice| notice.queued_at_ms).max().unwrap_or(0)
     }
 
-    fn outcome(&self, recipient: &str) -> Option<AlertDeliveryOutcome> {
+    fn delivery_outcome_for(&self, recipient: &str) -> Option<AlertDeliveryOutcome> {
         self.deliveries.get(recipient).map(|delivery| delivery.outcome)
     }
 }
@@ -206,7 +209,7 @@ fn outcome_after_failure(
         RetryDecision::Throttled(Some(delay)) => {
             let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
             AlertDeliveryOutcome::ThrottledUntil(
-                now_ms + delay_ms.clamp(backoff(FIRST_THROTTLE_MS), RETRY_WINDOW_MS),
+                now_ms + delay_ms.clamp(backoff(FIRST_RETRY_AFTER_BACKOFF_MS), RETRY_WINDOW_MS),
             )
         }
     }

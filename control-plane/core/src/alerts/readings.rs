@@ -21,7 +21,7 @@ impl MetricReadings {
     }
 
     /// Sets a metric's ungrouped value.
-    pub(crate) fn set_total(&mut self, metric: AlertMetric, value: f64) {
+    pub(crate) fn set_ungrouped_value(&mut self, metric: AlertMetric, value: f64) {
         self.set_value(metric, GroupBy::Ungrouped, "", value);
     }
 
@@ -72,8 +72,8 @@ impl MetricReadings {
         }
         for ((group_by, subject), (counters, loads)) in sums {
             for metric in AlertMetric::ALL.iter().copied() {
-                let value =
-                    traffic_metric(metric, &counters, seconds).or(host_load_metric(metric, &loads));
+                let value = compute_traffic_metric(metric, &counters, seconds)
+                    .or(host_load_metric(metric, &loads));
                 value
                     .into_iter()
                     .for_each(|value| self.set_value(metric, group_by, subject, value));
@@ -84,7 +84,11 @@ impl MetricReadings {
 
 /// Computes a traffic metric from counters that cover `seconds`. Returns `None` for other metrics, or with too few
 /// requests.
-pub(crate) fn traffic_metric(metric: AlertMetric, counters: &Figures, seconds: f64) -> Option<f64> {
+pub(crate) fn compute_traffic_metric(
+    metric: AlertMetric,
+    counters: &Figures,
+    seconds: f64,
+) -> Option<f64> {
     let hits = counters.memory_hits.saturating_add(counters.redis_hits);
     let lookups = hits.saturating_add(counters.misses);
     let has_enough_requests = counters.requests >= MIN_REQUESTS_FOR_RATES;

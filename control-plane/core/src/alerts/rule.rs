@@ -65,11 +65,11 @@ const MAX_NAME: usize = 60;
 const MAX_NOTE: usize = 500;
 
 /// Maximum channels per rule.
-const MAX_CHANNELS: usize = 50;
+const MAX_CHANNELS_PER_RULE: usize = 50;
 
 /// The maximum duration, and the minimum for a pattern's window or a trend's horizon.
-const MAX_DURATION: Duration = Duration::from_secs(30 * 86_400);
-const MIN_WINDOW: Duration = Duration::from_secs(60);
+const MAX_CONDITION_DURATION: Duration = Duration::from_secs(30 * 86_400);
+const MIN_WINDOW_OR_HORIZON: Duration = Duration::from_secs(60);
 
 /// Returns whether `text` is a valid rule or channel name.
 pub(crate) fn is_valid_name(text: &str) -> bool {
@@ -92,8 +92,8 @@ impl Rule {
         }
         let condition = parse_condition(&rule, &mut problems);
         let invalid_index = rule.channels.iter().position(|name| !is_valid_name(name));
-        if let Some(n) =
-            invalid_index.or((rule.channels.len() > MAX_CHANNELS).then_some(MAX_CHANNELS))
+        if let Some(n) = invalid_index
+            .or((rule.channels.len() > MAX_CHANNELS_PER_RULE).then_some(MAX_CHANNELS_PER_RULE))
         {
             let problem = "is not a valid channel; run `wcdn alerts channels` to list the channels";
             problems.push(&format!("channels[{n}]"), problem);
@@ -165,7 +165,7 @@ fn parse_condition(
     problems: &mut RuleViolations,
 ) -> Option<RuleCondition> {
     let duration = Duration::from_millis(rule.for_ms);
-    if duration > MAX_DURATION {
+    if duration > MAX_CONDITION_DURATION {
         problems.push("for_ms", format!("is {}; the maximum is 30d", Span::millis(rule.for_ms)));
     }
     if !rule.bound.is_finite() {
@@ -175,7 +175,7 @@ fn parse_condition(
         RuleKind::Threshold => DetectionMethod::Threshold,
         RuleKind::Anomaly => DetectionMethod::Anomaly,
         RuleKind::Trend => DetectionMethod::Trend,
-        RuleKind::Pattern => return parse_pattern(rule, duration, problems),
+        RuleKind::Pattern => return parse_audit_pattern_condition(rule, duration, problems),
         RuleKind::Unspecified => {
             problems.push("kind", "is required; use threshold, anomaly, trend or pattern");
             return None;
@@ -218,7 +218,7 @@ fn parse_condition(
     if method == DetectionMethod::Anomaly && rule.bound <= 0.0 {
         problems.push("bound", "must be greater than 0; in an anomaly rule it is the number of deviations from the usual value");
     }
-    if method == DetectionMethod::Trend && duration < MIN_WINDOW {
+    if method == DetectionMethod::Trend && duration < MIN_WINDOW_OR_HORIZON {
         problems
             .push("for_ms", "must be at least 1m; in a trend rule it is how far ahead to forecast");
     }
@@ -233,7 +233,7 @@ fn parse_condition(
     }))
 }
 
-fn parse_pattern(
+fn parse_audit_pattern_condition(
     rule: &admin::AlertRule,
     window: Duration,
     problems: &mut RuleViolations,
@@ -249,7 +249,7 @@ fn parse_pattern(
     if rule.bound < 1.0 {
         problems.push("bound", "must be at least 1; in a pattern rule it is the number of audit log entries that fires the alert");
     }
-    if window < MIN_WINDOW {
+    if window < MIN_WINDOW_OR_HORIZON {
         problems.push("for_ms", "must be at least 1m; in a pattern rule it is the window in which audit log entries are counted");
     }
     Some(RuleCondition::AuditEntries { action: rule.figure.clone(), count: rule.bound, window })

@@ -54,7 +54,7 @@ pub struct MetricSources {
 const TRAFFIC_WINDOW_SECS: u64 = 60;
 
 /// Time for which a node counts as lost. After that it counts as removed.
-const LOST_NODE_WINDOW: Duration = Duration::from_secs(3_600);
+const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
 
 /// Minimum number of requests for an origin's error rate to be meaningful.
 const MIN_ORIGIN_REQUESTS: u64 = 20;
@@ -67,19 +67,22 @@ impl MetricSources {
             &self.live.window_totals(TRAFFIC_WINDOW_SECS),
             TRAFFIC_WINDOW_SECS as f64,
         );
-        self.read_nodes(&mut readings).await?;
-        self.read_origins(&mut readings, now_ms).await?;
+        self.read_node_metrics(&mut readings).await?;
+        self.read_origin_metrics(&mut readings, now_ms).await?;
         self.read_store_metrics(&mut readings, now_ms).await?;
         let validity = self.certificates.as_ref().and_then(Certificates::validity);
         if let Some(validity) = validity {
             let days = validity.left(SystemTime::now()).as_secs_f64() / 86_400.0;
-            readings.set_total(AlertMetric::CertificateDays, days);
+            readings.set_ungrouped_value(AlertMetric::CertificateDays, days);
         }
-        readings.set_total(AlertMetric::AuditRewritten, self.metrics.audit_rewritten.get() as f64);
+        readings.set_ungrouped_value(
+            AlertMetric::AuditRewritten,
+            self.metrics.audit_rewritten.get() as f64,
+        );
         Ok(readings)
     }
 
-    async fn read_nodes(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
+    async fn read_node_metrics(&self, readings: &mut MetricReadings) -> Result<(), StoreError> {
         let (nodes, receipts) = {
             let (tracker, now) = (self.nodes.tracker.lock(), Instant::now());
             // A region whose nodes all stopped cleanly still has a count of live nodes: zero.
@@ -104,17 +107,19 @@ impl MetricSources {
         });
         count(AlertMetric::NodesLost, &|node| {
             lost.get(&node.who.node).is_some_and(|it| {
-                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST_NODE_WINDOW)
+                it.departure.is_none() && it.lost_ago.is_some_and(|ago| ago < LOST_NODE_TTL)
             })
         });
         count(AlertMetric::NodesUnconfirmed, &|node| {
             matches!(node.state, State::Unconfirmed | State::Fenced)
         });
-        readings.set_total(AlertMetric::ReceiptsOpen, receipts as f64);
+        readings.set_ungrouped_value(AlertMetric::ReceiptsOpen, receipts as f64);
         let pins = self.nodes.pins.lock().counts().named();
         let degraded = pins.iter().filter(|(state, _)| ["degraded", "over_budget"].contains(state));
-        readings
-            .set_total(AlertMetric::PinsDegraded, degraded.map(|(_, count)| *count as f64).sum());
+        readings.set_ungrouped_value(
+            AlertMetric::PinsDegraded,
+            degraded.map(|(_, count)| *count as f64).sum(),
+        );
         Ok(())
     }
 
@@ -131,7 +136,7 @@ impl MetricSources {
         Ok(lost.map(|stored| (stored.registration.node.clone(), stored)).collect())
     }
 
-    async fn read_origins(
+    async fn read_origin_metrics(
         &self,
         readings: &mut MetricReadings,
         now_ms: u64,
@@ -151,7 +156,7 @@ impl MetricSources {
             (Kind::Publisher, AlertMetric::PublishersHealthy),
         ] {
             let share = serving.get(&kind).and_then(|(healthy, total)| percent(*healthy, *total));
-            share.into_iter().for_each(|share| readings.set_total(metric, share));
+            share.into_iter().for_each(|share| readings.set_ungrouped_value(metric, share));
         }
         let mut sums: BTreeMap<(GroupBy, String), Counts> = BTreeMap::new();
         let (traffic, mut lost) = (self.health.traffic.lock(), 0.0);
@@ -182,7 +187,7 @@ impl MetricSources {
             }
         }
         drop(traffic);
-        readings.set_total(AlertMetric::OriginsLost, lost);
+        readings.set_ungrouped_value(AlertMetric::OriginsLost, lost);
         for ((group_by, subject), counts) in sums {
             let share = percent(counts.failures(), counts.requests);
             if let Some(share) = share.filter(|_| counts.requests >= MIN_ORIGIN_REQUESTS) {
@@ -198,20 +203,22 @@ impl MetricSources {
         now_ms: u64,
     ) -> Result<(), StoreError> {
         let stored = self.store.in_time(self.store.alert_metrics(now_ms)).await?;
-        readings.set_total(AlertMetric::UploadsWaiting, stored.uploads_waiting as f64);
-        readings.set_total(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
-        readings.set_total(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
+        readings.set_ungrouped_value(AlertMetric::UploadsWaiting, stored.uploads_waiting as f64);
+        readings.set_ungrouped_value(AlertMetric::UploadsRetained, stored.uploads_retained as f64);
+        readings.set_ungrouped_value(AlertMetric::UploadsFailed, stored.uploads_failed as f64);
         let expiry = self.store.in_time(self.store.expiry_counts()).await?;
-        readings.set_total(AlertMetric::FilesExpiring, expiry.files_expiring as f64);
-        readings.set_total(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
+        readings.set_ungrouped_value(AlertMetric::FilesExpiring, expiry.files_expiring as f64);
+        readings.set_ungrouped_value(AlertMetric::RenewalsOverdue, expiry.renewals_overdue as f64);
         let spent = percent(stored.spent_frost, self.max_frost);
-        spent.into_iter().for_each(|spent| readings.set_total(AlertMetric::BudgetSpent, spent));
+        spent
+            .into_iter()
+            .for_each(|spent| readings.set_ungrouped_value(AlertMetric::BudgetSpent, spent));
         for (metric, group_by, statuses) in [
             (AlertMetric::ChannelsFailing, GroupBy::Channel, &stored.channels),
             (AlertMetric::WebhooksFailing, GroupBy::Webhook, &stored.webhooks),
         ] {
             let failing = statuses.iter().filter(|(_, is_failing)| *is_failing).count();
-            readings.set_total(metric, failing as f64);
+            readings.set_ungrouped_value(metric, failing as f64);
             for (name, is_failing) in statuses {
                 readings.set_value(metric, group_by, name, f64::from(u8::from(*is_failing)));
             }

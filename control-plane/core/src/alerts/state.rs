@@ -62,7 +62,7 @@ const FLAP_WINDOW: Duration = Duration::from_secs(3_600);
 const FLAP_THRESHOLD: usize = 3;
 
 /// Minimum healthy time before an alert resolves.
-const MIN_RESOLVE_TIME: Duration = Duration::from_secs(60);
+const MIN_HEALTHY_TIME_TO_RESOLVE: Duration = Duration::from_secs(60);
 
 /// Time without data after which an alert resolves, for example because its node was removed.
 const NO_DATA_TIMEOUT: Duration = Duration::from_secs(3_600);
@@ -97,7 +97,7 @@ impl AlertState {
         let resolve_hold = if self.began_ms.len() >= FLAP_THRESHOLD {
             hold.max(FLAP_WINDOW)
         } else {
-            hold.max(MIN_RESOLVE_TIME)
+            hold.max(MIN_HEALTHY_TIME_TO_RESOLVE)
         };
         if !has_lasted(&mut self.other_since_ms, if is_firing { resolve_hold } else { hold }) {
             return None;

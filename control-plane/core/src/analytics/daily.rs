@@ -7,7 +7,7 @@ use wcdn_proto::ContentId;
 use wcdn_store::{
     Store, StoreError,
     analytics::{BucketCounters, BucketSize, TrafficDimension, TrafficFilter, sum_by_time},
-    jobs::Fence,
+    jobs::FencingToken,
 };
 
 /// Time allowed after midnight for nodes to report the previous day's traffic.
@@ -20,7 +20,7 @@ const TOP_CONTENT_COUNT: usize = 3;
 pub(super) async fn record_summary(
     store: &Store,
     now_ms: u64,
-    fence: Fence,
+    fence: FencingToken,
 ) -> Result<(), StoreError> {
     let today_ms = BucketSize::Day.bucket_start(now_ms.saturating_sub(REPORT_GRACE_MS));
     let day_ms = today_ms.saturating_sub(BucketSize::Day.length_ms());

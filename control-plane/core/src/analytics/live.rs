@@ -22,7 +22,7 @@ use wcdn_proto::{
 use wcdn_store::{analytics::BucketCounters, now_ms};
 
 /// Number of one-second samples kept per node.
-const MAX_SAMPLES: usize = 300;
+const MAX_SAMPLES_PER_NODE: usize = 300;
 
 /// Time without a report after which a node's current traffic is unknown.
 const STALE_AFTER: Duration = Duration::from_secs(3);
@@ -54,14 +54,14 @@ impl LiveTrafficStats {
             };
             let mut nodes = self.0.lock();
             // Evict nodes that have stopped reporting.
-            nodes.retain(|_, node| node.lock().reported_within(now, MAX_SAMPLES as u64));
+            nodes.retain(|_, node| node.lock().reported_within(now, MAX_SAMPLES_PER_NODE as u64));
             nodes.insert(node.clone(), Arc::new(Mutex::new(new)));
             return;
         };
         let mut entry = entry.lock();
-        let sample = report_delta(&entry.last_report, live).unwrap_or_default();
+        let sample = delta_between_reports(&entry.last_report, live).unwrap_or_default();
         entry.samples.push_back((now, sample));
-        if entry.samples.len() > MAX_SAMPLES {
+        if entry.samples.len() > MAX_SAMPLES_PER_NODE {
             entry.samples.pop_front();
         }
         (entry.region, entry.last_report, entry.last_report_at) =
@@ -73,8 +73,11 @@ impl LiveTrafficStats {
         let now = Instant::now();
         let sum = |id: &NodeId, node: &NodeTrafficHistory| {
             let mut sum = BucketCounters::default();
-            let recent =
-                node.samples.iter().rev().take_while(|(at, _)| is_within(*at, now, seconds));
+            let recent = node
+                .samples
+                .iter()
+                .rev()
+                .take_while(|(at, _)| is_within_last_seconds(*at, now, seconds));
             recent.for_each(|(_, sample)| sum.add(sample));
             node.reported_within(now, seconds).then(|| node.to_wire(id, &sum))
         };
@@ -116,7 +119,7 @@ impl LiveTrafficStats {
 impl NodeTrafficHistory {
     /// Returns whether the node has reported in the last `seconds` seconds.
     fn reported_within(&self, now: Instant, seconds: u64) -> bool {
-        is_within(self.last_report_at, now, seconds)
+        is_within_last_seconds(self.last_report_at, now, seconds)
     }
 
     fn to_wire(&self, id: &NodeId, tally: &BucketCounters) -> LiveNode {
@@ -140,12 +143,12 @@ impl NodeTrafficHistory {
     }
 }
 
-fn is_within(at: Instant, now: Instant, seconds: u64) -> bool {
+fn is_within_last_seconds(at: Instant, now: Instant, seconds: u64) -> bool {
     now.saturating_duration_since(at) < Duration::from_secs(seconds)
 }
 
 /// Returns the difference between two reports, or `None` if the node restarted or reports in between were missed.
-fn report_delta(before: &edge::Live, live: &edge::Live) -> Option<BucketCounters> {
+fn delta_between_reports(before: &edge::Live, live: &edge::Live) -> Option<BucketCounters> {
     let increase = |counter: fn(&edge::Live) -> u64| counter(live).checked_sub(counter(before));
     if increase(|it| it.uptime_s)? > STALE_AFTER.as_secs() {
         return None;

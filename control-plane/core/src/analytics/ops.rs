@@ -16,7 +16,7 @@ use wcdn_store::{
     now_ms,
 };
 
-use self::query::{BucketedTimeRange, QueryFilter, RetainedHistory};
+use self::query::{BucketedTimeRange, QueryFilter, RetentionWindow};
 pub use self::{ingest::ingest_report, tops::list as tops};
 use crate::{
     analytics::LiveTrafficStats,
@@ -34,7 +34,7 @@ pub async fn traffic(
     caller: &Caller,
     request: admin::GetTrafficRequest,
 ) -> Result<admin::GetTrafficResponse, Refusal> {
-    let history = RetainedHistory { retention, now_ms: now_ms() };
+    let history = RetentionWindow { retention, now_ms: now_ms() };
     let filter = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
     let time_range = (request.from_ms, request.until_ms);
     let range = BucketedTimeRange::parse(time_range, request.step_ms, filter.subject, history)?;
@@ -53,7 +53,7 @@ pub async fn traffic(
         before: Some(sum_buckets(&previous)),
         points: range.bucket_starts(history.now_ms).map(point).collect(),
         step_ms: range.step.length_ms(),
-        complete_until_ms: complete_until(records, nodes, history.now_ms).await?,
+        complete_until_ms: all_nodes_reported_until_ms(records, nodes, history.now_ms).await?,
     })
 }
 
@@ -77,8 +77,12 @@ fn sum_buckets(buckets: &BTreeMap<u64, BucketCounters>) -> admin::Figures {
 
 /// Returns the time up to which all present nodes have reported. A node that has never reported runs a version without
 /// analytics, and is ignored.
-async fn complete_until(records: &Records, nodes: &Nodes, now_ms: u64) -> Result<u64, Refusal> {
-    let reported_until = records.store.in_time(records.store.reported_until()).await?;
+async fn all_nodes_reported_until_ms(
+    records: &Records,
+    nodes: &Nodes,
+    now_ms: u64,
+) -> Result<u64, Refusal> {
+    let reported_until = records.store.in_time(records.store.traffic_watermarks_by_node()).await?;
     let present = nodes.tracker.lock().nodes(Instant::now());
     let present = present.iter().filter(|node| node.state != State::Lost);
     let until = present.filter_map(|node| reported_until.get(node.who.node.as_str())).min();
@@ -113,7 +117,7 @@ pub async fn query_usage(
     };
     let mut usages: Vec<admin::Usage> = found.into_iter().map(usage).filter(is_wanted).collect();
     usages.sort_by(|one, other| (&one.owner, &one.vault).cmp(&(&other.owner, &other.vault)));
-    let complete_until_ms = complete_until(records, nodes, now_ms).await?;
+    let complete_until_ms = all_nodes_reported_until_ms(records, nodes, now_ms).await?;
     Ok(admin::GetUsageResponse { month: format_month(month_ms), usages, complete_until_ms })
 }
 

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use wcdn_config as config;
-use wcdn_store::{Store, StoreError, jobs::Fence, now_ms};
+use wcdn_store::{Store, StoreError, jobs::FencingToken, now_ms};
 
 use super::daily;
 use crate::{jobs::Jobs, metrics::Metrics};
@@ -30,14 +30,14 @@ struct AnalyticsMaintenance {
 }
 
 impl AnalyticsMaintenance {
-    async fn run(self, fence: Fence) {
+    async fn run(self, fence: FencingToken) {
         let (mut activity, mut minute, mut hour) =
             (new_interval(ACTIVITY_INGEST_INTERVAL), new_interval(MINUTE), new_interval(HOUR));
         loop {
             let (chore, result) = tokio::select! {
                 _ = activity.tick() => ("traffic_news", self.ingest_activity(fence).await),
                 _ = minute.tick() => ("traffic_contents", self.roll_up(fence).await),
-                _ = hour.tick() => ("traffic_old", self.prune_old(fence).await),
+                _ = hour.tick() => ("traffic_old", self.prune_expired_analytics(fence).await),
             };
             if let Err(error) = result {
                 self.metrics.chore_failed(chore);
@@ -47,17 +47,17 @@ impl AnalyticsMaintenance {
         }
     }
 
-    async fn ingest_activity(&self, fence: Fence) -> Result<(), StoreError> {
+    async fn ingest_activity(&self, fence: FencingToken) -> Result<(), StoreError> {
         while self.store.aggregate_activity(fence).await? {}
         Ok(())
     }
 
-    async fn roll_up(&self, fence: Fence) -> Result<(), StoreError> {
+    async fn roll_up(&self, fence: FencingToken) -> Result<(), StoreError> {
         self.store.compact_contents(now_ms(), fence).await?;
         daily::record_summary(&self.store, now_ms(), fence).await
     }
 
-    async fn prune_old(&self, fence: Fence) -> Result<(), StoreError> {
+    async fn prune_expired_analytics(&self, fence: FencingToken) -> Result<(), StoreError> {
         self.store.snapshot_stored_bytes(now_ms(), fence).await?;
         // Prune in small batches so that other writers are not starved.
         let prune = || self.store.prune_analytics(&self.retention, now_ms(), fence);

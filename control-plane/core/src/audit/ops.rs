@@ -17,7 +17,7 @@ use crate::{
     auth::{Caller, Operation},
     ops::{
         page,
-        page::{PageBuilder, invalid_token},
+        page::{PageBuilder, invalid_page_token_error},
         parse,
         streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
@@ -42,7 +42,7 @@ pub async fn list(
     while let Some(rows) = page.next_batch_size() {
         let before = match page.cursor() {
             [] => u64::MAX,
-            seq => u64::from_be_bytes(seq.try_into().map_err(|_| invalid_token())?),
+            seq => u64::from_be_bytes(seq.try_into().map_err(|_| invalid_page_token_error())?),
         };
         let reading = records.store.audit(&filter, Order::LatestBefore(before), rows);
         let entries = records.store.in_time(reading).await?.into_iter();
@@ -68,7 +68,7 @@ pub async fn export(
     };
     let filter = filter(request.filter)?;
     let room = streams.acquire_permit(caller)?;
-    let draft = AuditDraft::done(
+    let draft = AuditDraft::new_successful(
         AuditCategory::Operation,
         const { Operation::ExportAudit.audit_action() },
         caller.author(),
@@ -112,7 +112,7 @@ impl Export {
         let (mut after, mut chain) = (floor.seq, AuditChain::after(floor));
         let (mut largest, mut lines) = (None, String::new());
         while after < last.seq {
-            let rows = page::batch_size(page::MAX_PAGE_BYTES, largest);
+            let rows = page::batch_rows_for_byte_target(page::MAX_PAGE_BYTES, largest);
             let reading = records.store.audit_part(&self.filter, after, rows);
             let mut entries = records.store.in_time(reading).await??;
             let is_last = entries.len() < rows as usize;

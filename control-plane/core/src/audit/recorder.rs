@@ -210,7 +210,7 @@ impl Kind {
         let address = counted.address.take()?;
         let (key_id, name) = (self.key_id.clone(), self.key_name.clone());
         let author = Author { key_id, name, address, request_id: String::new() };
-        let done = AuditDraft::done(self.class, self.action, author);
+        let done = AuditDraft::new_successful(self.class, self.action, author);
         let (outcome, target) = (self.outcome, self.target.clone());
         Some(AuditDraft { outcome, target, count: counted.count, ..done })
     }

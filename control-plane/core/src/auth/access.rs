@@ -59,7 +59,7 @@ impl AccessControl {
         // Boxed for the compiler's sake, for the same reason as the store's timeout wrapper.
         Box::pin(async move {
             let (admitted, draft) =
-                self.evaluate_request(records, headers, address, operation).await;
+                self.authorize_with_audit_entry(records, headers, address, operation).await;
             records.audit.note_often(draft, Instant::now());
             admitted
         })
@@ -77,7 +77,7 @@ impl AccessControl {
         address: Option<IpAddr>,
     ) -> Result<Caller, Refusal> {
         let (admitted, draft) =
-            self.evaluate_request(records, headers, address, Operation::GetCaller).await;
+            self.authorize_with_audit_entry(records, headers, address, Operation::GetCaller).await;
         let sign_in =
             AuditDraft { action: AuditAction::KEY_SIGN_IN, detail: json!({}), ..draft.clone() };
         for draft in [draft, sign_in] {
@@ -87,7 +87,7 @@ impl AccessControl {
     }
 
     /// Returns the caller or the refusal, together with the audit entry for the attempt.
-    async fn evaluate_request(
+    async fn authorize_with_audit_entry(
         &self,
         records: &Records,
         headers: &HeaderMap,
@@ -124,7 +124,7 @@ impl AccessControl {
             Ok(_) => json!({}),
             Err(_) => json!({"asked": operation.name()}),
         };
-        let draft = AuditDraft::done(AuditCategory::Authentication, action, author);
+        let draft = AuditDraft::new_successful(AuditCategory::Authentication, action, author);
         (admitted, AuditDraft { outcome, target, detail, ..draft })
     }
 

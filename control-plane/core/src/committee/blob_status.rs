@@ -12,7 +12,7 @@ use wcdn_walrus::{BlobStatus, HttpClient, HttpOptions, Member, StorageNode};
 use super::CommitteeTracker;
 
 /// Storage nodes queried for one blob. A status carries no proof, so more than half of them must agree.
-const SAMPLE_SIZE: usize = 9;
+const NODES_QUERIED_PER_BLOB: usize = 9;
 
 /// Timeout of one lookup, including connection setup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(4);
@@ -34,11 +34,11 @@ impl BlobStatusClient {
 
     pub(super) fn set_members(&self, members: &[Member]) {
         *self.nodes.lock() =
-            members.iter().map(|member| StorageNode::of(&self.http, member)).collect();
+            members.iter().map(|member| StorageNode::for_member(&self.http, member)).collect();
     }
 
     fn sample_nodes(&self) -> Vec<StorageNode> {
-        self.nodes.lock().sample(&mut rand::rng(), SAMPLE_SIZE).cloned().collect()
+        self.nodes.lock().sample(&mut rand::rng(), NODES_QUERIED_PER_BLOB).cloned().collect()
     }
 }
 

@@ -100,7 +100,7 @@ pub(super) fn check_versions(statuses: &[NodeStatus]) -> Vec<Check> {
 }
 
 /// Measures how far the database's clock is ahead of the control plane's.
-pub(super) async fn measure_database_skew(store: &Store) -> Result<i64, String> {
+pub(super) async fn measure_database_clock_skew(store: &Store) -> Result<i64, String> {
     let sent_ms = now_ms();
     match timeout(DATABASE_TIMEOUT, store.head_and_time()).await {
         Ok(Ok((_, database_ms))) => Ok(skew_ms(database_ms, sent_ms, now_ms())),

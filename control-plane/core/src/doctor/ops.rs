@@ -25,7 +25,7 @@ pub async fn diagnose(
 ) -> Result<admin::DiagnoseResponse, Refusal> {
     let blob = Some(request.blob_id).filter(|id| !id.is_empty()).map(|id| id.parse::<BlobId>());
     let blob = blob.transpose().map_err(|error| Refusal::invalid("blob_id", error.to_string()))?;
-    let draft = AuditDraft::done(
+    let draft = AuditDraft::new_successful(
         AuditCategory::Operation,
         const { Operation::Diagnose.audit_action() },
         caller.author(),

@@ -66,7 +66,7 @@ async fn check_public_url(
     let Ok(url) = text.parse::<BaseUrl>() else {
         return subject.fail(format!("{text:?} is not a valid URL"), set_url);
     };
-    if !edge.result.has_public_url && !is_usable_address(&url, is_public_network) {
+    if !edge.result.has_public_url && !is_address_usable_by_viewers(&url, is_public_network) {
         let message = format!("node.url is not set, so file URLs use the internal address {text}");
         return subject.warn(message, set_url);
     }
@@ -103,7 +103,7 @@ async fn check_public_url(
 }
 
 /// Whether viewers can use an edge's own address. Loopback is enough for a local test network.
-fn is_usable_address(url: &BaseUrl, is_public_network: bool) -> bool {
+fn is_address_usable_by_viewers(url: &BaseUrl, is_public_network: bool) -> bool {
     let address = url.host().trim_matches(['[', ']']).parse::<IpAddr>();
     address.is_ok_and(|it| is_public(it) || (it.is_loopback() && !is_public_network))
 }

@@ -16,7 +16,7 @@ use super::check::CheckBuilder;
 use crate::fleet::{Nodes, sessions::Unanswered, tracker::NodeStatus};
 
 /// The two timeouts add up to less than the default `limits.call_timeout`. An edge probes for at most 20 s.
-const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(3);
+const EDGE_SETTINGS_TIMEOUT: Duration = Duration::from_secs(3);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(22);
 
 /// An edge and the result of its self-test.
@@ -36,9 +36,12 @@ pub(super) struct SelfTestResults {
 }
 
 /// Collects the clock and settings of every connected edge.
-pub(super) async fn describe_edges(nodes: &Nodes, statuses: &[NodeStatus]) -> SelfTestResults {
+pub(super) async fn fetch_edge_clocks_and_settings(
+    nodes: &Nodes,
+    statuses: &[NodeStatus],
+) -> SelfTestResults {
     let connected = statuses.iter().filter(|node| node.has_session).map(|node| &node.who);
-    run_on_edges(nodes, connected, SelfTestRequest::default(), DESCRIBE_TIMEOUT).await
+    run_on_edges(nodes, connected, SelfTestRequest::default(), EDGE_SETTINGS_TIMEOUT).await
 }
 
 /// Probes aggregators and storage nodes from one edge in each region.

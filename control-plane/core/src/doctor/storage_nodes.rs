@@ -22,7 +22,7 @@ const CONSEQUENCE: &str =
 
 /// Returns the committee in use, with the error of a fresh attempt to read it, if that fails.
 pub(super) async fn read_committee(committees: &CommitteeTracker) -> Option<Committee> {
-    let error = timeout(TIMEOUT, Box::pin(committees.test_source())).await;
+    let error = timeout(TIMEOUT, Box::pin(committees.probe_source_for_error())).await;
     let error = error.unwrap_or_else(|_| Some(format!("no response within {TIMEOUT:?}")));
     Some(Committee { problem: error.unwrap_or_default(), ..committees.status()? })
 }

@@ -27,14 +27,14 @@ pub use self::{
 use crate::{
     auth::Caller,
     ops::{
-        page::{PageBuilder, invalid_token},
+        page::{PageBuilder, invalid_page_token_error},
         parse,
         streams::{ResponseReceiver, ResponseSender, StreamFactory},
     },
     purge::ops::bulk,
     records::Records,
     refusal::Refusal,
-    uploads::Intake,
+    uploads::UploadPipeline,
     vaults::ops,
 };
 
@@ -89,7 +89,7 @@ pub async fn get(
 
 pub async fn update(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     view: &FileView,
     caller: &Caller,
     request: admin::UpdateFileRequest,
@@ -112,14 +112,15 @@ pub async fn update(
     let update = records.store.update_file(&before.id, request.revision, change, &author);
     let file = records.store.in_time(update).await??;
     let is_moved = (&file.vault, &file.name) != (&before.vault, &before.name);
-    let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
+    let change =
+        notify_edges_if_name_changed(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UpdateFileResponse { file: Some(view.file(&file)), change })
 }
 
 /// Checks that the new name is allowed for the media type of every version, because all versions are served under it.
 async fn check_rename(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     file: &File,
     name: &FileName,
 ) -> Result<(), Refusal> {
@@ -128,11 +129,13 @@ async fn check_rename(
     // The vault was deleted concurrently.
     let vault = vault.ok_or_else(|| Refusal::NoFile { file: file.id.to_string() })?;
     let media_types = store.in_time(store.media_types(&file.id)).await?;
-    media_types.iter().try_for_each(|media| intake.check_rename(&vault, media, &file.name, name))
+    media_types
+        .iter()
+        .try_for_each(|media| intake.check_media_type_on_rename(&vault, media, &file.name, name))
 }
 
 /// Notifies edges if a name changed, and returns the change. Trashed files have no name that resolves.
-async fn notify_if_moved(
+async fn notify_edges_if_name_changed(
     records: &Records,
     caller: &Caller,
     is_moved: bool,
@@ -172,7 +175,9 @@ pub async fn list_file_versions(
     while let Some(rows) = page.next_batch_size() {
         let before = match page.cursor() {
             [] => 0,
-            number => u32::from_be_bytes(number.try_into().map_err(|_| invalid_token())?),
+            number => {
+                u32::from_be_bytes(number.try_into().map_err(|_| invalid_page_token_error())?)
+            }
         };
         let versions =
             records.store.in_time(records.store.list_file_versions(&file.id, before, rows)).await?;
@@ -194,7 +199,8 @@ pub async fn set_current_version(
     let rollback = records.store.set_current_version(&before.id, request.number, &author);
     let file = records.store.in_time(rollback).await??;
     let is_moved = file.current.number != before.current.number;
-    let change = notify_if_moved(records, caller, is_moved && file.trashed_at_ms == 0).await;
+    let change =
+        notify_edges_if_name_changed(records, caller, is_moved && file.trashed_at_ms == 0).await;
     Ok(admin::UseVersionResponse { file: Some(view.file(&file)), change })
 }
 
@@ -203,7 +209,7 @@ pub async fn trash(
     caller: &Caller,
     request: admin::TrashFilesRequest,
 ) -> Result<admin::TrashFilesResponse, Refusal> {
-    let (results, change) = set_trashed_all(records, caller, request.files, true).await?;
+    let (results, change) = trash_or_restore_files(records, caller, request.files, true).await?;
     Ok(admin::TrashFilesResponse { results, change })
 }
 
@@ -212,7 +218,7 @@ pub async fn restore(
     caller: &Caller,
     request: admin::RestoreFilesRequest,
 ) -> Result<admin::RestoreFilesResponse, Refusal> {
-    let (results, change) = set_trashed_all(records, caller, request.files, false).await?;
+    let (results, change) = trash_or_restore_files(records, caller, request.files, false).await?;
     Ok(admin::RestoreFilesResponse { results, change })
 }
 
@@ -266,7 +272,7 @@ async fn stream_updates(
         heads.mark_unchanged();
         let started = Instant::now();
         let file = view.file(&find(records, caller, id.as_str()).await?);
-        let is_settled = view.is_settled(&file);
+        let is_settled = view.is_in_final_state(&file);
         if sent.as_ref() != Some(&file) {
             sender.send(admin::WatchFileResponse { file: Some(file.clone()) }).await?;
             sent = Some(file);
@@ -280,7 +286,7 @@ async fn stream_updates(
 }
 
 /// Trashes or restores files. Returns the result for each, and the change that updates their names on edges.
-async fn set_trashed_all(
+async fn trash_or_restore_files(
     records: &Records,
     caller: &Caller,
     files: Vec<String>,
@@ -301,7 +307,7 @@ async fn set_trashed_all(
         };
         results.push(batch_file_result(id_or_path, outcome)?);
     }
-    let change = notify_if_moved(records, caller, is_moved).await;
+    let change = notify_edges_if_name_changed(records, caller, is_moved).await;
     Ok((results, change))
 }
 

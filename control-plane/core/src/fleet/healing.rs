@@ -94,7 +94,7 @@ fn effective_config(config: &config::Healing) -> config::Healing {
 }
 
 /// Returns whether an operator or an enabled feature is responsible for lifting cordons with this cause.
-fn is_managed(config: &config::Healing, cause: CordonCause) -> bool {
+fn is_cordon_cause_managed(config: &config::Healing, cause: CordonCause) -> bool {
     match cause {
         CordonCause::Manual => true,
         CordonCause::ColdCache => config.warm,
@@ -131,7 +131,7 @@ mod tests {
         let done = |config: config::Healing| {
             let config = effective_config(&config);
             let causes = [CordonCause::Manual, CordonCause::ColdCache, CordonCause::Errors];
-            let is_kept = causes.map(|cause| is_managed(&config, cause));
+            let is_kept = causes.map(|cause| is_cordon_cause_managed(&config, cause));
             ([config.warm, config.cordon, config.scale], is_kept)
         };
         let all = config::Healing::default();

@@ -60,7 +60,7 @@ pub async fn cordon(
     let id = known.who.node.clone();
     let (store, by) = (&records.store, caller.author());
     if cordoned {
-        if known.has_session && !cordons.are_supported_by(&id) {
+        if known.has_session && !cordons.node_supports_cordons(&id) {
             let version = &known.who.version;
             let problem = format!(
                 "runs version {version}, which does not support cordoning; upgrade the node first"

@@ -15,10 +15,10 @@ use wcdn_store::Store;
 use crate::{records::Records, refusal::Refusal};
 
 /// Minimum interval between new log epochs triggered by edge reports.
-const MIN_EPOCH_INTERVAL: Duration = Duration::from_secs(10);
+const MIN_NEW_LOG_EPOCH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a registration waits for the store to compare the edge's frame. Edges must be able to register while it is down.
-const COMPARE_TIMEOUT: Duration = Duration::from_secs(2);
+const LOG_FRAME_COMPARE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A check for whether the database is older than the log that edges have seen.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl RollbackCheck {
         let proven = match self.find_conflicting_position(store, &proof).await {
             // No position of this epoch can be trusted any more.
             Some(at) => Position { seq: u64::MAX, ..at },
-            None => self.proven_position(proof, log.head()),
+            None => self.verified_position_beyond_head(proof, log.head()),
         };
         if log.catch_up(applied.max(proven)).await {
             return Ok(());
@@ -77,7 +77,7 @@ impl RollbackCheck {
             );
             return Err(Refusal::Unproven { applied, head });
         }
-        if last_epoch_change.is_some_and(|at| at.elapsed() < MIN_EPOCH_INTERVAL) {
+        if last_epoch_change.is_some_and(|at| at.elapsed() < MIN_NEW_LOG_EPOCH_INTERVAL) {
             return Err(Refusal::Full { what: "log epoch changes in a short time" });
         }
         tracing::error!(
@@ -103,8 +103,8 @@ impl RollbackCheck {
             return None;
         }
         let last = Frame::open(frame.clone(), &self.issuers).ok()?.last();
-        let comparison = store.in_time(store.conflicts_with_frame(frame, last));
-        if !timeout(COMPARE_TIMEOUT, comparison).await.ok()?.ok()? {
+        let comparison = store.in_time(store.conflicts_with_log_frame(frame, last));
+        if !timeout(LOG_FRAME_COMPARE_TIMEOUT, comparison).await.ok()?.ok()? {
             return None;
         }
         tracing::error!(
@@ -118,7 +118,7 @@ impl RollbackCheck {
 
     /// Returns the position beyond `head` that a signed frame proves, or the origin if it proves none. Most frames are
     /// not ahead, and skip the signature check.
-    fn proven_position(&self, frame: Bytes, head: Position) -> Position {
+    fn verified_position_beyond_head(&self, frame: Bytes, head: Position) -> Position {
         match Frame::peek(&frame) {
             Ok((_, last)) if last > head => {
                 Frame::open(frame, &self.issuers).map_or(Position::ORIGIN, |frame| frame.last())

@@ -23,7 +23,7 @@ use wcdn_proto::{
     NodeId, Position,
     pb::{admin::v1 as admin, edge::v1 as edge},
 };
-use wcdn_store::fleet::model::{Departure, NodeRegistration, PersistedNode};
+use wcdn_store::fleet::model::{NodeDepartureKind, NodeRegistration, PersistedNode};
 
 pub use self::node::{NodeStatus, State, Windows};
 use self::{heads::Heads, node::Node, receipt::Open};
@@ -71,7 +71,7 @@ pub(crate) struct Unsaved {
     /// Nodes that are lost since.
     pub(crate) lost: Vec<NodeId>,
     /// Nodes that left on purpose since.
-    pub(crate) departed: Vec<(NodeRegistration, Departure)>,
+    pub(crate) departed: Vec<(NodeRegistration, NodeDepartureKind)>,
     /// Nodes that registered, and how far they have applied the log.
     pub(crate) registered: Vec<(NodeRegistration, Position)>,
     /// Receipts that are done: once they are kept, [`Tracker::kept`].

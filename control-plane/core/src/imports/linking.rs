@@ -20,7 +20,7 @@ use crate::{
 
 /// Content on Walrus that a vault can link to.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct LinkableContent {
+pub(crate) struct ExistingWalrusContent {
     pub(crate) content: ContentId,
     pub(crate) bytes: u64,
     /// The epoch at whose start the content expires; 0 if that is unknown, or the vault does not renew.
@@ -38,7 +38,7 @@ impl Importer {
         &self,
         vault: &Vault,
         content: ContentId,
-    ) -> Result<LinkableContent, Refusal> {
+    ) -> Result<ExistingWalrusContent, Refusal> {
         check_not_encrypted(vault)?;
         let (presence, (end_epoch, quilt_bytes)) = tokio::join!(
             self.0.sources.probe(&content),
@@ -53,7 +53,7 @@ impl Importer {
         let is_due = vault.settings.renews && end_epoch <= next_epoch;
         let renewal_cost_frost =
             if is_due { self.0.renewal_cost(vault, quilt_bytes.unwrap_or(bytes)) } else { 0 };
-        Ok(LinkableContent { content, bytes, end_epoch, renewal_cost_frost })
+        Ok(ExistingWalrusContent { content, bytes, end_epoch, renewal_cost_frost })
     }
 
     /// Adds a version that refers to content on Walrus, unless the file has or had that content. Sending the same list
@@ -61,12 +61,13 @@ impl Importer {
     ///
     /// # Errors
     /// The same refusals as an upload.
-    pub(crate) async fn link(
+    pub(crate) async fn import_by_reference(
         &self,
         spec: &UploadSpec,
-        LinkableContent { content, bytes, end_epoch, .. }: LinkableContent,
+        ExistingWalrusContent { content, bytes, end_epoch, .. }: ExistingWalrusContent,
     ) -> Result<FileId, Refusal> {
-        let known = self.0.store.file_with_version_of(&spec.vault.id, &spec.name, &content);
+        let known =
+            self.0.store.find_file_by_name_and_content(&spec.vault.id, &spec.name, &content);
         match self.0.store.in_time(known).await? {
             Some(file) => Ok(file),
             None => Ok(self
@@ -129,7 +130,7 @@ impl ImporterInner {
             name: spec.name.clone(),
             tags: spec.tags.clone(),
             metadata: spec.metadata.clone(),
-            media_type: linked_media_type(&spec.media_type, spec.name.as_str()),
+            media_type: media_type_from_declared(&spec.media_type, spec.name.as_str()),
             blob: ReceivedBlob {
                 id: link.id(),
                 length: bytes,
@@ -140,7 +141,7 @@ impl ImporterInner {
             },
             author: spec.author.clone(),
         };
-        let insert = self.store.add_link(&version, &link, spec.fence);
+        let insert = self.store.add_version_from_link(&version, &link, spec.fence);
         Ok(self.store.in_time(insert).await??.file)
     }
 }
@@ -154,7 +155,7 @@ fn check_not_encrypted(vault: &Vault) -> Result<(), Refusal> {
 }
 
 /// Returns the type to store for linked content, whose bytes were not seen: the declared one, unless it is generic.
-fn linked_media_type(declared: &str, name: &str) -> String {
+fn media_type_from_declared(declared: &str, name: &str) -> String {
     match MediaType::declared(declared) {
         Some(media) if media.is_generic() => MediaType::OCTET_STREAM.as_str().to_owned(),
         Some(media) => media_type::to_exact_type(media.as_str(), name),
@@ -171,7 +172,7 @@ mod tests {
         for declared in ["text/plain", "text/plain; charset=iso-8859-1", "text/csv"] {
             for name in ["a.txt", "a.csv", "a"] {
                 assert_eq!(
-                    media_type::for_name(&linked_media_type(declared, name), name),
+                    media_type::for_name(&media_type_from_declared(declared, name), name),
                     declared,
                     "{name}"
                 );

@@ -24,7 +24,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Delay before a retry when the spool is full.
 const SPOOL_FULL_DELAY: Duration = Duration::from_secs(15);
 
-const MOVING_STATE: ImportState = ImportState::Moving;
+const TRANSFER_PHASE_STATE: ImportState = ImportState::Moving;
 
 impl ImportWorker {
     /// Transfers all remaining files. Finished files are recorded even if others in the batch halt the import.
@@ -56,7 +56,7 @@ impl ImportWorker {
             .await;
             halted?;
             // Check for a stop request after each batch.
-            self.record_state(import, MOVING_STATE, "").await?;
+            self.record_state(import, TRANSFER_PHASE_STATE, "").await?;
         }
     }
 
@@ -124,18 +124,20 @@ impl ImportWorker {
         };
         let mut attempts_left = MAX_TRANSFER_ATTEMPTS;
         loop {
-            let content =
-                match self.with_backoff(import, MOVING_STATE, || account.content(&id)).await? {
-                    Ok(content) => content,
-                    Err(error) => return Ok(FileImportResult::Failed(error_chain(&error))),
-                };
+            let content = match self
+                .with_backoff(import, TRANSFER_PHASE_STATE, || account.content(&id))
+                .await?
+            {
+                Ok(content) => content,
+                Err(error) => return Ok(FileImportResult::Failed(error_chain(&error))),
+            };
             spec.size = content.length;
             let result = self.shared.intake.ingest(&spec, pin!(chunk_stream(content))).await;
             match result {
                 Ok(file) => return Ok(FileImportResult::Copied(file.id)),
                 // Space is freed as publishers store files.
                 Err(refusal @ Refusal::SpoolFull) => {
-                    self.record_state(import, MOVING_STATE, &refusal.message()).await?;
+                    self.record_state(import, TRANSFER_PHASE_STATE, &refusal.message()).await?;
                     sleep(SPOOL_FULL_DELAY).await;
                 }
                 Err(refusal) if attempts_left > 1 && is_retryable(&refusal) => {

@@ -118,7 +118,7 @@ pub(super) fn local_name_and_metadata(
 
 #[cfg(test)]
 mod tests {
-    use wcdn_tusky::{Sealing, Status};
+    use wcdn_tusky::{EncryptionParams, Status};
 
     use super::*;
 
@@ -130,7 +130,7 @@ mod tests {
         RemoteVault { id: id(of), name: name.to_owned(), is_encrypted: false, tags: Vec::new() }
     }
 
-    fn named(name: &str, folder: Option<&str>, sealing: Option<Sealing>) -> RemoteFile {
+    fn named(name: &str, folder: Option<&str>, sealing: Option<EncryptionParams>) -> RemoteFile {
         RemoteFile {
             id: id("f-1"),
             vault: id("v-1"),
@@ -206,7 +206,8 @@ mod tests {
 
     #[test]
     fn what_is_encrypted_comes_with_all_that_it_takes_to_open_it() {
-        let sealing = Sealing { key: "sealed".to_owned(), chunks: 2, chunk_size: 5_000_028 };
+        let sealing =
+            EncryptionParams { key: "sealed".to_owned(), chunks: 2, chunk_size: 5_000_028 };
         let folders = folders(&[("a", None, "ZW5j")]);
         let (name, metadata) = called(&named("bmFtZQ==", Some("a"), Some(sealing)), &folders);
         assert_eq!(name.as_str(), "f-1");

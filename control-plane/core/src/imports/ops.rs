@@ -14,7 +14,7 @@ use wcdn_store::{
     vaults::model::Vault,
 };
 
-use super::{Importer, LinkableContent};
+use super::{ExistingWalrusContent, Importer};
 use crate::{
     auth::{Caller, Operation},
     ops::{page::PageBuilder, parse},
@@ -139,7 +139,7 @@ pub async fn add(
         let added = match found {
             Ok((_, linkable)) if dry_run => Ok((String::new(), linkable)),
             Ok((head, linkable)) => {
-                let added = Box::pin(importing.link(&head, linkable)).await;
+                let added = Box::pin(importing.import_by_reference(&head, linkable)).await;
                 added.map(|file| (file.to_string(), linkable))
             }
             Err(refusal) => Err(refusal),
@@ -163,7 +163,7 @@ async fn found(
     caller: &Caller,
     vault: Vault,
     file: admin::ListedFile,
-) -> Result<(UploadSpec, LinkableContent), Refusal> {
+) -> Result<(UploadSpec, ExistingWalrusContent), Refusal> {
     let content = file.content_id.parse::<ContentId>();
     let content = content.map_err(|error| Refusal::invalid("content_id", error.to_string()))?;
     let head = UploadSpec {
@@ -190,11 +190,11 @@ async fn found(
 /// What became of one of many. A store that fails ends all of it.
 fn result(
     name: String,
-    added: Result<(String, LinkableContent), Refusal>,
+    added: Result<(String, ExistingWalrusContent), Refusal>,
 ) -> Result<admin::ListedResult, Refusal> {
     let told = admin::ListedResult { name, ..admin::ListedResult::default() };
     match added {
-        Ok((file, LinkableContent { bytes: size, renewal_cost_frost, .. })) => {
+        Ok((file, ExistingWalrusContent { bytes: size, renewal_cost_frost, .. })) => {
             Ok(admin::ListedResult { file, size, renewal_cost_frost, ..told })
         }
         Err(Refusal::StoreFailed) => Err(Refusal::StoreFailed),

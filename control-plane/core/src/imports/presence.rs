@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The edges and aggregators that can be queried.
-pub(super) struct PresenceProber {
+pub(super) struct ContentPresenceProber {
     nodes: Arc<Nodes>,
     health: Monitor,
     http: HttpClient,
@@ -32,23 +32,23 @@ pub(super) enum ContentPresence {
 }
 
 /// Number of edges and of aggregators queried per check.
-const MAX_EDGES: usize = 1;
-const MAX_AGGREGATORS: usize = 2;
+const MAX_EDGES_PER_PROBE: usize = 1;
+const MAX_AGGREGATORS_PER_PROBE: usize = 2;
 
 /// Total timeout of one check. A client that sends a list waits for up to two checks.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
 
-impl PresenceProber {
+impl ContentPresenceProber {
     pub(super) fn new(nodes: Arc<Nodes>, health: Monitor) -> Self {
         Self { nodes, health, http: HttpClient::new(HttpOptions::default()) }
     }
 
     /// Checks whether the content is on Walrus. One positive response is enough.
     pub(super) async fn probe(&self, content: &ContentId) -> ContentPresence {
-        probe_in_order(&self.candidates(), content).await
+        probe_in_order(&self.endpoints_to_probe(), content).await
     }
 
-    fn candidates(&self) -> Vec<Aggregator> {
+    fn endpoints_to_probe(&self) -> Vec<Aggregator> {
         let nodes = self.nodes.tracker.lock().nodes(Instant::now());
         let live = nodes.iter().filter(|node| matches!(node.state, State::Live));
         let urls = live.filter_map(|node| {
@@ -59,9 +59,9 @@ impl PresenceProber {
         let mut aggregators = Target::all(&self.health.pools.now());
         aggregators.retain(|it| it.key.kind == Kind::Aggregator && !it.origin.ejected);
         aggregators.shuffle(&mut rand::rng());
-        let edges = edges.into_iter().take(MAX_EDGES);
+        let edges = edges.into_iter().take(MAX_EDGES_PER_PROBE);
         let edges = edges.map(|url| Aggregator::new(self.http.clone(), url));
-        let aggregators = aggregators.iter().take(MAX_AGGREGATORS);
+        let aggregators = aggregators.iter().take(MAX_AGGREGATORS_PER_PROBE);
         edges.chain(aggregators.map(|target| self.health.prober.aggregator(target))).collect()
     }
 }

@@ -18,26 +18,26 @@ use super::{
 };
 
 /// Maximum vaults per account and folders per vault. They are held in memory.
-const MAX_VAULTS: usize = 10_000;
-const MAX_FOLDERS: usize = 200_000;
+const MAX_VAULTS_PER_ACCOUNT: usize = 10_000;
+const MAX_FOLDERS_PER_VAULT: usize = 200_000;
 
 /// Maximum number of files held in memory to detect duplicate names.
 const MAX_BUFFERED_FILES: usize = 100_000;
 
 /// Number of files recorded per database write.
-const PLAN_BATCH_SIZE: usize = 1_000;
+const FILES_PER_DATABASE_WRITE: usize = 1_000;
 
 /// Header in which Tusky returns an encrypted vault's keys, each encrypted to its owner.
 const VAULT_KEYS_HEADER: HeaderName = HeaderName::from_static("encrypted-vault-keys");
 
 /// Number of files to try when fetching a vault's keys, because some may be gone.
-const MAX_KEY_ATTEMPTS: usize = 3;
+const MAX_VAULT_KEY_FETCH_ATTEMPTS: usize = 3;
 
 /// Media type of ciphertext.
 const OCTET_STREAM: &str = "application/octet-stream";
 
 /// Error for files whose destination vault belongs to another tenant.
-const FOREIGN_VAULT_ERROR: &str =
+const OTHER_TENANT_VAULT_ERROR: &str =
     "a vault with this name belongs to another tenant; run the import again with --vault-prefix";
 
 /// The local destination of a remote vault.
@@ -53,7 +53,7 @@ struct TargetVault<'a> {
 
 impl ImportWorker {
     /// Lists the account and records every file. After a crash the listing restarts, and recorded files are kept.
-    pub(super) async fn list_account(
+    pub(super) async fn list_and_record_account_files(
         &self,
         account: &Tusky,
         import: &Import,
@@ -66,7 +66,7 @@ impl ImportWorker {
             if cursor.is_none() {
                 break;
             }
-            if vaults.len() > MAX_VAULTS {
+            if vaults.len() > MAX_VAULTS_PER_ACCOUNT {
                 return Err(ImportStopReason::Account(TuskyError::Answer {
                     why: "the account has too many vaults",
                 }));
@@ -102,7 +102,7 @@ impl ImportWorker {
             if cursor.is_none() {
                 return Ok(folders);
             }
-            if folders.count() > MAX_FOLDERS {
+            if folders.count() > MAX_FOLDERS_PER_VAULT {
                 return Err(ImportStopReason::Account(TuskyError::Answer {
                     why: "a vault has too many folders",
                 }));
@@ -158,8 +158,10 @@ impl ImportWorker {
         files: &[RemoteFile],
         needs_id_suffix: impl Fn(&RemoteFile) -> bool,
     ) {
-        for files in files.chunks(PLAN_BATCH_SIZE) {
-            let planned = files.iter().map(|file| plan_file(file, target, needs_id_suffix(file)));
+        for files in files.chunks(FILES_PER_DATABASE_WRITE) {
+            let planned = files
+                .iter()
+                .map(|file| build_import_file_record(file, target, needs_id_suffix(file)));
             let planned: Vec<ImportFile> = planned.collect();
             self.retry_forever(|| self.store().plan_import(self.fence, import, &planned)).await;
         }
@@ -173,7 +175,7 @@ impl ImportWorker {
         import: &Import,
         files: &[RemoteFile],
     ) -> Result<BTreeMap<String, String>, ImportStopReason> {
-        for file in files.iter().take(MAX_KEY_ATTEMPTS) {
+        for file in files.iter().take(MAX_VAULT_KEY_FETCH_ATTEMPTS) {
             let request = || account.content(&file.id);
             let Ok(content) = self.with_backoff(import, ImportState::Reading, request).await?
             else {
@@ -237,7 +239,11 @@ fn new_vault(import: &Import, vault: &RemoteVault, name: &str) -> Vault {
 
 /// Builds the import record of a file. With `needs_id_suffix` the name includes the ID, so that it does not become a version
 /// of another file.
-fn plan_file(file: &RemoteFile, target: &TargetVault<'_>, needs_id_suffix: bool) -> ImportFile {
+fn build_import_file_record(
+    file: &RemoteFile,
+    target: &TargetVault<'_>,
+    needs_id_suffix: bool,
+) -> ImportFile {
     let base_name =
         if needs_id_suffix { names::name_with_id_suffix(file) } else { file.name.clone() };
     let (name, mut metadata) = names::local_name_and_metadata(file, &base_name, &target.folders);
@@ -252,7 +258,7 @@ fn plan_file(file: &RemoteFile, target: &TargetVault<'_>, needs_id_suffix: bool)
     let content = file.content_id().filter(|_| !has_expired);
     let (outcome, problem) = match (file.status, target.is_dry_run, content) {
         (Status::Trashed, ..) => (ImportOutcome::Failed, "the file is in the Tusky trash"),
-        _ if !target.is_writable => (ImportOutcome::Failed, FOREIGN_VAULT_ERROR),
+        _ if !target.is_writable => (ImportOutcome::Failed, OTHER_TENANT_VAULT_ERROR),
         (_, false, _) => (ImportOutcome::Left, ""),
         (_, true, Some(_)) => (ImportOutcome::Linked, ""),
         (_, true, None) => (ImportOutcome::Copied, ""),

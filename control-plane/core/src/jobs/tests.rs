@@ -42,7 +42,7 @@ struct Replica {
     store: Store,
     shutdown: CancellationToken,
     tasks: TaskTracker,
-    turns: mpsc::Receiver<Fence>,
+    turns: mpsc::Receiver<FencingToken>,
     /// Of all.
     working: Arc<AtomicUsize>,
 }
@@ -76,7 +76,7 @@ impl Replica {
         Self { store, shutdown, tasks, turns, working: Arc::clone(working) }
     }
 
-    async fn has_a_turn(&mut self) -> Fence {
+    async fn has_a_turn(&mut self) -> FencingToken {
         tokio::time::timeout(PATIENCE, self.turns.recv()).await.expect("a turn").unwrap()
     }
 

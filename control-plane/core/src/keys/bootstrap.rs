@@ -17,7 +17,7 @@ const FIRST_KEY_NAME: &str = "first";
 const FIXED_KEY_PREFIX: &str = "fixed";
 
 /// Author recorded for configured keys.
-const CONFIGURATION_AUTHOR: &str = "configuration";
+const CONFIGURED_KEY_AUTHOR: &str = "configuration";
 
 /// Ensures that an API key exists. Returns the key if this call generated it.
 pub async fn ensure_api_key_exists(
@@ -30,7 +30,7 @@ pub async fn ensure_api_key_exists(
             match store.presented(&pepper.hash(key.expose())).await? {
                 None => {
                     let name = format!("{FIXED_KEY_PREFIX}-{}", key.id());
-                    let author = Author::internal(CONFIGURATION_AUTHOR);
+                    let author = Author::internal(CONFIGURED_KEY_AUTHOR);
                     store.add_key(&name, key, Scopes::ALL, &author).await?;
                 }
                 Some(stored) if stored.key.revoked_at_ms > 0 || stored.until_ms.is_some() => {
@@ -63,7 +63,7 @@ pub async fn revoke_removed_fixed_keys(
     log: &Log,
     keys: Option<&[ApiKey]>,
 ) -> Result<(), StoreError> {
-    let mut configured_keys = store.keys_made_by(CONFIGURATION_AUTHOR).await?;
+    let mut configured_keys = store.keys_made_by(CONFIGURED_KEY_AUTHOR).await?;
     configured_keys.retain(|key| !key.has_ended(now_ms()));
     let Some(keys) = keys else {
         for key in configured_keys {
@@ -97,7 +97,7 @@ pub async fn revoke_removed_fixed_keys(
         }
         let reason = "removed from keys.fixed_key_file".to_owned();
         let change = KeyChange::Revoke { id: key.id, replaces: RevisionPrecondition::Any, reason };
-        let author = Author::internal(CONFIGURATION_AUTHOR);
+        let author = Author::internal(CONFIGURED_KEY_AUTHOR);
         match log.append(Request { action: Action::Key(change), by: author, token: None }).await {
             Ok(_) => tracing::info!(
                 key = key.name,

@@ -68,7 +68,7 @@ pub async fn list(
     while let Some(rows) = page.next_batch_size() {
         let keys = records.store.list_keys(&page.text_cursor()?, ended_ms, rows).await?;
         let mut keys: Vec<_> = keys.into_iter().map(|key| with_last_use(access, key)).collect();
-        vaults::fill_names(records, &mut keys).await;
+        vaults::replace_vault_ids_with_names(records, &mut keys).await;
         page.extend(keys.into_iter().map(|key| (key.id.clone().into_bytes(), key)));
     }
     let (keys, next_page_token) = page.finish();
@@ -93,7 +93,7 @@ pub async fn update(
 ) -> Result<admin::UpdateKeyResponse, Refusal> {
     let replaces = match request.revision {
         0 => RevisionPrecondition::Any,
-        revision => RevisionPrecondition::only(revision),
+        revision => RevisionPrecondition::exact_revision(revision),
     };
     update_if(records, access, caller, request, replaces).await
 }
@@ -257,7 +257,7 @@ async fn named(records: &Records, id_or_name: &str) -> Result<Key, Refusal> {
 fn seen(key: &Key, replaces: &RevisionPrecondition) -> Result<RevisionPrecondition, Refusal> {
     let revision = key.revision;
     match replaces.allows_revision(revision) {
-        true => Ok(RevisionPrecondition::only(revision)),
+        true => Ok(RevisionPrecondition::exact_revision(revision)),
         false => Err(Refusal::KeyChanged { revision }),
     }
 }
@@ -272,7 +272,7 @@ async fn as_it_is(records: &Records, access: &AccessControl, known: Key) -> admi
 /// A key as callers see it.
 async fn shown(records: &Records, access: &AccessControl, key: Key) -> admin::ApiKey {
     let mut shown = with_last_use(access, key);
-    vaults::fill_names(records, std::slice::from_mut(&mut shown)).await;
+    vaults::replace_vault_ids_with_names(records, std::slice::from_mut(&mut shown)).await;
     shown
 }
 

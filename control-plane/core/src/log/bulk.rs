@@ -35,13 +35,13 @@ use wcdn_store::{
 use super::{Log, LogError};
 
 /// Interval between renewals of all held leases, and between checks for jobs with an expired lease.
-const CLAIM_INTERVAL: Duration = Duration::from_secs(3);
+const JOB_LEASE_RENEWAL_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Interval between saves of a purge's progress. Each save renews the lease.
 const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Number of blob IDs that a purge remembers in order to skip repeats. Forgetting one only purges and counts it again.
-const MAX_SEEN_BLOBS: usize = 100_000;
+const MAX_PURGE_DEDUP_BLOB_IDS: usize = 100_000;
 
 /// The jobs that this control plane runs.
 #[derive(Debug, Default)]
@@ -126,7 +126,7 @@ impl Log {
                     Ok(jobs) => jobs.into_iter().for_each(|job| self.queue.add(job)),
                     Err(error) => tracing::debug!(%error, "cannot check for bulk jobs"),
                 }
-                (claim_all, claim_at) = (false, Instant::now() + CLAIM_INTERVAL);
+                (claim_all, claim_at) = (false, Instant::now() + JOB_LEASE_RENEWAL_INTERVAL);
             }
             let Some(mut run) = self.queue.next() else {
                 drop(timeout_at(claim_at, self.queue.wake.notified()).await);
@@ -161,8 +161,9 @@ impl Log {
         }
         match &mut job.task {
             RemainingWork::Purge { selector, cursor } => {
-                let mut claims = store.in_time(store.select_page(selector, cursor)).await?;
-                if run.seen.len() > MAX_SEEN_BLOBS {
+                let mut claims =
+                    store.in_time(store.next_page_of_selected_blobs(selector, cursor)).await?;
+                if run.seen.len() > MAX_PURGE_DEDUP_BLOB_IDS {
                     run.seen.clear();
                 }
                 claims.retain(|id, _| run.seen.insert(*id));

@@ -19,7 +19,7 @@ use super::{Log, LogError};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum number of batches that one caller waits for, in case others move names faster than they are published.
-const MAX_DRAINED_BATCHES: usize = 40;
+const MAX_BACKLOG_BATCHES_PER_CALLER: usize = 40;
 
 impl Log {
     /// Polls for pending name changes and publishes them, forever.
@@ -41,8 +41,8 @@ impl Log {
     }
 
     /// Publishes a backlog of names that callers moved, in small batches, so that the change that a caller requests next is small.
-    pub(crate) async fn drain_names(&self, store: &Store) -> Result<(), LogError> {
-        for _ in 0..MAX_DRAINED_BATCHES {
+    pub(crate) async fn publish_name_backlog(&self, store: &Store) -> Result<(), LogError> {
+        for _ in 0..MAX_BACKLOG_BATCHES_PER_CALLER {
             if !store.in_time(store.has_name_backlog()).await? {
                 break;
             }

@@ -16,7 +16,7 @@ const IDLE_PAUSE_FACTOR: u32 = 1;
 const BUSY_PAUSE_FACTOR: u32 = 4;
 
 /// How long an urgent change keeps the longer pauses in force.
-const BUSY_PERIOD: Duration = Duration::from_secs(2);
+const BUSY_PERIOD_AFTER_URGENT_CHANGE: Duration = Duration::from_secs(2);
 
 /// How long no batch starts after an urgent change, so that its delivery has the CPUs to itself.
 const PAUSE_AFTER_URGENT_CHANGE: Duration = Duration::from_millis(5);
@@ -26,13 +26,13 @@ const MAX_PAUSE: Duration = Duration::from_millis(250);
 
 /// The queue that all bulk work of one control plane passes through.
 #[derive(Debug, Default)]
-pub(super) struct Pacer {
+pub(super) struct BulkWorkPacer {
     /// When the next batch may start. The lock is fair, and held for the duration of a batch.
     next: tokio::sync::Mutex<Option<Instant>>,
     last_urgent: Mutex<Option<Instant>>,
 }
 
-impl Pacer {
+impl BulkWorkPacer {
     /// Takes note of changes that any control plane has committed.
     pub(super) fn observe_changes(&self, changes: &[CommittedChange]) {
         let is_routine = |kind: &str| matches!(kind, "certify" | "names" | "file.delete");
@@ -49,7 +49,10 @@ impl Pacer {
         wait_until(urgent.map(|at| at + PAUSE_AFTER_URGENT_CHANGE)).await;
         let started = Instant::now();
         let output = batch.await;
-        let is_busy = self.last_urgent.lock().is_some_and(|at| at.elapsed() < BUSY_PERIOD);
+        let is_busy = self
+            .last_urgent
+            .lock()
+            .is_some_and(|at| at.elapsed() < BUSY_PERIOD_AFTER_URGENT_CHANGE);
         let pause = started.elapsed() * if is_busy { BUSY_PAUSE_FACTOR } else { IDLE_PAUSE_FACTOR };
         *next = Some(Instant::now() + pause.min(MAX_PAUSE));
         output
@@ -71,7 +74,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn batches_pause_longer_while_urgent_changes_arrive() {
-        let pacer = Pacer::default();
+        let pacer = BulkWorkPacer::default();
         let change = |kind: &str| CommittedChange {
             id: String::new(),
             kind: kind.to_owned(),
@@ -90,7 +93,7 @@ mod tests {
         assert_eq!(pause().await, 10);
         pacer.observe_changes(&[change("key.revoke")]);
         assert_eq!(pause().await, 40);
-        sleep(BUSY_PERIOD).await;
+        sleep(BUSY_PERIOD_AFTER_URGENT_CHANGE).await;
         assert_eq!(pause().await, 10);
     }
 }

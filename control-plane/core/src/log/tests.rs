@@ -205,7 +205,7 @@ async fn of_two_that_replace_the_same_pool_one_is_told_the_other_was_first(on: B
         let origin = Origin { name: name.into(), url: "http://a".into(), ..Origin::default() };
         let origins = vec![origin];
         let pool = OriginPool { origins, ..OriginPool::default() };
-        request(Action::Origins { pool, replaces: RevisionPrecondition::only(0) })
+        request(Action::Origins { pool, replaces: RevisionPrecondition::exact_revision(0) })
     };
     let (one, other) = tokio::join!(bench.log.append(pool("a")), bench.log.append(pool("b")));
     assert!(one.is_ok());

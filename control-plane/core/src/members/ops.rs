@@ -100,7 +100,7 @@ pub async fn remove(
     caller: &Caller,
     request: admin::RemoveMemberRequest,
 ) -> Result<admin::RemoveMemberResponse, Refusal> {
-    let (vault, key) = match vault_to_leave(records, caller, &request).await? {
+    let (vault, key) = match find_vault_if_removing_self(records, caller, &request).await? {
         Some(vault) => (vault, caller.key.id.clone()),
         None => {
             caller.needs(Scope::FilesWrite)?;
@@ -202,7 +202,7 @@ pub async fn redeem_invitation(
 }
 
 /// Returns the vault if the request names the caller's own membership. Leaving needs no particular role.
-async fn vault_to_leave(
+async fn find_vault_if_removing_self(
     records: &Records,
     caller: &Caller,
     request: &admin::RemoveMemberRequest,

@@ -46,7 +46,7 @@ impl<T: Message> PageBuilder<T> {
     pub(crate) fn new(size: u32, token: &str) -> Result<Self, Refusal> {
         Ok(Self {
             items: Vec::new(),
-            cursor: URL_SAFE_NO_PAD.decode(token).map_err(|_| invalid_token())?,
+            cursor: URL_SAFE_NO_PAD.decode(token).map_err(|_| invalid_page_token_error())?,
             rows_left: if size == 0 { DEFAULT_PAGE_SIZE } else { size.min(MAX_PAGE_SIZE) },
             bytes_left: MAX_PAGE_BYTES,
             largest: None,
@@ -62,12 +62,13 @@ impl<T: Message> PageBuilder<T> {
     /// Returns the cursor of a list that is sorted by text.
     pub(crate) fn text_cursor(&self) -> Result<String, Refusal> {
         let text = String::from_utf8(self.cursor.clone()).ok();
-        text.filter(|text| !text.contains('\0')).ok_or_else(invalid_token)
+        text.filter(|text| !text.contains('\0')).ok_or_else(invalid_page_token_error)
     }
 
     /// Returns how many rows to load next, or `None` once the page is complete. One extra row shows whether another page follows.
     pub(crate) fn next_batch_size(&self) -> Option<u32> {
-        let rows = batch_size(self.bytes_left, self.largest).min(self.rows_left + 1);
+        let rows =
+            batch_rows_for_byte_target(self.bytes_left, self.largest).min(self.rows_left + 1);
         (self.state == PageState::Filling).then_some(rows)
     }
 
@@ -80,7 +81,7 @@ impl<T: Message> PageBuilder<T> {
             }
         }
         if is_last {
-            self.mark_last();
+            self.mark_as_last_page();
         }
     }
 
@@ -105,7 +106,7 @@ impl<T: Message> PageBuilder<T> {
     }
 
     /// Marks this page as the last one.
-    pub(crate) fn mark_last(&mut self) {
+    pub(crate) fn mark_as_last_page(&mut self) {
         self.state = PageState::Last;
     }
 
@@ -117,12 +118,12 @@ impl<T: Message> PageBuilder<T> {
 }
 
 /// Returns the error for a token that this list did not issue.
-pub(crate) fn invalid_token() -> Refusal {
+pub(crate) fn invalid_page_token_error() -> Refusal {
     Refusal::invalid("page_token", "is not a valid cursor for this list")
 }
 
 /// Returns how many rows to load in order to pass `bytes`, given the size of the largest row seen.
-pub(crate) fn batch_size(bytes: usize, largest: Option<usize>) -> u32 {
+pub(crate) fn batch_rows_for_byte_target(bytes: usize, largest: Option<usize>) -> u32 {
     largest.map_or(FIRST_BATCH_ROWS, |largest| {
         u32::try_from(bytes / largest.max(1) + 1).unwrap_or(u32::MAX).min(MAX_BATCH_ROWS)
     })

@@ -6,7 +6,7 @@ mod files;
 use std::{collections::BTreeSet, time::Duration};
 
 use wcdn_proto::{
-    BlobId, ContentId, InvalidLine, InvalidName, OriginName, Position, Region, Removable,
+    BlobId, ContentId, InvalidLine, InvalidName, OriginName, Position, Region, RemovalTarget,
     pb::{admin::v1 as admin, edge::v1 as edge},
 };
 use wcdn_store::{
@@ -77,12 +77,12 @@ impl Problems {
 }
 
 /// What a purge removes; `None` for everything.
-pub fn purge(request: &admin::PurgeRequest) -> Result<Option<Vec<Removable>>, Refusal> {
+pub fn purge(request: &admin::PurgeRequest) -> Result<Option<Vec<RemovalTarget>>, Refusal> {
     match (request.all, request.ids.is_empty()) {
         (true, true) => Ok(None),
         (true, false) => Err(Refusal::invalid("all", "cannot be combined with ids")),
         (false, _) => {
-            let named = several(&request.ids, MAX_PURGED, Removable::named)?;
+            let named = several(&request.ids, MAX_PURGED, RemovalTarget::named)?;
             Ok(Some(named.into_iter().collect()))
         }
     }
@@ -112,13 +112,13 @@ pub fn regions(names: &[String]) -> Result<Vec<Region>, Refusal> {
 }
 
 /// Ids and CIDs to withhold, or no longer to.
-pub fn blocked(ids: &[String]) -> Result<Vec<Removable>, Refusal> {
-    Ok(several(ids, MAX_BLOCKED, Removable::named)?.into_iter().collect())
+pub fn blocked(ids: &[String]) -> Result<Vec<RemovalTarget>, Refusal> {
+    Ok(several(ids, MAX_BLOCKED, RemovalTarget::named)?.into_iter().collect())
 }
 
 /// One id or CID.
-pub fn content(field: &str, text: &str) -> Result<Removable, Refusal> {
-    Removable::named(text).map_err(|error| Refusal::invalid(field, unreadable(text, &error)))
+pub fn content(field: &str, text: &str) -> Result<RemovalTarget, Refusal> {
+    RemovalTarget::named(text).map_err(|error| Refusal::invalid(field, unreadable(text, &error)))
 }
 
 /// Each once, in order: so the same ids are the same request.
@@ -334,7 +334,7 @@ mod tests {
         let cid = "bafybeie6kgqpk4q4vlixjedvpcp5jr7bzfhhe6ni3m2y75kkmpvjd563pu";
         let old = "ipfs://QmYzfKSE55XCjD1MW128RfciAf2DViABhEiXfgVFMabSjN";
         let ids = vec![cid.to_owned(), old.to_owned()];
-        let named = Removable::Ipfs(cid.parse().unwrap());
+        let named = RemovalTarget::Ipfs(cid.parse().unwrap());
         assert_eq!(blocked(&ids).unwrap(), std::slice::from_ref(&named));
         let request = admin::PurgeRequest { ids: ids.clone(), ..Default::default() };
         assert_eq!(purge(&request).unwrap(), Some(vec![named]));

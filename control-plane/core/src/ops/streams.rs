@@ -24,10 +24,10 @@ use crate::{
 const MAX_CONCURRENT_LOG_READS: usize = 16;
 
 /// Number of messages buffered for the client.
-const BUFFER_SIZE: usize = 16;
+const MAX_BUFFERED_MESSAGES: usize = 16;
 
 /// Timeout for sending the error that ends a stream.
-const FINAL_ERROR_TIMEOUT: Duration = Duration::from_secs(1);
+const FINAL_ERROR_SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The receiving end of a response stream.
 pub type ResponseReceiver<T> = ReceiverStream<Result<T, Refusal>>;
@@ -102,7 +102,7 @@ impl StreamFactory {
 
     /// Creates both ends of a stream.
     pub fn channel<T>(&self) -> (ResponseSender<T>, ResponseReceiver<T>) {
-        let (sender, receiver) = mpsc::channel(BUFFER_SIZE);
+        let (sender, receiver) = mpsc::channel(MAX_BUFFERED_MESSAGES);
         let sender = ResponseSender {
             sender,
             stall_timeout: self.stall_timeout,
@@ -179,7 +179,7 @@ impl<T> ResponseSender<T> {
         self.metrics.refused(refusal.reason());
         let last = self.sender.send(Err(refusal));
         // A client that does not read it in time is treated as gone.
-        drop(timeout(FINAL_ERROR_TIMEOUT, last).await);
+        drop(timeout(FINAL_ERROR_SEND_TIMEOUT, last).await);
     }
 
     /// Waits until the client disconnects.

@@ -39,7 +39,8 @@ pub async fn set(
     request: admin::SetOriginsRequest,
 ) -> Result<admin::SetOriginsResponse, Refusal> {
     let revision = request.pool.as_ref().map_or(0, |pool| pool.revision);
-    set_if(records, health, caller, request.pool, RevisionPrecondition::only(revision)).await
+    set_if(records, health, caller, request.pool, RevisionPrecondition::exact_revision(revision))
+        .await
 }
 
 /// The same of one of these revisions, whatever the pool says itself.

@@ -58,7 +58,7 @@ impl Pools {
             if !change(&mut pool)? {
                 return Ok(None);
             }
-            let replaces = RevisionPrecondition::only(pool.revision);
+            let replaces = RevisionPrecondition::exact_revision(pool.revision);
             let action = Action::Origins { pool, replaces };
             let request = Request { action, by: by.clone(), token: None };
             match self.log.append(request).await {

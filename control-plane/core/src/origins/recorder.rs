@@ -14,7 +14,7 @@ use wcdn_proto::{Region, pb::edge::v1::OriginPool};
 use wcdn_store::{
     Store, StoreError,
     audit::author::Author,
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms,
     origins::{
         Noted, Notes,
@@ -36,7 +36,7 @@ use crate::log::LogError;
 pub(crate) struct Answers {
     pub(super) probes: HashMap<Key, Vec<Probe>>,
     /// In which turn all were asked because it was time, if they were.
-    pub(super) turn: Option<Fence>,
+    pub(super) turn: Option<FencingToken>,
     /// Told when they are.
     pub(super) done: oneshot::Sender<()>,
 }
@@ -95,7 +95,7 @@ impl Recorder {
     async fn note(
         &self,
         probes: HashMap<Key, Vec<Probe>>,
-        turn: Option<Fence>,
+        turn: Option<FencingToken>,
     ) -> Result<(), NoteError> {
         let mut done = Ejections::default();
         for _ in 0..TRIES {
@@ -109,7 +109,7 @@ impl Recorder {
     async fn try_note(
         &self,
         mut probes: HashMap<Key, Vec<Probe>>,
-        turn: Option<Fence>,
+        turn: Option<FencingToken>,
         done: &mut Ejections,
     ) -> Result<bool, StoreError> {
         if let Some(turn) = turn {

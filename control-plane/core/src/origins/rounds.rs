@@ -5,7 +5,7 @@ use std::{collections::HashMap, time::Duration};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use tokio::time::{Instant, sleep};
 use wcdn_store::{
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms,
     origins::model::{
         probe::Probe,
@@ -29,7 +29,7 @@ impl Monitor {
     }
 
     /// Asks everybody, again and again.
-    pub(super) async fn rounds(&self, turn: Fence) {
+    pub(super) async fn rounds(&self, turn: FencingToken) {
         sleep(self.due().await).await;
         loop {
             self.round(turn).await;
@@ -46,7 +46,7 @@ impl Monitor {
         ago.map_or(Duration::ZERO, |ago| self.interval.saturating_sub(ago))
     }
 
-    async fn round(&self, turn: Fence) {
+    async fn round(&self, turn: FencingToken) {
         let targets = Target::all(&self.pools.now());
         let mut asking: FuturesUnordered<_> = targets
             .iter()

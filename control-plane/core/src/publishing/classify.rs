@@ -63,7 +63,7 @@ impl ClassifiedFailure {
     }
 
     /// Marks the failure as transient: the publisher is busy, slow or unreachable.
-    fn transient(self) -> Self {
+    fn into_transient(self) -> Self {
         Self { needs_operator: false, ..self }
     }
 
@@ -81,14 +81,15 @@ impl ClassifiedFailure {
         match error {
             E::Connect { .. } => match error.outage() {
                 Some(Outage::Broken) | None => {
-                    Self::retryable_after_payment("broken", "dropped the connection").transient()
+                    Self::retryable_after_payment("broken", "dropped the connection")
+                        .into_transient()
                 }
                 Some(Outage::Private) => Self::retryable(
                     "private",
                     "has a private address; add it to the configuration file, or set health.allow_private",
                 ),
                 Some(Outage::Name | Outage::Connect | Outage::Tls) => {
-                    Self::retryable("unreachable", "is unreachable").transient()
+                    Self::retryable("unreachable", "is unreachable").into_transient()
                 }
             },
             E::Identifier { .. } => Self::permanent("refused", error.to_string()),
@@ -111,13 +112,13 @@ impl ClassifiedFailure {
                 "rejected the token as expired; check that the clocks are in sync",
             ),
             E::TooLarge => Self::permanent(REASON_TOO_LARGE, "rejected the file as too large"),
-            E::TooManyRequests => Self::retryable(REASON_BUSY, "is overloaded").transient(),
+            E::TooManyRequests => Self::retryable(REASON_BUSY, "is overloaded").into_transient(),
             E::Blocked => Self::permanent("blocked", "rejected the file for legal reasons"),
             E::InsufficientConfirmations => Self::retryable_after_payment(
                 "unconfirmed",
                 "did not get enough confirmations from storage nodes in time",
             )
-            .transient(),
+            .into_transient(),
             E::Internal { .. } => Self {
                 payment: PaymentState::Unknown,
                 ..Self::retryable(
@@ -130,7 +131,9 @@ impl ClassifiedFailure {
                     format!("returned {status}; check that the URL points to a publisher");
                 // A proxy in front of the publisher may have timed out.
                 match status.is_server_error() {
-                    true => Self::retryable_after_payment("unexpected", description).transient(),
+                    true => {
+                        Self::retryable_after_payment("unexpected", description).into_transient()
+                    }
                     false => Self::retryable("unexpected", description),
                 }
             }
@@ -155,9 +158,9 @@ impl ClassifiedFailure {
         match error {
             E::Connect { .. } => match error.outage() {
                 Some(Outage::Broken) | None => {
-                    Self::retryable("broken", "dropped the connection").transient()
+                    Self::retryable("broken", "dropped the connection").into_transient()
                 }
-                Some(_) => Self::retryable("unreachable", "is unreachable").transient(),
+                Some(_) => Self::retryable("unreachable", "is unreachable").into_transient(),
             },
             E::BadRequest { message } => Self::permanent(
                 "refused",
@@ -178,12 +181,12 @@ impl ClassifiedFailure {
                 Self::retryable(REASON_QUOTA, description)
             }
             E::Conflict { .. } | E::TooManyRequests { .. } => {
-                Self::retryable(REASON_BUSY, "is overloaded").transient()
+                Self::retryable(REASON_BUSY, "is overloaded").into_transient()
             }
             E::TooLarge => Self::permanent(REASON_TOO_LARGE, "rejected the file as too large"),
             E::Empty => Self::permanent("empty", "does not accept empty files"),
             E::Failing { status, .. } => {
-                Self::retryable("failing", format!("failed with status {status}")).transient()
+                Self::retryable("failing", format!("failed with status {status}")).into_transient()
             }
             E::NotFound => {
                 Self::retryable("unexpected", "returned 404; check the Tusky URL and dialect")
@@ -196,7 +199,7 @@ impl ClassifiedFailure {
             E::Silent { waited } => {
                 Self { payment: PaymentState::Unpaid, ..Self::timed_out(*waited) }
             }
-            E::SessionLost => Self::retryable("lost", "lost the upload session").transient(),
+            E::SessionLost => Self::retryable("lost", "lost the upload session").into_transient(),
             E::Answer { why } => {
                 Self::retryable("unexpected", format!("returned an invalid response: {why}"))
             }
@@ -209,7 +212,7 @@ impl ClassifiedFailure {
             "silent",
             format!("did not respond within {} s", waited.as_secs()),
         )
-        .transient()
+        .into_transient()
     }
 
     /// Classifies a response that reports an unexpected blob ID.
@@ -220,7 +223,7 @@ impl ClassifiedFailure {
     }
 
     /// Classifies a quilt patch whose data failed verification.
-    pub(super) fn patch_mismatch(found: &QuiltPatchId, expected: &BlobId) -> Self {
+    pub(super) fn quilt_patch_mismatch(found: &QuiltPatchId, expected: &BlobId) -> Self {
         let description = format!("stored {found}, whose data does not match blob ID {expected}");
         Self { payment: PaymentState::OtherBlob, ..Self::retryable("other_blob", description) }
     }

@@ -14,12 +14,12 @@ pub(super) type PatchDigests = Vec<((u16, u16), [u8; 32])>;
 /// A quilt in a local file, with its index.
 #[derive(Debug)]
 pub(super) struct SpooledQuilt {
-    columns: ColumnReader,
+    columns: QuiltColumnReader,
     index: QuiltIndex,
 }
 
 #[derive(Debug)]
-struct ColumnReader {
+struct QuiltColumnReader {
     file: File,
     encoding: Encoding,
     shape: Shape,
@@ -41,7 +41,7 @@ impl SpooledQuilt {
     pub(super) fn open(encoding: Encoding, file: File, length: u64) -> io::Result<Option<Self>> {
         let Ok(shape) = Shape::of(encoding, length) else { return Ok(None) };
         let symbol_size = shape.column_len() / usize::from(encoding.rows());
-        let mut columns = ColumnReader {
+        let mut columns = QuiltColumnReader {
             file,
             encoding,
             shape,
@@ -69,7 +69,7 @@ impl SpooledQuilt {
     }
 
     /// Extracts the files. Returns `None` unless a publisher would rebuild the identical quilt from them.
-    pub(super) fn extract_parts(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
+    pub(super) fn extract_files_if_reproducible(&mut self) -> io::Result<Option<Vec<QuiltPart>>> {
         let mut parts = Vec::new();
         for patch in self.index.patches() {
             let columns = (patch.start..patch.end).map(|n| self.columns.read_column(n));
@@ -92,7 +92,7 @@ impl SpooledQuilt {
     }
 }
 
-impl ColumnReader {
+impl QuiltColumnReader {
     /// Returns one column. Sequential access is the cheapest.
     fn read_column(&mut self, number: u16) -> io::Result<Bytes> {
         let number = usize::from(number);
@@ -207,11 +207,11 @@ mod tests {
     #[test]
     fn a_quilt_is_taken_apart_only_if_it_will_be_the_same_again() {
         let blob = quilt::build(ENCODING, files()).unwrap().blob;
-        let parts = open(&blob).unwrap().extract_parts().unwrap().unwrap();
+        let parts = open(&blob).unwrap().extract_files_if_reproducible().unwrap().unwrap();
         assert_eq!(parts.len(), 4);
         // Others may leave something behind a file.
         let mut other = blob.to_vec();
         *other.last_mut().unwrap() = 1;
-        assert!(open(&other).unwrap().extract_parts().unwrap().is_none());
+        assert!(open(&other).unwrap().extract_files_if_reproducible().unwrap().is_none());
     }
 }

@@ -18,10 +18,10 @@ pub struct EndEpochResolver {
 const EPOCH_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum number of epochs for which Walrus stores a blob.
-const MAX_EPOCHS: u32 = 53;
+const MAX_STORAGE_EPOCHS: u32 = 53;
 
 /// Tolerated error in another service's idea of when an epoch starts.
-const EPOCH_TOLERANCE_MS: u64 = 3_600_000;
+const EPOCH_START_TOLERANCE_MS: u64 = 3_600_000;
 
 impl EndEpochResolver {
     pub fn new(committees: CommitteeTracker) -> Self {
@@ -41,7 +41,7 @@ impl EndEpochResolver {
             return epoch;
         }
         let Some(current) = self.current_epoch().await else { return 0 };
-        let begins_at_ms = |epoch| self.committees.begins_at_ms(epoch).unwrap_or(u64::MAX);
+        let begins_at_ms = |epoch| self.committees.epoch_start_ms(epoch).unwrap_or(u64::MAX);
         epoch_at(expires_at_ms, current, begins_at_ms)
     }
 
@@ -56,8 +56,9 @@ impl EndEpochResolver {
 /// Converts a time to an epoch, rounding down. With an epoch that is too late, the blob would expire before its warning
 /// or renewal.
 fn epoch_at(at_ms: u64, current: u32, begins_at_ms: impl Fn(u32) -> u64) -> u32 {
-    let has_begun = |epoch: &u32| begins_at_ms(*epoch) <= at_ms.saturating_add(EPOCH_TOLERANCE_MS);
-    let (next, last) = (current.saturating_add(1), current.saturating_add(MAX_EPOCHS));
+    let has_begun =
+        |epoch: &u32| begins_at_ms(*epoch) <= at_ms.saturating_add(EPOCH_START_TOLERANCE_MS);
+    let (next, last) = (current.saturating_add(1), current.saturating_add(MAX_STORAGE_EPOCHS));
     if has_begun(&last.saturating_add(1)) {
         // The source of this time uses a different epoch length.
         return 0;

@@ -25,10 +25,10 @@ const EXPIRY_WARNING_DAYS: [u32; 2] = [1, 14];
 const TRASH_RETENTION_MS: u64 = 30 * DAY_MS;
 
 /// Number of vaults warned per transaction.
-const WARNING_BATCH_SIZE: usize = 1_000;
+const VAULTS_WARNED_PER_TRANSACTION: usize = 1_000;
 
 /// The pause after an expiry check is at least this many times its duration, which limits the load on a large store.
-const CHECK_PAUSE_FACTOR: u32 = 20;
+const PAUSE_TO_CHECK_TIME_RATIO: u32 = 20;
 
 /// A file that was stored this recently may not have been seen by a renewal round yet.
 const RENEWAL_GRACE_MS: u64 = 3_600_000;
@@ -75,9 +75,9 @@ impl PublishingLeader {
                     self.store().set_expiry_counts(self.fence, counts)
                 })
                 .await;
-                self.shared.metrics.set_expiry(counts);
+                self.shared.metrics.set_expiry_gauges(counts);
             }
-            let pause = EXPIRY_CHECK_INTERVAL.max(started.elapsed() * CHECK_PAUSE_FACTOR);
+            let pause = EXPIRY_CHECK_INTERVAL.max(started.elapsed() * PAUSE_TO_CHECK_TIME_RATIO);
             let next_epoch = async {
                 while self.shared.committees.epoch() == current_epoch
                     && epochs.changed().await.is_ok()
@@ -90,14 +90,15 @@ impl PublishingLeader {
     async fn warn_of_expiry(&self, current_epoch: u32) -> ExpiryCounts {
         let (now, committees, mut total) =
             (now_ms(), &self.shared.committees, ExpiryCounts::default());
-        for epoch in
-            self.retry_forever("end epochs", || self.store().end_epochs(current_epoch)).await
+        for epoch in self
+            .retry_forever("end epochs", || self.store().list_expiry_epochs(current_epoch))
+            .await
         {
-            let Some(at_ms) = committees.begins_at_ms(epoch) else { break };
+            let Some(at_ms) = committees.epoch_start_ms(epoch) else { break };
             let is_near = |days: &u32| at_ms <= now.saturating_add(u64::from(*days) * DAY_MS);
             let Some(days) = EXPIRY_WARNING_DAYS.into_iter().find(is_near) else { break };
-            let last_epoch_ms = committees.begins_at_ms(epoch - 1).unwrap_or(at_ms);
-            let overdue_before_ms = overdue_before_ms(last_epoch_ms, at_ms, now);
+            let last_epoch_ms = committees.epoch_start_ms(epoch - 1).unwrap_or(at_ms);
+            let overdue_before_ms = overdue_renewal_cutoff_ms(last_epoch_ms, at_ms, now);
             let mut totals =
                 ExpiryTotals::new(UpcomingExpiry { epoch, at_ms, days }, overdue_before_ms);
             let mut last = None;
@@ -121,7 +122,11 @@ impl PublishingLeader {
         loop {
             let warned = self
                 .retry_forever("record expiry warnings", || {
-                    self.store().record_expiry_warnings(self.fence, totals, WARNING_BATCH_SIZE)
+                    self.store().record_expiry_warnings(
+                        self.fence,
+                        totals,
+                        VAULTS_WARNED_PER_TRANSACTION,
+                    )
                 })
                 .await;
             if warned.is_empty() {
@@ -167,7 +172,7 @@ impl PublishingLeader {
 /// Returns the certification time before which a file's renewal is overdue, or 0 if none is.
 ///
 /// Renewal starts with a blob's last epoch, and is overdue once a quarter of that epoch has passed.
-fn overdue_before_ms(last_epoch_ms: u64, expires_at_ms: u64, now_ms: u64) -> u64 {
+fn overdue_renewal_cutoff_ms(last_epoch_ms: u64, expires_at_ms: u64, now_ms: u64) -> u64 {
     let deadline_ms = last_epoch_ms.saturating_add(expires_at_ms.saturating_sub(last_epoch_ms) / 4);
     if now_ms < deadline_ms { 0 } else { now_ms.saturating_sub(RENEWAL_GRACE_MS) }
 }
@@ -178,7 +183,7 @@ mod tests {
 
     #[test]
     fn a_renewal_is_overdue_after_a_quarter_of_the_last_epoch() {
-        let at = |day| overdue_before_ms(100 * DAY_MS, 116 * DAY_MS, day * DAY_MS);
+        let at = |day| overdue_renewal_cutoff_ms(100 * DAY_MS, 116 * DAY_MS, day * DAY_MS);
         assert_eq!([99, 103, 104].map(at), [0, 0, 104 * DAY_MS - RENEWAL_GRACE_MS]);
     }
 }

@@ -32,7 +32,7 @@ enum FetchError {
     Request(#[from] AggregatorError),
     #[error("the blob download was interrupted")]
     Interrupted(#[from] BodyError),
-    #[error("the origin sent no data for {} s", IDLE_TIMEOUT.as_secs())]
+    #[error("the origin sent no data for {} s", DOWNLOAD_IDLE_TIMEOUT.as_secs())]
     Stalled,
     #[error("the downloaded data does not match the blob ID")]
     Mismatch,
@@ -45,7 +45,7 @@ enum FetchError {
 }
 
 /// Idle timeout for a source. Aggregators send nothing until they have the whole blob.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(180);
+const DOWNLOAD_IDLE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Number of edges, each in a different region, that are tried before the aggregators.
 const MAX_EDGE_SOURCES: usize = 2;
@@ -90,7 +90,7 @@ impl PublishingLeader {
         let _guard = self.unpack_lock.lock().await;
         let encoding = shared.encoding;
         let task = spawn_blocking(move || match SpooledQuilt::open(encoding, file, length)? {
-            Some(mut quilt) => quilt.extract_parts(),
+            Some(mut quilt) => quilt.extract_files_if_reproducible(),
             None => Ok(None),
         });
         // After a read error here, sending the blob fails too, and reports the error.
@@ -185,11 +185,11 @@ impl PublishingLeader {
 }
 
 async fn request_blob(source: &Aggregator, blob: &BlobId) -> Result<BlobResponse, FetchError> {
-    let response = timeout(IDLE_TIMEOUT, source.bypassing_cached_404().blob(blob)).await;
+    let response = timeout(DOWNLOAD_IDLE_TIMEOUT, source.bypassing_cached_404().blob(blob)).await;
     Ok(response.map_err(|_| FetchError::Stalled)??)
 }
 
 async fn next_chunk(response: &mut BlobResponse) -> Result<Option<Bytes>, FetchError> {
-    let chunk = timeout(IDLE_TIMEOUT, response.chunk()).await;
+    let chunk = timeout(DOWNLOAD_IDLE_TIMEOUT, response.chunk()).await;
     Ok(chunk.map_err(|_| FetchError::Stalled)??)
 }

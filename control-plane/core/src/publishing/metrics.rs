@@ -80,7 +80,7 @@ impl PublishingMetrics {
         registry.register("storing_failing", help, self.failing.clone());
     }
 
-    pub(super) fn set_expiry(&self, counts: ExpiryCounts) {
+    pub(super) fn set_expiry_gauges(&self, counts: ExpiryCounts) {
         self.files_expiring.set(i64::try_from(counts.files_expiring).unwrap_or(i64::MAX));
         self.renewals_overdue.set(i64::try_from(counts.renewals_overdue).unwrap_or(i64::MAX));
     }
@@ -102,11 +102,11 @@ impl PublishingMetrics {
     }
 
     /// Clears the failing gauge of every publisher.
-    pub(super) fn clear_failing(&self) {
+    pub(super) fn clear_publisher_failing_gauges(&self) {
         self.failing.clear();
     }
 
-    pub(super) fn set_failing(&self, publisher: &OriginName, is_failing: bool) {
+    pub(super) fn set_publisher_failing(&self, publisher: &OriginName, is_failing: bool) {
         self.failing.get_or_create(&publisher_label(publisher)).set(i64::from(is_failing));
     }
 }

@@ -22,7 +22,7 @@ use super::{
 pub(super) const STICKY_RETRIES: u32 = 2;
 
 /// Time added to the publisher's timeout before an attempt counts as abandoned.
-const TIMEOUT_MARGIN: Duration = Duration::from_secs(60);
+const ABANDONED_ATTEMPT_MARGIN: Duration = Duration::from_secs(60);
 
 /// The purchases of one blob that publishers may have made, the latest first.
 #[derive(Debug)]
@@ -57,7 +57,7 @@ impl PublishingLeader {
     }
 
     /// Describes the next request to a publisher, with its expected cost.
-    pub(super) fn describe_attempt<'a>(
+    pub(super) fn build_publish_attempt<'a>(
         &self,
         upload: &'a PublishRequest,
         publisher: &'a OriginName,
@@ -66,9 +66,10 @@ impl PublishingLeader {
         // Intake has rejected blobs that are too large to encode.
         let encoded = shared.encoding.encoded_len(upload.length).unwrap_or(u64::MAX);
         let price = *shared.price.lock();
-        let timeout_ms =
-            u64::try_from((self.publish_timeout(upload.length) + TIMEOUT_MARGIN).as_millis())
-                .unwrap_or(u64::MAX);
+        let timeout_ms = u64::try_from(
+            (self.publish_timeout(upload.length) + ABANDONED_ATTEMPT_MARGIN).as_millis(),
+        )
+        .unwrap_or(u64::MAX);
         PublishAttempt {
             blob: upload.blob,
             uploads: &upload.uploads,
@@ -76,14 +77,14 @@ impl PublishingLeader {
             attempt: upload.attempts.saturating_add(1),
             publisher: publisher.as_str(),
             deadline_ms: now_ms().saturating_add(timeout_ms),
-            max_cost_frost: price.upper_bound(encoded, upload.epochs),
+            max_cost_frost: price.max_cost(encoded, upload.epochs),
             max_frost_per_day: shared.config.max_frost_per_day,
             estimated_cost_frost: price.estimate(encoded, upload.epochs),
         }
     }
 
     /// Records a failed attempt. Returns whether to retry at the same publisher before any other is tried.
-    pub(super) async fn record_failure(
+    pub(super) async fn record_failed_attempt(
         &self,
         attempt: &PublishAttempt<'_>,
         earlier: &UnconfirmedPurchases,
@@ -101,7 +102,9 @@ impl PublishingLeader {
             }
             PaymentState::OtherBlob => (FailedAttemptCost::Unknown, false),
             PaymentState::ThisBlob => (FailedAttemptCost::Unknown, has_retries),
-            PaymentState::Unknown if may_fail_over && self.is_unregistered(&attempt.blob).await => {
+            PaymentState::Unknown
+                if may_fail_over && self.is_blob_unregistered(&attempt.blob).await =>
+            {
                 (FailedAttemptCost::NotRegistered, false)
             }
             PaymentState::Unknown => (FailedAttemptCost::ServerError, has_retries),
@@ -123,7 +126,7 @@ impl PublishingLeader {
         let publisher = certificate.publisher.as_str();
         let reused = earlier
             .for_publisher(publisher)
-            .filter(|it| is_reuse(certificate.cost_frost, it.frost));
+            .filter(|it| is_reused_purchase(certificate.cost_frost, it.frost));
         let all = self.load_purchases(upload).await;
         let others = all.0.iter().filter(|purchase| purchase.publisher != publisher);
         for purchase in others.chain(reused) {
@@ -135,7 +138,7 @@ impl PublishingLeader {
     }
 
     /// Checks with storage nodes that the blob has no permanent registration, which every payment of ours creates.
-    async fn is_unregistered(&self, blob: &BlobId) -> bool {
+    async fn is_blob_unregistered(&self, blob: &BlobId) -> bool {
         let status = self.shared.committees.blob_status(blob).await;
         matches!(status, Some(BlobStatus::Nonexistent | BlobStatus::Deletable { .. }))
     }
@@ -144,18 +147,20 @@ impl PublishingLeader {
 /// Checks whether the cost reported for a retry is too low for a new purchase.
 ///
 /// A publisher that reuses a purchase reports 0, or only the cost of the epochs that it had to add.
-pub(super) fn is_reuse(reported: u64, estimate: u64) -> bool {
+pub(super) fn is_reused_purchase(reported: u64, estimate: u64) -> bool {
     reported <= estimate / 2
 }
 
 #[cfg(test)]
 mod tests {
-    use super::is_reuse;
+    use super::is_reused_purchase;
 
     #[test]
     fn a_top_up_is_a_reuse_and_a_purchase_below_the_list_price_is_not() {
         let estimate = 26 * 100_000 + 20_000;
-        assert!(is_reuse(0, estimate) && is_reuse(100_000, estimate));
-        assert!(!is_reuse(26 * 71_464, estimate) && !is_reuse(estimate, estimate));
+        assert!(is_reused_purchase(0, estimate) && is_reused_purchase(100_000, estimate));
+        assert!(
+            !is_reused_purchase(26 * 71_464, estimate) && !is_reused_purchase(estimate, estimate)
+        );
     }
 }

@@ -68,7 +68,7 @@ impl BatchingLimits {
         let (mut jobs, mut quilts) = (Vec::new(), BTreeSet::new());
         let mut groups: BTreeMap<(String, u32), QuiltBatch> = BTreeMap::new();
         for blob in due {
-            let is_quilted = blob.backend.is_empty() && self.is_small(&blob);
+            let is_quilted = blob.backend.is_empty() && self.is_quilt_candidate(&blob);
             let target = blob.quilt.or((!is_quilted).then_some(blob.id.blob()));
             let is_busy = |target: BlobId| in_flight.contains(&target.into());
             if in_flight.contains(&blob.id) || target.is_some_and(is_busy) {
@@ -100,7 +100,7 @@ impl BatchingLimits {
             if group.files.iter().any(|file| file.id.blob() == blob.id.blob()) {
                 continue;
             }
-            if !self.fits(group, &blob) {
+            if !self.fits_in_quilt(group, &blob) {
                 jobs.push(PublishJob::NewQuilt(std::mem::take(group).files));
             }
             group.bytes += blob.length;
@@ -114,16 +114,21 @@ impl BatchingLimits {
     }
 
     /// Returns whether one more file fits into the group.
-    fn fits(&self, group: &QuiltBatch, blob: &PendingBlob) -> bool {
+    fn fits_in_quilt(&self, group: &QuiltBatch, blob: &PendingBlob) -> bool {
         let (files, bytes) = (group.files.len() + 1, group.bytes + blob.length);
         let is_small = bytes <= self.max_bytes && files <= self.max_files;
-        is_small && !self.is_wasteful(files as u64, bytes, group.max_file_size.max(blob.length))
+        is_small
+            && !self.is_cheaper_as_two_quilts(
+                files as u64,
+                bytes,
+                group.max_file_size.max(blob.length),
+            )
     }
 
     /// Estimates whether one quilt of these files costs more than two would. All columns have the same length, and each
     /// file takes whole columns. A large file among many small ones gets few columns, which makes all of them long and
     /// mostly empty.
-    fn is_wasteful(&self, files: u64, bytes: u64, max_file_size: u64) -> bool {
+    fn is_cheaper_as_two_quilts(&self, files: u64, bytes: u64, max_file_size: u64) -> bool {
         let columns = u64::from(self.encoding.columns());
         let column = bytes.div_ceil(columns.saturating_sub(files).max(1)).min(max_file_size);
         let cost = |bytes| self.encoding.encoded_len(bytes).unwrap_or(u64::MAX);
@@ -131,14 +136,18 @@ impl BatchingLimits {
     }
 
     /// Returns whether a blob may join a quilt. A blob that is already on Walrus stays as it is.
-    fn is_small(&self, blob: &PendingBlob) -> bool {
+    fn is_quilt_candidate(&self, blob: &PendingBlob) -> bool {
         blob.is_batchable && blob.end_epoch.is_none() && blob.length <= self.max_bytes
     }
 }
 
 /// Returns whether a stored blob's remaining term covers most of the requested one. It is then not bought again;
 /// otherwise a user who uploads the same bytes with every build would pay in every epoch.
-pub(super) fn covers_term(end_epoch: u32, current_epoch: u32, requested_epochs: u32) -> bool {
+pub(super) fn covers_requested_epochs(
+    end_epoch: u32,
+    current_epoch: u32,
+    requested_epochs: u32,
+) -> bool {
     let remaining = u64::from(end_epoch.saturating_sub(current_epoch));
     remaining * 4 >= u64::from(requested_epochs) * 3
 }
@@ -261,8 +270,16 @@ mod tests {
 
     #[test]
     fn bytes_are_paid_for_again_once_a_quarter_of_their_time_is_over() {
-        assert!(covers_term(60, 34, 26) && covers_term(54, 34, 26) && !covers_term(53, 34, 26));
-        assert!(covers_term(35, 34, 1) && !covers_term(35, 34, 2) && !covers_term(30, 34, 1));
+        assert!(
+            covers_requested_epochs(60, 34, 26)
+                && covers_requested_epochs(54, 34, 26)
+                && !covers_requested_epochs(53, 34, 26)
+        );
+        assert!(
+            covers_requested_epochs(35, 34, 1)
+                && !covers_requested_epochs(35, 34, 2)
+                && !covers_requested_epochs(30, 34, 1)
+        );
     }
 
     proptest! {

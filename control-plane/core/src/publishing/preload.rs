@@ -34,14 +34,14 @@ const CONCURRENT_PRELOADS: usize = 8;
 const RETRY_BATCH_SIZE: usize = 2;
 
 /// Maximum age and number of the certified blobs that the previous leader may not have preloaded.
-const RECENT_WINDOW_MS: u64 = 3_600_000;
+const MAX_RECENT_BLOB_AGE_MS: u64 = 3_600_000;
 const MAX_RECENT_BLOBS: u32 = 1_000;
 
 /// Maximum wait for a region before other blobs are started.
 const PRELOAD_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Polling interval in case no update arrives.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const PROGRESS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Timeout and polling interval when waiting for nodes to receive a certification. A node that has it knows the digest,
 /// and can skip verification.
@@ -55,12 +55,12 @@ const RESCAN_INTERVAL: Duration = Duration::from_secs(60);
 const MAX_BACKLOG_PER_OWNER: usize = 1_000;
 
 /// Blobs that are admitted, or marked as served without a preload, in one step.
-const ADMIT_BATCH_SIZE: usize = 100;
+const PRELOAD_ADMISSION_BATCH_SIZE: usize = 100;
 
 impl PublishingLeader {
     /// Preloads certified blobs into the regions, while this control plane is the leader.
     pub(super) async fn run_preloads(&self) {
-        let since = now_ms().saturating_sub(RECENT_WINDOW_MS);
+        let since = now_ms().saturating_sub(MAX_RECENT_BLOB_AGE_MS);
         let recent = self
             .retry_forever("certified since", || {
                 self.store().blobs_certified_since(since, MAX_RECENT_BLOBS)
@@ -68,14 +68,14 @@ impl PublishingLeader {
             .await;
         tokio::join!(
             self.resume_preloads(recent),
-            self.admit_uploads(),
-            self.run_preload_queue(&self.preloads.skipped, ADMIT_BATCH_SIZE),
+            self.admit_uploads_for_preload(),
+            self.run_preload_queue(&self.preloads.skipped, PRELOAD_ADMISSION_BATCH_SIZE),
             join_all(
                 (0..CONCURRENT_PRELOADS)
                     .map(|_| self.run_preload_queue(&self.preloads.new, PRELOAD_BATCH_SIZE))
             ),
             self.run_preload_queue(&self.preloads.retry, RETRY_BATCH_SIZE),
-            self.requeue_unserved(),
+            self.requeue_unserved_blobs(),
         );
     }
 
@@ -91,14 +91,15 @@ impl PublishingLeader {
                 admitted.push(blob);
             }
         }
-        self.preloads.add_recent(admitted);
+        self.preloads.add_recently_certified(admitted);
     }
 
     /// Decides for each new upload whether it is preloaded or fetched on demand.
-    async fn admit_uploads(&self) {
+    async fn admit_uploads_for_preload(&self) {
         let mut budget = self.preload_budget();
         loop {
-            for queued in self.preloads.submitted.wait_for_batch(ADMIT_BATCH_SIZE).await {
+            for queued in self.preloads.submitted.wait_for_batch(PRELOAD_ADMISSION_BATCH_SIZE).await
+            {
                 let uploader = self
                     .retry_forever("uploader of", || self.store().uploader_of(&queued.blob))
                     .await;
@@ -121,7 +122,7 @@ impl PublishingLeader {
     }
 
     /// Periodically queues the blobs that a region still lacks, however long ago they were certified.
-    async fn requeue_unserved(&self) {
+    async fn requeue_unserved_blobs(&self) {
         loop {
             sleep(RESCAN_INTERVAL).await;
             if self.shared.nodes.preloads.lock().known_regions().is_empty() {
@@ -130,7 +131,7 @@ impl PublishingLeader {
             let missing = self
                 .retry_forever("unserved blobs", || self.store().unserved_blobs(MAX_RECENT_BLOBS))
                 .await;
-            self.preloads.add_missing(missing);
+            self.preloads.requeue_missing_blobs(missing);
         }
     }
 
@@ -149,7 +150,7 @@ impl PublishingLeader {
             let is_skipped =
                 !self.shared.config.preload || std::ptr::eq(queue, &self.preloads.skipped);
             let missing = match is_skipped {
-                true => self.serve_on_demand(&blobs).await,
+                true => self.mark_served_without_preload(&blobs).await,
                 false => self.preload_batch(&blobs, queue).await,
             };
             self.preloads.finish_attempt(queue, queued, &missing);
@@ -172,7 +173,7 @@ impl PublishingLeader {
             updates.mark_unchanged();
             let status = preloads.lock().standing(&job);
             let Some(status) = status else { break };
-            for region in status.regions.iter().filter(|region| is_done(region)) {
+            for region in status.regions.iter().filter(|region| is_region_done(region)) {
                 let name = &region.region;
                 if !recorded.insert(name.clone()) {
                     continue;
@@ -180,12 +181,12 @@ impl PublishingLeader {
                 let failed = failed_blobs(&status, region, blobs);
                 let fetched: Vec<BlobId> =
                     blobs.iter().filter(|blob| !failed.contains(blob)).copied().collect();
-                let record = || self.store().mark_served(self.fence, name, &fetched);
+                let record = || self.store().mark_served_in_region(self.fence, name, &fetched);
                 self.retry_forever("record regions", record).await;
                 missing.failed.extend(failed);
             }
             let active = preloads.lock().known_regions();
-            if !can_progress(&status, &active) {
+            if !can_job_progress(&status, &active) {
                 break;
             }
             let is_stuck = stall.is_stuck(&status.regions, Instant::now());
@@ -195,14 +196,14 @@ impl PublishingLeader {
                 missing.failed.extend(blobs);
                 break;
             }
-            drop(timeout(POLL_INTERVAL, updates.changed()).await);
+            drop(timeout(PROGRESS_POLL_INTERVAL, updates.changed()).await);
         }
         preloads.lock().forget(&job);
         self.record_served_blobs(blobs, &recorded, missing).await
     }
 
     /// Marks blobs as served, without fetching them, in each region that has received their certification.
-    async fn serve_on_demand(&self, blobs: &[BlobId]) -> MissingBlobs {
+    async fn mark_served_without_preload(&self, blobs: &[BlobId]) -> MissingBlobs {
         let head = self.wait_for_log_sync().await;
         let nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
         let ready =
@@ -210,7 +211,7 @@ impl PublishingLeader {
         let ready: BTreeSet<String> = ready.map(|node| node.who.region.to_string()).collect();
         for region in &ready {
             self.retry_forever("record regions", || {
-                self.store().mark_served(self.fence, region, blobs)
+                self.store().mark_served_in_region(self.fence, region, blobs)
             })
             .await;
         }
@@ -259,13 +260,13 @@ impl PublishingLeader {
     }
 }
 
-fn is_done(region: &PreloadedRegion) -> bool {
+fn is_region_done(region: &PreloadedRegion) -> bool {
     region.done.saturating_add(region.failed) >= region.wanted
 }
 
 /// Returns whether a region can still make progress on a job. A region without nodes cannot.
-fn can_progress(job: &PreloadJob, active: &BTreeSet<Region>) -> bool {
-    let mut unfinished = job.regions.iter().filter(|region| !is_done(region));
+fn can_job_progress(job: &PreloadJob, active: &BTreeSet<Region>) -> bool {
+    let mut unfinished = job.regions.iter().filter(|region| !is_region_done(region));
     unfinished.any(|region| active.iter().any(|candidate| candidate.as_str() == region.region))
 }
 
@@ -322,8 +323,8 @@ mod tests {
             ..PreloadJob::default()
         };
         let [here, there] = ["here", "there"].map(|name| name.parse::<Region>().unwrap());
-        assert!(can_progress(&job(1), &BTreeSet::from([here.clone()])));
-        assert!(!can_progress(&job(2), &BTreeSet::from([here.clone()])));
-        assert!(can_progress(&job(2), &BTreeSet::from([here, there])));
+        assert!(can_job_progress(&job(1), &BTreeSet::from([here.clone()])));
+        assert!(!can_job_progress(&job(2), &BTreeSet::from([here.clone()])));
+        assert!(can_job_progress(&job(2), &BTreeSet::from([here, there])));
     }
 }

@@ -25,7 +25,7 @@ fn billed_storage_units(encoded: u64) -> u64 {
 
 impl PriceModel {
     /// Returns an upper bound on the cost of a blob of `encoded` bytes, assuming that prices do not change.
-    pub(super) fn upper_bound(self, encoded: u64, epochs: u32) -> u64 {
+    pub(super) fn max_cost(self, encoded: u64, epochs: u32) -> u64 {
         let epochs = u64::from(epochs.max(1));
         let unit_price = match self.observed {
             None => {
@@ -38,7 +38,7 @@ impl PriceModel {
         billed_storage_units(encoded).saturating_mul(unit_price)
     }
 
-    /// Estimates the actual cost in FROST, without the safety margin of [`Self::upper_bound`].
+    /// Estimates the actual cost in FROST, without the safety margin of [`Self::max_cost`].
     pub(crate) fn estimate(self, encoded: u64, epochs: u32) -> u64 {
         let list_price = |epochs: u64| {
             STORAGE_FROST_PER_MIB.saturating_mul(epochs).saturating_add(WRITE_FROST_PER_MIB) / 2
@@ -78,8 +78,8 @@ mod tests {
             let mut price = PriceModel::default();
             price.record_purchase(cost(first), first.0, first.1);
             price.record_purchase(0, 1, 1);
-            prop_assert!(price.upper_bound(then.0, then.1) >= cost(then));
-            prop_assert_eq!(price.upper_bound(first.0, first.1), cost(first));
+            prop_assert!(price.max_cost(then.0, then.1) >= cost(then));
+            prop_assert_eq!(price.max_cost(first.0, first.1), cost(first));
         }
     }
 
@@ -94,6 +94,6 @@ mod tests {
     #[test]
     fn until_something_was_paid_the_last_known_prices_count_double() {
         // 17 bytes for a year on mainnet.
-        assert_eq!(PriceModel::default().upper_bound(66_034_000, 26), 2 * 63 * 2_620_000);
+        assert_eq!(PriceModel::default().max_cost(66_034_000, 26), 2 * 63 * 2_620_000);
     }
 }

@@ -9,12 +9,12 @@ use tokio::{
 };
 use wcdn_proto::OriginName;
 use wcdn_store::publishing::pending::BeginAttemptOutcome;
-use wcdn_walrus::{Pieces, PublisherError, StoreOptions, Stored};
+use wcdn_walrus::{PublisherError, StoreOptions, Stored, StreamingBody};
 
 use super::{
     PublishingLeader,
     classify::{ClassifiedFailure, PaymentState, REASON_SPOOL_READ, REASON_TOO_LARGE},
-    payments::{STICKY_RETRIES, is_reuse},
+    payments::{STICKY_RETRIES, is_reused_purchase},
     publishers::PublisherCandidate,
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
@@ -48,7 +48,7 @@ pub(super) enum RetrySchedule {
 }
 
 /// Number of failed publishers after which an upload is postponed. Outright rejections do not count.
-const MAX_FAILED_PUBLISHERS: u32 = 3;
+const MAX_FAILED_PUBLISHERS_PER_UPLOAD: u32 = 3;
 
 /// Time added to a publisher's timeout for each MiB.
 const TIMEOUT_PER_MIB: Duration = Duration::from_secs(5);
@@ -76,7 +76,7 @@ impl PublishingLeader {
         let candidates = shared.publishers.ranked_candidates(&shared.records, preferred).await;
         let mut has_fallback = false;
         for (index, publisher) in candidates.iter().enumerate() {
-            let attempt = self.describe_attempt(upload, &publisher.name);
+            let attempt = self.build_publish_attempt(upload, &publisher.name);
             match self
                 .retry_forever("begin attempt", || self.store().begin_attempt(self.fence, &attempt))
                 .await
@@ -87,18 +87,19 @@ impl PublishingLeader {
             }
             // An earlier upload of the same bytes may have paid, too.
             let is_retry = upload.attempts + tried > 0 || earlier.has_publisher(&publisher.name);
-            match self.publish_to(publisher, upload, is_retry).await {
+            match self.try_publisher(publisher, upload, is_retry).await {
                 Ok(mut certificate) => {
                     self.add_estimated_costs(upload, &earlier, &mut certificate).await;
                     return Ok(certificate);
                 }
                 Err(classified) => {
                     (tried, failures) = (tried + 1, failures + u32::from(classified.is_retryable));
-                    let is_sticky = self.record_failure(&attempt, &earlier, &classified).await;
+                    let is_sticky =
+                        self.record_failed_attempt(&attempt, &earlier, &classified).await;
                     has_fallback = is_sticky && index + 1 < candidates.len();
                     let is_last = is_sticky
                         || classified.reason == REASON_SPOOL_READ
-                        || failures == MAX_FAILED_PUBLISHERS;
+                        || failures == MAX_FAILED_PUBLISHERS_PER_UPLOAD;
                     errors.insert(publisher.name.clone(), classified);
                     if is_last {
                         break;
@@ -120,7 +121,7 @@ impl PublishingLeader {
         })
     }
 
-    async fn publish_to(
+    async fn try_publisher(
         &self,
         publisher: &PublisherCandidate,
         upload: &PublishRequest,
@@ -134,11 +135,12 @@ impl PublishingLeader {
                 .await;
         let classified = match result {
             Ok(Ok(stored)) if stored.blob_id() == upload.blob => {
-                let certificate = PublishConfirmation::from_stored(name.clone(), stored);
+                let certificate =
+                    PublishConfirmation::from_publisher_response(name.clone(), stored);
                 let cost = certificate.cost_frost;
                 let encoded = shared.encoding.encoded_len(upload.length).unwrap_or_default();
                 let estimate = shared.price.lock().estimate(encoded, upload.epochs);
-                if !(is_retry && is_reuse(cost, estimate)) {
+                if !(is_retry && is_reused_purchase(cost, estimate)) {
                     shared.price.lock().record_purchase(cost, encoded, upload.epochs);
                 }
                 shared.publishers.record_success(name, &shared.metrics);
@@ -180,7 +182,7 @@ impl PublishingLeader {
         };
         match &upload.content {
             PublishContent::Spooled(name) => {
-                let (sender, pieces) = Pieces::new(upload.length);
+                let (sender, pieces) = StreamingBody::new(upload.length);
                 let storing = client.store_pieces(pieces, options);
                 let reading = stream_from_spool(&self.shared.spool, name, 0..upload.length, sender);
                 let (stored, read) = tokio::join!(storing, reading);
@@ -259,7 +261,7 @@ impl PublishContent {
 }
 
 impl PublishConfirmation {
-    fn from_stored(publisher: OriginName, stored: Stored) -> Self {
+    fn from_publisher_response(publisher: OriginName, stored: Stored) -> Self {
         match stored {
             Stored::NewlyCreated { object, end_epoch, cost, .. } => {
                 Self { publisher, object, end_epoch, cost_frost: cost, estimated_cost_frost: 0 }

@@ -91,8 +91,8 @@ struct PublisherRank {
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time for which a publisher ranks lower after one failure, and after repeated failures.
-const SHORT_BACKOFF: Duration = Duration::from_secs(30);
-const LONG_BACKOFF: Duration = Duration::from_secs(600);
+const FIRST_FAILURE_BACKOFF: Duration = Duration::from_secs(30);
+const REPEATED_FAILURE_BACKOFF: Duration = Duration::from_secs(600);
 
 /// Number of aggregators tried when downloading a stored blob.
 const MAX_AGGREGATOR_SOURCES: usize = 3;
@@ -217,7 +217,7 @@ impl Publishers {
     /// Records a successful request to a publisher.
     pub(super) fn record_success(&self, name: &OriginName, metrics: &PublishingMetrics) {
         let before = self.history.lock().insert(name.clone(), FailureHistory::default());
-        metrics.set_failing(name, false);
+        metrics.set_publisher_failing(name, false);
         if before.is_some_and(|before| before.payment_failures >= EMPTY_WALLET_THRESHOLD) {
             tracing::info!(publisher = %name, "publisher recovered");
         }
@@ -244,7 +244,7 @@ impl Publishers {
             .or_default()
             .add_failure(reason, Instant::now());
         if let Some(payment_failures) = payment_failures {
-            metrics.set_failing(name, true);
+            metrics.set_publisher_failing(name, true);
             tracing::warn!(
                 publisher = %name,
                 "publisher is failing repeatedly; its wallet may be empty"
@@ -278,7 +278,8 @@ impl FailureHistory {
 
     /// Returns whether the publisher is backing off, so that others are tried first.
     fn is_backing_off(&self, now: Instant) -> bool {
-        let backoff = if self.failures > 1 { LONG_BACKOFF } else { SHORT_BACKOFF };
+        let backoff =
+            if self.failures > 1 { REPEATED_FAILURE_BACKOFF } else { FIRST_FAILURE_BACKOFF };
         self.last_failure_at.is_some_and(|failed_at| now < failed_at + backoff)
     }
 }

@@ -10,7 +10,7 @@ use tokio::task::spawn_blocking;
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
 use wcdn_store::{
     base32,
-    files::log_change::Certified,
+    files::log_change::CertificationEntry,
     publishing::{blob_key::BlobKey, pending::PendingBlob},
 };
 use wcdn_walrus::{
@@ -28,14 +28,14 @@ use crate::uploads::spool::SpoolError;
 /// A locally built quilt, with the IDs that it will have on Walrus.
 struct BuiltQuilt {
     blob: CertifiedBlob,
-    files: Vec<Certified>,
+    files: Vec<CertificationEntry>,
 }
 
 impl PublishingLeader {
     /// Builds a quilt from files, and stores it.
-    pub(super) async fn store_as_quilt(&self, files: Vec<PendingBlob>) {
+    pub(super) async fn build_and_store_quilt(&self, files: Vec<PendingBlob>) {
         let Some((parts, quilt)) = self.assemble_quilt(&files).await else { return };
-        let to_assignment = |file: &Certified| (file.id, Some(file.content));
+        let to_assignment = |file: &CertificationEntry| (file.id, Some(file.content));
         let assignments: Vec<_> = quilt.files.iter().map(to_assignment).collect();
         let vault = files.first().map_or("", |file| &file.vault);
         // Otherwise the next planning round builds another quilt.
@@ -50,7 +50,7 @@ impl PublishingLeader {
     }
 
     /// Stores a quilt that was planned earlier.
-    pub(super) async fn store_quilt(&self, id: BlobId) {
+    pub(super) async fn store_planned_quilt(&self, id: BlobId) {
         let files = self
             .retry_forever("pending blobs in quilt", || self.store().pending_blobs_in_quilt(&id))
             .await;
@@ -65,7 +65,7 @@ impl PublishingLeader {
         // A file was deleted or moved to another vault, so the others form a new quilt.
         let ids: Vec<BlobKey> = files.iter().map(|file| file.id).collect();
         self.retry_forever("discard quilt", || {
-            self.store().write_off_quilt(self.fence, &id, payer, &ids)
+            self.store().charge_abandoned_quilt_purchases(self.fence, &id, payer, &ids)
         })
         .await;
         let assignments: Vec<_> = files.iter().map(|file| (file.id, None)).collect();
@@ -104,7 +104,7 @@ impl PublishingLeader {
                     certificate,
                 )
                 .await;
-                self.release_spooled(&files).await;
+                self.release_spooled_uploads(&files).await;
             }
             Err(failure) => self.retry_or_give_up(&upload.blob, &files, &failure).await,
         }
@@ -201,7 +201,7 @@ fn build_quilt(
     let to_certified = |file: BlobKey| {
         let patch =
             built.index.find(&file.to_string()).ok_or("a file is missing from its quilt")?;
-        Ok::<_, String>(Certified { id: file, content: ContentId::Patch(patch.id(id)) })
+        Ok::<_, String>(CertificationEntry { id: file, content: ContentId::Patch(patch.id(id)) })
     };
     let files = ids.into_iter().map(to_certified).collect::<Result<_, _>>()?;
     Ok(BuiltQuilt { blob: CertifiedBlob { id, length, digest }, files })

@@ -19,7 +19,7 @@ const SCAN_INTERVAL: Duration = Duration::from_secs(1_800);
 const MIN_RENEWAL_EPOCHS: u32 = 2;
 
 /// Time before the end of an epoch at which a blob is stored although storage nodes have not reported its end.
-const STATUS_DEADLINE_MS: u64 = 6 * 3_600_000;
+const UNKNOWN_EXPIRY_RENEWAL_LEAD_MS: u64 = 6 * 3_600_000;
 
 impl PublishingLeader {
     /// Renews blobs that expire after the current epoch, if their vault enables renewal. Runs while the lease is held.
@@ -57,10 +57,11 @@ impl PublishingLeader {
         let DueRenewal { blob, .. } = &renewal;
         // A concurrent upload of the same content stores it for at least as long.
         let Some(_claim) = self.try_claim_blobs(vec![*blob]) else { return };
-        if !has_end && !self.is_link_due(blob, next_epoch).await {
+        if !has_end && !self.is_linked_blob_renewal_due(blob, next_epoch).await {
             return;
         }
-        let digest = self.retry_forever("digest of", || self.store().digest_of(blob)).await;
+        let digest =
+            self.retry_forever("digest of", || self.store().blob_blake3_digest(blob)).await;
         let Some((info, content)) = self.fetch_for_renewal(blob, digest).await else {
             tracing::warn!(%blob, "cannot renew a blob because no source returned its data");
             return;
@@ -81,8 +82,14 @@ impl PublishingLeader {
                 let files =
                     self.retry_forever("certified in", || self.store().uploads_in_blob(blob)).await;
                 // A renewal is not preloaded: it would replace cached content with files that nobody may be requesting.
-                self.record_certificate(info, files, &upload.payer, upload.epochs, certificate)
-                    .await;
+                self.append_certification_to_log(
+                    info,
+                    files,
+                    &upload.payer,
+                    upload.epochs,
+                    certificate,
+                )
+                .await;
             }
             Err(failure) => {
                 tracing::warn!(%blob, problem = failure.problem, "blob renewal failed; will retry");
@@ -94,13 +101,13 @@ impl PublishingLeader {
     }
 
     /// Decides whether to store a linked blob whose end is unknown, and records the end if storage nodes report one.
-    async fn is_link_due(&self, blob: &BlobId, next_epoch: u32) -> bool {
+    async fn is_linked_blob_renewal_due(&self, blob: &BlobId, next_epoch: u32) -> bool {
         let committees = &self.shared.committees;
         let Some(status) = committees.blob_status(blob).await else {
             // No blob expires before the present epoch ends, so there is time to query again.
-            let expires_at_ms = committees.begins_at_ms(next_epoch).unwrap_or(0);
+            let expires_at_ms = committees.epoch_start_ms(next_epoch).unwrap_or(0);
             let can_wait = committees.has_storage_nodes()
-                && now_ms().saturating_add(STATUS_DEADLINE_MS) < expires_at_ms;
+                && now_ms().saturating_add(UNKNOWN_EXPIRY_RENEWAL_LEAD_MS) < expires_at_ms;
             if can_wait {
                 tracing::warn!(%blob, "storage nodes did not report the expiry epoch of a linked blob; retrying in 30 minutes");
             }

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use wcdn_proto::{BlobId, CertifiedBlob, ContentId, OriginName};
 use wcdn_store::{
-    files::log_change::Certified,
+    files::log_change::CertificationEntry,
     now_ms,
     publishing::{blob_key::BlobKey, pending::PendingBlob},
 };
@@ -28,7 +28,7 @@ use wcdn_tusky::{Dialect, RemoteFile, RemoteId, Status, TuskyError, with_timeout
 use self::{
     backoff::EndpointBackoffs,
     lookup_cache::LookupCache,
-    verify::{PatchVerdict, VerifiedQuilt},
+    verify::{QuiltPatchVerdict, VerifiedQuilt},
 };
 use super::{
     PublishingLeader,
@@ -36,13 +36,13 @@ use super::{
     endpoints::TuskyAccount,
     publish::{PublishFailure, RetrySchedule},
     request::PublishConfirmation,
-    worker::MIN_ATTEMPTS,
+    worker::MIN_PUBLISH_ATTEMPTS,
 };
 use crate::uploads::spool::SpoolError;
 
 /// Cached state of the Tusky endpoints, kept for one lease term.
 #[derive(Debug, Default)]
-pub(super) struct TuskyState {
+pub(super) struct TuskyEndpointState {
     /// Remote vault IDs by endpoint and vault name.
     vaults: LookupCache<(OriginName, String), RemoteId>,
     quilts: LookupCache<BlobId, Arc<VerifiedQuilt>>,
@@ -52,7 +52,7 @@ pub(super) struct TuskyState {
 }
 
 /// The stage that an upload to Tusky has reached.
-enum TuskyProgress {
+enum TuskyUploadStage {
     /// The endpoint has the data, but it is not confirmed on Walrus yet.
     Received(&'static str),
     /// Another upload is running a lookup that this one also needs.
@@ -96,7 +96,7 @@ impl PublishingLeader {
     /// Uploads a blob to its Tusky endpoint or, if it is already there, polls whether it is on Walrus.
     pub(super) async fn store_at_tusky(&self, blob: PendingBlob) {
         if let Some(end) = blob.end_epoch
-            && is_unexpired(end, self.shared.end_epochs.current_epoch().await)
+            && is_blob_unexpired(end, self.shared.end_epochs.current_epoch().await)
         {
             // Clients may hold the existing ID, so the blob is not stored elsewhere before it expires.
             return self.keep_existing_copy(&blob).await;
@@ -104,7 +104,7 @@ impl PublishingLeader {
         let Some(account) = self.shared.tusky.get(&blob.backend) else {
             let backend = &blob.backend;
             let problem = format!("the Tusky endpoint {backend:?} is not in the configuration");
-            let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_ATTEMPTS);
+            let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_PUBLISH_ATTEMPTS);
             let failure = PublishFailure { problem, retry, needs_operator: true, attempts_made };
             return self.retry_or_give_up(&blob.id.blob(), &[&blob], &failure).await;
         };
@@ -112,17 +112,17 @@ impl PublishingLeader {
             Ok(progress) => progress,
             Err(error) => return self.handle_tusky_error(account.name, &blob, error).await,
         };
-        if !matches!(progress, TuskyProgress::Busy(_)) {
+        if !matches!(progress, TuskyUploadStage::Busy(_)) {
             self.tusky_state.backoffs.record_success(account.name);
         }
         match progress {
-            TuskyProgress::Received(reason) => self.schedule_poll(account, &blob, reason).await,
-            TuskyProgress::Busy(reason) => {
+            TuskyUploadStage::Received(reason) => self.schedule_poll(account, &blob, reason).await,
+            TuskyUploadStage::Busy(reason) => {
                 // Thousands of files may be in this state; sleeping here limits the rate of database writes.
                 sleep(LOOKUP_RETRY_DELAY).await;
                 self.postpone_tusky_upload(&blob, &format!("{} {reason}", account.name), 0).await;
             }
-            TuskyProgress::OnWalrus { content, info, end_epoch } => {
+            TuskyUploadStage::OnWalrus { content, info, end_epoch } => {
                 self.tusky_state.poll_counts.lock().remove(&blob.id);
                 let elapsed = Duration::from_millis(now_ms().saturating_sub(blob.received_at_ms));
                 self.shared.publishers.record_success(account.name, &self.shared.metrics);
@@ -136,9 +136,9 @@ impl PublishingLeader {
                     estimated_cost_frost: 0,
                 };
                 let epochs = blob.epochs.longest_with_default(self.shared.config.epochs);
-                let blobs = vec![Certified { id: blob.id, content }];
+                let blobs = vec![CertificationEntry { id: blob.id, content }];
                 self.mark_certified(info, blobs, &blob.vault, epochs, certificate).await;
-                self.release_spooled(&[&blob]).await;
+                self.release_spooled_uploads(&[&blob]).await;
             }
         }
     }
@@ -148,8 +148,8 @@ impl PublishingLeader {
         &self,
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
-    ) -> Result<TuskyProgress, TuskyUploadError> {
-        let remote_id = remote_id_at(&blob.remote, account.name);
+    ) -> Result<TuskyUploadStage, TuskyUploadError> {
+        let remote_id = remote_id_for_endpoint(&blob.remote, account.name);
         let file = match &remote_id {
             Some(id) => match with_timeout(REQUEST_TIMEOUT, account.tusky.file(id)).await {
                 // An upload becomes a file only once it is complete.
@@ -176,7 +176,7 @@ impl PublishingLeader {
         &self,
         blob: &PendingBlob,
         file: &RemoteFile,
-    ) -> Result<TuskyProgress, TuskyUploadError> {
+    ) -> Result<TuskyUploadStage, TuskyUploadError> {
         // For a file in a quilt, some endpoints report the quilt's blob ID.
         let file_blob_id =
             file.blob.filter(|id| file.patch.is_none_or(|patch| patch.quilt() != *id));
@@ -187,27 +187,28 @@ impl PublishingLeader {
             )));
         }
         let Some(content) = file.content_id() else {
-            return Ok(TuskyProgress::Received(NOT_STORED_MESSAGE));
+            return Ok(TuskyUploadStage::Received(NOT_STORED_MESSAGE));
         };
         let info = match content {
             ContentId::Blob(id) => CertifiedBlob { id, length: blob.length, digest: blob.digest },
             ContentId::Patch(patch) => match self.verify_patch(&patch, &blob.digest).await {
-                PatchVerdict::Unavailable => {
-                    return Ok(TuskyProgress::Received(NOT_VERIFIED_MESSAGE));
+                QuiltPatchVerdict::Unavailable => {
+                    return Ok(TuskyUploadStage::Received(NOT_VERIFIED_MESSAGE));
                 }
-                PatchVerdict::InFlight => return Ok(TuskyProgress::Busy(NOT_VERIFIED_MESSAGE)),
-                PatchVerdict::Mismatch => {
-                    return Err(TuskyUploadError::Mismatch(ClassifiedFailure::patch_mismatch(
-                        &patch,
-                        &blob.id.blob(),
-                    )));
+                QuiltPatchVerdict::InFlight => {
+                    return Ok(TuskyUploadStage::Busy(NOT_VERIFIED_MESSAGE));
                 }
-                PatchVerdict::Verified(quilt) => quilt,
+                QuiltPatchVerdict::Mismatch => {
+                    return Err(TuskyUploadError::Mismatch(
+                        ClassifiedFailure::quilt_patch_mismatch(&patch, &blob.id.blob()),
+                    ));
+                }
+                QuiltPatchVerdict::Verified(quilt) => quilt,
             },
         };
         let (epoch, at_ms) = (file.end_epoch.unwrap_or(0), file.expires_ms.unwrap_or(0));
         let end_epoch = self.shared.end_epochs.end_epoch(epoch, at_ms).await;
-        Ok(TuskyProgress::OnWalrus { content, info, end_epoch })
+        Ok(TuskyUploadStage::OnWalrus { content, info, end_epoch })
     }
 
     /// Schedules the next status poll, or gives up on the file.
@@ -215,7 +216,7 @@ impl PublishingLeader {
         let (problem, count) =
             (format!("{} {reason}", account.name), self.increment_poll_count(&blob.id));
         let age = Duration::from_millis(now_ms().saturating_sub(blob.received_at_ms));
-        if age >= self.shared.config.give_up_after.duration() && count > MIN_ATTEMPTS {
+        if age >= self.shared.config.give_up_after.duration() && count > MIN_PUBLISH_ATTEMPTS {
             self.tusky_state.poll_counts.lock().remove(&blob.id);
             let failure = PublishFailure {
                 problem,
@@ -304,12 +305,12 @@ impl PublishingLeader {
 }
 
 /// Returns whether a blob with this end epoch is still on Walrus. A blob whose end is unknown (0) may have expired.
-fn is_unexpired(end_epoch: u32, current_epoch: Option<u32>) -> bool {
+fn is_blob_unexpired(end_epoch: u32, current_epoch: Option<u32>) -> bool {
     end_epoch > 0 && current_epoch.is_none_or(|current_epoch| end_epoch > current_epoch)
 }
 
 /// Returns the remote ID of the upload, if it was started at this endpoint.
-fn remote_id_at(remote: &str, name: &OriginName) -> Option<RemoteId> {
+fn remote_id_for_endpoint(remote: &str, name: &OriginName) -> Option<RemoteId> {
     let (endpoint, id) = remote.split_once(' ')?;
     if endpoint == name.as_str() { id.parse().ok() } else { None }
 }
@@ -338,9 +339,11 @@ mod tests {
 
     #[test]
     fn what_may_have_ended_is_sent_again() {
-        assert!(is_unexpired(41, Some(40)) && is_unexpired(41, None));
+        assert!(is_blob_unexpired(41, Some(40)) && is_blob_unexpired(41, None));
         assert!(
-            !is_unexpired(40, Some(40)) && !is_unexpired(0, Some(40)) && !is_unexpired(0, None)
+            !is_blob_unexpired(40, Some(40))
+                && !is_blob_unexpired(0, Some(40))
+                && !is_blob_unexpired(0, None)
         );
     }
 
@@ -348,8 +351,8 @@ mod tests {
     fn what_was_sent_to_one_endpoint_is_not_looked_for_at_another() {
         let [one, other] = ["one", "other"].map(|name| name.parse::<OriginName>().unwrap());
         let id: RemoteId = "991f70ab-1".parse().unwrap();
-        assert_eq!(remote_id_at("one 991f70ab-1", &one), Some(id));
-        assert_eq!(remote_id_at("one 991f70ab-1", &other), None);
-        assert_eq!(remote_id_at("", &one), None);
+        assert_eq!(remote_id_for_endpoint("one 991f70ab-1", &one), Some(id));
+        assert_eq!(remote_id_for_endpoint("one 991f70ab-1", &other), None);
+        assert_eq!(remote_id_for_endpoint("", &one), None);
     }
 }

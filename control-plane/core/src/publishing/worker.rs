@@ -7,7 +7,7 @@ use wcdn_proto::{BlobId, CertifiedBlob, ContentId};
 use wcdn_store::{
     audit::author::Author,
     base32,
-    files::log_change::{Certification, Certified},
+    files::log_change::{Certification, CertificationEntry},
     log::{
         LogRequestRefused,
         model::{Action, Request},
@@ -21,7 +21,7 @@ use wcdn_store::{
 
 use super::{
     AUDIT_AUTHOR, PublishingLeader, RETRY_DELAY,
-    plan::{PublishJob, covers_term},
+    plan::{PublishJob, covers_requested_epochs},
     publish::{PublishFailure, RetrySchedule},
     request::{PublishConfirmation, PublishContent, PublishRequest},
 };
@@ -38,7 +38,7 @@ pub(super) struct BlobClaim<'a> {
 }
 
 /// Interval between scans for pending uploads without a notification. Other control planes also accept uploads.
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const PENDING_UPLOAD_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Maximum number of uploads per scan. Larger than the number of files in a quilt.
 const MAX_UPLOADS_PER_SCAN: u32 = 1_000;
@@ -47,10 +47,10 @@ const MAX_UPLOADS_PER_SCAN: u32 = 1_000;
 const MAX_BACKOFF: Duration = Duration::from_secs(30 * 60);
 
 /// Backoff multiplier for retries that may cost money, or that cannot succeed until an operator intervenes.
-const COSTLY_BACKOFF_FACTOR: u32 = 12;
+const COSTLY_RETRY_BACKOFF_FACTOR: u32 = 12;
 
 /// Minimum attempts before giving up, regardless of age. An upload may have waited for others, or for a control plane.
-pub(super) const MIN_ATTEMPTS: u32 = 3;
+pub(super) const MIN_PUBLISH_ATTEMPTS: u32 = 3;
 
 impl Drop for BlobClaim<'_> {
     fn drop(&mut self) {
@@ -68,8 +68,8 @@ impl PublishingLeader {
             let (job, _claim) = self.next_job(kind).await;
             match job {
                 PublishJob::Single(blob) => Box::pin(self.store_single_blob(blob)).await,
-                PublishJob::NewQuilt(files) => Box::pin(self.store_as_quilt(files)).await,
-                PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_quilt(quilt)).await,
+                PublishJob::NewQuilt(files) => Box::pin(self.build_and_store_quilt(files)).await,
+                PublishJob::PlannedQuilt(quilt) => Box::pin(self.store_planned_quilt(quilt)).await,
                 PublishJob::Tusky(blob) => Box::pin(self.store_at_tusky(blob)).await,
             }
         }
@@ -110,7 +110,13 @@ impl PublishingLeader {
             let due = self.postpone_backed_off(due, &in_flight).await;
             queue.0 = self.shared.batching.plan(due, &in_flight, now_ms()).into();
             if queue.0.is_empty() {
-                drop(timeout(POLL_INTERVAL, self.shared.wake[kind as usize].notified()).await);
+                drop(
+                    timeout(
+                        PENDING_UPLOAD_POLL_INTERVAL,
+                        self.shared.wake[kind as usize].notified(),
+                    )
+                    .await,
+                );
             }
         }
     }
@@ -122,7 +128,9 @@ impl PublishingLeader {
             // If the current epoch is unknown, rely on the publisher, which does not pay for a blob that lasts long
             // enough.
             let current_epoch = self.shared.committees.epoch();
-            if current_epoch.is_some_and(|current_epoch| covers_term(end, current_epoch, epochs)) {
+            if current_epoch
+                .is_some_and(|current_epoch| covers_requested_epochs(end, current_epoch, epochs))
+            {
                 return self.keep_existing_copy(&blob).await;
             }
         }
@@ -138,7 +146,7 @@ impl PublishingLeader {
                 None => {
                     // Count this as if the attempts had been made, so that the upload is eventually given up.
                     let problem = "no source returned the quilt that contains the file".to_owned();
-                    let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_ATTEMPTS);
+                    let (retry, attempts_made) = (RetrySchedule::LongBackoff, MIN_PUBLISH_ATTEMPTS);
                     let failure =
                         PublishFailure { problem, retry, needs_operator: true, attempts_made };
                     return self.retry_or_give_up(quilt, &[&blob], &failure).await;
@@ -162,14 +170,16 @@ impl PublishingLeader {
         match result {
             Ok(certificate) => {
                 let blobs = match &blob.quilt {
-                    None => vec![Certified { id: blob.id, content: ContentId::Blob(info.id) }],
+                    None => {
+                        vec![CertificationEntry { id: blob.id, content: ContentId::Blob(info.id) }]
+                    }
                     Some(quilt) => {
                         self.retry_forever("certified in", || self.store().uploads_in_blob(quilt))
                             .await
                     }
                 };
                 self.mark_certified(info, blobs, &blob.vault, epochs, certificate).await;
-                self.release_spooled(&[&blob]).await;
+                self.release_spooled_uploads(&[&blob]).await;
             }
             Err(failure) => self.retry_or_give_up(&upload.blob, &[&blob], &failure).await,
         }
@@ -179,20 +189,20 @@ impl PublishingLeader {
     pub(super) async fn mark_certified(
         &self,
         announced: CertifiedBlob,
-        blobs: Vec<Certified>,
+        blobs: Vec<CertificationEntry>,
         payer: &str,
         epochs: u32,
         certificate: PublishConfirmation,
     ) {
-        self.record_certificate(announced, blobs, payer, epochs, certificate).await;
+        self.append_certification_to_log(announced, blobs, payer, epochs, certificate).await;
         self.preloads.submit(announced.id);
     }
 
     /// Appends a certification to the log, which notifies the edges. Retries are idempotent.
-    pub(super) async fn record_certificate(
+    pub(super) async fn append_certification_to_log(
         &self,
         announced: CertifiedBlob,
-        blobs: Vec<Certified>,
+        blobs: Vec<CertificationEntry>,
         payer: &str,
         epochs: u32,
         certificate: PublishConfirmation,
@@ -235,11 +245,11 @@ impl PublishingLeader {
     /// Keeps the existing copy on Walrus, and preloads it because a region may have evicted it.
     pub(super) async fn keep_existing_copy(&self, blob: &PendingBlob) {
         self.retry_forever("keep existing copy", || {
-            self.store().finish_already_stored(self.fence, blob)
+            self.store().finish_already_stored_upload(self.fence, blob)
         })
         .await;
         self.preloads.submit(blob.quilt.unwrap_or(blob.id.blob()));
-        self.release_spooled(&[blob]).await;
+        self.release_spooled_uploads(&[blob]).await;
     }
 
     /// Schedules a retry of the uploads, or gives up on them. `blob` is their blob ID on Walrus.
@@ -254,8 +264,8 @@ impl PublishingLeader {
         let attempts = blobs.iter().map(|blob| blob.attempts).max().unwrap_or(0);
         let oldest = blobs.iter().map(|blob| blob.received_at_ms).min().unwrap_or(now);
         let age = Duration::from_millis(now.saturating_sub(oldest));
-        let is_exhausted =
-            age >= config.give_up_after.duration() && attempts + attempts_made >= MIN_ATTEMPTS;
+        let is_exhausted = age >= config.give_up_after.duration()
+            && attempts + attempts_made >= MIN_PUBLISH_ATTEMPTS;
         if *retry == RetrySchedule::Never || (is_exhausted && *retry != RetrySchedule::WithinBudget)
         {
             tracing::warn!(%blob, problem, "upload failed permanently");
@@ -264,7 +274,7 @@ impl PublishingLeader {
         let pause = match retry {
             RetrySchedule::WithinBudget => MAX_BACKOFF / 3,
             RetrySchedule::Refused | RetrySchedule::LongBackoff => {
-                backoff_delay(config.retry_after.duration() * COSTLY_BACKOFF_FACTOR, attempts)
+                backoff_delay(config.retry_after.duration() * COSTLY_RETRY_BACKOFF_FACTOR, attempts)
             }
             RetrySchedule::ShortBackoff | RetrySchedule::Never => {
                 backoff_delay(config.retry_after.duration(), attempts)
@@ -274,8 +284,9 @@ impl PublishingLeader {
         let next_at_ms = now.saturating_add(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
         let ids: Vec<BlobKey> = blobs.iter().map(|blob| blob.id).collect();
         if *retry == RetrySchedule::Refused {
-            let refusing =
-                || self.store().postpone_rejected(self.fence, blob, &ids, problem, next_at_ms);
+            let refusing = || {
+                self.store().postpone_rejected_blobs(self.fence, blob, &ids, problem, next_at_ms)
+            };
             return self.retry_forever("postpone", refusing).await;
         }
         let postponing =
@@ -292,10 +303,11 @@ impl PublishingLeader {
     }
 
     /// Deletes the uploads from the spool, unless they must be stored again because a longer retention was requested.
-    pub(super) async fn release_spooled(&self, blobs: &[&PendingBlob]) {
+    pub(super) async fn release_spooled_uploads(&self, blobs: &[&PendingBlob]) {
         let names: Vec<String> = blobs.iter().map(|blob| blob.spool.clone()).collect();
-        let needed =
-            self.retry_forever("needed in spool", || self.store().needed_in_spool(&names)).await;
+        let needed = self
+            .retry_forever("needed in spool", || self.store().filter_needed_spool_names(&names))
+            .await;
         for blob in blobs.iter().filter(|blob| !needed.contains(&blob.spool)) {
             if let Err(error) = self.shared.spool.remove(&blob.spool).await {
                 // The cleanup of orphaned spool files will remove it.

@@ -114,6 +114,6 @@ pub(crate) fn note_refused(records: &Records, action: AuditAction, by: Author, r
     } else {
         AuditOutcome::Refused
     };
-    let draft = AuditDraft::done(AuditCategory::Operation, action, by);
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, by);
     records.audit.note_often(AuditDraft { outcome, target, ..draft }, Instant::now());
 }

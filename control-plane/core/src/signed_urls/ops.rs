@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use tokio::time::Instant;
 use wcdn_proto::{
     Scope,
-    link::{Covers, Link, LinkSecret},
+    link::{Link, LinkSecret, SignedUrlScope},
     pb::admin::v1 as admin,
 };
 use wcdn_store::{
@@ -52,7 +52,7 @@ pub async fn create(
         caller.is_owner(&records.store, &vault).await? && caller.needs(Scope::FilesWrite).is_ok();
     let access_expiry_ms = match can_revoke {
         true => None,
-        false => Some(access_expiry(records, caller, &vault).await?),
+        false => Some(caller_access_expiry_ms(records, caller, &vault).await?),
     };
     let expires_at_s = url_expiry(now_ms(), request.until_ms, access_expiry_ms)?;
     let (key, secret) = current_signing_key(records, access, &vault).await?;
@@ -120,33 +120,39 @@ async fn current_signing_key(
 
 /// Records in the audit log who issued a signed URL or read the secret, because using the URL needs no API key.
 fn record_audit(records: &Records, caller: &Caller, action: AuditAction, vault: &Vault) {
-    let draft = AuditDraft::done(AuditCategory::Operation, action, caller.author());
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, caller.author());
     let target = vault.id.to_string();
     records.audit.note_often(AuditDraft { target, ..draft }, Instant::now());
 }
 
 /// Parses the requested path into the path to sign and what the signature covers.
-fn parse_path(text: &str) -> Result<(String, Covers), Refusal> {
+fn parse_path(text: &str) -> Result<(String, SignedUrlScope), Refusal> {
     let parse_name = |text: &str| match FileName::parse(text) {
         Ok(name) => Ok(name.to_string()),
         Err(error) => Err(Refusal::invalid("path", format!("is invalid: {error}"))),
     };
     if text.is_empty() || text == "/" {
-        return Ok((String::new(), Covers::Folder(0)));
+        return Ok((String::new(), SignedUrlScope::Folder(0)));
     }
-    let Some(folder) = text.strip_suffix('/') else { return Ok((parse_name(text)?, Covers::File)) };
+    let Some(folder) = text.strip_suffix('/') else {
+        return Ok((parse_name(text)?, SignedUrlScope::File));
+    };
     let folder = parse_name(folder)?;
     let parts = folder.split('/').count();
     let too_deep = |_| {
         let problem = format!("is {parts} folders deep; the maximum is {}", u8::MAX);
         Refusal::invalid("path", problem)
     };
-    let covers = Covers::Folder(u8::try_from(parts).map_err(too_deep)?);
+    let covers = SignedUrlScope::Folder(u8::try_from(parts).map_err(too_deep)?);
     Ok((folder, covers))
 }
 
 /// Returns when the caller's own read access to the vault is currently due to expire, in Unix milliseconds.
-async fn access_expiry(records: &Records, caller: &Caller, vault: &Vault) -> Result<u64, Refusal> {
+async fn caller_access_expiry_ms(
+    records: &Records,
+    caller: &Caller,
+    vault: &Vault,
+) -> Result<u64, Refusal> {
     let membership_expiry_ms = match caller.has_full_access(vault) {
         true => 0,
         false => caller.membership(&records.store, vault).await?.map_or(0, |it| it.until_ms),
@@ -189,8 +195,8 @@ fn vault_segment<'a>(vault: &'a Vault, requested: &str) -> &'a str {
 }
 
 /// Returns the path of a signed URL, which is the same on every edge.
-fn signed_url_path(link: &str, vault: &str, path: &str, covers: Covers) -> String {
-    let suffix = if covers == Covers::File { "" } else { "/" };
+fn signed_url_path(link: &str, vault: &str, path: &str, covers: SignedUrlScope) -> String {
+    let suffix = if covers == SignedUrlScope::File { "" } else { "/" };
     format!("/cdn/l/{link}{}{suffix}", encode_path(vault, path))
 }
 

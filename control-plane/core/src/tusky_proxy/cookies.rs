@@ -4,13 +4,13 @@
 //! cookies, so a name prefix distinguishes them: `tusky.`. Tusky cookies without that prefix are renamed in responses
 //! and restored in requests.
 
-const TUSKY_PREFIX: &str = "tusky.";
+const TUSKY_COOKIE_PREFIX: &str = "tusky.";
 const RENAMED_PREFIX: &str = "tusky.via.";
 
 /// Selects Tusky's cookies and restores their original names.
 pub(super) fn upstream_cookies<'a>(headers: impl Iterator<Item = &'a str>) -> String {
     let pairs = headers.flat_map(|cookies| cookies.split(';')).map(str::trim);
-    let pairs = pairs.filter(|pair| pair.starts_with(TUSKY_PREFIX));
+    let pairs = pairs.filter(|pair| pair.starts_with(TUSKY_COOKIE_PREFIX));
     let pairs: Vec<&str> =
         pairs.map(|pair| pair.strip_prefix(RENAMED_PREFIX).unwrap_or(pair)).collect();
     pairs.join("; ")
@@ -20,7 +20,7 @@ pub(super) fn upstream_cookies<'a>(headers: impl Iterator<Item = &'a str>) -> St
 pub(super) fn rewrite_set_cookie(header: &str, proxy_prefix: &str) -> Option<String> {
     let (pair, attributes) = header.split_once(';').unwrap_or((header, ""));
     let (name, value) = pair.trim().split_once('=')?;
-    let prefix = if name.starts_with(TUSKY_PREFIX) { "" } else { RENAMED_PREFIX };
+    let prefix = if name.starts_with(TUSKY_COOKIE_PREFIX) { "" } else { RENAMED_PREFIX };
     let is_kept = |attribute: &&str| {
         let name = attribute.split('=').next().unwrap_or_default().trim();
         !["", "path", "domain"].iter().any(|other| name.eq_ignore_ascii_case(other))

@@ -11,7 +11,7 @@ use wcdn_store::{
 };
 
 use super::{
-    Intake, UploadSpec,
+    UploadPipeline, UploadSpec,
     identity::{ContentHashes, HashTask},
     media,
 };
@@ -20,7 +20,7 @@ use crate::refusal::Refusal;
 /// Bytes read at once to check the encoding of a text file.
 const ENCODING_SCAN_CHUNK_SIZE: usize = 1 << 20;
 
-impl Intake {
+impl UploadPipeline {
     /// Checks the spooled file `name` and adds it to its vault. The spooled data is kept only if it is still needed. A
     /// resumable upload is completed in the same step, or nothing is added.
     ///
@@ -36,7 +36,7 @@ impl Intake {
         lease: Option<&UploadLease>,
     ) -> Result<File, Refusal> {
         self.check_size_limits(&spec.vault, spec.max_file, length)?;
-        self.check_spool_share(&spec.vault, length).await?;
+        self.check_owner_spool_limit(&spec.vault, length).await?;
         let media_type = Box::pin(self.resolve_media_type(spec, name, length)).await?;
         let identity =
             Box::pin(self.0.hasher.resume_hashing(&self.0.spool, name, length, hash_task));
@@ -91,12 +91,12 @@ impl Intake {
     ) -> Result<String, Refusal> {
         let prefix = self.read_prefix(name).await?;
         let detected = self.check_media_type(spec, &prefix)?;
-        let encoding = match detected.needs_encoding() {
+        let encoding = match detected.needs_text_encoding() {
             true => self.detect_text_encoding(name, &prefix, length).await?,
             false => TextEncoding::Other,
         };
         let file_name = if spec.vault.settings.is_encrypted { "" } else { spec.name.as_str() };
-        Ok(detected.stored_value(&prefix, encoding, file_name))
+        Ok(detected.media_type_to_store(&prefix, encoding, file_name))
     }
 
     /// Reads the spooled file after `prefix`, up to its first byte that is not UTF-8.

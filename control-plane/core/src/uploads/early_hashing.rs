@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use parking_lot::Mutex;
 
 use super::{
-    Intake,
+    UploadPipeline,
     identity::{HashTask, UploadProgress},
 };
 
 /// Whether an upload is being hashed while it arrives.
 #[derive(Debug)]
-pub(super) enum EarlyHashing {
+pub(super) enum EarlyHashState {
     /// All data so far came through this control plane. Hashing can start once the file is large enough and disk space
     /// is available.
     Possible,
@@ -25,9 +25,14 @@ pub(super) enum EarlyHashing {
 #[derive(Debug, Default)]
 pub(super) struct PausedHashers(Mutex<HashMap<String, HashTask>>);
 
-impl EarlyHashing {
+impl EarlyHashState {
     /// Reports how much of the spooled file `name` has arrived, starting the hashing if possible.
-    pub(super) fn on_progress(&mut self, intake: &Intake, name: &str, progress: UploadProgress) {
+    pub(super) fn on_progress(
+        &mut self,
+        intake: &UploadPipeline,
+        name: &str,
+        progress: UploadProgress,
+    ) {
         let shared = &intake.0;
         match self {
             Self::Possible => {
@@ -60,13 +65,13 @@ impl PausedHashers {
     }
 
     /// Returns the state with which an upload resumes at offset `received`.
-    pub(super) fn resume_at(&self, name: &str, received: u64) -> EarlyHashing {
+    pub(super) fn resume_at(&self, name: &str, received: u64) -> EarlyHashState {
         match self.0.lock().remove(name) {
             Some(hash_task) if hash_task.bytes_reported() == received => {
-                EarlyHashing::Running(hash_task)
+                EarlyHashState::Running(hash_task)
             }
-            _ if received == 0 => EarlyHashing::Possible,
-            _ => EarlyHashing::Impossible,
+            _ if received == 0 => EarlyHashState::Possible,
+            _ => EarlyHashState::Impossible,
         }
     }
 

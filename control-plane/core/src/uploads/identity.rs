@@ -126,7 +126,7 @@ impl ContentHasher {
             chunks.iter().for_each(|chunk| sequential.update(chunk));
             Ok(wcdn_walrus::blob_id(encoding, &chunks).map(|id| sequential.finish(id)))
         });
-        task.await?.map_err(too_large)
+        task.await?.map_err(blob_too_large_refusal)
     }
 
     /// Returns the number of permits per thread: more than one if it needs more than one core's share of memory.
@@ -146,7 +146,7 @@ impl ContentHasher {
     }
 }
 
-fn too_large(error: BlobTooLarge) -> Refusal {
+fn blob_too_large_refusal(error: BlobTooLarge) -> Refusal {
     Refusal::FileTooLarge { most: error.most }
 }
 
@@ -158,7 +158,7 @@ async fn compute_sliver_hashes(
     loop {
         let workers = (0..threads).map(|_| {
             let hashing = Arc::clone(&hashing);
-            run_blocking(move || Ok(run_steps(&hashing)))
+            run_blocking(move || Ok(run_hashing_steps(&hashing)))
         });
         if let Some(hashes) = try_join_all(workers).await?.into_iter().flatten().next() {
             return Ok(hashes);
@@ -167,7 +167,7 @@ async fn compute_sliver_hashes(
 }
 
 /// Runs hashing steps until none is available. The thread that runs the last step gets the hashes.
-fn run_steps(hashing: &Hashing) -> Option<SliverHashes> {
+fn run_hashing_steps(hashing: &Hashing) -> Option<SliverHashes> {
     loop {
         match hashing.turn(&mut || {}) {
             Turn::Took => {}

@@ -87,11 +87,11 @@ impl MediaRules {
     }
 
     fn denies(&self, media: &str) -> bool {
-        matches_any_range(&self.deny, media)
+        matches_any_media_range(&self.deny, media)
     }
 
     fn permits(&self, media: &str) -> bool {
-        let is_allowed = self.allow.is_empty() || matches_any_range(&self.allow, media);
+        let is_allowed = self.allow.is_empty() || matches_any_media_range(&self.allow, media);
         is_allowed && !self.denies(media)
     }
 
@@ -126,14 +126,19 @@ impl MediaRules {
 }
 
 impl DetectedType {
-    /// Whether [`Self::stored_value`] depends on the encoding of the whole file.
-    pub(super) fn needs_encoding(&self) -> bool {
+    /// Whether [`Self::media_type_to_store`] depends on the encoding of the whole file.
+    pub(super) fn needs_text_encoding(&self) -> bool {
         let is_text = |media: &MediaType| is_kind_of_text(media.essence());
         self.media.takes_charset() || self.sniffed.as_ref().is_some_and(is_text)
     }
 
     /// Returns the value to store for a version called `name`. See [`media_type::for_name`].
-    pub(super) fn stored_value(&self, prefix: &[u8], encoding: TextEncoding, name: &str) -> String {
+    pub(super) fn media_type_to_store(
+        &self,
+        prefix: &[u8],
+        encoding: TextEncoding,
+        name: &str,
+    ) -> String {
         let media = self.media.with_charset_for(prefix, encoding);
         // A type that comes from the extension is not stored if possible, so that it follows a rename.
         let from_bytes = self.sniffed.iter().flat_map(|sniffed| {
@@ -148,7 +153,7 @@ impl DetectedType {
 }
 
 /// Whether one of the ranges matches a type. WOFF fonts also match by their name from before RFC 8081.
-fn matches_any_range(ranges: &[MediaRange], media: &str) -> bool {
+fn matches_any_media_range(ranges: &[MediaRange], media: &str) -> bool {
     let is_woff = matches!(media.split(';').next(), Some("font/woff" | "font/woff2"));
     ranges
         .iter()

@@ -25,10 +25,12 @@ use wcdn_store::{
 pub use self::{
     accepted::AcceptedFiles,
     head::parse_upload_spec as read_head,
-    parts::{UploadParams, append_part, concatenate, get_upload, start_upload, terminate_upload},
+    parts::{
+        ResumableUploadParams, append_part, concatenate, get_upload, start_upload, terminate_upload,
+    },
     wait::until_served,
 };
-use super::{Intake, NewUpload, UploadSpec, UploadStream};
+use super::{NewUpload, UploadPipeline, UploadSpec, UploadStream};
 use crate::{
     auth::{Caller, Operation},
     files::{ops, ops::FileView},
@@ -40,12 +42,12 @@ use crate::{
 };
 
 /// Key derivation context for upload IDs that are derived from a token.
-const UPLOAD_ID_CONTEXT: &str = "wcdn 2026 upload token";
+const UPLOAD_ID_KDF_CONTEXT: &str = "wcdn 2026 upload token";
 
 /// Receives and stores a file. Rejected uploads are recorded in the audit log.
 pub async fn ingest(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     spec: &UploadSpec,
     bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
@@ -62,7 +64,7 @@ pub async fn ingest(
 
 pub async fn upload_stream(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     view: &FileView,
     caller: &Caller,
     messages: Streaming<admin::UploadFileRequest>,
@@ -70,13 +72,14 @@ pub async fn upload_stream(
     let (records, task_intake, task_caller) = (records.clone(), intake.clone(), caller.clone());
     let work = async move { receive_upload(&records, &task_intake, &task_caller, messages).await };
     let (spec, file) = intake.run_detached(work).await?;
-    let (file, terms) = (Some(uploader_view(view, caller, &file)), Some(view.upload_terms(&spec)));
+    let (file, terms) =
+        (Some(file_visible_to_uploader(view, caller, &file)), Some(view.upload_terms(&spec)));
     Ok(admin::UploadFileResponse { file, terms })
 }
 
 /// Returns the file as its uploader may see it. The upload may have replaced an existing file, so tags and metadata are
 /// hidden from callers without read access.
-pub fn uploader_view(view: &FileView, caller: &Caller, file: &File) -> admin::File {
+pub fn file_visible_to_uploader(view: &FileView, caller: &Caller, file: &File) -> admin::File {
     let mut visible = view.file(file);
     if caller.needs(Scope::FilesRead).is_err() {
         visible.tags.clear();
@@ -88,28 +91,28 @@ pub fn uploader_view(view: &FileView, caller: &Caller, file: &File) -> admin::Fi
 /// Returns the progress of the upload with the given token.
 pub async fn get(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     view: &FileView,
     caller: &Caller,
     request: admin::GetUploadRequest,
 ) -> Result<admin::GetUploadResponse, Refusal> {
     let token = parse::token(request.token)?.ok_or(Refusal::NoUpload)?;
     let upload = intake
-        .find_upload(&token_upload_id(&caller.key.id, &token), caller.key.id.as_str())
+        .find_upload(&derive_upload_id_from_token(&caller.key.id, &token), caller.key.id.as_str())
         .await?;
     let file = match &upload.version {
-        Some(_) => Some(finished_file(records, intake, caller, &upload).await?),
+        Some(_) => Some(file_of_finished_upload(records, intake, caller, &upload).await?),
         None => None,
     };
-    let file = file.map(|file| uploader_view(view, caller, &file));
+    let file = file.map(|file| file_visible_to_uploader(view, caller, &file));
     Ok(admin::GetUploadResponse { received: upload.received, file })
 }
 
 /// Returns the file of a finished upload. If the file no longer matches, deletes the upload so that the client sends it
 /// again.
-async fn finished_file(
+async fn file_of_finished_upload(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     caller: &Caller,
     upload: &Upload,
 ) -> Result<File, Refusal> {
@@ -148,7 +151,8 @@ async fn current_file(
     }
     match ops::find(records, caller, uploaded.file.as_str()).await {
         Ok(file)
-            if file.current.number == uploaded.version && matches_upload(&file, &upload.head) =>
+            if file.current.number == uploaded.version
+                && file_matches_upload(&file, &upload.head) =>
         {
             Ok(Some(file))
         }
@@ -158,7 +162,7 @@ async fn current_file(
 }
 
 /// Returns whether the file is still at the uploaded path, and is on Walrus or queued for it.
-fn matches_upload(file: &File, description: &admin::UploadHead) -> bool {
+fn file_matches_upload(file: &File, description: &admin::UploadHead) -> bool {
     let is_lost = matches!(file.current.stored.state, VersionState::Failed | VersionState::Expired);
     let is_in_vault = file.vault.as_str() == description.vault
         || normalize_nfc(&file.vault_name) == normalize_nfc(&description.vault);
@@ -168,7 +172,7 @@ fn matches_upload(file: &File, description: &admin::UploadHead) -> bool {
 
 async fn receive_upload(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     caller: &Caller,
     mut messages: Streaming<admin::UploadFileRequest>,
 ) -> Result<(UploadSpec, File), Refusal> {
@@ -233,18 +237,18 @@ fn stream_read_refusal(status: &Status) -> Refusal {
 /// Resumes the upload with this token, or starts it.
 async fn receive_resumable(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     caller: &Caller,
     vault: &Vault,
     (token, description): (&str, admin::UploadHead),
     offset: u64,
     bytes: UploadStream<'_>,
 ) -> Result<File, Refusal> {
-    let (id, key) = (token_upload_id(&caller.key.id, token), caller.key.id.as_str());
+    let (id, key) = (derive_upload_id_from_token(&caller.key.id, token), caller.key.id.as_str());
     let max_file = caller.key.settings.max_file;
     let existing = match intake.find_upload(&id, key).await {
         Ok(upload) if upload.version.is_some() => {
-            match finished_file(records, intake, caller, &upload).await {
+            match file_of_finished_upload(records, intake, caller, &upload).await {
                 Err(Refusal::NoUpload) => None,
                 file => return file,
             }
@@ -279,7 +283,7 @@ async fn receive_resumable(
         // Return the file as stored: another client may already have uploaded a newer version.
         (_, Some(file)) => Ok(file),
         (upload, None) if upload.version.is_some() => {
-            finished_file(records, intake, caller, &upload).await
+            file_of_finished_upload(records, intake, caller, &upload).await
         }
         // The stream ended before the declared size.
         (_, None) => Err(Refusal::UploadBroken),
@@ -287,8 +291,8 @@ async fn receive_resumable(
 }
 
 /// Derives the upload ID from a key and a token, so that any control plane can find the upload but no other key can.
-fn token_upload_id(key: &KeyId, token: &str) -> String {
-    let mut hasher = blake3::Hasher::new_derive_key(UPLOAD_ID_CONTEXT);
+fn derive_upload_id_from_token(key: &KeyId, token: &str) -> String {
+    let mut hasher = blake3::Hasher::new_derive_key(UPLOAD_ID_KDF_CONTEXT);
     hasher.update(key.as_str().as_bytes()).update(b"\n").update(token.as_bytes());
     base32::encode(&hasher.finalize().as_bytes()[..20])
 }

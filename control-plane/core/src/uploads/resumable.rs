@@ -14,8 +14,8 @@ use wcdn_store::{
 };
 
 use super::{
-    Checksum, Intake, UploadSpec, UploadStream,
-    early_hashing::EarlyHashing,
+    Checksum, UploadPipeline, UploadSpec, UploadStream,
+    early_hashing::EarlyHashState,
     identity::UploadProgress,
     spool::Spool,
     spool_writer::{SpoolWriter, next_chunk},
@@ -56,11 +56,11 @@ pub struct PartParams {
 /// Exclusive write access to an upload. Released by [`UploadWriter::release`], or expires after a few seconds.
 #[derive(Debug)]
 pub struct UploadWriter {
-    intake: Intake,
+    intake: UploadPipeline,
     upload: Upload,
     lease: UploadLease,
     guard: WriterGuard,
-    early_hashing: EarlyHashing,
+    early_hashing: EarlyHashState,
     /// See [`UploadSpec::max_file`].
     max_file: u64,
 }
@@ -69,9 +69,9 @@ pub struct UploadWriter {
 const LEASE_RENEW_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long spool space stays reserved for an idle upload. Longer than a client needs to reconnect.
-const SPACE_RESERVATION_MS: u64 = 10 * 60 * 1_000;
+const SPOOL_RESERVATION_TTL_MS: u64 = 10 * 60 * 1_000;
 
-impl Intake {
+impl UploadPipeline {
     /// Creates an upload. Returns `None` if the ID already exists.
     ///
     /// # Errors
@@ -98,7 +98,7 @@ impl Intake {
             free_bytes: self.0.spool.free_bytes().await?,
             max_bytes_per_key: self.0.config.max_spool.bytes() / 2,
             max_upload_bytes: self.size_limit(max_file),
-            idle_cutoff_ms: upload.expires_at_ms.saturating_sub(SPACE_RESERVATION_MS),
+            idle_cutoff_ms: upload.expires_at_ms.saturating_sub(SPOOL_RESERVATION_TTL_MS),
         };
         match self.0.store.in_time(self.0.store.add_upload(&upload, Some(space))).await? {
             CreateUploadOutcome::Created(lease) => {
@@ -138,7 +138,7 @@ impl Intake {
             upload,
             lease,
             guard,
-            early_hashing: EarlyHashing::Possible,
+            early_hashing: EarlyHashState::Possible,
             max_file,
         })
     }
@@ -171,11 +171,15 @@ impl Intake {
     pub async fn delete_upload(&self, id: &str) -> Result<(), Refusal> {
         // Preempt the current writer, whose upload is about to disappear.
         let _guard = self.0.writers.take_over(id).await.ok_or(Refusal::UploadBusy)?;
-        self.delete_upload_as(id, None).await
+        self.delete_upload_with_lease(id, None).await
     }
 
     /// Deletes an upload, unless another writer holds a lease other than `lease`.
-    async fn delete_upload_as(&self, id: &str, lease: Option<&UploadLease>) -> Result<(), Refusal> {
+    async fn delete_upload_with_lease(
+        &self,
+        id: &str,
+        lease: Option<&UploadLease>,
+    ) -> Result<(), Refusal> {
         if let Some(name) = self.0.store.in_time(self.0.store.remove_upload(id, lease)).await? {
             self.remove_spooled(&name).await;
         }
@@ -199,7 +203,7 @@ impl Intake {
 
 impl UploadWriter {
     /// Returns the upload's current state.
-    pub fn upload(&self) -> &Upload {
+    pub fn upload_state(&self) -> &Upload {
         &self.upload
     }
 
@@ -242,10 +246,10 @@ impl UploadWriter {
             if let Some(checksum) = &mut checksum {
                 checksum.update(&chunk);
             }
-            if let Err(refusal) = self.check_length(writer.length() + chunk.len() as u64) {
+            if let Err(refusal) = self.check_length(writer.total_bytes() + chunk.len() as u64) {
                 break Err(refusal);
             }
-            writer.buffer(&chunk);
+            writer.append_to_buffer(&chunk);
             if let Err(error) = writer.flush_if_full().await {
                 break Err(error.into());
             }
@@ -267,7 +271,7 @@ impl UploadWriter {
             let is_valid = checksum.matches();
             if outcome.is_err() || !is_valid {
                 // The background hasher may have read the discarded bytes.
-                self.early_hashing = EarlyHashing::Impossible;
+                self.early_hashing = EarlyHashState::Impossible;
                 spool.truncate(&lease, &name, offset).await?;
                 return outcome.and(Err(Refusal::ChecksumDiffers));
             }
@@ -304,7 +308,7 @@ impl UploadWriter {
                 Err(refusal)
             }
             Err(refusal) => {
-                self.intake.delete_upload_as(&self.upload.id, Some(&self.lease)).await?;
+                self.intake.delete_upload_with_lease(&self.upload.id, Some(&self.lease)).await?;
                 Err(refusal)
             }
         }

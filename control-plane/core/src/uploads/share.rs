@@ -2,15 +2,15 @@
 
 use wcdn_store::vaults::model::Vault;
 
-use super::Intake;
+use super::UploadPipeline;
 use crate::refusal::Refusal;
 
-impl Intake {
+impl UploadPipeline {
     /// Checks that an upload fits into half of the spool, together with its owner's stuck uploads.
     ///
     /// # Errors
     /// [`Refusal::SpoolFull`] if it does not. An owner without stuck uploads always passes.
-    pub(crate) async fn check_spool_share(
+    pub(crate) async fn check_owner_spool_limit(
         &self,
         vault: &Vault,
         length: u64,
@@ -20,7 +20,7 @@ impl Intake {
             return Ok(());
         }
         let store = &self.0.store;
-        let stuck = store.in_time(store.stuck_spool_bytes(&vault.settings.owner)).await?;
+        let stuck = store.in_time(store.stuck_upload_spool_bytes(&vault.settings.owner)).await?;
         if stuck > 0 && stuck.saturating_add(length) > share {
             return Err(Refusal::SpoolFull);
         }

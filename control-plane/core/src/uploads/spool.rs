@@ -196,14 +196,14 @@ impl Spool {
 
     /// Returns a whole entry as a file, for random access.
     pub async fn open_entry(&self, name: &str) -> Result<File, SpoolError> {
-        let file = self.open_growing(name).await?;
-        self.fill_range(name, &file, 0..u64::MAX).await?;
+        let file = self.open_incomplete_entry(name).await?;
+        self.ensure_range_in_file(name, &file, 0..u64::MAX).await?;
         Ok(file)
     }
 
     /// Returns a file for an entry that is still growing. Only ranges that were [filled](Self::fill) are sure to be
     /// present.
-    pub(crate) async fn open_growing(&self, name: &str) -> Result<File, SpoolError> {
+    pub(crate) async fn open_incomplete_entry(&self, name: &str) -> Result<File, SpoolError> {
         match &self.backend {
             SpoolBackend::Folder(folder) => {
                 let (folder, name) = (Arc::clone(folder), name.to_owned());
@@ -213,8 +213,8 @@ impl Spool {
         }
     }
 
-    /// Ensures that a file from [`Self::open_growing`] contains this byte range, up to the end of the entry.
-    pub(crate) async fn fill_range(
+    /// Ensures that a file from [`Self::open_incomplete_entry`] contains this byte range, up to the end of the entry.
+    pub(crate) async fn ensure_range_in_file(
         &self,
         name: &str,
         file: &File,
@@ -246,7 +246,7 @@ impl Spool {
             SpoolBackend::Table(rows) => rows.list_names_before(&before).await?,
         };
         if !names.is_empty() {
-            let needed = self.store.in_time(self.store.needed_in_spool(&names)).await?;
+            let needed = self.store.in_time(self.store.filter_needed_spool_names(&names)).await?;
             names.retain(|name| !needed.contains(name));
         }
         Ok(names)

@@ -62,16 +62,16 @@ impl<'a> SpoolWriter<'a> {
     }
 
     /// Returns the total length, including buffered bytes.
-    pub(super) fn length(&self) -> u64 {
+    pub(super) fn total_bytes(&self) -> u64 {
         self.written + self.buffered.len() as u64
     }
 
     /// Returns the start of the file, as long as nothing has been written yet.
-    pub(super) fn prefix(&self) -> Option<&[u8]> {
+    pub(super) fn buffered_file_prefix(&self) -> Option<&[u8]> {
         (self.written == 0).then_some(&self.buffered[..])
     }
 
-    pub(super) fn buffer(&mut self, bytes: &[u8]) {
+    pub(super) fn append_to_buffer(&mut self, bytes: &[u8]) {
         if self.buffered.is_empty() {
             // Reserve a whole chunk plus the overflow: growing gradually would double the memory per upload.
             self.buffered.reserve(FLUSH_THRESHOLD + bytes.len());
@@ -119,7 +119,7 @@ mod tests {
         let spool = Spool::open(&config, &fresh.location, &store).await.unwrap();
         let name = Spool::new_entry_name();
         let mut inlet = SpoolWriter::new(&spool, &name, None, 0);
-        inlet.buffer(&vec![7; MAX_CHUNK_BYTES + 9]);
+        inlet.append_to_buffer(&vec![7; MAX_CHUNK_BYTES + 9]);
         assert!(matches!(inlet.flush_if_full().await, Err(SpoolError::Full)));
         inlet.flush().await.unwrap();
         assert_eq!((inlet.written_bytes(), spool.free_bytes().await.unwrap()), (0, 9));

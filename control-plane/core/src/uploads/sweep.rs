@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{MissedTickBehavior, interval};
 use wcdn_store::now_ms;
 
-use super::{Intake, spool::SpoolError};
+use super::{UploadPipeline, spool::SpoolError};
 
 /// Interval between sweeps.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
@@ -14,7 +14,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// long as publishers reject it.
 const ORPHAN_GRACE_MS: u64 = 24 * 3_600 * 1_000;
 
-impl Intake {
+impl UploadPipeline {
     /// Sweeps periodically. Every control plane sweeps all uploads; no other depends on what one deletes.
     pub(super) async fn run_sweep_loop(self) {
         let mut ticks = interval(SWEEP_INTERVAL);

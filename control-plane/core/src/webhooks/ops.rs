@@ -20,7 +20,7 @@ use wcdn_store::{
     },
 };
 
-pub use self::deliveries::{list as list_deliveries, resend, send_test};
+pub use self::deliveries::{list as list_deliveries, resend, send_test_delivery};
 use super::WebhookSender;
 use crate::{
     auth::{Caller, Operation},
@@ -51,7 +51,7 @@ pub async fn create(
         id: WebhookId::new(now),
         name: parse::name(request.name)?,
         url: parse_url(sender, &request.url)?,
-        events: parse_patterns(caller, &request.events)?,
+        events: parse_event_patterns(caller, &request.events)?,
         vaults: resolve_vaults(records, caller, &request.vaults).await?,
         enabled: true,
         disabled_reason: String::new(),
@@ -101,7 +101,10 @@ pub async fn update(
     let change = WebhookChange {
         name: request.name.map(parse::name).transpose()?,
         url: request.url.map(|text| parse_url(sender, &text)).transpose()?,
-        events: request.events.map(|events| parse_patterns(caller, &events.items)).transpose()?,
+        events: request
+            .events
+            .map(|events| parse_event_patterns(caller, &events.items))
+            .transpose()?,
         vaults: match request.vaults {
             Some(vaults) => Some(resolve_vaults(records, caller, &vaults.items).await?),
             None => None,
@@ -188,7 +191,7 @@ pub async fn send_event(
         sender_id: caller.key.id.as_str(),
     };
     let body = build_payload_with_source(Some(origin), &kind, now_ms(), &data);
-    let draft = AuditDraft::done(
+    let draft = AuditDraft::new_successful(
         AuditCategory::Operation,
         const { Operation::SendEvent.audit_action() },
         caller.author(),
@@ -260,8 +263,8 @@ fn parse_url(sender: &WebhookSender, text: &str) -> Result<Url, Refusal> {
 }
 
 /// Parses event patterns and checks that the caller may see those events. A key always receives events about itself.
-fn parse_patterns(caller: &Caller, texts: &[String]) -> Result<Vec<EventPattern>, Refusal> {
-    check_count("events", texts.len())?;
+fn parse_event_patterns(caller: &Caller, texts: &[String]) -> Result<Vec<EventPattern>, Refusal> {
+    check_filter_entry_count("events", texts.len())?;
     let pattern = |(n, text): (usize, &String)| {
         let invalid =
             |error| Refusal::invalid(format!("events[{n}]"), format!("is invalid: {error}"));
@@ -279,7 +282,7 @@ async fn resolve_vaults(
     caller: &Caller,
     texts: &[String],
 ) -> Result<Vec<VaultId>, Refusal> {
-    check_count("vaults", texts.len())?;
+    check_filter_entry_count("vaults", texts.len())?;
     let mut ids = Vec::with_capacity(texts.len());
     for text in texts {
         ids.push(ops::find(records, caller, text).await?.id);
@@ -287,7 +290,7 @@ async fn resolve_vaults(
     Ok(ids)
 }
 
-fn check_count(field: &str, count: usize) -> Result<(), Refusal> {
+fn check_filter_entry_count(field: &str, count: usize) -> Result<(), Refusal> {
     if count <= MAX_FILTER_ENTRIES {
         return Ok(());
     }

@@ -29,10 +29,10 @@ const HOUR_S: u64 = 3_600;
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * HOUR_S);
 
 /// A webhook that has failed continuously for this long is disabled.
-const DISABLE_AFTER_MS: u64 = 3 * 24 * HOUR_S * 1_000;
+const DISABLE_AFTER_FAILING_MS: u64 = 3 * 24 * HOUR_S * 1_000;
 
 /// Builds the record of a delivery attempt.
-pub(super) fn attempt_record(
+pub(super) fn build_attempt_record(
     at_ms: u64,
     result: &Result<OutboundResponse, SendError>,
 ) -> AttemptRecord {
@@ -105,7 +105,7 @@ pub(super) fn disable_reason(
     let last = attempts.last()?;
     let all_failed = attempts.iter().all(|attempt| !attempt.problem.is_empty());
     let since = Some(webhook.failing_since_ms).filter(|since| *since > 0)?;
-    let should_disable = all_failed && now_ms.saturating_sub(since) >= DISABLE_AFTER_MS;
+    let should_disable = all_failed && now_ms.saturating_sub(since) >= DISABLE_AFTER_FAILING_MS;
     should_disable
         .then(|| format!("every delivery failed for three days; last error: {}", last.problem))
 }
@@ -130,7 +130,7 @@ mod tests {
 
     fn judged(status: u16, before: u32, retry_after: Option<u64>) -> DeliveryOutcome {
         let answer = answer(status, retry_after);
-        let tried = attempt_record(1_000, &Ok(answer.clone()));
+        let tried = build_attempt_record(1_000, &Ok(answer.clone()));
         retry_decision(&tried, before, Some(&answer), 0.5)
     }
 

@@ -10,7 +10,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use wcdn_store::{
     Store, StoreError,
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms,
     webhooks::{
         deliveries::{DeliveryBatch, DeliveryResult},
@@ -25,7 +25,7 @@ use super::{WebhookSender, retry};
 pub(super) struct DeliveryWorker {
     pub(super) sender: WebhookSender,
     pub(super) store: Store,
-    pub(super) fence: Fence,
+    pub(super) fence: FencingToken,
 }
 
 /// Polling interval for new events and due deliveries.
@@ -88,7 +88,7 @@ impl DeliveryWorker {
                     let due = self.retry_forever("webhooks due", || self.store.webhooks_due(now_ms())).await;
                     for webhook in due {
                         if active.insert(webhook.clone()) {
-                            in_flight.push(self.drain_webhook(webhook));
+                            in_flight.push(self.drain_webhook_deliveries(webhook));
                         }
                     }
                 }
@@ -97,7 +97,7 @@ impl DeliveryWorker {
     }
 
     /// Sends one webhook's due deliveries until none are left.
-    async fn drain_webhook(&self, id: WebhookId) -> WebhookId {
+    async fn drain_webhook_deliveries(&self, id: WebhookId) -> WebhookId {
         loop {
             let webhook = self
                 .retry_forever("live webhook", || self.store.active_webhook(&id, now_ms()))
@@ -112,7 +112,7 @@ impl DeliveryWorker {
                 return id;
             }
             let results = self.attempt_batch(&webhook, due).await;
-            let batch = batch_result(webhook, results);
+            let batch = build_delivery_batch(webhook, results);
             self.retry_forever("record delivery batch", || {
                 self.store.record_delivery_batch(self.fence, &batch)
             })
@@ -166,7 +166,7 @@ impl DeliveryWorker {
             let prune = || self.store.prune_webhook_deliveries(self.fence, before_ms);
             while self.retry_forever("delete", prune).await {}
             let disable_full =
-                || self.store.disable_full_webhooks(self.fence, MAX_PENDING_DELIVERIES);
+                || self.store.disable_backlogged_webhooks(self.fence, MAX_PENDING_DELIVERIES);
             for name in self.retry_forever("count", disable_full).await {
                 tracing::warn!(
                     webhook = name,
@@ -200,7 +200,10 @@ impl DeliveryWorker {
 }
 
 /// Builds the database update for a batch of attempts.
-fn batch_result(webhook: Webhook, tried: Vec<(DeliveryResult, Option<Duration>)>) -> DeliveryBatch {
+fn build_delivery_batch(
+    webhook: Webhook,
+    tried: Vec<(DeliveryResult, Option<Duration>)>,
+) -> DeliveryBatch {
     let now_ms = now_ms();
     let retry_after =
         tried.iter().filter_map(|(_, retry_after)| *retry_after).max().unwrap_or_default();

@@ -10,7 +10,8 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1::{self as admin, PinState};
 
 use crate::server::{
-    accepted::change_response, error::Problem, id::Id, read, read::list_query, request::ApiCall,
+    accepted::accepted_change_response, error::Problem, id::Id, read, read::list_query,
+    request::ApiCall,
 };
 
 list_query! {
@@ -65,7 +66,7 @@ pub(crate) async fn pin(call: ApiCall, id: Id, body: Body) -> Result<Response, P
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::PinRequest { ids: vec![id], note, idempotency_token };
     let done = ops::pin(&call.services.records, &call.services.nodes, &caller, request).await?;
-    Ok(change_response(done.change))
+    Ok(accepted_change_response(done.change))
 }
 
 /// Get the status of a pin
@@ -93,5 +94,5 @@ pub(crate) async fn unpin(call: ApiCall, id: Id) -> Result<Response, Problem> {
     let idempotency_token = read::idempotency_key(&call.head.headers)?;
     let request = admin::UnpinRequest { ids: vec![id], idempotency_token };
     let done = ops::unpin(&call.services.records, &call.services.nodes, &caller, request).await?;
-    Ok(change_response(done.change))
+    Ok(accepted_change_response(done.change))
 }

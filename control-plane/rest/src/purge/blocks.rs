@@ -23,7 +23,7 @@ use wcdn_json::{
 use wcdn_proto::pb::admin::v1 as admin;
 
 use crate::server::{
-    accepted::change_response,
+    accepted::accepted_change_response,
     error::Problem,
     id::Id,
     read,
@@ -57,7 +57,7 @@ pub(crate) async fn block(call: ApiCall, id: Id, body: Body) -> Result<Response,
     let request = admin::BlockRequest { ids: vec![id], reason, idempotency_token };
     let response =
         ops::block(&call.services.records, &call.services.nodes, &caller, request).await?;
-    Ok(change_response(response.change))
+    Ok(accepted_change_response(response.change))
 }
 
 /// Unblock content
@@ -72,7 +72,7 @@ pub(crate) async fn unblock(call: ApiCall, id: Id) -> Result<Response, Problem> 
     let request = admin::UnblockRequest { ids: vec![id], idempotency_token };
     let response =
         ops::unblock(&call.services.records, &call.services.nodes, &caller, request).await?;
-    Ok(change_response(response.change))
+    Ok(accepted_change_response(response.change))
 }
 
 /// Query parameters for a denylist import.

@@ -11,7 +11,7 @@ use wcdn_proto::pb::admin::v1 as admin;
 use super::paths::HOME;
 
 /// A change that was made, and where its receipt is.
-pub(crate) fn change_response(change: Option<admin::Change>) -> Response {
+pub(crate) fn accepted_change_response(change: Option<admin::Change>) -> Response {
     let change = change.unwrap_or_default();
     let location = format!("{HOME}/changes/{}", change.id);
     let response = Changed { change: change.into() };

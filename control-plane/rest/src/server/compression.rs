@@ -8,7 +8,7 @@ use http::{
 use tower_http::compression::{CompressionLayer, Predicate};
 
 /// Minimum body size to compress, in bytes. A smaller body already fits in one packet.
-const MIN_COMPRESSED_LEN: u64 = 1_400;
+const MIN_BYTES_TO_COMPRESS: u64 = 1_400;
 
 /// Returns the layer that compresses large JSON responses.
 pub(crate) fn layer() -> CompressionLayer<LargeJsonPredicate> {
@@ -23,7 +23,7 @@ pub(crate) struct LargeJsonPredicate;
 impl Predicate for LargeJsonPredicate {
     fn should_compress<B: HttpBody>(&self, response: &Response<B>) -> bool {
         let headers = response.headers();
-        response.body().size_hint().exact().is_some_and(|length| length >= MIN_COMPRESSED_LEN)
+        response.body().size_hint().exact().is_some_and(|length| length >= MIN_BYTES_TO_COMPRESS)
             && headers.get(CONTENT_TYPE).is_some_and(|it| it == "application/json")
             && !headers.contains_key(ETAG)
     }

@@ -58,7 +58,7 @@ pub(crate) fn static_routes(files: &[EmbeddedFile]) -> Router<Arc<Services>> {
             get(move |call: ApiCall| async move { serve_index(call, index.as_deref()).await }),
         )
         .fallback(move |call: ApiCall| async move {
-            if !is_navigation(&call.head) {
+            if !is_browser_navigation(&call.head) {
                 return Err(Problem::NoPath);
             }
             let page = serve_index(call, fallback_index.as_deref()).await;
@@ -82,7 +82,7 @@ async fn serve_index(call: ApiCall, index: Option<&StaticFile>) -> Result<Respon
 }
 
 /// Whether the request is a browser navigation: it accepts HTML, and its path is not a file or an API route.
-fn is_navigation(Parts { method, uri, headers, .. }: &Parts) -> bool {
+fn is_browser_navigation(Parts { method, uri, headers, .. }: &Parts) -> bool {
     let path = uri.path();
     let last = path.rsplit('/').next().unwrap_or_default();
     let wants_page = |accept: &HeaderValue| accept.as_bytes().starts_with(b"text/html");
@@ -125,7 +125,7 @@ mod tests {
 
     fn opened(method: Method, path: &str, accept: &str) -> bool {
         let request = http::Request::builder().method(method).uri(path).header(ACCEPT, accept);
-        is_navigation(&request.body(()).unwrap().into_parts().0)
+        is_browser_navigation(&request.body(()).unwrap().into_parts().0)
     }
 
     #[test]

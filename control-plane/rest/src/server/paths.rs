@@ -20,6 +20,6 @@ pub(crate) fn is_upload_request(head: &Parts) -> bool {
 }
 
 /// Whether the body must be buffered before forwarding, because Tusky requires a length and the client sent none.
-pub(crate) fn needs_buffering(head: &Parts, body: &Body) -> bool {
+pub(crate) fn needs_body_buffering(head: &Parts, body: &Body) -> bool {
     head.uri.path().starts_with(TUSKY_PREFIX) && body.size_hint().exact().is_none()
 }

@@ -16,7 +16,9 @@ use serde::{Deserialize, de::DeserializeOwned};
 use wcdn_core::{ops::parse::entries, refusal::Refusal};
 use wcdn_proto::written;
 
-use self::serde_text::{message_names_field, query_problem, simplify_type_names, to_problem};
+use self::serde_text::{
+    message_mentions_field, query_rejection_to_problem, simplify_type_names, to_problem,
+};
 use super::{bodies::BudgetSpent, error::Problem};
 
 /// Bytes of a body, where nothing else is said.
@@ -174,7 +176,7 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
         let (path, cause) =
             (error.path().to_string(), simplify_type_names(&error.inner().to_string()));
         // Of what no field is known, the text tells which.
-        let is_named = path != "." && !path.ends_with('?') && !message_names_field(&cause);
+        let is_named = path != "." && !path.ends_with('?') && !message_mentions_field(&cause);
         if is_named {
             Problem::from(Refusal::invalid(path, format!("is invalid: {cause}")))
         } else {
@@ -190,7 +192,9 @@ fn parsed<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
 /// [`Problem`] names the parameter.
 pub(crate) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
     let read = axum::extract::Query::<T>::try_from_uri(uri);
-    let told = |error: axum::extract::rejection::QueryRejection| query_problem(&error.body_text());
+    let told = |error: axum::extract::rejection::QueryRejection| {
+        query_rejection_to_problem(&error.body_text())
+    };
     read.map(|query| query.0).map_err(told)
 }
 

@@ -186,7 +186,7 @@ pub(crate) async fn handle(
     let brings_files = paths::is_upload_request(&head);
     let leftover = UnreadBody::new(head.version, brings_files);
     let body = leftover.track(body, &head.headers);
-    let is_held = !brings_files || paths::needs_buffering(&head, &body);
+    let is_held = !brings_files || paths::needs_body_buffering(&head, &body);
     let body = if is_held { body_budget.admit(body, &taken) } else { body };
     let request = Request::from_parts(head, body);
     let is_last = leads_beyond(request.version(), request.headers());

@@ -8,11 +8,11 @@ use wcdn_proto::Span;
 const MAX_WAIT: Duration = Duration::from_secs(25);
 
 /// The part of `limits.call_timeout` that is reserved for sending the response.
-const RESPONSE_MARGIN: Duration = Duration::from_secs(1);
+const RESPONSE_TIME_RESERVE: Duration = Duration::from_secs(1);
 
 /// Limits the requested wait, so that the response is sent before the call times out.
 pub(crate) fn capped_wait(requested: Option<Span>, call_timeout: Span) -> Duration {
-    let max = call_timeout.duration().saturating_sub(RESPONSE_MARGIN).min(MAX_WAIT);
+    let max = call_timeout.duration().saturating_sub(RESPONSE_TIME_RESERVE).min(MAX_WAIT);
     requested.map_or(Duration::ZERO, Span::duration).min(max)
 }
 

@@ -25,7 +25,7 @@ use wcdn_core::{
     auth::{Caller, Operation},
     refusal::Refusal,
     services::Services,
-    uploads::{Checksum, PartParams, UploadWriter, ops, ops::UploadParams},
+    uploads::{Checksum, PartParams, UploadWriter, ops, ops::ResumableUploadParams},
 };
 use wcdn_store::uploads::{Upload, UploadConcatRole};
 
@@ -114,7 +114,11 @@ async fn create_upload(call: &ApiCall, body: Body) -> Result<Response, Problem> 
     let concat = headers::parse_upload_concat(headers)?;
     let text = headers::header_text(headers, &UPLOAD_METADATA)?;
     let is_part = matches!(concat, ConcatRole::Partial);
-    let mut params = UploadParams { metadata: text.to_owned(), is_part, ..UploadParams::default() };
+    let mut params = ResumableUploadParams {
+        metadata: text.to_owned(),
+        is_part,
+        ..ResumableUploadParams::default()
+    };
     params.head = metadata::parse_upload_metadata(text)?;
     let services = Arc::clone(&call.services);
     let upload = if let ConcatRole::Final(parts) = concat {
@@ -140,7 +144,7 @@ async fn create_upload(call: &ApiCall, body: Body) -> Result<Response, Problem> 
 async fn begin_upload(
     services: &Services,
     caller: &Caller,
-    params: UploadParams,
+    params: ResumableUploadParams,
     part: Option<PartParams>,
     body: Body,
 ) -> Result<Upload, Refusal> {

@@ -6,7 +6,7 @@ use super::{
     model::{AlertDeliveryAttempt, AlertDeliveryOutcome, AlertWriteTimestamps},
     notices::enqueue_notice,
 };
-use crate::{Store, StoreError, Tx, db::row::from_row, jobs::Fence, number, sql};
+use crate::{Store, StoreError, Tx, db::row::from_row, jobs::FencingToken, number, sql};
 
 /// Values of the `outcome` column.
 pub(crate) const OUTCOME_DELIVERED: i64 = 1;
@@ -65,7 +65,7 @@ impl Store {
         channel: &str,
         deliveries: &[AlertDeliveryAttempt],
         times: AlertWriteTimestamps,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;

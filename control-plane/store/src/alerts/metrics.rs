@@ -6,7 +6,7 @@ use crate::{Store, StoreError, number, sql};
 
 /// A snapshot of the metrics computed from the database.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct StoreMetrics {
+pub struct AlertMetricsSnapshot {
     /// Uploads that are not on Walrus yet.
     pub uploads_waiting: u64,
     /// Uploads from the last day that failed permanently.
@@ -23,7 +23,7 @@ pub struct StoreMetrics {
 const DAY_MS: u64 = 86_400_000;
 
 impl Store {
-    pub async fn alert_metrics(&self, now_ms: u64) -> Result<StoreMetrics, StoreError> {
+    pub async fn alert_metrics(&self, now_ms: u64) -> Result<AlertMetricsSnapshot, StoreError> {
         let day_ago = sql(now_ms.saturating_sub(DAY_MS));
         let (waiting, retained, failed, spent): (i64, i64, i64, i64) = sqlx::query_as(
             "SELECT (SELECT COUNT(*) FROM blobs WHERE spool <> ''), \
@@ -45,7 +45,7 @@ impl Store {
         .fetch_all(&self.readers)
         .await?;
         let failure_status = |(name, since): (String, i64)| (name, since > 0);
-        Ok(StoreMetrics {
+        Ok(AlertMetricsSnapshot {
             uploads_waiting: number(waiting),
             uploads_failed: number(failed),
             uploads_retained: number(retained),

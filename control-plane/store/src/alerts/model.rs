@@ -16,7 +16,7 @@ id! {
 
 /// A rule and the subject that it is evaluated for. The subject is empty for an aggregate rule.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct RuleSubject {
+pub struct RuleAndSubject {
     pub rule: String,
     pub subject: String,
 }
@@ -25,7 +25,7 @@ pub struct RuleSubject {
 #[derive(Debug, Default, PartialEq)]
 pub struct AlertChanges {
     /// Evaluation state of each rule and subject as JSON; `None` if there is no state to keep.
-    pub states: Vec<(RuleSubject, Option<String>)>,
+    pub states: Vec<(RuleAndSubject, Option<String>)>,
     pub fired: Vec<admin::Alert>,
     pub resolved: Vec<ResolvedAlert>,
     /// Alert IDs, each with the channels to notify from now on.
@@ -36,7 +36,7 @@ pub struct AlertChanges {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ResolvedAlert {
     pub id: String,
-    pub rule_subject: RuleSubject,
+    pub rule_subject: RuleAndSubject,
     /// Human-readable reason.
     pub reason: &'static str,
 }
@@ -63,7 +63,7 @@ pub struct AlertWriteTimestamps {
 
 /// The next step for a notification after a delivery attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NoticeDisposition {
+pub enum NotificationNextStep {
     /// No recipient is left to retry.
     Done,
     /// Retry at this Unix time in milliseconds.

@@ -11,15 +11,15 @@ use serde_json::json;
 use super::{
     AlertRow,
     model::{
-        AlertChanges, AlertWriteTimestamps, NoticeDisposition, QueuedNotification, ResolvedAlert,
-        RuleSubject,
+        AlertChanges, AlertWriteTimestamps, NotificationNextStep, QueuedNotification,
+        ResolvedAlert, RuleAndSubject,
     },
 };
 use crate::{
     Store, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
     db::row::from_row,
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -39,12 +39,12 @@ from_row! {
 
 impl Store {
     /// Loads the saved evaluation state of each rule and subject.
-    pub async fn alert_rule_states(&self) -> Result<Vec<(RuleSubject, String)>, StoreError> {
+    pub async fn alert_rule_states(&self) -> Result<Vec<(RuleAndSubject, String)>, StoreError> {
         let rows: Vec<(String, String, String)> =
             sqlx::query_as("SELECT rule, subject, standing FROM alert_standings")
                 .fetch_all(&self.readers)
                 .await?;
-        let read = |(rule, subject, state)| (RuleSubject { rule, subject }, state);
+        let read = |(rule, subject, state)| (RuleAndSubject { rule, subject }, state);
         Ok(rows.into_iter().map(read).collect())
     }
 
@@ -53,7 +53,7 @@ impl Store {
         &self,
         changes: &AlertChanges,
         times: AlertWriteTimestamps,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
@@ -124,16 +124,16 @@ impl Store {
     }
 
     /// Deletes or reschedules a channel's notifications after a delivery attempt.
-    pub async fn settle_notices(
+    pub async fn delete_or_reschedule_notices(
         &self,
         channel: &str,
-        notices: &[(QueuedNotification, NoticeDisposition)],
-        fence: Fence,
+        notices: &[(QueuedNotification, NotificationNextStep)],
+        fence: FencingToken,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         for (notice, disposition) in notices {
-            if let NoticeDisposition::RetryAt(next_at_ms) = disposition {
+            if let NotificationNextStep::RetryAt(next_at_ms) = disposition {
                 reschedule_notice(&mut tx, channel, notice, *next_at_ms).await?;
                 continue;
             }
@@ -151,7 +151,11 @@ impl Store {
     }
 
     /// Deletes alerts that resolved before `before_ms`.
-    pub async fn prune_alerts(&self, before_ms: u64, fence: Fence) -> Result<(), StoreError> {
+    pub async fn prune_alerts(
+        &self,
+        before_ms: u64,
+        fence: FencingToken,
+    ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         sqlx::query("DELETE FROM alerts WHERE ended_at_ms > 0 AND ended_at_ms < $1")
@@ -168,7 +172,7 @@ impl Store {
 
 async fn save_rule_state(
     tx: &mut Tx,
-    subject: &RuleSubject,
+    subject: &RuleAndSubject,
     state: Option<&str>,
 ) -> Result<(), StoreError> {
     let statement = match state {

@@ -7,13 +7,13 @@ use wcdn_proto::pb::admin::v1::{Alert, AlertRule, ChannelKind, Severity, Silence
 use super::{
     model::{
         AlertChanges, AlertDeliveryAttempt, AlertDeliveryOutcome, AlertWriteTimestamps,
-        NoticeDisposition, QueuedNotification, ResolvedAlert, RuleSubject,
+        NotificationNextStep, QueuedNotification, ResolvedAlert, RuleAndSubject,
     },
     *,
 };
 use crate::{
     fleet::cordons::model::{Cordon, CordonCause},
-    jobs::Fence,
+    jobs::FencingToken,
     testing::{Backend, on_both},
 };
 
@@ -26,7 +26,7 @@ on_both!(
     what_was_set_is_listed_until_it_is_removed,
 );
 
-async fn turn(store: &Store) -> Fence {
+async fn turn(store: &Store) -> FencingToken {
     store.take_job("alerts", "test", Duration::ZERO).await.unwrap().unwrap()
 }
 
@@ -35,12 +35,12 @@ fn at(now_ms: u64) -> AlertWriteTimestamps {
     AlertWriteTimestamps { now_ms, notify_at_ms: now_ms + 30_000 }
 }
 
-fn watched() -> RuleSubject {
-    RuleSubject { rule: "errors".to_owned(), subject: "eu".to_owned() }
+fn watched() -> RuleAndSubject {
+    RuleAndSubject { rule: "errors".to_owned(), subject: "eu".to_owned() }
 }
 
 /// An alert begins, and these are to hear of it.
-async fn begin(store: &Store, fence: Fence, now_ms: u64, channels: &[&str]) {
+async fn begin(store: &Store, fence: FencingToken, now_ms: u64, channels: &[&str]) {
     let alert = Alert { id: "alr_1".to_owned(), rule: "errors".to_owned(), ..Alert::default() };
     let channels = channels.iter().map(|channel| (*channel).to_owned()).collect();
     let changes = AlertChanges {
@@ -52,7 +52,7 @@ async fn begin(store: &Store, fence: Fence, now_ms: u64, channels: &[&str]) {
     store.save_alert_changes(&changes, at(now_ms), fence).await.unwrap();
 }
 
-async fn end(store: &Store, fence: Fence, now_ms: u64) {
+async fn end(store: &Store, fence: FencingToken, now_ms: u64) {
     let ended =
         ResolvedAlert { id: "alr_1".to_owned(), rule_subject: watched(), reason: "it is well" };
     let changes = AlertChanges {
@@ -82,15 +82,21 @@ fn delivery(
 }
 
 /// All that is due of a channel comes to this. Notices that are done were delivered.
-async fn settle(store: &Store, fence: Fence, channel: &str, now_ms: u64, fate: NoticeDisposition) {
+async fn settle(
+    store: &Store,
+    fence: FencingToken,
+    channel: &str,
+    now_ms: u64,
+    fate: NotificationNextStep,
+) {
     let due = store.due_notices(now_ms).await.unwrap().remove(channel).unwrap();
-    if fate == NoticeDisposition::Done {
+    if fate == NotificationNextStep::Done {
         let sent = [delivery("", due[0].alert.ended_at_ms > 0, AlertDeliveryOutcome::Delivered)];
         store.record_alert_deliveries(channel, &sent, at(now_ms), fence).await.unwrap();
     }
-    let fates: Vec<(QueuedNotification, NoticeDisposition)> =
+    let fates: Vec<(QueuedNotification, NotificationNextStep)> =
         due.into_iter().map(|notice| (notice, fate)).collect();
-    store.settle_notices(channel, &fates, fence).await.unwrap();
+    store.delete_or_reschedule_notices(channel, &fates, fence).await.unwrap();
 }
 
 async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolution(
@@ -106,7 +112,7 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
         delivery("4", false, AlertDeliveryOutcome::ThrottledUntil(950_000)),
     ];
     store.record_alert_deliveries("sms", &attempts, at(30_000), first).await.unwrap();
-    settle(&store, first, "sms", 30_000, NoticeDisposition::RetryAt(900_000)).await;
+    settle(&store, first, "sms", 30_000, NotificationNextStep::RetryAt(900_000)).await;
 
     let second = turn(&store).await;
     let stale = store.record_alert_deliveries("sms", &attempts, at(31_000), first).await;
@@ -116,7 +122,7 @@ async fn a_partial_delivery_survives_a_takeover_and_does_not_delay_the_resolutio
 
     end(&store, second, 40_000).await;
     assert_eq!(due(&store, 70_000).await, [("sms".to_owned(), false), ("sms".to_owned(), true)]);
-    settle(&store, second, "sms", 70_000, NoticeDisposition::Done).await;
+    settle(&store, second, "sms", 70_000, NotificationNextStep::Done).await;
     assert!(store.alert_deliveries("sms").await.unwrap().is_empty());
     assert_eq!(store.query_alerts(true, "", 9).await.unwrap()[0].told, ["sms"]);
 }
@@ -128,13 +134,13 @@ async fn each_channel_is_told_once_that_an_alert_began_and_once_that_it_ended(ba
     assert!(due(&store, 30_000).await.is_empty(), "others may join");
     let begun = |name: &str| (name.to_owned(), false);
     assert_eq!(due(&store, 31_000).await, [begun("mail"), begun("pager")]);
-    settle(&store, fence, "mail", 31_000, NoticeDisposition::Done).await;
-    settle(&store, fence, "pager", 31_000, NoticeDisposition::RetryAt(60_000)).await;
+    settle(&store, fence, "mail", 31_000, NotificationNextStep::Done).await;
+    settle(&store, fence, "pager", 31_000, NotificationNextStep::RetryAt(60_000)).await;
     end(&store, fence, 40_000).await;
     assert_eq!(due(&store, 60_000).await, [begun("pager")]);
-    settle(&store, fence, "pager", 60_000, NoticeDisposition::Done).await;
+    settle(&store, fence, "pager", 60_000, NotificationNextStep::Done).await;
     assert_eq!(due(&store, 70_000).await, [("mail".to_owned(), true)], "pager heard of both");
-    settle(&store, fence, "mail", 70_000, NoticeDisposition::Done).await;
+    settle(&store, fence, "mail", 70_000, NotificationNextStep::Done).await;
     assert!(due(&store, 9_000_000).await.is_empty());
     assert!(store.query_alerts(false, "", 9).await.unwrap().is_empty());
     let alerts = store.query_alerts(true, "", 9).await.unwrap();
@@ -152,9 +158,9 @@ async fn an_end_is_told_even_if_it_came_while_the_beginning_was_sent(backend: Ba
     end(&store, fence, 31_000).await;
     let firing = [delivery("", false, AlertDeliveryOutcome::Delivered)];
     store.record_alert_deliveries("mail", &firing, at(32_000), fence).await.unwrap();
-    let told: Vec<(QueuedNotification, NoticeDisposition)> =
-        sent.into_iter().map(|notice| (notice, NoticeDisposition::Done)).collect();
-    store.settle_notices("mail", &told, fence).await.unwrap();
+    let told: Vec<(QueuedNotification, NotificationNextStep)> =
+        sent.into_iter().map(|notice| (notice, NotificationNextStep::Done)).collect();
+    store.delete_or_reschedule_notices("mail", &told, fence).await.unwrap();
     assert_eq!(due(&store, 62_000).await, [("mail".to_owned(), true)]);
 }
 

@@ -6,12 +6,12 @@
 use prost::Message as _;
 use wcdn_proto::KeyId;
 
-use super::{buckets::TrafficDimension, rows::PendingIncrements, tally::BucketCounters};
+use super::{buckets::TrafficDimension, rows::PendingBucketIncrements, tally::BucketCounters};
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
     db::{row::from_row, statement::Statement},
     files::log_change::Certification,
-    jobs::Fence,
+    jobs::FencingToken,
     keys::model::Use,
     now_ms, number, sql,
     vaults::model::Vault,
@@ -127,7 +127,7 @@ async fn enqueue_activity(tx: &mut Tx, activities: Vec<PendingActivity>) -> Resu
         insert.rows(activities, |row, PendingActivity { subject, name, owner, tally }| {
             row.bind(base32::encode(&rand::random::<[u8; 15]>()))
                 .bind(now)
-                .bind(subject.code())
+                .bind(subject.db_code())
                 .bind(name)
                 .bind(owner)
                 .bind(tally.encode_to_vec());
@@ -139,7 +139,7 @@ async fn enqueue_activity(tx: &mut Tx, activities: Vec<PendingActivity>) -> Resu
 
 impl Store {
     /// Adds one batch of queued activity to the analytics. Returns whether more may remain.
-    pub async fn aggregate_activity(&self, fence: Fence) -> Result<bool, StoreError> {
+    pub async fn aggregate_activity(&self, fence: FencingToken) -> Result<bool, StoreError> {
         let any: Option<String> = sqlx::query_scalar("SELECT id FROM traffic_news LIMIT 1")
             .fetch_optional(&self.readers)
             .await?;
@@ -150,7 +150,7 @@ impl Store {
         self.in_time(self.aggregate_activity_batch(fence)).await
     }
 
-    async fn aggregate_activity_batch(&self, fence: Fence) -> Result<bool, StoreError> {
+    async fn aggregate_activity_batch(&self, fence: FencingToken) -> Result<bool, StoreError> {
         let (mut tx, _) = self.begin_traffic_write().await?;
         fence.hold(&mut tx).await?;
         let rows: Vec<Row> = sqlx::query_as(
@@ -160,9 +160,9 @@ impl Store {
         .bind(AGGREGATION_BATCH_SIZE)
         .fetch_all(&mut *tx)
         .await?;
-        let mut increments = PendingIncrements::default();
+        let mut increments = PendingBucketIncrements::default();
         for Row { at_ms, subject, name, owner, figures } in &rows {
-            let subject = TrafficDimension::from_code(*subject).ok_or(CORRUPT_ACTIVITY_ERROR)?;
+            let subject = TrafficDimension::from_db_code(*subject).ok_or(CORRUPT_ACTIVITY_ERROR)?;
             let tally = BucketCounters::decode(&figures[..]).map_err(|_| CORRUPT_ACTIVITY_ERROR)?;
             increments.add_activity(subject, (name, owner), number(*at_ms), &tally);
             let all = BucketCounters { label: String::new(), ..tally };

@@ -97,7 +97,7 @@ impl BucketSize {
         }
     }
 
-    pub(super) fn code(self) -> i64 {
+    pub(super) fn db_code(self) -> i64 {
         i64::from(self as i32)
     }
 }
@@ -118,8 +118,8 @@ impl TrafficDimension {
     pub(super) const REGION_TOP_LISTS: [Self; 2] = [Self::RegionContents, Self::RegionNames];
 
     /// Decodes a stored subject code.
-    pub(super) fn from_code(code: i64) -> Option<Self> {
-        Self::ALL.into_iter().find(|subject| subject.code() == code)
+    pub(super) fn from_db_code(code: i64) -> Option<Self> {
+        Self::ALL.into_iter().find(|subject| subject.db_code() == code)
     }
 
     /// Returns the bucket sizes that are stored for this subject.
@@ -156,15 +156,15 @@ impl TrafficDimension {
         }
     }
 
-    pub(super) fn code(self) -> i64 {
+    pub(super) fn db_code(self) -> i64 {
         i64::from(self as i32)
     }
 }
 
 impl BucketKey {
     pub(super) fn bind(&self, row: &mut Row<'_>) {
-        row.bind(self.step.code())
-            .bind(self.subject.code())
+        row.bind(self.step.db_code())
+            .bind(self.subject.db_code())
             .bind(sql(self.at_ms))
             .bind(&self.name)
             .bind(&self.owner);

@@ -25,10 +25,10 @@ const MAX_QUERIED_ROWS: i64 = 2_000;
 
 /// Reported traffic per content and per name, grouped by hour and region.
 #[derive(Debug, Default)]
-pub(super) struct RecentTraffic(BTreeMap<(RecentTrafficTable, u64, String), HourCounts>);
+pub(super) struct RecentTraffic(BTreeMap<(RecentTrafficTable, u64, String), HourlyContentTraffic>);
 
 /// Requests and bytes of one hour, by content and vault.
-type HourCounts = BTreeMap<(Vec<u8>, String), (u64, u64)>;
+type HourlyContentTraffic = BTreeMap<(Vec<u8>, String), (u64, u64)>;
 
 impl RecentTraffic {
     /// Adds to a row. Except in [`RecentTrafficTable::VaultContents`], a content must have the same vault in every call.
@@ -104,7 +104,7 @@ impl Store {
             &tx,
             "SELECT content, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT), named FROM ",
         );
-        push_recent_rows(&mut select, filter);
+        push_uncompacted_rows_subquery(&mut select, filter);
         select.push(" GROUP BY content, named ORDER BY ").push(if by_bytes { "3" } else { "2" });
         select.push(" DESC LIMIT ").bind(MAX_QUERIED_ROWS);
         let recent: Vec<(Vec<u8>, i64, i64, String)> =
@@ -134,7 +134,7 @@ impl Store {
             &tx,
             "SELECT hour, CAST(SUM(requests) AS BIGINT), CAST(SUM(bytes) AS BIGINT) FROM ",
         );
-        push_recent_rows(&mut select, filter);
+        push_uncompacted_rows_subquery(&mut select, filter);
         select.push(" WHERE content = ").bind(content.to_vec()).push(" GROUP BY hour");
         let recent: Vec<(i64, i64, i64)> = select.build_as().fetch_all(&mut *tx).await?;
         tx.rollback().await?;
@@ -158,7 +158,7 @@ impl Store {
 
 /// Appends a subquery for the rows that are not compacted yet. Its column `named` is the vault in the URL, if there was
 /// one.
-fn push_recent_rows(select: &mut Statement, filter: &TrafficFilter) {
+fn push_uncompacted_rows_subquery(select: &mut Statement, filter: &TrafficFilter) {
     for (n, table) in filter.subject.recent_tables().iter().enumerate() {
         select.push(if n == 0 { "(" } else { " UNION ALL " });
         select.push("SELECT hour, content, requests, bytes, ");

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft},
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -55,7 +55,7 @@ impl Store {
         day_ms: u64,
         day: &str,
         detail: Value,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<(), StoreError> {
         let _guard = self.traffic.write_lock.lock().await;
         self.in_time(async {
@@ -81,7 +81,7 @@ impl Store {
         &self,
         retention: &config::Analytics,
         now_ms: u64,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
@@ -96,8 +96,8 @@ impl Store {
                      AND at_ms <= COALESCE((SELECT at_ms FROM traffic WHERE step = $1 \
                      AND subject = $2 AND at_ms < $3 ORDER BY at_ms LIMIT 1 OFFSET $4), $3)",
                 )
-                .bind(step.code())
-                .bind(subject.code())
+                .bind(step.db_code())
+                .bind(subject.db_code())
                 .bind(sql(before_ms))
                 .bind(PRUNE_BATCH_SIZE)
                 .execute(&mut *tx)

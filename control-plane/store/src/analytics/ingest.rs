@@ -9,7 +9,7 @@ use super::{
     buckets::{BucketSize, RecentTrafficTable, TrafficDimension},
     contents::{self, RecentTraffic},
     owners::ContentAttribution,
-    rows::PendingIncrements,
+    rows::PendingBucketIncrements,
     tally::BucketCounters,
     top_lists::ContentTraffic,
 };
@@ -18,7 +18,7 @@ use crate::{Store, StoreError, Tx, number, sql};
 /// Limits on the reports, and on their content entries, in one transaction. Other writers wait during it, and a larger
 /// batch would make all its reports time out and be resent.
 const MAX_BATCH_REPORTS: usize = 16;
-const MAX_BATCH_CONTENTS: usize = 50_000;
+const MAX_CONTENT_ENTRIES_PER_BATCH: usize = 50_000;
 
 /// A validated traffic report from a node.
 #[derive(Debug, Clone)]
@@ -70,7 +70,7 @@ pub(super) struct QueuedReport {
 /// The increments accumulated from one batch of reports.
 #[derive(Debug, Default)]
 struct BatchTotals {
-    increments: PendingIncrements,
+    increments: PendingBucketIncrements,
     recent: RecentTraffic,
 }
 
@@ -117,9 +117,11 @@ impl Store {
             |it| &it.names,
             |record, file| (!record.has_vaults).then_some(&file.content[..]),
         );
-        let current = self.current_contents(&legacy_files).await?;
+        let current = self.current_content_by_file(&legacy_files).await?;
         let records = queued.iter_mut().flat_map(|it| &mut it.report.records);
-        records.filter(|it| !it.has_vaults).for_each(|it| derive_vaults(it, &current));
+        records
+            .filter(|it| !it.has_vaults)
+            .for_each(|it| attribute_requests_to_vaults(it, &current));
         let contents = distinct_ids(
             &queued,
             |it| &it.contents,
@@ -154,7 +156,7 @@ impl Store {
     }
 
     /// Returns the time up to which each node has reported.
-    pub async fn reported_until(&self) -> Result<HashMap<String, u64>, StoreError> {
+    pub async fn traffic_watermarks_by_node(&self) -> Result<HashMap<String, u64>, StoreError> {
         let rows: Vec<(String, i64)> =
             sqlx::query_as("SELECT node, MAX(until_ms) FROM traffic_series GROUP BY node")
                 .fetch_all(&self.readers)
@@ -176,7 +178,10 @@ fn distinct_ids(
 
 /// Moves an older edge's requests by name to the vaults of their files, as far as the record counts them for the files' current
 /// contents. The rest counts as requested by blob ID. `current` maps a file ID to its content and vault.
-fn derive_vaults(record: &mut IntervalTraffic, current: &HashMap<Vec<u8>, (Vec<u8>, String)>) {
+fn attribute_requests_to_vaults(
+    record: &mut IntervalTraffic,
+    current: &HashMap<Vec<u8>, (Vec<u8>, String)>,
+) {
     let mut totals: HashMap<&[u8], &mut ContentTraffic> = HashMap::new();
     let wanted: BTreeSet<&[u8]> = current.values().map(|(content, _)| &content[..]).collect();
     for traffic in &mut record.contents {
@@ -207,7 +212,7 @@ fn next_batch(queued: &mut Vec<QueuedReport>) -> Vec<QueuedReport> {
     let fits = |it: &&QueuedReport| {
         let records = it.report.records.iter();
         contents += records.map(|it| it.contents.len() + it.names.len()).sum::<usize>();
-        contents <= MAX_BATCH_CONTENTS
+        contents <= MAX_CONTENT_ENTRIES_PER_BATCH
     };
     let count = queued.iter().take(MAX_BATCH_REPORTS).take_while(fits).count().max(1);
     queued.drain(..count.min(queued.len())).collect()
@@ -221,7 +226,7 @@ async fn ingest_report(
     BatchTotals { increments, recent }: &mut BatchTotals,
     now_ms: u64,
 ) -> Result<ReportAck, StoreError> {
-    let (last, was_off) = last_record(tx, report).await?;
+    let (last, was_off) = load_report_position(tx, report).await?;
     let new: Vec<&IntervalTraffic> = report.records.iter().filter(|it| it.number > last).collect();
     let Some(latest) = new.last() else {
         return Ok(ReportAck { number: last, became_skewed: false });
@@ -259,7 +264,7 @@ async fn ingest_report(
         }
     }
     let is_off = new.iter().any(|record| record.is_clock_skewed);
-    save_position(tx, report, latest, is_off, now_ms).await?;
+    save_report_position(tx, report, latest, is_off, now_ms).await?;
     Ok(ReportAck { number: latest.number, became_skewed: is_off && !was_off })
 }
 
@@ -282,7 +287,10 @@ fn sum_by_vault<'a>(
 }
 
 /// Returns the number of the last stored record of a series, and whether the node's clock was skewed then.
-async fn last_record(tx: &mut Tx, report: &NodeTrafficReport) -> Result<(u64, bool), StoreError> {
+async fn load_report_position(
+    tx: &mut Tx,
+    report: &NodeTrafficReport,
+) -> Result<(u64, bool), StoreError> {
     let row: Option<(i64, i64)> =
         sqlx::query_as("SELECT number, is_off FROM traffic_series WHERE node = $1 AND series = $2")
             .bind(report.node.as_str())
@@ -292,7 +300,7 @@ async fn last_record(tx: &mut Tx, report: &NodeTrafficReport) -> Result<(u64, bo
     Ok(row.map_or((0, false), |(last, is_clock_skewed)| (number(last), is_clock_skewed != 0)))
 }
 
-async fn save_position(
+async fn save_report_position(
     tx: &mut Tx,
     report: &NodeTrafficReport,
     latest: &IntervalTraffic,
@@ -343,7 +351,9 @@ mod tests {
 
     #[test]
     fn whoever_tells_much_is_written_with_fewer_others_and_all_have_their_turn() {
-        let mut all = Vec::from([MAX_BATCH_CONTENTS + 1, 1, 1, MAX_BATCH_CONTENTS].map(waiting));
+        let mut all = Vec::from(
+            [MAX_CONTENT_ENTRIES_PER_BATCH + 1, 1, 1, MAX_CONTENT_ENTRIES_PER_BATCH].map(waiting),
+        );
         let turns = iter::from_fn(|| Some(next_batch(&mut all).len()).filter(|count| *count > 0));
         assert_eq!(turns.collect::<Vec<_>>(), [1, 2, 1]);
     }

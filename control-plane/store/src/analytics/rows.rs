@@ -21,7 +21,7 @@ const CORRUPT_ANALYTICS_ERROR: StoreError = StoreError::Damaged { what: "analyti
 
 /// Pending increments, by row.
 #[derive(Debug, Default)]
-pub(super) struct PendingIncrements(BTreeMap<BucketKey, BucketCounters>);
+pub(super) struct PendingBucketIncrements(BTreeMap<BucketKey, BucketCounters>);
 
 /// A filter for analytics rows.
 #[derive(Debug, Clone)]
@@ -57,7 +57,7 @@ from_row! {
     }
 }
 
-impl PendingIncrements {
+impl PendingBucketIncrements {
     /// Adds activity at `at_ms` to every bucket size that is stored for the subject.
     pub(super) fn add_activity(
         &mut self,
@@ -69,7 +69,7 @@ impl PendingIncrements {
         for step in subject.bucket_sizes().iter().copied() {
             let (name, owner) = (name.to_owned(), owner.to_owned());
             let key = BucketKey { step, subject, at_ms: step.bucket_start(at_ms), name, owner };
-            self.0.entry(key).or_default().add(&tally.stored_part(step, subject));
+            self.0.entry(key).or_default().add(&tally.counters_to_store(step, subject));
         }
     }
 
@@ -109,8 +109,8 @@ impl Store {
         let day: Option<i64> = sqlx::query_scalar(
             "SELECT at_ms FROM traffic WHERE step = $1 AND subject = $2 AND name = $3 LIMIT 1",
         )
-        .bind(BucketSize::Day.code())
-        .bind(subject.code())
+        .bind(BucketSize::Day.db_code())
+        .bind(subject.db_code())
         .bind(name)
         .fetch_optional(&self.readers)
         .await?;
@@ -203,7 +203,7 @@ pub(super) async fn query_time_range<T: Message + Default>(
 ) -> Result<Vec<TrafficRow<T>>, StoreError> {
     let mut select =
         Statement::new(connection, "SELECT at_ms, name, owner, figures FROM traffic WHERE step = ");
-    select.bind(filter.step.code()).push(" AND subject = ").bind(filter.subject.code());
+    select.bind(filter.step.db_code()).push(" AND subject = ").bind(filter.subject.db_code());
     select.push(" AND at_ms >= ").bind(sql(filter.from_ms));
     select.push(" AND at_ms < ").bind(sql(filter.until_ms));
     if let Some(name) = &filter.name {

@@ -114,7 +114,7 @@ impl BucketCounters {
     }
 
     /// Returns the part that is stored for a subject. Sketches and samples are large, so only regions keep them.
-    pub(super) fn stored_part(&self, step: BucketSize, subject: TrafficDimension) -> Self {
+    pub(super) fn counters_to_store(&self, step: BucketSize, subject: TrafficDimension) -> Self {
         let has_viewers = subject == TrafficDimension::Region;
         let has_samples = has_viewers && step != BucketSize::Minute;
         Self {

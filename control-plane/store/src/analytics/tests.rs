@@ -7,7 +7,7 @@ use super::*;
 use crate::{
     audit::author::Author,
     files::{
-        log_change::{Certification, Certified},
+        log_change::{Certification, CertificationEntry},
         model::{FileName, NewVersion},
     },
     fixtures::{record, told, turn, upload},
@@ -61,7 +61,7 @@ async fn a_record_counts_once_and_one_that_is_lost_is_missed_by_nobody(on: Backe
     assert_eq!(requests(&store, TrafficDimension::Node, BucketSize::Minute).await, 40);
     assert_eq!(tell(1, &[1]).await, 1, "the node lost its state, and begins anew");
     assert_eq!(requests(&store, TrafficDimension::Region, BucketSize::Day).await, 50);
-    assert_eq!(store.reported_until().await.unwrap()["a"], noon() + MINUTE);
+    assert_eq!(store.traffic_watermarks_by_node().await.unwrap()["a"], noon() + MINUTE);
 
     let off = |number| IntervalTraffic { is_clock_skewed: true, ..record(number, noon(), &[]) };
     let went_off = async |records| {
@@ -118,7 +118,7 @@ async fn what_is_old_is_forgotten_and_days_stay(on: Backend) {
     }
     store.add_traffic(told("a", 1, vec![record(6, noon(), &[])]), noon()).await.unwrap();
     store.prune_analytics(&keeps, noon() + 91 * DAY, fence).await.unwrap();
-    assert!(store.reported_until().await.unwrap().is_empty());
+    assert!(store.traffic_watermarks_by_node().await.unwrap().is_empty());
 }
 
 async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
@@ -146,7 +146,7 @@ async fn who_brought_a_blob_first_pays_for_what_is_taken_of_it(on: Backend) {
     let fence = turn(&store).await;
     let blob = BlobId::from_bytes([1; 32]);
     let certification = Certification {
-        blobs: vec![Certified { id: blob.into(), content: ContentId::Blob(blob) }],
+        blobs: vec![CertificationEntry { id: blob.into(), content: ContentId::Blob(blob) }],
         announced: CertifiedBlob { id: blob, length: 10, digest: [1; 32] },
         publisher: "one".to_owned(),
         object: String::new(),

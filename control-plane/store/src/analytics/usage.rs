@@ -12,7 +12,7 @@ use super::{
 use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement},
-    jobs::Fence,
+    jobs::FencingToken,
     number,
     vaults::{model::VaultScope, restrict_to_scope},
 };
@@ -48,7 +48,11 @@ impl Store {
     }
 
     /// Records each vault's stored bytes, so that they are still known after the month ends.
-    pub async fn snapshot_stored_bytes(&self, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
+    pub async fn snapshot_stored_bytes(
+        &self,
+        now_ms: u64,
+        fence: FencingToken,
+    ) -> Result<(), StoreError> {
         let _guard = self.traffic.write_lock.lock().await;
         self.in_time(async {
             let (mut tx, _) = self.begin_traffic_write().await?;

@@ -38,7 +38,7 @@ impl Store {
     }
 
     /// Returns the current content and the vault ID of each file by its ID.
-    pub(super) async fn current_contents(
+    pub(super) async fn current_content_by_file(
         &self,
         files: &[Vec<u8>],
     ) -> Result<HashMap<Vec<u8>, (Vec<u8>, String)>, StoreError> {

@@ -44,7 +44,7 @@ impl ChangeEntries {
         files: Vec<AffectedFile>,
     ) {
         let Some(kind) = request.action.audit_action() else { return };
-        let done = AuditDraft::done(AuditCategory::Operation, kind, request.by.clone());
+        let done = AuditDraft::new_successful(AuditCategory::Operation, kind, request.by.clone());
         let detail = detail::of(&request.action, change, before);
         let target = match &request.action {
             Action::Key(key) => key.id().to_string(),

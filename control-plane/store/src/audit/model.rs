@@ -1,6 +1,6 @@
 //! Audit log entries: actor, action, source address and outcome.
 
-mod action;
+pub(crate) mod action;
 pub(crate) mod detail;
 
 use serde_json::{Value, json};
@@ -69,7 +69,7 @@ impl AuditOutcome {
 
 impl AuditDraft {
     /// Creates an entry for a successful action.
-    pub fn done(class: AuditCategory, action: AuditAction, author: Author) -> Self {
+    pub fn new_successful(class: AuditCategory, action: AuditAction, author: Author) -> Self {
         Self {
             class,
             action,
@@ -84,7 +84,8 @@ impl AuditDraft {
 
     /// Creates an entry for an action of the control plane itself.
     pub fn system(action: AuditAction, target: impl Into<String>, detail: Value) -> Self {
-        let done = Self::done(AuditCategory::System, action, Author::internal("control-plane"));
+        let done =
+            Self::new_successful(AuditCategory::System, action, Author::internal("control-plane"));
         Self { target: target.into(), detail, ..done }
     }
 }

@@ -29,17 +29,17 @@ const UNAVAILABLE_SQLSTATES: [&str; 4] = ["42501", "42883", "0A000", "55000"];
 /// Queries for the log head. Both return the epoch, the sequence number, the database's time, the stored marker and the current
 /// marker.
 #[derive(Debug, Clone)]
-pub(crate) struct HeadQueries {
+pub(crate) struct LogHeadQueries {
     lock: Arc<str>,
     read: Arc<str>,
 }
 
-impl HeadQueries {
+impl LogHeadQueries {
     /// Builds the queries with the best marker that this database and role support.
     pub(crate) async fn probe(location: &Location, pool: &AnyPool) -> Result<Self, StoreError> {
         let marker = if location.is_shared() {
             let failed = |cause| StoreError::Open { place: location.to_string(), cause };
-            choose_marker(pool).await.map_err(failed)?
+            choose_lineage_marker_sql(pool).await.map_err(failed)?
         } else {
             "''".to_owned()
         };
@@ -64,8 +64,11 @@ impl HeadQueries {
 }
 
 /// Returns the SQL expression for the current marker.
-async fn choose_marker(pool: &AnyPool) -> Result<String, sqlx::Error> {
-    match (try_marker(pool, TIMELINE).await?, try_marker(pool, START_TIME).await?) {
+async fn choose_lineage_marker_sql(pool: &AnyPool) -> Result<String, sqlx::Error> {
+    match (
+        probe_lineage_marker_sql(pool, TIMELINE).await?,
+        probe_lineage_marker_sql(pool, START_TIME).await?,
+    ) {
         // A stored fallback marker stays in use while it is valid. Otherwise control planes that started before and after a
         // GRANT would keep replacing each other's marker, with a new epoch each time.
         (Ok(()), Ok(())) => {
@@ -86,7 +89,10 @@ async fn choose_marker(pool: &AnyPool) -> Result<String, sqlx::Error> {
 }
 
 /// Evaluates a marker. The inner error means that one of its functions is unavailable.
-async fn try_marker(pool: &AnyPool, marker: &str) -> Result<Result<(), sqlx::Error>, sqlx::Error> {
+async fn probe_lineage_marker_sql(
+    pool: &AnyPool,
+    marker: &str,
+) -> Result<Result<(), sqlx::Error>, sqlx::Error> {
     let query = sqlx::query(AssertSqlSafe(format!("SELECT {marker}")));
     let Err(error) = query.execute(pool).await else { return Ok(Ok(())) };
     let code = error.as_database_error().and_then(|error| error.code());

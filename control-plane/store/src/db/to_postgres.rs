@@ -159,7 +159,7 @@ pub async fn to_postgres(
     let mut source = open_source(file).await?;
     let failed = |cause| StoreError::Open { place: target.to_string(), cause };
     let mut postgres = connect(server).await.map_err(failed)?;
-    claim_target(&mut postgres, target).await?;
+    mark_target_db_incomplete(&mut postgres, target).await?;
     upgrade_schema(target).await?;
     upgrade_schema(&Location::File(file.to_owned())).await?;
 
@@ -193,7 +193,7 @@ pub async fn to_postgres(
 }
 
 /// Fails if the database is the target of a migration that has not finished.
-pub(crate) async fn reject_incomplete(
+pub(crate) async fn reject_incomplete_migration(
     location: &Location,
     pool: &AnyPool,
 ) -> Result<(), StoreError> {
@@ -236,7 +236,7 @@ async fn connect(server: &Server) -> Result<PgConnection, sqlx::Error> {
 }
 
 /// Marks the target as incomplete. It must be empty, or left over from an interrupted migration.
-async fn claim_target(
+async fn mark_target_db_incomplete(
     postgres: &mut PgConnection,
     target: &Location,
 ) -> Result<(), MigrationError> {
@@ -282,7 +282,7 @@ async fn upgrade_schema(location: &Location) -> Result<(), StoreError> {
 }
 
 /// Fails unless a query for one number returns `expected` in PostgreSQL.
-async fn verify_count(
+async fn verify_postgres_count(
     postgres: &mut PgConnection,
     query: &str,
     what: String,

@@ -15,7 +15,7 @@ const MAX_TRANSACTION_ATTEMPTS: u32 = 5;
 
 /// Planner settings under which PostgreSQL follows indexes, and joins tables in the written order. Estimates are poor for a vault or
 /// an epoch that is much larger than the others, and a wrong guess would read a whole table for each page.
-const READ_BY_INDEX: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; \
+const BEGIN_INDEX_SCAN_SNAPSHOT_SQL: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; \
     SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; \
     SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; \
     SET LOCAL join_collapse_limit = 1; SET LOCAL plan_cache_mode = force_custom_plan; \
@@ -23,8 +23,12 @@ const READ_BY_INDEX: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; \
 
 impl Store {
     /// Begins a read-only snapshot for queries that read one page of a large table. On SQLite, `CROSS JOIN` fixes the join order.
-    pub(crate) fn read_by_index(&self) -> BoxFuture<'_, Result<Tx, sqlx::Error>> {
-        Box::pin(self.readers.begin_with(if self.is_shared() { READ_BY_INDEX } else { "BEGIN" }))
+    pub(crate) fn begin_index_scan_snapshot(&self) -> BoxFuture<'_, Result<Tx, sqlx::Error>> {
+        Box::pin(self.readers.begin_with(if self.is_shared() {
+            BEGIN_INDEX_SCAN_SNAPSHOT_SQL
+        } else {
+            "BEGIN"
+        }))
     }
 }
 
@@ -51,7 +55,7 @@ where
 
 /// Locks the vaults that contain `files`, and `destination`, in ID order. On return none of the files can change or move
 /// until the transaction ends.
-pub(crate) async fn lock_vaults_of(
+pub(crate) async fn lock_vaults_of_files(
     tx: &mut Tx,
     files: &[String],
     destination: Option<&VaultId>,

@@ -6,7 +6,7 @@ use serde_json::json;
 use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{
-    FileRefused, bump_revision, load_existing, media_type,
+    FileRefused, bump_revision, load_existing_file, media_type,
     model::{File, FileId, MAX_FIELDS, MAX_TAGS, NewVersion},
     names, tags,
 };
@@ -16,7 +16,7 @@ use crate::{
     db::transaction::retry_deadlocks,
     imports,
     imports::model::LinkedContent,
-    jobs::fence::Fence,
+    jobs::fence::FencingToken,
     keys, now_ms, publishing,
     publishing::{blob_key::BlobKey, certify, scope},
     purge::bulk,
@@ -59,7 +59,7 @@ struct ExistingFile {
 impl ExistingFile {
     /// Checks the limits on tags and metadata after a merge with those of `new`. A file that is already above a limit can be
     /// uploaded again as long as nothing is added.
-    fn check_merged_limits(&self, new: &NewVersion) -> Option<FileRefused> {
+    fn check_tag_and_metadata_limits(&self, new: &NewVersion) -> Option<FileRefused> {
         let tags = new.tags.iter().filter(|tag| !self.tags.contains(tag)).count();
         let fields = new.metadata.keys().filter(|name| !self.metadata.contains_key(*name)).count();
         [
@@ -86,7 +86,7 @@ impl Store {
     pub async fn add_version_fenced(
         &self,
         new: &NewVersion,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
         self.add_version_from_source(new, VersionSource::Direct, Some(fence)).await
     }
@@ -101,11 +101,11 @@ impl Store {
     }
 
     /// Adds a version whose content is already on Walrus. A singleton job passes its fence.
-    pub async fn add_link(
+    pub async fn add_version_from_link(
         &self,
         new: &NewVersion,
         link: &LinkedContent,
-        fence: Option<Fence>,
+        fence: Option<FencingToken>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
         self.add_version_from_source(new, VersionSource::Linked(link), fence).await
     }
@@ -114,7 +114,7 @@ impl Store {
         &self,
         new: &NewVersion,
         source: VersionSource<'_>,
-        fence: Option<Fence>,
+        fence: Option<FencingToken>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
         retry_deadlocks(|| self.try_add_version(new, source, fence)).await
     }
@@ -123,7 +123,7 @@ impl Store {
         &self,
         new: &NewVersion,
         source: VersionSource<'_>,
-        fence: Option<Fence>,
+        fence: Option<FencingToken>,
     ) -> Result<Result<AddedVersion, FileRefused>, StoreError> {
         let mut tx = self.write().await?;
         if let Some(fence) = fence {
@@ -132,15 +132,15 @@ impl Store {
         let Some(vault) = vaults::load_and_lock(&mut tx, &new.vault).await? else {
             return Ok(Err(FileRefused::NoVault));
         };
-        let mut existing = find_existing(&mut tx, new).await?;
+        let mut existing = find_existing_file(&mut tx, new).await?;
         if let Some(file) = &existing
             && bulk::is_being_deleted(&mut tx, &file.id).await?
         {
-            trash_to_free_name(&mut tx, &file.id, new).await?;
+            trash_file_pending_deletion(&mut tx, &file.id, new).await?;
             existing = None;
         }
         if let Some(refused) =
-            existing.as_ref().and_then(|existing| existing.check_merged_limits(new))
+            existing.as_ref().and_then(|existing| existing.check_tag_and_metadata_limits(new))
         {
             return Ok(Err(refused));
         }
@@ -172,20 +172,28 @@ impl Store {
             (existing.is_none(), existing.as_ref().is_none_or(|it| it.is_latest));
         let id = match existing {
             Some(existing) => {
-                add_to_existing(&mut tx, existing, key, new, is_same_content, served_at_ms).await?
+                add_version_to_existing_file(
+                    &mut tx,
+                    existing,
+                    key,
+                    new,
+                    is_same_content,
+                    served_at_ms,
+                )
+                .await?
             }
             None => create_file(&mut tx, key, new, served_at_ms).await?,
         };
         let is_retyped =
             is_same_content && update_media_type(&mut tx, &id, &new.media_type).await?;
-        vaults::adjust_counters(
+        vaults::adjust_file_and_byte_counts(
             &mut tx,
             vault.id.as_str(),
             i64::from(is_new_file),
             sql(added_bytes),
         )
         .await?;
-        let file = load_existing(&mut tx, &id).await?;
+        let file = load_existing_file(&mut tx, &id).await?;
         if let VersionSource::Resumable(lease) = source
             && !lease.complete(&mut tx, &file).await?
         {
@@ -218,7 +226,7 @@ async fn record_linked_blob(
     key: BlobKey,
     link: &LinkedContent,
 ) -> Result<(), StoreError> {
-    let was_lost = certify::is_lost(tx, key).await?;
+    let was_lost = certify::is_blob_failed_or_expired(tx, key).await?;
     imports::mark_linked_blob_certified(tx, key, link).await?;
     if was_lost {
         names::enqueue_for_blobs(tx, &[key.to_vec()]).await?;
@@ -226,7 +234,10 @@ async fn record_linked_blob(
     Ok(())
 }
 
-async fn find_existing(tx: &mut Tx, new: &NewVersion) -> Result<Option<ExistingFile>, StoreError> {
+async fn find_existing_file(
+    tx: &mut Tx,
+    new: &NewVersion,
+) -> Result<Option<ExistingFile>, StoreError> {
     type Found = (String, Vec<u8>, i64, i64, String, String);
     let found: Option<Found> = sqlx::query_as(
         "SELECT f.id, r.blob, f.latest, f.current, f.tags, f.metadata FROM files f \
@@ -251,7 +262,7 @@ async fn find_existing(tx: &mut Tx, new: &NewVersion) -> Result<Option<ExistingF
 }
 
 /// Trashes a file that a bulk job is going to delete, so that the upload creates a new file, which the job keeps.
-async fn trash_to_free_name(
+async fn trash_file_pending_deletion(
     tx: &mut Tx,
     file: &FileId,
     new: &NewVersion,
@@ -288,7 +299,7 @@ async fn create_file(
     Ok(id)
 }
 
-async fn add_to_existing(
+async fn add_version_to_existing_file(
     tx: &mut Tx,
     existing: ExistingFile,
     key: BlobKey,
@@ -372,7 +383,7 @@ fn audit_draft(
             (AuditAction::FILE_UPLOAD, new.blob.id.to_string())
         }
     };
-    let draft = AuditDraft::done(AuditCategory::Operation, action, new.author.clone());
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, new.author.clone());
     let detail = json!({
         "vault": vault.name,
         "name": file.name.as_str(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{
-    FileRefused, bump_revision, load_existing,
+    FileRefused, bump_revision, load_existing_file,
     model::{File, FileId, FileName},
     names, tags,
 };
@@ -15,7 +15,7 @@ use crate::{
         author::Author,
         model::{AuditAction, AuditCategory, AuditDraft},
     },
-    db::transaction::{lock_vaults_of, retry_deadlocks},
+    db::transaction::{lock_vaults_of_files, retry_deadlocks},
     now_ms, number,
     publishing::scope,
     purge::bulk,
@@ -61,7 +61,8 @@ impl Store {
         let name = change.name.unwrap_or_else(|| before.name.clone());
         let vault = change.vault.unwrap_or_else(|| before.vault.clone());
         if vault != before.vault
-            && let Err(refused) = transfer_usage(&mut tx, id, &before.vault, &vault).await?
+            && let Err(refused) =
+                transfer_usage_to_vault(&mut tx, id, &before.vault, &vault).await?
         {
             return Ok(Err(refused));
         }
@@ -93,12 +94,12 @@ impl Store {
         }
         tags::replace_tags(&mut tx, id.as_str(), &tags).await?;
         bump_revision(&mut tx, id, now_ms()).await?;
-        let after = load_existing(&mut tx, id).await?;
+        let after = load_existing_file(&mut tx, id).await?;
         if (&before.vault, &before.name) != (&after.vault, &after.name) {
             queue_name_change(&mut tx, &before).await?;
             queue_name_change(&mut tx, &after).await?;
         }
-        let detail = json!({"before": audit_snapshot(&before), "after": audit_snapshot(&after)});
+        let detail = json!({"before": file_snapshot_for_audit(&before), "after": file_snapshot_for_audit(&after)});
         audit::append(&mut tx, &[audit_draft(AuditAction::FILE_UPDATE, id, detail, author)])
             .await?;
         tx.commit().await?;
@@ -140,7 +141,7 @@ impl Store {
             .execute(&mut *tx)
             .await?;
         bump_revision(&mut tx, id, now_ms()).await?;
-        let after = load_existing(&mut tx, id).await?;
+        let after = load_existing_file(&mut tx, id).await?;
         if before.current.number != number {
             queue_name_change(&mut tx, &after).await?;
         }
@@ -211,7 +212,7 @@ async fn lock_and_load(
     id: &FileId,
     destination: Option<&VaultId>,
 ) -> Result<Option<File>, StoreError> {
-    lock_vaults_of(tx, &[id.to_string()], destination).await?;
+    lock_vaults_of_files(tx, &[id.to_string()], destination).await?;
     super::find_file_by_id(&mut *tx, id.as_str()).await
 }
 
@@ -241,7 +242,7 @@ async fn is_name_taken(
 }
 
 /// Transfers a file's usage to another vault, if that vault's quota allows it.
-async fn transfer_usage(
+async fn transfer_usage_to_vault(
     tx: &mut Tx,
     id: &FileId,
     from: &VaultId,
@@ -261,12 +262,12 @@ async fn transfer_usage(
     if max_bytes > 0 && sql(vault.bytes).saturating_add(bytes) > sql(max_bytes) {
         return Ok(Err(FileRefused::VaultQuotaExceeded { max_bytes }));
     }
-    vaults::adjust_counters(tx, from.as_str(), -1, -bytes).await?;
-    vaults::adjust_counters(tx, to.as_str(), 1, bytes).await?;
+    vaults::adjust_file_and_byte_counts(tx, from.as_str(), -1, -bytes).await?;
+    vaults::adjust_file_and_byte_counts(tx, to.as_str(), 1, bytes).await?;
     Ok(Ok(()))
 }
 
-fn audit_snapshot(file: &File) -> Value {
+fn file_snapshot_for_audit(file: &File) -> Value {
     json!({
         "vault": file.vault_name,
         "name": file.name.as_str(),
@@ -276,6 +277,6 @@ fn audit_snapshot(file: &File) -> Value {
 }
 
 fn audit_draft(action: AuditAction, id: &FileId, detail: Value, author: &Author) -> AuditDraft {
-    let draft = AuditDraft::done(AuditCategory::Operation, action, author.clone());
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
     AuditDraft { target: id.to_string(), detail, ..draft }
 }

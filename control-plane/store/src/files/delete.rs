@@ -6,11 +6,11 @@ use wcdn_proto::BlobId;
 
 use super::{
     log_change::FileDeletion,
-    selected::sharing::{self, ReleasedContent},
+    selected::sharing::{self, UnreferencedVaultContent},
 };
 use crate::{
     ROWS, Store, StoreError, Tx,
-    db::{statement::Statement, transaction::lock_vaults_of},
+    db::{statement::Statement, transaction::lock_vaults_of_files},
     keys,
     purge::bulk::model::{FilePath, MAX_FILES_PER_BATCH, RemainingWork},
     sql, vaults,
@@ -141,7 +141,7 @@ async fn delete_matching_files(
     if ids.is_empty() {
         return Ok(DeletedFiles::default());
     }
-    lock_vaults_of(tx, ids, None).await?;
+    lock_vaults_of_files(tx, ids, None).await?;
     // A file may have been restored, moved or replaced before the lock. As a column, the condition cannot make the planner
     // scan a vault.
     let mut select = Statement::new(tx, "SELECT f.id, CAST(CASE WHEN ");
@@ -173,7 +173,7 @@ async fn delete_matching_files(
     }
     for (vault, (files, bytes)) in counts {
         let files = i64::try_from(files.len()).unwrap_or(i64::MAX);
-        vaults::adjust_counters(tx, vault, -files, -bytes).await?;
+        vaults::adjust_file_and_byte_counts(tx, vault, -files, -bytes).await?;
     }
     for (key, bytes) in bytes_by_key {
         keys::usage::subtract_usage(tx, key, bytes).await?;
@@ -214,7 +214,7 @@ async fn delete_matching_files(
 async fn release_unreferenced_blobs(
     tx: &mut Tx,
     owners: &BTreeMap<Vec<u8>, String>,
-) -> Result<Vec<ReleasedContent>, StoreError> {
+) -> Result<Vec<UnreferencedVaultContent>, StoreError> {
     let (keys, mut released) = (Vec::from_iter(owners.keys()), Vec::new());
     for keys in keys.chunks(ROWS) {
         let keys = || keys.iter().map(|key| (*key).clone());
@@ -234,7 +234,7 @@ async fn release_unreferenced_blobs(
             delete.build_as().fetch_all(&mut **tx).await?;
         for (key, content, digest, received_at_ms) in deleted_rows {
             if !content.is_empty() {
-                released.push(ReleasedContent {
+                released.push(UnreferencedVaultContent {
                     content: content[..].try_into().map_err(|_| super::CORRUPT_FILE_ERROR)?,
                     owner: owners.get(&key).cloned().unwrap_or_default(),
                     uploaded_at_ms: (digest > 0).then_some(received_at_ms),

@@ -94,17 +94,17 @@ impl Store {
         after: &ListPosition,
         limit: u32,
     ) -> Result<FileBatch, StoreError> {
-        self.list_within_budget(query, after, limit, DEFAULT_ROW_BUDGET).await
+        self.list_files_within_row_budget(query, after, limit, DEFAULT_ROW_BUDGET).await
     }
 
-    async fn list_within_budget(
+    async fn list_files_within_row_budget(
         &self,
         query: &FileQuery,
         after: &ListPosition,
         limit: u32,
         budget: RowBudget,
     ) -> Result<FileBatch, StoreError> {
-        let mut tx = self.read_by_index().await?;
+        let mut tx = self.begin_index_scan_snapshot().await?;
         let scan = FileScan { query, budget, after: after.clone(), remaining: limit };
         let (ids, resume) = Box::pin(scan.run(&mut tx)).await?;
         let files = load_files_by_id(&mut tx, &ids).await?;

@@ -7,7 +7,7 @@ use wcdn_proto::{CertifiedBlob, ContentId};
 
 use super::model::FileId;
 use crate::{
-    jobs::fence::Fence,
+    jobs::fence::FencingToken,
     publishing::blob_key::BlobKey,
     vaults::model::{VaultId, VaultScope},
 };
@@ -50,7 +50,7 @@ impl Selector {
 #[derive(Debug, Clone)]
 pub struct Certification {
     /// One blob, or all blobs that share a quilt.
-    pub blobs: Vec<Certified>,
+    pub blobs: Vec<CertificationEntry>,
     /// The blob on Walrus, as announced to edges.
     pub announced: CertifiedBlob,
     pub publisher: String,
@@ -68,12 +68,12 @@ pub struct Certification {
     /// The part of `cost_frost` that is an estimate.
     pub estimated_cost_frost: u64,
     /// Fencing token of the publishing job, which runs on one control plane at a time.
-    pub fence: Fence,
+    pub fence: FencingToken,
 }
 
 /// One blob of a certification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Certified {
+pub struct CertificationEntry {
     pub id: BlobKey,
     /// The ID that edges serve the bytes under.
     pub content: ContentId,

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::AnyConnection;
-use wcdn_proto::{ContentId, LeadsTo, Name, NameKey, NamedFile, normalize_nfc};
+use wcdn_proto::{ContentId, Name, NameKey, NameTarget, NamedFile, normalize_nfc};
 
 use super::{
     media_type,
@@ -37,7 +37,7 @@ pub const NAME_BATCH_SIZE: u32 = 50;
 
 /// Maximum number of names in a change that a caller requested. All pending names must be published together, or the
 /// receipt would not cover the request. The queue is drained every second, and callers change fewer names in that time.
-const MAX_CALLER_NAMES: u32 = 20_000;
+const MAX_FILE_NAMES_PER_CHANGE: u32 = 20_000;
 
 /// A file's vault ID and name, as stored.
 type VaultAndName = (String, Vec<u8>);
@@ -81,9 +81,9 @@ impl Row {
     }
 
     /// Returns the name's target. A corrupt row has none, because an error would block log writes forever.
-    fn into_target(self) -> Option<LeadsTo> {
+    fn into_name_target(self) -> Option<NameTarget> {
         let file = self.file.clone();
-        let target = self.into_file().map(LeadsTo::File);
+        let target = self.into_file().map(NameTarget::File);
         if target.is_none() {
             tracing::error!(
                 file,
@@ -164,7 +164,7 @@ fn enqueue_for_blobs_statement(connection: &AnyConnection, blobs: &[Vec<u8>]) ->
 }
 
 /// Returns the event for a file name without a target, for example because the file was deleted.
-pub(crate) fn event_without_target(vault: &str, name: &[u8]) -> Name {
+pub(crate) fn name_event_without_target(vault: &str, name: &[u8]) -> Name {
     Name { key: NameKey::of_file(vault, &String::from_utf8_lossy(name)), leads_to: None }
 }
 
@@ -173,7 +173,7 @@ pub(crate) async fn dequeue_names(
     tx: &mut Tx,
     cause: NameChangeCause,
 ) -> Result<Vec<Name>, StoreError> {
-    dequeue_names_up_to(tx, cause, MAX_CALLER_NAMES).await
+    dequeue_names_up_to(tx, cause, MAX_FILE_NAMES_PER_CHANGE).await
 }
 
 /// Like [`dequeue_names`], with a limit.
@@ -194,46 +194,46 @@ pub(crate) async fn dequeue_names_up_to(
     // Edges may have looked the name up in either Unicode form.
     let vault_names = vaults.iter().flat_map(|(text, _)| [normalize_nfc(text), text.into()]);
     let keys: BTreeSet<NameKey> = vault_names.map(|text| NameKey::of_vault(&text)).collect();
-    let changed = |key| Name { key, leads_to: Some(LeadsTo::ChangedVault) };
+    let changed = |key| Name { key, leads_to: Some(NameTarget::ChangedVault) };
     let mut names: Vec<Name> = keys.into_iter().map(changed).collect();
     // This statement runs after the dequeue, so it sees everything that was committed with those rows.
-    names.extend(resolve_targets(tx, files).await?);
+    names.extend(resolve_name_targets(tx, files).await?);
     Ok(names)
 }
 
 /// Returns the current target of each file name.
-pub(crate) async fn resolve_targets(
+pub(crate) async fn resolve_name_targets(
     tx: &mut Tx,
     files: Vec<VaultAndName>,
 ) -> Result<Vec<Name>, StoreError> {
     let files = Vec::from_iter(BTreeSet::from_iter(files));
-    let (mut found, mut names) = (find_targets(tx, &files).await?, Vec::new());
+    let (mut found, mut names) = (find_name_targets(tx, &files).await?, Vec::new());
     for key in files {
         let target = found.remove(&key);
-        names.push(Name { leads_to: target, ..event_without_target(&key.0, &key.1) });
+        names.push(Name { leads_to: target, ..name_event_without_target(&key.0, &key.1) });
     }
     Ok(names)
 }
 
 /// Looks up the targets of file names. Names without a target are omitted.
-async fn find_targets(
+async fn find_name_targets(
     connection: &mut AnyConnection,
     keys: &[VaultAndName],
-) -> Result<BTreeMap<VaultAndName, LeadsTo>, StoreError> {
+) -> Result<BTreeMap<VaultAndName, NameTarget>, StoreError> {
     let mut found = BTreeMap::new();
     for keys in keys.chunks(ROWS) {
         let rows: Vec<Row> =
-            select_targets(connection, keys).build_as().fetch_all(&mut *connection).await?;
+            name_targets_statement(connection, keys).build_as().fetch_all(&mut *connection).await?;
         for row in rows {
             let key = (row.vault.clone(), row.name.clone());
-            found.extend(row.into_target().map(|target| (key, target)));
+            found.extend(row.into_name_target().map(|target| (key, target)));
         }
     }
     Ok(found)
 }
 
 /// Selects each file's latest certified version, up to and including its current one.
-fn select_targets(connection: &AnyConnection, keys: &[VaultAndName]) -> Statement {
+fn name_targets_statement(connection: &AnyConnection, keys: &[VaultAndName]) -> Statement {
     let mut select = Statement::new(connection, "WITH moved (vault, name) AS (VALUES ");
     select.rows(keys, |row, (vault, name)| {
         row.bind(vault.clone()).bind(name.clone());
@@ -304,7 +304,7 @@ impl Store {
         let keys: Vec<Option<VaultAndName>> = paths.iter().map(lookup_key).collect();
         let unique: BTreeSet<VaultAndName> = keys.iter().flatten().cloned().collect();
         let unique: Vec<VaultAndName> = unique.into_iter().collect();
-        let found = find_targets(&mut *self.readers.acquire().await?, &unique).await?;
+        let found = find_name_targets(&mut *self.readers.acquire().await?, &unique).await?;
         let name = |(path, lookup_key): (&String, Option<VaultAndName>)| Name {
             key: NameKey::of_file(vault.as_str(), &normalize_nfc(path)),
             leads_to: lookup_key.and_then(|lookup_key| found.get(&lookup_key).cloned()),
@@ -331,7 +331,7 @@ impl Store {
         .fetch_optional(&self.readers)
         .await?;
         let key = NameKey::of_version(file.as_str(), version);
-        Ok(Name { key, leads_to: row.and_then(Row::into_target) })
+        Ok(Name { key, leads_to: row.and_then(Row::into_name_target) })
     }
 }
 

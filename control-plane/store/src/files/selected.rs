@@ -7,7 +7,7 @@ pub mod tests;
 
 use sqlx::AnyConnection;
 
-use self::sharing::ClaimedBlobs;
+use self::sharing::OwnedBlobUploadTimes;
 use super::{list::prefix_upper_bound, log_change::Selector, parse_blob_id};
 use crate::{
     ROWS, Store, StoreError,
@@ -20,20 +20,20 @@ use crate::{
 const FILES_PER_PAGE: u16 = 240;
 
 /// A tag with more subjects than this is found by scanning vaults instead of the tag index.
-const MAX_TAG_INDEX_SUBJECTS: i64 = 50_000;
+const MAX_TAG_MATCHES_FOR_INDEX_SCAN: i64 = 50_000;
 
 /// A file's ID and name, and 1 if the selector matches it.
-type ExaminedFile = (String, Vec<u8>, i64);
+type FileMatchRow = (String, Vec<u8>, i64);
 
 impl Store {
     /// Returns the blobs of all versions of the matching files on the next page, and advances the cursor. A page may be empty
     /// before the cursor reaches [`FileScanCursor::End`].
-    pub async fn select_page(
+    pub async fn next_page_of_selected_blobs(
         &self,
         selector: &Selector,
         cursor: &mut FileScanCursor,
-    ) -> Result<ClaimedBlobs, StoreError> {
-        let connection = &mut *self.read_by_index().await?;
+    ) -> Result<OwnedBlobUploadTimes, StoreError> {
+        let connection = &mut *self.begin_index_scan_snapshot().await?;
         let files;
         (files, *cursor) = match &*cursor {
             FileScanCursor::Start => (Vec::new(), initial_cursor(connection, selector).await?),
@@ -54,7 +54,7 @@ impl Store {
             FileScanCursor::End => (Vec::new(), FileScanCursor::End),
         };
         let ids: Vec<String> = files.into_iter().filter(|it| it.2 == 1).map(|it| it.0).collect();
-        let mut claims = ClaimedBlobs::new();
+        let mut claims = OwnedBlobUploadTimes::new();
         for ids in ids.chunks(ROWS) {
             let select =
                 contents_statement(connection, &selector.reach, ids).build_as::<(Vec<u8>, i64)>();
@@ -66,7 +66,7 @@ impl Store {
     }
 
     /// Counts the blobs that a purge of these files would remove.
-    pub async fn count_selected(&self, selector: &Selector) -> Result<u64, StoreError> {
+    pub async fn count_selected_blobs(&self, selector: &Selector) -> Result<u64, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let mut count = Statement::new(
             &readers,
@@ -107,7 +107,7 @@ async fn initial_cursor(
         "SELECT subject FROM tagged WHERE tag = $1 ORDER BY subject LIMIT 1 OFFSET $2",
     )
     .bind(tag)
-    .bind(files.clamp(0, MAX_TAG_INDEX_SUBJECTS))
+    .bind(files.clamp(0, MAX_TAG_MATCHES_FOR_INDEX_SCAN))
     .fetch_optional(connection)
     .await?;
     Ok(if overflow.is_some() { by_vault } else { FileScanCursor::Tagged { after: String::new() } })
@@ -118,7 +118,7 @@ async fn examine_tagged_files(
     connection: &mut AnyConnection,
     selector: &Selector,
     after: &str,
-) -> Result<(Vec<ExaminedFile>, FileScanCursor), StoreError> {
+) -> Result<(Vec<FileMatchRow>, FileScanCursor), StoreError> {
     let subjects: Vec<String> = sqlx::query_scalar(
         "SELECT subject FROM tagged WHERE tag = $1 AND subject > $2 ORDER BY subject LIMIT $3",
     )
@@ -133,7 +133,7 @@ async fn examine_tagged_files(
             FileScanCursor::NextVault { after: String::new(), only_tagged: true },
         ));
     };
-    let mut select = begin_examine_statement(connection, selector);
+    let mut select = begin_file_match_statement(connection, selector);
     select.push("f.id IN ").list(subjects);
     Ok((select.build_as().fetch_all(connection).await?, FileScanCursor::Tagged { after }))
 }
@@ -163,27 +163,27 @@ async fn examine_vault_files(
     selector: &Selector,
     vault: &str,
     from: &[u8],
-) -> Result<(Vec<ExaminedFile>, Option<Vec<u8>>), StoreError> {
-    let page = vault_page(connection, selector, vault, from).build_as();
-    let mut files: Vec<ExaminedFile> = page.fetch_all(&mut *connection).await?;
+) -> Result<(Vec<FileMatchRow>, Option<Vec<u8>>), StoreError> {
+    let page = vault_files_page_statement(connection, selector, vault, from).build_as();
+    let mut files: Vec<FileMatchRow> = page.fetch_all(&mut *connection).await?;
     let Some((_, last, _)) = files.get(usize::from(FILES_PER_PAGE) - 1).cloned() else {
         return Ok((files, None));
     };
     // Files in the trash can share a name, and the limit may have split them.
-    let mut rest = begin_examine_statement(connection, selector);
+    let mut rest = begin_file_match_statement(connection, selector);
     rest.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name = ").bind(last.clone());
     files.retain(|(_, name, _)| *name != last);
-    files.extend(rest.build_as::<ExaminedFile>().fetch_all(connection).await?);
+    files.extend(rest.build_as::<FileMatchRow>().fetch_all(connection).await?);
     Ok((files, Some([&last[..], &[0]].concat())))
 }
 
-fn vault_page(
+fn vault_files_page_statement(
     connection: &AnyConnection,
     selector: &Selector,
     vault: &str,
     from: &[u8],
 ) -> Statement {
-    let mut select = begin_examine_statement(connection, selector);
+    let mut select = begin_file_match_statement(connection, selector);
     select.push("f.vault = ").bind(vault.to_owned()).push(" AND f.name >= ").bind(from.to_vec());
     if let Some(end) =
         selector.prefix.as_ref().and_then(|prefix| prefix_upper_bound(prefix.as_bytes()))
@@ -194,9 +194,9 @@ fn vault_page(
     select
 }
 
-/// Starts a statement that returns [`ExaminedFile`] rows. The selector is a column, not a condition, so the cost of a page does not
+/// Starts a statement that returns [`FileMatchRow`] rows. The selector is a column, not a condition, so the cost of a page does not
 /// depend on how many files match.
-fn begin_examine_statement(connection: &AnyConnection, selector: &Selector) -> Statement {
+fn begin_file_match_statement(connection: &AnyConnection, selector: &Selector) -> Statement {
     let mut select = Statement::new(
         connection,
         "SELECT f.id, f.name, (SELECT COUNT(*) FROM vaults v WHERE v.id = f.vault",

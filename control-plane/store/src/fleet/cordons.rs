@@ -13,7 +13,7 @@ use crate::{
         model::{AuditAction, AuditCategory, AuditDraft},
     },
     db::row::from_row,
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -57,7 +57,7 @@ impl Store {
         &self,
         cordon: &Cordon,
         author: &Author,
-        job_fence: Option<Fence>,
+        job_fence: Option<FencingToken>,
     ) -> Result<(), StoreError> {
         let mut tx = begin_transaction(self, job_fence).await?;
         let has_reason = !cordon.reason.is_empty();
@@ -90,7 +90,7 @@ impl Store {
         node: &NodeId,
         reason: &str,
         author: &Author,
-        job_fence: Option<Fence>,
+        job_fence: Option<FencingToken>,
     ) -> Result<(), StoreError> {
         let mut tx = begin_transaction(self, job_fence).await?;
         let result = sqlx::query("DELETE FROM cordons WHERE node = $1 AND (cause <> 1 OR $2 = 1)")
@@ -112,7 +112,10 @@ impl Store {
     }
 }
 
-async fn begin_transaction(store: &Store, job_fence: Option<Fence>) -> Result<Tx, StoreError> {
+async fn begin_transaction(
+    store: &Store,
+    job_fence: Option<FencingToken>,
+) -> Result<Tx, StoreError> {
     let mut tx = store.write().await?;
     if let Some(fence) = job_fence {
         fence.hold(&mut tx).await?;
@@ -129,6 +132,6 @@ async fn append_audit(
 ) -> Result<(), StoreError> {
     let class =
         if author.key_id.is_empty() { AuditCategory::System } else { AuditCategory::Operation };
-    let draft = AuditDraft::done(class, action, author.clone());
+    let draft = AuditDraft::new_successful(class, action, author.clone());
     audit::append(tx, &[AuditDraft { target: node.to_string(), detail, ..draft }]).await
 }

@@ -29,12 +29,12 @@ pub struct PersistedNode {
     /// Time since the node was lost, if it is lost.
     pub lost_ago: Option<Duration>,
     /// Set if it left on purpose; `lost_ago` then says when.
-    pub departure: Option<Departure>,
+    pub departure: Option<NodeDepartureKind>,
 }
 
 /// How a node left on purpose. Receipts do not wait for it until it returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Departure {
+pub enum NodeDepartureKind {
     /// It finished draining. Its region still counts for alerts, so that stopping a whole region is noticed.
     Stopped,
     /// An operator removed it.

@@ -36,7 +36,7 @@ pub(crate) async fn mark_linked_blob_certified(
 
 impl Store {
     /// Returns the file with this name, if one of its versions has this content.
-    pub async fn file_with_version_of(
+    pub async fn find_file_by_name_and_content(
         &self,
         vault: &VaultId,
         name: &FileName,

@@ -85,7 +85,7 @@ pub struct LinkedContent {
 }
 
 /// Key derivation context for the IDs of quilt patches whose own blob ID was never computed.
-const PATCH_ID_CONTEXT: &str = "wcdn 2026 linked file of a quilt";
+const QUILT_PATCH_ID_KDF_CONTEXT: &str = "wcdn 2026 linked file of a quilt";
 
 impl ImportCounts {
     /// Adds files and bytes to an outcome's totals.
@@ -143,9 +143,10 @@ impl LinkedContent {
     pub fn id(&self) -> BlobId {
         match self.content {
             ContentId::Blob(id) => id,
-            ContentId::Patch(patch) => {
-                BlobId::from_bytes(blake3::derive_key(PATCH_ID_CONTEXT, &patch.to_bytes()))
-            }
+            ContentId::Patch(patch) => BlobId::from_bytes(blake3::derive_key(
+                QUILT_PATCH_ID_KDF_CONTEXT,
+                &patch.to_bytes(),
+            )),
         }
     }
 }

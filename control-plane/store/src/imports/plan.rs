@@ -17,7 +17,7 @@ use crate::{
     Store, StoreError, Tx,
     db::{row::from_row, statement::Statement},
     files::model::{FileId, FileName},
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -184,7 +184,7 @@ impl Store {
     /// Adds files to the plan, and marks those that were imported before. Existing rows are not changed.
     pub async fn plan_import(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         import: &Import,
         files: &[ImportFile],
     ) -> Result<(), StoreError> {
@@ -243,7 +243,7 @@ impl Store {
     /// result is empty once all files are done.
     pub async fn next_import_files(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         import: &Import,
         limit: u32,
     ) -> Result<Vec<ImportFile>, StoreError> {
@@ -288,7 +288,7 @@ impl Store {
     /// Records the outcomes of files, identified by their remote IDs.
     pub async fn record_import_outcomes(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         import: &Import,
         result: &[(String, FileImportResult)],
     ) -> Result<(), StoreError> {

@@ -36,7 +36,7 @@ struct Scene {
     _fresh: TestStore,
     store: Store,
     vault: Vault,
-    fence: Fence,
+    fence: FencingToken,
 }
 
 fn vault(name: &str, owner: &str) -> Vault {
@@ -207,7 +207,7 @@ async fn what_walrus_has_is_certified_and_may_be_uploaded_later(on: Backend) {
     let id = BlobId::from_bytes([7; 32]);
     let link = LinkedContent { content: ContentId::Blob(id), end_epoch: 40 };
     let version = scene.version("a.txt", id);
-    let adding = scene.store.add_link(&version, &link, Some(scene.fence));
+    let adding = scene.store.add_version_from_link(&version, &link, Some(scene.fence));
     let added = adding.await.unwrap().unwrap();
     let stored = &added.file.current.stored;
     assert_eq!((stored.state, stored.end_epoch), (VersionState::Certified, 40));
@@ -267,7 +267,7 @@ async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) 
         let content = ContentId::Patch(QuiltPatchId::new(quilt, start, start + 1).unwrap());
         let link = LinkedContent { content, end_epoch: 0 };
         let new = NewVersion { vault: of.id.clone(), ..scene.version("a.txt", link.id()) };
-        scene.store.add_link(&new, &link, None).await.unwrap().unwrap().file.id
+        scene.store.add_version_from_link(&new, &link, None).await.unwrap().unwrap().file.id
     };
     let removed = async |file: FileId| {
         let mut tx = scene.store.write().await.unwrap();
@@ -278,9 +278,21 @@ async fn whoever_has_a_link_removes_no_quilt_of_others_from_caches(on: Backend) 
     };
     let (of_ann, of_ben) = (link(&scene.vault, 1).await, link(&others, 2).await);
     let reach = VaultScope::Only { owners: vec!["ben".to_owned()], vaults: Vec::new() };
-    assert!(scene.store.claimed_blobs(&Selector::all(reach), &[quilt]).await.unwrap().is_empty());
+    assert!(
+        scene
+            .store
+            .blobs_matching_selector(&Selector::all(reach), &[quilt])
+            .await
+            .unwrap()
+            .is_empty()
+    );
     assert_eq!(
-        scene.store.claimed_blobs(&Selector::all(VaultScope::All), &[quilt]).await.unwrap().len(),
+        scene
+            .store
+            .blobs_matching_selector(&Selector::all(VaultScope::All), &[quilt])
+            .await
+            .unwrap()
+            .len(),
         1
     );
     assert!(removed(of_ben).await.is_empty(), "something of ann's lies there, too");

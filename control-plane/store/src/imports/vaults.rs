@@ -1,14 +1,14 @@
 //! Destination vaults of an import.
 
 use super::model::Import;
-use crate::{Store, StoreError, jobs::Fence, vaults, vaults::model::Vault};
+use crate::{Store, StoreError, jobs::FencingToken, vaults, vaults::model::Vault};
 
 impl Store {
     /// Creates a destination vault, unless it exists or this is a dry run. Returns whether the import may write to it:
     /// an existing vault must belong to the caller, or already hold files from the account.
     pub async fn ensure_import_vault(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         import: &Import,
         new: &Vault,
     ) -> Result<bool, StoreError> {

@@ -2,7 +2,7 @@
 
 /// A fencing token. Its number is higher than that of every previous holder of the job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Fence {
+pub struct FencingToken {
     pub job: &'static str,
     pub number: i64,
 }

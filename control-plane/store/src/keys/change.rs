@@ -6,7 +6,7 @@ use super::{
     bytes,
     model::{KeyChange, KeyHashes, NewKey, Settings},
     rotation,
-    row::{encode_binding, encode_networks},
+    row::{encode_networks, encode_vault_binding},
 };
 use crate::{StoreError, Tx, audit::author::Author, members, number, purge::hooks, sql, webhooks};
 
@@ -75,7 +75,7 @@ pub(crate) async fn change(
         }
         KeyChange::Update { settings, .. } => {
             update(tx, id, settings).await?;
-            rotation::update_deadline(tx, id, settings, now).await?;
+            rotation::update_rotation_deadline(tx, id, settings, now).await?;
         }
         KeyChange::Rotate { text, until_ms, .. } => {
             forget_texts(tx, id, now).await?;
@@ -90,17 +90,17 @@ pub(crate) async fn change(
                 return Ok(Err(KeyRefused::Texts(name)));
             }
             rotate(tx, id, *text, sql(*until_ms), now).await?;
-            rotation::restart_period(tx, id, now).await?;
+            rotation::restart_rotation_period(tx, id, now).await?;
             // Without grace, as after a leak: whoever had the key may have made other ways in, or out.
             if sql(*until_ms) <= now {
-                webhooks::disable_for_key(tx, &name).await?;
+                webhooks::disable_webhooks_of_api_key(tx, &name).await?;
                 hooks::end_of(tx, &name, by).await?;
                 members::revoke_invitations(tx, None, id, by).await?;
             }
         }
         KeyChange::Revoke { .. } => {
             revoke(tx, id, now).await?;
-            webhooks::disable_for_key(tx, &name).await?;
+            webhooks::disable_webhooks_of_api_key(tx, &name).await?;
             hooks::end_of(tx, &name, by).await?;
             members::revoke_invitations(tx, None, id, by).await?;
         }
@@ -167,7 +167,7 @@ pub(super) async fn insert(
     .bind(now)
     .bind(&by.name)
     .bind(settings.scopes.to_string())
-    .bind(encode_binding(settings))
+    .bind(encode_vault_binding(settings))
     .bind(settings.owners.join("\n"))
     .bind(encode_networks(&settings.networks))
     .bind(i64::from(settings.per_minute))
@@ -179,7 +179,7 @@ pub(super) async fn insert(
     if done.rows_affected() == 0 {
         return Ok(false);
     }
-    rotation::update_deadline(tx, id, settings, now).await?;
+    rotation::update_rotation_deadline(tx, id, settings, now).await?;
     Ok(true)
 }
 
@@ -189,7 +189,7 @@ async fn update(tx: &mut Tx, id: &KeyId, settings: &Settings) -> Result<(), Stor
          expires_at_ms = $6, max_file = $7, max_bytes = $8 WHERE id = $9",
     )
     .bind(settings.scopes.to_string())
-    .bind(encode_binding(settings))
+    .bind(encode_vault_binding(settings))
     .bind(settings.owners.join("\n"))
     .bind(encode_networks(&settings.networks))
     .bind(i64::from(settings.per_minute))

@@ -7,7 +7,7 @@ use wcdn_proto::{KeyId, Scopes, pb::admin::v1 as admin, written::is_invisible};
 
 use super::api_key::{ApiKeyHash, Pepper};
 use crate::{
-    audit::{author, model::AuditAction},
+    audit::{author, model::action::AuditAction},
     revision::RevisionPrecondition,
 };
 

@@ -12,7 +12,7 @@ use super::model::Settings;
 use crate::{
     Store, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -20,10 +20,10 @@ const DAY_MS: i64 = 86_400_000;
 
 /// Days before the deadline on which a warning is sent. The final warning comes first, so that older ones are skipped
 /// after downtime.
-const WARNING_DAYS: [i64; 3] = [0, 1, 14];
+const WARNING_DAYS_BEFORE_DEADLINE: [i64; 3] = [0, 1, 14];
 
 /// Updates a key's rotation deadline after its settings were written. A changed interval restarts the period.
-pub(super) async fn update_deadline(
+pub(super) async fn update_rotation_deadline(
     tx: &mut Tx,
     id: &KeyId,
     settings: &Settings,
@@ -47,7 +47,11 @@ pub(super) async fn update_deadline(
 }
 
 /// Restarts a key's rotation period after its secret was replaced.
-pub(super) async fn restart_period(tx: &mut Tx, id: &KeyId, now: i64) -> Result<(), StoreError> {
+pub(super) async fn restart_rotation_period(
+    tx: &mut Tx,
+    id: &KeyId,
+    now: i64,
+) -> Result<(), StoreError> {
     sqlx::query(
         "UPDATE api_keys SET rotate_at_ms = $1 + rotate_days * $2, expires_at_ms = CASE \
          WHEN ends_unrotated = 1 THEN $1 + rotate_days * $2 ELSE expires_at_ms END \
@@ -63,8 +67,12 @@ pub(super) async fn restart_period(tx: &mut Tx, id: &KeyId, now: i64) -> Result<
 
 impl Store {
     /// Writes an audit entry for each key that is due or expires now or soon, once per warning threshold.
-    pub async fn notify_expiring_keys(&self, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
-        for days in WARNING_DAYS {
+    pub async fn notify_expiring_keys(
+        &self,
+        now_ms: u64,
+        fence: FencingToken,
+    ) -> Result<(), StoreError> {
+        for days in WARNING_DAYS_BEFORE_DEADLINE {
             self.notify_keys_expiring_in(days, sql(now_ms), fence).await?;
         }
         Ok(())
@@ -74,7 +82,7 @@ impl Store {
         &self,
         days: i64,
         now: i64,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<(), StoreError> {
         // Warnings that are more than a day overdue are skipped, so that an old database does not cause a flood of
         // them.
@@ -191,7 +199,7 @@ mod tests {
         let month = number(NOW + 30 * DAY_MS);
         assert_eq!(ends().await, (month, month));
         let mut tx = store.write().await.unwrap();
-        restart_period(&mut tx, &id, NOW + 29 * DAY_MS).await.unwrap();
+        restart_rotation_period(&mut tx, &id, NOW + 29 * DAY_MS).await.unwrap();
         tx.commit().await.unwrap();
         let later = number(NOW + 59 * DAY_MS);
         assert_eq!(ends().await, (later, later));

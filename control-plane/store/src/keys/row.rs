@@ -103,7 +103,7 @@ impl Row {
 }
 
 /// What a key is bound to, as it is stored.
-pub(super) fn encode_binding(settings: &Settings) -> String {
+pub(super) fn encode_vault_binding(settings: &Settings) -> String {
     let mark = settings.member_only.then_some(MEMBER_ONLY_SENTINEL);
     mark.into_iter()
         .chain(settings.vaults.iter().map(String::as_str))

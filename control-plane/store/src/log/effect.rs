@@ -4,7 +4,7 @@ use std::{borrow::Cow, collections::BTreeSet};
 
 use wcdn_gossip::frame;
 use wcdn_proto::{
-    BlobId, Change, ContentId, KeyState, Name, Purge, Removable, pb::edge::v1::OriginPool,
+    BlobId, Change, ContentId, KeyState, Name, Purge, RemovalTarget, pb::edge::v1::OriginPool,
 };
 
 use super::{
@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Maximum number of names published with a certification. The rest follow in the background.
-const MAX_CERTIFIED_NAMES: u32 = 2_000;
+const MAX_NAMES_PER_CERTIFICATION: u32 = 2_000;
 
 /// The consequences of a change, beyond what its request names.
 #[derive(Debug, Default)]
@@ -81,19 +81,20 @@ impl ChangeEffect {
 impl Batch {
     /// Completes a request from the current state. A pool replacement gets the current revision, and a block or unblock
     /// is extended to every known ID of the same bytes. Other requests are unchanged.
-    pub(crate) async fn resolve_request<'a>(
+    pub(crate) async fn complete_request_from_state<'a>(
         &mut self,
         request: &'a Request,
     ) -> Result<Cow<'a, Request>, StoreError> {
         let action = match &request.action {
             Action::Origins { pool, replaces } => {
-                let (revision, replaces) = (self.current_pool().await?.revision, replaces.clone());
+                let (revision, replaces) =
+                    (self.current_origin_pool().await?.revision, replaces.clone());
                 let pool = OriginPool { revision, ..pool.clone() };
                 Action::Origins { pool, replaces }
             }
             Action::Block { ids, is_listed } => {
-                let names: Vec<&Removable> = ids.iter().map(|(id, _)| id).collect();
-                let alias_groups = aliases::all_ids_of(&mut self.tx, &names).await?;
+                let names: Vec<&RemovalTarget> = ids.iter().map(|(id, _)| id).collect();
+                let alias_groups = aliases::all_content_aliases(&mut self.tx, &names).await?;
                 if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
@@ -101,12 +102,12 @@ impl Batch {
                 Action::Block { ids, is_listed: *is_listed }
             }
             Action::Unblock(ids) => {
-                let names: Vec<&Removable> = ids.iter().collect();
-                let alias_groups = aliases::all_ids_of(&mut self.tx, &names).await?;
+                let names: Vec<&RemovalTarget> = ids.iter().collect();
+                let alias_groups = aliases::all_content_aliases(&mut self.tx, &names).await?;
                 if alias_groups.is_empty() {
                     return Ok(Cow::Borrowed(request));
                 }
-                let all: BTreeSet<Removable> =
+                let all: BTreeSet<RemovalTarget> =
                     ids.iter().cloned().chain(alias_groups.into_iter().flatten()).collect();
                 Action::Unblock(all.into_iter().collect())
             }
@@ -138,14 +139,14 @@ impl Batch {
                 (!has_capacity).then_some(LogRequestRefused::PinsFull { most: self.pins.most() })
             }
             Action::Purge(purge) => {
-                self.pinned_in_purge(purge).await?.map(LogRequestRefused::Pinned)
+                self.pinned_blobs_in_purge(purge).await?.map(LogRequestRefused::Pinned)
             }
             Action::PurgeContent { content, force: false } => {
-                let purge = Purge::Ids(Removable::cache_ids(content));
-                self.pinned_in_purge(&purge).await?.map(LogRequestRefused::Pinned)
+                let purge = Purge::Ids(RemovalTarget::cache_ids(content));
+                self.pinned_blobs_in_purge(&purge).await?.map(LogRequestRefused::Pinned)
             }
             Action::Batch(batch) if !batch.unless_pinned.is_empty() => self
-                .pinned_in_purge(&Purge::Ids(batch.unless_pinned.clone()))
+                .pinned_blobs_in_purge(&Purge::Ids(batch.unless_pinned.clone()))
                 .await?
                 .map(LogRequestRefused::Pinned),
             Action::ForcedPurge(_)
@@ -162,7 +163,7 @@ impl Batch {
     }
 
     /// Returns the pinned blobs among those that a purge covers.
-    pub(crate) async fn pinned_in_purge(
+    pub(crate) async fn pinned_blobs_in_purge(
         &mut self,
         purge: &Purge,
     ) -> Result<Option<Spared>, StoreError> {
@@ -196,7 +197,7 @@ impl Batch {
             Action::DeleteFiles(deletion) => {
                 let deleted = delete::delete_first_batch(tx, deletion).await?;
                 let unresolved = |(vault, name): &(String, String)| {
-                    names::event_without_target(vault, name.as_bytes())
+                    names::name_event_without_target(vault, name.as_bytes())
                 };
                 effect.names = deleted.names.iter().map(unresolved).collect();
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
@@ -209,7 +210,7 @@ impl Batch {
                     return Ok(Err(LogRequestRefused::Superseded));
                 }
                 let paths = batch.names.iter().cloned().map(|(vault, name)| (vault, name.into()));
-                effect.names = names::resolve_targets(tx, paths.collect()).await?;
+                effect.names = names::resolve_name_targets(tx, paths.collect()).await?;
                 effect.removed.clone_from(&batch.blobs);
             }
             Action::Certify(certified) => match certify::mark_certified(tx, certified, now).await {
@@ -223,17 +224,18 @@ impl Batch {
                     effect.files = blobs.into_iter().map(AffectedFile::WithContent).collect();
                     let certified_ids = certified.blobs.iter();
                     let certified_ids: Vec<_> = certified_ids
-                        .map(|blob| Removable::from(ContentId::Blob(blob.id.blob())))
+                        .map(|blob| RemovalTarget::from(ContentId::Blob(blob.id.blob())))
                         .collect();
                     let alias_groups =
-                        aliases::all_ids_of(tx, &certified_ids.iter().collect::<Vec<_>>()).await?;
+                        aliases::all_content_aliases(tx, &certified_ids.iter().collect::<Vec<_>>())
+                            .await?;
                     effect.blocked = blocks::complete(tx, &alias_groups, now).await?;
                     self.blocks.added(effect.blocked.len() as u64);
                     if moved > 0 {
                         let limit = u32::try_from(moved)
                             .unwrap_or(u32::MAX)
                             .saturating_add(NAME_BATCH_SIZE);
-                        let limit = limit.min(MAX_CERTIFIED_NAMES);
+                        let limit = limit.min(MAX_NAMES_PER_CERTIFICATION);
                         effect.names =
                             names::dequeue_names_up_to(tx, NameChangeCause::BlobState, limit)
                                 .await?;
@@ -266,10 +268,13 @@ impl Batch {
     }
 
     /// Returns the state before a change, as far as the audit log records it.
-    pub(crate) async fn state_before(&mut self, action: &Action) -> Result<Before, StoreError> {
+    pub(crate) async fn audit_state_before_change(
+        &mut self,
+        action: &Action,
+    ) -> Result<Before, StoreError> {
         Ok(match action {
             Action::Origins { .. } => {
-                let pool = self.current_pool().await?;
+                let pool = self.current_origin_pool().await?;
                 Before { pool: Some(pool).filter(|pool| pool.revision > 0), key: None }
             }
             Action::Key(change) => {
@@ -279,7 +284,7 @@ impl Batch {
         })
     }
 
-    pub(crate) async fn current_pool(&mut self) -> Result<OriginPool, StoreError> {
+    pub(crate) async fn current_origin_pool(&mut self) -> Result<OriginPool, StoreError> {
         if let Some(pool) = &self.pool {
             return Ok(pool.clone());
         }

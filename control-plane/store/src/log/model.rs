@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use wcdn_gossip::frame;
 use wcdn_proto::{
-    BlobId, Change, KeyState, Position, Purge, Removable,
+    BlobId, Change, KeyState, Position, Purge, RemovalTarget,
     pb::{admin::v1 as admin, edge::v1::OriginPool},
 };
 
@@ -41,19 +41,19 @@ pub enum Action {
     /// The same, where some of it is of IPFS.
     PurgeContent {
         /// As it was named.
-        content: Vec<Removable>,
+        content: Vec<RemovalTarget>,
         /// Pinned or not.
         force: bool,
     },
     /// Withhold ids.
     Block {
         /// Each for a reason, which is for people.
-        ids: Vec<(Removable, Arc<str>)>,
+        ids: Vec<(RemovalTarget, Arc<str>)>,
         /// Whether a list named them.
         is_listed: bool,
     },
     /// End that.
-    Unblock(Vec<Removable>),
+    Unblock(Vec<RemovalTarget>),
     /// Keep blobs ready.
     Pin {
         /// Which.
@@ -117,17 +117,17 @@ impl Request {
 
 impl Action {
     /// Withholds what somebody named one by one.
-    pub fn block<T: Into<Removable>>(ids: Vec<(T, Arc<str>)>) -> Self {
+    pub fn block<T: Into<RemovalTarget>>(ids: Vec<(T, Arc<str>)>) -> Self {
         let ids = ids.into_iter().map(|(id, reason)| (id.into(), reason)).collect();
         Self::Block { ids, is_listed: false }
     }
 
     /// Removes what somebody named.
-    pub fn purge(content: Vec<Removable>, force: bool) -> Self {
+    pub fn purge(content: Vec<RemovalTarget>, force: bool) -> Self {
         if content.iter().any(|it| it.cid().is_some()) {
             return Self::PurgeContent { content, force };
         }
-        let purge = Purge::Ids(Removable::cache_ids(&content));
+        let purge = Purge::Ids(RemovalTarget::cache_ids(&content));
         if force { Self::ForcedPurge(purge) } else { Self::Purge(purge) }
     }
 
@@ -193,10 +193,10 @@ impl Action {
         frame::split(match self {
             Self::Purge(purge) | Self::ForcedPurge(purge) => Change::Purge(purge.clone()),
             Self::PurgeContent { content, .. } => {
-                Change::Purge(Purge::Ids(Removable::cache_ids(content)))
+                Change::Purge(Purge::Ids(RemovalTarget::cache_ids(content)))
             }
             Self::Block { ids, .. } => Change::Block(ids.iter().map(|(id, _)| id.id()).collect()),
-            Self::Unblock(ids) => Change::Unblock(ids.iter().map(Removable::id).collect()),
+            Self::Unblock(ids) => Change::Unblock(ids.iter().map(RemovalTarget::id).collect()),
             Self::Pin { ids, .. } => Change::Pin(ids.clone()),
             Self::Unpin(ids) => Change::Unpin(ids.clone()),
             Self::Origins { pool, .. } => Change::Origins { revision: pool.revision + 1 },

@@ -8,7 +8,7 @@ use super::read;
 use crate::{
     End, ROWS, Store, StoreError, Tx,
     db::{listen, statement::Statement},
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -51,7 +51,11 @@ impl Store {
     }
 
     /// Folds some of the oldest frames into the checkpoint. Says how many.
-    pub async fn prune(&self, retention: Retention, fence: Fence) -> Result<u64, StoreError> {
+    pub async fn prune(
+        &self,
+        retention: Retention,
+        fence: FencingToken,
+    ) -> Result<u64, StoreError> {
         let (mut tx, _) = self.write_log().await?;
         fence.hold(&mut tx).await?;
         let (seq, floor): (i64, i64) =
@@ -83,7 +87,7 @@ impl Store {
         &self,
         before_ms: u64,
         now_ms: u64,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<bool, StoreError> {
         let tokens_ms = now_ms.saturating_sub(TOKENS_MS);
         let mut tx = self.write().await?;

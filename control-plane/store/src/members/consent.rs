@@ -18,8 +18,13 @@ const CONSENT_UNDETERMINED: i64 = -1;
 const CLOCK_SKEW_MS: i64 = 60_000;
 
 /// Whether being added by the key `adder` counts as consent of `member`: an operator or the same tenant added it. Both are key IDs.
-pub(super) async fn is_implied(tx: &mut Tx, adder: &str, member: &str) -> Result<bool, StoreError> {
-    let (Some(adder), Some(member)) = (find_key(tx, adder).await?, find_key(tx, member).await?)
+pub(super) async fn is_consent_implied(
+    tx: &mut Tx,
+    adder: &str,
+    member: &str,
+) -> Result<bool, StoreError> {
+    let (Some(adder), Some(member)) =
+        (find_api_key(tx, adder).await?, find_api_key(tx, member).await?)
     else {
         // Only the control plane itself acts without a key.
         return Ok(true);
@@ -31,7 +36,7 @@ pub(super) async fn is_implied(tx: &mut Tx, adder: &str, member: &str) -> Result
 }
 
 /// Interprets a row's `consent` column. An undetermined value is derived from the row and the audit log, and stored.
-pub(crate) async fn is_given(
+pub(crate) async fn is_consent_given(
     tx: &mut Tx,
     vault: &str,
     member: &str,
@@ -48,8 +53,8 @@ pub(crate) async fn is_given(
     .bind(member)
     .fetch_optional(&mut **tx)
     .await?;
-    let is_given = is_implied(tx, &adder.unwrap_or_default(), member).await?
-        || has_accepted(tx, vault, member).await?;
+    let is_given = is_consent_implied(tx, &adder.unwrap_or_default(), member).await?
+        || has_accepted_invitation(tx, vault, member).await?;
     sqlx::query(
         "UPDATE members SET consent = $1 WHERE vault = $2 AND member = $3 AND consent = $4",
     )
@@ -79,7 +84,7 @@ impl Store {
         }
         let (mut tx, mut members) = (self.write().await?, Vec::new());
         for (member, stored) in rows {
-            if !is_given(&mut tx, vault.as_str(), &member, stored).await? {
+            if !is_consent_given(&mut tx, vault.as_str(), &member, stored).await? {
                 members.push(member);
             }
         }
@@ -88,13 +93,13 @@ impl Store {
     }
 }
 
-async fn find_key(tx: &mut Tx, id: &str) -> Result<Option<Key>, StoreError> {
+async fn find_api_key(tx: &mut Tx, id: &str) -> Result<Option<Key>, StoreError> {
     let Ok(id) = id.parse() else { return Ok(None) };
     load_key(tx, &id).await
 }
 
 /// Whether the audit log shows that the member accepted an invitation during its current membership.
-async fn has_accepted(
+async fn has_accepted_invitation(
     connection: &mut AnyConnection,
     vault: &str,
     member: &str,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wcdn_ipfs::Cid;
-use wcdn_proto::{BlobId, ContentId, Removable};
+use wcdn_proto::{BlobId, ContentId, RemovalTarget};
 
 use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey};
 use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, number};
@@ -31,19 +31,19 @@ macro_rules! select {
 type Row = (Vec<u8>, String, i64);
 
 /// Returns every ID of the uploaded bytes that have one of `names`: their blob ID, their CID, and their patch ID in each vault.
-pub(crate) async fn all_ids_of(
+pub(crate) async fn all_content_aliases(
     tx: &mut Tx,
-    names: &[&Removable],
-) -> Result<Vec<BTreeSet<Removable>>, StoreError> {
+    names: &[&RemovalTarget],
+) -> Result<Vec<BTreeSet<RemovalTarget>>, StoreError> {
     // All rows of the same bytes have the same CID.
     let mut cids: BTreeSet<String> =
         names.iter().filter_map(|name| name.cid()).map(ToString::to_string).collect();
     let contents = names.iter().filter(|name| name.cid().is_none());
     let contents: Vec<ContentId> = contents.map(|name| name.id()).collect();
     for contents in contents.chunks(ROWS) {
-        cids.extend(cids_of(tx, contents).await?);
+        cids.extend(cids_for_content_ids(tx, contents).await?);
     }
-    let mut found: BTreeMap<String, BTreeSet<Removable>> = BTreeMap::new();
+    let mut found: BTreeMap<String, BTreeSet<RemovalTarget>> = BTreeMap::new();
     for cids in Vec::from_iter(cids).chunks(ROWS) {
         let mut select =
             Statement::new(tx, "SELECT id, content, cid FROM blobs WHERE cid <> '' AND cid IN ");
@@ -51,7 +51,7 @@ pub(crate) async fn all_ids_of(
         let rows: Vec<(Vec<u8>, Vec<u8>, String)> = select.build_as().fetch_all(&mut **tx).await?;
         for (key, content, cid) in rows {
             let blob = BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?.blob();
-            let ipfs = Removable::Ipfs(cid.parse().map_err(|_| CORRUPT_BLOB_ERROR)?);
+            let ipfs = RemovalTarget::Ipfs(cid.parse().map_err(|_| CORRUPT_BLOB_ERROR)?);
             let names = found.entry(cid).or_default();
             names.extend([ipfs, ContentId::Blob(blob).into()]);
             // A file that is waiting for a quilt has no content ID yet.
@@ -66,7 +66,10 @@ pub(crate) async fn all_ids_of(
 }
 
 /// Returns the CIDs of the uploads that have one of these patch IDs or blob IDs.
-async fn cids_of(tx: &mut Tx, contents: &[ContentId]) -> Result<Vec<String>, StoreError> {
+async fn cids_for_content_ids(
+    tx: &mut Tx,
+    contents: &[ContentId],
+) -> Result<Vec<String>, StoreError> {
     let mut select = Statement::new(tx, "WITH sought (id, upper_id) AS (VALUES ");
     select.rows(contents, |row, content| {
         row.bind(content.to_vec()).bind(BlobKey::key_range(&content.blob()).1);

@@ -4,7 +4,8 @@ use wcdn_proto::BlobId;
 
 use super::{blob_key::BlobKey, budget};
 use crate::{
-    Store, StoreError, Tx, analytics, db::statement::Statement, jobs::Fence, now_ms, number, sql,
+    Store, StoreError, Tx, analytics, db::statement::Statement, jobs::FencingToken, now_ms, number,
+    sql,
 };
 
 /// An attempt to store a blob on Walrus.
@@ -86,7 +87,7 @@ impl Store {
     /// Replaces the budget reservation of a failed attempt with what it may have cost.
     pub async fn fail_attempt(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         attempt: &PublishAttempt<'_>,
         outcome: FailedAttemptCost,
     ) -> Result<(), StoreError> {
@@ -122,16 +123,16 @@ impl Store {
     }
 
     /// Adds the unconfirmed purchases of a quilt that will not be stored to the cost of its remaining files.
-    pub async fn write_off_quilt(
+    pub async fn charge_abandoned_quilt_purchases(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         quilt: &BlobId,
         payer: &str,
         files: &[BlobKey],
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        write_off_unconfirmed(&mut tx, quilt, payer, files).await?;
+        charge_unconfirmed_purchases(&mut tx, quilt, payer, files).await?;
         Ok(tx.commit().await?)
     }
 }
@@ -142,7 +143,7 @@ fn ledger_key(blob: &BlobId, payer: &str) -> Vec<u8> {
 }
 
 /// Reserves budget for an attempt and records it as possibly paid. Returns false if the budget is too small.
-pub(super) async fn reserve_for_attempt(
+pub(super) async fn reserve_budget_for_attempt(
     tx: &mut Tx,
     attempt: &PublishAttempt<'_>,
 ) -> Result<bool, StoreError> {
@@ -157,7 +158,7 @@ pub(super) async fn reserve_for_attempt(
     } = attempt;
     let now = now_ms();
     let needed = frost.saturating_sub(budget::held_amount(tx, blob, publisher, now).await?);
-    if !budget::reserve(tx, blob, needed, *max_frost_per_day, now).await? {
+    if !budget::reserve_purchase_cost(tx, blob, needed, *max_frost_per_day, now).await? {
         return Ok(false);
     }
     // Older control planes recorded purchases without their payer.
@@ -188,7 +189,7 @@ pub(super) async fn reserve_for_attempt(
 }
 
 /// Deletes the unconfirmed purchases of a blob.
-pub(super) async fn clear_unconfirmed(
+pub(super) async fn clear_unconfirmed_purchases(
     tx: &mut Tx,
     blob: &BlobId,
     payer: &str,
@@ -203,7 +204,7 @@ pub(super) async fn clear_unconfirmed(
 /// Adds the unconfirmed purchases of a blob that is given up to the cost of its files.
 ///
 /// The rows stay, without a cost, so that another upload of the same bytes reuses the purchase.
-pub(super) async fn write_off_unconfirmed(
+pub(super) async fn charge_unconfirmed_purchases(
     tx: &mut Tx,
     blob: &BlobId,
     payer: &str,
@@ -231,7 +232,10 @@ pub(super) async fn write_off_unconfirmed(
 }
 
 /// Deletes the rows that have outlived [`UNCONFIRMED_RETENTION_MS`].
-pub(super) async fn prune_unconfirmed(tx: &mut Tx, now_ms: u64) -> Result<(), StoreError> {
+pub(super) async fn prune_unconfirmed_purchases(
+    tx: &mut Tx,
+    now_ms: u64,
+) -> Result<(), StoreError> {
     sqlx::query("DELETE FROM unconfirmed_purchases WHERE at_ms < $1")
         .bind(sql(now_ms.saturating_sub(UNCONFIRMED_RETENTION_MS)))
         .execute(&mut **tx)

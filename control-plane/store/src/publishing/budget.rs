@@ -13,7 +13,7 @@ use crate::{StoreError, Tx, number, sql};
 const DAY_MS: u64 = 86_400_000;
 
 /// Reserves what a purchase may cost, unless more than `daily_limit` would be spent within a day; 0 is no limit.
-pub(super) async fn reserve(
+pub(super) async fn reserve_purchase_cost(
     tx: &mut Tx,
     blob: &BlobId,
     frost: u64,

@@ -9,7 +9,7 @@ use crate::{
     ROWS, StoreError, Tx, analytics,
     db::statement::Statement,
     files::{
-        log_change::{Certification, Certified},
+        log_change::{Certification, CertificationEntry},
         names,
     },
     number, sql,
@@ -33,8 +33,8 @@ pub(crate) async fn mark_certified(
         // The publisher had no earlier purchase to reuse.
         budget::release_hold(tx, id, &certification.publisher).await?;
     }
-    attempts::clear_unconfirmed(tx, id, &certification.payer).await?;
-    let billed = billed_rows(tx, certification).await?;
+    attempts::clear_unconfirmed_purchases(tx, id, &certification.payer).await?;
+    let billed = paying_vault_blob_keys(tx, certification).await?;
     for blob in &certification.blobs {
         let is_billed = billed.contains(&blob.id.to_vec());
         let share = |frost: u64| if is_billed { sql(frost / billed.len() as u64) } else { 0 };
@@ -65,7 +65,7 @@ pub(crate) async fn mark_certified(
     }
     analytics::record_purchase(tx, certification).await?;
     // A blob whose term was only extended keeps its content ID.
-    let id_and_content = |blob: &Certified| (blob.id.to_vec(), blob.content.to_vec());
+    let id_and_content = |blob: &CertificationEntry| (blob.id.to_vec(), blob.content.to_vec());
     let changed = certification
         .blobs
         .iter()
@@ -76,7 +76,7 @@ pub(crate) async fn mark_certified(
 }
 
 /// Returns the keys of the rows that the paying vault uses.
-async fn billed_rows(
+async fn paying_vault_blob_keys(
     tx: &mut Tx,
     certification: &Certification,
 ) -> Result<BTreeSet<Vec<u8>>, StoreError> {
@@ -98,7 +98,7 @@ async fn billed_rows(
 /// Returns the key and content ID of the rows that were already certified. Only the holder of the fence changes that.
 async fn find_already_certified(
     tx: &mut Tx,
-    blobs: &[Certified],
+    blobs: &[CertificationEntry],
 ) -> Result<BTreeSet<(Vec<u8>, Vec<u8>)>, StoreError> {
     let mut certified_before = BTreeSet::new();
     for blobs in blobs.chunks(ROWS) {
@@ -112,7 +112,10 @@ async fn find_already_certified(
 }
 
 /// Returns whether a blob has failed or expired. Locks its row until the transaction ends.
-pub(crate) async fn is_lost(tx: &mut Tx, key: BlobKey) -> Result<bool, StoreError> {
+pub(crate) async fn is_blob_failed_or_expired(
+    tx: &mut Tx,
+    key: BlobKey,
+) -> Result<bool, StoreError> {
     let state: Option<i64> =
         sqlx::query_scalar("UPDATE blobs SET state = state WHERE id = $1 RETURNING state")
             .bind(key.to_vec())

@@ -11,7 +11,7 @@ use crate::{
     Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft},
     files::names,
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -40,7 +40,7 @@ const EXPIRE_BATCH_SIZE: i64 = 1_000;
 
 impl Store {
     /// Returns the epochs after `after` in which blobs expire, in ascending order.
-    pub async fn end_epochs(&self, after: u32) -> Result<Vec<u32>, StoreError> {
+    pub async fn list_expiry_epochs(&self, after: u32) -> Result<Vec<u32>, StoreError> {
         // One index lookup for each epoch. DISTINCT would read every blob.
         let mut epochs = Vec::new();
         loop {
@@ -59,7 +59,7 @@ impl Store {
     /// Records an expiry warning for the next `limit` vaults in `totals`, and returns them; none once all have been warned.
     pub async fn record_expiry_warnings(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         totals: &ExpiryTotals,
         limit: usize,
     ) -> Result<Vec<ExpiringFiles>, StoreError> {
@@ -100,7 +100,7 @@ impl Store {
     /// Saves the result of an expiry check. Another control plane may evaluate the alerts.
     pub async fn set_expiry_counts(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         counts: ExpiryCounts,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
@@ -128,7 +128,7 @@ impl Store {
     }
 
     /// Marks the blobs whose end epoch is `epoch` or earlier as expired, and returns their number.
-    pub async fn expire_blobs(&self, fence: Fence, epoch: u32) -> Result<u64, StoreError> {
+    pub async fn expire_blobs(&self, fence: FencingToken, epoch: u32) -> Result<u64, StoreError> {
         let mut count = 0;
         loop {
             let mut tx = self.write().await?;
@@ -159,7 +159,7 @@ impl Store {
     /// Records the end epoch of a linked blob or quilt, for its files that have none.
     pub async fn set_end_epoch(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         blob: &BlobId,
         end_epoch: u32,
     ) -> Result<(), StoreError> {
@@ -180,7 +180,7 @@ impl Store {
     }
 
     /// Returns the BLAKE3 digest of an uploaded blob. Quilts have none, nor do blobs that were only linked.
-    pub async fn digest_of(&self, blob: &BlobId) -> Result<Option<[u8; 32]>, StoreError> {
+    pub async fn blob_blake3_digest(&self, blob: &BlobId) -> Result<Option<[u8; 32]>, StoreError> {
         let digest: Option<Vec<u8>> = sqlx::query_scalar(
             "SELECT digest FROM blobs WHERE content = $1 AND LENGTH(digest) = 32 LIMIT 1",
         )

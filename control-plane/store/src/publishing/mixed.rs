@@ -2,7 +2,7 @@
 
 use wcdn_proto::BlobId;
 
-use super::{CORRUPT_BLOB_ERROR, content_upper_bound};
+use super::{CORRUPT_BLOB_ERROR, content_id_upper_bound};
 use crate::{Store, StoreError, number};
 
 /// A quilt whose patch IDs open private files across vaults.
@@ -47,7 +47,7 @@ impl Store {
         .await?;
         // A page ends after a whole quilt.
         let next =
-            last.map(|id| parse_blob_id(&id)).transpose()?.map(|id| content_upper_bound(&id));
+            last.map(|id| parse_blob_id(&id)).transpose()?.map(|id| content_id_upper_bound(&id));
         let ids: Vec<Vec<u8>> = sqlx::query_scalar(concat!(
             "SELECT SUBSTR(b.content, 1, 32)",
             patches!(),
@@ -72,7 +72,7 @@ impl Store {
             "GROUP BY v.name, v.access ORDER BY v.name"
         ))
         .bind(&quilt.as_bytes()[..])
-        .bind(content_upper_bound(quilt))
+        .bind(content_id_upper_bound(quilt))
         .fetch_all(&self.readers)
         .await?;
         let vault = |(name, access, files)| VaultInQuilt {

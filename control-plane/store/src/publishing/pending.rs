@@ -12,7 +12,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::model::{AuditAction, AuditDraft},
     db::{row::from_row, statement::Statement},
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms, number, sql,
     webhooks::model::AffectedFile,
 };
@@ -205,12 +205,12 @@ impl Store {
     }
 
     /// Takes over from the previous leader. Its uploads become due, and its purchases in progress count as paid.
-    pub async fn take_over_storing(&self, fence: Fence) -> Result<(), StoreError> {
+    pub async fn take_over_pending_uploads(&self, fence: FencingToken) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         let now = now_ms();
         budget::charge_all_reservations(&mut tx, now).await?;
-        attempts::prune_unconfirmed(&mut tx, now).await?;
+        attempts::prune_unconfirmed_purchases(&mut tx, now).await?;
         sqlx::query("UPDATE blobs SET next_at_ms = $1 WHERE spool <> '' AND next_at_ms > $1")
             .bind(sql(now))
             .execute(&mut *tx)
@@ -221,13 +221,13 @@ impl Store {
     /// Records an attempt before its request is sent to the publisher.
     pub async fn begin_attempt(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         attempt: &PublishAttempt<'_>,
     ) -> Result<BeginAttemptOutcome, StoreError> {
         let PublishAttempt { blob, uploads, publisher, deadline_ms, .. } = attempt;
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
-        if !attempts::reserve_for_attempt(&mut tx, attempt).await? {
+        if !attempts::reserve_budget_for_attempt(&mut tx, attempt).await? {
             return Ok(BeginAttemptOutcome::OverBudget);
         }
         if !uploads.is_empty() {
@@ -251,7 +251,7 @@ impl Store {
             if update.build().execute(&mut *tx).await?.rows_affected() == 0 {
                 return Ok(BeginAttemptOutcome::Deleted);
             }
-            audit_blobs(
+            write_blob_audit_entry(
                 &mut tx,
                 AuditAction::FILE_STORE,
                 blob,
@@ -267,7 +267,7 @@ impl Store {
     /// Schedules a retry, and records the reason and whether it needs action from an operator.
     pub async fn postpone_blobs(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         blobs: &[BlobKey],
         problem: &str,
         needs_operator: bool,
@@ -281,9 +281,9 @@ impl Store {
 
     /// Schedules a retry for blobs that every publisher rejects. That needs action from an operator, so an audit entry
     /// is written, once per distinct error. `blob` is the ID that they would have on Walrus.
-    pub async fn postpone_rejected(
+    pub async fn postpone_rejected_blobs(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         blob: &BlobId,
         blobs: &[BlobKey],
         problem: &str,
@@ -297,15 +297,15 @@ impl Store {
         let to_audit: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
         schedule_retry(&mut tx, blobs, problem, true, next_at_ms).await?;
         let detail = json!({"problem": problem, "nextTryAtMs": next_at_ms});
-        audit_blobs(&mut tx, AuditAction::FILE_DELAY, blob, to_audit, detail).await?;
+        write_blob_audit_entry(&mut tx, AuditAction::FILE_DELAY, blob, to_audit, detail).await?;
         Ok(tx.commit().await?)
     }
 
     /// Finishes an upload that is already on Walrus for long enough, unless a longer term was requested in the
     /// meantime.
-    pub async fn finish_already_stored(
+    pub async fn finish_already_stored_upload(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         blob: &PendingBlob,
     ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
@@ -326,7 +326,7 @@ impl Store {
     /// Returns false, and records nothing, if a row has been deleted or has left `vault` since the quilt was planned.
     pub async fn assign_patch_ids(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         vault: &str,
         assignments: &[(BlobKey, Option<ContentId>)],
     ) -> Result<bool, StoreError> {
@@ -368,7 +368,7 @@ async fn schedule_retry(
 }
 
 /// Writes an audit entry about `blobs`, unless there are none. `blob` is their ID on Walrus.
-pub(super) async fn audit_blobs(
+pub(super) async fn write_blob_audit_entry(
     tx: &mut Tx,
     action: AuditAction,
     blob: &BlobId,

@@ -4,7 +4,7 @@ use wcdn_proto::pb::admin::v1::VersionState;
 
 use super::{CORRUPT_BLOB_ERROR, blob_key::BlobKey, state_code};
 use crate::{
-    Store, StoreError, db::row::from_row, files::model::FileId, imports, jobs::Fence, sql,
+    Store, StoreError, db::row::from_row, files::model::FileId, imports, jobs::FencingToken, sql,
 };
 
 /// The destination of a blob at an endpoint, taken from the oldest file that uses it.
@@ -55,7 +55,7 @@ impl Store {
     /// file by it.
     pub async fn set_remote_file(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         blob: &BlobKey,
         endpoint: &str,
         id: &str,
@@ -73,7 +73,11 @@ impl Store {
     }
 
     /// Clears a blob's remote file, so that all its bytes are sent again.
-    pub async fn clear_remote_file(&self, fence: Fence, blob: &BlobKey) -> Result<(), StoreError> {
+    pub async fn clear_remote_file(
+        &self,
+        fence: FencingToken,
+        blob: &BlobKey,
+    ) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         sqlx::query("UPDATE blobs SET remote = '' WHERE id = $1")
@@ -87,7 +91,7 @@ impl Store {
     /// its state.
     pub async fn schedule_remote_check(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         blob: &BlobKey,
         problem: &str,
         next_at_ms: u64,

@@ -4,8 +4,8 @@ use serde_json::json;
 use wcdn_proto::{BlobId, pb::admin::v1::VersionState};
 
 use super::{
-    attempts, attempts::encode_blob_keys, blob_key::BlobKey, budget, pending::audit_blobs,
-    state_code,
+    attempts, attempts::encode_blob_keys, blob_key::BlobKey, budget,
+    pending::write_blob_audit_entry, state_code,
 };
 use crate::{
     Store, StoreError, audit,
@@ -15,7 +15,7 @@ use crate::{
     },
     db::statement::Statement,
     files::model::FileId,
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms, number, sql,
     vaults::model::VaultId,
 };
@@ -26,7 +26,7 @@ impl Store {
     /// An upload that was to extend a certified blob stays certified until that expires.
     pub async fn give_up_blobs(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         blob: &BlobId,
         payer: &str,
         blobs: &[BlobKey],
@@ -35,7 +35,7 @@ impl Store {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
         budget::settle_reservation(&mut tx, blob, 0, now_ms()).await?;
-        attempts::write_off_unconfirmed(&mut tx, blob, payer, blobs).await?;
+        attempts::charge_unconfirmed_purchases(&mut tx, blob, payer, blobs).await?;
         // The metric for recent failures counts by `received_at_ms`.
         let mut update =
             Statement::new(&tx, "UPDATE blobs SET retained = spool, spool = '', received_at_ms = ");
@@ -54,8 +54,14 @@ impl Store {
         let failed =
             rows.into_iter().filter(|(_, state)| *state == state_code(VersionState::Failed));
         let failed = failed.map(|(id, _)| id).collect();
-        audit_blobs(&mut tx, AuditAction::FILE_FAIL, blob, failed, json!({"problem": problem}))
-            .await?;
+        write_blob_audit_entry(
+            &mut tx,
+            AuditAction::FILE_FAIL,
+            blob,
+            failed,
+            json!({"problem": problem}),
+        )
+        .await?;
         Ok(tx.commit().await?)
     }
 
@@ -84,8 +90,11 @@ impl Store {
         let queued = update.build().execute(&mut *tx).await?.rows_affected();
         if queued > 0 {
             let target = file.map_or_else(|| vault.to_string(), ToString::to_string);
-            let draft =
-                AuditDraft::done(AuditCategory::Operation, AuditAction::FILE_RETRY, author.clone());
+            let draft = AuditDraft::new_successful(
+                AuditCategory::Operation,
+                AuditAction::FILE_RETRY,
+                author.clone(),
+            );
             let detail = json!({"uploads": queued});
             audit::append(&mut tx, &[AuditDraft { target, detail, ..draft }]).await?;
         }
@@ -97,7 +106,7 @@ impl Store {
     ///
     /// Where there are other owners, a delayed upload counts like a failed one: the spool must not fill with uploads that will
     /// all be retained.
-    pub async fn stuck_spool_bytes(&self, owner: &str) -> Result<u64, StoreError> {
+    pub async fn stuck_upload_spool_bytes(&self, owner: &str) -> Result<u64, StoreError> {
         let (bytes, failed, delayed, other_owners): (i64, i64, i64, i64) = sqlx::query_as(
             "SELECT CAST(COALESCE(SUM(b.length), 0) AS BIGINT), COUNT(NULLIF(b.retained, '')), \
              COUNT(NULLIF(b.problem, '')), \

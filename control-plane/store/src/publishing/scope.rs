@@ -23,7 +23,7 @@ pub(crate) async fn ensure_blob_row(
     current: Option<BlobKey>,
 ) -> Result<BlobKey, StoreError> {
     if let Some(key) = current {
-        return adopt_blob_row(tx, key, vault).await;
+        return assign_blob_row_to_vault(tx, key, vault).await;
     }
     let (start, end) = BlobKey::key_range(&new.blob.id);
     // An older row of another owner is not reused: its content may be a patch of that owner's quilt.
@@ -41,7 +41,8 @@ pub(crate) async fn ensure_blob_row(
     .await?;
     match existing {
         Some(key) => {
-            adopt_blob_row(tx, BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?, vault).await
+            assign_blob_row_to_vault(tx, BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?, vault)
+                .await
         }
         None => create_blob_row(tx, vault, new).await,
     }
@@ -68,7 +69,7 @@ async fn create_blob_row(
     if !insert_expired_row(tx, key, vault, new).await? {
         return Err(CORRUPT_BLOB_ERROR);
     }
-    reuse_owners_blob(tx, key, vault).await?;
+    certify_if_owner_already_paid(tx, key, vault).await?;
     Ok(key)
 }
 
@@ -101,7 +102,11 @@ async fn insert_expired_row(
 }
 
 /// Marks a new row as certified if its owner has paid for the same blob in another vault.
-async fn reuse_owners_blob(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<(), StoreError> {
+async fn certify_if_owner_already_paid(
+    tx: &mut Tx,
+    key: BlobKey,
+    vault: &Vault,
+) -> Result<(), StoreError> {
     let blob = key.blob();
     let paid: Option<(Vec<u8>, String, i64, i64)> = sqlx::query_as(
         "SELECT b.digest, b.cid, b.end_epoch, b.certified_at_ms FROM blobs b \
@@ -130,7 +135,11 @@ async fn reuse_owners_blob(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<(
 }
 
 /// Gives a vault its own row for the versions that refer to `key`, copying the row if other vaults use it too.
-async fn adopt_blob_row(tx: &mut Tx, key: BlobKey, vault: &Vault) -> Result<BlobKey, StoreError> {
+async fn assign_blob_row_to_vault(
+    tx: &mut Tx,
+    key: BlobKey,
+    vault: &Vault,
+) -> Result<BlobKey, StoreError> {
     let row_vault: String =
         sqlx::query_scalar("UPDATE blobs SET state = state WHERE id = $1 RETURNING vault")
             .bind(key.to_vec())
@@ -202,15 +211,17 @@ pub(crate) async fn transfer_rows_after_move(
     let widens_access = from.settings.access != VaultAccessPolicy::Public
         && (to.settings.access == VaultAccessPolicy::Public
             || to.settings.owner != from.settings.owner
-            || has_other_readers(tx, &to, &from).await?);
+            || vault_has_additional_readers(tx, &to, &from).await?);
     let keys: Vec<Vec<u8>> =
         sqlx::query_scalar("SELECT DISTINCT blob FROM versions WHERE file = $1 ORDER BY blob")
             .bind(file.as_str())
             .fetch_all(&mut **tx)
             .await?;
     for key in keys {
-        let key = adopt_blob_row(tx, BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?, &to).await?;
-        if widens_access && has_private_neighbour(tx, key, &from).await? {
+        let key =
+            assign_blob_row_to_vault(tx, BlobKey::parse(&key).ok_or(CORRUPT_BLOB_ERROR)?, &to)
+                .await?;
+        if widens_access && shares_quilt_with_private_files(tx, key, &from).await? {
             return Ok(false);
         }
     }
@@ -218,7 +229,11 @@ pub(crate) async fn transfer_rows_after_move(
 }
 
 /// Checks whether `vault` has a member or a bound key that `other` does not have.
-async fn has_other_readers(tx: &mut Tx, vault: &Vault, other: &Vault) -> Result<bool, StoreError> {
+async fn vault_has_additional_readers(
+    tx: &mut Tx,
+    vault: &Vault,
+    other: &Vault,
+) -> Result<bool, StoreError> {
     let reader: Option<String> = sqlx::query_scalar(
         "SELECT member FROM members WHERE vault = $1 \
          AND member NOT IN (SELECT member FROM members WHERE vault = $2) \
@@ -233,7 +248,7 @@ async fn has_other_readers(tx: &mut Tx, vault: &Vault, other: &Vault) -> Result<
 }
 
 /// Checks whether the owner of `from` has other bytes of a non-public vault in the quilt of a row.
-async fn has_private_neighbour(
+async fn shares_quilt_with_private_files(
     tx: &mut Tx,
     key: BlobKey,
     from: &Vault,
@@ -249,7 +264,7 @@ async fn has_private_neighbour(
          AND b.content <> $3 AND v.access > 1 AND v.owner = $4 LIMIT 1",
     )
     .bind(&quilt[..])
-    .bind(super::content_upper_bound(&BlobId::from_bytes(*quilt)))
+    .bind(super::content_id_upper_bound(&BlobId::from_bytes(*quilt)))
     .bind(&content)
     .bind(&from.settings.owner)
     .fetch_optional(&mut **tx)

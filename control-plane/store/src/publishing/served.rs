@@ -11,14 +11,14 @@ use crate::{
     Store, StoreError, audit,
     audit::model::{AuditAction, AuditDraft, detail::NAMED},
     db::statement::Statement,
-    files::log_change::Certified,
-    jobs::Fence,
+    files::log_change::CertificationEntry,
+    jobs::FencingToken,
     now_ms, number, sql,
     webhooks::model::AffectedFile,
 };
 
 /// Returns an upper bound for all content IDs that start with this blob ID. A patch ID is five bytes longer.
-pub(crate) fn content_upper_bound(blob: &BlobId) -> Vec<u8> {
+pub(crate) fn content_id_upper_bound(blob: &BlobId) -> Vec<u8> {
     [&blob.as_bytes()[..], &[u8::MAX; 6]].concat()
 }
 
@@ -64,7 +64,7 @@ impl Store {
                 "SELECT state FROM blobs WHERE state = 3 AND content >= $1 AND content < $2 LIMIT 1",
             )
             .bind(&blob.as_bytes()[..])
-            .bind(content_upper_bound(blob))
+            .bind(content_id_upper_bound(blob))
             .fetch_optional(&self.readers)
             .await?;
             referenced.extend(found.map(|_| *blob));
@@ -79,7 +79,7 @@ impl Store {
              WHERE state = 3 AND content >= $1 AND content < $2",
         )
         .bind(&blob.as_bytes()[..])
-        .bind(content_upper_bound(blob))
+        .bind(content_id_upper_bound(blob))
         .fetch_all(&self.readers)
         .await?;
         rows.sort_unstable();
@@ -91,9 +91,9 @@ impl Store {
     }
 
     /// Records that a region has fetched these blobs.
-    pub async fn mark_served(
+    pub async fn mark_served_in_region(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         region: &str,
         blobs: &[BlobId],
     ) -> Result<(), StoreError> {
@@ -107,7 +107,7 @@ impl Store {
             )
             .bind(format!("{region}\n"))
             .bind(&blob.as_bytes()[..])
-            .bind(content_upper_bound(blob))
+            .bind(content_id_upper_bound(blob))
             .bind("\n")
             .bind(format!("\n{region}\n"))
             .execute(&mut *tx)
@@ -130,7 +130,7 @@ impl Store {
     /// audit log only once.
     pub async fn mark_served_everywhere(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         regions: &BTreeSet<String>,
         blobs: &[BlobId],
     ) -> Result<(), StoreError> {
@@ -145,7 +145,7 @@ impl Store {
             )
             .bind(sql(now_ms()))
             .bind(&blob.as_bytes()[..])
-            .bind(content_upper_bound(blob))
+            .bind(content_id_upper_bound(blob))
             .fetch_all(&mut *tx)
             .await?;
             if !versions.is_empty() && sample.len() < NAMED {
@@ -166,16 +166,19 @@ impl Store {
     }
 
     /// Returns the uploads in a blob: the blob itself, or the files of a quilt.
-    pub async fn uploads_in_blob(&self, blob: &BlobId) -> Result<Vec<Certified>, StoreError> {
+    pub async fn uploads_in_blob(
+        &self,
+        blob: &BlobId,
+    ) -> Result<Vec<CertificationEntry>, StoreError> {
         let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(
             "SELECT id, content FROM blobs WHERE state = 3 AND content >= $1 AND content < $2",
         )
         .bind(&blob.as_bytes()[..])
-        .bind(content_upper_bound(blob))
+        .bind(content_id_upper_bound(blob))
         .fetch_all(&self.readers)
         .await?;
         let certified = |(id, content): (Vec<u8>, Vec<u8>)| {
-            Ok(Certified {
+            Ok(CertificationEntry {
                 id: BlobKey::parse(&id).ok_or(CORRUPT_BLOB_ERROR)?,
                 content: ContentId::try_from(&content[..]).map_err(|_| CORRUPT_BLOB_ERROR)?,
             })

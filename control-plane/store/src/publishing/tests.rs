@@ -24,10 +24,10 @@ use crate::{
     Store,
     audit::author::Author,
     files::{
-        log_change::{Certification, Certified},
+        log_change::{Certification, CertificationEntry},
         model::{FileName, ReceivedBlob, Version},
     },
-    jobs::Fence,
+    jobs::FencingToken,
     testing::{Backend, StoreExt as _, TestStore, on_both},
     vaults::model::{VaultId, VaultSettings},
 };
@@ -48,7 +48,7 @@ struct Scene {
     _fresh: TestStore,
     store: Store,
     vault: Vault,
-    fence: Fence,
+    fence: FencingToken,
 }
 
 fn blob(n: u8) -> BlobId {
@@ -154,7 +154,8 @@ impl Scene {
         end_epoch: u32,
         cost: u64,
     ) -> Certification {
-        let blobs = files.iter().map(|(n, content)| Certified { id: key(*n), content: *content });
+        let blobs =
+            files.iter().map(|(n, content)| CertificationEntry { id: key(*n), content: *content });
         Certification {
             blobs: blobs.collect(),
             announced: CertifiedBlob { id: blob(told), length: 100, digest: [told; 32] },
@@ -255,10 +256,11 @@ async fn what_is_wanted_for_longer_while_it_is_stored_is_to_be_stored_again(on: 
         (Some(35), 0, 7)
     );
     // Who knows no more than before does not end it.
-    scene.store.finish_already_stored(scene.fence, &before).await.unwrap();
-    let needed = scene.store.needed_in_spool(std::slice::from_ref(&open.spool)).await.unwrap();
+    scene.store.finish_already_stored_upload(scene.fence, &before).await.unwrap();
+    let needed =
+        scene.store.filter_needed_spool_names(std::slice::from_ref(&open.spool)).await.unwrap();
     assert_eq!(needed.len(), 1);
-    scene.store.finish_already_stored(scene.fence, &open).await.unwrap();
+    scene.store.finish_already_stored_upload(scene.fence, &open).await.unwrap();
     assert!(scene.open().await.is_empty());
 
     scene.upload("again", 1, 0).await;
@@ -287,7 +289,7 @@ async fn a_day_costs_no_more_than_it_may_whatever_becomes_of_tries(on: Backend) 
     );
     assert_eq!(scene.begin(3, 10).await, BeginAttemptOutcome::Started);
     // Whoever takes over does not know what became of that.
-    scene.store.take_over_storing(scene.fence).await.unwrap();
+    scene.store.take_over_pending_uploads(scene.fence).await.unwrap();
     assert_eq!(scene.open().await.len(), 2);
     assert_eq!(scene.begin(3, 1).await, BeginAttemptOutcome::OverBudget);
 
@@ -329,9 +331,9 @@ async fn files_of_a_quilt_are_found_by_it_and_placed_anew(on: Backend) {
         scene.store.pending_blobs_in_quilt(&blob(9)).await.unwrap().is_empty(),
         "it is made already"
     );
-    assert_eq!(scene.store.digest_of(&blob(9)).await.unwrap(), None);
+    assert_eq!(scene.store.blob_blake3_digest(&blob(9)).await.unwrap(), None);
     let inside = scene.store.uploads_in_blob(&blob(9)).await.unwrap();
-    assert_eq!(inside, [Certified { id: key(1), content: patch(1) }]);
+    assert_eq!(inside, [CertificationEntry { id: key(1), content: patch(1) }]);
 }
 
 async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
@@ -341,7 +343,7 @@ async fn regions_are_noted_once_each_for_all_that_is_in_a_blob(on: Backend) {
         scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 40, 0).await;
     }
     for region in ["us-west", "west", "us-west"] {
-        scene.store.mark_served(scene.fence, region, &[blob(1)]).await.unwrap();
+        scene.store.mark_served_in_region(scene.fence, region, &[blob(1)]).await.unwrap();
     }
     assert_eq!(scene.version("1").await.stored.served_regions, ["us-west", "west"]);
     assert!(scene.version("2").await.stored.served_regions.is_empty());
@@ -362,10 +364,10 @@ async fn whoever_lost_the_turn_writes_nothing(on: Backend) {
     let lost = |done: Result<(), StoreError>| matches!(done, Err(StoreError::Superseded { .. }));
     assert!(lost(store.postpone_blobs(fence, &ids, "", false, 0).await));
     assert!(lost(store.give_up_blobs(fence, &blob(1), "", &ids, "").await));
-    assert!(lost(store.finish_already_stored(fence, &scene.open().await[0]).await));
+    assert!(lost(store.finish_already_stored_upload(fence, &scene.open().await[0]).await));
     assert!(lost(store.assign_patch_ids(fence, "", &[(ids[0], None)]).await.map(drop)));
-    assert!(lost(store.mark_served(fence, "here", &[blob(1)]).await));
-    assert!(lost(store.take_over_storing(fence).await));
+    assert!(lost(store.mark_served_in_region(fence, "here", &[blob(1)]).await));
+    assert!(lost(store.take_over_pending_uploads(fence).await));
     assert!(lost(store.expire_blobs(fence, 99).await.map(drop)));
     assert_eq!(scene.open().await.len(), 1);
 }

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use wcdn_proto::{ContentId, Removable};
+use wcdn_proto::{ContentId, RemovalTarget};
 
 use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, log::read::content, number};
 
@@ -13,7 +13,7 @@ use crate::{ROWS, Store, StoreError, Tx, db::statement::Statement, log::read::co
 #[derive(Debug, Clone)]
 pub struct Blocked {
     /// What, as it is known to be called.
-    pub content: Removable,
+    pub content: RemovalTarget,
     /// For people.
     pub reason: String,
     /// The name of the API key.
@@ -36,8 +36,8 @@ impl Store {
         let damaged = |_| StoreError::Damaged { what: "block" };
         let blocked = |(bytes, cid, reason, by, at): (Vec<u8>, String, _, _, _)| {
             let content = match cid.is_empty() {
-                true => Removable::Walrus(content(&bytes)?),
-                false => Removable::Ipfs(cid.parse().map_err(damaged)?),
+                true => RemovalTarget::Walrus(content(&bytes)?),
+                false => RemovalTarget::Ipfs(cid.parse().map_err(damaged)?),
             };
             Ok(Blocked { content, reason, by, at_ms: number(at) })
         };
@@ -47,7 +47,7 @@ impl Store {
 
 pub(crate) async fn insert(
     tx: &mut Tx,
-    ids: &[(Removable, Arc<str>)],
+    ids: &[(RemovalTarget, Arc<str>)],
     by: &str,
     at: i64,
 ) -> Result<(), StoreError> {
@@ -78,10 +78,11 @@ pub(crate) async fn insert(
 
 /// These, and whatever else the same bytes are `called`, for the same reason: who withholds content means its bytes.
 pub(crate) fn by_every_name(
-    ids: &[(Removable, Arc<str>)],
-    called: &[BTreeSet<Removable>],
-) -> Vec<(Removable, Arc<str>)> {
-    let reasons: BTreeMap<&Removable, &Arc<str>> = ids.iter().map(|(id, why)| (id, why)).collect();
+    ids: &[(RemovalTarget, Arc<str>)],
+    called: &[BTreeSet<RemovalTarget>],
+) -> Vec<(RemovalTarget, Arc<str>)> {
+    let reasons: BTreeMap<&RemovalTarget, &Arc<str>> =
+        ids.iter().map(|(id, why)| (id, why)).collect();
     let mut all = ids.to_vec();
     for names in called {
         let Some(why) = names.iter().find_map(|name| reasons.get(name).copied()) else {
@@ -97,10 +98,10 @@ pub(crate) fn by_every_name(
 /// What is new.
 pub(crate) async fn complete(
     tx: &mut Tx,
-    called: &[BTreeSet<Removable>],
+    called: &[BTreeSet<RemovalTarget>],
     at: i64,
 ) -> Result<Vec<ContentId>, StoreError> {
-    let ids: Vec<ContentId> = called.iter().flatten().map(Removable::id).collect();
+    let ids: Vec<ContentId> = called.iter().flatten().map(RemovalTarget::id).collect();
     let mut known = BTreeMap::new();
     for ids in ids.chunks(ROWS) {
         let mut select =
@@ -124,7 +125,7 @@ pub(crate) async fn complete(
 }
 
 /// How many there were.
-pub(crate) async fn delete(tx: &mut Tx, ids: &[Removable]) -> Result<u64, StoreError> {
+pub(crate) async fn delete(tx: &mut Tx, ids: &[RemovalTarget]) -> Result<u64, StoreError> {
     let mut deleted = 0;
     for ids in ids.chunks(ROWS) {
         let mut delete = Statement::new(tx, "DELETE FROM blocks WHERE content IN ");

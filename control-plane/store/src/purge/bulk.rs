@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// Maximum number of running jobs of one API key.
-const MAX_JOBS_PER_KEY: i64 = 32;
+const MAX_RUNNING_JOBS_PER_API_KEY: i64 = 32;
 
 const CORRUPT_BULK_JOB_ERROR: StoreError = StoreError::Damaged { what: "bulk job" };
 
@@ -80,7 +80,7 @@ impl Store {
         if row.0 == job.lease.job {
             let count = sqlx::query_scalar("SELECT COUNT(*) FROM bulk_jobs WHERE asked_by = $1");
             let count: i64 = count.bind(&job.by.name).fetch_one(&mut *tx).await?;
-            if count > MAX_JOBS_PER_KEY {
+            if count > MAX_RUNNING_JOBS_PER_API_KEY {
                 return Ok(Err(LogRequestRefused::TooManyJobs));
             }
         } else {
@@ -170,7 +170,7 @@ impl Store {
     }
 
     /// Returns the change that `by` committed under an idempotency token, and the digest of its request.
-    pub async fn change_by_token(
+    pub async fn find_change_by_idempotency_token(
         &self,
         by: &str,
         token: &str,
@@ -200,7 +200,7 @@ impl Store {
             let mut detail = job.summary.detail.clone();
             detail["change"] = json!(job.lease.job);
             detail["deleted"] = json!(deleted.files.len());
-            let draft = AuditDraft::done(
+            let draft = AuditDraft::new_successful(
                 AuditCategory::Operation,
                 job.summary.audit_action(),
                 job.by.clone(),

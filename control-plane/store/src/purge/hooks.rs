@@ -195,6 +195,6 @@ impl Store {
 }
 
 fn draft(action: AuditAction, id: &str, detail: serde_json::Value, by: &Author) -> AuditDraft {
-    let done = AuditDraft::done(AuditCategory::Operation, action, by.clone());
+    let done = AuditDraft::new_successful(AuditCategory::Operation, action, by.clone());
     AuditDraft { target: id.to_owned(), detail, ..done }
 }

@@ -20,7 +20,11 @@ on_both!(
 
 fn draft(action: &'static str, name: &str) -> AuditDraft {
     let author = Author { key_id: "0123456789".to_owned(), ..Author::internal(name) };
-    let done = AuditDraft::done(AuditCategory::Operation, AuditAction::unlisted(action), author);
+    let done = AuditDraft::new_successful(
+        AuditCategory::Operation,
+        AuditAction::from_name_for_tests(action),
+        author,
+    );
     AuditDraft { target: "t".to_owned(), detail: json!({"a": [1, "é\"\n"]}), ..done }
 }
 

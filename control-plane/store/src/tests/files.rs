@@ -8,7 +8,7 @@ use super::*;
 use crate::{
     files::{
         AddedVersion, FileChange, FileQuery, FileRefused, ListPosition,
-        log_change::{Certification, Certified, FileDeletion, Selector},
+        log_change::{Certification, CertificationEntry, FileDeletion, Selector},
         model::{File, FileName, NewVersion, ReceivedBlob},
     },
     log::LogRequestRefused,
@@ -83,7 +83,7 @@ async fn change(store: &Store, action: Action) -> Result<CommittedChange, LogReq
 async fn certify(store: &Store, n: u8) {
     let content = ContentId::Blob(blob(n));
     let certification = Certification {
-        blobs: vec![Certified { id: blob(n).into(), content }],
+        blobs: vec![CertificationEntry { id: blob(n).into(), content }],
         announced: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
         publisher: "mine".to_owned(),
         object: "0x1".to_owned(),
@@ -193,11 +193,12 @@ async fn files_are_found_by_what_they_have_in_common(on: Backend) {
     ] {
         let (mut cursor, mut found) = (FileScanCursor::Start, BTreeMap::new());
         while cursor != FileScanCursor::End {
-            found.extend(store.select_page(&selector, &mut cursor).await.unwrap());
+            found.extend(store.next_page_of_selected_blobs(&selector, &mut cursor).await.unwrap());
         }
         assert_eq!(found.len() as u64, count, "{selector:?}");
-        assert_eq!(store.count_selected(&selector).await.unwrap(), count, "{selector:?}");
-        let claims = store.claimed_blobs(&selector, &[blob(1), blob(2), blob(3), blob(9)]).await;
+        assert_eq!(store.count_selected_blobs(&selector).await.unwrap(), count, "{selector:?}");
+        let claims =
+            store.blobs_matching_selector(&selector, &[blob(1), blob(2), blob(3), blob(9)]).await;
         assert_eq!(claims.unwrap(), found, "{selector:?}");
     }
 }

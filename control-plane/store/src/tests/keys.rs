@@ -128,8 +128,8 @@ async fn many_old_changes_are_forgotten_some_at_a_time(on: Backend) {
 async fn what_is_blocked_of_ipfs_is_listed_as_it_was_named(on: Backend) {
     let (_fresh, store) = on.store().await;
     let cid = "bafybeie6kgqpk4q4vlixjedvpcp5jr7bzfhhe6ni3m2y75kkmpvjd563pu";
-    let named = Removable::Ipfs(cid.parse().unwrap());
-    let known = Removable::Walrus(named.id());
+    let named = RemovalTarget::Ipfs(cid.parse().unwrap());
+    let known = RemovalTarget::Walrus(named.id());
     let listed = async || {
         let blocks = store.list_blocks(&[], 9).await.unwrap();
         blocks.into_iter().map(|it| it.content).collect::<Vec<_>>()

@@ -58,7 +58,7 @@ impl Store {
 
     /// Deletes the chunks that start at or after `offset`, and returns the remaining length. Returns `None`, and deletes
     /// nothing, if another writer has taken over the upload.
-    pub async fn truncate_spooled(
+    pub async fn truncate_spool_chunks(
         &self,
         name: &str,
         offset: u64,
@@ -104,7 +104,10 @@ impl Store {
     }
 
     /// Returns those of these spool names whose data is still needed.
-    pub async fn needed_in_spool(&self, names: &[String]) -> Result<BTreeSet<String>, StoreError> {
+    pub async fn filter_needed_spool_names(
+        &self,
+        names: &[String],
+    ) -> Result<BTreeSet<String>, StoreError> {
         let mut readers = self.readers.acquire().await?;
         let mut needed = BTreeSet::new();
         for names in names.chunks(ROWS) {
@@ -131,8 +134,11 @@ impl Store {
             on_disk.get(name).is_none_or(|actual_len| *actual_len < number(*length))
         };
         let mut tx = self.write().await?;
-        let files =
-            expected_lengths(&mut tx, "SELECT spool, length FROM blobs WHERE spool <> ''").await?;
+        let files = query_expected_spool_lengths(
+            &mut tx,
+            "SELECT spool, length FROM blobs WHERE spool <> ''",
+        )
+        .await?;
         let files: Vec<String> = files.into_iter().filter(is_lost).map(|(name, _)| name).collect();
         for names in files.chunks(ROWS) {
             // A certified blob stays certified until it expires.
@@ -146,7 +152,9 @@ impl Store {
             update.build().execute(&mut *tx).await?;
         }
         let retained = "SELECT retained, length FROM blobs WHERE retained <> ''";
-        for (name, _) in expected_lengths(&mut tx, retained).await?.into_iter().filter(is_lost) {
+        for (name, _) in
+            query_expected_spool_lengths(&mut tx, retained).await?.into_iter().filter(is_lost)
+        {
             sqlx::query(
                 "UPDATE blobs SET retained = '', problem = CASE WHEN state = 3 THEN '' ELSE $1 END \
                  WHERE retained <> '' AND retained = $2",
@@ -157,7 +165,8 @@ impl Store {
             .await?;
         }
         let uploads = "SELECT spool, received FROM uploads WHERE spool <> '' AND received > 0";
-        let uploads = expected_lengths(&mut tx, uploads).await?.into_iter().filter(is_lost);
+        let uploads =
+            query_expected_spool_lengths(&mut tx, uploads).await?.into_iter().filter(is_lost);
         let uploads: Vec<String> = uploads.map(|(name, _)| name).collect();
         for names in uploads.chunks(ROWS) {
             let mut delete =
@@ -176,7 +185,7 @@ impl Store {
 }
 
 /// Runs a query for spool names and their expected lengths.
-async fn expected_lengths(
+async fn query_expected_spool_lengths(
     tx: &mut Tx,
     select: &'static str,
 ) -> Result<Vec<(String, i64)>, StoreError> {
@@ -211,17 +220,17 @@ mod tests {
         assert_eq!(store.read_spool_chunk("a", 11).await.unwrap(), "");
         assert_eq!(store.read_spool_chunk("none", 0).await.unwrap(), "");
         assert_eq!(store.spool_size_bytes().await.unwrap(), 16);
-        assert_eq!(store.truncate_spooled("a", 11, None).await.unwrap(), Some(11));
-        assert_eq!(store.truncate_spooled("a", 3, None).await.unwrap(), Some(3));
+        assert_eq!(store.truncate_spool_chunks("a", 11, None).await.unwrap(), Some(11));
+        assert_eq!(store.truncate_spool_chunks("a", 3, None).await.unwrap(), Some(3));
         assert_eq!(
-            store.truncate_spooled("a", 6, None).await.unwrap(),
+            store.truncate_spool_chunks("a", 6, None).await.unwrap(),
             Some(3),
             "the rest is gone"
         );
         assert_eq!(store.read_spool_chunk("a", 3).await.unwrap(), "");
         let names = store.spooled_names("b").await.unwrap();
         assert_eq!(names, ["a"]);
-        assert!(store.needed_in_spool(&names).await.unwrap().is_empty());
+        assert!(store.filter_needed_spool_names(&names).await.unwrap().is_empty());
     }
 
     async fn what_is_gone_has_failed_and_the_same_is_kept_when_it_comes_again(on: Backend) {

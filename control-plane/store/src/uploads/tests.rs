@@ -49,7 +49,7 @@ async fn one_writes_at_a_time_and_whoever_lost_the_turn_changes_nothing(on: Back
     changed.received = 6;
     assert!(!store.save_upload_progress(&first, &changed, true).await.unwrap());
     assert!(!store.add_spool_chunk("a", 0, b"x", Some(&first)).await.unwrap());
-    assert_eq!(store.truncate_spooled("a", 0, Some(&first)).await.unwrap(), None);
+    assert_eq!(store.truncate_spool_chunks("a", 0, Some(&first)).await.unwrap(), None);
     assert_eq!(store.remove_upload("one", Some(&first)).await.unwrap(), None);
     assert_eq!(store.read_spool_chunk("a", 0).await.unwrap(), "words");
     assert!(store.acquire_upload_lease("one", 8).await.unwrap().is_none());
@@ -63,7 +63,7 @@ async fn what_is_over_is_forgotten_with_its_place(on: Backend) {
     begin(&store, &upload("one")).await;
     begin(&store, &Upload { expires_at_ms: 9, ..upload("two") }).await;
     let names = ["place-one", "place-two", "other"].map(str::to_owned);
-    assert_eq!(store.needed_in_spool(&names).await.unwrap().len(), 2);
+    assert_eq!(store.filter_needed_spool_names(&names).await.unwrap().len(), 2);
     assert_eq!(store.expire_uploads(6).await.unwrap(), Vec::<String>::new());
     assert_eq!(store.expire_uploads(8).await.unwrap(), ["place-one"]);
     assert_eq!(store.find_upload("one", "k1").await.unwrap(), None);
@@ -124,7 +124,10 @@ async fn what_an_upload_became_has_its_bytes_whatever_becomes_of_the_upload(on: 
     // Whoever asked for its end before that does not end what it became.
     assert_eq!(store.remove_upload("one", None).await.unwrap(), None);
     assert_eq!(store.find_upload("one", "k1").await.unwrap(), None);
-    assert_eq!(store.needed_in_spool(std::slice::from_ref(&one.spool)).await.unwrap().len(), 1);
+    assert_eq!(
+        store.filter_needed_spool_names(std::slice::from_ref(&one.spool)).await.unwrap().len(),
+        1
+    );
 }
 
 async fn whoever_lost_the_turn_adds_no_version(on: Backend) {

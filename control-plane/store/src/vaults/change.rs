@@ -75,7 +75,7 @@ impl Store {
         {
             return Ok(Err(VaultRefused::NameTaken(name)));
         }
-        let caller = size_limit::scope_of_key(&mut tx, &author.key_id).await?;
+        let caller = size_limit::vault_scope_of_api_key(&mut tx, &author.key_id).await?;
         let former_limit = size_limit::operator_limit(&mut tx, &before).await?;
         let mut operator_limit = former_limit;
         if let Some(requested) = change.max_bytes {
@@ -122,7 +122,7 @@ impl Store {
             "after": audit_detail(&after.settings),
         });
         if is_renamed {
-            detail[reserved::AUDIT_FIELD] = json!(before.name);
+            detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(before.name);
         }
         audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_UPDATE, id, detail, author)])
             .await?;
@@ -151,7 +151,7 @@ impl Store {
         sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
         names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
         let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
-        detail[reserved::AUDIT_FIELD] = json!(vault.name);
+        detail[reserved::RESERVED_NAME_AUDIT_FIELD] = json!(vault.name);
         audit::append(&mut tx, &[audit_entry(AuditAction::VAULT_DELETE, id, detail, author)])
             .await?;
         tx.commit().await?;

@@ -22,7 +22,7 @@ use crate::{
 pub(super) const MAX_RESERVED_NAMES_PER_OWNER: i64 = 1_000;
 
 /// The field of an audit entry that holds the name which the change reserved.
-pub(super) const AUDIT_FIELD: &str = "reservedName";
+pub(super) const RESERVED_NAME_AUDIT_FIELD: &str = "reservedName";
 
 /// Audit entries that one transaction checks for freed names.
 const AUDIT_REPLAY_PAGE_SIZE: i64 = 200;
@@ -131,7 +131,7 @@ impl Store {
                 .await?;
         let Some((owner, target)) = released else { return Ok(false) };
         let detail = json!({"name": name, "owner": owner});
-        let draft = AuditDraft::done(
+        let draft = AuditDraft::new_successful(
             AuditCategory::Operation,
             AuditAction::VAULT_RELEASE_NAME,
             author.clone(),
@@ -176,7 +176,7 @@ impl Store {
             for (seq, at_ms, action, vault_id, detail) in entries {
                 let detail = serde_json::from_str(&detail).unwrap_or_default();
                 if let Some((name, owner)) =
-                    freed_name(&mut tx, seq, &action, &vault_id, &detail).await?
+                    name_freed_by_audit_entry(&mut tx, seq, &action, &vault_id, &detail).await?
                     && find_by_normalized_name(&mut tx, &name, "").await?.is_none()
                 {
                     let name =
@@ -193,7 +193,7 @@ impl Store {
 }
 
 /// Returns the name that an audit entry freed without reserving it, and its owner.
-async fn freed_name(
+async fn name_freed_by_audit_entry(
     tx: &mut Tx,
     seq: i64,
     action: &str,
@@ -202,7 +202,7 @@ async fn freed_name(
 ) -> Result<Option<(String, String)>, StoreError> {
     let text = |value: &Value| value.as_str().map(normalize_nfc);
     let owner = |value: &Value| value["owner"].as_str().map(str::to_owned);
-    if !detail[AUDIT_FIELD].is_null() {
+    if !detail[RESERVED_NAME_AUDIT_FIELD].is_null() {
         return Ok(None);
     }
     if action == AuditAction::VAULT_DELETE.as_str() {

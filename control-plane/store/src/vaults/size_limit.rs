@@ -9,10 +9,13 @@ use super::{
 use crate::{StoreError, Tx, audit::model::AuditAction, keys::row::load_key, number, sql};
 
 /// Audit entries of one vault that are searched for the operator's last change.
-const MAX_AUDIT_ENTRIES: i64 = 1_000;
+const MAX_AUDIT_ENTRIES_SEARCHED: i64 = 1_000;
 
 /// Returns the vaults that the key with this ID can access. The control plane itself has no key, and counts as an operator.
-pub(super) async fn scope_of_key(tx: &mut Tx, key_id: &str) -> Result<VaultScope, StoreError> {
+pub(super) async fn vault_scope_of_api_key(
+    tx: &mut Tx,
+    key_id: &str,
+) -> Result<VaultScope, StoreError> {
     let Ok(id) = key_id.parse() else { return Ok(VaultScope::All) };
     Ok(load_key(tx, &id)
         .await?
@@ -54,14 +57,14 @@ pub(super) async fn operator_limit(tx: &mut Tx, vault: &Vault) -> Result<u64, St
          AND action IN ('vault.create', 'vault.update') ORDER BY seq DESC LIMIT $2",
     )
     .bind(vault.id.as_str())
-    .bind(MAX_AUDIT_ENTRIES)
+    .bind(MAX_AUDIT_ENTRIES_SEARCHED)
     .fetch_all(&mut **tx)
     .await?;
     for (action, key_id, detail) in entries {
         let detail: Value = serde_json::from_str(&detail).unwrap_or_default();
         let Some(after) = detail["after"]["maxBytes"].as_u64() else { break };
         if detail["before"]["maxBytes"] != after
-            && scope_of_key(tx, &key_id).await? == VaultScope::All
+            && vault_scope_of_api_key(tx, &key_id).await? == VaultScope::All
         {
             return Ok(after);
         }

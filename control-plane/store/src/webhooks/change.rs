@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::{
-    CORRUPT_WEBHOOK_ERROR, WebhookRefused, audit_detail, audit_entry, encode_lines,
-    find_by_id_or_name,
+    CORRUPT_WEBHOOK_ERROR, WebhookRefused, audit_detail, audit_entry, find_by_id_or_name,
+    join_with_newlines,
     model::{Url, Webhook, WebhookId, events::EventPattern},
     update_subscriptions,
 };
@@ -29,7 +29,7 @@ pub struct WebhookChange {
 }
 
 /// The reason shown for a webhook that was disabled because its API key is no longer valid.
-const KEY_INVALID_REASON: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
+const API_KEY_INVALID_REASON: &str = "the API key that created this webhook expired, was revoked, or was rotated without a grace period";
 
 /// Disables a webhook that cannot continue, and emits an event about it.
 pub(super) async fn disable_webhook(
@@ -46,30 +46,32 @@ pub(super) async fn disable_webhook(
     .fetch_optional(&mut **tx)
     .await?;
     let Some((name, creator)) = found else { return Ok(()) };
-    audit::append(tx, &[disable_audit_entry(id.as_str(), &name, &creator, reason)]).await?;
+    audit::append(tx, &[webhook_disabled_audit_entry(id.as_str(), &name, &creator, reason)])
+        .await?;
     update_subscriptions(tx).await
 }
 
 /// Disables the webhooks that a key created. Otherwise its former holder would keep receiving events.
-pub(crate) async fn disable_for_key(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
+pub(crate) async fn disable_webhooks_of_api_key(tx: &mut Tx, key: &str) -> Result<(), StoreError> {
     let disabled: Vec<(String, String)> = sqlx::query_as(
         "UPDATE webhooks SET enabled = 0, disabled_reason = $1 WHERE created_by = $2 AND enabled = 1 \
          RETURNING id, name",
     )
-    .bind(KEY_INVALID_REASON)
+    .bind(API_KEY_INVALID_REASON)
     .bind(key)
     .fetch_all(&mut **tx)
     .await?;
     if disabled.is_empty() {
         return Ok(());
     }
-    let draft =
-        |(id, name): &(String, String)| disable_audit_entry(id, name, key, KEY_INVALID_REASON);
+    let draft = |(id, name): &(String, String)| {
+        webhook_disabled_audit_entry(id, name, key, API_KEY_INVALID_REASON)
+    };
     audit::append(tx, &disabled.iter().map(draft).collect::<Vec<_>>()).await?;
     update_subscriptions(tx).await
 }
 
-fn disable_audit_entry(id: &str, name: &str, creator: &str, reason: &str) -> AuditDraft {
+fn webhook_disabled_audit_entry(id: &str, name: &str, creator: &str, reason: &str) -> AuditDraft {
     let detail = json!({"name": name, "reason": reason, "madeBy": creator});
     AuditDraft::system(AuditAction::WEBHOOK_DISABLE, id, detail)
 }
@@ -91,7 +93,7 @@ impl Store {
             return Ok(Err(WebhookRefused::NotFound));
         };
         let is_reenabled = change.enabled == Some(true) && !before.enabled;
-        if is_reenabled && !is_key_valid(&mut tx, &before.created_by).await? {
+        if is_reenabled && !is_api_key_active(&mut tx, &before.created_by).await? {
             return Ok(Err(WebhookRefused::CreatorKeyInvalid));
         }
         let after = Webhook {
@@ -175,7 +177,7 @@ impl Store {
 }
 
 /// Returns whether the key with this name is neither revoked nor expired.
-async fn is_key_valid(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
+async fn is_api_key_active(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
     let found: Option<String> = sqlx::query_scalar(
         "SELECT id FROM api_keys WHERE name = $1 AND revoked_at_ms = 0 \
          AND (expires_at_ms = 0 OR expires_at_ms > $2)",
@@ -195,8 +197,8 @@ async fn write_webhook(tx: &mut Tx, webhook: &Webhook) -> Result<(), sqlx::Error
     )
     .bind(&webhook.name)
     .bind(webhook.url.to_string())
-    .bind(encode_lines(&webhook.events))
-    .bind(encode_lines(&webhook.vaults))
+    .bind(join_with_newlines(&webhook.events))
+    .bind(join_with_newlines(&webhook.vaults))
     .bind(i64::from(webhook.enabled))
     .bind(webhook.id.as_str())
     .execute(&mut **tx)

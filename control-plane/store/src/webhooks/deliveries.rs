@@ -11,7 +11,7 @@ use super::{
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement},
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms, number, sql,
 };
 
@@ -158,7 +158,7 @@ impl Store {
     /// Records the results of a batch, and unblocks the deliveries that were queued behind it.
     pub async fn record_delivery_batch(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         batch: &DeliveryBatch,
     ) -> Result<(), StoreError> {
         let DeliveryBatch { webhook, results, paused_until_ms, disable_reason, now_ms } = batch;
@@ -169,7 +169,13 @@ impl Store {
             |it: &&DeliveryResult| !matches!(it.outcome, DeliveryOutcome::Retry { .. });
         let finished = results.iter().filter(is_finished).map(|it| it.subject.as_str());
         let finished: BTreeSet<&str> = finished.filter(|subject| !subject.is_empty()).collect();
-        unblock_next(&mut tx, &webhook.id, &Vec::from_iter(finished), *now_ms).await?;
+        schedule_next_delivery_per_subject(
+            &mut tx,
+            &webhook.id,
+            &Vec::from_iter(finished),
+            *now_ms,
+        )
+        .await?;
         let failures = results.iter().filter(|it| it.outcome != DeliveryOutcome::Delivered).count();
         let has_success = failures < results.len();
         sqlx::query(
@@ -243,7 +249,7 @@ impl Store {
     }
 
     /// Records a message that was sent directly, bypassing the queue.
-    pub async fn record_direct_delivery(&self, delivery: &Delivery) -> Result<(), StoreError> {
+    pub async fn record_unqueued_delivery(&self, delivery: &Delivery) -> Result<(), StoreError> {
         let mut tx = self.write().await?;
         sqlx::query(
             "INSERT INTO deliveries (id, webhook, number, kind, subject, body, state, created_at_ms, \
@@ -270,7 +276,7 @@ impl Store {
     /// Deletes one batch of deliveries created before `before_ms`. Returns whether more may remain.
     pub async fn prune_webhook_deliveries(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         before_ms: u64,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
@@ -290,9 +296,9 @@ impl Store {
 
     /// Disables each webhook that has more than `max_pending` pending deliveries created since it was enabled. Returns their
     /// names.
-    pub async fn disable_full_webhooks(
+    pub async fn disable_backlogged_webhooks(
         &self,
-        fence: Fence,
+        fence: FencingToken,
         max_pending: u64,
     ) -> Result<Vec<String>, StoreError> {
         // Counting can be slow, so it runs on a reader and blocks no writer.
@@ -350,7 +356,7 @@ async fn save_results(tx: &mut Tx, results: &[DeliveryResult]) -> Result<(), Sto
 }
 
 /// Makes the next pending delivery of each subject due.
-async fn unblock_next(
+async fn schedule_next_delivery_per_subject(
     tx: &mut Tx,
     webhook: &WebhookId,
     subjects: &[&str],

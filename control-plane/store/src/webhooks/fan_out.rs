@@ -14,7 +14,7 @@ use super::{
 use crate::{
     ROWS, Store, StoreError, Tx,
     db::{row::from_row, statement::Statement},
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms, sql,
 };
 
@@ -51,7 +51,7 @@ impl Row {
 
 impl Store {
     /// Creates deliveries for the oldest events in the outbox. Returns false if it was empty.
-    pub async fn fan_out_events(&self, fence: Fence) -> Result<bool, StoreError> {
+    pub async fn fan_out_events(&self, fence: FencingToken) -> Result<bool, StoreError> {
         // The outbox is usually empty, and checking on a reader blocks no writer.
         let rows: Vec<Row> = sqlx::query_as(
             "SELECT number, kind, subject, vault, owner, key, body FROM outbox ORDER BY number LIMIT $1",
@@ -68,7 +68,7 @@ impl Store {
         fence.hold(&mut tx).await?;
         let listeners = listeners::load_active_webhooks(&mut tx).await?;
         events.truncate((MAX_DELIVERIES_PER_TX / listeners.len().max(1)).max(1));
-        let mut pending = pending_subjects(&mut tx, &events, &listeners).await?;
+        let mut pending = subjects_with_pending_deliveries(&mut tx, &events, &listeners).await?;
         let mut new = Vec::new();
         for (number, event) in &events {
             for listener in listeners.iter().filter(|listener| listener.accepts(event)) {
@@ -86,7 +86,10 @@ impl Store {
     }
 
     /// Queues events that have no audit entry. Returns the number of webhooks that will receive each.
-    pub async fn send_events(&self, events: Vec<Event>) -> Result<Vec<u32>, StoreError> {
+    pub async fn enqueue_unaudited_events(
+        &self,
+        events: Vec<Event>,
+    ) -> Result<Vec<u32>, StoreError> {
         let mut tx = self.write().await?;
         let listeners = listeners::load_active_webhooks(&mut tx).await?;
         let count_listeners =
@@ -101,7 +104,7 @@ impl Store {
 }
 
 /// Returns the webhook and subject of the pending deliveries that share a subject with these events.
-async fn pending_subjects(
+async fn subjects_with_pending_deliveries(
     tx: &mut Tx,
     events: &[(i64, Event)],
     listeners: &[ActiveWebhook],

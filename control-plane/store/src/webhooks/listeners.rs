@@ -76,7 +76,7 @@ async fn memberships_of(
     let rows: Vec<(String, String, i64)> = select.build_as().fetch_all(&mut **tx).await?;
     let mut memberships = Vec::with_capacity(rows.len());
     for (member, vault, stored) in rows {
-        let consents = consent::is_given(tx, &vault, &member, stored).await?;
+        let consents = consent::is_consent_given(tx, &vault, &member, stored).await?;
         memberships.push((member, vault, consents));
     }
     Ok(memberships)

@@ -237,10 +237,10 @@ impl DeliveryState {
 
     /// Returns the number used both in the database and in messages.
     pub fn to_number(self) -> i64 {
-        i64::from(i32::from(self.wire()))
+        i64::from(i32::from(self.to_wire_state()))
     }
 
-    fn wire(self) -> admin::DeliveryState {
+    fn to_wire_state(self) -> admin::DeliveryState {
         match self {
             Self::Waiting => admin::DeliveryState::Waiting,
             Self::Delivered => admin::DeliveryState::Delivered,
@@ -276,7 +276,7 @@ impl Delivery {
             id: self.id.to_string(),
             webhook_id: self.webhook.to_string(),
             event: self.kind.clone(),
-            state: self.state.wire().into(),
+            state: self.state.to_wire_state().into(),
             tries: self.attempts,
             created_at_ms: self.created_at_ms,
             next_try_at_ms: self.next_attempt_at_ms,

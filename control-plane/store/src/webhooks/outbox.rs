@@ -8,7 +8,7 @@ mod files;
 use serde_json::{Value, json, value::to_raw_value};
 
 use self::files::VersionSnapshot;
-use super::model::{AffectedFile, Event, build_payload, events::types_for_action};
+use super::model::{AffectedFile, Event, build_payload, events::event_types_for_audit_action};
 use crate::{
     ROWS, StoreError, Tx,
     audit::model::{AuditAction, AuditDraft, AuditOutcome},
@@ -27,8 +27,8 @@ pub(crate) async fn enqueue_for_audit(
     let is_subscribed = |kind: &str| subscriptions.iter().any(|pattern| pattern.matches(kind));
     let mut events = Vec::new();
     for draft in drafts.iter().filter(|draft| draft.outcome == AuditOutcome::Done) {
-        if types_for_action(draft.action).iter().any(|kind| is_subscribed(kind)) {
-            events.extend(events_for_entry(tx, draft).await?);
+        if event_types_for_audit_action(draft.action).iter().any(|kind| is_subscribed(kind)) {
+            events.extend(events_for_audit_entry(tx, draft).await?);
         }
     }
     events.retain(|event_draft| is_subscribed(&event_draft.event.kind));
@@ -89,8 +89,11 @@ impl EventDraft {
 }
 
 /// Converts an audit entry to its webhook events.
-async fn events_for_entry(tx: &mut Tx, draft: &AuditDraft) -> Result<Vec<EventDraft>, StoreError> {
-    let kinds = types_for_action(draft.action);
+async fn events_for_audit_entry(
+    tx: &mut Tx,
+    draft: &AuditDraft,
+) -> Result<Vec<EventDraft>, StoreError> {
+    let kinds = event_types_for_audit_action(draft.action);
     let kind = kinds.first().copied().unwrap_or_default();
     let class = draft.action.as_str().split('.').next().unwrap_or_default();
     Ok(match (class, draft.action) {

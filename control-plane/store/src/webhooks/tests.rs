@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     audit::model::AuditAction,
-    jobs::Fence,
+    jobs::FencingToken,
     keys::api_key::ApiKey,
     now_ms,
     testing::{Backend, on_both},
@@ -24,13 +24,13 @@ on_both!(
 );
 
 /// A store with the key "ann", and who sends.
-async fn scene(store: &Store) -> Fence {
+async fn scene(store: &Store) -> FencingToken {
     let by = Author::internal("test");
     store.add_key("ann", &ApiKey::generate(), wcdn_proto::Scopes::ALL, &by).await.unwrap();
     turn(store).await
 }
 
-async fn turn(store: &Store) -> Fence {
+async fn turn(store: &Store) -> FencingToken {
     store.take_job("webhooks", "test", Duration::ZERO).await.unwrap().unwrap()
 }
 
@@ -60,13 +60,16 @@ async fn make(store: &Store, name: &str, events: &[&str]) -> Webhook {
 /// Writes down that something happened to a node.
 async fn happen(store: &Store, action: &'static str, node: &str) {
     let mut tx = store.write().await.unwrap();
-    audit::append(&mut tx, &[AuditDraft::system(AuditAction::unlisted(action), node, json!({}))])
-        .await
-        .unwrap();
+    audit::append(
+        &mut tx,
+        &[AuditDraft::system(AuditAction::from_name_for_tests(action), node, json!({}))],
+    )
+    .await
+    .unwrap();
     tx.commit().await.unwrap();
 }
 
-async fn spread(store: &Store, fence: Fence) {
+async fn spread(store: &Store, fence: FencingToken) {
     while store.fan_out_events(fence).await.unwrap() {}
 }
 
@@ -76,7 +79,7 @@ async fn due(store: &Store, webhook: &Webhook) -> Vec<Delivery> {
 
 async fn settle(
     store: &Store,
-    fence: Fence,
+    fence: FencingToken,
     webhook: &Webhook,
     due: Delivery,
     verdict: DeliveryOutcome,
@@ -156,10 +159,10 @@ async fn what_nobody_wants_is_not_kept(on: Backend) {
     happen(&store, "node.lost", "eu-1").await;
     assert!(!store.fan_out_events(fence).await.unwrap());
     let event = |kind: &str| Event { kind: kind.to_owned(), ..Event::default() };
-    assert_eq!(store.send_events(vec![event("custom.bought")]).await.unwrap(), [0]);
+    assert_eq!(store.enqueue_unaudited_events(vec![event("custom.bought")]).await.unwrap(), [0]);
     assert!(!store.fan_out_events(fence).await.unwrap());
     let two = ["custom.bought", "custom.sold"].map(event).into();
-    assert_eq!(store.send_events(two).await.unwrap(), [0, 1]);
+    assert_eq!(store.enqueue_unaudited_events(two).await.unwrap(), [0, 1]);
     assert!(store.fan_out_events(fence).await.unwrap());
 }
 
@@ -189,7 +192,7 @@ async fn whoever_does_nothing_but_fail_is_disabled_and_others_are_told(on: Backe
     let by = Author::internal("test");
     let again = store.update_webhook(&dead.id, enabled, &by).await.unwrap().unwrap();
     assert_eq!((again.enabled, again.disabled_reason.as_str()), (true, ""));
-    assert!(store.disable_full_webhooks(fence, 1_000).await.unwrap().is_empty());
+    assert!(store.disable_backlogged_webhooks(fence, 1_000).await.unwrap().is_empty());
 }
 
 async fn what_is_old_is_forgotten(on: Backend) {

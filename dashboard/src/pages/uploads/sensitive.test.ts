@@ -26,7 +26,7 @@ it("has the same patterns as the CLI", () => {
   };
   const ours = (patterns: typeof SENSITIVE_FILES) =>
     patterns.flatMap(([, names]) => names.split(" "));
-  expect(ours(SENSITIVE_FOLDERS)).toEqual(cliNames("FOLDERS"));
+  expect(ours(SENSITIVE_FOLDERS)).toEqual(cliNames("SENSITIVE_FOLDERS"));
   // The CLI checks for this extension outside its table.
-  expect(ours(SENSITIVE_FILES)).toEqual([...cliNames("FILES"), "*.pem"]);
+  expect(ours(SENSITIVE_FILES)).toEqual([...cliNames("SENSITIVE_FILE_PATTERNS"), "*.pem"]);
 });

@@ -5,7 +5,7 @@ use wcdn_proto::ObjectId;
 use super::{ChainNode, STAKING_OBJECT, State, node_id};
 
 /// Filler for fields that readers skip.
-const FILLER: [u8; 32] = [0x0f; 32];
+const UNUSED_FIELD_BYTES: [u8; 32] = [0x0f; 32];
 
 #[derive(Debug, Default)]
 struct BcsWriter(Vec<u8>);
@@ -63,7 +63,7 @@ impl BcsWriter {
 /// Encodes `staking::Staking`: ID, version, package and optional new package.
 pub(super) fn encode_staking(state: &State) -> Vec<u8> {
     let mut out = BcsWriter::default();
-    out.put(STAKING_OBJECT.as_bytes()).u64(state.contract).put(FILLER).u8(0);
+    out.put(STAKING_OBJECT.as_bytes()).u64(state.contract).put(UNUSED_FIELD_BYTES).u8(0);
     out.0
 }
 
@@ -73,7 +73,11 @@ pub(super) fn encode_staking_field(state: &State, id: &ObjectId) -> Vec<u8> {
     let mut out = BcsWriter::default();
     out.put(id.as_bytes()).u64(state.contract).u16(state.n_shards).u64(duration);
     // Start of the first epoch, pool table, epoch, active set.
-    out.u64(1).put(FILLER).u64(state.nodes.len() as u64).u32(state.epoch).put(FILLER);
+    out.u64(1)
+        .put(UNUSED_FIELD_BYTES)
+        .u64(state.nodes.len() as u64)
+        .u32(state.epoch)
+        .put(UNUSED_FIELD_BYTES);
     // In the first half of an epoch there is no next committee yet.
     out.u8(0);
     out.put_committee(&state.committee, state.n_shards)
@@ -85,7 +89,7 @@ pub(super) fn encode_staking_field(state: &State, id: &ObjectId) -> Vec<u8> {
         true => out.u8(0).u16(state.n_shards / 3),
         false => out.u8(1).u64(state.started_ms),
     };
-    out.put(FILLER);
+    out.put(UNUSED_FIELD_BYTES);
     out.0
 }
 
@@ -98,6 +102,6 @@ pub(super) fn encode_staking_pool(id: &ObjectId, node: &ChainNode) -> Vec<u8> {
     out.bytes(node.name.as_bytes()).put(id.as_bytes()).bytes(node.address.as_bytes());
     out.bytes(&[0xb1; 96]).u8(0).bytes(&node.network_key);
     // Metadata, prices and the remaining fields.
-    out.put(FILLER).put(FILLER);
+    out.put(UNUSED_FIELD_BYTES).put(UNUSED_FIELD_BYTES);
     out.0
 }

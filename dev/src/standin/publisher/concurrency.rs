@@ -16,14 +16,14 @@ pub(super) struct ConcurrencyLimiter {
 pub(super) type RequestPermits<'a> = [SemaphorePermit<'a>; 2];
 
 /// Limits on active and queued requests.
-const MAX_ACTIVE: usize = 8;
-const MAX_QUEUED: usize = 8;
+const MAX_ACTIVE_REQUESTS: usize = 8;
+const MAX_QUEUED_REQUESTS: usize = 8;
 
 impl Default for ConcurrencyLimiter {
     fn default() -> Self {
         Self {
-            admitted: Semaphore::new(MAX_ACTIVE + MAX_QUEUED),
-            active: Semaphore::new(MAX_ACTIVE),
+            admitted: Semaphore::new(MAX_ACTIVE_REQUESTS + MAX_QUEUED_REQUESTS),
+            active: Semaphore::new(MAX_ACTIVE_REQUESTS),
         }
     }
 }

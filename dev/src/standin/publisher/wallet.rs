@@ -24,7 +24,7 @@ pub(super) struct Wallets {
 }
 
 /// A storage purchase for one blob.
-pub(super) struct Purchase {
+pub(super) struct StoragePurchase {
     /// Index of the wallet that paid.
     wallet: usize,
     /// Cost in FROST.
@@ -41,7 +41,7 @@ const WRITE_PRICE: u64 = 20_000;
 
 impl Wallets {
     /// Consumes the registration of a blob that is now certified.
-    pub(super) fn consume_registration(&self, id: &BlobId, purchase: &Purchase) {
+    pub(super) fn consume_registration(&self, id: &BlobId, purchase: &StoragePurchase) {
         self.registered.lock().remove(&(purchase.wallet, *id));
     }
 }
@@ -56,7 +56,7 @@ impl Daemon {
         id: &BlobId,
         length: usize,
         parameters: &Parameters,
-    ) -> Result<Purchase, Refusal> {
+    ) -> Result<StoragePurchase, Refusal> {
         let encoded = self.store.encoding().encoded_len(length as u64).unwrap_or_default();
         let (epochs, end) = (parameters.epochs, parameters.end_epoch());
         let (wallets, count) = (&self.memory.wallets, self.faults.lock().wallets.max(1));
@@ -65,7 +65,7 @@ impl Daemon {
         let is_registered = registered.get(&(wallet, *id)).is_some_and(|until| *until >= end);
         if is_registered && parameters.reuse_resources {
             let operation = json!({"reuseRegistration": {"encodedLength": encoded}});
-            return Ok(Purchase { wallet, cost: 0, encoded, operation });
+            return Ok(StoragePurchase { wallet, cost: 0, encoded, operation });
         }
         let price = STORAGE_PRICE * u64::from(epochs) + WRITE_PRICE;
         let cost = encoded.div_ceil(1 << 20) * price;
@@ -76,6 +76,6 @@ impl Daemon {
         self.stats.lock().paid(id, cost);
         let operation =
             json!({"registerFromScratch": {"encodedLength": encoded, "epochsAhead": epochs}});
-        Ok(Purchase { wallet, cost, encoded, operation })
+        Ok(StoragePurchase { wallet, cost, encoded, operation })
     }
 }

@@ -7,7 +7,7 @@ use tonic::{Code, Request, Status, client::Grpc, transport::Endpoint};
 use tonic_prost::ProstCodec;
 use wcdn_proto::ObjectId;
 use wcdn_walrus::{
-    FullNode as Client, FullNodeError, Headers, Member, OnChain, StorageNode, field_id,
+    CommitteeSnapshot, FullNode as Client, FullNodeError, Headers, Member, StorageNode, field_id,
     sui::{
         BatchGetObjectsRequest, BatchGetObjectsResponse, FieldMask, Found, GetObjectRequest,
         GetObjectResponse,
@@ -17,7 +17,7 @@ use wcdn_walrus::{
 use super::*;
 use crate::standin::chain::STAKING_OBJECT;
 
-async fn read(walrus: &Walrus) -> Result<OnChain, FullNodeError> {
+async fn read(walrus: &Walrus) -> Result<CommitteeSnapshot, FullNodeError> {
     let http = HttpClient::new(HttpOptions::default());
     let client = Client::new(&http, &walrus.standin.full_node_url, Headers::default());
     client.committee(&STAKING_OBJECT).await
@@ -52,14 +52,14 @@ async fn the_committee_is_that_of_the_storage_nodes_which_prove_their_keys() {
     let walrus = walrus(|options| options.storage_nodes.extend(others)).await;
     let id = walrus.store("a blob").await;
     let found = read(&walrus).await.unwrap();
-    assert_eq!((found.epoch, found.n_shards, found.committee.left_out()), (34, 100, 0));
+    assert_eq!((found.epoch, found.n_shards, found.committee.skipped_member_count()), (34, 100, 0));
     assert!(found.ends_at_ms.is_some());
     let members = found.committee.members();
     let shards: BTreeSet<_> = members.iter().flat_map(|member| &member.shards).collect();
     assert_eq!((members.len(), shards.len()), (3, 100));
     let http = HttpClient::new(HttpOptions::default());
     let hashes = async |member: &Member| {
-        StorageNode::of(&http, member).hashes(Encoding::new(100).unwrap(), &id).await
+        StorageNode::for_member(&http, member).hashes(Encoding::new(100).unwrap(), &id).await
     };
     for (member, plain) in members.iter().zip(&walrus.standin.storage_node_urls) {
         assert_eq!(member.url.authority(), plain.authority());
@@ -80,7 +80,7 @@ async fn during_an_epoch_change_a_shard_is_listed_for_its_previous_and_its_new_o
         (state.previous, state.committee) = (vec![0, 1], vec![1, 2]);
     });
     let found = read(&walrus).await.unwrap();
-    let shards = |found: &OnChain| -> Vec<_> {
+    let shards = |found: &CommitteeSnapshot| -> Vec<_> {
         found.committee.members().iter().map(|member| member.shards.len()).collect()
     };
     assert_eq!((found.epoch, found.ends_at_ms, shards(&found)), (35, None, vec![50, 100, 50]));

@@ -279,7 +279,7 @@ async fn a_row_whose_node_is_down_follows_from_the_symbols_of_the_others() {
     for (row, start) in [(0, 0), (1, 134)] {
         let symbols = found.iter().filter(|symbol| symbol.row == row);
         let symbols: Vec<_> = symbols.map(|it| (it.column, it.bytes.clone())).collect();
-        let bytes = symbols::row(code, &symbols).unwrap();
+        let bytes = symbols::decode_source_row(code, &symbols).unwrap();
         assert_eq!(bytes[..66], blob[start..start + 66]);
     }
 
@@ -318,7 +318,7 @@ async fn a_busy_node_rejects_recovery_symbols_but_serves_decoding_symbols() {
     assert_eq!(of(&walrus, &id, "recoverySymbols?id=0-0").await.0, 503);
     let found = node.unverified_symbols(&id, &hashes, &[0], 100).await.unwrap();
     let found: Vec<_> = found.into_iter().map(|symbol| (symbol.column, symbol.bytes)).collect();
-    assert!(symbols::row(hashes.encoding(), &found).unwrap().starts_with(b"a blob"));
+    assert!(symbols::decode_source_row(hashes.encoding(), &found).unwrap().starts_with(b"a blob"));
     let extended = node.unverified_symbols(&id, &hashes, &[34], 100).await;
     assert!(matches!(extended, Err(StorageNodeError::Elsewhere)), "only source rows are served");
 }

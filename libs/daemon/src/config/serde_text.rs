@@ -12,7 +12,7 @@ pub(super) fn is_missing_field(message: &str) -> bool {
 }
 
 /// Adds an example to a parser's error message that lacks one.
-pub(super) fn with_example(message: &str) -> String {
+pub(super) fn add_example_to_error(message: &str) -> String {
     const ADDRESS: &str = "invalid socket address syntax";
     let example =
         "use an IP address and a port, such as 127.0.0.1:4510, or 0.0.0.0:4510 for all interfaces";

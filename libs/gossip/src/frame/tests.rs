@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 use wcdn_types::{
-    BlobId, CertifiedBlob, ContentId, LeadsTo, Name, NameKey, NamedFile, QuiltPatchId,
+    BlobId, CertifiedBlob, ContentId, Name, NameKey, NameTarget, NamedFile, QuiltPatchId,
 };
 
 use super::*;
@@ -31,7 +31,7 @@ fn names(count: usize) -> Change {
         version: u32::MAX,
         media_type: "x".repeat(64).into(),
     };
-    let leads_to = Some(LeadsTo::File(file));
+    let leads_to = Some(NameTarget::File(file));
     Change::Names(vec![Name { key: NameKey::of_vault("photos"), leads_to }; count])
 }
 

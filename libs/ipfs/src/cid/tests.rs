@@ -29,7 +29,7 @@ fn cid(text: &str) -> Cid {
 fn a_cid_is_one_in_whatever_base_it_is_written() {
     for text in HELLO {
         assert_eq!(cid(text).to_string(), HELLO[0], "{text}");
-        assert!(Cid::is_text(text), "{text}");
+        assert!(Cid::is_cid_path_segment(text), "{text}");
         assert!(cid(text).verifies(b"hello world") && !cid(text).verifies(b"hello worlds"));
     }
     assert_eq!(cid(HELLO[0]).codec(), Codec::Raw);
@@ -71,7 +71,7 @@ fn other_hashes_verify_and_short_content_stands_in_its_cid() {
 fn what_is_almost_a_cid_is_refused() {
     let sha2_512 = format!("bafkrgq{}", "a".repeat(103));
     let short = format!("bafkref{}", "a".repeat(33));
-    let inline = |bytes: usize| Multihash::new(IDENTITY, &vec![0; bytes]).err();
+    let inline = |bytes: usize| Multihash::new(IDENTITY_HASH_CODE, &vec![0; bytes]).err();
     let cases = [
         ("", InvalidCid::Text),
         ("b", InvalidCid::Length),
@@ -90,7 +90,7 @@ fn what_is_almost_a_cid_is_refused() {
     ];
     for (text, expected) in cases {
         assert_eq!(text.parse::<Cid>(), Err(expected), "{text}");
-        assert!(!Cid::is_text(text), "{text}");
+        assert!(!Cid::is_cid_path_segment(text), "{text}");
     }
     assert_eq!([inline(128), inline(129)], [None, Some(InvalidCid::Digest { bytes: 129 })]);
     assert_eq!("b".repeat(MAX_TEXT_LEN + 1).parse::<Cid>(), Err(InvalidCid::Text));
@@ -106,11 +106,11 @@ fn what_other_things_are_called_is_no_cid() {
         "index.html",
     ];
     for text in others {
-        assert!(!Cid::is_text(text), "{text}");
+        assert!(!Cid::is_cid_path_segment(text), "{text}");
     }
     // An identity CID that is a blob id, too: it is read as one only where nothing else may stand.
     let both = format!("uAVUAGw{}", "A".repeat(36));
-    assert!(both.parse::<Cid>().is_ok() && !Cid::is_text(&both));
+    assert!(both.parse::<Cid>().is_ok() && !Cid::is_cid_path_segment(&both));
 }
 
 proptest! {
@@ -119,7 +119,7 @@ proptest! {
         blob in "[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]",
         patch in "[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]B[A-Za-z0-9_-]{5}[AQgw]",
     ) {
-        prop_assert!(!Cid::is_text(&blob) && !Cid::is_text(&patch));
+        prop_assert!(!Cid::is_cid_path_segment(&blob) && !Cid::is_cid_path_segment(&patch));
     }
 
     #[test]

@@ -25,7 +25,8 @@ pub fn folder(entries: &[(String, Cid, u64)], emit: &mut dyn FnMut(Cid, Bytes)) 
     if size > MAX_UNSHARDED_BYTES {
         return sharded(entries, emit);
     }
-    let mut links: Vec<Entry> = entries.iter().map(|entry| labeled_link("", entry)).collect();
+    let mut links: Vec<Entry> =
+        entries.iter().map(|entry| link_with_slot_prefix("", entry)).collect();
     links.sort_by(|one, other| one.name.cmp(&other.name));
     emit_node("", &links, &UnixFs::new(Kind::Folder), emit).cid
 }
@@ -58,7 +59,7 @@ fn build_shard(
             [_, _, ..] if shared + HASH_BITS_PER_LEVEL < u64::BITS => {
                 build_shard(&label, group, shared + HASH_BITS_PER_LEVEL, emit)
             }
-            _ => labeled_link(&label, group[0].1),
+            _ => link_with_slot_prefix(&label, group[0].1),
         });
         bitmap[FANOUT / 8 - 1 - usize::from(slot / 8)] |= 1 << (slot % 8);
     }
@@ -73,6 +74,6 @@ fn build_shard(
     emit_node(name, &links, &shard, emit)
 }
 
-fn labeled_link(label: &str, (name, cid, size): &(String, Cid, u64)) -> Entry {
+fn link_with_slot_prefix(label: &str, (name, cid, size): &(String, Cid, u64)) -> Entry {
     Entry { name: format!("{label}{name}").into(), cid: cid.clone(), size: *size }
 }

@@ -36,7 +36,7 @@ fn read(blocks: &Blocks, cid: &Cid, range: Range<u64>) -> Vec<u8> {
     assert!(cid.verifies(block), "{cid}");
     let Ok(Node::File(file)) = Node::read(cid, block.clone()) else { panic!("{cid} is no file") };
     let mut bytes = Vec::new();
-    for piece in file.within(range) {
+    for piece in file.pieces_in_range(range) {
         match piece {
             Piece::Bytes(own) => bytes.extend_from_slice(&own),
             Piece::Part { cid, size, range } => {
@@ -68,7 +68,7 @@ fn list(blocks: &Blocks, root: &Cid) -> BTreeMap<String, Cid> {
         panic!("{root} is no shard")
     };
     let here = shard.entries().map(|entry| (entry.name.to_string(), entry.cid.clone()));
-    here.chain(shard.deeper().flat_map(|cid| list(blocks, cid))).collect()
+    here.chain(shard.child_shards().flat_map(|cid| list(blocks, cid))).collect()
 }
 
 // The CIDs below are those that `ipfs-unixfs-importer` 17.1 of npm finds with the profile `unixfs-v0-2015`,

@@ -2,7 +2,7 @@
 
 use super::{
     InvalidNode, MAX_LINKS,
-    protobuf::{FieldReader, FieldValue, put_bytes, put_number},
+    protobuf::{FieldReader, FieldValue, put_bytes, put_varint_field},
 };
 use crate::Cid;
 
@@ -66,7 +66,7 @@ pub(crate) fn encode_node(links: &[Entry], data: &[u8]) -> Vec<u8> {
         inner.clear();
         put_bytes(&mut inner, LINK_HASH_FIELD, &link.cid.to_original_bytes());
         put_bytes(&mut inner, LINK_NAME_FIELD, link.name.as_bytes());
-        put_number(&mut inner, LINK_SIZE_FIELD, link.size);
+        put_varint_field(&mut inner, LINK_SIZE_FIELD, link.size);
         put_bytes(&mut block, LINK_FIELD, &inner);
     }
     put_bytes(&mut block, DATA_FIELD, data);

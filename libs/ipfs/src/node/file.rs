@@ -67,7 +67,7 @@ impl FileNode {
     }
 
     /// Splits a range into inline data and ranges of parts, in order. Bytes past the end of the file are omitted.
-    pub fn within(&self, range: Range<u64>) -> Vec<Piece> {
+    pub fn pieces_in_range(&self, range: Range<u64>) -> Vec<Piece> {
         let inline_len = self.data.len() as u64;
         let mut pieces = Vec::new();
         if let Some(range) = overlap(&range, 0, inline_len) {
@@ -83,6 +83,12 @@ impl FileNode {
             start = start.saturating_add(*size);
         }
         pieces
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `pieces_in_range`")]
+    pub fn within(&self, range: Range<u64>) -> Vec<Piece> {
+        self.pieces_in_range(range)
     }
 }
 

@@ -49,7 +49,7 @@ impl<'a> FieldReader<'a> {
     }
 }
 
-pub(super) fn put_number(out: &mut Vec<u8>, field: u64, number: u64) {
+pub(super) fn put_varint_field(out: &mut Vec<u8>, field: u64, number: u64) {
     varint::write_varint(out, field << 3);
     varint::write_varint(out, number);
 }

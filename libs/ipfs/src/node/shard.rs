@@ -68,8 +68,14 @@ impl Shard {
     }
 
     /// Returns the child shards, which hold the remaining entries.
-    pub fn deeper(&self) -> impl Iterator<Item = &Cid> {
+    pub fn child_shards(&self) -> impl Iterator<Item = &Cid> {
         self.children.iter().map(|(_, cid)| cid)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `child_shards`")]
+    pub fn deeper(&self) -> impl Iterator<Item = &Cid> {
+        self.child_shards()
     }
 }
 

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::{
-    protobuf::{put_bytes, put_number},
+    protobuf::{put_bytes, put_varint_field},
     unixfs::MURMUR3,
     *,
 };
@@ -54,12 +54,14 @@ fn a_range_is_divided_among_own_bytes_and_parts() {
     let cid = link("").cid;
     let part = |size, range| Piece::Part { cid: cid.clone(), size, range };
     let own = |bytes: &'static str| Piece::Bytes(bytes.into());
-    assert_eq!(file.within(0..18), [own("own"), part(10, 0..10), part(5, 0..5)]);
-    assert_eq!(file.within(2..4), [own("n"), part(10, 0..1)]);
-    assert_eq!(file.within(12..u64::MAX), [part(10, 9..10), part(5, 0..5)]);
-    assert_eq!(file.within(13..14), [part(5, 0..1)]);
+    assert_eq!(file.pieces_in_range(0..18), [own("own"), part(10, 0..10), part(5, 0..5)]);
+    assert_eq!(file.pieces_in_range(2..4), [own("n"), part(10, 0..1)]);
+    assert_eq!(file.pieces_in_range(12..u64::MAX), [part(10, 9..10), part(5, 0..5)]);
+    assert_eq!(file.pieces_in_range(13..14), [part(5, 0..1)]);
     let (end, start) = (2, 5);
-    assert!([18..20, 0..0, start..end].map(|range| file.within(range)).concat().is_empty());
+    assert!(
+        [18..20, 0..0, start..end].map(|range| file.pieces_in_range(range)).concat().is_empty()
+    );
 }
 
 #[test]
@@ -81,13 +83,13 @@ fn folders_and_symlinks_are_read_in_any_order_of_fields() {
 #[test]
 fn modes_times_and_packed_sizes_are_understood() {
     let mut data = Vec::new();
-    put_number(&mut data, 7, 0o644);
+    put_varint_field(&mut data, 7, 0o644);
     put_bytes(&mut data, 8, &[8, 1, 0x15, 0, 0, 0, 1]);
     put_bytes(&mut data, 4, &[2, 0x80, 1]);
-    put_number(&mut data, 3, 130);
+    put_varint_field(&mut data, 3, 130);
     // Two fields of the future, of four and of eight bytes.
     data.extend([&[0x7d][..], &[0; 4], &[0x79], &[0; 8]].concat());
-    put_number(&mut data, 1, 2);
+    put_varint_field(&mut data, 1, 2);
     let Ok(Node::File(file)) = read(dag_pb::encode_node(&[link(""), link("")], &data)) else {
         panic!("it is a file")
     };
@@ -107,10 +109,13 @@ fn what_does_not_add_up_is_refused() {
         (Vec::new(), InvalidNode::Malformed),
         (b"<!doctype html>".to_vec(), InvalidNode::Malformed),
         (data(|_| ()), InvalidNode::Malformed),
-        (data(|data| put_number(data, 1, 3)), InvalidNode::Kind(3)),
+        (data(|data| put_varint_field(data, 1, 3)), InvalidNode::Kind(3)),
         (data(|data| data.extend([8, 2, 0x22, 1, 0x80])), InvalidNode::Malformed),
         (data(|data| data.extend([8, 2, 0x12, 9])), InvalidNode::Malformed),
-        ([data(|data| put_number(data, 1, 1)), vec![0x0a, 0]].concat(), InvalidNode::Malformed),
+        (
+            [data(|data| put_varint_field(data, 1, 1)), vec![0x0a, 0]].concat(),
+            InvalidNode::Malformed,
+        ),
     ];
     for (at, (block, expected)) in cases.into_iter().enumerate() {
         assert_eq!(read(block), Err(expected), "{at}");
@@ -119,7 +124,7 @@ fn what_does_not_add_up_is_refused() {
 
 #[test]
 fn a_link_with_an_unsupported_hash_is_kept_and_never_verifies() {
-    let (mut link, mut block) = (Vec::new(), data(|data| put_number(data, 1, 1)));
+    let (mut link, mut block) = (Vec::new(), data(|data| put_varint_field(data, 1, 1)));
     let sha1 = [&[1, 0x55, 0x11, 20][..], &[0; 20]].concat();
     put_bytes(&mut link, 1, &sha1);
     put_bytes(&mut block, 2, &link);
@@ -127,7 +132,7 @@ fn a_link_with_an_unsupported_hash_is_kept_and_never_verifies() {
     assert_eq!(entries[0].cid.verifiable(), Err(InvalidCid::Function(0x11)));
     assert!(!entries[0].cid.verifies(b""));
     assert_eq!(Cid::try_from(&sha1[..]), Err(InvalidCid::Function(0x11)));
-    let no_cid = [data(|data| put_number(data, 1, 1)), vec![0x12, 0]].concat();
+    let no_cid = [data(|data| put_varint_field(data, 1, 1)), vec![0x12, 0]].concat();
     assert_eq!(read(no_cid), Err(InvalidNode::Malformed));
 }
 
@@ -154,7 +159,9 @@ fn folders_are_divided_by_a_power_of_two_up_to_1024() {
         let Ok(Node::Shard(read)) = read(block(&[name], &shard(fanout))) else {
             panic!("{fanout}")
         };
-        assert!(read.entries().all(|entry| &*entry.name == "a") && read.deeper().count() == 0);
+        assert!(
+            read.entries().all(|entry| &*entry.name == "a") && read.child_shards().count() == 0
+        );
     }
     for fanout in [0, 1, 4, 12, 100, 2048, 1 << 63] {
         let refused = InvalidNode::Fanout { fanout, hash: MURMUR3 };
@@ -199,7 +206,7 @@ fn is_sound(node: &Node) -> bool {
         Piece::Part { size, range, .. } if *range == (0..*size) => *size,
         Piece::Part { .. } => 0,
     };
-    file.within(0..u64::MAX).iter().map(length).sum::<u64>() == file.size
+    file.pieces_in_range(0..u64::MAX).iter().map(length).sum::<u64>() == file.size
 }
 
 proptest! {

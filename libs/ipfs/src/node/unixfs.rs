@@ -2,7 +2,7 @@
 
 use super::{
     InvalidNode, MAX_LINKS,
-    protobuf::{FieldReader, FieldValue, put_bytes, put_number},
+    protobuf::{FieldReader, FieldValue, put_bytes, put_varint_field},
 };
 use crate::varint;
 
@@ -55,12 +55,12 @@ impl<'a> UnixFs<'a> {
                 (TYPE_FIELD, FieldValue::Number(number)) => kind = Some(Kind::from_number(number)?),
                 (DATA_FIELD, FieldValue::Bytes(data)) => unixfs.data = data,
                 (FILE_SIZE_FIELD, FieldValue::Number(size)) => unixfs.size = size,
-                (BLOCK_SIZES_FIELD, FieldValue::Number(size)) => unixfs.add_part(size)?,
+                (BLOCK_SIZES_FIELD, FieldValue::Number(size)) => unixfs.push_block_size(size)?,
                 (BLOCK_SIZES_FIELD, FieldValue::Bytes(mut packed)) => {
                     while !packed.is_empty() {
                         let size =
                             varint::read_varint(&mut packed).ok_or(InvalidNode::Malformed)?;
-                        unixfs.add_part(size)?;
+                        unixfs.push_block_size(size)?;
                     }
                 }
                 (HASH_TYPE_FIELD, FieldValue::Number(hash)) => unixfs.hash = hash,
@@ -72,7 +72,7 @@ impl<'a> UnixFs<'a> {
         Ok(unixfs)
     }
 
-    fn add_part(&mut self, size: u64) -> Result<(), InvalidNode> {
+    fn push_block_size(&mut self, size: u64) -> Result<(), InvalidNode> {
         if self.block_sizes.len() == MAX_LINKS {
             return Err(InvalidNode::Links);
         }
@@ -83,7 +83,7 @@ impl<'a> UnixFs<'a> {
     /// Encodes the message as Kubo does.
     pub(crate) fn encode_message(&self) -> Vec<u8> {
         let mut message = Vec::new();
-        put_number(&mut message, TYPE_FIELD, self.kind.to_number());
+        put_varint_field(&mut message, TYPE_FIELD, self.kind.to_number());
         if !self.data.is_empty() {
             put_bytes(&mut message, DATA_FIELD, self.data);
         }
@@ -92,7 +92,7 @@ impl<'a> UnixFs<'a> {
         let shard = [(HASH_TYPE_FIELD, self.hash), (FANOUT_FIELD, self.fanout)];
         let shard = shard.into_iter().filter(|(_, number)| *number > 0);
         for (field, number) in size.chain(parts).chain(shard) {
-            put_number(&mut message, field, number);
+            put_varint_field(&mut message, field, number);
         }
         message
     }

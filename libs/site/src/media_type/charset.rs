@@ -101,11 +101,11 @@ pub(super) fn choose_charset<'a>(
         wide if is_utf8 && (wide.starts_with("utf-16") || wide.starts_with("utf-32")) => {}
         _ => return declared,
     }
-    (is_utf8 && !names_other_encoding(essence, beginning)).then_some("utf-8")
+    (is_utf8 && !declares_non_utf8_charset(essence, beginning)).then_some("utf-8")
 }
 
 /// Whether an HTML, XML or CSS document declares an encoding other than UTF-8. A header would override that.
-fn names_other_encoding(essence: &str, beginning: &[u8]) -> bool {
+fn declares_non_utf8_charset(essence: &str, beginning: &[u8]) -> bool {
     if !["text/html", "text/xml", "text/css"].contains(&essence) {
         return false;
     }

@@ -29,14 +29,14 @@ pub const MPEG_TS: &str = "video/mp2t";
 const HLS_PLAYLIST: &str = "application/vnd.apple.mpegurl";
 
 /// Extensions that both source code and a video format use: TypeScript, and `go.mod`.
-const SOURCE_OR_VIDEO: [&str; 3] = ["ts", "mts", "mod"];
+const CODE_OR_VIDEO_EXTENSIONS: [&str; 3] = ["ts", "mts", "mod"];
 
 /// Returns the media type for the extension of `name`, if it has a known one.
 ///
 /// `is_text` tells whether the content is text. Source code whose extension also denotes video is `text/plain`.
 pub fn of_extension(name: &str, is_text: bool) -> Option<&'static str> {
     let extension = extension(name)?;
-    if is_text && SOURCE_OR_VIDEO.contains(&extension.as_str()) {
+    if is_text && CODE_OR_VIDEO_EXTENSIONS.contains(&extension.as_str()) {
         return Some("text/plain");
     }
     let listed = EXTENSION_OVERRIDES.into_iter().find(|(known, _)| *known == extension);
@@ -50,7 +50,9 @@ pub fn is_misdeclared_text(name: &str, declared: &str) -> bool {
     match extension(name).as_deref() {
         // Windows, where Excel is installed.
         Some("csv") => declared == "application/vnd.ms-excel",
-        Some(extension) => SOURCE_OR_VIDEO.contains(&extension) && declared.starts_with("video/"),
+        Some(extension) => {
+            CODE_OR_VIDEO_EXTENSIONS.contains(&extension) && declared.starts_with("video/")
+        }
         None => false,
     }
 }

@@ -12,7 +12,7 @@ fn file(dialect: Dialect, more: Value) -> RemoteFile {
     let mut json =
         json!({"id": "f-1", vault: "v-1", "parentId": "v-1", "name": "a.txt", "size": 17});
     json.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-    parse_one(json.to_string().as_bytes(), dialect).unwrap()
+    parse_single_resource(json.to_string().as_bytes(), dialect).unwrap()
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn what_makes_no_sense_of_one_file_hides_no_other() {
 #[test]
 fn encryption_passes_through() {
     let sealed = json!({"encryptedAesKey": "e30=", "numberOfChunks": 2, "chunkSize": 5_000_028});
-    let expected = Sealing { key: "e30=".to_owned(), chunks: 2, chunk_size: 5_000_028 };
+    let expected = EncryptionParams { key: "e30=".to_owned(), chunks: 2, chunk_size: 5_000_028 };
     assert_eq!(file(Dialect::V1, sealed).sealing, Some(expected));
     assert_eq!(file(Dialect::V1, json!({"encryptedAesKey": ""})).sealing, None);
 }
@@ -104,7 +104,7 @@ fn every_way_to_end_a_list_ends_it() {
 proptest! {
     #[test]
     fn no_answer_makes_the_parsers_panic(answer in "\\PC{0,200}") {
-        prop_assert!(parse_one::<RemoteFile>(answer.as_bytes(), Dialect::V1).is_err());
+        prop_assert!(parse_single_resource::<RemoteFile>(answer.as_bytes(), Dialect::V1).is_err());
         prop_assert!(parse_page::<RemoteFolder>(answer.as_bytes(), Dialect::V2).is_err());
     }
 }

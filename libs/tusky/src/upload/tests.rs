@@ -65,7 +65,7 @@ fn file(length: u64) -> NewFile {
 /// Sends what is to be sent next.
 async fn push(upload: &mut Upload) -> Result<(), TuskyError> {
     let range = upload.next().unwrap();
-    let (into, pieces) = Pieces::new(range.end - range.start);
+    let (into, pieces) = StreamingBody::new(range.end - range.start);
     let bytes = vec![7; usize::try_from(range.end - range.start).unwrap()];
     let feeding = async move {
         // Who refuses takes nothing more.
@@ -78,7 +78,7 @@ async fn push(upload: &mut Upload) -> Result<(), TuskyError> {
 async fn how_much_is_there_is_what_tusky_says() {
     let answers = [BEGUN, (204, "upload-offset: 4\nset-cookie: LB=b"), (204, "upload-offset: 10")];
     let heard = with(&answers, async |tusky| {
-        let mut upload = tusky.begin(&file(10)).await.unwrap();
+        let mut upload = tusky.start_upload(&file(10)).await.unwrap();
         assert_eq!((upload.id().as_str(), upload.next()), ("f-1", Some(0..10)));
         push(&mut upload).await.unwrap();
         assert_eq!(upload.next(), Some(4..10));
@@ -106,7 +106,7 @@ async fn a_conflict_and_a_server_that_fails_are_a_matter_of_asking() {
     for status in [409, 423, 500, 503] {
         let answers = [BEGUN, (status, ""), (200, "upload-offset: 3"), (204, "upload-offset: 10")];
         with(&answers, async |tusky| {
-            let mut upload = tusky.begin(&file(10)).await.unwrap();
+            let mut upload = tusky.start_upload(&file(10)).await.unwrap();
             push(&mut upload).await.unwrap();
             assert_eq!(upload.next(), Some(3..10), "{status}");
             push(&mut upload).await.unwrap();
@@ -121,7 +121,7 @@ async fn an_upload_that_is_lost_says_so() {
     // The upload twice, and then the file that it may have become.
     let answers = [BEGUN, (404, ""), (404, ""), (404, "")];
     with(&answers, async |tusky| {
-        let mut upload = tusky.begin(&file(10)).await.unwrap();
+        let mut upload = tusky.start_upload(&file(10)).await.unwrap();
         let lost = push(&mut upload).await;
         assert!(matches!(lost, Err(TuskyError::SessionLost)), "{lost:?}");
     })
@@ -132,7 +132,7 @@ async fn an_upload_that_is_lost_says_so() {
 async fn a_file_whose_last_answer_was_lost_is_not_sent_again() {
     let answers = [BEGUN, (502, ""), (410, ""), (200, "")];
     with(&answers, async |tusky| {
-        let mut upload = tusky.begin(&file(10)).await.unwrap();
+        let mut upload = tusky.start_upload(&file(10)).await.unwrap();
         push(&mut upload).await.unwrap();
         assert_eq!(upload.next(), None);
     })
@@ -143,7 +143,7 @@ async fn a_file_whose_last_answer_was_lost_is_not_sent_again() {
 async fn what_somebody_must_do_something_about_ends_it_at_once() {
     for status in [401, 402, 403, 413] {
         with(&[BEGUN, (status, "")], async |tusky| {
-            let mut upload = tusky.begin(&file(10)).await.unwrap();
+            let mut upload = tusky.start_upload(&file(10)).await.unwrap();
             let refused = push(&mut upload).await.unwrap_err();
             assert!(!refused.may_succeed_later(), "{status}: {refused:?}");
         })
@@ -154,8 +154,8 @@ async fn what_somebody_must_do_something_about_ends_it_at_once() {
 #[tokio::test]
 async fn sizes_that_tusky_does_not_take_are_not_sent() {
     with(&[], async |tusky| {
-        assert!(matches!(tusky.begin(&file(0)).await, Err(TuskyError::Empty)));
-        let large = tusky.begin(&file(MAX_FILE + 1)).await;
+        assert!(matches!(tusky.start_upload(&file(0)).await, Err(TuskyError::Empty)));
+        let large = tusky.start_upload(&file(MAX_FILE + 1)).await;
         assert!(matches!(large, Err(TuskyError::TooLarge)));
     })
     .await;

@@ -16,7 +16,10 @@ pub mod symbols;
 pub use blob_id::blob_id;
 pub use encoding::{BlobTooLarge, Encoding, InvalidShards};
 pub use rope::Rope;
+#[allow(deprecated)]
+pub use sliver_hashes::Proving;
 pub use sliver_hashes::{
-    ColumnMismatch, Engine, Hashing, InvalidMetadata, Proving, RowMismatch, SliverHashes, Turn,
+    ColumnMismatch, Engine, Hashing, InvalidMetadata, RowMismatch, RowVerification, SliverHashes,
+    Turn,
 };
 pub use source::Place;

@@ -117,7 +117,10 @@ impl ChunkLayout {
 ///
 /// # Errors
 /// [`BlobTooLarge`].
-pub fn extend(encoding: Encoding, slices: &[Bytes]) -> Result<Vec<Row>, BlobTooLarge> {
+pub fn compute_recovery_rows(
+    encoding: Encoding,
+    slices: &[Bytes],
+) -> Result<Vec<Row>, BlobTooLarge> {
     let rope = Rope::new(slices.to_vec());
     let size = encoding.symbol_size(rope.length())?;
     let (rows, columns) = (encoding.rows(), usize::from(encoding.columns()));
@@ -135,4 +138,10 @@ pub fn extend(encoding: Encoding, slices: &[Bytes]) -> Result<Vec<Row>, BlobTooL
         extended.iter_mut().zip(encoded.recovery_iter()).for_each(|(to, symbol)| to.extend(symbol));
     }
     Ok((rows..).zip(extended.into_iter().map(Bytes::from)).collect())
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `compute_recovery_rows`")]
+pub fn extend(encoding: Encoding, slices: &[Bytes]) -> Result<Vec<Row>, BlobTooLarge> {
+    compute_recovery_rows(encoding, slices)
 }

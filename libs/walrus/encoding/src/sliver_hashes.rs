@@ -22,11 +22,13 @@ use std::{ops::Range, sync::Arc};
 use bytes::Bytes;
 use wcdn_types::BlobId;
 
+#[allow(deprecated)]
+pub use self::row_verifier::Proving;
 pub use self::{
     bcs::InvalidMetadata,
     columns::ColumnMismatch,
     hashing::{Engine, Hashing, Turn},
-    row_verifier::Proving,
+    row_verifier::RowVerification,
 };
 use crate::{
     encoding::{BlobTooLarge, Encoding},
@@ -148,7 +150,7 @@ impl SliverHashes {
     /// As of [`Self::check`].
     pub fn check_by(&self, engine: Engine, slices: &[Bytes]) -> Result<(), RowMismatch> {
         let hashes = Arc::new(self.clone());
-        Proving::with_engine(engine, hashes, &(0..self.length), slices.to_vec())?.finish()
+        RowVerification::with_engine(engine, hashes, &(0..self.length), slices.to_vec())?.finish()
     }
 
     /// Checks the rows that a range of a blob lies in. `rows` are the bytes of those rows, as
@@ -157,7 +159,7 @@ impl SliverHashes {
     /// # Errors
     /// The first row that differs.
     pub fn check_range(&self, range: &Range<u64>, rows: &[Bytes]) -> Result<(), RowMismatch> {
-        Proving::new(Arc::new(self.clone()), range, rows.to_vec())?.finish()
+        RowVerification::new(Arc::new(self.clone()), range, rows.to_vec())?.finish()
     }
 
     /// Whether these are the bytes of a row of the extended matrix, but for those that extend the row itself.

@@ -41,7 +41,7 @@ const SYMBOL_SHAPE_INVARIANT: &str = "symbols are as many and as long as the cod
 
 impl SliverHashes {
     /// Verifies a symbol against the hash of its column.
-    pub fn is_symbol(&self, symbol: &Symbol) -> bool {
+    pub fn verify_symbol(&self, symbol: &Symbol) -> bool {
         let n = self.encoding().n_shards();
         let is_inside = symbol.row < n && symbol.column < n;
         is_inside
@@ -50,6 +50,12 @@ impl SliverHashes {
             && self.pair(n - 1 - symbol.column).is_some_and(|(_, column)| {
                 merkle::root_by(&symbol.bytes, usize::from(symbol.row), &symbol.path) == column
             })
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `verify_symbol`")]
+    pub fn is_symbol(&self, symbol: &Symbol) -> bool {
+        self.verify_symbol(symbol)
     }
 }
 
@@ -60,7 +66,10 @@ impl SliverHashes {
 ///
 /// # Panics
 /// Panics if the symbols differ in length.
-pub fn row(encoding: Encoding, symbols: &[(u16, Bytes)]) -> Result<Bytes, TooFewSymbols> {
+pub fn decode_source_row(
+    encoding: Encoding,
+    symbols: &[(u16, Bytes)],
+) -> Result<Bytes, TooFewSymbols> {
     let (needed, found) = (encoding.columns(), symbols.len());
     let symbols = symbols.get(..usize::from(needed)).ok_or(TooFewSymbols { found, needed })?;
     let size = symbols[0].1.len();
@@ -83,6 +92,12 @@ pub fn row(encoding: Encoding, symbols: &[(u16, Bytes)]) -> Result<Bytes, TooFew
         row[column * size..][..size].copy_from_slice(bytes);
     }
     Ok(row.into())
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `decode_source_row`")]
+pub fn row(encoding: Encoding, symbols: &[(u16, Bytes)]) -> Result<Bytes, TooFewSymbols> {
+    decode_source_row(encoding, symbols)
 }
 
 /// A fully encoded blob, as held by all storage nodes together, that can return any symbol.

@@ -41,7 +41,7 @@ struct ByteRangeRouteState {
 }
 
 /// Time until a missing `/byte-range` route is tried again. The operator may have upgraded.
-const ROUTE_RETRY_DELAY: Duration = Duration::from_secs(600);
+const MISSING_ROUTE_RETRY_DELAY: Duration = Duration::from_secs(600);
 
 /// Retry delay after a rejection by a route that has worked, which is probably a firewall's rate limit.
 const REJECTION_RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -51,7 +51,7 @@ const REJECTION_RETRY_DELAY: Duration = Duration::from_secs(2);
 const SLOW_RANGE_THRESHOLD: Duration = Duration::from_secs(3);
 
 /// An offset beyond the end of every blob. The largest has about 14 GB.
-const BEYOND_ANY_BLOB: u64 = 1 << 40;
+const OUT_OF_RANGE_OFFSET: u64 = 1 << 40;
 
 impl Aggregator {
     /// Reads `range` of a blob in the cheapest way that the aggregator supports. `total` is the
@@ -73,7 +73,7 @@ impl Aggregator {
             None if self.ignores_range() => self.reported_length(id).await?,
             // A 206 has both the bytes and the length, so `Range` saves a request where it works.
             None => tokio::select! {
-                response = self.range_or_whole(id, &range) => return response,
+                response = self.fetch_range_or_whole_blob(id, &range) => return response,
                 Ok(Some(total)) = async {
                     sleep(SLOW_RANGE_THRESHOLD).await;
                     self.reported_length(id).await
@@ -89,7 +89,7 @@ impl Aggregator {
                 response => return response,
             }
         }
-        self.range_or_whole(id, &range).await
+        self.fetch_range_or_whole_blob(id, &range).await
     }
 
     /// Reads `range` of a blob of `total` bytes through `/v1/blobs/{id}/byte-range`, with no fallback.
@@ -109,7 +109,7 @@ impl Aggregator {
             return Err(AggregatorError::RangeNotSatisfiable);
         }
         let (start, length) = (*range.start(), range.end() - range.start() + 1);
-        let response = self.get_byte_range(id, start, length).await?;
+        let response = self.get_via_byte_range_route(id, start, length).await?;
         let status = response.status();
         let result = match status {
             StatusCode::OK => {
@@ -145,22 +145,26 @@ impl Aggregator {
         if content_length(headers) != Some(length) {
             return Ok(false);
         }
-        let is_confirmed =
-            self.ranges.lock_route().confirmed_until.is_some_and(|end| Instant::now() < end);
+        let is_confirmed = self
+            .ranges
+            .lock_byte_range_route_state()
+            .confirmed_until
+            .is_some_and(|end| Instant::now() < end);
         if length == total || is_confirmed {
             return Ok(true);
         }
         // Once one byte has been read completely, such a cache returns it for an invalid range too.
-        let first = self.get_byte_range(id, start, 1).await?;
+        let first = self.get_via_byte_range_route(id, start, 1).await?;
         if first.status() != StatusCode::OK {
             return Err(AggregatorError::read(first).await);
         }
         error_text(first.into_body()).await;
-        let invalid = self.get_byte_range(id, BEYOND_ANY_BLOB, 1).await?;
+        let invalid = self.get_via_byte_range_route(id, OUT_OF_RANGE_OFFSET, 1).await?;
         match invalid.status() {
             StatusCode::OK => Ok(false),
             StatusCode::BAD_REQUEST | StatusCode::RANGE_NOT_SATISFIABLE => {
-                self.ranges.lock_route().confirmed_until = Some(Instant::now() + ROUTE_RETRY_DELAY);
+                self.ranges.lock_byte_range_route_state().confirmed_until =
+                    Some(Instant::now() + MISSING_ROUTE_RETRY_DELAY);
                 Ok(true)
             }
             _ => Err(AggregatorError::read(invalid).await),
@@ -177,7 +181,7 @@ impl Aggregator {
         id: &BlobId,
         range: RangeInclusive<u64>,
     ) -> Result<BlobResponse, AggregatorError> {
-        let response = self.get_range(id, &range).await?;
+        let response = self.get_with_range_header(id, &range).await?;
         match response.status() {
             StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, &range),
             StatusCode::OK => Err(InvalidAnswer::IgnoredRange.into()),
@@ -193,7 +197,7 @@ impl Aggregator {
         if let Some(length) = self.reported_length(id).await? {
             return Ok(length);
         }
-        match self.range_or_whole(id, &(0..=0)).await {
+        match self.fetch_range_or_whole_blob(id, &(0..=0)).await {
             // An empty blob has no first byte.
             Err(AggregatorError::RangeNotSatisfiable) => Ok(self.blob(id).await?.total()),
             response => Ok(response?.total()),
@@ -209,7 +213,7 @@ impl Aggregator {
         // The length is not needed here: any blob that has a first byte is at least one byte long.
         let mut part = match self.byte_range(id, 0..=0, 1).await {
             Err(error) if error.is_byte_range_unusable() => {
-                let response = self.get_range(id, &(0..=0)).await?;
+                let response = self.get_with_range_header(id, &(0..=0)).await?;
                 let media = response.headers().get(header::CONTENT_TYPE);
                 if media.is_some_and(|media| media.as_bytes().starts_with(b"text/html")) {
                     return Err(InvalidAnswer::Page.into());
@@ -228,7 +232,10 @@ impl Aggregator {
 
     /// Returns false if `/byte-range` was recently found to be unusable.
     pub fn has_byte_range(&self) -> bool {
-        self.ranges.lock_route().unusable_until.is_none_or(|end| Instant::now() >= end)
+        self.ranges
+            .lock_byte_range_route_state()
+            .unusable_until
+            .is_none_or(|end| Instant::now() >= end)
     }
 
     /// Returns true if the last `Range` request got a partial response.
@@ -249,7 +256,7 @@ impl Aggregator {
         if !self.has_byte_range() {
             return Ok(None);
         }
-        let response = self.get_byte_range(id, BEYOND_ANY_BLOB, 1).await?;
+        let response = self.get_via_byte_range_route(id, OUT_OF_RANGE_OFFSET, 1).await?;
         if response.status() == StatusCode::BAD_REQUEST {
             let (_, message) = reason(&error_text(response.into_body()).await);
             return Ok(message
@@ -261,12 +268,12 @@ impl Aggregator {
         if error.is_byte_range_unusable() { Ok(None) } else { Err(error) }
     }
 
-    async fn range_or_whole(
+    async fn fetch_range_or_whole_blob(
         &self,
         id: &BlobId,
         range: &RangeInclusive<u64>,
     ) -> Result<BlobResponse, AggregatorError> {
-        let response = self.get_range(id, range).await?;
+        let response = self.get_with_range_header(id, range).await?;
         match response.status() {
             StatusCode::PARTIAL_CONTENT => BlobResponse::part(response, range),
             StatusCode::OK => match BlobResponse::whole(response)? {
@@ -277,7 +284,7 @@ impl Aggregator {
         }
     }
 
-    async fn get_range(
+    async fn get_with_range_header(
         &self,
         id: &BlobId,
         range: &RangeInclusive<u64>,
@@ -287,7 +294,7 @@ impl Aggregator {
         Ok(response)
     }
 
-    async fn get_byte_range(
+    async fn get_via_byte_range_route(
         &self,
         id: &BlobId,
         start: u64,
@@ -306,18 +313,18 @@ impl RangeSupport {
         }
     }
 
-    fn lock_route(&self) -> MutexGuard<'_, ByteRangeRouteState> {
+    fn lock_byte_range_route_state(&self) -> MutexGuard<'_, ByteRangeRouteState> {
         self.route.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn record_route_success(&self) {
-        let mut route = self.lock_route();
+        let mut route = self.lock_byte_range_route_state();
         (route.has_worked, route.unusable_until) = (true, None);
     }
 
     fn record_route_failure(&self, error: &AggregatorError) {
         if error.is_byte_range_unusable() {
-            let mut route = self.lock_route();
+            let mut route = self.lock_byte_range_route_state();
             let is_rejection = match error {
                 AggregatorError::Unexpected { status } => status.is_client_error(),
                 error => matches!(error, AggregatorError::BadRequest { .. }),
@@ -325,7 +332,7 @@ impl RangeSupport {
             let delay = if is_rejection && route.has_worked {
                 REJECTION_RETRY_DELAY
             } else {
-                ROUTE_RETRY_DELAY
+                MISSING_ROUTE_RETRY_DELAY
             };
             route.unusable_until = Some(Instant::now() + delay);
         }

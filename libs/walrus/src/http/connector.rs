@@ -26,17 +26,17 @@ pub(super) struct Connector(pub(super) HttpsConnector<Dial>);
 
 /// Set once a connection has delivered a response. hyper-util attaches it to responses and errors.
 #[derive(Debug, Clone, Default)]
-pub(super) struct HasResponded(pub(super) Arc<AtomicBool>);
+pub(super) struct ResponseReceivedFlag(pub(super) Arc<AtomicBool>);
 
 /// An open connection.
 pub(super) struct ConnectionStream {
     io: MaybeHttpsStream<TokioIo<TcpStream>>,
-    has_responded: HasResponded,
+    has_responded: ResponseReceivedFlag,
 }
 
 /// Timeout for opening a connection, including TLS. Callers have shorter timeouts, but the pool
 /// finishes a connection in the background if its request got an idle one first.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(60);
+const CONNECT_AND_TLS_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Service<Uri> for Connector {
     type Response = ConnectionStream;
@@ -50,8 +50,8 @@ impl Service<Uri> for Connector {
     fn call(&mut self, uri: Uri) -> Self::Future {
         let connecting = self.0.call(uri);
         Box::pin(async move {
-            let io = timeout(OPEN_TIMEOUT, connecting).await??;
-            Ok(ConnectionStream { io, has_responded: HasResponded::default() })
+            let io = timeout(CONNECT_AND_TLS_TIMEOUT, connecting).await??;
+            Ok(ConnectionStream { io, has_responded: ResponseReceivedFlag::default() })
         })
     }
 }

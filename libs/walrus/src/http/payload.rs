@@ -17,21 +17,25 @@ pub enum Payload {
     /// A body held in memory.
     Whole(Full<Bytes>),
     /// A streamed body, which cannot be replayed.
-    Pieces(Box<Pieces>),
+    Pieces(Box<StreamingBody>),
 }
 
 /// A streamed body of known length, which need not fit in memory.
 #[derive(Debug)]
-pub struct Pieces {
+pub struct StreamingBody {
     /// Number of bytes remaining.
     remaining_bytes: u64,
     receiver: mpsc::Receiver<io::Result<Bytes>>,
 }
 
+#[doc(hidden)]
+#[deprecated(note = "renamed to `StreamingBody`")]
+pub type Pieces = StreamingBody;
+
 /// Number of chunks that can be buffered.
 const CHANNEL_CAPACITY: usize = 2;
 
-impl Pieces {
+impl StreamingBody {
     /// Creates a body of `length` bytes and the sender that feeds it. Sending an error, or dropping the sender early,
     /// aborts the request. The channel closes when the request ends.
     pub fn new(length: u64) -> (mpsc::Sender<io::Result<Bytes>>, Self) {
@@ -62,8 +66,8 @@ impl From<Full<Bytes>> for Payload {
     }
 }
 
-impl From<Pieces> for Payload {
-    fn from(pieces: Pieces) -> Self {
+impl From<StreamingBody> for Payload {
+    fn from(pieces: StreamingBody) -> Self {
         Self::Pieces(Box::new(pieces))
     }
 }
@@ -104,7 +108,7 @@ mod tests {
     use super::*;
 
     async fn collected(length: u64, pieces: &[&'static str]) -> io::Result<Bytes> {
-        let (sender, body) = Pieces::new(length);
+        let (sender, body) = StreamingBody::new(length);
         let feeding = async {
             for piece in pieces {
                 // Nobody takes what is beyond the end.

@@ -12,7 +12,7 @@ use hyper_util::{
 
 use super::{
     broken, causes,
-    connector::{Connector, HasResponded},
+    connector::{Connector, ResponseReceivedFlag},
     dial::Dial,
     outage::Unanswered,
     payload::Payload,
@@ -81,7 +81,7 @@ impl Pool {
                 return Err(Unanswered::Broken(error));
             }
         };
-        if let Some(HasResponded(flag)) = response.extensions().get() {
+        if let Some(ResponseReceivedFlag(flag)) = response.extensions().get() {
             flag.store(true, Relaxed);
         }
         Ok(response)
@@ -127,7 +127,7 @@ fn is_idle_close(error: &legacy::Error) -> bool {
     if let Some(connection) = error.connect_info() {
         connection.get_extras(&mut extras);
     }
-    let was_reused = extras.get().is_some_and(|HasResponded(flag)| flag.load(Relaxed));
+    let was_reused = extras.get().is_some_and(|ResponseReceivedFlag(flag)| flag.load(Relaxed));
     was_reused && causes(error).any(is_close)
 }
 

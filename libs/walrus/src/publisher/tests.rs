@@ -131,7 +131,7 @@ async fn a_blob_that_comes_while_it_is_sent_arrives_with_its_length_and_a_token(
     let (listener, publisher) = publisher().await;
     let secret = TokenSecret::parse("secret", Duration::from_secs(60)).unwrap();
     let publisher = publisher.with_secret(secret);
-    let (pieces, blob) = Pieces::new(300_000);
+    let (pieces, blob) = StreamingBody::new(300_000);
     let feeding = async {
         for _ in 0..3 {
             pieces.send(Ok(vec![7; 100_000].into())).await.unwrap();
@@ -147,7 +147,7 @@ async fn a_blob_that_comes_while_it_is_sent_arrives_with_its_length_and_a_token(
 #[tokio::test]
 async fn a_blob_that_breaks_off_while_it_is_sent_is_not_taken_for_a_shorter_one() {
     let (listener, publisher) = publisher().await;
-    let (pieces, blob) = Pieces::new(10);
+    let (pieces, blob) = StreamingBody::new(10);
     let feeding = async {
         pieces.send(Ok("12345".into())).await.unwrap();
         pieces.send(Err(io::ErrorKind::NotFound.into())).await.unwrap();

@@ -24,7 +24,7 @@ use super::{StorageNode, StorageNodeError, read_limited_body};
 use crate::bcs::Reader;
 
 /// Bytes of framing per symbol in a response, and bytes per proof hash.
-const FRAME_BYTES: usize = 16;
+const SYMBOL_FRAMING_BYTES: usize = 16;
 const HASH_BYTES: usize = 33;
 
 impl StorageNode {
@@ -48,15 +48,15 @@ impl StorageNode {
             }
         }
         let height = usize::from(hashes.encoding().n_shards()).next_power_of_two().ilog2() as usize;
-        let bytes_per_symbol = FRAME_BYTES + hashes.symbol_len() + height * HASH_BYTES;
-        let max_bytes = FRAME_BYTES + rows.len() * columns.len() * bytes_per_symbol;
+        let bytes_per_symbol = SYMBOL_FRAMING_BYTES + hashes.symbol_len() + height * HASH_BYTES;
+        let max_bytes = SYMBOL_FRAMING_BYTES + rows.len() * columns.len() * bytes_per_symbol;
         let body = self.get_body(&path).await?;
         let response = read_limited_body(body, max_bytes).await;
         let response = response.ok_or(StorageNodeError::Length { expected: max_bytes })?;
         let is_requested = |it: &Symbol| rows.contains(&it.row) && columns.contains(&it.column);
         let mut symbols = parse_proven_symbols(&response, rows.len() * columns.len(), height)
             .ok_or(StorageNodeError::NoSymbols)?;
-        symbols.retain(|symbol| is_requested(symbol) && hashes.is_symbol(symbol));
+        symbols.retain(|symbol| is_requested(symbol) && hashes.verify_symbol(symbol));
         if symbols.is_empty() { Err(StorageNodeError::NoSymbols) } else { Ok(symbols) }
     }
 
@@ -80,16 +80,23 @@ impl StorageNode {
             let _infallible = write!(path, "&targetSlivers={row}");
         }
         let (n_shards, size) = (hashes.encoding().n_shards(), hashes.symbol_len());
-        let limit = FRAME_BYTES
-            + rows.len() * (FRAME_BYTES + max_columns.min(n_shards.into()) * (FRAME_BYTES + size));
+        let limit = SYMBOL_FRAMING_BYTES
+            + rows.len()
+                * (SYMBOL_FRAMING_BYTES
+                    + max_columns.min(n_shards.into()) * (SYMBOL_FRAMING_BYTES + size));
         let body = read_limited_body(self.get_body(&path).await?, limit).await;
         let body = body.ok_or(StorageNodeError::Length { expected: limit })?;
-        parse_unverified(&body, rows, n_shards, size).ok_or(StorageNodeError::NoSymbols)
+        parse_unverified_symbols(&body, rows, n_shards, size).ok_or(StorageNodeError::NoSymbols)
     }
 }
 
 /// Parses a `decodingSymbols` response. Rejects rows that were not requested, and symbols that cannot be decoded.
-fn parse_unverified(body: &[u8], rows: &[u16], n_shards: u16, size: usize) -> Option<Vec<Symbol>> {
+fn parse_unverified_symbols(
+    body: &[u8],
+    rows: &[u16],
+    n_shards: u16,
+    size: usize,
+) -> Option<Vec<Symbol>> {
     let mut reader = Reader::new(body);
     let by_row = reader.list(|reader| {
         let row = reader.u16().filter(|row| rows.contains(row))?;
@@ -141,12 +148,12 @@ mod tests {
     fn unverified_symbols_must_fit_the_request() {
         let bytes = Bytes::from_static(&[0xaa, 0xbb]);
         let symbol = Symbol { row: 3, column: 9, bytes, path: Vec::new() };
-        assert_eq!(parse_unverified(&RESPONSE, &[3], 10, 2), Some(vec![symbol]));
-        assert_eq!(parse_unverified(&[0], &[3], 10, 2), Some(Vec::new()));
-        assert_eq!(parse_unverified(&RESPONSE, &[2], 10, 2), None, "another row");
-        assert_eq!(parse_unverified(&RESPONSE, &[3], 9, 2), None, "column out of range");
-        assert_eq!(parse_unverified(&RESPONSE, &[3], 10, 4), None, "another size");
-        assert_eq!(parse_unverified(&RESPONSE[..9], &[3], 10, 2), None, "truncated");
+        assert_eq!(parse_unverified_symbols(&RESPONSE, &[3], 10, 2), Some(vec![symbol]));
+        assert_eq!(parse_unverified_symbols(&[0], &[3], 10, 2), Some(Vec::new()));
+        assert_eq!(parse_unverified_symbols(&RESPONSE, &[2], 10, 2), None, "another row");
+        assert_eq!(parse_unverified_symbols(&RESPONSE, &[3], 9, 2), None, "column out of range");
+        assert_eq!(parse_unverified_symbols(&RESPONSE, &[3], 10, 4), None, "another size");
+        assert_eq!(parse_unverified_symbols(&RESPONSE[..9], &[3], 10, 2), None, "truncated");
     }
 
     proptest! {
@@ -154,7 +161,7 @@ mod tests {
         fn a_damaged_response_yields_only_decodable_symbols(at in 0..RESPONSE.len(), byte: u8) {
             let mut body = RESPONSE;
             body[at] = byte;
-            for symbol in parse_unverified(&body, &[3], 10, 2).unwrap_or_default() {
+            for symbol in parse_unverified_symbols(&body, &[3], 10, 2).unwrap_or_default() {
                 prop_assert!(symbol.row == 3 && symbol.column < 10 && symbol.bytes.len() == 2);
             }
         }

@@ -17,7 +17,7 @@ impl Shared {
     }
 
     /// Notifies other regions that a blob was verified.
-    pub(super) fn announce_verified(&self, key: Key, entry: &Entry) {
+    pub(super) fn announce_verified_blob(&self, key: Key, entry: &Entry) {
         if let Some(notes) = &self.notes
             && key.part == Part::Whole
         {
@@ -30,19 +30,19 @@ impl Shared {
         let mut table = self.table.lock();
         let idle = fill.readers.load(Acquire) == 0;
         if idle {
-            remove_if_current(&mut table, fill);
+            remove_fill_unless_replaced(&mut table, fill);
         }
         idle
     }
 
     /// Removes a finished fill from the table.
     pub(super) fn remove_finished(&self, fill: &Fill) {
-        remove_if_current(&mut self.table.lock(), fill);
+        remove_fill_unless_replaced(&mut self.table.lock(), fill);
     }
 }
 
 /// Removes `fill`, but not a newer fill for the same key.
-fn remove_if_current(table: &mut Table, fill: &Fill) {
+fn remove_fill_unless_replaced(table: &mut Table, fill: &Fill) {
     if table.get(&fill.key).is_some_and(|current| std::ptr::eq(Arc::as_ptr(current), fill)) {
         table.remove(&fill.key);
     }

@@ -30,7 +30,7 @@ enum CrossCheckOutcome {
 const CROSS_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Timeout for verification when two origins disagree. Slightly below the default viewer timeout.
-const DISPUTE_TIMEOUT: Duration = Duration::from_secs(24);
+const ORIGIN_MISMATCH_VERIFY_TIMEOUT: Duration = Duration::from_secs(24);
 
 impl Task {
     /// Accepts a body that two origins agree on, or waits for verification if they disagree. If no second origin
@@ -47,25 +47,25 @@ impl Task {
     ) -> Result<BodyVerdict, FillError> {
         let comparison = tokio::select! {
             biased;
-            result = &mut pending_verification => return Ok(self.verdict_from(result.ok(), entry, sources)),
+            result = &mut pending_verification => return Ok(self.verdict_from_verification(result.ok(), entry, sources)),
             comparison = timeout(CROSS_CHECK_TIMEOUT, self.compare_with_next_origin(failover, &entry)) => comparison.ok().flatten(),
         };
         let Some(CrossCheckOutcome::Mismatch(other)) = comparison else {
             return Ok(BodyVerdict::Accepted(entry, sources, Some(pending_verification)));
         };
-        match timeout(DISPUTE_TIMEOUT, pending_verification).await {
+        match timeout(ORIGIN_MISMATCH_VERIFY_TIMEOUT, pending_verification).await {
             Ok(result) => {
                 if matches!(result, Ok(true)) {
                     other.lied(&self.fill.key.id);
                 }
-                Ok(self.verdict_from(result.ok(), entry, sources))
+                Ok(self.verdict_from_verification(result.ok(), entry, sources))
             }
             Err(_) => Err(FillError::Shed(ShedReason::Verify)),
         }
     }
 
     /// Converts a verification result, if there is one, into a verdict.
-    fn verdict_from(
+    fn verdict_from_verification(
         &self,
         matches: Option<bool>,
         entry: Arc<Entry>,
@@ -75,7 +75,7 @@ impl Task {
             Some(false) => BodyVerdict::Corrupt(sources),
             Some(true) => {
                 let entry = Arc::new(entry.verified(Level::Full, self.etag(Level::Full)));
-                self.shared.announce_verified(self.fill.key, &entry);
+                self.shared.announce_verified_blob(self.fill.key, &entry);
                 BodyVerdict::Accepted(entry, sources, None)
             }
             None => BodyVerdict::Accepted(entry, sources, None),

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     cache::negative,
-    content::{Absence, Source},
+    content::{Source, UnavailableReason},
     entry::{Entry, Level},
     event_log::metrics::Tier,
     origin::attempt::ByteRange,
@@ -194,8 +194,8 @@ impl Task {
                 let token = token.min(log.positions.known());
                 self.shared.cache.refuse(id, negative::Refusal::new(absence, token, age));
                 match absence {
-                    Absence::NotFound => Err(FillError::NotFound.into()),
-                    Absence::Blocked => Err(FillError::Blocked.into()),
+                    UnavailableReason::NotFound => Err(FillError::NotFound.into()),
+                    UnavailableReason::Blocked => Err(FillError::Blocked.into()),
                 }
             }
             Refusal::Large { total, token } if self.adopt(token) => Err(Stop::Large { total }),

@@ -10,7 +10,7 @@ use prometheus_client::{
 
 use crate::{
     origin::metrics::OriginMetrics,
-    overload::{Overload, ShedReason},
+    overload::{LoadShedMetrics, ShedReason},
     peer::metrics::PeerMetrics,
 };
 
@@ -27,7 +27,7 @@ pub struct FillMetrics {
     pub origin: Arc<OriginMetrics>,
     /// Metrics for peer requests and attestations.
     pub peer: Arc<PeerMetrics>,
-    overload: Overload,
+    overload: LoadShedMetrics,
 }
 
 /// Metric label for the result of a fill.
@@ -39,7 +39,11 @@ pub struct FillResult {
 
 impl FillMetrics {
     /// Creates the metrics, all at zero.
-    pub fn new(overload: &Overload, origin: &Arc<OriginMetrics>, peer: &Arc<PeerMetrics>) -> Self {
+    pub fn new(
+        overload: &LoadShedMetrics,
+        origin: &Arc<OriginMetrics>,
+        peer: &Arc<PeerMetrics>,
+    ) -> Self {
         let (overload, origin, peer) = (overload.clone(), Arc::clone(origin), Arc::clone(peer));
         Self { overload, origin, peer, ..Self::default() }
     }

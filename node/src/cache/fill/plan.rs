@@ -49,17 +49,17 @@ const MAX_PIECES_PER_ORIGIN: usize = 4;
 
 /// Consecutive late pieces after which an origin is dropped. Storage nodes that are down explain a few, but not this
 /// many.
-const MAX_CONSECUTIVE_LATE: usize = 16;
+const MAX_CONSECUTIVE_LATE_PIECES: usize = 16;
 
 /// Minimum time before a piece is late and storage nodes are asked for it. A cold read through an
 /// aggregator takes about 2.3 s on mainnet, however fast its cache hits are.
-const MIN_LATE_AFTER: Duration = Duration::from_secs(3);
+const MIN_LATE_PIECE_THRESHOLD: Duration = Duration::from_secs(3);
 
 /// Maximum latency assumed from earlier requests, which include reads of whole large blobs.
-const MAX_PRIOR_LATENCY: Duration = Duration::from_secs(4);
+const MAX_INITIAL_LATENCY_ESTIMATE: Duration = Duration::from_secs(4);
 
 /// A piece is late after this multiple of the recent peak latency.
-const LATE_FACTOR: u32 = 2;
+const LATE_PIECE_LATENCY_MULTIPLIER: u32 = 2;
 
 /// Deadlines for pieces, derived from the measured latency of the origins.
 #[derive(Debug)]
@@ -74,34 +74,36 @@ struct PieceDeadlines {
 impl PieceDeadlines {
     fn new(prior_latency: Duration, piece_length: u64) -> Self {
         Self {
-            latency: prior_latency.min(MAX_PRIOR_LATENCY),
+            latency: prior_latency.min(MAX_INITIAL_LATENCY_ESTIMATE),
             is_measured: false,
-            floor: MIN_LATE_AFTER + time_to_read(piece_length),
+            floor: MIN_LATE_PIECE_THRESHOLD + time_to_read(piece_length),
         }
     }
 
-    fn late_after(&self) -> Duration {
-        (self.latency * LATE_FACTOR).max(self.floor)
+    fn late_piece_threshold(&self) -> Duration {
+        (self.latency * LATE_PIECE_LATENCY_MULTIPLIER).max(self.floor)
     }
 
     /// Returns the time after which a request is cancelled. The first requests get longer, so that
     /// the latency of slow origins can be measured.
     fn timeout(&self) -> Duration {
-        if self.is_measured { self.late_after() } else { self.late_after() * 2 }
+        if self.is_measured { self.late_piece_threshold() } else { self.late_piece_threshold() * 2 }
     }
 
     fn record_arrival(&mut self, elapsed: Duration) {
-        self.latency = self.average_with(elapsed).max(elapsed);
+        self.latency = self.average_latency_with_sample(elapsed).max(elapsed);
         self.is_measured = true;
     }
 
     /// Raises the deadlines gradually. One timeout is usually a storage node that is down, but a
     /// series means that the origins have become slower.
     fn record_timeout(&mut self, waited: Duration) {
-        self.latency = self.average_with(waited).min(self.latency.max(MAX_PRIOR_LATENCY));
+        self.latency = self
+            .average_latency_with_sample(waited)
+            .min(self.latency.max(MAX_INITIAL_LATENCY_ESTIMATE));
     }
 
-    fn average_with(&self, sample: Duration) -> Duration {
+    fn average_latency_with_sample(&self, sample: Duration) -> Duration {
         (self.latency * 7 + sample) / 8
     }
 }
@@ -198,7 +200,7 @@ impl DownloadPlan {
             Err(PieceFailure::Timeout | PieceFailure::Origin(_)) => {
                 *late += 1;
                 is_late = true;
-                *late < MAX_CONSECUTIVE_LATE
+                *late < MAX_CONSECUTIVE_LATE_PIECES
             }
         };
         if !keep_origin {
@@ -219,13 +221,13 @@ impl DownloadPlan {
     }
 
     /// Returns whether any piece is unavailable through range requests.
-    pub(super) fn has_missing(&self) -> bool {
+    pub(super) fn has_unavailable_pieces(&self) -> bool {
         !self.missing.is_empty()
     }
 
     /// Returns the pieces that are missing, late or likely to be late, in offset order.
     pub(super) fn late_pieces(&self, is_likely: impl Fn(&RowRange) -> bool) -> Vec<RowRange> {
-        let late_after = self.deadlines.late_after();
+        let late_after = self.deadlines.late_piece_threshold();
         let is_late = |(piece, started_at): &&(RowRange, Instant)| {
             started_at.elapsed() >= late_after || is_likely(piece)
         };
@@ -238,7 +240,7 @@ impl DownloadPlan {
 
     /// Returns the time at which the next in-flight piece becomes late.
     pub(super) fn next_late_at(&self) -> Option<Instant> {
-        let late_after = self.deadlines.late_after();
+        let late_after = self.deadlines.late_piece_threshold();
         let deadlines = self.in_flight.iter().map(|(_, started_at)| *started_at + late_after);
         deadlines.filter(|deadline| *deadline > Instant::now()).min()
     }
@@ -271,20 +273,29 @@ mod tests {
     #[test]
     fn a_cold_read_is_never_late_even_after_many_cache_hits() {
         let mut deadlines = PieceDeadlines::new(Duration::ZERO, 50_000);
-        assert!(deadlines.late_after() > COLD);
+        assert!(deadlines.late_piece_threshold() > COLD);
         (0..100).for_each(|_| deadlines.record_arrival(MS(5)));
-        assert!(deadlines.late_after() > COLD && deadlines.timeout() > COLD);
-        assert!(deadlines.late_after() < MS(3_100), "rows that no origin has are still recovered");
+        assert!(deadlines.late_piece_threshold() > COLD && deadlines.timeout() > COLD);
+        assert!(
+            deadlines.late_piece_threshold() < MS(3_100),
+            "rows that no origin has are still recovered"
+        );
     }
 
     #[test]
     fn deadlines_follow_slow_origins_and_come_back_down() {
         let mut deadlines = PieceDeadlines::new(MS(3_500), 0);
-        assert_eq!((deadlines.late_after(), deadlines.timeout()), (MS(7_000), MS(14_000)));
+        assert_eq!(
+            (deadlines.late_piece_threshold(), deadlines.timeout()),
+            (MS(7_000), MS(14_000))
+        );
         deadlines.record_arrival(MS(6_000));
-        assert_eq!((deadlines.late_after(), deadlines.timeout()), (MS(12_000), MS(12_000)));
+        assert_eq!(
+            (deadlines.late_piece_threshold(), deadlines.timeout()),
+            (MS(12_000), MS(12_000))
+        );
         (0..30).for_each(|_| deadlines.record_arrival(MS(20)));
-        assert_eq!(deadlines.late_after(), MIN_LATE_AFTER);
+        assert_eq!(deadlines.late_piece_threshold(), MIN_LATE_PIECE_THRESHOLD);
     }
 
     #[test]
@@ -292,8 +303,11 @@ mod tests {
         let mut deadlines = PieceDeadlines::new(Duration::ZERO, 0);
         deadlines.record_arrival(MS(20));
         deadlines.record_timeout(deadlines.timeout());
-        assert_eq!(deadlines.late_after(), MIN_LATE_AFTER);
+        assert_eq!(deadlines.late_piece_threshold(), MIN_LATE_PIECE_THRESHOLD);
         (0..100).for_each(|_| deadlines.record_timeout(deadlines.timeout()));
-        assert_eq!(deadlines.late_after(), MAX_PRIOR_LATENCY * LATE_FACTOR);
+        assert_eq!(
+            deadlines.late_piece_threshold(),
+            MAX_INITIAL_LATENCY_ESTIMATE * LATE_PIECE_LATENCY_MULTIPLIER
+        );
     }
 }

@@ -50,7 +50,7 @@ pub(super) enum PieceFailure {
 }
 
 /// Minimum size of a blob that is fetched in ranges. An aggregator reads smaller blobs within seconds.
-const MIN_RANGED_BYTES: u64 = 16 << 20;
+const MIN_BLOB_BYTES_FOR_RANGE_FETCH: u64 = 16 << 20;
 
 /// Interval between checks for an origin with spare capacity.
 const CAPACITY_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -68,7 +68,7 @@ impl Task {
         if may_range
             && let Some(pending_hashes) = self.coming()
             && let Some(hashes) = pending_hashes.within(Duration::MAX).await
-            && hashes.length() >= MIN_RANGED_BYTES
+            && hashes.length() >= MIN_BLOB_BYTES_FOR_RANGE_FETCH
         {
             return hashes;
         }
@@ -123,7 +123,7 @@ impl Task {
             if !late.is_empty() {
                 recovery.start_batch(&late);
             }
-            if plan.is_stuck() || plan.has_missing() && recovery.has_failed() {
+            if plan.is_stuck() || plan.has_unavailable_pieces() && recovery.has_failed() {
                 break;
             }
             let next_late = plan.next_late_at().filter(|_| recovery.can_start());
@@ -194,6 +194,6 @@ impl Task {
             self.shared.metrics.origin.bytes.inc_by(chunk.len() as u64);
             slicer.extend(&chunk);
         }
-        Ok(slicer.take_complete())
+        Ok(slicer.take_complete_slices())
     }
 }

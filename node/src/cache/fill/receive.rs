@@ -62,7 +62,7 @@ impl PartialBody {
     /// From here on the bytes are those of another upstream.
     pub(super) fn begin_part(&mut self, upstream: Upstream) {
         self.end_part();
-        self.rows.iter_mut().for_each(RowVerifier::begin_part);
+        self.rows.iter_mut().for_each(RowVerifier::discard_incomplete_row);
         self.part = (self.got > 0).then(Box::default);
         self.sources.push(Source { upstream, range: self.got..self.got, digest: None });
     }
@@ -260,7 +260,7 @@ impl Task {
         partial.count(bytes);
         partial.got += bytes.len() as u64;
         partial.unseen.extend(bytes);
-        let slices = partial.unseen.take_complete();
+        let slices = partial.unseen.take_complete_slices();
         self.fill.state.send_if_modified(|state| {
             state.got = partial.got;
             state.slices.extend(slices);

@@ -28,7 +28,7 @@ const MAX_BATCH_BYTES: usize = 8 << 20;
 const PROOF_BYTES: usize = 400;
 
 /// Consecutive failed batches after which recovery stops.
-const MAX_FAILURES: u32 = 2;
+const MAX_CONSECUTIVE_BATCH_FAILURES: u32 = 2;
 
 impl<'a> RowRecovery<'a> {
     pub(super) fn new(task: &'a Task, hashes: &Arc<SliverHashes>) -> Self {
@@ -47,7 +47,7 @@ impl<'a> RowRecovery<'a> {
 
     /// Returns whether recovery has stopped after repeated failures.
     pub(super) fn has_failed(&self) -> bool {
-        self.failures >= MAX_FAILURES
+        self.failures >= MAX_CONSECUTIVE_BATCH_FAILURES
     }
 
     /// Returns whether a range request for this piece is likely to fail, because its storage node failed recently.

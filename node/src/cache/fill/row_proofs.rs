@@ -30,7 +30,7 @@ impl RowVerifier {
     }
 
     /// Discards the incomplete row when the source changes, so that a corrupt row can be attributed to one source.
-    pub(super) fn begin_part(&mut self) {
+    pub(super) fn discard_incomplete_row(&mut self) {
         self.unverified.clear();
     }
 }
@@ -60,7 +60,7 @@ impl Task {
             && length::cached(&self.shared.cache, self.fill.key.id)
                 .is_some_and(|(_, level)| level.is_verified());
         let timeout = if must_verify { LONG_PROOF_PATIENCE } else { PROOF_PATIENCE };
-        match pending_hashes.until_overdue(timeout).await {
+        match pending_hashes.wait_until_overdue(timeout).await {
             // `/byte-range` does not state the length, so a slice's wrong length came from another origin.
             Some(hashes)
                 if hashes.length() != total

@@ -46,7 +46,7 @@ impl Slicer {
     }
 
     /// Takes the buffers that have reached a slice boundary or the end of the range.
-    pub(super) fn take_complete(&mut self) -> Vec<Bytes> {
+    pub(super) fn take_complete_slices(&mut self) -> Vec<Bytes> {
         mem::take(&mut self.complete)
     }
 }
@@ -55,7 +55,7 @@ impl Slicer {
 pub(super) fn split_into_slices(at: u64, bytes: &[u8]) -> Vec<Bytes> {
     let mut slicer = Slicer::new(at..at + bytes.len() as u64);
     slicer.extend(bytes);
-    slicer.take_complete()
+    slicer.take_complete_slices()
 }
 
 #[cfg(test)]
@@ -80,7 +80,7 @@ mod tests {
                 slicing.extend(now);
                 rest = later;
             }
-            let cut = slicing.take_complete();
+            let cut = slicing.take_complete_slices();
             prop_assert!(cut.concat() == body);
             let mut start = at;
             for bytes in &cut {

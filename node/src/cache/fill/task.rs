@@ -27,7 +27,7 @@ use super::{
 use crate::{
     cache::{fill::metrics::FillResult, negative::Refusal},
     clients::Charge,
-    content::{Absence, Source, media_type::MediaType},
+    content::{Source, UnavailableReason, media_type::MediaType},
     entry::{self, Entry, Key, Level, Part, Record, budget::Reservation},
     storage_nodes::PendingHashes,
 };
@@ -174,11 +174,11 @@ impl Task {
         let id = self.fill.key.id;
         match error {
             FillError::NotFound => {
-                self.refuse(Absence::NotFound);
+                self.refuse(UnavailableReason::NotFound);
                 "not_found"
             }
             FillError::Blocked => {
-                self.refuse(Absence::Blocked);
+                self.refuse(UnavailableReason::Blocked);
                 "blocked"
             }
             FillError::Withheld => "withheld",
@@ -195,7 +195,7 @@ impl Task {
     }
 
     /// Remembers what origins said. What a peer said was remembered when it was heard.
-    fn refuse(&self, absence: Absence) {
+    fn refuse(&self, absence: UnavailableReason) {
         if let Some(asked) = self.asked.get() {
             let refusal = Refusal::new(absence, *asked, Duration::ZERO);
             self.shared.cache.refuse(self.fill.key.id, refusal);
@@ -311,7 +311,7 @@ impl Task {
     pub(super) async fn is_long(&self, total: u64) -> bool {
         match self.coming() {
             Some(coming) => coming
-                .until_overdue(PROOF_PATIENCE)
+                .wait_until_overdue(PROOF_PATIENCE)
                 .await
                 .is_some_and(|hashes| hashes.length() == total),
             None => false,

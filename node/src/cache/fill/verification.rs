@@ -81,7 +81,7 @@ impl Task {
                 let upstream = sources.last().map(|source| source.upstream.clone());
                 self.recheck_sometimes(&entry, upstream);
             }
-            Some(Verdict::Match) => self.shared.announce_verified(self.fill.key, &entry),
+            Some(Verdict::Match) => self.shared.announce_verified_blob(self.fill.key, &entry),
             Some(_) => {}
         }
         Ok(BodyVerdict::Accepted(entry, sources, None))
@@ -137,7 +137,7 @@ impl Task {
                     let entry = Arc::new(entry.verified(Level::Full, etag::etag(&key.id)));
                     shared.cache.admit(key, Arc::clone(&entry));
                     shared.offer_to_redis(key, &entry);
-                    shared.announce_verified(key, &entry);
+                    shared.announce_verified_blob(key, &entry);
                 }
                 Ok(false) => {
                     shared.cache.remove(&key);

@@ -13,7 +13,7 @@ fn the_error_reference_lists_every_code_with_its_status() {
 
 #[test]
 fn each_family_gets_the_shape_its_clients_parse() {
-    let error = ServeError::from(Absence::NotFound);
+    let error = ServeError::from(UnavailableReason::NotFound);
     let parse = |family| -> serde_json::Value {
         serde_json::from_slice(&error.body(family, "r-1")).unwrap()
     };
@@ -31,7 +31,7 @@ fn each_family_gets_the_shape_its_clients_parse() {
 fn busy_answers_say_when_to_come_back() {
     let shed = ServeError::from(&FillError::Abandoned);
     assert_eq!(shed.retry_after().unwrap(), "1");
-    assert_eq!(ServeError::from(Absence::Blocked).retry_after(), None);
+    assert_eq!(ServeError::from(UnavailableReason::Blocked).retry_after(), None);
 }
 
 #[test]

@@ -24,7 +24,7 @@ use crate::{
     clients::InFlight,
     config::Limits,
     edge::timeouts::{Action, Progress, SendRate},
-    event_log::{Log, guard::GuardedIds},
+    event_log::{Log, guard::BlockableIds},
 };
 
 /// The requests under way on a connection.
@@ -51,7 +51,7 @@ struct Bytes {
     /// Given to the system.
     sent: AtomicU64,
     /// What they are of, if that may come to be withheld.
-    subject: OnceLock<GuardedIds>,
+    subject: OnceLock<BlockableIds>,
     /// Whether it was cut because that came to be withheld.
     is_cut: AtomicBool,
 }
@@ -112,7 +112,7 @@ impl Bytes {
 
 impl Stream {
     /// Notes what the response is of, before any of it is handed over.
-    pub(crate) fn sends(&self, subject: GuardedIds) {
+    pub(crate) fn sends(&self, subject: BlockableIds) {
         let _is_first = self.bytes.subject.set(subject).is_ok();
     }
 

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// Timeout for fetching a copy.
-const COPY_TIMEOUT: Duration = Duration::from_secs(10);
+const REPLICA_FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns whether the error is an upstream failure that the other network might avoid.
 fn is_upstream_failure(error: &ServeError) -> bool {
@@ -49,7 +49,7 @@ pub(in crate::edge) async fn blob_from_ipfs(
         return Err(error);
     }
     // Larger blobs are read in slices, which could not be verified.
-    let mapping = edge.ipfs.copies().find_ipfs_copy(&id).await;
+    let mapping = edge.ipfs.copy_resolver().find_ipfs_copy(&id).await;
     let Some(mapping) = mapping.filter(|mapping| mapping.length <= edge.fills.whole()) else {
         return Err(error);
     };
@@ -58,8 +58,12 @@ pub(in crate::edge) async fn blob_from_ipfs(
 }
 
 /// Fetches an IPFS file from Walrus, if it has a known copy there that is not blocked.
-pub(super) async fn cid_from_walrus(edge: &Edge, request: &Asked, cid: &Cid) -> Option<Found> {
-    let blob = edge.ipfs.copies().find_walrus_copy(cid).await?.blob;
+pub(super) async fn fetch_walrus_copy_of_cid(
+    edge: &Edge,
+    request: &Asked,
+    cid: &Cid,
+) -> Option<Found> {
+    let blob = edge.ipfs.copy_resolver().find_walrus_copy(cid).await?.blob;
     may_ask(&edge.log, &ContentId::Blob(blob)).ok()?;
     let mut found =
         fetch_with_timeout(edge, "walrus", lookup::body(edge, &edge.fills, request, blob)).await?;
@@ -74,7 +78,7 @@ async fn fetch_with_timeout(
     network: &'static str,
     fetch: impl Future<Output = Result<Found, ServeError>>,
 ) -> Option<Found> {
-    let found = timeout(COPY_TIMEOUT, fetch).await.ok().and_then(Result::ok);
+    let found = timeout(REPLICA_FETCH_TIMEOUT, fetch).await.ok().and_then(Result::ok);
     edge.ipfs.metrics().record_fallback(network, if found.is_some() { "served" } else { "failed" });
     found
 }

@@ -34,8 +34,8 @@ const LINK_ENCODE_SET: &AsciiSet =
 const MAX_PAGE_BYTES: usize = 256 << 10;
 
 /// Upper bounds on an entry's line: bytes per byte of its name, and fixed overhead.
-const MAX_NAME_EXPANSION: usize = 10;
-const LINE_OVERHEAD: usize = 100;
+const MAX_HTML_BYTES_PER_NAME_BYTE: usize = 10;
+const HTML_BYTES_PER_ENTRY: usize = 100;
 
 /// Builds the listing response.
 ///
@@ -79,7 +79,9 @@ fn render_page(folder: &Cid, entries: &[Entry]) -> String {
     );
     let mut remaining = entries.len();
     for entry in entries {
-        if page.len() + MAX_NAME_EXPANSION * entry.name.len() + LINE_OVERHEAD > MAX_PAGE_BYTES {
+        if page.len() + MAX_HTML_BYTES_PER_NAME_BYTE * entry.name.len() + HTML_BYTES_PER_ENTRY
+            > MAX_PAGE_BYTES
+        {
             break;
         }
         let link = utf8_percent_encode(&entry.name, LINK_ENCODE_SET);
@@ -137,7 +139,7 @@ mod tests {
         let entries: Vec<_> = (0..20_000).map(|n| entry(&name(n))).collect();
         let page = render_page(&CID.parse().unwrap(), &entries);
         assert!(
-            page.len() < MAX_PAGE_BYTES + LINE_OVERHEAD && page.contains(" more\n"),
+            page.len() < MAX_PAGE_BYTES + HTML_BYTES_PER_ENTRY && page.contains(" more\n"),
             "{}",
             page.len()
         );

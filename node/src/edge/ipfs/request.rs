@@ -41,7 +41,7 @@ pub(super) enum ResponseFormat {
 }
 
 /// Maximum number of path segments after the CID.
-const MAX_DEPTH: usize = 64;
+const MAX_PATH_SEGMENTS: usize = 64;
 
 /// The media type of a single block.
 pub(super) const RAW_BLOCK_MEDIA_TYPE: &str = "application/vnd.ipld.raw";
@@ -67,7 +67,7 @@ impl<'a> IpfsRequest<'a> {
         let names = names.map(|name| percent_decode_str(name).decode_utf8().map(Cow::into_owned));
         let names = names.collect::<Result<Vec<_>, _>>();
         let names = names.map_err(|_| PathError::Identifier("is not valid UTF-8"))?;
-        if names.len() > MAX_DEPTH {
+        if names.len() > MAX_PATH_SEGMENTS {
             return Err(PathError::Identifier("is nested more than 64 folders deep").into());
         }
         let formats = query.unwrap_or_default().split('&');
@@ -182,7 +182,7 @@ mod tests {
         assert_eq!(IpfsRequest::parse(&encoded).unwrap().root.to_string(), CID);
         assert_eq!(refusal("/ipfs/x"), Code::InvalidId);
         assert_eq!(refusal(&format!("/ipfs/{CID}/%FF")), Code::InvalidIdentifier);
-        let deep = format!("/ipfs/{CID}{}", "/x".repeat(MAX_DEPTH + 1));
+        let deep = format!("/ipfs/{CID}{}", "/x".repeat(MAX_PATH_SEGMENTS + 1));
         assert_eq!(refusal(&deep), Code::InvalidIdentifier);
     }
 

@@ -39,7 +39,7 @@ pub(super) enum CidKind {
 }
 
 /// Maximum depth of a sharded folder, limited by the length of a name's hash.
-const MAX_SHARDS: usize = 32;
+const MAX_HAMT_SHARD_DEPTH: usize = 32;
 
 impl<'a> PathResolver<'a> {
     pub(super) fn new(edge: &'a Edge, request: &'a Asked) -> Self {
@@ -86,7 +86,7 @@ impl<'a> PathResolver<'a> {
         name: &str,
     ) -> Result<Option<Cid>, ServeError> {
         let mut path = ShardPath::new(name);
-        for _ in 0..MAX_SHARDS {
+        for _ in 0..MAX_HAMT_SHARD_DEPTH {
             let step = match &*folder {
                 Node::Folder(entries) => {
                     let entry = entries.iter().find(|entry| &*entry.name == name);

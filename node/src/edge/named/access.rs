@@ -8,19 +8,19 @@ use http::HeaderValue;
 use jiff::Timestamp;
 use wcdn_types::{
     KeyId,
-    link::{Link, LinkRefused, LinkSecret, LinkUse, SignedLink},
+    link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest},
     pb::edge::v1::Access,
 };
 
-use super::{NamedRequest, path::NamedPath};
+use super::{NamedUrlRequest, path::NamedUrlPath};
 use crate::{
     edge::{api_key, error::ServeError},
-    names::{Names, Resolution, VaultSettings},
+    names::{NameCache, NameResolution, VaultSettings},
 };
 
 /// The audience that a response is authorized for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Audience {
+pub(super) enum ResponseAudience {
     /// Any client.
     Public,
     /// Only the requesting client, until this Unix time in milliseconds.
@@ -82,12 +82,12 @@ impl AccessDenied {
     }
 }
 
-impl Audience {
+impl ResponseAudience {
     /// Returns the `Cache-Control` header for this audience.
     pub(super) fn cache_control(
         self,
         vault: &VaultSettings,
-        names: &Names,
+        names: &NameCache,
         is_verified: bool,
     ) -> HeaderValue {
         match self {
@@ -105,20 +105,20 @@ impl Audience {
 /// # Errors
 /// [`AccessDenied`], or an error if signed URLs or API keys cannot be verified yet.
 pub(super) fn authorize(
-    named_request: &NamedRequest<'_>,
+    named_request: &NamedUrlRequest<'_>,
     vault: &VaultSettings,
-) -> Result<ControlFlow<KeyId, Audience>, ServeError> {
-    let NamedRequest { edge, request, path, view, .. } = named_request;
+) -> Result<ControlFlow<KeyId, ResponseAudience>, ServeError> {
+    let NamedUrlRequest { edge, request, path, view, .. } = named_request;
     // These vaults can admit a request without a valid signed URL, but never one that was signed for another vault.
     if matches!(vault.access_mode(), Access::Public | Access::Key)
-        && let Err(denial) = check_issuer(named_request, vault, path)?
+        && let Err(denial) = check_signed_for_vault(named_request, vault, path)?
     {
         let denial = AccessDenied::Link(denial);
         edge.names.metrics().record_denied(denial.credential_label());
         return Err(denial.into());
     }
     if vault.access_mode() == Access::Public {
-        return Ok(ControlFlow::Continue(Audience::Public));
+        return Ok(ControlFlow::Continue(ResponseAudience::Public));
     }
     let link = path
         .link
@@ -128,8 +128,8 @@ pub(super) fn authorize(
     let key = || {
         let key = api_key::known(edge, &request.headers)?;
         let permission = match view.read_access_until(vault, &key.id) {
-            Resolution::Found(until_ms) if until_ms <= edge.names.clock().now_ms() => {
-                Resolution::NotFound
+            NameResolution::Found(until_ms) if until_ms <= edge.names.clock().now_ms() => {
+                NameResolution::NotFound
             }
             permission => permission,
         };
@@ -147,7 +147,7 @@ pub(super) fn authorize(
 /// Returns the prefix for a redirect to the path `to` in the same vault. That is the request's own prefix, except where a
 /// signed URL to a public vault does not cover the target: the target is then addressed by name.
 pub(super) fn redirect_base<'a>(
-    named_request: &NamedRequest<'a>,
+    named_request: &NamedUrlRequest<'a>,
     vault: &VaultSettings,
     to: &str,
 ) -> Cow<'a, str> {
@@ -156,8 +156,9 @@ pub(super) fn redirect_base<'a>(
         return base.into();
     }
     let target = format!("{base}{}", to.split(['?', '#']).next().unwrap_or_default());
-    let is_covered = |path| matches!(check_issuer(named_request, vault, &path), Ok(Ok(())));
-    match NamedPath::parse(&target).is_ok_and(is_covered) {
+    let is_covered =
+        |path| matches!(check_signed_for_vault(named_request, vault, &path), Ok(Ok(())));
+    match NamedUrlPath::parse(&target).is_ok_and(is_covered) {
         true => base.into(),
         false => format!("/cdn/n/{}", base.rsplit('/').next().unwrap_or_default()).into(),
     }
@@ -165,16 +166,16 @@ pub(super) fn redirect_base<'a>(
 
 /// Checks that a signed URL was signed for this vault and path, and not for an earlier vault of the same name. It may have
 /// expired or been revoked. A URL that contains the vault's ID needs no check, because IDs are never reused.
-fn check_issuer(
-    named_request: &NamedRequest<'_>,
+fn check_signed_for_vault(
+    named_request: &NamedUrlRequest<'_>,
     vault: &VaultSettings,
-    path: &NamedPath<'_>,
+    path: &NamedUrlPath<'_>,
 ) -> Result<Result<(), LinkRefused>, ServeError> {
     let Some(link) = path.link.as_deref().filter(|_| path.vault != vault.id()) else {
         return Ok(Ok(()));
     };
     let pepper = named_request.edge.names.pepper().ok_or_else(ServeError::unresolved)?;
-    let usage = LinkUse { now_s: 0, client: named_request.request.client, is_head: true };
+    let usage = SignedUrlRequest { now_s: 0, client: named_request.request.client, is_head: true };
     let secret = |number| Some(LinkSecret::new(&pepper, vault.id(), number));
     Ok(match SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)) {
         Err(denial @ (LinkRefused::Malformed | LinkRefused::Changed)) => Err(denial),
@@ -185,14 +186,18 @@ fn check_issuer(
 
 /// Verifies a signed URL for the request's path.
 fn verify_signed_url(
-    named_request: &NamedRequest<'_>,
+    named_request: &NamedUrlRequest<'_>,
     vault: &VaultSettings,
     link: &str,
 ) -> Result<Result<Link, LinkRefused>, ServeError> {
-    let NamedRequest { edge, request, path, .. } = named_request;
+    let NamedUrlRequest { edge, request, path, .. } = named_request;
     let pepper = edge.names.pepper().ok_or_else(ServeError::unresolved)?;
     let now_ms = edge.names.clock().now_ms();
-    let usage = LinkUse { now_s: now_ms / 1_000, client: request.client, is_head: request.is_head };
+    let usage = SignedUrlRequest {
+        now_s: now_ms / 1_000,
+        client: request.client,
+        is_head: request.is_head,
+    };
     let secret = |number| vault.signing_secret(number, &pepper, now_ms);
     Ok(SignedLink::new(link).and_then(|link| link.check(path.name(), usage, secret)))
 }
@@ -201,14 +206,14 @@ fn verify_signed_url(
 fn decide_access(
     access: Access,
     link: Option<Result<Link, LinkRefused>>,
-    key: impl FnOnce() -> Option<(KeyId, Resolution<u64>)>,
-) -> Result<ControlFlow<KeyId, Audience>, AccessDenied> {
+    key: impl FnOnce() -> Option<(KeyId, NameResolution<u64>)>,
+) -> Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> {
     let link = match (access, link) {
-        (Access::Public, _) => return Ok(ControlFlow::Continue(Audience::Public)),
+        (Access::Public, _) => return Ok(ControlFlow::Continue(ResponseAudience::Public)),
         (Access::Unspecified, _) => return Err(AccessDenied::Nobody),
         (_, Some(Ok(link))) => {
             let until_ms = link.until_s.saturating_mul(1_000);
-            return Ok(ControlFlow::Continue(Audience::PrivateUntil(until_ms)));
+            return Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)));
         }
         (_, link) => link.and_then(Result::err).map(AccessDenied::Link),
     };
@@ -216,18 +221,18 @@ fn decide_access(
         return Err(link.unwrap_or(AccessDenied::NoLink));
     }
     match key() {
-        Some((_, Resolution::Found(until_ms))) => {
-            Ok(ControlFlow::Continue(Audience::PrivateUntil(until_ms)))
+        Some((_, NameResolution::Found(until_ms))) => {
+            Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)))
         }
-        Some((key, Resolution::Unknown)) => Ok(ControlFlow::Break(key)),
-        Some((_, Resolution::NotFound)) => Err(link.unwrap_or(AccessDenied::Key)),
+        Some((key, NameResolution::Unknown)) => Ok(ControlFlow::Break(key)),
+        Some((_, NameResolution::NotFound)) => Err(link.unwrap_or(AccessDenied::Key)),
         None => Err(link.unwrap_or(AccessDenied::NoKey)),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use wcdn_types::link::Covers;
+    use wcdn_types::link::SignedUrlScope;
 
     use super::*;
 
@@ -237,10 +242,15 @@ mod tests {
     fn decided(
         access: Access,
         link: Option<Result<(), LinkRefused>>,
-        key: Option<Resolution<u64>>,
-    ) -> Result<ControlFlow<KeyId, Audience>, AccessDenied> {
-        let good =
-            Link { until_s: END, key: 1, covers: Covers::File, is_head_only: false, network: None };
+        key: Option<NameResolution<u64>>,
+    ) -> Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> {
+        let good = Link {
+            until_s: END,
+            key: 1,
+            covers: SignedUrlScope::File,
+            is_head_only: false,
+            network: None,
+        };
         let link = link.map(|link| link.map(|()| good));
         decide_access(access, link, || Some((id(), key?)))
     }
@@ -264,22 +274,22 @@ mod tests {
 
     #[test]
     fn who_is_shown_a_file_depends_on_the_vault_and_on_what_is_shown() {
-        const EVERYBODY: Result<ControlFlow<KeyId, Audience>, AccessDenied> =
-            Ok(ControlFlow::Continue(Audience::Public));
-        let until = |until_ms| Ok(ControlFlow::Continue(Audience::PrivateUntil(until_ms)));
+        const EVERYBODY: Result<ControlFlow<KeyId, ResponseAudience>, AccessDenied> =
+            Ok(ControlFlow::Continue(ResponseAudience::Public));
+        let until = |until_ms| Ok(ControlFlow::Continue(ResponseAudience::PrivateUntil(until_ms)));
         let (ended, good) = (Some(Err(LinkRefused::Ended)), Some(Ok(())));
         let link_ended = Err(AccessDenied::Link(LinkRefused::Ended));
-        let reads = || Some(Resolution::Found(7));
+        let reads = || Some(NameResolution::Found(7));
         for (access, link, key, expected) in [
             (Access::Public, None, None, EVERYBODY),
-            (Access::Public, ended, Some(Resolution::NotFound), EVERYBODY),
+            (Access::Public, ended, Some(NameResolution::NotFound), EVERYBODY),
             (Access::Key, None, None, Err(AccessDenied::NoKey)),
             (Access::Key, None, reads(), until(7)),
-            (Access::Key, None, Some(Resolution::NotFound), Err(AccessDenied::Key)),
-            (Access::Key, None, Some(Resolution::Unknown), Ok(ControlFlow::Break(id()))),
-            (Access::Key, good, Some(Resolution::NotFound), until(END * 1_000)),
+            (Access::Key, None, Some(NameResolution::NotFound), Err(AccessDenied::Key)),
+            (Access::Key, None, Some(NameResolution::Unknown), Ok(ControlFlow::Break(id()))),
+            (Access::Key, good, Some(NameResolution::NotFound), until(END * 1_000)),
             (Access::Key, ended, reads(), until(7)),
-            (Access::Key, ended, Some(Resolution::NotFound), link_ended.clone()),
+            (Access::Key, ended, Some(NameResolution::NotFound), link_ended.clone()),
             (Access::Key, ended, None, link_ended.clone()),
             (Access::Private, None, reads(), Err(AccessDenied::NoLink)),
             (Access::Private, good, None, until(END * 1_000)),

@@ -8,11 +8,11 @@ use http::{
     header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_SECURITY_POLICY, REFERRER_POLICY},
 };
 
-use super::access::Audience;
+use super::access::ResponseAudience;
 use crate::{
     content::{etag, media_type::MediaType},
     edge::response_headers::SANDBOX,
-    names::{FileVersion, Names, VaultSettings},
+    names::{FileVersion, NameCache, VaultSettings},
     site::Rules,
 };
 
@@ -23,7 +23,7 @@ pub(in crate::edge) struct ResolvedFile {
     pub(super) file: Arc<FileVersion>,
     /// The response status, which website rules can change.
     pub(super) status: StatusCode,
-    pub(super) audience: Audience,
+    pub(super) audience: ResponseAudience,
     pub(super) is_signed_url: bool,
     pub(super) overrides: Option<Box<HeaderOverrides>>,
 }
@@ -63,11 +63,15 @@ impl ResolvedFile {
     ///
     /// A non-public vault must not reveal the content ID, which would give the holder of a signed URL permanent access.
     /// All edges derive the same value, because they receive the same secret from control planes.
-    pub(super) fn response_etag(&self, names: &Names, content_etag: &HeaderValue) -> HeaderValue {
+    pub(super) fn response_etag(
+        &self,
+        names: &NameCache,
+        content_etag: &HeaderValue,
+    ) -> HeaderValue {
         match self.audience {
-            Audience::Public => content_etag.clone(),
-            Audience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
-            Audience::PrivateUntil(_) => {
+            ResponseAudience::Public => content_etag.clone(),
+            ResponseAudience::PrivateUntil(_) if content_etag.is_empty() => etag::NONE,
+            ResponseAudience::PrivateUntil(_) => {
                 let Some(pepper) = names.pepper() else { return etag::NONE };
                 let mut hasher = blake3::Hasher::new_derive_key(ETAG_KEY_CONTEXT);
                 hasher.update(&pepper).update(self.vault.id().as_bytes());
@@ -78,9 +82,9 @@ impl ResolvedFile {
     }
 
     /// Returns the `Cache-Control` header. A website can override it only for public, verified content.
-    pub(super) fn cache_control(&self, names: &Names, is_verified: bool) -> HeaderValue {
+    pub(super) fn cache_control(&self, names: &NameCache, is_verified: bool) -> HeaderValue {
         let custom = self.overrides.as_ref().and_then(|custom| custom.cache_control.as_ref());
-        match custom.filter(|_| is_verified && self.audience == Audience::Public) {
+        match custom.filter(|_| is_verified && self.audience == ResponseAudience::Public) {
             Some(custom) => custom.clone(),
             None => self.audience.cache_control(&self.vault, names, is_verified),
         }
@@ -89,12 +93,12 @@ impl ResolvedFile {
     /// Builds the status and headers of the response, given the content's own `ETag`.
     pub(in crate::edge) fn into_headers(
         self,
-        names: &Names,
+        names: &NameCache,
         content_etag: &HeaderValue,
         is_verified: bool,
     ) -> NamedHeaders {
         let cache_control = self.cache_control(names, is_verified);
-        let is_private = self.audience != Audience::Public;
+        let is_private = self.audience != ResponseAudience::Public;
         let opaque_etag = is_private.then(|| Box::new(self.response_etag(names, content_etag)));
         let Self { vault, file, status, audience: _, is_signed_url, overrides } = self;
         let sandbox = if vault.is_site() { SITE_SANDBOX_CSP } else { SANDBOX };
@@ -222,19 +226,23 @@ mod tests {
             response::{About, CacheResult, Facts},
         },
         entry::{Entry, Level, Record, budget::Budget, cost},
-        event_log::{Confirmation, Log},
-        traffic::EntryCounters,
+        event_log::{Log, LogFreshness},
+        traffic::EntryTrafficCounters,
     };
 
     const BLOB: &str = "\"blob\"";
 
-    fn names() -> Names {
+    fn names() -> NameCache {
         let log = Log::none();
         log.keys.begin([7; 32]);
-        Names::new(&config::Names::default(), true, log, Arc::default())
+        NameCache::new(&config::Names::default(), true, log, Arc::default())
     }
 
-    fn lead(admitted: Audience, site: bool, said: Option<Box<HeaderOverrides>>) -> ResolvedFile {
+    fn lead(
+        admitted: ResponseAudience,
+        site: bool,
+        said: Option<Box<HeaderOverrides>>,
+    ) -> ResolvedFile {
         let told = NamedVault {
             id: "vlt_1".to_owned(),
             access: Access::Public.into(),
@@ -244,7 +252,7 @@ mod tests {
         };
         let content = ContentId::Blob(BlobId::from_bytes([1; 32]));
         let media = MediaType::declared("text/html");
-        let tally = EntryCounters::default();
+        let tally = EntryTrafficCounters::default();
         let file = Arc::new(FileVersion { content, id: "fil_1".into(), version: 1, media, tally });
         let vault = Arc::new(VaultSettings::new(told).unwrap());
         ResolvedFile {
@@ -274,8 +282,8 @@ mod tests {
         let mut facts = Facts::of_id(about, CacheResult::Hit(Level::Full), Source::Memory);
         facts.terms = Some(lead.into_headers(&names(), &HeaderValue::from_static(BLOB), true));
         let headers = ResponseHeaders::new(&"eu-west-1".parse().unwrap(), &Cors::Everybody);
-        let fields = headers.fields(&facts, Confirmation::Confirmed);
-        let lines = headers.head(facts, Confirmation::Confirmed).0.map(|hit| {
+        let fields = headers.fields(&facts, LogFreshness::Confirmed);
+        let lines = headers.head(facts, LogFreshness::Confirmed).0.map(|hit| {
             let mut lines = Vec::new();
             headers.write(&hit, SystemTime::now(), &mut lines);
             let written = headers.fields_of(&hit);
@@ -288,7 +296,7 @@ mod tests {
     #[test]
     fn a_hit_by_a_name_says_how_long_the_name_holds_and_what_the_file_is() {
         for (site, sandbox) in [(false, SANDBOX), (true, SITE_SANDBOX_CSP)] {
-            let (fields, lines) = said(lead(Audience::Public, site, None));
+            let (fields, lines) = said(lead(ResponseAudience::Public, site, None));
             let lines = lines.unwrap();
             for (name, value) in [
                 (CACHE_CONTROL, "public, max-age=300, must-revalidate"),
@@ -308,27 +316,29 @@ mod tests {
     fn no_page_is_told_the_address_of_a_link() {
         let rules = Rules::parse(b"", b"/*\n Referrer-Policy: unsafe-url");
         for said_of_it in [None, HeaderOverrides::for_path(&rules, "a")] {
-            let lead = lead(Audience::PrivateUntil(u64::MAX), true, said_of_it);
+            let lead = lead(ResponseAudience::PrivateUntil(u64::MAX), true, said_of_it);
             let (fields, lines) = said(ResolvedFile { is_signed_url: true, ..lead });
             assert_eq!(fields[REFERRER_POLICY], "no-referrer");
             let is_said = |lines: &String| lines.contains("\r\nreferrer-policy: no-referrer\r\n");
             assert!(lines.is_none_or(|lines| is_said(&lines)));
         }
         let (fields, _) =
-            said(lead(Audience::Public, true, HeaderOverrides::for_path(&rules, "a")));
+            said(lead(ResponseAudience::Public, true, HeaderOverrides::for_path(&rules, "a")));
         assert_eq!(fields[REFERRER_POLICY], "unsafe-url");
     }
 
     #[test]
     fn whoever_may_have_it_for_a_time_is_not_told_its_id() {
-        let (fields, lines) = said(lead(Audience::PrivateUntil(0), false, None));
+        let (fields, lines) = said(lead(ResponseAudience::PrivateUntil(0), false, None));
         assert_eq!(fields[CACHE_CONTROL], "private, max-age=0, must-revalidate");
         assert!(!lines.unwrap().contains("blob"));
         let etag = |vault: &str, of_bytes| {
             let told = NamedVault { id: vault.to_owned(), ..NamedVault::default() };
             let vault = Arc::new(VaultSettings::new(told).unwrap());
-            let lead =
-                ResolvedFile { vault, ..lead(Audience::PrivateUntil(u64::MAX), false, None) };
+            let lead = ResolvedFile {
+                vault,
+                ..lead(ResponseAudience::PrivateUntil(u64::MAX), false, None)
+            };
             lead.response_etag(&names(), &HeaderValue::from_static(of_bytes))
         };
         assert_eq!(etag("vlt_1", BLOB), fields[ETAG], "it is the same on all edges");
@@ -343,11 +353,11 @@ mod tests {
             "/*\n Content-Security-Policy: script-src 'none'\n Cache-Control: max-age=9\n X-A: 1";
         let rules = Rules::parse(b"", rules.as_bytes());
         let site = |admitted| said(lead(admitted, true, HeaderOverrides::for_path(&rules, "a")));
-        let (fields, lines) = site(Audience::Public);
+        let (fields, lines) = site(ResponseAudience::Public);
         assert_eq!((&fields[CACHE_CONTROL], lines), (&HeaderValue::from_static("max-age=9"), None));
         let policies: Vec<_> = fields.get_all(CONTENT_SECURITY_POLICY).iter().collect();
         assert_eq!(policies, [SITE_SANDBOX_CSP, "script-src 'none'"]);
-        let (fields, _) = site(Audience::PrivateUntil(u64::MAX));
+        let (fields, _) = site(ResponseAudience::PrivateUntil(u64::MAX));
         assert_eq!(fields[CACHE_CONTROL], "private, max-age=300, must-revalidate");
         assert_eq!(fields["x-a"], "1");
     }
@@ -363,7 +373,7 @@ mod tests {
         ] {
             let rules = format!("/*\n X-A: 1\n Cache-Control: {said_of_it}");
             let rules = Rules::parse(b"", rules.as_bytes());
-            let lead = lead(Audience::Public, true, None);
+            let lead = lead(ResponseAudience::Public, true, None);
             let stand_in = HeaderOverrides::for_path(&rules, "a")
                 .map(|said| said.for_fallback_page(&lead.vault));
             let (fields, _) = said(ResolvedFile { overrides: stand_in, ..lead });

@@ -22,7 +22,7 @@ const PRECOMPRESSED_EXTENSIONS: [&str; 4] = [".gz", ".br", ".zst", ".unityweb"];
 ///
 /// An encoding describes stored bytes, so the rules for `name` apply. The rules for `path` apply too, except to a
 /// fallback page that is not named as compressed: a missing `a.js.gz` must not mark `404.html` as gzip.
-pub(super) fn with_encoding(
+pub(super) fn with_content_encoding(
     overrides: Option<Box<HeaderOverrides>>,
     rules: &Rules,
     path: &str,
@@ -79,7 +79,7 @@ impl ResolvedFile {
     pub(in crate::edge) fn checked_against(mut self, about: &About) -> Self {
         if let (About::Entry(entry), Some(overrides)) = (about, &mut self.overrides)
             && let Some(encoding) = overrides.headers.get(CONTENT_ENCODING)
-            && !may_be_encoded(encoding, entry.beginning())
+            && !body_matches_encoding(encoding, entry.beginning())
         {
             overrides.headers.remove(CONTENT_ENCODING);
         }
@@ -110,7 +110,7 @@ fn corrected_media_type(media: &MediaType, about: &About) -> Option<MediaType> {
 }
 
 /// Whether a body starts as this encoding requires. Brotli and deflate have no signature, so only readable text is ruled out.
-fn may_be_encoded(encoding: &HeaderValue, beginning: &[u8]) -> bool {
+fn body_matches_encoding(encoding: &HeaderValue, beginning: &[u8]) -> bool {
     /// Short Brotli streams can hold their text verbatim.
     const MIN_TEXT: usize = 64;
     match encoding.as_bytes() {

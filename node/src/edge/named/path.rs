@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
 use wcdn_types::{
-    link::{Covers, Link},
+    link::{Link, SignedUrlScope},
     normalize_nfc,
 };
 
@@ -12,7 +12,7 @@ use crate::edge::path::PathError;
 
 /// The parts of a named or signed URL, percent-decoded once. Usually borrowed from the path.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NamedPath<'a> {
+pub(super) struct NamedUrlPath<'a> {
     /// The token of a signed URL.
     pub(super) link: Option<Cow<'a, str>>,
     /// The vault's ID or name.
@@ -27,7 +27,7 @@ pub(super) struct NamedPath<'a> {
 /// Maximum length of a file or vault name in bytes. Matches the control plane's limit for file names.
 const MAX_NAME_LEN: usize = 1_024;
 
-impl<'a> NamedPath<'a> {
+impl<'a> NamedUrlPath<'a> {
     /// Parses a URL path.
     ///
     /// # Errors
@@ -68,8 +68,8 @@ impl<'a> NamedPath<'a> {
         let fields = self.link.as_deref().and_then(|link| link.rsplit_once('~'));
         match fields.and_then(|(fields, _)| fields.parse::<Link>().ok()).map(|link| link.covers) {
             None => true,
-            Some(Covers::File) => !is_fallback || name == self.name(),
-            Some(Covers::Folder(depth)) => {
+            Some(SignedUrlScope::File) => !is_fallback || name == self.name(),
+            Some(SignedUrlScope::Folder(depth)) => {
                 let mut folders = self.name().split('/').take(depth.into());
                 let subpath = folders
                     .try_fold(name, |rest, folder| rest.strip_prefix(folder)?.strip_prefix('/'));
@@ -98,7 +98,7 @@ fn percent_decode_segment(text: &str) -> Result<Cow<'_, str>, PathError> {
 }
 
 /// Error for a name with an empty, "." or ".." segment.
-pub(super) const INVALID_SEGMENT: PathError =
+pub(super) const INVALID_SEGMENT_ERROR: PathError =
     PathError::Identifier("has a path segment that is empty, \".\" or \"..\"");
 
 /// Returns whether a segment is empty, as in "a//b". No file has such a name, but a website can still serve its
@@ -116,7 +116,7 @@ fn validate_name(name: &str) -> Result<(), PathError> {
         return Err(PathError::Identifier("contains control characters"));
     }
     match name.split('/').any(|part| matches!(part, "." | "..")) {
-        true => Err(INVALID_SEGMENT),
+        true => Err(INVALID_SEGMENT_ERROR),
         false => Ok(()),
     }
 }
@@ -145,7 +145,7 @@ mod tests {
             ("/cdn/l/1%7E1~f~x/v", (Some("1~1~f~x"), "v", None, "/cdn/l/1%7E1~f~x/v")),
         ];
         for (path, expected) in table {
-            let read = NamedPath::parse(path).unwrap();
+            let read = NamedUrlPath::parse(path).unwrap();
             let read = (read.link.as_deref(), &*read.vault, read.name.as_deref(), read.base);
             assert_eq!(read, expected, "{path}");
         }
@@ -155,11 +155,11 @@ mod tests {
     fn paths_without_a_vault_and_names_that_no_file_has_are_told_apart() {
         for path in ["/cdn/n/", "/cdn/n//a", "/cdn/n/a%2Fb/c", "/cdn/l/x", "/cdn/l/x/", "/cdn/x/a"]
         {
-            assert_eq!(NamedPath::parse(path), Err(PathError::Unknown), "{path}");
+            assert_eq!(NamedUrlPath::parse(path), Err(PathError::Unknown), "{path}");
         }
         let long = "x".repeat(MAX_NAME_LEN + 1);
         for name in ["../a", "a/..", "a/../", "a/%2e%2E/b", "./a", "a%0Ab", "%FF", &long] {
-            let read = NamedPath::parse(&format!("/cdn/n/v/{name}")).map(drop);
+            let read = NamedUrlPath::parse(&format!("/cdn/n/v/{name}")).map(drop);
             assert!(matches!(read, Err(PathError::Identifier(_))), "{name}");
         }
         for (name, expected) in [
@@ -171,7 +171,7 @@ mod tests {
             ("", false),
         ] {
             let path = format!("/cdn/n/v/{name}");
-            let read = NamedPath::parse(&path).unwrap();
+            let read = NamedUrlPath::parse(&path).unwrap();
             assert_eq!(has_empty_segment(read.name()), expected, "{name}");
         }
     }
@@ -192,7 +192,7 @@ mod tests {
             ("f", "deleted.pdf", "index.html", true, false),
         ] {
             let path = format!("/cdn/l/1~1~{scope}~x/v/{asked}");
-            let covers = NamedPath::parse(&path).unwrap().signature_covers(name, is_fallback);
+            let covers = NamedUrlPath::parse(&path).unwrap().signature_covers(name, is_fallback);
             assert_eq!(covers, expected, "{path} {name}");
         }
     }
@@ -220,13 +220,13 @@ mod tests {
             prop_assume!(validate_name(&name).is_ok());
             let encoded: String = name.bytes().map(|byte| format!("%{byte:02X}")).collect();
             let path = format!("/cdn/n/v/{encoded}");
-            let read = NamedPath::parse(&path).unwrap();
+            let read = NamedUrlPath::parse(&path).unwrap();
             prop_assert_eq!(read.name(), &*normalize_nfc(&name));
         }
 
         #[test]
         fn any_path_is_read_or_refused(path in "/cdn/(n|l)/\\PC{0,80}") {
-            if let Ok(read) = NamedPath::parse(&path) {
+            if let Ok(read) = NamedUrlPath::parse(&path) {
                 prop_assert!(path.starts_with(read.base) && !read.vault.is_empty());
             }
         }

@@ -7,7 +7,7 @@ use moka::sync::Cache;
 use wcdn_types::ContentId;
 
 use super::{
-    AuthorizedRequest, NextStep, headers::HeaderOverrides, overrides::with_encoding,
+    AuthorizedRequest, ResolutionStep, headers::HeaderOverrides, overrides::with_content_encoding,
     path::has_empty_segment,
 };
 use crate::{
@@ -16,9 +16,9 @@ use crate::{
     config,
     edge::{Edge, error::ServeError, lookup, serve::Asked},
     entry::Entry,
-    names::{FileVersion, Resolution},
+    names::{FileVersion, NameResolution},
     quilt,
-    site::{HEADERS, MAX_FILE, REDIRECTS, Rules, Search, Step},
+    site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, Rules, Step},
 };
 
 /// Names of the rule files, which are parsed but never served.
@@ -32,7 +32,7 @@ pub(super) type RuleFileIds = [Option<ContentId>; 2];
 pub(crate) struct SiteRulesCache(Cache<RuleFileIds, Arc<Rules>, foldhash::fast::RandomState>);
 
 /// Maximum length of a file name in bytes.
-const MAX_NAME_LEN: usize = 1_024;
+const MAX_FILE_NAME_BYTES: usize = 1_024;
 
 impl SiteRulesCache {
     /// Creates an empty cache with the configured memory limit.
@@ -52,7 +52,7 @@ impl SiteRulesCache {
 /// Routes a request to a website vault.
 pub(super) fn route_site_request(
     authorized: AuthorizedRequest<'_>,
-) -> Result<NextStep, ServeError> {
+) -> Result<ResolutionStep, ServeError> {
     let (named_request, query) =
         (authorized.named_request, authorized.named_request.query_string());
     let Some(path) = &named_request.path.name else {
@@ -63,34 +63,36 @@ pub(super) fn route_site_request(
     let mut files = RuleFileIds::default();
     for (name, file) in RULE_FILE_NAMES.into_iter().zip(&mut files) {
         match named_request.view.find_file(&authorized.vault, name) {
-            Resolution::Found(found) => {
+            NameResolution::Found(found) => {
                 *file = Some(found.content)
                     .filter(|content| !named_request.edge.log.is_blocked(content));
             }
-            Resolution::NotFound => {}
-            Resolution::Unknown => {
+            NameResolution::NotFound => {}
+            NameResolution::Unknown => {
                 return Ok(authorized.lookup_paths(RULE_FILE_NAMES.map(str::to_owned).to_vec()));
             }
         }
     }
     let Some(rules) = named_request.loaded_rules(&files) else {
-        return Ok(NextStep::LoadRules(files));
+        return Ok(ResolutionStep::LoadRules(files));
     };
-    let mut search = Search::new(&rules, path, query);
+    let mut search = PathResolution::new(&rules, path, query);
     let mut last: Option<(Arc<FileVersion>, String)> = None;
     loop {
         match search.next(last.is_some()) {
             Step::Look(name)
-                if !is_served(&name) || !authorized.may_serve(&name, search.is_fallback()) =>
+                if !is_servable_file_name(&name)
+                    || !authorized.may_serve(&name, search.is_fallback()) =>
             {
                 last = None
             }
             Step::Look(name) => {
                 last = match named_request.view.find_file(&authorized.vault, &name) {
-                    Resolution::Found(file) => Some((file, name)),
-                    Resolution::NotFound => None,
-                    Resolution::Unknown => {
-                        let others = search.names().into_iter().filter(|name| is_served(name));
+                    NameResolution::Found(file) => Some((file, name)),
+                    NameResolution::NotFound => None,
+                    NameResolution::Unknown => {
+                        let others =
+                            search.names().into_iter().filter(|name| is_servable_file_name(name));
                         return Ok(
                             authorized.lookup_paths([name].into_iter().chain(others).collect())
                         );
@@ -100,7 +102,8 @@ pub(super) fn route_site_request(
             Step::Serve(status) => {
                 let (file, name) = last.ok_or_else(ServeError::nameless)?;
                 let overrides = HeaderOverrides::for_path(&rules, path);
-                let overrides = with_encoding(overrides, &rules, path, &name, search.is_fallback());
+                let overrides =
+                    with_content_encoding(overrides, &rules, path, &name, search.is_fallback());
                 let overrides = match search.is_fallback() {
                     true => {
                         overrides.map(|overrides| overrides.for_fallback_page(&authorized.vault))
@@ -115,9 +118,9 @@ pub(super) fn route_site_request(
     }
 }
 
-fn is_served(name: &str) -> bool {
+fn is_servable_file_name(name: &str) -> bool {
     !name.is_empty()
-        && name.len() <= MAX_NAME_LEN
+        && name.len() <= MAX_FILE_NAME_BYTES
         && !has_empty_segment(name)
         && !RULE_FILE_NAMES.contains(&name)
 }
@@ -135,7 +138,7 @@ pub(super) async fn load_rules(
     for (file, bytes) in files.into_iter().zip(&mut bytes) {
         let Some(content) = file else { continue };
         match fetch_rule_entry(edge, request.account(), content).await {
-            Ok(Some(entry)) if is_readable(&entry) => *bytes = entry.slices().concat(),
+            Ok(Some(entry)) if is_readable_rule_file(&entry) => *bytes = entry.slices().concat(),
             Ok(_) => {}
             // The file may appear shortly, so do not cache these rules.
             Err(error) if error.is_absence() => is_complete = false,
@@ -151,12 +154,12 @@ pub(super) async fn load_rules(
 }
 
 /// Returns a rule file for a control plane: empty if this edge would ignore it, and `None` if it cannot be fetched.
-pub(crate) async fn rule_file(edge: &Edge, content: ContentId) -> Option<Vec<u8>> {
+pub(crate) async fn fetch_rule_file(edge: &Edge, content: ContentId) -> Option<Vec<u8>> {
     if edge.log.is_blocked(&content) {
         return Some(Vec::new());
     }
     match fetch_rule_entry(edge, &edge.viewers.clients.own_account(), content).await {
-        Ok(Some(entry)) if is_readable(&entry) => Some(entry.slices().concat()),
+        Ok(Some(entry)) if is_readable_rule_file(&entry) => Some(entry.slices().concat()),
         Ok(_) => Some(Vec::new()),
         Err(error) => error.is_absence().then(Vec::new),
     }
@@ -196,7 +199,7 @@ async fn fetch_rule_entry(
     }
 }
 
-fn is_readable(entry: &Entry) -> bool {
+fn is_readable_rule_file(entry: &Entry) -> bool {
     let is_compressed = entry.owner_headers().is_some_and(|headers| headers.is_compressed());
     entry.record().length <= MAX_FILE as u64 && !is_compressed
 }

@@ -2,7 +2,7 @@ use proptest::prelude::*;
 use wcdn_types::{BlobId, QuiltPatchId};
 
 use super::*;
-use crate::event_log::{Follows, Lease};
+use crate::event_log::{Lease, LogFollowMode};
 
 fn at(epoch: u64, seq: u64) -> Position {
     Position { epoch, seq }
@@ -34,7 +34,7 @@ fn kept() -> Kept {
 
 fn log(kept: &Kept) -> Arc<Log> {
     let lease = Lease { window: Duration::from_secs(5), is_strict: false };
-    Arc::new(Log::new(Follows::Log(lease), Some(kept), Arc::default()))
+    Arc::new(Log::new(LogFollowMode::Log(lease), Some(kept), Arc::default()))
 }
 
 fn open(dir: &Path) -> io::Result<(Disk, Kept)> {

@@ -9,9 +9,9 @@ use self::scene::{LEASE, Scene, at, events, id};
 use super::*;
 use crate::{
     cache::{Lookup, negative::Refusal},
-    content::Absence,
+    content::UnavailableReason,
     entry::Part,
-    event_log::{Follows, disk::Disk},
+    event_log::{LogFollowMode, disk::Disk},
 };
 
 fn purge(ids: &[BlobId]) -> Change {
@@ -84,12 +84,15 @@ async fn who_heard_that_there_is_no_such_blob_forgets_it_when_there_is() {
     let digest = *blake3::hash(b"x").as_bytes();
     let certified = |n| Change::Certified(vec![CertifiedBlob { id: id(n), length: 1, digest }]);
     for n in [1, 2] {
-        let refusal = Refusal::new(Absence::NotFound, at(1, 5), Duration::ZERO);
+        let refusal = Refusal::new(UnavailableReason::NotFound, at(1, 5), Duration::ZERO);
         scene.cache.refuse(id(n), refusal);
     }
     scene.applier.apply(&events(at(1, 6), vec![certified(1)]));
     assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Miss));
-    assert!(matches!(scene.lookup(id(2), Part::Whole), Lookup::Refused(Absence::NotFound)));
+    assert!(matches!(
+        scene.lookup(id(2), Part::Whole),
+        Lookup::Refused(UnavailableReason::NotFound)
+    ));
     scene.applier.apply(&events(at(1, 7), vec![purge(&[id(1)]), certified(1)]));
     scene.admit(id(1), Part::Whole, at(1, 8));
     assert!(matches!(scene.lookup(id(1), Part::Whole), Lookup::Hit(_)), "it takes nothing away");
@@ -112,8 +115,8 @@ async fn a_new_log_proves_nothing_that_was_fetched_under_the_old_and_keeps_its_b
 
 #[tokio::test]
 async fn a_snapshot_says_what_is_removed_and_withheld_and_lets_a_node_begin() {
-    let scene = Scene::following(Follows::Log(LEASE)).await;
-    assert!(!scene.log.has_begun());
+    let scene = Scene::following(LogFollowMode::Log(LEASE)).await;
+    assert!(!scene.log.has_started_serving());
     let file = QuiltPatchId::new(id(4), 1, 2).unwrap();
     let slot = wcdn_types::removal_slot(&id(1));
     let snapshot = Snapshot {
@@ -123,7 +126,7 @@ async fn a_snapshot_says_what_is_removed_and_withheld_and_lets_a_node_begin() {
         pinned: Vec::new(),
     };
     assert!(scene.applier.replace(snapshot.clone()).await);
-    assert!(scene.log.has_begun() && scene.log.positions.has_caught_up());
+    assert!(scene.log.has_started_serving() && scene.log.positions.has_caught_up());
     assert!(scene.log.is_blocked(&ContentId::Patch(file)));
     assert!(scene.log.removed.covers(&id(1), at(3, 29)));
     assert!(!scene.log.removed.covers(&id(1), at(3, 30)));
@@ -137,7 +140,7 @@ async fn a_snapshot_says_what_is_removed_and_withheld_and_lets_a_node_begin() {
 
 #[tokio::test]
 async fn a_snapshot_of_what_is_true_already_changes_nothing() {
-    let scene = Scene::following(Follows::Log(LEASE)).await;
+    let scene = Scene::following(LogFollowMode::Log(LEASE)).await;
     let snapshot = |seq| Snapshot {
         position: Some(at(1, seq)),
         removals: Some(Removals { epoch: 1, floor: 0, slots: Vec::new() }),
@@ -167,7 +170,7 @@ async fn a_block_is_on_the_disk_when_it_counts_as_applied() {
     scene.applier.keep().await;
     let node = "edge-1".parse().unwrap();
     let (_, kept) = Disk::open(home.path(), &node, Arc::default()).unwrap();
-    let after_a_crash = Log::new(Follows::Log(LEASE), Some(&kept), Arc::default());
+    let after_a_crash = Log::new(LogFollowMode::Log(LEASE), Some(&kept), Arc::default());
     assert!((9..=11).all(|n| after_a_crash.is_blocked(&ContentId::Blob(id(n)))));
 }
 

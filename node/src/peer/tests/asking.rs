@@ -17,7 +17,7 @@ use crate::{
         Lookup,
         fill::{Obtained, Ready, Want, error::FillError},
     },
-    content::{Absence, Source},
+    content::{Source, UnavailableReason},
     entry::{Key, Level, Part},
     event_log::words::Word,
     peer::wire::{Found, Refusal},
@@ -120,14 +120,14 @@ async fn an_owner_whose_body_stands_still_is_left_at_the_byte_reached() {
 #[tokio::test]
 async fn what_origins_do_not_give_is_believed_for_the_rest_of_its_time() {
     let (id, body) = blob(7, 1_000);
-    for absence in [Absence::NotFound, Absence::Blocked] {
+    for absence in [UnavailableReason::NotFound, UnavailableReason::Blocked] {
         let age = Duration::from_millis(1_500);
         let refusal = Refusal::Absent { absence, token: at(1, 0), age };
         let peer = FakePeer::start(&TaskTracker::new(), move |_: &_| Reply::Refused(refusal)).await;
         let (scene, origin) = Scene::new(&id, body.clone(), peer.address).await;
         match *scene.get(id).await.unwrap_err() {
-            FillError::NotFound => assert_eq!(absence, Absence::NotFound),
-            FillError::Blocked => assert_eq!(absence, Absence::Blocked),
+            FillError::NotFound => assert_eq!(absence, UnavailableReason::NotFound),
+            FillError::Blocked => assert_eq!(absence, UnavailableReason::Blocked),
             ref other => panic!("{other:?}"),
         }
         assert_eq!(origin.asked.lock().len(), 0);

@@ -39,7 +39,7 @@ use crate::{
     config::{Config, OriginSpec},
     content::Source,
     entry::{Entry, Key, Level, Part},
-    event_log::{Follows, Lease, Log},
+    event_log::{Lease, Log, LogFollowMode},
     metrics::Metrics,
     origin::Pool,
     peer::{
@@ -51,7 +51,7 @@ use crate::{
         view::View,
         wire::{self, Ask, Found, Refusal},
     },
-    verify::{Verifier, metrics::Checked},
+    verify::{Verifier, metrics::VerificationResultLabel},
 };
 
 pub(super) const KEY: [u8; 32] = [7; 32];
@@ -286,12 +286,12 @@ impl Scene {
         let (metrics, _) = Metrics::new("test", "test");
         let (metrics, shutdown) = (Arc::new(metrics), CancellationToken::new());
         let lease = Lease { window: Duration::from_secs(60), is_strict: false };
-        let log = Arc::new(Log::new(Follows::Log(lease), None, Arc::clone(&metrics.events)));
+        let log = Arc::new(Log::new(LogFollowMode::Log(lease), None, Arc::clone(&metrics.events)));
         // As if it had caught up with a log in which nothing was removed.
         log.removed.begin(1);
         log.positions.head(at(1, 0));
         log.positions.advance(at(1, 0));
-        log.begin();
+        log.start_serving();
         let cache = Arc::new(Cache::new(&config.cache, true, Arc::clone(&log)));
         let me = RingNode { node: config.node.id.clone(), gossip: peer, peer: Some(peer) };
         let owner = owner_of(id, &me);
@@ -342,7 +342,7 @@ impl Scene {
 
     /// Checks of bytes that found this.
     pub(super) fn checks(&self, result: &'static str) -> u64 {
-        self.metrics.verify.verified.get_or_create(&Checked { result }).get()
+        self.metrics.verify.verified.get_or_create(&VerificationResultLabel { result }).get()
     }
 
     /// Removes a blob at this place of the log.

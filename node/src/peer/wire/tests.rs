@@ -32,7 +32,8 @@ fn any_refusal() -> impl Strategy<Value = Refusal> {
     prop_oneof![
         Just(Refusal::Malformed),
         (any::<bool>(), any::<u32>(), any_position()).prop_map(|(is_blocked, age, token)| {
-            let absence = if is_blocked { Absence::Blocked } else { Absence::NotFound };
+            let absence =
+                if is_blocked { UnavailableReason::Blocked } else { UnavailableReason::NotFound };
             Refusal::Absent { absence, token, age: Duration::from_millis(u64::from(age)) }
         }),
         Just(Refusal::Behind),

@@ -6,7 +6,7 @@ use super::*;
 const RECORD_MS: u64 = 10_000;
 
 fn records() -> RecordQueue {
-    RecordQueue::new(Numbering { series: 7, first: 1, sent: 0 })
+    RecordQueue::new(SequenceNumbering { series: 7, first: 1, sent: 0 })
 }
 
 /// Closes a record of the n-th ten seconds, with so many bytes.
@@ -35,8 +35,8 @@ fn what_was_not_answered_is_told_again_under_the_same_numbers() {
     assert_eq!(told(&mut records), [(2, 11), (3, 12), (4, 13)]);
     // A late answer to the first report.
     assert_eq!(records.acknowledge(1), 0);
-    assert_eq!((records.acknowledge(4), records.len(), records.closed_bytes()), (3, 0, 0));
-    assert_eq!(records.numbering(), Numbering { series: 7, first: 5, sent: 0 });
+    assert_eq!((records.acknowledge(4), records.len(), records.closed_record_bytes()), (3, 0, 0));
+    assert_eq!(records.numbering(), SequenceNumbering { series: 7, first: 5, sent: 0 });
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn after_a_day_records_of_a_minute_are_put_together_and_those_with_numbers_stay(
     for n in 100..20_000 {
         close(&mut records, n, 1);
         records.merge_to_fit();
-        assert!(records.len() <= MAX_RECORDS);
+        assert!(records.len() <= MAX_QUEUED_RECORDS);
     }
     assert_eq!(bytes(&records), 20_000, "none is lost");
     assert_eq!(told(&mut records), first);
@@ -105,7 +105,7 @@ fn bytes_have_a_bound_as_well_and_in_the_end_all_is_one() {
         records.add_part(part.encode_to_vec().into());
         records.close_open_record();
         records.merge_to_fit();
-        assert!(records.closed_bytes() <= MAX_BYTES);
+        assert!(records.closed_record_bytes() <= MAX_QUEUE_BYTES);
     }
     let requests =
         records.closed_records().flat_map(|record| decode_record(record.encoded.clone()).contents);

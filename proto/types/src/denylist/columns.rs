@@ -165,7 +165,7 @@ pub(super) fn quote_cell(text: &str) -> String {
 /// Returns whether a reason would be misparsed if written unquoted after an ID.
 pub(super) fn needs_quotes(reason: &str) -> bool {
     reason.starts_with(|c: char| c == '#' || SEPARATORS.contains(&c))
-        || written::bare(reason).is_empty()
+        || written::trim_pasted_text(reason).is_empty()
 }
 
 #[cfg(test)]

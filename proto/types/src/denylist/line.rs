@@ -4,7 +4,7 @@ use wcdn_ipfs::InvalidCid;
 
 use super::columns::{self, ColumnLayout};
 use crate::{
-    InvalidContentId, Removable, VaultUrl,
+    InvalidContentId, RemovalTarget, VaultUrl,
     content_ref::{self, ContentRef, UnsupportedRef},
     written,
 };
@@ -31,11 +31,11 @@ pub(super) enum Line {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Item {
     /// It is to be withheld, for this reason.
-    Deny(Removable, String),
+    Deny(RemovalTarget, String),
     /// The content behind this URL is to be blocked, for this reason.
     DenyUrl(VaultUrl, String),
     /// It is not.
-    Allow(Removable),
+    Allow(RemovalTarget),
     /// No edge serves it.
     NotServed(UnsupportedRef),
 }
@@ -161,10 +161,10 @@ pub(super) fn parse(
     let is_row = columns.is_some() && line.contains(columns::SEPARATORS);
     // Several ids may have one remark.
     let several = || {
-        let all = Removable::all_named(line.split_once(" #")?.0)?;
+        let all = RemovalTarget::all_named(line.split_once(" #")?.0)?;
         Some(all).filter(|all| all.len() > 1)
     };
-    let all = Removable::all_named(line).or_else(several);
+    let all = RemovalTarget::all_named(line).or_else(several);
     let all = all.filter(|all| columns.is_none() || all.len() == 1 && !is_row);
     if let Some(all) = all {
         return Ok(Line::Items(all.into_iter().map(|it| Item::Deny(it, String::new())).collect()));
@@ -210,7 +210,7 @@ fn words(said: &str) -> &str {
 
 /// What is named, and why.
 pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
-    let name = written::bare(name);
+    let name = written::trim_pasted_text(name);
     if let Some(url) = VaultUrl::parse(name) {
         // A second URL on the line would otherwise be stored as the reason, and never be blocked.
         if said.contains("/cdn/n/") || said.contains("/cdn/l/") {
@@ -220,7 +220,7 @@ pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
     }
     let allowed = name.strip_prefix('!');
     let named = content_ref::parse_ref(allowed.unwrap_or(name)).map_err(|problem| {
-        if Removable::within(said).next().is_some() { InvalidLine::Column } else { problem }
+        if RemovalTarget::within(said).next().is_some() { InvalidLine::Column } else { problem }
     })?;
     Ok(match (named, allowed) {
         (ContentRef::Content(content), None) => {
@@ -235,7 +235,7 @@ pub(super) fn item(name: &str, said: &str) -> Result<Item, InvalidLine> {
     })
 }
 
-fn reason(said: &str, of: Option<&Removable>) -> Result<String, InvalidLine> {
+fn reason(said: &str, of: Option<&RemovalTarget>) -> Result<String, InvalidLine> {
     let reason = VaultUrl::redact(said).split_whitespace().collect::<Vec<_>>().join(" ");
     let count = reason.chars().count();
     if count > MAX_REASON {
@@ -252,8 +252,8 @@ fn reason(said: &str, of: Option<&Removable>) -> Result<String, InvalidLine> {
 
 /// Whether what is said of something names something else, which nobody would act upon. The same once more, such as its URL,
 /// does not. Neither does a CID behind an id of Walrus: lists say so where a copy is.
-fn names_another(said: &str, of: Option<&Removable>) -> bool {
-    Removable::within(said).any(|named| match named.zip(of) {
+fn names_another(said: &str, of: Option<&RemovalTarget>) -> bool {
+    RemovalTarget::within(said).any(|named| match named.zip(of) {
         Some((named, of)) => named != *of && (named.cid().is_none() || of.cid().is_some()),
         None => true,
     })

@@ -28,17 +28,19 @@ fn cids(list: &Denylist) -> Vec<String> {
     list.cids.keys().map(ToString::to_string).collect()
 }
 
-fn removable() -> impl Strategy<Value = Removable> {
+fn removable() -> impl Strategy<Value = RemovalTarget> {
     let cid = any::<[u8; 32]>().prop_map(|hash| {
         let bytes = [&[1_u8, 0x70, 0x12, 0x20][..], &hash].concat();
-        Removable::Ipfs(Cid::try_from(&bytes[..]).unwrap())
+        RemovalTarget::Ipfs(Cid::try_from(&bytes[..]).unwrap())
     });
     // Texts of 43 characters are among them, as ids of blobs are.
     let inline = prop::collection::vec(any::<u8>(), 20..24).prop_map(|held| {
         let length = u8::try_from(held.len()).unwrap();
-        Removable::Ipfs(Cid::try_from(&[&[1, 0x55, 0, length][..], &held].concat()[..]).unwrap())
+        RemovalTarget::Ipfs(
+            Cid::try_from(&[&[1, 0x55, 0, length][..], &held].concat()[..]).unwrap(),
+        )
     });
-    prop_oneof![content().prop_map(Removable::Walrus), cid, inline]
+    prop_oneof![content().prop_map(RemovalTarget::Walrus), cid, inline]
 }
 
 fn content() -> impl Strategy<Value = ContentId> {
@@ -52,7 +54,7 @@ fn content() -> impl Strategy<Value = ContentId> {
 proptest! {
     #[test]
     fn the_text_of_content_names_it_again(content in removable()) {
-        prop_assert_eq!(Removable::named(&content.to_string()), Ok(content));
+        prop_assert_eq!(RemovalTarget::named(&content.to_string()), Ok(content));
     }
 
     #[test]
@@ -341,7 +343,7 @@ fn content_of_ipfs_is_named_by_every_spelling_of_its_cid() {
             format!("gateway.example/ipfs/{cid}"),
             format!("https://gateway.ipfs.io/ipfs/{cid}"),
         ] {
-            let named = Removable::named(&form).unwrap();
+            let named = RemovalTarget::named(&form).unwrap();
             assert_eq!(named.to_string(), CID, "{form}");
             assert_eq!(cids(&read(form.as_bytes())), [CID], "{form}");
             assert_eq!(ContentId::named(&form), Err(InvalidLine::Ipfs), "{form}");
@@ -349,7 +351,7 @@ fn content_of_ipfs_is_named_by_every_spelling_of_its_cid() {
     }
     for form in [format!("https://{CID}.ipfs.dweb.link/"), format!("{CID}.ipfs.localhost:8080/?x")]
     {
-        assert_eq!(Removable::named(&form).unwrap().to_string(), CID, "{form}");
+        assert_eq!(RemovalTarget::named(&form).unwrap().to_string(), CID, "{form}");
     }
     let on_edge = format!("https://cdn.ipfs.example/cdn/{}", blob(1));
     assert_eq!(ContentId::named(&on_edge), Ok(blob(1)));
@@ -384,12 +386,12 @@ fn no_cid_is_lost_behind_another_one() {
 fn a_path_in_ipfs_names_nothing_here_and_a_damaged_cid_is_told() {
     for form in ["/ipfs/CID/a.txt", "ipfs://CID/a/b", "https://a.example/cdn/CID/a%20b?x"] {
         let form = form.replace("CID", CID);
-        assert_eq!(Removable::named(&form), Err(InvalidLine::IpfsPath), "{form}");
+        assert_eq!(RemovalTarget::named(&form), Err(InvalidLine::IpfsPath), "{form}");
         assert_eq!(read(form.as_bytes()).not_served.ipfs, 1, "{form}");
     }
     let cut = CID.get(..CID.len() - 2).unwrap();
     for form in [cut.to_owned(), format!("/ipfs/{cut}"), "ipfs://x/a".to_owned()] {
-        assert!(matches!(Removable::named(&form), Err(InvalidLine::Cid(_))), "{form}");
+        assert!(matches!(RemovalTarget::named(&form), Err(InvalidLine::Cid(_))), "{form}");
         assert_eq!(read(form.as_bytes()).damaged, 1, "{form}");
     }
 }

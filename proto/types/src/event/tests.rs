@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{KeySecret, LeadsTo, NameKey, NamedFile};
+use crate::{KeySecret, NameKey, NameTarget, NamedFile};
 
 fn blob() -> impl Strategy<Value = BlobId> {
     any::<[u8; 32]>().prop_map(BlobId::from_bytes)
@@ -42,8 +42,8 @@ fn name() -> impl Strategy<Value = Name> {
     });
     let leads_to = prop_oneof![
         Just(None),
-        Just(Some(LeadsTo::ChangedVault)),
-        file.prop_map(|file| Some(LeadsTo::File(file))),
+        Just(Some(NameTarget::ChangedVault)),
+        file.prop_map(|file| Some(NameTarget::File(file))),
     ];
     (any::<String>(), leads_to)
         .prop_map(|(text, leads_to)| Name { key: NameKey::of_vault(&text), leads_to })

@@ -2,44 +2,47 @@ use proptest::prelude::*;
 
 use super::*;
 
-const NOW: LinkUse =
-    LinkUse { now_s: 1_000, client: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), is_head: false };
+const NOW: SignedUrlRequest = SignedUrlRequest {
+    now_s: 1_000,
+    client: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST),
+    is_head: false,
+};
 
 fn secret() -> LinkSecret {
     LinkSecret::new(&[7; 32], "vlt_1", 1)
 }
 
-fn link(covers: Covers) -> Link {
+fn link(covers: SignedUrlScope) -> Link {
     Link { until_s: 2_000, key: 1, covers, is_head_only: false, network: None }
 }
 
-fn check(text: &str, path: &str, asked: LinkUse) -> Result<(), LinkRefused> {
+fn check(text: &str, path: &str, asked: SignedUrlRequest) -> Result<(), LinkRefused> {
     let signed = SignedLink::new(text)?;
     signed.check(path, asked, |key| (key == 1).then(secret)).map(drop)
 }
 
 #[test]
 fn a_link_to_a_file_is_good_for_that_file_until_its_end() {
-    let text = link(Covers::File).sign(&secret(), "a/b.txt");
+    let text = link(SignedUrlScope::File).sign(&secret(), "a/b.txt");
     assert_eq!(check(&text, "a/b.txt", NOW), Ok(()));
     for path in ["a/b", "a/b.txt/", "a/B.txt", "", "b.txt"] {
         assert_eq!(check(&text, path, NOW), Err(LinkRefused::Changed), "{path}");
     }
-    let late = LinkUse { now_s: 2_000, ..NOW };
+    let late = SignedUrlRequest { now_s: 2_000, ..NOW };
     assert_eq!(check(&text, "a/b.txt", late), Err(LinkRefused::Ended));
     assert_eq!(check(&text, "a/c.txt", late), Err(LinkRefused::Changed), "which comes first");
 }
 
 #[test]
 fn a_link_to_a_folder_is_good_for_all_below_and_nothing_beside() {
-    let text = link(Covers::Folder(2)).sign(&secret(), "a/b");
+    let text = link(SignedUrlScope::Folder(2)).sign(&secret(), "a/b");
     for path in ["a/b", "a/b/c", "a/b/c/d", "a/b/"] {
         assert_eq!(check(&text, path, NOW), Ok(()), "{path}");
     }
     for path in ["a", "a/bc", "a/c/b", "b/a/b", ""] {
         assert_eq!(check(&text, path, NOW), Err(LinkRefused::Changed), "{path}");
     }
-    let all = link(Covers::Folder(0)).sign(&secret(), "");
+    let all = link(SignedUrlScope::Folder(0)).sign(&secret(), "");
     assert_eq!(check(&all, "whatever/there is", NOW), Ok(()));
 }
 
@@ -48,22 +51,25 @@ fn a_network_and_a_method_can_be_named() {
     let only = Link {
         is_head_only: true,
         network: Some("10.0.0.0/8".parse().unwrap()),
-        ..link(Covers::File)
+        ..link(SignedUrlScope::File)
     };
     let text = only.sign(&secret(), "a");
     let client = "::ffff:10.1.2.3".parse().unwrap();
-    let asked = LinkUse { client, is_head: true, ..NOW };
+    let asked = SignedUrlRequest { client, is_head: true, ..NOW };
     assert_eq!(check(&text, "a", asked), Ok(()));
-    assert_eq!(check(&text, "a", LinkUse { client, ..NOW }), Err(LinkRefused::HeadOnly));
-    assert_eq!(check(&text, "a", LinkUse { is_head: true, ..NOW }), Err(LinkRefused::Network));
+    assert_eq!(check(&text, "a", SignedUrlRequest { client, ..NOW }), Err(LinkRefused::HeadOnly));
+    assert_eq!(
+        check(&text, "a", SignedUrlRequest { is_head: true, ..NOW }),
+        Err(LinkRefused::Network)
+    );
 }
 
 #[test]
 fn other_secrets_and_ended_keys_are_told_apart() {
     let other = LinkSecret::new(&[7; 32], "vlt_2", 1);
-    let text = link(Covers::File).sign(&other, "a");
+    let text = link(SignedUrlScope::File).sign(&other, "a");
     assert_eq!(check(&text, "a", NOW), Err(LinkRefused::Changed));
-    let text = Link { key: 2, ..link(Covers::File) }.sign(&secret(), "a");
+    let text = Link { key: 2, ..link(SignedUrlScope::File) }.sign(&secret(), "a");
     assert_eq!(check(&text, "a", NOW), Err(LinkRefused::Withdrawn));
 }
 
@@ -72,7 +78,7 @@ fn the_signature_is_what_other_programs_compute() {
     // python3 -c 'import base64,hmac; print(base64.urlsafe_b64encode(hmac.digest(bytes([7]*32),
     //   b"wcdn link 1\n1798761600~1~f\nphotos/cat.jpg", "sha256")).rstrip(b"=").decode())'
     let secret = LinkSecret::from([7; 32]);
-    let link = Link { until_s: 1_798_761_600, ..link(Covers::File) };
+    let link = Link { until_s: 1_798_761_600, ..link(SignedUrlScope::File) };
     assert_eq!(
         link.sign(&secret, "photos/cat.jpg"),
         "1798761600~1~f~2C5Gazf44iGpdcwpwPtv4Ptw1iYfwHYtHWSCX7l2tPA"
@@ -105,7 +111,7 @@ fn fields_are_read_as_they_are_written_and_in_no_other_way() {
 #[test]
 fn a_name_is_covered_as_it_is_whatever_is_in_it() {
     for name in ["a b/c d", "100%/20%25", "#1?x=y", "~1~f~", "a\nwcdn link 1", "\u{fc}/\u{1f40b}"] {
-        let text = link(Covers::File).sign(&secret(), name);
+        let text = link(SignedUrlScope::File).sign(&secret(), name);
         assert_eq!(check(&text, name, NOW), Ok(()), "{name}");
         assert_eq!(check(&text, &format!("{name} "), NOW), Err(LinkRefused::Changed));
     }
@@ -114,7 +120,7 @@ fn a_name_is_covered_as_it_is_whatever_is_in_it() {
 proptest! {
     #[test]
     fn no_part_of_a_link_can_be_changed_or_left_out(
-        covers in prop_oneof![Just(Covers::File), (0u8..3).prop_map(Covers::Folder)],
+        covers in prop_oneof![Just(SignedUrlScope::File), (0u8..3).prop_map(SignedUrlScope::Folder)],
         at: prop::sample::Index,
         to in "[ -~]",
     ) {

@@ -8,8 +8,8 @@ use http::Method;
 use serde_json::{Value, json};
 use tokio::runtime::Builder;
 use wcdn_dev::{ProcessCluster, Topology};
-use wcdn_node::{config, event_log::Log, names::Names};
-use wcdn_proto::{ByteSize, ContentId, LeadsTo, Name, NameKey, NamedFile, Position};
+use wcdn_node::{config, event_log::Log, names::NameCache};
+use wcdn_proto::{ByteSize, ContentId, Name, NameKey, NameTarget, NamedFile, Position};
 use wcdn_tests::{bytes, client::Client};
 
 use super::uploads::form;
@@ -150,7 +150,7 @@ fn memory(count: u32) -> anyhow::Result<Figures> {
 /// has grown.
 pub(crate) fn remember(count: u32, memory: u64) -> anyhow::Result<()> {
     let config = config::Names { memory: ByteSize::mib(memory) };
-    let names = Names::new(&config, true, Log::none(), Arc::default());
+    let names = NameCache::new(&config, true, Log::none(), Arc::default());
     let resident = || process::resident(std::process::id(), "VmRSS:");
     let before = resident()?;
     for event in 0..count.div_ceil(OF_EVENT) {
@@ -171,5 +171,5 @@ fn name(number: u32) -> Name {
         media_type: "image/png".into(),
     };
     let key = NameKey::of_file("vlt_000000000000000000000000", &format!("{number}.png"));
-    Name { key, leads_to: Some(LeadsTo::File(file)) }
+    Name { key, leads_to: Some(NameTarget::File(file)) }
 }

@@ -3,15 +3,15 @@
 use std::{cmp::Reverse, collections::HashSet};
 
 use csv::StringRecord;
-use wcdn_proto::{ContentId, InvalidLine, written::with_formulas};
+use wcdn_proto::{ContentId, InvalidLine, written::unescape_spreadsheet_formulas};
 
 use super::{FileRow, InvalidRow, ParsedFileList, line_number};
 
 /// Titles of ID columns, in order of precedence: the blob ID of a file in a quilt identifies the whole quilt.
-const ID_TITLES: [&str; 9] =
+const ID_COLUMN_HEADERS: [&str; 9] =
     ["quiltpatchid", "patchid", "contentid", "blobid", "blob", "id", "cid", "url", "link"];
 /// Titles of name columns, in order of precedence.
-const NAME_TITLES: [&str; 11] = [
+const NAME_COLUMN_HEADERS: [&str; 11] = [
     "path",
     "name",
     "filename",
@@ -24,10 +24,10 @@ const NAME_TITLES: [&str; 11] = [
     "identifier",
     "title",
 ];
-const MEDIA_TYPE_TITLES: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
+const MEDIA_TYPE_COLUMN_HEADERS: [&str; 4] = ["contenttype", "mimetype", "mediatype", "type"];
 
 /// Title of a column that `wcdn export` writes.
-const VERSION_TITLE: &str = "version";
+const VERSION_COLUMN_HEADER: &str = "version";
 
 /// The roles of a list's columns. Without a header, cells are recognized by their content.
 #[derive(Debug, Default)]
@@ -46,7 +46,7 @@ impl ColumnLayout {
         sample: &[StringRecord],
         list: &mut ParsedFileList,
     ) -> (Self, Option<usize>) {
-        let first_row = sample.iter().position(has_id).unwrap_or(sample.len());
+        let first_row = sample.iter().position(has_content_id_cell).unwrap_or(sample.len());
         let (above, rows) = sample.split_at(first_row);
         let candidates = above.iter().enumerate().filter_map(|(index, record)| {
             let columns = Self::from_header(record);
@@ -68,7 +68,7 @@ impl ColumnLayout {
         }
         let names: Vec<&str> = sample[index]
             .iter()
-            .filter(|it| NAME_TITLES.contains(&normalize_title(it).as_str()))
+            .filter(|it| NAME_COLUMN_HEADERS.contains(&normalize_column_header(it).as_str()))
             .collect();
         if let Some(name) = columns.name.filter(|_| names.len() > 1) {
             list.warnings.push(format!(
@@ -82,14 +82,20 @@ impl ColumnLayout {
     }
 
     fn from_header(header: &StringRecord) -> Self {
-        let titles: Vec<String> = header.iter().map(normalize_title).collect();
+        let titles: Vec<String> = header.iter().map(normalize_column_header).collect();
         let find_columns = |candidates: &[&str]| -> Vec<usize> {
             candidates.iter().filter_map(|it| titles.iter().position(|title| title == it)).collect()
         };
-        let [name, media_type] = [&NAME_TITLES[..], &MEDIA_TYPE_TITLES[..]]
+        let [name, media_type] = [&NAME_COLUMN_HEADERS[..], &MEDIA_TYPE_COLUMN_HEADERS[..]]
             .map(|candidates| find_columns(candidates).first().copied());
-        let keeps_whitespace = titles.iter().any(|title| title == VERSION_TITLE);
-        Self { ids: find_columns(&ID_TITLES), name, media_type, has_header: true, keeps_whitespace }
+        let keeps_whitespace = titles.iter().any(|title| title == VERSION_COLUMN_HEADER);
+        Self {
+            ids: find_columns(&ID_COLUMN_HEADERS),
+            name,
+            media_type,
+            has_header: true,
+            keeps_whitespace,
+        }
     }
 
     /// Chooses the name column by its values, for a header without a known title for it.
@@ -106,8 +112,9 @@ impl ColumnLayout {
         let unknown = (0..header.len())
             .filter(|index| !self.ids.contains(index) && self.media_type != Some(*index));
         let unknown: Vec<usize> = unknown.filter(|index| !values(*index).is_empty()).collect();
-        let is_text =
-            |index: &usize| values(*index).into_iter().any(|it| !is_numeric(it) && !is_id(it));
+        let is_text = |index: &usize| {
+            values(*index).into_iter().any(|it| !is_numeric(it) && !is_content_id(it))
+        };
         let texts: Vec<usize> = unknown.iter().copied().filter(is_text).collect();
         let are_file_names = |index: &usize| {
             let values = values(*index);
@@ -157,7 +164,7 @@ impl ColumnLayout {
         let cell = |index: &usize| record.get(*index).unwrap_or_default().trim();
         let (ids, others): (Vec<&str>, Vec<&str>) = match self.ids.is_empty() {
             false => (self.ids.iter().map(cell).collect(), Vec::new()),
-            true => record.iter().map(str::trim).partition(|cell| is_id(cell)),
+            true => record.iter().map(str::trim).partition(|cell| is_content_id(cell)),
         };
         let mut ids = ids.into_iter().filter(|id| !id.is_empty()).map(ContentId::named);
         let first = ids.next().unwrap_or_else(|| ContentId::named(cell(&0)));
@@ -165,11 +172,11 @@ impl ColumnLayout {
         let content = first.or_else(|problem| ids.find_map(Result::ok).ok_or(problem))?;
         let name = match &self.name {
             Some(index) if self.keeps_whitespace => {
-                with_formulas(record.get(*index).unwrap_or_default())
+                unescape_spreadsheet_formulas(record.get(*index).unwrap_or_default())
             }
             Some(index) => cell(index).to_owned(),
             None if self.has_header => String::new(),
-            None => likely_name(&others).to_owned(),
+            None => guess_file_name_cell(&others).to_owned(),
         };
         let name = if name.is_empty() { content.to_string() } else { name };
         let media_type = self.media_type.as_ref().map(cell).unwrap_or_default().to_owned();
@@ -178,26 +185,25 @@ impl ColumnLayout {
 }
 
 /// Whether a cell of the record is an ID, or a URL with one.
-pub(super) fn has_id(record: &StringRecord) -> bool {
-    record.iter().any(is_id)
+pub(super) fn has_content_id_cell(record: &StringRecord) -> bool {
+    record.iter().any(is_content_id)
 }
 
 /// Whether a cell of the record is a known title of an ID or name column.
 pub(super) fn is_header(record: &StringRecord) -> bool {
-    record
-        .iter()
-        .map(normalize_title)
-        .any(|it| ID_TITLES.contains(&it.as_str()) || NAME_TITLES.contains(&it.as_str()))
+    record.iter().map(normalize_column_header).any(|it| {
+        ID_COLUMN_HEADERS.contains(&it.as_str()) || NAME_COLUMN_HEADERS.contains(&it.as_str())
+    })
 }
 
 /// Returns the first cell that is not empty, unless it is a row number in front of a file name.
-fn likely_name<'a>(cells: &[&'a str]) -> &'a str {
+fn guess_file_name_cell<'a>(cells: &[&'a str]) -> &'a str {
     let mut cells = cells.iter().copied().filter(|cell| !cell.is_empty());
     let first = cells.next().unwrap_or_default();
     cells.find(|cell| is_numeric(first) && has_extension(cell)).unwrap_or(first)
 }
 
-fn is_id(cell: &str) -> bool {
+fn is_content_id(cell: &str) -> bool {
     ContentId::named(cell).is_ok()
 }
 
@@ -217,6 +223,6 @@ fn has_extension(cell: &str) -> bool {
 }
 
 /// Normalizes a title: `Blob_ID`, `blob id` and `BlobId` are the same.
-fn normalize_title(cell: &str) -> String {
+fn normalize_column_header(cell: &str) -> String {
     cell.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }

@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use wcdn_proto::{BlobId, QuiltPatchId, written::without_formulas};
+use wcdn_proto::{BlobId, QuiltPatchId, written::escape_spreadsheet_formulas};
 
 use super::*;
 
@@ -76,7 +76,7 @@ fn what_was_exported_is_read_as_it_was() {
         ("#1", "b", "3", one),
         ("#1", "=1;'-2", "1", one),
     ] {
-        let name = without_formulas(name);
+        let name = escape_spreadsheet_formulas(name);
         writer.write_record([vault, &name, version, &id.to_string()]).unwrap();
     }
     let text = String::from_utf8(writer.into_inner().unwrap()).unwrap();

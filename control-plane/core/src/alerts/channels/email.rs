@@ -106,7 +106,7 @@ impl EmailChannel {
     pub(super) fn from_settings(reader: &mut SettingsReader<'_>) -> Option<Self> {
         let server = reader.required("smtp")?.parse::<Authority>().ok();
         let Some(server) = server.filter(|server| !server.as_str().contains('@')) else {
-            reader.reject("smtp", "must be a host, such as mail.example.com:587");
+            reader.record_violation("smtp", "must be a host, such as mail.example.com:587");
             return None;
         };
         let host = server.host().trim_matches(['[', ']']).to_owned();
@@ -115,10 +115,10 @@ impl EmailChannel {
         if to.is_empty() || to.len() > MAX_RECIPIENTS {
             let problem =
                 format!("must be a comma-separated list of 1 to {MAX_RECIPIENTS} email addresses");
-            reader.reject("to", problem);
+            reader.record_violation("to", problem);
         }
         let Some(from) = parse_email_addresses(reader.required("from")?).pop() else {
-            reader.reject("from", "must be an email address, such as wcdn@example.com");
+            reader.record_violation("from", "must be an email address, such as wcdn@example.com");
             return None;
         };
         let credentials = match (reader.optional("user"), reader.optional("password")) {
@@ -127,7 +127,7 @@ impl EmailChannel {
             }
             (None, None) => None,
             _ => {
-                reader.reject("password", "and \"user\" must be set together");
+                reader.record_violation("password", "and \"user\" must be set together");
                 None
             }
         };
@@ -150,7 +150,8 @@ impl EmailChannel {
         // Boxed, because several sends run concurrently.
         let sending = Box::pin(async {
             let mut smtp = self.connect(relay).await?;
-            let reply = self.run_transaction(&mut smtp, message, recipients, &mut rejected).await?;
+            let reply =
+                self.run_smtp_transaction(&mut smtp, message, recipients, &mut rejected).await?;
             Ok((smtp, reply))
         });
         let sent = timeout(SEND_TIMEOUT, sending).await;
@@ -172,7 +173,7 @@ impl EmailChannel {
     /// Runs one mail transaction and returns the server's final reply, which is empty if every recipient was rejected.
     ///
     /// lettre's own `send` aborts at the first rejected recipient, so the commands are issued here.
-    async fn run_transaction(
+    async fn run_smtp_transaction(
         &self,
         smtp: &mut AsyncSmtpConnection,
         message: &AlertNotification,
@@ -248,7 +249,7 @@ impl SmtpTlsMode {
         let kind = reader.optional("tls").unwrap_or("starttls");
         if kind == "none" {
             if reader.optional("password").is_some() {
-                reader.reject(
+                reader.record_violation(
                     "tls",
                     "is none, which would send the password unencrypted; use starttls or tls",
                 );
@@ -259,18 +260,18 @@ impl SmtpTlsMode {
         if let Some(pem) = reader.optional("ca") {
             match Certificate::from_pem(pem.as_bytes()) {
                 Ok(ca_certificate) => tls = tls.add_root_certificate(ca_certificate),
-                Err(_) => reader.reject("ca", "is not a PEM certificate"),
+                Err(_) => reader.record_violation("ca", "is not a PEM certificate"),
             }
         }
         let Ok(tls) = tls.build() else {
-            reader.reject("ca", "cannot be used as a CA certificate");
+            reader.record_violation("ca", "cannot be used as a CA certificate");
             return None;
         };
         match kind {
             "starttls" => Some((Self::StartTls(tls), 587)),
             "tls" => Some((Self::Tls(tls), 465)),
             _ => {
-                reader.reject("tls", "must be starttls, tls or none");
+                reader.record_violation("tls", "must be starttls, tls or none");
                 None
             }
         }

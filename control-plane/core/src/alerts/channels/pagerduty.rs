@@ -31,7 +31,7 @@ impl PagerDutyChannel {
     pub(super) fn from_settings(reader: &mut SettingsReader<'_>) -> Option<Self> {
         let key = reader.required("routing_key")?;
         if key.len() != ROUTING_KEY_LEN || !key.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            reader.reject(
+            reader.record_violation(
                 "routing_key",
                 "must be the 32-character integration key of a PagerDuty Events API v2 integration",
             );

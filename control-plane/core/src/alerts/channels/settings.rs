@@ -73,18 +73,18 @@ impl ChannelSettings {
                     "is not a setting of this channel type; valid settings are {}",
                     names.join(", ")
                 );
-                problems.push(violation(&name, problem));
+                problems.push(setting_violation(&name, problem));
                 continue;
             };
             if value.len() > MAX_SETTING_BYTES || value.contains('\0') {
-                problems.push(violation(&name, "is too long or contains a NUL character"));
+                problems.push(setting_violation(&name, "is too long or contains a NUL character"));
             } else if !(*is_secret && value.ends_with(SECRET_MASK)) {
                 values.insert(name, value);
             } else if let Some(value) = stored.and_then(|stored| stored.0.get(&name)) {
                 kept_secrets.push(name.clone());
                 values.insert(name, value.clone());
             } else {
-                problems.push(violation(&name, "is masked, but the channel has no stored value to keep; provide the full value"));
+                problems.push(setting_violation(&name, "is masked, but the channel has no stored value to keep; provide the full value"));
             }
         }
         let has_changed =
@@ -94,7 +94,7 @@ impl ChannelSettings {
                 "must be provided again because {changed_setting:?} changed, so the secret would go to a different \
                 destination"
             );
-            problems.extend(kept_secrets.iter().map(|name| violation(name, &problem)));
+            problems.extend(kept_secrets.iter().map(|name| setting_violation(name, &problem)));
         }
         if problems.is_empty() { Ok(Self(values)) } else { Err(problems) }
     }
@@ -160,18 +160,19 @@ impl<'a> SettingsReader<'a> {
     pub(super) fn required(&mut self, name: &str) -> Option<&'a str> {
         let value = self.optional(name);
         if value.is_none() {
-            self.reject(name, "is required");
+            self.record_violation(name, "is required");
         }
         value
     }
 
     pub(super) fn url(&mut self, name: &str) -> Option<Url> {
         let url = self.required(name)?.parse::<Url>();
-        url.map_err(|error| self.reject(name, format!("is not a valid URL: {error}"))).ok()
+        url.map_err(|error| self.record_violation(name, format!("is not a valid URL: {error}")))
+            .ok()
     }
 
-    pub(super) fn reject(&mut self, name: &str, problem: impl Into<String>) {
-        self.problems.push(violation(name, problem));
+    pub(super) fn record_violation(&mut self, name: &str, problem: impl Into<String>) {
+        self.problems.push(setting_violation(name, problem));
     }
 
     /// Returns the parsed channel, or the recorded violations.
@@ -180,7 +181,7 @@ impl<'a> SettingsReader<'a> {
     }
 }
 
-fn violation(name: &str, problem: impl Into<String>) -> Violation {
+fn setting_violation(name: &str, problem: impl Into<String>) -> Violation {
     Violation { field: format!("channel.settings.{name}"), problem: problem.into() }
 }
 

@@ -38,23 +38,26 @@ impl SmsChannel {
         let body = reader.required("body")?;
         let is_json = body.starts_with(['{', '[']);
         if !body.contains("{text}") {
-            reader.reject("body", "must contain {text}, the placeholder for the message");
+            reader.record_violation("body", "must contain {text}, the placeholder for the message");
         } else if is_json
             && serde_json::from_str::<Value>(&render_template(body, true, "1", "a")).is_err()
         {
-            reader.reject("body", "is not valid JSON; put \"{to}\" and \"{text}\" in quotes");
+            reader.record_violation(
+                "body",
+                "is not valid JSON; put \"{to}\" and \"{text}\" in quotes",
+            );
         }
         let headers =
             reader.optional("headers").map_or_else(|| Some(HeaderMap::new()), parse_headers);
         if headers.is_none() {
-            reader.reject(
+            reader.record_violation(
                 "headers",
                 "must have one header per line, such as \"Authorization: Bearer …\"",
             );
         }
         let to = to?;
         if to.is_empty() || to.len() > MAX_NUMBERS {
-            reader.reject(
+            reader.record_violation(
                 "to",
                 format!("must be 1 to {MAX_NUMBERS} phone numbers, such as +15550100"),
             );

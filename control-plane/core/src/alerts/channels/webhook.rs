@@ -25,8 +25,10 @@ impl WebhookChannel {
                 Some(value)
             }
             Some(Err(_)) => {
-                reader
-                    .reject("authorization", "must be a valid header value, such as \"Bearer …\"");
+                reader.record_violation(
+                    "authorization",
+                    "must be a valid header value, such as \"Bearer …\"",
+                );
                 None
             }
         };

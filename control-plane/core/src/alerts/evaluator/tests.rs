@@ -13,7 +13,7 @@ struct Scene {
     silences: Vec<admin::Silence>,
     book: AlertEvaluator,
     /// What is written down.
-    stored: BTreeMap<RuleSubject, String>,
+    stored: BTreeMap<RuleAndSubject, String>,
     now_ms: u64,
 }
 
@@ -48,7 +48,7 @@ impl Scene {
         &mut self,
         readings: &MetricReadings,
         usual: &HashMap<(AlertMetric, String), Baseline>,
-        entries: &HashMap<String, AuditMatches>,
+        entries: &HashMap<String, MatchingAuditEntries>,
     ) -> Changed {
         self.now_ms += PAUSE_MS;
         let listener = |(name, least): (&str, admin::Severity)| ChannelFilter {
@@ -177,7 +177,7 @@ fn what_is_far_from_usual_is_wrong_and_nothing_is_while_that_is_not_known() {
     )]);
     let mut look = |value: f64, usual: Option<Baseline>| {
         let mut readings = MetricReadings::default();
-        readings.set_total(AlertMetric::Requests, value);
+        readings.set_ungrouped_value(AlertMetric::Requests, value);
         let usual = usual.map(|usual| ((AlertMetric::Requests, String::new()), usual));
         scene.look_at(&readings, &usual.into_iter().collect(), &HashMap::new()).begun.len()
     };
@@ -192,7 +192,7 @@ fn entries_of_the_audit_log_are_wrong_at_once() {
     let on = RuleCondition::AuditEntries { action, count: 3.0, window: within };
     let mut scene = Scene::new(vec![Rule { condition: on, ..errors() }]);
     let mut look = |count| {
-        let entries = AuditMatches { count, latest: "k".to_owned() };
+        let entries = MatchingAuditEntries { count, latest: "k".to_owned() };
         let entries = HashMap::from([("rule".to_owned(), entries)]);
         let changed = scene.look_at(&MetricReadings::default(), &HashMap::new(), &entries);
         (changed.begun.len(), changed.ended.len())

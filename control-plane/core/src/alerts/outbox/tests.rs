@@ -62,14 +62,17 @@ fn a_retry_skips_recipients_that_have_the_alert_or_rejected_it() {
     let mut outbox = load(std::slice::from_ref(&first), &to, &[]);
     let stored =
         send(&mut outbox, &[Some(RetryDecision::Never), Some(RetryDecision::Backoff), None], 0);
-    assert_eq!(outbox.dispositions(0), [(first.clone(), NoticeDisposition::RetryAt(30_000))]);
+    assert_eq!(
+        outbox.notices_to_remove_or_postpone(0),
+        [(first.clone(), NotificationNextStep::RetryAt(30_000))]
+    );
 
     let mut outbox = load(&[first, notice("b", false, 0)], &to, &stored);
     assert_eq!(pending(&outbox, 1), ["ann b", "bob a b", "cy b"]);
     send(&mut outbox, &[Some(RetryDecision::Never), None, None], 1);
     assert_eq!(
-        outbox.dispositions(1).iter().map(|it| it.1).collect::<Vec<_>>(),
-        [NoticeDisposition::Done; 2]
+        outbox.notices_to_remove_or_postpone(1).iter().map(|it| it.1).collect::<Vec<_>>(),
+        [NotificationNextStep::Done; 2]
     );
     assert!(!outbox.has_delivered_alert_queued_since(0));
 }
@@ -112,6 +115,6 @@ proptest! {
             (now_ms, retries) = (next + jitter, retries + 1);
         }
         prop_assert!((5..=12).contains(&retries) && now_ms >= RETRY_WINDOW_MS);
-        prop_assert_eq!(outbox.dispositions(now_ms)[0].1, NoticeDisposition::Done);
+        prop_assert_eq!(outbox.notices_to_remove_or_postpone(now_ms)[0].1, NotificationNextStep::Done);
     }
 }

@@ -17,9 +17,9 @@ use wcdn_store::{
 use crate::{records::Records, refusal::Refusal};
 
 /// Limits on records per message and on entries per record. They are several times what nodes send.
-const MAX_RECORDS: usize = 64;
+const MAX_RECORDS_PER_REPORT: usize = 64;
 const MAX_SOURCES_PER_RECORD: usize = 100;
-const MAX_CONTENTS_PER_RECORD: usize = 32_768;
+const MAX_CONTENT_IDS_PER_RECORD: usize = 32_768;
 const MAX_KEYS_PER_RECORD: usize = 16_384;
 const MAX_NAMES_PER_RECORD: usize = 4_096;
 
@@ -60,7 +60,7 @@ fn parse_report(
     let region = request.region.parse::<Region>();
     let region =
         region.map_err(|error| Refusal::invalid("region", format!("is invalid: {error}")))?;
-    check_count("records", request.records.len(), MAX_RECORDS)?;
+    check_entry_limit("records", request.records.len(), MAX_RECORDS_PER_REPORT)?;
     let (mut records, mut last) = (Vec::with_capacity(request.records.len()), 0);
     for (n, traffic) in request.records.into_iter().enumerate() {
         let field = format!("records[{n}]");
@@ -85,14 +85,14 @@ fn parse_record(
     for (name, count, max) in [
         ("sources", traffic.sources.len(), MAX_SOURCES_PER_RECORD),
         ("head_classes", traffic.head_classes.len(), CLASSES),
-        ("contents", traffic.contents.len(), MAX_CONTENTS_PER_RECORD),
-        ("names", traffic.names.len(), MAX_CONTENTS_PER_RECORD),
+        ("contents", traffic.contents.len(), MAX_CONTENT_IDS_PER_RECORD),
+        ("names", traffic.names.len(), MAX_CONTENT_IDS_PER_RECORD),
         ("keys", traffic.keys.len(), MAX_KEYS_PER_RECORD),
         ("referrers", traffic.referrers.len(), MAX_NAMES_PER_RECORD),
         ("countries", traffic.countries.len(), MAX_NAMES_PER_RECORD),
         ("statuses", traffic.statuses.len(), MAX_NAMES_PER_RECORD),
     ] {
-        check_count(&format!("{field}.{name}"), count, max)?;
+        check_entry_limit(&format!("{field}.{name}"), count, max)?;
     }
     let check_counts = |name: &str, counts: &[u64]| match counts.iter().find(|it| **it > MAX_COUNT)
     {
@@ -102,7 +102,7 @@ fn parse_record(
             Err(Refusal::invalid(format!("{field}.{name}"), problem))
         }
     };
-    let tally = parse_tally(&traffic, &check_counts)?;
+    let tally = parse_traffic_counters(&traffic, &check_counts)?;
     let mut contents = Vec::with_capacity(traffic.contents.len());
     for edge::ContentTraffic { content, requests, bytes, vault } in &traffic.contents {
         check_counts("contents", &[*requests, *bytes])?;
@@ -167,7 +167,7 @@ fn parse_record(
     })
 }
 
-fn parse_tally(
+fn parse_traffic_counters(
     traffic: &edge::Traffic,
     check_counts: &impl Fn(&str, &[u64]) -> Result<(), Refusal>,
 ) -> Result<BucketCounters, Refusal> {
@@ -178,7 +178,7 @@ fn parse_tally(
         bytes: traffic.bytes,
         origin_bytes: traffic.origin_bytes,
         viewers: if is_sketch(viewers) { viewers.to_vec() } else { Vec::new() },
-        samples: scale_samples(traffic),
+        samples: extrapolate_sampled_counts(traffic),
         ..BucketCounters::default()
     };
     for edge::SourceTraffic { source, responses } in &traffic.sources {
@@ -207,7 +207,7 @@ fn parse_tally(
 }
 
 /// Scales sampled counts up to estimates for all requests.
-fn scale_samples(traffic: &edge::Traffic) -> Vec<SampledCount> {
+fn extrapolate_sampled_counts(traffic: &edge::Traffic) -> Vec<SampledCount> {
     let sample_rate = u64::from(traffic.sampled.max(1));
     let kinds = [
         (TopKind::Referrer, &traffic.referrers),
@@ -225,7 +225,7 @@ fn scale_samples(traffic: &edge::Traffic) -> Vec<SampledCount> {
     named.map(sample).collect()
 }
 
-fn check_count(field: &str, count: usize, max: usize) -> Result<(), Refusal> {
+fn check_entry_limit(field: &str, count: usize, max: usize) -> Result<(), Refusal> {
     match count <= max {
         true => Ok(()),
         false => Err(Refusal::invalid(field, format!("has {count} entries; the maximum is {max}"))),

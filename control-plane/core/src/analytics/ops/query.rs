@@ -43,7 +43,7 @@ pub(super) struct QueryFilter {
 
 /// Retention settings and the current time, which determine how much history is available.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct RetainedHistory<'a> {
+pub(super) struct RetentionWindow<'a> {
     pub(super) retention: &'a config::Analytics,
     pub(super) now_ms: u64,
 }
@@ -55,7 +55,7 @@ impl BucketedTimeRange {
         (from_ms, until_ms): (u64, u64),
         step_ms: u64,
         subject: TrafficDimension,
-        history: RetainedHistory<'_>,
+        history: RetentionWindow<'_>,
     ) -> Result<Self, Refusal> {
         let steps = [BucketSize::Minute, BucketSize::Hour, BucketSize::Day];
         if step_ms > 0 && !steps.iter().any(|step| step.length_ms() == step_ms) {
@@ -96,7 +96,7 @@ impl BucketedTimeRange {
     pub(super) fn previous(
         self,
         subject: TrafficDimension,
-        history: RetainedHistory<'_>,
+        history: RetentionWindow<'_>,
     ) -> Option<Self> {
         let from_ms =
             self.from_ms.checked_sub(self.until_ms - self.from_ms).filter(|it| *it > 0)?;
@@ -232,7 +232,7 @@ mod tests {
             (config::Analytics::default(), parse_time_ms("2026-12-22T10:30:30Z").unwrap());
         let from_ms = now_ms - ago * 3_600_000;
         let until_ms = from_ms + hours * 3_600_000;
-        let past = RetainedHistory { retention: &keeps, now_ms };
+        let past = RetentionWindow { retention: &keeps, now_ms };
         let range = BucketedTimeRange::parse((from_ms, until_ms), step_ms, subject, past)?;
         assert!(range.from_ms <= from_ms && range.until_ms >= until_ms);
         let count = range.bucket_starts(now_ms).count() as u64;

@@ -16,7 +16,7 @@ use wcdn_store::{
     vaults::model::VaultScope,
 };
 
-use super::query::{BucketedTimeRange, QueryFilter, RetainedHistory};
+use super::query::{BucketedTimeRange, QueryFilter, RetentionWindow};
 use crate::{auth::Caller, fleet::Nodes, records::Records, refusal::Refusal};
 
 /// Default and maximum number of entries.
@@ -24,7 +24,7 @@ const DEFAULT_LIMIT: u32 = 20;
 const MAX_LIMIT: u32 = 1_000;
 
 /// Number of files whose names are looked up. It exceeds the limit because some may be deleted or share a name.
-const MAX_NAME_LOOKUPS: usize = 2 * MAX_LIMIT as usize;
+const MAX_FILE_NAME_LOOKUPS: usize = 2 * MAX_LIMIT as usize;
 
 /// Longest range read from hourly data. Longer ones use daily data: hourly rows include names and sketches, and would
 /// total hundreds of megabytes.
@@ -43,7 +43,7 @@ pub async fn list(
     let (kind, by_bytes) = (request.kind(), request.by_bytes);
     let filter = QueryFilter::resolve(records, nodes, caller, request.filter).await?;
     let subject = dimension_for_kind(kind, &filter, caller)?;
-    let history = RetainedHistory { retention, now_ms: now_ms() };
+    let history = RetentionWindow { retention, now_ms: now_ms() };
     let times = (request.from_ms, request.until_ms);
     let hours = BucketedTimeRange::parse(times, BucketSize::Hour.length_ms(), subject, history)?;
     let range = match hours.until_ms - hours.from_ms > MAX_HOURLY_RANGE_MS {
@@ -59,10 +59,10 @@ pub async fn list(
         traffic.sort_by_key(|it| Reverse(if by_bytes { it.bytes } else { it.requests }));
         if kind == TopKind::Content {
             traffic.truncate(limit);
-            let top = attach_files(records, traffic, &filter.scope).await?;
+            let top = attach_files_to_content_ids(records, traffic, &filter.scope).await?;
             return Ok(admin::ListTopResponse { top });
         }
-        traffic.truncate(MAX_NAME_LOOKUPS);
+        traffic.truncate(MAX_FILE_NAME_LOOKUPS);
         sum_by_file_name(records, traffic, &filter.scope).await?
     } else {
         // A node's rows have its region as their owner.
@@ -88,7 +88,8 @@ fn dimension_for_kind(
 ) -> Result<TrafficDimension, Refusal> {
     let subject = match (kind, filter.subject) {
         (TopKind::Unspecified, _) => {
-            let problem = format!("is missing or unknown; use one of {}", kind_names());
+            let problem =
+                format!("is missing or unknown; use one of {}", joined_top_list_kind_names());
             return Err(Refusal::invalid("kind", problem));
         }
         (TopKind::Content, TrafficDimension::Region) => TrafficDimension::RegionContents,
@@ -117,7 +118,7 @@ fn dimension_for_kind(
 }
 
 /// Returns the API names of all list kinds, separated by commas.
-fn kind_names() -> String {
+fn joined_top_list_kind_names() -> String {
     let kinds = (1_i32..).map_while(|number| TopKind::try_from(number).ok());
     let names = kinds.map(|kind| kind.as_str_name().replace("TOP_KIND_", "").to_ascii_lowercase());
     names.collect::<Vec<_>>().join(", ")
@@ -158,7 +159,7 @@ fn sum_samples(rows: Vec<TrafficRow<BucketCounters>>, kind: TopKind) -> Vec<Name
 
 /// Adds to each content ID a file that has it, if the caller may see the file. The file is from the vault that served
 /// the content most.
-async fn attach_files(
+async fn attach_files_to_content_ids(
     records: &Records,
     traffic: Vec<ContentTraffic>,
     scope: &VaultScope,
@@ -174,7 +175,7 @@ async fn attach_files(
             attribution => attribution.cloned(),
         };
         let file = attribution
-            .and_then(|attribution| visible_name(scope, &attribution))
+            .and_then(|attribution| file_path_if_in_scope(scope, &attribution))
             .unwrap_or_default();
         let name = ContentId::try_from(&content[..]).map(|id| id.to_string()).unwrap_or_default();
         top.push(admin::Top { name, requests, bytes, file });
@@ -194,7 +195,7 @@ async fn sum_by_file_name(
     for ContentTraffic { content, requests, bytes, .. } in traffic {
         // The file may have moved to another tenant's vault.
         if let Some(name) =
-            owners.get(&content).and_then(|attribution| visible_name(scope, attribution))
+            owners.get(&content).and_then(|attribution| file_path_if_in_scope(scope, attribution))
         {
             let sum = sums.entry(name).or_default();
             *sum = (sum.0.saturating_add(requests), sum.1.saturating_add(bytes));
@@ -204,7 +205,7 @@ async fn sum_by_file_name(
 }
 
 /// Returns "vault/path" if `scope` includes the vault.
-fn visible_name(scope: &VaultScope, attribution: &ContentAttribution) -> Option<String> {
+fn file_path_if_in_scope(scope: &VaultScope, attribution: &ContentAttribution) -> Option<String> {
     let is_in_scope = match scope {
         VaultScope::All => true,
         VaultScope::Only { owners, vaults } => {

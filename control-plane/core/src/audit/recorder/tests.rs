@@ -4,13 +4,14 @@ use super::*;
 
 fn used() -> AuditDraft {
     let author = Author { key_id: "0123456789".to_owned(), ..crate::testing::author("ci") };
-    AuditDraft::done(AuditCategory::Authentication, AuditAction::KEY_USED, author)
+    AuditDraft::new_successful(AuditCategory::Authentication, AuditAction::KEY_USED, author)
 }
 
 /// A call without a key that was refused.
 fn refused(reason: &str, address: IpAddr) -> AuditDraft {
     let author = Author { address: address.to_string(), ..Author::default() };
-    let done = AuditDraft::done(AuditCategory::Authentication, AuditAction::KEY_REFUSED, author);
+    let done =
+        AuditDraft::new_successful(AuditCategory::Authentication, AuditAction::KEY_REFUSED, author);
     AuditDraft { outcome: AuditOutcome::Refused, target: reason.to_owned(), ..done }
 }
 
@@ -85,8 +86,11 @@ async fn a_flood_of_strangers_is_some_entries_and_takes_nobody_the_room() {
     for network in 0..flood {
         recorder.note_often(refused("API_KEY_UNKNOWN", address(network, 1)), now);
     }
-    let operation =
-        AuditDraft::done(AuditCategory::Operation, AuditAction::AUDIT_EXPORT, used().author);
+    let operation = AuditDraft::new_successful(
+        AuditCategory::Operation,
+        AuditAction::AUDIT_EXPORT,
+        used().author,
+    );
     recorder.note_often(used(), now);
     recorder.note(operation.clone());
     let told = recorder.take(now, true);
@@ -109,8 +113,11 @@ async fn while_nothing_can_be_written_noise_leaves_room_for_operations() {
         waiting.extend(recorder.take(begin + (minute + 1) * MINUTE, false));
         waiting.drain(..).for_each(|draft| recorder.0.lock().push(draft, MAX_WAITING_ANONYMOUS));
     }
-    let operation =
-        AuditDraft::done(AuditCategory::Operation, AuditAction::AUDIT_EXPORT, used().author);
+    let operation = AuditDraft::new_successful(
+        AuditCategory::Operation,
+        AuditAction::AUDIT_EXPORT,
+        used().author,
+    );
     recorder.note(operation.clone());
     assert!(recorder.take(begin, true).contains(&operation));
 }

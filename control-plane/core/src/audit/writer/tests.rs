@@ -15,7 +15,11 @@ on_both!(
 );
 
 fn draft(action: &'static str, name: &str) -> AuditDraft {
-    AuditDraft::done(AuditCategory::Operation, AuditAction::unlisted(action), author(name))
+    AuditDraft::new_successful(
+        AuditCategory::Operation,
+        AuditAction::from_name_for_tests(action),
+        author(name),
+    )
 }
 
 async fn actions(store: &Store) -> Vec<String> {

@@ -10,7 +10,7 @@ use super::{FileView, parse_ids};
 use crate::{
     auth::Caller,
     ops::{
-        page::{PageBuilder, invalid_token},
+        page::{PageBuilder, invalid_page_token_error},
         parse,
     },
     records::Records,
@@ -28,7 +28,7 @@ pub async fn list(
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     let query = build_file_query(records, caller, request).await?;
     while let Some(rows) = page.next_batch_size() {
-        let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_token)?;
+        let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_page_token_error)?;
         let batch = records.store.in_time(records.store.list_files(&query, &after, rows)).await?;
         let mut files = batch.files.iter().map(ListPosition::encode).zip(view.files(&batch.files));
         if let Some(resume) = batch.resume {
@@ -60,7 +60,7 @@ pub async fn list_folder(
     let query = build_file_query(records, caller, request).await?;
     let regions = view.region_urls();
     while let Some(rows) = page.next_batch_size() {
-        let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_token)?;
+        let after = ListPosition::decode(page.cursor()).ok_or_else(invalid_page_token_error)?;
         let batch =
             records.store.in_time(records.store.list_folder_level(&query, after, rows)).await?;
         // A folder counts towards the page's limits as a file that has only a name.

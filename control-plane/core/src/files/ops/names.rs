@@ -27,7 +27,7 @@ const MAX_PATHS: usize = 16;
 const MAX_TEXT_BYTES: usize = 4_096;
 
 /// The operation whose permissions define read access to files.
-const READ_OPERATION: Operation = Operation::GetFile;
+const READ_ACCESS_OPERATION: Operation = Operation::GetFile;
 
 /// Publishes pending name changes to edges. An edge that has applied the returned change resolves the new names.
 ///
@@ -37,7 +37,7 @@ pub(crate) async fn notify_edges(
     records: &Records,
     caller: &Caller,
 ) -> Result<admin::Change, Refusal> {
-    records.log.drain_names(&records.store).await?;
+    records.log.publish_name_backlog(&records.store).await?;
     let request = Request { action: Action::MoveNames, by: caller.author(), token: None };
     Ok(records.log.append(request).await?.to_wire())
 }
@@ -87,7 +87,7 @@ pub async fn lookup_names(
     let link_keys = store.in_time(store.url_signing_keys(&vault.id)).await?;
     Ok(edge::FindNamesResponse {
         position,
-        vault: Some(to_named_vault(&vault, &link_keys)),
+        vault: Some(vault_to_edge_wire(&vault, &link_keys)),
         names: names.iter().map(Name::to_wire).collect(),
         reads,
     })
@@ -110,7 +110,7 @@ fn check_lookup_limits(vault: &str, paths: &[String]) -> Result<(), Refusal> {
 }
 
 /// Converts a vault to the form that edges use.
-fn to_named_vault(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::NamedVault {
+fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::NamedVault {
     let link_key =
         |key: &UrlSigningKey| edge::LinkKey { number: key.number, until_ms: key.until_ms };
     edge::NamedVault {
@@ -141,11 +141,11 @@ fn may_read(key: &Key, vault: &Vault, memberships: &[Membership], now_ms: u64) -
     let settings = &key.settings;
     let is_key_valid = key.revoked_at_ms == 0
         && (settings.expires_at_ms == 0 || settings.expires_at_ms > now_ms)
-        && READ_OPERATION.admits(settings.scopes)
+        && READ_ACCESS_OPERATION.admits(settings.scopes)
         // The client address is unknown here.
         && settings.admits(None);
     let grants_read = |memberships: &&Membership| {
-        memberships.vault == vault.id && memberships.role >= READ_OPERATION.role()
+        memberships.vault == vault.id && memberships.role >= READ_ACCESS_OPERATION.role()
     };
     let until_ms = match VaultScope::from_key_settings(settings).includes(vault) {
         true => Some(0),

@@ -61,7 +61,7 @@ impl FileView {
         let epochs = epochs.unwrap_or(self.default_epochs);
         let end_epoch =
             self.committees.epoch().map(|current_epoch| current_epoch.saturating_add(epochs));
-        let expires_at_ms = end_epoch.and_then(|epoch| self.committees.begins_at_ms(epoch));
+        let expires_at_ms = end_epoch.and_then(|epoch| self.committees.epoch_start_ms(epoch));
         // Tusky sets its own price and term.
         let uses_walrus = vault.backend.is_empty();
         admin::UploadTerms {
@@ -134,7 +134,7 @@ impl FileView {
             created_at_ms: version.created_at_ms,
             created_by: version.created_by.clone(),
             end_epoch: stored.end_epoch,
-            ends_at_ms: self.committees.begins_at_ms(stored.end_epoch).unwrap_or(0),
+            ends_at_ms: self.committees.epoch_start_ms(stored.end_epoch).unwrap_or(0),
             cost_frost: stored.cost_frost,
             estimated_cost_frost: stored.estimated_cost_frost,
             publisher: stored.publisher.clone(),
@@ -147,7 +147,7 @@ impl FileView {
     }
 
     /// Returns whether the file's current version has reached a final state.
-    pub(crate) fn is_settled(&self, file: &admin::File) -> bool {
+    pub(crate) fn is_in_final_state(&self, file: &admin::File) -> bool {
         let Some(current) = &file.current else { return true };
         match current.state() {
             VersionState::Failed | VersionState::Expired => true,

@@ -21,12 +21,12 @@ use wcdn_store::{
         model::{AuditAction, AuditDraft},
     },
     fleet::cordons::model::{Cordon, CordonCause},
-    jobs::Fence,
+    jobs::FencingToken,
     now_ms,
 };
 
 use super::{
-    HealingContext, is_managed,
+    HealingContext, is_cordon_cause_managed,
     outliers::{self, NodeObservation, OutlierDetector},
     scaling::ScalingRecommender,
     warming::{self, WarmupObservation, WarmupTracker},
@@ -37,16 +37,16 @@ use crate::fleet::tracker::{NodeStatus, State};
 #[derive(Debug)]
 pub(super) struct HealingController {
     shared: Arc<HealingContext>,
-    fence: Fence,
+    fence: FencingToken,
 }
 
 /// Intervals of the outlier, warm-up and scaling loops.
-const OUTLIER_INTERVAL: Duration = Duration::from_secs(5);
-const WARMUP_INTERVAL: Duration = Duration::from_secs(1);
-const SCALING_INTERVAL: Duration = Duration::from_secs(10);
+const OUTLIER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const WARMUP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const SCALING_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Window over which errors are counted, in seconds.
-const ERROR_WINDOW_S: u64 = 30;
+const ERROR_RATE_WINDOW_SECS: u64 = 30;
 
 /// How long a lost node still counts toward its region's size.
 const LOST_NODE_TTL: Duration = Duration::from_secs(3_600);
@@ -59,7 +59,7 @@ const WARMUP_BLOB_COUNT: usize = 300;
 const POPULARITY_WINDOW_MS: u64 = 24 * 3_600_000;
 
 impl HealingController {
-    pub(super) fn new(shared: Arc<HealingContext>, fence: Fence) -> Self {
+    pub(super) fn new(shared: Arc<HealingContext>, fence: FencingToken) -> Self {
         Self { shared, fence }
     }
 
@@ -72,14 +72,15 @@ impl HealingController {
     }
 
     /// Returns the cluster's nodes, except those lost long ago.
-    fn recent_nodes(&self) -> Vec<NodeStatus> {
+    fn live_or_recently_lost_nodes(&self) -> Vec<NodeStatus> {
         let mut nodes = self.shared.nodes.tracker.lock().nodes(Instant::now());
         nodes.retain(|node| node.state != State::Lost || node.confirmed_ago < LOST_NODE_TTL);
         nodes
     }
 
     async fn cordon_outliers(&self) {
-        let (mut ticks, mut outliers) = (ticker(OUTLIER_INTERVAL), OutlierDetector::default());
+        let (mut ticks, mut outliers) =
+            (ticker(OUTLIER_CHECK_INTERVAL), OutlierDetector::default());
         loop {
             ticks.tick().await;
             self.lift_orphaned_cordons().await;
@@ -105,7 +106,7 @@ impl HealingController {
         for cordon in self.shared.cordons.all() {
             let is_stale = cordon.cause != CordonCause::Manual
                 && now_ms().saturating_sub(cordon.since_ms) >= STALE_CORDON_MS;
-            if is_stale || !is_managed(&self.shared.config, cordon.cause) {
+            if is_stale || !is_cordon_cause_managed(&self.shared.config, cordon.cause) {
                 log_failure(
                     "cordon",
                     self.uncordon(
@@ -119,7 +120,7 @@ impl HealingController {
     }
 
     fn observe_nodes(&self) -> Vec<NodeObservation> {
-        let live = index_by_node(self.shared.live.window_totals(ERROR_WINDOW_S));
+        let live = index_by_node(self.shared.live.window_totals(ERROR_RATE_WINDOW_SECS));
         let observe = |node: NodeStatus| {
             let report = live.get(node.who.node.as_str());
             let stats = report.and_then(|report| report.figures).unwrap_or_default();
@@ -129,7 +130,7 @@ impl HealingController {
                 is_up: node.state == State::Live && node.has_session,
                 is_cordoned: cordon.is_some(),
                 error_cordon_since_ms: error_cordon.map(|cordon| cordon.since_ms),
-                supports_cordon: self.shared.cordons.are_supported_by(&node.who.node),
+                supports_cordon: self.shared.cordons.node_supports_cordons(&node.who.node),
                 requests: stats.requests,
                 errors: stats.server_errors,
                 cpu: report
@@ -139,14 +140,14 @@ impl HealingController {
                 region: node.who.region,
             }
         };
-        self.recent_nodes().into_iter().map(observe).collect()
+        self.live_or_recently_lost_nodes().into_iter().map(observe).collect()
     }
 
     async fn warm_new_nodes(&self) {
         if !self.shared.config.warm {
             return pending().await;
         }
-        let (mut ticks, mut warming) = (ticker(WARMUP_INTERVAL), WarmupTracker::default());
+        let (mut ticks, mut warming) = (ticker(WARMUP_CHECK_INTERVAL), WarmupTracker::default());
         // Name of each warming node's preload job.
         let mut preload_jobs: HashMap<NodeId, String> = HashMap::new();
         loop {
@@ -186,7 +187,8 @@ impl HealingController {
     }
 
     fn observe_warmup(&self, preload_jobs: &HashMap<NodeId, String>) -> Vec<WarmupObservation> {
-        let (live, nodes) = (index_by_node(self.shared.live.snapshot().nodes), self.recent_nodes());
+        let (live, nodes) =
+            (index_by_node(self.shared.live.snapshot().nodes), self.live_or_recently_lost_nodes());
         let preloads = self.shared.nodes.preloads.lock();
         let is_warm = |node: &NodeId| {
             let job = preload_jobs.get(node).and_then(|job| preloads.standing(job));
@@ -201,7 +203,7 @@ impl HealingController {
                 incarnation: node.who.incarnation,
                 uptime_s: load.map(|load| load.uptime_s),
                 is_serving: node.state == State::Live && node.has_session && cordon.is_none(),
-                supports_cordon: self.shared.cordons.are_supported_by(&node.who.node),
+                supports_cordon: self.shared.cordons.node_supports_cordons(&node.who.node),
                 cold_since_ms: cold_cordon.map(|cordon| cordon.since_ms),
                 is_warm: is_warm(&node.who.node),
                 node: node.who.node,
@@ -264,7 +266,8 @@ impl HealingController {
         if !self.shared.config.scale {
             return pending().await;
         }
-        let (mut ticks, mut scaling) = (ticker(SCALING_INTERVAL), ScalingRecommender::default());
+        let (mut ticks, mut scaling) =
+            (ticker(SCALING_CHECK_INTERVAL), ScalingRecommender::default());
         let _metrics_guard = self.shared.metrics.clear_on_drop();
         let target = f64::from(self.shared.config.target_cpu) / 100.0;
         loop {

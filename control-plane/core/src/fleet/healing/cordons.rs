@@ -106,7 +106,7 @@ impl Cordons {
     }
 
     /// Returns whether `node` has declared to this control plane that it supports cordons.
-    pub(crate) fn are_supported_by(&self, node: &NodeId) -> bool {
+    pub(crate) fn node_supports_cordons(&self, node: &NodeId) -> bool {
         self.supporting_sessions.lock().contains_key(node)
     }
 

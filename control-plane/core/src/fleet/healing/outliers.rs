@@ -51,7 +51,7 @@ pub(crate) struct OutlierDetector {
 }
 
 /// Minimum number of requests for a meaningful error rate.
-const MIN_REQUESTS: u64 = 20;
+const MIN_REQUESTS_FOR_ERROR_RATE: u64 = 20;
 
 /// Error rates at which a node counts as failing, and up to which its peers count as healthy.
 const FAILING_ERROR_RATE: f64 = 0.2;
@@ -68,7 +68,7 @@ const DAY_MS: u64 = 86_400_000;
 
 /// CPU limits for the other nodes: the projected load that prevents a cordon, and the load at which cordons are lifted.
 const MAX_PROJECTED_CPU: f64 = 0.8;
-const OVERLOAD_CPU: f64 = 0.85;
+const OVERLOAD_CPU_UTILIZATION: f64 = 0.85;
 
 impl OutlierDetector {
     /// Returns the actions for the observed state. Each call cordons at most one node per region.
@@ -89,7 +89,7 @@ impl OutlierDetector {
         let serving: Vec<&NodeObservation> =
             region.iter().copied().filter(|node| node.is_up && !node.is_cordoned).collect();
         let busiest = serving.iter().map(|node| node.cpu).fold(0.0, f64::max);
-        let is_overloaded = serving.is_empty() || busiest > OVERLOAD_CPU;
+        let is_overloaded = serving.is_empty() || busiest > OVERLOAD_CPU_UTILIZATION;
         let uncordons: Vec<OutlierAction> = region
             .iter()
             .filter_map(|node| {
@@ -137,15 +137,16 @@ impl OutlierDetector {
         serving: &[&NodeObservation],
         now_ms: u64,
     ) -> bool {
-        let others = serving.iter().filter(|other| other.node != node.node && other.is_plausible());
+        let others =
+            serving.iter().filter(|other| other.node != node.node && other.has_plausible_counts());
         let (requests, errors) = others.fold((0_u64, 0_u64), |(requests, errors), other| {
             (requests.saturating_add(other.requests), errors.saturating_add(other.errors))
         });
-        let peers_are_healthy =
-            requests >= MIN_REQUESTS && errors as f64 <= HEALTHY_ERROR_RATE * requests as f64;
+        let peers_are_healthy = requests >= MIN_REQUESTS_FOR_ERROR_RATE
+            && errors as f64 <= HEALTHY_ERROR_RATE * requests as f64;
         if !(peers_are_healthy
-            && node.is_plausible()
-            && node.requests >= MIN_REQUESTS
+            && node.has_plausible_counts()
+            && node.requests >= MIN_REQUESTS_FOR_ERROR_RATE
             && node.error_rate() >= FAILING_ERROR_RATE)
         {
             self.failing_since_ms.remove(&node.node);
@@ -165,7 +166,7 @@ impl OutlierDetector {
 
 impl NodeObservation {
     /// Returns whether the reported counts are possible.
-    fn is_plausible(&self) -> bool {
+    fn has_plausible_counts(&self) -> bool {
         self.errors <= self.requests
     }
 

@@ -27,7 +27,7 @@ struct PendingScaleChange {
 const SCALE_UP_WINDOW: Duration = Duration::from_secs(120);
 const SCALE_DOWN_WINDOW: Duration = Duration::from_secs(1_800);
 
-const MAX_NODES: u32 = 1_000;
+const MAX_RECOMMENDED_NODES: u32 = 1_000;
 
 impl ScalingRecommender {
     /// Records a region's total CPU load, where 1 is one fully busy node and `target` is the desired load per node.
@@ -39,8 +39,9 @@ impl ScalingRecommender {
         target: f64,
         now_ms: u64,
     ) -> Option<u32> {
-        let nodes =
-            (1..MAX_NODES).find(|nodes| f64::from(*nodes) * target >= load).unwrap_or(MAX_NODES);
+        let nodes = (1..MAX_RECOMMENDED_NODES)
+            .find(|nodes| f64::from(*nodes) * target >= load)
+            .unwrap_or(MAX_RECOMMENDED_NODES);
         let Some(recommendation) = self.0.get_mut(region) else {
             self.0.insert(region.clone(), NodeCountRecommendation { nodes, pending: None });
             return None;
@@ -115,7 +116,7 @@ mod tests {
 
         #[test]
         fn any_number_has_nodes(busy: f64) {
-            prop_assert!(told([1.0, busy, busy, busy]).iter().all(|(_, nodes)| (1..=MAX_NODES).contains(nodes)));
+            prop_assert!(told([1.0, busy, busy, busy]).iter().all(|(_, nodes)| (1..=MAX_RECOMMENDED_NODES).contains(nodes)));
         }
     }
 }

@@ -54,8 +54,8 @@ impl WarmupTracker {
         let mut cordoned: HashMap<&Region, usize> = HashMap::new();
         for node in nodes {
             let region_nodes = || nodes.iter().filter(|other| other.region == node.region);
-            let others_serve =
-                region_nodes().any(|other| other.node != node.node && other.is_established());
+            let others_serve = region_nodes()
+                .any(|other| other.node != node.node && other.is_serving_past_startup());
             // Never cordon in a small region: a rolling update stops the next node as soon as this one is ready.
             let max_unavailable = region_nodes().count() / 3;
             let unavailable = region_nodes().filter(|other| !other.is_serving).count();
@@ -90,7 +90,7 @@ impl WarmupTracker {
 }
 
 impl WarmupObservation {
-    fn is_established(&self) -> bool {
+    fn is_serving_past_startup(&self) -> bool {
         self.is_serving && self.uptime_s.is_none_or(|uptime| uptime >= STARTUP_PERIOD_S)
     }
 }

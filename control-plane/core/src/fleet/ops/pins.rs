@@ -69,7 +69,7 @@ pub async fn list(
             }
         }
         if is_last {
-            page.mark_last();
+            page.mark_as_last_page();
         }
     }
     let (pins, next_page_token) = page.finish();

@@ -42,7 +42,7 @@ pub async fn begin(
         }
         other => other,
     })?;
-    let draft = AuditDraft::done(
+    let draft = AuditDraft::new_successful(
         AuditCategory::Operation,
         const { Operation::Preload.audit_action() },
         caller.author(),

@@ -7,19 +7,19 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use wcdn_proto::NodeId;
-use wcdn_store::fleet::model::{Departure, PersistedNode};
+use wcdn_store::fleet::model::{NodeDepartureKind, PersistedNode};
 
 use super::{NodeStatus, Tracker, node::Node};
 
 /// How long after a departure the node's last datagrams may still arrive.
-const IN_FLIGHT_GRACE: Duration = Duration::from_secs(2);
+const LATE_DATAGRAM_GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 impl Tracker {
     /// Records that a node has finished draining. Returns false if a newer session has taken over its name.
     pub fn record_stopped(&mut self, name: &NodeId, session: u64, now: Instant) -> bool {
         let is_current = self.nodes.get(name).is_some_and(|node| node.session == Some(session));
         if is_current {
-            self.record_departure(name, Departure::Stopped, now, now);
+            self.record_departure(name, NodeDepartureKind::Stopped, now, now);
             self.departed.insert(name.clone());
         }
         is_current
@@ -28,7 +28,7 @@ impl Tracker {
     /// Forgets a lost or stopped node. A node that has just returned is kept, and stored again.
     pub fn forget(&mut self, name: &NodeId, now: Instant) {
         if self.nodes.get(name).is_some_and(|node| node.lost.is_some()) {
-            self.record_departure(name, Departure::Forgotten, now, now);
+            self.record_departure(name, NodeDepartureKind::Forgotten, now, now);
             self.departed.insert(name.clone());
         } else {
             self.registered.insert(name.clone());
@@ -37,14 +37,17 @@ impl Tracker {
 
     /// Returns a node, unless it is unknown or forgotten. A stopped node has the state `Lost`.
     pub fn find_node_status(&self, name: &NodeId, now: Instant) -> Option<NodeStatus> {
-        let node =
-            self.nodes.get(name).filter(|node| node.departure != Some(Departure::Forgotten))?;
+        let node = self
+            .nodes
+            .get(name)
+            .filter(|node| node.departure != Some(NodeDepartureKind::Forgotten))?;
         Some(node.standing(&self.heads, self.windows, now))
     }
 
     /// Returns the nodes that stopped cleanly, with the state `Lost`.
     pub(crate) fn stopped_nodes(&self, now: Instant) -> Vec<NodeStatus> {
-        let stopped = self.nodes.values().filter(|node| node.departure == Some(Departure::Stopped));
+        let stopped =
+            self.nodes.values().filter(|node| node.departure == Some(NodeDepartureKind::Stopped));
         stopped.map(|node| node.standing(&self.heads, self.windows, now)).collect()
     }
 
@@ -66,12 +69,12 @@ impl Tracker {
             (None, None) => return false,
             (None, Some((departure, since))) => {
                 let has_returned = node.who.incarnation > persisted.registration.incarnation
-                    || node.last_message.is_some_and(|at| at > since + IN_FLIGHT_GRACE);
+                    || node.last_message.is_some_and(|at| at > since + LATE_DATAGRAM_GRACE_PERIOD);
                 if has_returned && node.lost.is_none() {
                     return false;
                 }
                 // A node that returned and was then lost stays lost, unless an operator forgot it.
-                if !has_returned || departure == Departure::Forgotten {
+                if !has_returned || departure == NodeDepartureKind::Forgotten {
                     self.registered.remove(name);
                     self.record_departure(name, departure, since, now);
                 }
@@ -94,7 +97,7 @@ impl Tracker {
     fn record_departure(
         &mut self,
         name: &NodeId,
-        departure: Departure,
+        departure: NodeDepartureKind,
         since: Instant,
         now: Instant,
     ) {
@@ -110,5 +113,5 @@ impl Tracker {
 /// Returns whether a message that arrived at `received_at` may have been sent before the node left.
 pub(super) fn predates_departure(node: &Node, received_at: Instant) -> bool {
     node.departure.is_some()
-        && node.lost.is_some_and(|since| received_at <= since + IN_FLIGHT_GRACE)
+        && node.lost.is_some_and(|since| received_at <= since + LATE_DATAGRAM_GRACE_PERIOD)
 }

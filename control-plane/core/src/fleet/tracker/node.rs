@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use wcdn_config as config;
 use wcdn_proto::{Position, pb::edge::v1 as edge};
-use wcdn_store::fleet::model::{Departure, NodeRegistration, PersistedNode};
+use wcdn_store::fleet::model::{NodeDepartureKind, NodeRegistration, PersistedNode};
 
 use super::heads::Heads;
 
@@ -60,7 +60,7 @@ pub(super) struct Node {
     /// Since when it is gone, if it is.
     pub(super) lost: Option<Instant>,
     /// Set if it left on purpose, at `lost`.
-    pub(super) departure: Option<Departure>,
+    pub(super) departure: Option<NodeDepartureKind>,
     /// When its latest message arrived. Unlike `heard`, a restart or the end of a session does not move this.
     pub(super) last_message: Option<Instant>,
 }

@@ -13,8 +13,8 @@ use wcdn_store::{
 use crate::{ops::parse::text, refusal::Refusal};
 
 /// Maximum number of vaults, owners and networks per key.
-const MAX_NAMES_PER_KEY: usize = 100;
-const MAX_NETWORKS: usize = 100;
+const MAX_VAULTS_OR_OWNERS_PER_KEY: usize = 100;
+const MAX_IP_NETWORKS_PER_KEY: usize = 100;
 
 /// Highest rate limit that a key can have.
 const MAX_PER_MINUTE: u32 = 10_000_000;
@@ -42,8 +42,8 @@ pub(super) fn parse(requested: Option<admin::KeySettings>) -> Result<Settings, R
     }
     Ok(Settings {
         scopes,
-        vaults: parse_names("vaults", "vault", requested.vaults)?,
-        owners: parse_names("owners", "owner", requested.owners)?,
+        vaults: parse_vault_or_owner_names("vaults", "vault", requested.vaults)?,
+        owners: parse_vault_or_owner_names("owners", "owner", requested.owners)?,
         networks: parse_networks(&requested.networks)?,
         per_minute: requested.per_minute,
         expires_at_ms: requested.expires_at_ms,
@@ -55,8 +55,12 @@ pub(super) fn parse(requested: Option<admin::KeySettings>) -> Result<Settings, R
 }
 
 /// Validates and deduplicates vault or owner names.
-fn parse_names(list_field: &str, noun: &str, names: Vec<String>) -> Result<Vec<String>, Refusal> {
-    check_count(list_field, names.len(), MAX_NAMES_PER_KEY)?;
+fn parse_vault_or_owner_names(
+    list_field: &str,
+    noun: &str,
+    names: Vec<String>,
+) -> Result<Vec<String>, Refusal> {
+    check_list_length(list_field, names.len(), MAX_VAULTS_OR_OWNERS_PER_KEY)?;
     let mut unique = BTreeSet::new();
     for (n, name) in names.into_iter().enumerate() {
         let field = format!("{list_field}[{n}]");
@@ -70,7 +74,7 @@ fn parse_names(list_field: &str, noun: &str, names: Vec<String>) -> Result<Vec<S
 }
 
 fn parse_networks(texts: &[String]) -> Result<Vec<IpNet>, Refusal> {
-    check_count("networks", texts.len(), MAX_NETWORKS)?;
+    check_list_length("networks", texts.len(), MAX_IP_NETWORKS_PER_KEY)?;
     let texts = texts.iter().enumerate();
     texts.map(|(n, text)| parse_network(&format!("networks[{n}]"), text)).collect()
 }
@@ -88,7 +92,7 @@ pub(crate) fn parse_network(field: &str, text: &str) -> Result<IpNet, Refusal> {
     Ok(proxy::plain(&network).map_or(network, IpNet::V4).trunc())
 }
 
-fn check_count(field: &str, count: usize, max: usize) -> Result<(), Refusal> {
+fn check_list_length(field: &str, count: usize, max: usize) -> Result<(), Refusal> {
     if count <= max {
         return Ok(());
     }

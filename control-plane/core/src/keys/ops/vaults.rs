@@ -41,7 +41,7 @@ pub(super) async fn resolve_ids(
 }
 
 /// Replaces vault IDs in `keys` with current names. If the lookup fails the IDs stay, and they work equally well.
-pub(super) async fn fill_names(records: &Records, keys: &mut [admin::ApiKey]) {
+pub(super) async fn replace_vault_ids_with_names(records: &Records, keys: &mut [admin::ApiKey]) {
     let ids: BTreeSet<&String> = keys.iter().flat_map(|key| &key.vault_names).collect();
     let ids: Vec<String> = ids.into_iter().cloned().collect();
     let names: HashMap<String, String> =

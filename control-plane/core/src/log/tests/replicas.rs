@@ -66,7 +66,7 @@ async fn blocks_pools_and_tokens_of_one_are_those_of_the_other() {
     let origin = Origin { name: "a".into(), url: "http://a".into(), ..Origin::default() };
     let pool = || {
         let pool = OriginPool { origins: vec![origin.clone()], ..OriginPool::default() };
-        request(Action::Origins { pool, replaces: RevisionPrecondition::only(0) })
+        request(Action::Origins { pool, replaces: RevisionPrecondition::exact_revision(0) })
     };
     one.log.append(pool()).await.unwrap();
     let with_token = || Request { token: Some("once".to_owned()), ..purge(1) };

@@ -17,7 +17,7 @@ const MAX_COPIES: usize = 2_000;
 const MAX_SEALED_BYTES: usize = 4 << 10;
 
 /// Length of an age X25519 public key, in characters.
-const RECIPIENT_LEN: usize = 62;
+const AGE_PUBLIC_KEY_CHARS: usize = 62;
 
 pub async fn list_secrets(
     records: &Records,
@@ -113,7 +113,10 @@ async fn find_encrypted_vault(
 /// Validates the format of an age public key.
 fn parse_recipient(field: &str, text: String) -> Result<String, Refusal> {
     let is_key_char = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    if text.len() == RECIPIENT_LEN && text.starts_with("age1") && text.bytes().all(is_key_char) {
+    if text.len() == AGE_PUBLIC_KEY_CHARS
+        && text.starts_with("age1")
+        && text.bytes().all(is_key_char)
+    {
         return Ok(text);
     }
     // Do not echo the value: it may be a private key sent by mistake.

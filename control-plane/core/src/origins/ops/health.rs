@@ -81,7 +81,7 @@ pub fn probe(
 ) -> Result<ResponseReceiver<admin::ProbeOriginsResponse>, Refusal> {
     let targets = chosen(health, &request.names, request.kind())?;
     let room = streams.acquire_permit(caller)?;
-    let draft = AuditDraft::done(
+    let draft = AuditDraft::new_successful(
         AuditCategory::Operation,
         const { Operation::ProbeOrigins.audit_action() },
         caller.author(),

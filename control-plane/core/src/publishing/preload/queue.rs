@@ -60,13 +60,13 @@ pub(super) struct MissingBlobs {
 }
 
 /// Capacity of one queue. Blobs that do not fit are fetched on demand.
-const CAPACITY: usize = 100_000;
+const MAX_BLOBS_PER_QUEUE: usize = 100_000;
 
 /// Polling interval in case no notification arrives.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Maximum attempts for a blob that a region lacks, and the delay between them. Nodes may be offline for a while.
-const MAX_ATTEMPTS: u32 = 60;
+const MAX_PRELOAD_ATTEMPTS_PER_BLOB: u32 = 60;
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 impl PreloadQueues {
@@ -92,7 +92,7 @@ impl PreloadQueues {
 
     /// Queues the blobs certified shortly before this control plane became the leader, newest first. The previous
     /// leader may not have preloaded them successfully.
-    pub(super) fn add_recent(&self, blobs: Vec<BlobId>) {
+    pub(super) fn add_recently_certified(&self, blobs: Vec<BlobId>) {
         let due_at = Instant::now();
         self.retry.push(blobs.into_iter().map(|blob| QueuedBlob {
             blob,
@@ -104,12 +104,12 @@ impl PreloadQueues {
 
     /// Queues one more attempt for blobs that ran out of retries, or that the previous leader missed. Blobs that are
     /// already queued are skipped.
-    pub(super) fn add_missing(&self, blobs: Vec<BlobId>) {
+    pub(super) fn requeue_missing_blobs(&self, blobs: Vec<BlobId>) {
         let waiting: BTreeSet<BlobId> = [&self.submitted, &self.skipped, &self.new, &self.retry]
             .into_iter()
             .flat_map(PreloadQueue::blobs)
             .collect();
-        let (due_at, attempts) = (Instant::now(), MAX_ATTEMPTS);
+        let (due_at, attempts) = (Instant::now(), MAX_PRELOAD_ATTEMPTS_PER_BLOB);
         let more = blobs.into_iter().filter(|blob| !waiting.contains(blob));
         self.retry.push(more.map(|blob| QueuedBlob { blob, due_at, attempts, owner: 0 }));
     }
@@ -128,7 +128,7 @@ impl PreloadQueues {
         missing: &MissingBlobs,
     ) {
         let due_at = Instant::now() + RETRY_DELAY;
-        let queued = queued.into_iter().filter(|it| it.attempts < MAX_ATTEMPTS);
+        let queued = queued.into_iter().filter(|it| it.attempts < MAX_PRELOAD_ATTEMPTS_PER_BLOB);
         let queued = queued.map(|it| QueuedBlob { due_at, attempts: it.attempts + 1, ..it });
         let (failed, rest): (Vec<_>, Vec<_>) =
             queued.partition(|it| missing.failed.contains(&it.blob));
@@ -150,7 +150,8 @@ fn hash_owner(owner: &str) -> u64 {
 impl PreloadQueue {
     fn push(&self, queued: impl IntoIterator<Item = QueuedBlob>) {
         let mut waiting = self.waiting.lock();
-        let free_slots = CAPACITY.saturating_sub(waiting.values().map(VecDeque::len).sum());
+        let free_slots =
+            MAX_BLOBS_PER_QUEUE.saturating_sub(waiting.values().map(VecDeque::len).sum());
         for it in queued.into_iter().take(free_slots) {
             waiting.entry((it.attempts, it.owner)).or_default().push_back(it);
         }
@@ -233,10 +234,13 @@ mod tests {
         let regions = PreloadQueues::default();
         let [new, old] = blobs(0);
         regions.add(new, "ann");
-        regions.add_missing(vec![old, new]);
+        regions.requeue_missing_blobs(vec![old, new]);
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
         let tried = regions.retry.wait_for_batch(9).await;
-        assert_eq!((tried.len(), tried[0].blob, tried[0].attempts), (1, old, MAX_ATTEMPTS));
+        assert_eq!(
+            (tried.len(), tried[0].blob, tried[0].attempts),
+            (1, old, MAX_PRELOAD_ATTEMPTS_PER_BLOB)
+        );
         let lacking = MissingBlobs { failed: BTreeSet::from([old]), ..MissingBlobs::default() };
         regions.finish_attempt(&regions.retry, tried, &lacking);
         assert!(regions.retry.blobs().is_empty());
@@ -283,7 +287,7 @@ mod tests {
     async fn what_was_stored_in_an_earlier_turn_keeps_nothing_new_waiting() {
         let regions = PreloadQueues::default();
         let [latest, earlier, new] = blobs(0);
-        regions.add_recent(vec![latest, earlier]);
+        regions.add_recently_certified(vec![latest, earlier]);
         regions.add(new, "ann");
         assert_eq!(taken(&regions.new, 9).await, [(new, 0)]);
         assert_eq!(taken(&regions.retry, 9).await, [(latest, 1), (earlier, 1)]);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use wcdn_proto::pb::admin::v1::PreloadedRegion;
 
-use super::is_done;
+use super::is_region_done;
 
 /// Time without progress after which a preload is stalled, once one region has shown that the blobs are available.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,7 +29,7 @@ impl StallDetector {
         if fetched != self.fetched {
             *self = Self { fetched, last_progress_at: now };
         }
-        let is_available = regions.iter().any(|region| is_done(region) && region.done > 0);
+        let is_available = regions.iter().any(|region| is_region_done(region) && region.done > 0);
         is_available && now > self.last_progress_at + STALL_TIMEOUT
     }
 }

@@ -18,7 +18,7 @@ use crate::publishing::{
     classify::ClassifiedFailure,
     plan::PublishJob,
     publish::{PublishFailure, RetrySchedule},
-    worker::MIN_ATTEMPTS,
+    worker::MIN_PUBLISH_ATTEMPTS,
 };
 
 /// Backoff state, by name, of the endpoints that have failed since their last success.
@@ -102,7 +102,7 @@ impl PublishingLeader {
             for blob in old {
                 // Count this as if the attempts had been made.
                 let (problem, retry, attempts_made) =
-                    (reason.clone(), RetrySchedule::LongBackoff, MIN_ATTEMPTS);
+                    (reason.clone(), RetrySchedule::LongBackoff, MIN_PUBLISH_ATTEMPTS);
                 let failure =
                     PublishFailure { problem, retry, needs_operator: false, attempts_made };
                 self.retry_or_give_up(&blob.id.blob(), &[&blob], &failure).await;

@@ -9,10 +9,10 @@ use wcdn_store::{
     publishing::pending::{BeginAttemptOutcome, PendingBlob, PublishAttempt},
 };
 use wcdn_tusky::{NewFile, RemoteId, TuskyError, Upload, with_timeout};
-use wcdn_walrus::Pieces;
+use wcdn_walrus::StreamingBody;
 
 use super::{
-    NOT_STORED_MESSAGE, REQUEST_TIMEOUT, TuskyAccount, TuskyProgress, TuskyUploadError,
+    NOT_STORED_MESSAGE, REQUEST_TIMEOUT, TuskyAccount, TuskyUploadError, TuskyUploadStage,
     lookup_cache::CacheEntryState,
 };
 use crate::publishing::{PublishingLeader, publish::stream_from_spool};
@@ -29,7 +29,7 @@ impl PublishingLeader {
         account: TuskyAccount<'_>,
         blob: &PendingBlob,
         existing: Option<RemoteId>,
-    ) -> Result<TuskyProgress, TuskyUploadError> {
+    ) -> Result<TuskyUploadStage, TuskyUploadError> {
         let resumed = match existing {
             Some(id) => {
                 self.record_tusky_attempt(account.name, blob).await?;
@@ -45,11 +45,11 @@ impl PublishingLeader {
             None => self.create_tusky_upload(account, blob).await?,
         };
         let Some(mut upload) = existing else {
-            return Ok(TuskyProgress::Busy(VAULT_LOOKUP_MESSAGE));
+            return Ok(TuskyUploadStage::Busy(VAULT_LOOKUP_MESSAGE));
         };
         while let Some(range) = upload.next() {
             let request_timeout = self.publish_timeout(range.end - range.start);
-            let (sender, pieces) = Pieces::new(range.end - range.start);
+            let (sender, pieces) = StreamingBody::new(range.end - range.start);
             let reading = stream_from_spool(&self.shared.spool, &blob.spool, range, sender);
             let both = async { tokio::join!(reading, upload.send(pieces)) };
             let result = timeout(request_timeout, both).await;
@@ -58,7 +58,7 @@ impl PublishingLeader {
             read?;
             sent?;
         }
-        Ok(TuskyProgress::Received(NOT_STORED_MESSAGE))
+        Ok(TuskyUploadStage::Received(NOT_STORED_MESSAGE))
     }
 
     /// Creates an upload. Returns `None` while another upload is looking up the vault.
@@ -91,7 +91,7 @@ impl PublishingLeader {
             media_type: Some(blob.media_type.clone()).filter(|media| !media.is_empty()),
             length: blob.length,
         };
-        let created = with_timeout(REQUEST_TIMEOUT, account.tusky.begin(&file)).await;
+        let created = with_timeout(REQUEST_TIMEOUT, account.tusky.start_upload(&file)).await;
         if let Err(TuskyError::NotFound) = &created {
             // The remote vault was deleted. The next attempt creates a new one.
             self.tusky_state.vaults.invalidate(&key);

@@ -17,7 +17,7 @@ use crate::publishing::{
 
 /// The result of verifying a file in a quilt.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum PatchVerdict {
+pub(super) enum QuiltPatchVerdict {
     /// No source returned the quilt.
     Unavailable,
     /// Another task is inspecting the quilt.
@@ -41,14 +41,14 @@ impl PublishingLeader {
         &self,
         patch: &QuiltPatchId,
         digest: &[u8; 32],
-    ) -> PatchVerdict {
+    ) -> QuiltPatchVerdict {
         let id = patch.quilt();
         let quilt = match self.tusky_state.quilts.lookup(&id) {
             CacheEntryState::Hit(quilt) => quilt,
-            CacheEntryState::InFlight => return PatchVerdict::InFlight,
+            CacheEntryState::InFlight => return QuiltPatchVerdict::InFlight,
             CacheEntryState::Miss(guard) => {
                 let Some(quilt) = self.fetch_verified_quilt(&id).await.map(Arc::new) else {
-                    return PatchVerdict::Unavailable;
+                    return QuiltPatchVerdict::Unavailable;
                 };
                 guard.complete(Arc::clone(&quilt));
                 quilt
@@ -77,15 +77,15 @@ impl PublishingLeader {
 }
 
 impl VerifiedQuilt {
-    fn check_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> PatchVerdict {
+    fn check_patch(&self, patch: &QuiltPatchId, digest: &[u8; 32]) -> QuiltPatchVerdict {
         let columns = (patch.start(), patch.end());
         match self
             .files
             .iter()
             .any(|(file_columns, found)| *file_columns == columns && found == digest)
         {
-            true => PatchVerdict::Verified(self.info),
-            false => PatchVerdict::Mismatch,
+            true => QuiltPatchVerdict::Verified(self.info),
+            false => QuiltPatchVerdict::Mismatch,
         }
     }
 }
@@ -102,10 +102,10 @@ mod tests {
         let looked = |start, end, digest| {
             quilt.check_patch(&QuiltPatchId::new(id, start, end).unwrap(), &[digest; 32])
         };
-        assert_eq!(looked(1, 3, 1), PatchVerdict::Verified(told));
+        assert_eq!(looked(1, 3, 1), QuiltPatchVerdict::Verified(told));
         assert_eq!(
             [looked(3, 4, 1), looked(1, 4, 1)],
-            [PatchVerdict::Mismatch, PatchVerdict::Mismatch]
+            [QuiltPatchVerdict::Mismatch, QuiltPatchVerdict::Mismatch]
         );
     }
 }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use tokio::task::spawn_blocking;
-use wcdn_proto::{Denylist, DenylistReader, ListedUrl, Removable, pb::admin::v1 as admin};
+use wcdn_proto::{Denylist, DenylistReader, ListedUrl, RemovalTarget, pb::admin::v1 as admin};
 use wcdn_store::log::model::Action;
 
 use super::{append, note_refused, urls, urls::UrlResolver};
@@ -138,7 +138,7 @@ async fn lacking(
     records: &Records,
     list: &Denylist,
     reason: &Arc<str>,
-) -> (Vec<(Removable, Arc<str>)>, usize) {
+) -> (Vec<(RemovalTarget, Arc<str>)>, usize) {
     // What another control plane was given a moment ago is known here, too.
     records.log.look().await;
     let state = records.log.state().read();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use wcdn_proto::{BlobId, Purge, Removable, Scope, VaultUrl, pb::admin::v1 as admin};
+use wcdn_proto::{BlobId, Purge, RemovalTarget, Scope, VaultUrl, pb::admin::v1 as admin};
 use wcdn_store::{
     audit::model::AuditAction,
     files::log_change::Selector,
@@ -27,7 +27,7 @@ use crate::{
 const AUDIT_ACTION: AuditAction = Operation::Purge.audit_action();
 
 /// Number of pages that a request reads itself before it leaves a selector to a bulk job.
-const MAX_INLINE_PAGES: usize = 32;
+const MAX_PAGES_BEFORE_BULK_JOB: usize = 32;
 
 /// Purges IDs, URLs, selected files or everything. A blob ID gives access to the bytes, so a caller that cannot read files
 /// sees only those IDs in an error that it sent itself.
@@ -42,7 +42,7 @@ pub async fn purge(
     if let Err(Refusal::Pinned { spared }) = &mut result
         && caller.needs(Scope::FilesRead).is_err()
     {
-        let sent = sent.iter().filter_map(|text| Removable::named(text).ok());
+        let sent = sent.iter().filter_map(|text| RemovalTarget::named(text).ok());
         let sent: Vec<BlobId> = sent.map(|it| it.id().blob()).collect();
         spared.some.retain(|id| sent.contains(id));
     }
@@ -69,7 +69,7 @@ async fn execute_purge(
     urls::resolve_all(records, nodes, caller, &mut request.ids).await?;
     let action = match parse::purge(&request)? {
         Some(content) if caller.key.settings.is_bound() => {
-            return purge_tenant_ids(records, caller, &request, sent, content, token).await;
+            return purge_ids_for_tenant(records, caller, &request, sent, content, token).await;
         }
         Some(content) => Action::purge(content, request.force),
         None if request.force => Action::ForcedPurge(Purge::All),
@@ -113,19 +113,19 @@ fn check_purge_all(caller: &Caller) -> Result<(), Refusal> {
 }
 
 /// Purges IDs for a tenant. Blobs that it shares with other tenants stay cached, and the response does not show which.
-async fn purge_tenant_ids(
+async fn purge_ids_for_tenant(
     records: &Records,
     caller: &Caller,
     request: &admin::PurgeRequest,
     sent: &[String],
-    content: Vec<Removable>,
+    content: Vec<RemovalTarget>,
     token: Option<String>,
 ) -> Result<admin::PurgeResponse, Refusal> {
-    let (store, ids) = (&records.store, Removable::cache_ids(&content));
+    let (store, ids) = (&records.store, RemovalTarget::cache_ids(&content));
     let tenant_files = Selector::all(caller.accessible_vaults(store).await?);
-    let claims = store.claimed_blobs(&tenant_files, &ids).await?;
+    let claims = store.blobs_matching_selector(&tenant_files, &ids).await?;
     let is_foreign = |text: &String| {
-        Removable::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
+        RemovalTarget::named(text).is_ok_and(|it| !claims.contains_key(&it.id().blob()))
     };
     if let Some((n, text)) = request.ids.iter().enumerate().find(|(_, text)| is_foreign(text)) {
         let problem = "was not uploaded to a vault that this API key can access";
@@ -158,7 +158,7 @@ async fn purge_tenant_ids(
     let job = BulkJob::new(caller.author(), summary, RemainingWork::Flush, now_ms());
     let blobs = store.evictable_blobs(&tenant_files.reach, &claims).await?;
     let job = BulkJob { token, force: request.force, blobs, ..job };
-    let change = purge_resolved(records, caller, job, ids).await?;
+    let change = purge_resolved_blobs(records, caller, job, ids).await?;
     Ok(admin::PurgeResponse { change: Some(change), matched: 0 })
 }
 
@@ -178,10 +178,10 @@ async fn purge_files(
     let files = parse::selector(files, caller.accessible_vaults(&records.store).await?)?;
     let token = parse::token(request.idempotency_token)?;
     if request.dry_run {
-        let matched = records.store.in_time(records.store.count_selected(&files)).await?;
+        let matched = records.store.in_time(records.store.count_selected_blobs(&files)).await?;
         return Ok(admin::PurgeResponse { change: None, matched });
     }
-    let change = purge_selector(records, caller, files, request.force, token).await?;
+    let change = purge_by_selector(records, caller, files, request.force, token).await?;
     match change.ids {
         0 if change.id.is_empty() || !change.is_running() => {
             note_refused(records, AUDIT_ACTION, caller.author(), &Refusal::NoFiles);
@@ -192,7 +192,7 @@ async fn purge_files(
 }
 
 /// Resolves a selector on a reader. If that takes more than a few pages, a bulk job does it instead.
-async fn purge_selector(
+async fn purge_by_selector(
     records: &Records,
     caller: &Caller,
     selector: Selector,
@@ -211,8 +211,10 @@ async fn purge_selector(
         return Ok(committed);
     }
     let (mut claims, mut cursor) = (BTreeMap::new(), FileScanCursor::Start);
-    for _ in 0..MAX_INLINE_PAGES {
-        claims.extend(store.in_time(store.select_page(&selector, &mut cursor)).await?);
+    for _ in 0..MAX_PAGES_BEFORE_BULK_JOB {
+        claims.extend(
+            store.in_time(store.next_page_of_selected_blobs(&selector, &mut cursor)).await?,
+        );
         if cursor == FileScanCursor::End || claims.len() > MAX_BLOBS_PER_BATCH {
             break;
         }
@@ -223,7 +225,7 @@ async fn purge_selector(
             reject_pinned(
                 records,
                 caller,
-                store.claimed_blobs(&selector, &pins).await?.into_keys(),
+                store.blobs_matching_selector(&selector, &pins).await?.into_keys(),
             )?;
         }
         job.task = RemainingWork::Purge { selector, cursor: FileScanCursor::Start };
@@ -234,11 +236,11 @@ async fn purge_selector(
     }
     job.summary.ids = claims.len() as u64;
     job.blobs = store.evictable_blobs(&selector.reach, &claims).await?;
-    purge_resolved(records, caller, job, claims.into_keys().collect()).await
+    purge_resolved_blobs(records, caller, job, claims.into_keys().collect()).await
 }
 
 /// Purges the pending blobs of `job`, directly if they fit in one batch. `requested` also has the blobs that stay cached.
-async fn purge_resolved(
+async fn purge_resolved_blobs(
     records: &Records,
     caller: &Caller,
     job: BulkJob,
@@ -268,7 +270,7 @@ async fn find_idempotent_change(
     job: &BulkJob,
 ) -> Result<Option<admin::Change>, Refusal> {
     let (store, Some(token)) = (&records.store, &job.token) else { return Ok(None) };
-    match store.in_time(store.change_by_token(&job.by.name, token)).await? {
+    match store.in_time(store.find_change_by_idempotency_token(&job.by.name, token)).await? {
         Some((change, digest)) if digest != job.summary.digest => {
             let refusal = Refusal::TokenReused { change: change.id };
             note_refused(records, AUDIT_ACTION, job.by.clone(), &refusal);

@@ -7,7 +7,7 @@ use std::{borrow::Cow, collections::HashMap, net::Ipv4Addr};
 use percent_encoding::percent_decode_str;
 use wcdn_proto::{
     ContentId, Scope, VaultUrl,
-    link::{Covers, Link, LinkRefused, LinkSecret, LinkUse, SignedLink},
+    link::{Link, LinkRefused, LinkSecret, SignedLink, SignedUrlRequest, SignedUrlScope},
     normalize_nfc,
 };
 use wcdn_site::Rules;
@@ -25,7 +25,7 @@ use crate::{
 const MAX_URLS: usize = 10_000;
 
 /// Maximum number of unresolved URLs that an error lists.
-const MAX_REPORTED_URLS: usize = 100;
+const MAX_URLS_IN_ERROR: usize = 100;
 
 /// Error text for a missing vault, a missing file and another tenant's file alike.
 const NOT_FOUND_MESSAGE: &str =
@@ -82,7 +82,7 @@ pub(crate) async fn resolve_all(
             }
             Err(problem) => violations.push(url_violation(format!("ids[{n}]"), &url, &problem)),
         }
-        if violations.len() == MAX_REPORTED_URLS {
+        if violations.len() == MAX_URLS_IN_ERROR {
             break;
         }
     }
@@ -125,7 +125,7 @@ impl<'a> UrlResolver<'a> {
         &mut self,
         url: &VaultUrl,
     ) -> Result<Result<Vec<ContentId>, String>, Refusal> {
-        self.consume_budget(1)?;
+        self.consume_file_budget(1)?;
         match Box::pin(self.resolve_content_ids(url)).await {
             Ok(contents) if contents.is_empty() => Ok(Err(NOT_FOUND_MESSAGE.to_owned())),
             Ok(contents) => Ok(Ok(contents)),
@@ -152,11 +152,14 @@ impl<'a> UrlResolver<'a> {
         }
         let found = match vault.settings.is_site {
             true => self.resolve_site_content(&vault.id, &parts, covers).await?,
-            false => self.find_file_content(&vault.id, &parts.name, parts.version()).await?,
+            false => {
+                self.find_file_content(&vault.id, &parts.name, parts.requested_file_version())
+                    .await?
+            }
         };
         let is_folder = parts.name.is_empty() || parts.name.ends_with('/');
         match (found, covers) {
-            (None, Some(Covers::Folder(_))) if is_folder => {
+            (None, Some(SignedUrlScope::Folder(_))) if is_folder => {
                 self.list_folder_content(&vault.id, &parts.name).await
             }
             (None, _) if is_folder && !vault.settings.is_site => {
@@ -184,11 +187,12 @@ impl<'a> UrlResolver<'a> {
         vault: &Vault,
         link: &str,
         name: &str,
-    ) -> Result<Covers, ResolveError> {
+    ) -> Result<SignedUrlScope, ResolveError> {
         let store = &self.records.store;
         let pepper = store.in_time(store.pepper()).await.map_err(Refusal::from)?.of_edges();
         let secret = |key| Some(LinkSecret::new(pepper.as_bytes(), vault.id.as_str(), key));
-        let any_use = LinkUse { now_s: 0, client: Ipv4Addr::UNSPECIFIED.into(), is_head: true };
+        let any_use =
+            SignedUrlRequest { now_s: 0, client: Ipv4Addr::UNSPECIFIED.into(), is_head: true };
         let fields = link.rsplit_once('~').and_then(|(fields, _)| fields.parse::<Link>().ok());
         match (SignedLink::new(link).and_then(|link| link.check(name, any_use, secret)), fields) {
             (Ok(_) | Err(LinkRefused::Ended | LinkRefused::Network), Some(link)) => Ok(link.covers),
@@ -218,14 +222,14 @@ impl<'a> UrlResolver<'a> {
         let store = &self.records.store;
         let names = store.in_time(store.names_with_prefix(vault, prefix, self.budget + 2)).await;
         let (names, mut contents) = (names.map_err(Refusal::from)?, Vec::new());
-        self.consume_budget(names.len().saturating_sub(1))?;
+        self.consume_file_budget(names.len().saturating_sub(1))?;
         for name in names {
             contents.extend(self.find_file_content(vault, &name, None).await?);
         }
         Ok(contents)
     }
 
-    fn consume_budget(&mut self, files: usize) -> Result<(), Refusal> {
+    fn consume_file_budget(&mut self, files: usize) -> Result<(), Refusal> {
         self.budget = self.budget.checked_sub(files).ok_or_else(|| {
             let problem = format!(
                 "has URLs of more than {MAX_URLS} files; split the request, or purge by vault and prefix"
@@ -257,7 +261,7 @@ impl UrlParts {
     }
 
     /// Returns the version that the query selects. Edges ignore it in a signed URL.
-    fn version(&self) -> Option<u32> {
+    fn requested_file_version(&self) -> Option<u32> {
         let pairs = self.query.as_deref().filter(|_| self.link.is_none())?.split('&');
         let numbers = pairs.filter_map(|pair| pair.strip_prefix("version="));
         numbers.filter(|text| !text.starts_with('+')).find_map(|text| text.parse().ok())

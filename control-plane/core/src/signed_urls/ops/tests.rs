@@ -1,7 +1,7 @@
 use percent_encoding::percent_decode_str;
 use proptest::prelude::*;
 use wcdn_proto::{
-    link::{LinkRefused, LinkUse, SignedLink},
+    link::{LinkRefused, SignedLink, SignedUrlRequest},
     normalize_nfc,
 };
 
@@ -27,7 +27,7 @@ fn found(address: &str) -> (&str, String, String) {
 }
 
 fn check(link: &str, path: &str) -> Result<(), LinkRefused> {
-    let asked = LinkUse { now_s: 1_000, client: [127, 0, 0, 1].into(), is_head: false };
+    let asked = SignedUrlRequest { now_s: 1_000, client: [127, 0, 0, 1].into(), is_head: false };
     SignedLink::new(link)?.check(path, asked, |key| (key == 1).then(secret)).map(drop)
 }
 

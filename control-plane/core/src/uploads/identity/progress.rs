@@ -10,8 +10,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use wcdn_walrus::{Encoding, Hashing};
 
 use super::{
-    ContentHashes, compute_sliver_hashes, scratch::ScratchFiles, sequential::SequentialHasher,
-    too_large,
+    ContentHashes, blob_too_large_refusal, compute_sliver_hashes, scratch::ScratchFiles,
+    sequential::SequentialHasher,
 };
 use crate::{
     refusal::Refusal,
@@ -48,7 +48,7 @@ impl HashProgress {
             spool: spool.clone(),
             name: name.to_owned(),
             encoding,
-            file: Arc::new(spool.open_growing(name).await?),
+            file: Arc::new(spool.open_incomplete_entry(name).await?),
             sequential: Box::default(),
             hashing: None,
             io_error: Arc::default(),
@@ -83,7 +83,7 @@ impl HashProgress {
 
     /// Makes the bytes up to `until` available in a local file. This is not CPU-bound.
     pub(super) async fn fill_local_file(&self, until: u64) -> Result<(), SpoolError> {
-        self.spool.fill_range(&self.name, &self.file, self.offset()..until).await
+        self.spool.ensure_range_in_file(&self.name, &self.file, self.offset()..until).await
     }
 
     /// Finishes a file of `length` bytes, which must be [available locally](Self::fill), using `threads` threads for
@@ -117,7 +117,7 @@ impl HashProgress {
         let encoding = self.encoding;
         let hashing =
             run_blocking(move || Ok(Hashing::elsewhere(encoding, Box::new(scratch), length)));
-        let hashing = Arc::new(hashing.await?.map_err(too_large)?);
+        let hashing = Arc::new(hashing.await?.map_err(blob_too_large_refusal)?);
         self.hashing = Some((length, Arc::clone(&hashing)));
         Ok(hashing)
     }

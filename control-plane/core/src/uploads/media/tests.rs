@@ -30,7 +30,7 @@ fn rules(allow: &[&str], deny: &[&str]) -> MediaRules {
 
 impl MediaRules {
     fn stored(&self, bytes: &[u8], declared: &str, name: &str) -> Result<String, Refusal> {
-        Ok(self.choose_type(bytes, declared, name)?.stored_value(
+        Ok(self.choose_type(bytes, declared, name)?.media_type_to_store(
             bytes,
             TextEncoding::of([bytes]),
             name,

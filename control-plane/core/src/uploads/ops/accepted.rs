@@ -6,7 +6,7 @@ use futures_util::{Stream, stream};
 use wcdn_proto::pb::admin::v1 as admin;
 use wcdn_store::{files::model::File, uploads::UploadedVersion};
 
-use super::uploader_view;
+use super::file_visible_to_uploader;
 use crate::{
     auth::Caller,
     files::{ops, ops::FileView},
@@ -32,7 +32,7 @@ impl AcceptedFiles {
     pub fn push(&mut self, view: &FileView, caller: &Caller, file: &File) {
         self.versions.push(UploadedVersion::from_file(file));
         if self.snapshot_bytes < page::MAX_PAGE_BYTES {
-            let snapshot = uploader_view(view, caller, file);
+            let snapshot = file_visible_to_uploader(view, caller, file);
             self.snapshot_bytes += page::estimate_response_size(&snapshot);
             self.snapshots.push(snapshot);
         }
@@ -83,7 +83,7 @@ impl AcceptedFileReader {
             }
             match (load_uploaded_file(&self.records, &self.caller, &version).await, snapshot) {
                 (Ok(Some(file)), _) => {
-                    return Some(Ok(uploader_view(&self.view, &self.caller, &file)));
+                    return Some(Ok(file_visible_to_uploader(&self.view, &self.caller, &file)));
                 }
                 (Ok(None), None) => {}
                 (Ok(None), Some(snapshot)) => return Some(Ok(snapshot)),

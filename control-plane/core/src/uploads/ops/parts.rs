@@ -15,12 +15,12 @@ use crate::{
     auth::{Caller, Operation},
     records::Records,
     refusal::Refusal,
-    uploads::{Intake, NewUpload, PartParams, UploadStream, UploadWriter, spool::Spool},
+    uploads::{NewUpload, PartParams, UploadPipeline, UploadStream, UploadWriter, spool::Spool},
 };
 
 /// Parameters for creating a resumable upload.
 #[derive(Debug, Default)]
-pub struct UploadParams {
+pub struct ResumableUploadParams {
     pub head: admin::UploadHead,
     /// The metadata as it appeared in the request header.
     pub metadata: String,
@@ -35,16 +35,16 @@ pub struct UploadParams {
 /// The upload could never be accepted as a file.
 pub async fn start_upload(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     caller: &Caller,
-    params: UploadParams,
+    params: ResumableUploadParams,
 ) -> Result<UploadWriter, Refusal> {
-    let UploadParams { head: description, metadata, length, is_part } = params;
+    let ResumableUploadParams { head: description, metadata, length, is_part } = params;
     if !is_part {
         // Fail early, before the client sends any data.
         let vault = head::parse_upload_spec(records, caller, description.clone()).await?.vault;
         head::check_fits_quota(&vault, length)?;
-        intake.check_spool_share(&vault, length.unwrap_or(0)).await?;
+        intake.check_owner_spool_limit(&vault, length.unwrap_or(0)).await?;
     }
     let (id, key) = (Spool::new_entry_name(), caller.key.id.to_string());
     let kind = if is_part { UploadConcatRole::Part } else { UploadConcatRole::Whole };
@@ -64,7 +64,7 @@ pub async fn append_part(
     part: PartParams,
     bytes: UploadStream<'_>,
 ) -> Result<(Upload, Option<File>), Refusal> {
-    if writer.upload().version.is_some() {
+    if writer.upload_state().version.is_some() {
         return Ok((writer.release().await?, None));
     }
     if let Err(refusal) = writer.receive_part(part, bytes).await {
@@ -81,7 +81,7 @@ pub async fn append_part(
 /// [`Refusal::NoUpload`], both for a missing upload and for another key's.
 pub async fn get_upload(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     caller: &Caller,
     id: &str,
 ) -> Result<Upload, Refusal> {
@@ -104,9 +104,9 @@ pub async fn get_upload(
 /// A part is missing or incomplete, or the file is rejected.
 pub async fn concatenate(
     records: &Records,
-    intake: &Intake,
+    intake: &UploadPipeline,
     caller: &Caller,
-    params: UploadParams,
+    params: ResumableUploadParams,
     ids: Vec<String>,
 ) -> Result<Upload, Refusal> {
     let (mut parts, mut length) = (Vec::new(), 0_u64);
@@ -148,7 +148,11 @@ pub async fn concatenate(
 ///
 /// # Errors
 /// [`Refusal::NoUpload`].
-pub async fn terminate_upload(intake: &Intake, caller: &Caller, id: &str) -> Result<(), Refusal> {
+pub async fn terminate_upload(
+    intake: &UploadPipeline,
+    caller: &Caller,
+    id: &str,
+) -> Result<(), Refusal> {
     match intake.find_upload(id, caller.key.id.as_str()).await {
         Ok(upload) => intake.delete_upload(&upload.id).await,
         Err(refusal) => Err(refusal),
@@ -160,7 +164,7 @@ async fn finish_upload(
     caller: &Caller,
     writer: UploadWriter,
 ) -> Result<(Upload, Option<File>), Refusal> {
-    let upload = writer.upload();
+    let upload = writer.upload_state();
     if !writer.is_complete() || upload.kind != UploadConcatRole::Whole || upload.version.is_some() {
         return Ok((writer.release().await?, None));
     }
@@ -187,7 +191,7 @@ async fn finish_upload(
 
 /// Streams the bytes of `parts` in order.
 fn concat_stream<'a>(
-    intake: &'a Intake,
+    intake: &'a UploadPipeline,
     parts: &'a [Upload],
 ) -> impl futures_util::Stream<Item = Result<Bytes, Refusal>> + Send + 'a {
     stream::unfold((parts, 0), move |(mut parts, mut offset)| async move {

@@ -56,7 +56,7 @@ pub async fn until_served(
     }
     // All events that announce these blobs and names are in the log by now.
     let (head, start) = (records.store.in_time(records.store.head()).await?, Instant::now());
-    while !is_applied(nodes, head) {
+    while !is_log_applied_by_edges(nodes, head) {
         sleep(poll_interval(start)).await;
     }
     Ok(())
@@ -76,13 +76,13 @@ async fn check_progress(
         return Ok(ServingProgress::Failed);
     }
     let store = &records.store;
-    let is_done = view.is_settled(&view.file(&file))
+    let is_done = view.is_in_final_state(&view.file(&file))
         && !store.in_time(store.is_name_pending(&file.vault, &file.name)).await?;
     Ok(if is_done { ServingProgress::Done } else { ServingProgress::Pending })
 }
 
 /// Checks that every edge that may serve requests has applied the log up to `head`.
-fn is_applied(nodes: &Nodes, head: Position) -> bool {
+fn is_log_applied_by_edges(nodes: &Nodes, head: Position) -> bool {
     let nodes = nodes.tracker.lock().nodes(Instant::now());
     nodes
         .iter()

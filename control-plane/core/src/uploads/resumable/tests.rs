@@ -10,7 +10,7 @@ use crate::{
     jobs::Jobs,
     lifecycle::Lifecycle,
     testing::{Backend, TestStore, on_both},
-    uploads::{ContentHasher, IntakeDeps},
+    uploads::{ContentHasher, UploadPipelineDeps},
 };
 
 on_both!(
@@ -18,18 +18,18 @@ on_both!(
     nothing_is_known_ahead_of_bytes_that_were_replaced
 );
 
-async fn intake(on: Backend) -> (TestStore, Intake) {
+async fn intake(on: Backend) -> (TestStore, UploadPipeline) {
     let (fresh, store) = on.store().await;
     let spool = Spool::open(&Uploads::default(), &fresh.location, &store).await.unwrap();
     (fresh, intake_of(store, spool))
 }
 
-fn intake_of(store: Store, spool: Spool) -> Intake {
+fn intake_of(store: Store, spool: Spool) -> UploadPipeline {
     let config = Uploads::default();
     let lifecycle = Lifecycle::new(CancellationToken::new());
     let (node, tasks) = ("test".parse().unwrap(), lifecycle.tasks.clone());
     let jobs = Jobs::new(store.clone(), &node, tasks, CancellationToken::new());
-    let parts = IntakeDeps {
+    let parts = UploadPipelineDeps {
         store,
         spool,
         lifecycle,
@@ -37,10 +37,10 @@ fn intake_of(store: Store, spool: Spool) -> Intake {
         stall_timeout: Duration::from_secs(20),
         on_ingested: Box::new(|| {}),
     };
-    Intake::start(&config, parts, &jobs)
+    UploadPipeline::start(&config, parts, &jobs)
 }
 
-async fn begin(intake: &Intake, length: u64) -> UploadWriter {
+async fn begin(intake: &UploadPipeline, length: u64) -> UploadWriter {
     let new = NewUpload {
         id: "one".to_owned(),
         key: "k1".to_owned(),
@@ -64,7 +64,7 @@ async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
     send(&mut writing, 0, "some ").await.unwrap();
     let upload = writing.release().await.unwrap();
     let mut writing = intake.resume_upload("one", 0).await.unwrap();
-    assert_eq!(writing.upload().received, 5);
+    assert_eq!(writing.upload_state().received, 5);
     writing.release().await.unwrap();
     intake.remove_spooled(&upload.spool).await;
     writing = intake.resume_upload("one", 0).await.unwrap();
@@ -72,7 +72,7 @@ async fn an_upload_whose_bytes_are_gone_begins_anew(on: Backend) {
     assert!(matches!(refused, Err(Refusal::UploadOffset { offset: 0 })), "{refused:?}");
     send(&mut writing, 0, "some words").await.unwrap();
     assert!(writing.is_complete());
-    assert_eq!(intake.read_chunk(writing.upload(), 0).await.unwrap(), "some words");
+    assert_eq!(intake.read_chunk(writing.upload_state(), 0).await.unwrap(), "some words");
 }
 
 /// What becomes of the second of three parts of an upload.

@@ -61,11 +61,11 @@ impl DirectorySpool {
             return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
         let new_len = old_len.max(offset.saturating_add(bytes.len() as u64));
-        self.reserve(new_len - old_len)?;
+        self.reserve_bytes(new_len - old_len)?;
         file.write_all_at(bytes, offset).map_err(|error| {
             // A partial write counts towards the limit until the file is removed.
             let actual_len = file.metadata().map_or(old_len, |metadata| metadata.len());
-            self.release(new_len.saturating_sub(actual_len));
+            self.release_bytes(new_len.saturating_sub(actual_len));
             error.into()
         })
     }
@@ -92,7 +92,7 @@ impl DirectorySpool {
         let old_len = file.metadata()?.len();
         if old_len > offset {
             file.set_len(offset)?;
-            self.release(old_len - offset);
+            self.release_bytes(old_len - offset);
         }
         Ok(old_len.min(offset))
     }
@@ -106,7 +106,7 @@ impl DirectorySpool {
             Err(error) => return Err(error.into()),
         };
         fs::remove_file(&path)?;
-        self.release(length);
+        self.release_bytes(length);
         Ok(())
     }
 
@@ -151,14 +151,14 @@ impl DirectorySpool {
         Ok(file)
     }
 
-    fn reserve(&self, bytes: u64) -> Result<(), SpoolError> {
+    fn reserve_bytes(&self, bytes: u64) -> Result<(), SpoolError> {
         let reserved = self.used_bytes.try_update(AcqRel, Acquire, |used| {
             used.checked_add(bytes).filter(|used| bytes == 0 || *used <= self.max_bytes)
         });
         reserved.map(drop).map_err(|_| SpoolError::Full)
     }
 
-    fn release(&self, bytes: u64) {
+    fn release_bytes(&self, bytes: u64) {
         let _used =
             self.used_bytes.try_update(AcqRel, Acquire, |used| Some(used.saturating_sub(bytes)));
     }

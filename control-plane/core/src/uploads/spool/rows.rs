@@ -75,7 +75,8 @@ impl TableSpool {
         offset: u64,
         lease: Option<&UploadLease>,
     ) -> Result<u64, SpoolError> {
-        let length = self.store.in_time(self.store.truncate_spooled(name, offset, lease)).await?;
+        let length =
+            self.store.in_time(self.store.truncate_spool_chunks(name, offset, lease)).await?;
         length.ok_or(SpoolError::Superseded)
     }
 

@@ -14,17 +14,17 @@ use wcdn_store::{
 use super::{check_event_scopes, find};
 use crate::{
     auth::Caller,
-    ops::page::{PageBuilder, invalid_token},
+    ops::page::{PageBuilder, invalid_page_token_error},
     records::Records,
     refusal::Refusal,
     webhooks::WebhookSender,
 };
 
 /// Timeout of a test delivery, for which the caller waits.
-const TEST_TIMEOUT: Duration = Duration::from_secs(8);
+const TEST_DELIVERY_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Sends a test message immediately, bypassing the queue. Works for disabled webhooks too.
-pub async fn send_test(
+pub async fn send_test_delivery(
     records: &Records,
     sender: &WebhookSender,
     caller: &Caller,
@@ -46,14 +46,15 @@ pub async fn send_test(
         body: build_payload(TEST_EVENT, now, &data),
         last_attempt: AttemptRecord::default(),
     };
-    let (last_attempt, _) = Box::pin(sender.send(&webhook, &delivery, TEST_TIMEOUT)).await;
+    let (last_attempt, _) = Box::pin(sender.send(&webhook, &delivery, TEST_DELIVERY_TIMEOUT)).await;
     let state = match last_attempt.problem.is_empty() {
         true => DeliveryState::Delivered,
         false => DeliveryState::Failed,
     };
     let delivery = Delivery { state, attempts: 1, last_attempt, ..delivery };
     // The message was sent, so failing to record it is not an error.
-    if let Err(error) = records.store.in_time(records.store.record_direct_delivery(&delivery)).await
+    if let Err(error) =
+        records.store.in_time(records.store.record_unqueued_delivery(&delivery)).await
     {
         tracing::warn!(
             error = &error as &dyn std::error::Error,
@@ -70,7 +71,7 @@ pub async fn list(
 ) -> Result<admin::ListDeliveriesResponse, Refusal> {
     let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
     if !page.cursor().is_empty() && page.text_cursor()?.parse::<DeliveryId>().is_err() {
-        return Err(invalid_token());
+        return Err(invalid_page_token_error());
     }
     let invalid =
         || Refusal::invalid("state", "is invalid; use 1 (waiting), 2 (delivered) or 3 (failed)");

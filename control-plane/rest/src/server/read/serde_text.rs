@@ -5,12 +5,12 @@ use wcdn_core::refusal::Refusal;
 use super::Problem;
 
 /// Whether the message itself names the field, which is unknown or missing.
-pub(super) fn message_names_field(cause: &str) -> bool {
+pub(super) fn message_mentions_field(cause: &str) -> bool {
     cause.starts_with("unknown field") || cause.starts_with("missing field")
 }
 
 /// Converts axum's rejection of a query string.
-pub(super) fn query_problem(text: &str) -> Problem {
+pub(super) fn query_rejection_to_problem(text: &str) -> Problem {
     to_problem(text.strip_prefix("Failed to deserialize query string: ").unwrap_or(text), "query")
 }
 

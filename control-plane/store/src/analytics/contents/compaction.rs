@@ -11,7 +11,7 @@ use crate::{
         top_lists::{ContentTraffic, TopList},
     },
     db::{row::from_row, statement, statement::Statement},
-    jobs::Fence,
+    jobs::FencingToken,
     number, sql,
 };
 
@@ -27,9 +27,9 @@ const DELETE_BATCH_SIZE: i64 = 5_000;
 
 /// Number of entries kept: this many by requests, plus this many by bytes. The current day keeps more, because later
 /// traffic can change the ranking.
-const TOP_PER_REGION: usize = 500;
-const TOP_FOR_CURRENT_DAY: usize = 2_500;
-const TOP_PER_VAULT: usize = 20;
+const TOP_ENTRIES_PER_REGION: usize = 500;
+const TOP_ENTRIES_FOR_CURRENT_DAY: usize = 2_500;
+const TOP_ENTRIES_PER_VAULT: usize = 20;
 
 /// Maximum number of entries buffered for one row before the list is trimmed.
 const MAX_BUFFERED_ENTRIES: usize = 20_000;
@@ -51,13 +51,17 @@ type SortKey = (i64, i64, String, Vec<u8>);
 
 /// The entries of closed batches, grouped by destination row.
 #[derive(Debug, Default)]
-struct ClosedBatches(BTreeMap<BucketKey, TopList>);
+struct ClosedBatchTopLists(BTreeMap<BucketKey, TopList>);
 
 impl Store {
     /// Compacts the top entries of past hours, and deletes the rest.
-    pub async fn compact_contents(&self, now_ms: u64, fence: Fence) -> Result<(), StoreError> {
+    pub async fn compact_contents(
+        &self,
+        now_ms: u64,
+        fence: FencingToken,
+    ) -> Result<(), StoreError> {
         let TrafficWatermarks { open_ms, compacted_ms, .. } =
-            self.close_batches(now_ms, fence).await?;
+            self.close_finished_traffic_batches(now_ms, fence).await?;
         if compacted_ms < open_ms {
             let closed = self.read_closed_batches(compacted_ms, open_ms).await?;
             let _guard = self.traffic.write_lock.lock().await;
@@ -70,10 +74,10 @@ impl Store {
     }
 
     /// Closes the batches whose hour has ended.
-    async fn close_batches(
+    async fn close_finished_traffic_batches(
         &self,
         now_ms: u64,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<TrafficWatermarks, StoreError> {
         let count: i64 = sqlx::query_scalar(
             "SELECT COUNT(*) FROM (SELECT hour FROM traffic_contents \
@@ -110,8 +114,8 @@ impl Store {
         &self,
         compacted_ms: u64,
         open_ms: u64,
-    ) -> Result<ClosedBatches, StoreError> {
-        let mut closed = ClosedBatches::default();
+    ) -> Result<ClosedBatchTopLists, StoreError> {
+        let mut closed = ClosedBatchTopLists::default();
         for table in RecentTrafficTable::ALL {
             let mut last = ((sql(compacted_ms), -1_i64, String::new(), Vec::new()), String::new());
             loop {
@@ -138,15 +142,15 @@ impl Store {
                 rows.into_iter().for_each(|row| closed.add_row(table, row));
             }
         }
-        closed.add_days();
+        closed.roll_up_hours_into_days();
         Ok(closed)
     }
 
     async fn write_compacted(
         &self,
-        ClosedBatches(additions): ClosedBatches,
+        ClosedBatchTopLists(additions): ClosedBatchTopLists,
         open_ms: u64,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<(), StoreError> {
         let (mut tx, _) = self.begin_traffic_write().await?;
         fence.hold(&mut tx).await?;
@@ -156,10 +160,10 @@ impl Store {
             top_list.add(additions.contents);
             top_list.keep_top(match (key.subject, key.step) {
                 (TrafficDimension::VaultContents | TrafficDimension::VaultNames, _) => {
-                    TOP_PER_VAULT
+                    TOP_ENTRIES_PER_VAULT
                 }
-                (_, BucketSize::Day) => TOP_FOR_CURRENT_DAY,
-                _ => TOP_PER_REGION,
+                (_, BucketSize::Day) => TOP_ENTRIES_FOR_CURRENT_DAY,
+                _ => TOP_ENTRIES_PER_REGION,
             });
         }
         rows::upsert_rows(&mut tx, &keys, &all).await?;
@@ -174,7 +178,7 @@ impl Store {
     async fn delete_compacted(
         &self,
         table: RecentTrafficTable,
-        fence: Fence,
+        fence: FencingToken,
     ) -> Result<bool, StoreError> {
         let mut tx = self.write().await?;
         fence.hold(&mut tx).await?;
@@ -208,7 +212,7 @@ pub(in crate::analytics) async fn trim_finished_day(
     for subject in TrafficDimension::REGION_TOP_LISTS {
         let day = rows::TrafficFilter::all(subject, BucketSize::Day, day_ms, day_ms + 1);
         for mut row in rows::query_time_range::<TopList>(tx, &day).await? {
-            row.counters.keep_top(TOP_PER_REGION);
+            row.counters.keep_top(TOP_ENTRIES_PER_REGION);
             keys.push(row_key(BucketSize::Day, subject, day_ms, row.name));
             all.push(row.counters);
         }
@@ -220,7 +224,7 @@ fn bind_sort_key(row: &mut statement::Row<'_>, (batch, hour, region, content): S
     row.bind(batch).bind(hour).bind(region).bind(content);
 }
 
-impl ClosedBatches {
+impl ClosedBatchTopLists {
     fn add_row(&mut self, table: RecentTrafficTable, row: Row) {
         let subject = table.compacted_dimension();
         let Row { hour, region, content, vault, requests, bytes, .. } = row;
@@ -242,12 +246,12 @@ impl ClosedBatches {
         top_list.contents.push(traffic);
         if top_list.contents.len() > MAX_BUFFERED_ENTRIES {
             top_list.add([]);
-            top_list.keep_top(TOP_FOR_CURRENT_DAY);
+            top_list.keep_top(TOP_ENTRIES_FOR_CURRENT_DAY);
         }
     }
 
     /// Adds each region's hourly entries to their day.
-    fn add_days(&mut self) {
+    fn roll_up_hours_into_days(&mut self) {
         let mut days = BTreeMap::<BucketKey, TopList>::new();
         for (hour, top_list) in &self.0 {
             if hour.step == BucketSize::Hour {

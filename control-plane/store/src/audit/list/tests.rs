@@ -119,7 +119,11 @@ fn drafts() -> Vec<AuditDraft> {
                 let target = format!("{action} {}", by.name);
                 drafts.push(AuditDraft {
                     target,
-                    ..AuditDraft::done(class, AuditAction::unlisted(action), by)
+                    ..AuditDraft::new_successful(
+                        class,
+                        AuditAction::from_name_for_tests(action),
+                        by,
+                    )
                 });
             }
         }

@@ -6,7 +6,7 @@ pub struct AuditAction(&'static str);
 
 impl AuditAction {
     /// Wraps an arbitrary name, for tests. Everything else uses the constants.
-    pub const fn unlisted(name: &'static str) -> Self {
+    pub const fn from_name_for_tests(name: &'static str) -> Self {
         Self(name)
     }
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use serde_json::{Value, json};
 use wcdn_proto::{
-    Purge, Removable,
+    Purge, RemovalTarget,
     pb::edge::v1::{Origin, OriginPool},
 };
 
@@ -98,8 +98,8 @@ fn named<T: ToString>(ids: &[T]) -> Value {
     json!({"ids": ids.len(), "some": some})
 }
 
-fn blocked(blocked: &[(Removable, Arc<str>)], is_listed: bool) -> Value {
-    let ids: Vec<&Removable> = blocked.iter().map(|(id, _)| id).collect();
+fn blocked(blocked: &[(RemovalTarget, Arc<str>)], is_listed: bool) -> Value {
+    let ids: Vec<&RemovalTarget> = blocked.iter().map(|(id, _)| id).collect();
     let reasons: BTreeSet<&str> = blocked.iter().map(|(_, reason)| &**reason).collect();
     let mut detail = named(&ids);
     if is_listed {

@@ -40,7 +40,7 @@ impl Store {
 
     /// Returns whether the log holds other events at `last` than the encoded frame that ends there. A frame that was pruned, or
     /// is not written yet, is no conflict.
-    pub async fn conflicts_with_frame(
+    pub async fn conflicts_with_log_frame(
         &self,
         frame: &Bytes,
         last: Position,

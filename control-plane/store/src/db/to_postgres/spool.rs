@@ -9,7 +9,7 @@ use std::{
 use futures_util::TryStreamExt as _;
 use sqlx::{PgConnection, SqliteConnection};
 
-use super::{MigrationError, MigrationReport, copy::CopyWriter, verify_count};
+use super::{MigrationError, MigrationReport, copy::CopyWriter, verify_postgres_count};
 use crate::{StoreError, number, sql};
 
 /// Bytes per row.
@@ -61,5 +61,5 @@ pub(super) async fn copy(
     }
     writer.finish().await.map_err(failed)?;
     let total = "SELECT CAST(COALESCE(SUM(LENGTH(bytes)), 0) AS BIGINT) FROM spool";
-    verify_count(to, total, "the bytes of the spool".to_owned(), report.upload_bytes).await
+    verify_postgres_count(to, total, "the bytes of the spool".to_owned(), report.upload_bytes).await
 }

@@ -8,7 +8,7 @@ use sqlx::{
     sqlite::SqliteRow,
 };
 
-use super::{MigrationError, MigrationReport, copy::CopyWriter, number, verify_count};
+use super::{MigrationError, MigrationReport, copy::CopyWriter, number, verify_postgres_count};
 
 /// The table of applied schema migrations. Each database keeps its own.
 pub(super) const SCHEMA_HISTORY_TABLE: &str = "_sqlx_migrations";
@@ -126,7 +126,7 @@ impl Table {
             }
         }
         writer.finish().await.map_err(failed)?;
-        verify_count(to, &count, format!("the rows of table {}", self.name), rows).await?;
+        verify_postgres_count(to, &count, format!("the rows of table {}", self.name), rows).await?;
         for (column, values) in adjusted {
             tracing::warn!(table = self.name, column, values, "adjusted values for PostgreSQL");
             report.adjusted += values;

@@ -136,7 +136,7 @@ async fn a_failed_run_is_not_served_and_its_repeat_copies_the_acknowledged_uploa
     assert_eq!((report.uploads, report.upload_bytes, report.keeps_epoch), (2, 15, true));
     let copy = target.open().await;
     assert_eq!(copy.read_spool_chunk("place-failed", 0).await.unwrap(), "0123456789");
-    assert_eq!(copy.truncate_spooled("place-partial", 5, None).await.unwrap(), Some(5));
+    assert_eq!(copy.truncate_spool_chunks("place-partial", 5, None).await.unwrap(), Some(5));
 }
 
 #[tokio::test]

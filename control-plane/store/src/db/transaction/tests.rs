@@ -75,7 +75,7 @@ async fn a_file_that_moves_during_the_wait_is_locked_in_its_new_vault() {
         wait_for_blocked(&other, 1).await;
         mover.commit().await.unwrap();
     };
-    tokio::join!(lock_vaults_of(&mut tx, &files, None), release).0.unwrap();
+    tokio::join!(lock_vaults_of_files(&mut tx, &files, None), release).0.unwrap();
     let unlocked: Vec<String> = sqlx::query_scalar("SELECT id FROM vaults FOR UPDATE SKIP LOCKED")
         .fetch_all(&other.writer)
         .await

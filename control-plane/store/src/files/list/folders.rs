@@ -31,7 +31,7 @@ impl Store {
         after: ListPosition,
         limit: u32,
     ) -> Result<Vec<(ListPosition, FolderEntry)>, StoreError> {
-        let mut tx = self.read_by_index().await?;
+        let mut tx = self.begin_index_scan_snapshot().await?;
         let mut scan = FileScan { query, budget: DEFAULT_ROW_BUDGET, after, remaining: limit };
         let (mut found, mut ids) = (Vec::<(ListPosition, Option<String>)>::new(), Vec::new());
         let mut has_more = true;

@@ -11,7 +11,7 @@ use super::{FileQuery, ListPosition, order_by_clause, prefix_upper_bound};
 use crate::{
     StoreError, Tx,
     db::statement::Statement,
-    publishing::content_upper_bound,
+    publishing::content_id_upper_bound,
     vaults::{like_contains_pattern, model::VaultScope, restrict_to_scope},
 };
 
@@ -207,7 +207,7 @@ impl FileScan<'_> {
         }
         if let Some(content) = content {
             select.push(" AND (SELECT 1 FROM versions r CROSS JOIN blobs b WHERE r.file = f.id AND b.id = r.blob");
-            has_content(&mut select, content);
+            push_content_condition(&mut select, content);
             select.push(" LIMIT 1) IS NOT NULL");
         }
         select.push(order_by_clause(self.query)).push(" LIMIT ").bind(i64::from(self.remaining));
@@ -225,7 +225,7 @@ impl FileScan<'_> {
                 select.push(
                     "SELECT r.file AS id FROM blobs b CROSS JOIN versions r WHERE r.blob = b.id",
                 );
-                has_content(select, content);
+                push_content_condition(select, content);
             }
             _ => {
                 select
@@ -339,12 +339,12 @@ impl FileScan<'_> {
 }
 
 /// Adds the condition that the blob `b` is this content. The ID of a quilt matches all of its files.
-fn has_content(select: &mut Statement, content: &ContentId) {
+fn push_content_condition(select: &mut Statement, content: &ContentId) {
     match content {
         ContentId::Patch(_) => select.push(" AND b.content = ").bind(content.to_vec()),
         ContentId::Blob(blob) => {
             select.push(" AND b.content >= ").bind(content.to_vec());
-            select.push(" AND b.content < ").bind(content_upper_bound(blob))
+            select.push(" AND b.content < ").bind(content_id_upper_bound(blob))
         }
     };
 }

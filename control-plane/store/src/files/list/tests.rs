@@ -37,7 +37,7 @@ async fn read(
 ) -> (Vec<File>, Vec<ListPosition>) {
     let (mut files, mut resumed, mut after) = (Vec::new(), Vec::new(), ListPosition::default());
     loop {
-        let batch = store.list_within_budget(query, &after, most, budget).await.unwrap();
+        let batch = store.list_files_within_row_budget(query, &after, most, budget).await.unwrap();
         let is_full = batch.files.len() == most as usize;
         files.extend(batch.files);
         let token = match batch.resume {
@@ -171,7 +171,7 @@ async fn no_list_reads_the_whole_store(on: Backend) {
     }
     for (query, source) in cases {
         for after in [ListPosition::default(), middle.clone(), past_folder.clone()] {
-            let mut tx = store.read_by_index().await.unwrap();
+            let mut tx = store.begin_index_scan_snapshot().await.unwrap();
             if source == CandidateSource::Trigrams {
                 sqlx::query("SET LOCAL enable_bitmapscan = on").execute(&mut *tx).await.unwrap();
             }

@@ -18,12 +18,12 @@ use crate::{
     db::query_plan,
     files::{
         FileChange,
-        log_change::{Certification, Certified, FileDeletion},
+        log_change::{Certification, CertificationEntry, FileDeletion},
         model::{File, NewVersion, ReceivedBlob},
     },
     fixtures::upload,
     imports::model::LinkedContent,
-    jobs::Fence,
+    jobs::FencingToken,
     log::{
         Committed, Most,
         model::{Action, Request},
@@ -45,7 +45,7 @@ on_both!(
 );
 
 /// What names lead to.
-type Led = BTreeMap<NameKey, Option<LeadsTo>>;
+type Led = BTreeMap<NameKey, Option<NameTarget>>;
 
 struct Scene {
     _fresh: TestStore,
@@ -115,14 +115,17 @@ impl Scene {
         led(&self.events(Action::MoveNames).await)
     }
 
-    async fn fence(&self) -> Fence {
+    async fn fence(&self) -> FencingToken {
         self.store.take_job("storing", "test", Duration::ZERO).await.unwrap().unwrap()
     }
 
     /// Walrus has these bytes.
     async fn certify(&self, n: u8) -> Vec<Change> {
         let certification = Certification {
-            blobs: vec![Certified { id: blob(n).into(), content: ContentId::Blob(blob(n)) }],
+            blobs: vec![CertificationEntry {
+                id: blob(n).into(),
+                content: ContentId::Blob(blob(n)),
+            }],
             announced: CertifiedBlob { id: blob(n), length: 10, digest: [n; 32] },
             publisher: "one".to_owned(),
             object: String::new(),
@@ -138,17 +141,17 @@ impl Scene {
     }
 
     /// A name in the vault that leads to a version of a file, which has these bytes.
-    fn to(&self, name: &str, file: &File, version: u32, n: u8) -> (NameKey, Option<LeadsTo>) {
+    fn to(&self, name: &str, file: &File, version: u32, n: u8) -> (NameKey, Option<NameTarget>) {
         let file = NamedFile {
             content: ContentId::Blob(blob(n)),
             file: file.id.as_str().into(),
             version,
             media_type: "text/plain; charset=utf-8".into(),
         };
-        (self.nowhere(name).0, Some(LeadsTo::File(file)))
+        (self.nowhere(name).0, Some(NameTarget::File(file)))
     }
 
-    fn nowhere(&self, name: &str) -> (NameKey, Option<LeadsTo>) {
+    fn nowhere(&self, name: &str) -> (NameKey, Option<NameTarget>) {
         (NameKey::of_file(self.first.vault.as_str(), name), None)
     }
 }
@@ -248,7 +251,7 @@ async fn what_walrus_loses_and_has_again_moves_every_name_of_it(on: Backend) {
     assert_eq!(scene.told().await, lost);
     let link = LinkedContent { content: ContentId::Blob(blob(1)), end_epoch: 0 };
     let third = scene.version("3.txt", 1);
-    let linked = scene.store.add_link(&third, &link, None);
+    let linked = scene.store.add_version_from_link(&third, &link, None);
     let three = linked.await.unwrap().unwrap().file;
     let mut all = both;
     all.extend([scene.to("3.txt", &three, 1, 1)]);
@@ -336,7 +339,7 @@ async fn a_vault_has_changed_however_its_name_is_written(on: Backend) {
     let mut tx = store.write().await.unwrap();
     enqueue_vault(&mut tx, &["u\u{308}"]).await.unwrap();
     let changed =
-        |text| Name { key: NameKey::of_vault(text), leads_to: Some(LeadsTo::ChangedVault) };
+        |text| Name { key: NameKey::of_vault(text), leads_to: Some(NameTarget::ChangedVault) };
     let told = dequeue_names(&mut tx, NameChangeCause::Caller).await.unwrap();
     assert_eq!(told.len(), 2);
     assert!(told.contains(&changed("u\u{308}")) && told.contains(&changed("\u{fc}")));
@@ -349,7 +352,7 @@ async fn no_statement_looks_through_all_files(on: Backend) {
     let mut writer = store.write().await.unwrap();
     let places = [1, 2].map(|n: u8| (format!("vlt_{n}"), vec![n]));
     let statements = [
-        select_targets(&writer, &places),
+        name_targets_statement(&writer, &places),
         enqueue_for_blobs_statement(&writer, &[vec![1], vec![2]]),
     ];
     for statement in statements {

@@ -15,7 +15,7 @@ use crate::{
     ROWS, Store, StoreError, Tx,
     db::statement::Statement,
     files::{log_change::Selector, parse_blob_id},
-    publishing::content_upper_bound,
+    publishing::content_id_upper_bound,
     vaults::{model::VaultScope, restrict_to_scope},
 };
 
@@ -29,11 +29,11 @@ const FIRST_CONTENT_LOCK_KEY: i64 = 0x636f_6e74_0000_0000;
 const CONTENT_LOCK_COUNT: u16 = 1_024;
 
 /// Blobs of a caller's files, each with the time of its upload in Unix milliseconds.
-pub(crate) type ClaimedBlobs = BTreeMap<BlobId, i64>;
+pub(crate) type OwnedBlobUploadTimes = BTreeMap<BlobId, i64>;
 
 /// Content whose last file in a vault was deleted.
 #[derive(Debug)]
-pub(crate) struct ReleasedContent {
+pub(crate) struct UnreferencedVaultContent {
     pub(crate) content: ContentId,
     /// The owner of the file's vault.
     pub(crate) owner: String,
@@ -42,17 +42,18 @@ pub(crate) struct ReleasedContent {
 }
 
 /// Opens a subquery over the rows `b` of blob `a`: the blob itself, or the patches of a quilt.
-const ROWS_OF_BLOB: &str = " FROM blobs b WHERE b.content >= a.place AND b.content < a.behind";
+const BLOB_ROWS_OPEN_SQL: &str =
+    " FROM blobs b WHERE b.content >= a.place AND b.content < a.behind";
 
 /// Opens a condition: row `b` has a file `f`, in vault `v`, that satisfies what follows.
-const HAS_FILE: &str = " AND (SELECT 1 FROM versions r WHERE r.blob = b.id AND \
+const HAS_FILE_OPEN_SQL: &str = " AND (SELECT 1 FROM versions r WHERE r.blob = b.id AND \
     (SELECT 1 FROM files f JOIN vaults v ON v.id = f.vault WHERE f.id = r.file";
 
-/// Closes [`HAS_FILE`].
-const END_HAS_FILE: &str = ") = 1 LIMIT 1) = 1";
+/// Closes [`HAS_FILE_OPEN_SQL`].
+const HAS_FILE_CLOSE_SQL: &str = ") = 1 LIMIT 1) = 1";
 
-/// Closes [`ROWS_OF_BLOB`]. The order rules out a table scan that hopes for an early match.
-const END_ROWS: &str = " ORDER BY b.content LIMIT 1)";
+/// Closes [`BLOB_ROWS_OPEN_SQL`]. The order rules out a table scan that hopes for an early match.
+const BLOB_ROWS_CLOSE_SQL: &str = " ORDER BY b.content LIMIT 1)";
 
 /// Selects the blobs `a` that were not pinned before `a.since`, and opens the subquery for rows that protect them.
 const SELECT_UNPROTECTED_BLOBS: &str = ") SELECT a.place FROM a WHERE \
@@ -60,19 +61,19 @@ const SELECT_UNPROTECTED_BLOBS: &str = ") SELECT a.place FROM a WHERE \
     AND (SELECT 1";
 
 /// Row `b` is an upload, or an import from before `a.since`. A later import does not stop the uploader from evicting.
-const PROTECTS_BLOB: &str = " AND (LENGTH(b.digest) > 0 OR b.received_at_ms <= a.since)";
+const PREVENTS_EVICTION_SQL: &str = " AND (LENGTH(b.digest) > 0 OR b.received_at_ms <= a.since)";
 
 impl Store {
     /// Returns those of `ids` that are the content of a file that `selector` matches.
-    pub async fn claimed_blobs(
+    pub async fn blobs_matching_selector(
         &self,
         selector: &Selector,
         ids: &[BlobId],
-    ) -> Result<ClaimedBlobs, StoreError> {
-        let mut claims = ClaimedBlobs::new();
+    ) -> Result<OwnedBlobUploadTimes, StoreError> {
+        let mut claims = OwnedBlobUploadTimes::new();
         for ids in ids.chunks(BLOBS_PER_STATEMENT) {
             let rows: Vec<(Vec<u8>, Option<i64>)> =
-                self.run_on_reader(|tx| claims_statement(tx, selector, ids)).await?;
+                self.run_on_reader(|tx| matching_blobs_statement(tx, selector, ids)).await?;
             for (id, since) in rows {
                 let id = parse_blob_id(&id)?;
                 claims.extend(since.map(|since| (id, since)));
@@ -85,7 +86,7 @@ impl Store {
     pub async fn evictable_blobs(
         &self,
         scope: &VaultScope,
-        claims: &ClaimedBlobs,
+        claims: &OwnedBlobUploadTimes,
     ) -> Result<Vec<BlobId>, StoreError> {
         if *scope == VaultScope::All {
             return Ok(claims.keys().copied().collect());
@@ -110,23 +111,23 @@ impl Store {
         T: for<'r> sqlx::FromRow<'r, sqlx::any::AnyRow> + Send + Unpin,
     {
         self.in_time(async {
-            let mut tx = self.read_by_index().await?;
+            let mut tx = self.begin_index_scan_snapshot().await?;
             Ok(statement(&tx).build_as().fetch_all(&mut *tx).await?)
         })
         .await
     }
 }
 
-pub(super) fn claims_statement(tx: &Tx, selector: &Selector, ids: &[BlobId]) -> Statement {
+pub(super) fn matching_blobs_statement(tx: &Tx, selector: &Selector, ids: &[BlobId]) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind) AS (VALUES ");
     select.rows(ids, |row, id| {
-        row.bind(id.as_bytes().to_vec()).bind(content_upper_bound(id));
+        row.bind(id.as_bytes().to_vec()).bind(content_id_upper_bound(id));
     });
-    select.push(") SELECT a.place, (SELECT b.received_at_ms").push(ROWS_OF_BLOB);
+    select.push(") SELECT a.place, (SELECT b.received_at_ms").push(BLOB_ROWS_OPEN_SQL);
     exclude_linked_content(&mut select, &selector.reach);
-    select.push(HAS_FILE);
+    select.push(HAS_FILE_OPEN_SQL);
     push_file_conditions(&mut select, selector);
-    select.push(END_HAS_FILE).push(END_ROWS).push(" FROM a");
+    select.push(HAS_FILE_CLOSE_SQL).push(BLOB_ROWS_CLOSE_SQL).push(" FROM a");
     select
 }
 
@@ -137,12 +138,16 @@ pub(super) fn evictable_statement(
 ) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind, since) AS (VALUES ");
     select.rows(claims, |row, (id, since)| {
-        row.bind(id.as_bytes().to_vec()).bind(content_upper_bound(id)).bind(**since);
+        row.bind(id.as_bytes().to_vec()).bind(content_id_upper_bound(id)).bind(**since);
     });
-    select.push(SELECT_UNPROTECTED_BLOBS).push(ROWS_OF_BLOB).push(PROTECTS_BLOB).push(HAS_FILE);
+    select
+        .push(SELECT_UNPROTECTED_BLOBS)
+        .push(BLOB_ROWS_OPEN_SQL)
+        .push(PREVENTS_EVICTION_SQL)
+        .push(HAS_FILE_OPEN_SQL);
     select.push(" AND NOT (1 = 1");
     restrict_to_scope(&mut select, scope);
-    select.push(")").push(END_HAS_FILE).push(END_ROWS).push(" IS NULL");
+    select.push(")").push(HAS_FILE_CLOSE_SQL).push(BLOB_ROWS_CLOSE_SQL).push(" IS NULL");
     select
 }
 
@@ -150,7 +155,7 @@ pub(super) fn evictable_statement(
 /// another owner's files.
 pub(crate) async fn find_unused_blobs(
     tx: &mut Tx,
-    released: &[ReleasedContent],
+    released: &[UnreferencedVaultContent],
 ) -> Result<Vec<BlobId>, StoreError> {
     lock_released_blobs(tx, released).await?;
     let mut candidates = BTreeMap::new();
@@ -167,7 +172,7 @@ pub(crate) async fn find_unused_blobs(
     let mut unused = BTreeSet::new();
     for candidates in Vec::from_iter(candidates).chunks(BLOBS_PER_STATEMENT) {
         disable_jit(tx).await?;
-        let select = unused_statement(tx, candidates).build_scalar::<Vec<u8>>();
+        let select = unused_blobs_statement(tx, candidates).build_scalar::<Vec<u8>>();
         for id in select.fetch_all(&mut **tx).await? {
             unused.insert(parse_blob_id(&id)?);
         }
@@ -176,11 +181,14 @@ pub(crate) async fn find_unused_blobs(
 }
 
 /// Waits for other transactions that released the same blobs. Otherwise each would see the other's row, and neither would purge.
-async fn lock_released_blobs(tx: &mut Tx, released: &[ReleasedContent]) -> Result<(), StoreError> {
+async fn lock_released_blobs(
+    tx: &mut Tx,
+    released: &[UnreferencedVaultContent],
+) -> Result<(), StoreError> {
     if released.is_empty() || !is_postgres(tx) {
         return Ok(());
     }
-    let key = |it: &ReleasedContent| {
+    let key = |it: &UnreferencedVaultContent| {
         let [high, low, ..] = *it.content.blob().as_bytes();
         FIRST_CONTENT_LOCK_KEY + i64::from(u16::from_be_bytes([high, low]) % CONTENT_LOCK_COUNT)
     };
@@ -193,21 +201,25 @@ async fn lock_released_blobs(tx: &mut Tx, released: &[ReleasedContent]) -> Resul
     Ok(())
 }
 
-pub(super) fn unused_statement(tx: &Tx, candidates: &[((BlobId, &str), i64)]) -> Statement {
+pub(super) fn unused_blobs_statement(tx: &Tx, candidates: &[((BlobId, &str), i64)]) -> Statement {
     let mut select = Statement::new(tx, "WITH a (place, behind, owner, since) AS (VALUES ");
     select.rows(candidates, |row, ((id, owner), since)| {
         row.bind(id.as_bytes().to_vec())
-            .bind(content_upper_bound(id))
+            .bind(content_id_upper_bound(id))
             .bind((*owner).to_owned())
             .bind(*since);
     });
     // `b.owner` only spares the lookups for the owner's own rows. It is out of date after a vault changes hands.
     select
         .push(SELECT_UNPROTECTED_BLOBS)
-        .push(ROWS_OF_BLOB)
+        .push(BLOB_ROWS_OPEN_SQL)
         .push(" AND b.owner <> a.owner")
-        .push(PROTECTS_BLOB);
-    select.push(HAS_FILE).push(" AND v.owner <> a.owner").push(END_HAS_FILE).push(END_ROWS);
+        .push(PREVENTS_EVICTION_SQL);
+    select
+        .push(HAS_FILE_OPEN_SQL)
+        .push(" AND v.owner <> a.owner")
+        .push(HAS_FILE_CLOSE_SQL)
+        .push(BLOB_ROWS_CLOSE_SQL);
     select.push(" IS NULL");
     select
 }

@@ -24,10 +24,10 @@ fn of(owner: &str) -> Selector {
     Selector::all(VaultScope::Only { owners: vec![owner.to_owned()], vaults: Vec::new() })
 }
 
-async fn scan(store: &Store, selector: &Selector) -> ClaimedBlobs {
-    let (mut cursor, mut found) = (FileScanCursor::Start, ClaimedBlobs::new());
+async fn scan(store: &Store, selector: &Selector) -> OwnedBlobUploadTimes {
+    let (mut cursor, mut found) = (FileScanCursor::Start, OwnedBlobUploadTimes::new());
     while cursor != FileScanCursor::End {
-        found.extend(store.select_page(selector, &mut cursor).await.unwrap());
+        found.extend(store.next_page_of_selected_blobs(selector, &mut cursor).await.unwrap());
     }
     found
 }
@@ -81,14 +81,14 @@ async fn a_tenant_evicts_only_what_no_one_else_has_a_claim_on(on: Backend) {
         pin.execute(&store.writer).await.unwrap();
     }
     let all: Vec<BlobId> = (0..7).map(seeded).collect();
-    let claims = store.claimed_blobs(&of("ann"), &all).await.unwrap();
+    let claims = store.blobs_matching_selector(&of("ann"), &all).await.unwrap();
     assert_eq!(claims, scan(&store, &of("ann")).await);
     assert_eq!(
         store.evictable_blobs(&of("ann").reach, &claims).await.unwrap(),
         [2, 5, 6].map(seeded)
     );
     assert_eq!(store.evictable_blobs(&VaultScope::All, &claims).await.unwrap(), all);
-    let claims = store.claimed_blobs(&of("ben"), &all).await.unwrap();
+    let claims = store.blobs_matching_selector(&of("ben"), &all).await.unwrap();
     assert_eq!(Vec::from_iter(claims.keys().copied()), [0, 3].map(seeded));
     assert!(store.evictable_blobs(&of("ben").reach, &claims).await.unwrap().is_empty());
     let mut tx = store.write().await.unwrap();
@@ -106,12 +106,12 @@ async fn pages_and_claims_use_indexes(on: Backend) {
     let some = || Some("1".to_owned());
     let selector = Selector { prefix: some(), pattern: some(), ..of("ann") };
     let (id, deletion) = (seeded(1), FileDeletion::OfVault(vault.clone()));
-    let mut tx = store.read_by_index().await.unwrap();
+    let mut tx = store.begin_index_scan_snapshot().await.unwrap();
     let files: Vec<String> = (0..9).map(|n| format!("fil_00000000000000001000000{n}")).collect();
     let reads = [
-        vault_page(&tx, &selector, vault.as_str(), b"1"),
+        vault_files_page_statement(&tx, &selector, vault.as_str(), b"1"),
         contents_statement(&tx, &selector.reach, &files),
-        sharing::claims_statement(&tx, &selector, &[id, seeded(20_001)]),
+        sharing::matching_blobs_statement(&tx, &selector, &[id, seeded(20_001)]),
         sharing::evictable_statement(&tx, &selector.reach, &[(&id, &1), (&seeded(2), &1)]),
     ];
     for (case, statement) in reads.into_iter().enumerate() {
@@ -121,7 +121,7 @@ async fn pages_and_claims_use_indexes(on: Backend) {
     let writes = [
         delete::page_statement(&tx, &deletion, Some(9), b"", 48),
         delete::page_statement(&tx, &FileDeletion::LongTrashed(9), None, b"", 48),
-        sharing::unused_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
+        sharing::unused_blobs_statement(&tx, &[((id, "ann"), 1), ((seeded(2), "ann"), 1)]),
     ];
     for (case, statement) in writes.into_iter().enumerate() {
         assert_bounded(&query_plan::explain(&mut tx, statement).await, case);

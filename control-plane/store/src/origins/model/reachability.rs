@@ -15,10 +15,10 @@ use super::{counts::Counts, fault::FaultKind, probe::Probe};
 
 /// The latest request outcomes that edges reported for each origin.
 #[derive(Debug, Default)]
-pub struct RecentOutcomes(HashMap<OriginName, LastOutcomes>);
+pub struct OriginReachabilityTracker(HashMap<OriginName, OriginRequestOutcomes>);
 
 #[derive(Debug)]
-struct LastOutcomes {
+struct OriginRequestOutcomes {
     reported_at: Instant,
     last_success: Option<Instant>,
     /// Times of the last few failures since the last success.
@@ -32,7 +32,7 @@ const UNREACHABLE_AFTER_FAILURES: usize = 3;
 const MAX_ORIGINS: usize = 10_000;
 const MIN_RETENTION: Duration = Duration::from_secs(3_600);
 
-impl RecentOutcomes {
+impl OriginReachabilityTracker {
     /// Records the new request counts from an edge's report.
     pub fn record(&mut self, origin: &OriginName, new: &Counts, now: Instant) {
         if !self.0.contains_key(origin) && self.0.len() >= MAX_ORIGINS {
@@ -42,8 +42,11 @@ impl RecentOutcomes {
                 return;
             }
         }
-        let first =
-            LastOutcomes { reported_at: now, last_success: None, failures: VecDeque::new() };
+        let first = OriginRequestOutcomes {
+            reported_at: now,
+            last_success: None,
+            failures: VecDeque::new(),
+        };
         let last = self.0.entry(origin.clone()).or_insert(first);
         if new.requests > new.failures() {
             last.last_success = Some(now);
@@ -118,7 +121,7 @@ mod tests {
     fn known(words: &[(u64, [u64; 3])], told: &[(u64, bool)]) -> Option<bool> {
         let (origin, begin) = ("a".parse().unwrap(), Instant::now());
         let now = begin + Duration::from_secs(900);
-        let mut heard = RecentOutcomes::default();
+        let mut heard = OriginReachabilityTracker::default();
         for (ago, [requests, failed, throttled]) in words {
             let (requests, throttled) = (*requests, *throttled);
             let new = Counts {

@@ -17,7 +17,7 @@ use wcdn_proto::{
     pb::edge::v1::{Lie, OriginTraffic},
 };
 
-use super::{counts::Counts, reachability::RecentOutcomes};
+use super::{counts::Counts, reachability::OriginReachabilityTracker};
 use crate::fleet::model::NodeRegistration;
 
 /// What all nodes report.
@@ -26,7 +26,7 @@ pub struct Traffic {
     nodes: HashMap<NodeId, Node>,
     seen: BTreeMap<(OriginName, Region), Window>,
     /// What was said last of each origin, by any of them.
-    pub words: RecentOutcomes,
+    pub words: OriginReachabilityTracker,
     slot: Duration,
     began: Instant,
 }

@@ -10,7 +10,7 @@ use crate::{
     Store, StoreError,
     db::{row::from_row, statement::Statement},
     number,
-    publishing::{CORRUPT_BLOB_ERROR, RequestedEpochs, content_upper_bound},
+    publishing::{CORRUPT_BLOB_ERROR, RequestedEpochs, content_id_upper_bound},
 };
 
 /// Rows of `blobs` in one page. A page is longer if it would otherwise end inside a quilt.
@@ -74,8 +74,8 @@ impl Store {
         after: Option<&BlobId>,
         rows: u32,
     ) -> Result<ExpiryPage, StoreError> {
-        let mut tx = self.read_by_index().await?;
-        let start = after.map(content_upper_bound).unwrap_or_default();
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let start = after.map(content_id_upper_bound).unwrap_or_default();
         let select = contents_statement(&tx, epoch, &start, rows);
         let contents: Vec<Vec<u8>> = select.build_scalar().fetch_all(&mut *tx).await?;
         let last = contents
@@ -196,7 +196,7 @@ pub(super) fn file_counts_statement(
          AND v.id = f.vault AND b.state = 3 AND b.end_epoch = ",
     );
     select.bind(i64::from(epoch)).push(" AND b.content > ").bind(start.to_vec());
-    select.push(" AND b.content < ").bind(content_upper_bound(last));
+    select.push(" AND b.content < ").bind(content_id_upper_bound(last));
     select.push(" GROUP BY b.id, v.id");
     select
 }

@@ -60,7 +60,7 @@ async fn a_shared_blob_is_renewed_once_and_billed_to_a_vault_that_renews(on: Bac
     assert_eq!(pages(&store, 1).await, [[renewal(2, 9)]]);
     // The first row has the blob ID as its key. The digest is still found without it.
     store.run("DELETE FROM blobs WHERE owner = 'off'").await;
-    assert_eq!(store.digest_of(&blob(1)).await.unwrap(), Some([1; 32]));
+    assert_eq!(store.blob_blake3_digest(&blob(1)).await.unwrap(), Some([1; 32]));
 }
 
 async fn a_page_ends_after_a_whole_quilt_and_skips_no_blob(on: Backend) {
@@ -122,7 +122,7 @@ async fn the_census_separates_expiring_files_from_overdue_renewals(on: Backend) 
 
 async fn a_page_reads_only_its_own_blobs(on: Backend) {
     let (_fresh, store) = query_plan::seeded(on).await;
-    let mut tx = store.read_by_index().await.unwrap();
+    let mut tx = store.begin_index_scan_snapshot().await.unwrap();
     // About 1 in 256 of the seeded blobs lies between these two.
     let (start, last) = ([7; 32], blob(8));
     for epoch in [0, SEEDED_END_EPOCH] {

@@ -62,7 +62,7 @@ async fn server_errors_count_once_for_each_blob_and_publisher(on: Backend) {
         scene.fail(1, publisher, 50, FailedAttemptCost::ServerError).await;
     }
     scene.fail(1, "one", 50, FailedAttemptCost::RetryRejected).await;
-    scene.store.take_over_storing(scene.fence).await.unwrap();
+    scene.store.take_over_pending_uploads(scene.fence).await.unwrap();
     assert_eq!(scene.spent().await, 100);
     let purchases =
         scene.store.unconfirmed_purchases(&blob(1), scene.vault.id.as_str()).await.unwrap();
@@ -135,7 +135,7 @@ async fn a_blob_that_is_given_up_keeps_its_estimated_cost(on: Backend) {
     );
     scene
         .store
-        .write_off_quilt(scene.fence, &blob(1), scene.vault.id.as_str(), &[key(1)])
+        .charge_abandoned_quilt_purchases(scene.fence, &blob(1), scene.vault.id.as_str(), &[key(1)])
         .await
         .unwrap();
     assert_eq!(scene.version("a").await.stored.cost_frost, 30, "an estimate is charged once");

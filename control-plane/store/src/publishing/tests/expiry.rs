@@ -15,7 +15,7 @@ async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend)
             scene.upload(&n.to_string(), n, 0).await;
             scene.certify(n, &[(n, ContentId::Blob(blob(n)))], 39 + u32::from(n), 0).await;
         }
-        assert_eq!(scene.store.end_epochs(39).await.unwrap(), [40, 41]);
+        assert_eq!(scene.store.list_expiry_epochs(39).await.unwrap(), [40, 41]);
         let told = async |days: u32| {
             // As if it had been stored a day before that.
             let at_ms = now_ms() + (u64::from(days) + 1) * DAY_MS;
@@ -38,7 +38,7 @@ async fn an_end_is_told_once_and_renewals_are_those_that_are_wanted(on: Backend)
             let rest = scene.store.expiry_page(40, Some(&renewal.blob), 10).await.unwrap();
             assert_eq!(rest.last, None);
         }
-        assert_eq!(scene.store.digest_of(&blob(1)).await.unwrap(), Some([1; 32]));
+        assert_eq!(scene.store.blob_blake3_digest(&blob(1)).await.unwrap(), Some([1; 32]));
 
         assert_eq!(scene.store.expire_blobs(scene.fence, 40).await.unwrap(), 1);
         assert_eq!(scene.version("1").await.stored.state, VersionState::Expired);

@@ -31,7 +31,7 @@ async fn what_every_publisher_refuses_is_told_once_for_each_reason(on: Backend) 
         let ids = [key(1)];
         scene
             .store
-            .postpone_rejected(scene.fence, &ids[0].blob(), &ids, problem, at_ms)
+            .postpone_rejected_blobs(scene.fence, &ids[0].blob(), &ids, problem, at_ms)
             .await
             .unwrap();
     };
@@ -59,7 +59,7 @@ async fn somebody_is_needed_for_as_long_as_the_last_try_said_so(on: Backend) {
     let needs_operator = async || scene.version("a").await.stored.needs_operator;
     scene.upload("a", 1, 0).await;
     assert!(!needs_operator().await, "it was not tried yet");
-    store.postpone_rejected(fence, &ids[0].blob(), &ids, "it is too large", 7).await.unwrap();
+    store.postpone_rejected_blobs(fence, &ids[0].blob(), &ids, "it is too large", 7).await.unwrap();
     assert!(needs_operator().await);
     store.postpone_blobs(fence, &ids, "one is busy", false, 9).await.unwrap();
     assert!(!needs_operator().await);

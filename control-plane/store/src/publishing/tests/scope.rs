@@ -41,8 +41,10 @@ impl Scene {
         let mut open = self.open().await;
         open.retain(|it| it.vault == self.vault.id.as_str());
         let mut certification = self.certification(5, quilt, &[], 40, cost);
-        let certified =
-            |(it, n): (&PendingBlob, u16)| Certified { id: it.id, content: patch(quilt, n) };
+        let certified = |(it, n): (&PendingBlob, u16)| CertificationEntry {
+            id: it.id,
+            content: patch(quilt, n),
+        };
         certification.blobs = open.iter().zip(1..).map(certified).collect();
         let mut tx = self.store.write().await.unwrap();
         certify::mark_certified(&mut tx, &certification, sql(now_ms())).await.unwrap();
@@ -125,7 +127,12 @@ async fn a_move_takes_its_row_along_unless_it_exposes_private_neighbours(on: Bac
     scene.certify_quilt(9, 0).await;
     assert_eq!(scene.version("pending").await.stored.content, None);
     assert_eq!(
-        scene.store.needed_in_spool(&["place of pending".to_owned()]).await.unwrap().len(),
+        scene
+            .store
+            .filter_needed_spool_names(&["place of pending".to_owned()])
+            .await
+            .unwrap()
+            .len(),
         1
     );
     assert_eq!(scene.store.find_cross_vault_quilts(&[], 100).await.unwrap(), (Vec::new(), None));
@@ -153,8 +160,9 @@ async fn a_block_by_one_patch_covers_the_same_bytes_in_every_vault(on: Backend) 
     scene.certify_quilt(9, 0).await;
     for content in [patch(8, 1), patch(9, 1), ContentId::Blob(blob(1))] {
         let mut tx = scene.store.write().await.unwrap();
-        let found =
-            crate::publishing::aliases::all_ids_of(&mut tx, &[&content.into()]).await.unwrap();
+        let found = crate::publishing::aliases::all_content_aliases(&mut tx, &[&content.into()])
+            .await
+            .unwrap();
         assert_eq!((found.len(), found[0].len()), (1, 4), "two patches, the blob ID and the CID");
         tx.commit().await.unwrap();
     }
@@ -177,10 +185,10 @@ async fn retained_bytes_are_retried_or_released(on: Backend) {
         scene.give_up(n, "no publisher").await;
     }
     let names = ["place of a".to_owned(), "place of b".to_owned()];
-    assert_eq!(store.needed_in_spool(&names).await.unwrap().len(), 2);
+    assert_eq!(store.filter_needed_spool_names(&names).await.unwrap().len(), 2);
     assert_eq!(store.alert_metrics(now_ms() + 9 * DAY_MS).await.unwrap().uploads_retained, 2);
-    assert_eq!(store.stuck_spool_bytes("somebody").await.unwrap(), 200);
-    assert_eq!(store.stuck_spool_bytes("another").await.unwrap(), 0);
+    assert_eq!(store.stuck_upload_spool_bytes("somebody").await.unwrap(), 200);
+    assert_eq!(store.stuck_upload_spool_bytes("another").await.unwrap(), 0);
     assert_eq!(store.retry_uploads(&VaultId::new(1), None, &by).await.unwrap(), 0);
 
     let file = scene.file_in("photos", "a").await.id;
@@ -197,11 +205,11 @@ async fn delayed_uploads_count_against_their_owner_only_among_several_owners(on:
     scene.upload("a", 1, 0).await;
     scene.upload("b", 2, 0).await;
     scene.store.postpone_blobs(scene.fence, &[key(1)], "no publisher", true, 0).await.unwrap();
-    assert_eq!(scene.store.stuck_spool_bytes("somebody").await.unwrap(), 0);
+    assert_eq!(scene.store.stuck_upload_spool_bytes("somebody").await.unwrap(), 0);
     scene.switch("theirs", "another", VaultAccessPolicy::Public).await;
     scene.upload("c", 3, 0).await;
-    assert_eq!(scene.store.stuck_spool_bytes("somebody").await.unwrap(), 200);
-    assert_eq!(scene.store.stuck_spool_bytes("another").await.unwrap(), 0);
+    assert_eq!(scene.store.stuck_upload_spool_bytes("somebody").await.unwrap(), 200);
+    assert_eq!(scene.store.stuck_upload_spool_bytes("another").await.unwrap(), 0);
 }
 
 async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on: Backend) {
@@ -213,7 +221,7 @@ async fn a_short_renewal_by_another_vault_leaves_a_failed_extension_retained(on:
     scene.give_up(1, "no publisher").await;
     for (epochs, retained) in [(2, 100), (53, 0)] {
         scene.certify_for(epochs, 1, &content, 40 + epochs, 0).await;
-        assert_eq!(scene.store.stuck_spool_bytes("somebody").await.unwrap(), retained);
+        assert_eq!(scene.store.stuck_upload_spool_bytes("somebody").await.unwrap(), retained);
         assert_eq!(scene.version("a").await.stored.problem.is_empty(), retained == 0);
     }
 }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use wcdn_gossip::frame::SigningKey;
-use wcdn_proto::{Change, Removable};
+use wcdn_proto::{Change, RemovalTarget};
 
 use super::{copies::cid, *};
 use crate::log::{
@@ -26,21 +26,21 @@ async fn told(scene: &Scene, action: Action) -> Vec<Change> {
 }
 
 /// All that is withheld, and why.
-async fn withheld(scene: &Scene) -> BTreeMap<Removable, String> {
+async fn withheld(scene: &Scene) -> BTreeMap<RemovalTarget, String> {
     let blocks = scene.store.list_blocks(&[], 99).await.unwrap();
     blocks.into_iter().map(|blocked| (blocked.content, blocked.reason)).collect()
 }
 
-fn block(name: &Removable) -> Action {
+fn block(name: &RemovalTarget) -> Action {
     Action::block(vec![(name.clone(), "law".into())])
 }
 
-fn for_law(names: &[Removable]) -> BTreeMap<Removable, String> {
+fn for_law(names: &[RemovalTarget]) -> BTreeMap<RemovalTarget, String> {
     names.iter().map(|name| (name.clone(), "law".to_owned())).collect()
 }
 
-fn ids(names: &[Removable]) -> BTreeSet<ContentId> {
-    names.iter().map(Removable::id).collect()
+fn ids(names: &[RemovalTarget]) -> BTreeSet<ContentId> {
+    names.iter().map(RemovalTarget::id).collect()
 }
 
 async fn bytes_are_withheld_by_every_name_whichever_was_said_and_so_they_are_no_longer(
@@ -53,12 +53,12 @@ async fn bytes_are_withheld_by_every_name_whichever_was_said_and_so_they_are_no_
     let patch = ContentId::Patch(QuiltPatchId::new(blob(9), 1, 2).unwrap());
     scene.certify(1, &[(1, ContentId::Blob(blob(1)))], 40, 0).await;
     scene.certify(9, &[(2, patch)], 40, 0).await;
-    let own = |n| Removable::from(ContentId::Blob(blob(n)));
+    let own = |n| RemovalTarget::from(ContentId::Blob(blob(n)));
     for names in [
-        vec![own(1), Removable::Ipfs(cid(1))],
-        vec![own(2), patch.into(), Removable::Ipfs(cid(2))],
+        vec![own(1), RemovalTarget::Ipfs(cid(1))],
+        vec![own(2), patch.into(), RemovalTarget::Ipfs(cid(2))],
         // Walrus does not have it yet.
-        vec![own(3), Removable::Ipfs(cid(3))],
+        vec![own(3), RemovalTarget::Ipfs(cid(3))],
         // Nobody knows what else this one is called.
         vec![own(4)],
     ] {
@@ -77,7 +77,7 @@ async fn bytes_are_withheld_by_every_name_whichever_was_said_and_so_they_are_no_
 
 async fn what_was_withheld_before_it_was_uploaded_is_so_by_its_new_names(on: Backend) {
     let scene = scene(on, false, false).await;
-    let (named, own) = (Removable::Ipfs(cid(1)), ContentId::Blob(blob(1)));
+    let (named, own) = (RemovalTarget::Ipfs(cid(1)), ContentId::Blob(blob(1)));
     told(&scene, block(&named)).await;
     assert_eq!(withheld(&scene).await.len(), 1);
     for n in 1..=2 {

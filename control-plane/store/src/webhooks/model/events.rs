@@ -65,7 +65,7 @@ const CUSTOM_PREFIX: &str = "custom.";
 pub const TEST_EVENT: &str = "test";
 
 /// Maximum length of a custom event's name.
-const MAX_NAME_LEN: usize = 60;
+const MAX_CUSTOM_EVENT_NAME_LEN: usize = 60;
 
 /// A subscription filter: one event type, one class of events, or all events.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,7 +79,7 @@ pub struct InvalidPattern {
 }
 
 /// Returns the event types that an audit action can produce.
-pub(crate) fn types_for_action(action: AuditAction) -> &'static [&'static str] {
+pub(crate) fn event_types_for_audit_action(action: AuditAction) -> &'static [&'static str] {
     EVENTS_BY_ACTION.iter().find(|(name, _)| *name == action).map_or(&[], |(_, kinds)| *kinds)
 }
 
@@ -95,7 +95,8 @@ pub fn builtin_types() -> Vec<&'static str> {
 /// Returns the event type for a custom event name, or `None` if the name is invalid.
 pub fn custom_event_type(name: &str) -> Option<String> {
     let is_allowed = |c: u8| c.is_ascii_lowercase() || c.is_ascii_digit() || b"_.".contains(&c);
-    let is_name = (1..=MAX_NAME_LEN).contains(&name.len()) && name.bytes().all(is_allowed);
+    let is_name =
+        (1..=MAX_CUSTOM_EVENT_NAME_LEN).contains(&name.len()) && name.bytes().all(is_allowed);
     is_name.then(|| format!("{CUSTOM_PREFIX}{name}"))
 }
 
@@ -131,7 +132,7 @@ impl EventPattern {
     }
 
     /// Replaces a custom event name with `custom.*`, because the set of such names is unbounded.
-    pub(crate) fn widen_custom_name(self) -> Self {
+    pub(crate) fn collapse_custom_to_wildcard(self) -> Self {
         if self.0.starts_with(CUSTOM_PREFIX) { Self(format!("{CUSTOM_PREFIX}*")) } else { self }
     }
 
@@ -184,7 +185,7 @@ mod tests {
                 );
             }
         }
-        assert!(types_for_action(AuditAction::KEY_USED).is_empty());
+        assert!(event_types_for_audit_action(AuditAction::KEY_USED).is_empty());
     }
 
     #[test]
@@ -203,7 +204,7 @@ mod tests {
         ] {
             let pattern: EventPattern = pattern.parse().unwrap();
             assert_eq!(pattern.matches(kind), matches, "{pattern} {kind}");
-            assert!(!matches || pattern.widen_custom_name().matches(kind));
+            assert!(!matches || pattern.collapse_custom_to_wildcard().matches(kind));
         }
         for wrong in ["", "file", "file.", "file*", "file.eaten", "files.*", "custom.", "custom.A"]
         {

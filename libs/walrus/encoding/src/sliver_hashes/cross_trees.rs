@@ -14,11 +14,11 @@ pub(super) const SLIVERS_PER_PART: usize = 64;
 pub(super) const PART_TREE_HEIGHT: usize = SLIVERS_PER_PART.ilog2() as usize;
 
 /// Number of symbol tiles hashed between pauses: about 50 microseconds for short symbols.
-pub(super) const TILES_PER_PAUSE: usize = 8;
+pub(super) const SYMBOL_TILES_PER_YIELD: usize = 8;
 
 /// The hashes computed for the rows or columns of one step.
 #[derive(Debug)]
-pub(super) struct PartHashes<L: Lanes> {
+pub(super) struct SliverBatchHashes<L: Lanes> {
     /// Merkle roots of the step's own lines.
     pub(super) roots: Vec<Digest>,
     /// Roots of the subtrees that cover this step in the crossing lines, packed in SIMD lanes.
@@ -61,7 +61,7 @@ impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
         let finished = self.count.trailing_ones() as usize;
         let mut nodes = vec![trees.zero(Self::LEVELS_PER_TILE); (CODE - *from) / L::N];
         for (at, own) in nodes.iter_mut().enumerate() {
-            if at % TILES_PER_PAUSE == 0 {
+            if at % SYMBOL_TILES_PER_YIELD == 0 {
                 pause();
             }
             let mut across = *own;
@@ -80,11 +80,11 @@ impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
     }
 
     /// Completes the subtrees up to the height of a whole part.
-    pub(super) fn complete_subtrees(mut self) -> PartHashes<L> {
+    pub(super) fn complete_subtrees(mut self) -> SliverBatchHashes<L> {
         let top = PART_TREE_HEIGHT - Self::LEVELS_PER_TILE;
         if self.count >> top == 1 {
             let across = self.levels.swap_remove(top);
-            return PartHashes { across, roots: self.roots };
+            return SliverBatchHashes { across, roots: self.roots };
         }
         let across = (0..(CODE - self.from) / L::N).map(|at| {
             let mut parent: Option<Node<L>> = None;
@@ -100,6 +100,6 @@ impl<'a, L: Lanes> CrossTreeBuilder<'a, L> {
             }
             parent.expect("a part has rows or columns")
         });
-        PartHashes { across: across.collect(), roots: self.roots }
+        SliverBatchHashes { across: across.collect(), roots: self.roots }
     }
 }

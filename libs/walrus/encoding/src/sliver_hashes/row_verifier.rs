@@ -28,7 +28,7 @@ const NO_ROW: u16 = u16::MAX;
 /// A verification in progress for all or part of a blob. With the sliver hashes known, it takes 2,000 hashes per row
 /// that holds data, instead of 4 million for the blob.
 #[derive(Debug)]
-pub struct Proving {
+pub struct RowVerification {
     hashes: Arc<SliverHashes>,
     engine: Engine,
     /// The rows that hold data.
@@ -41,7 +41,11 @@ pub struct Proving {
     first_mismatch: AtomicU16,
 }
 
-impl Proving {
+#[doc(hidden)]
+#[deprecated(note = "renamed to `RowVerification`")]
+pub type Proving = RowVerification;
+
+impl RowVerification {
     /// Starts verifying the rows that cover `range`. `slices` holds their bytes, from the first row in
     /// [`SliverHashes::rows_of`] to the end of the last row or of the blob.
     ///
@@ -74,7 +78,7 @@ impl Proving {
 
     /// Runs the next step, if any, and calls `pause` between batches of rows. The caller that finishes the last step
     /// receives the result, with the first mismatching row.
-    pub fn turn(&self, pause: &mut dyn FnMut()) -> Turn<Result<(), RowMismatch>> {
+    pub fn run_next_step(&self, pause: &mut dyn FnMut()) -> Turn<Result<(), RowMismatch>> {
         let steps = self.rows.len().div_ceil(ROWS_PER_STEP.into()).max(1);
         let step = self.steps_claimed.fetch_add(1, AcqRel);
         if step >= steps {
@@ -100,10 +104,16 @@ impl Proving {
         })
     }
 
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `run_next_step`")]
+    pub fn turn(&self, pause: &mut dyn FnMut()) -> Turn<Result<(), RowMismatch>> {
+        self.run_next_step(pause)
+    }
+
     /// Runs all steps.
     pub(super) fn finish(&self) -> Result<(), RowMismatch> {
         loop {
-            if let Turn::Done(result) = self.turn(&mut || {}) {
+            if let Turn::Done(result) = self.run_next_step(&mut || {}) {
                 return result;
             }
         }

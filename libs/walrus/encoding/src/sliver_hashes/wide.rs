@@ -32,7 +32,8 @@ use super::{
     cells::{Cells, width},
     code::Code,
     cross_trees::{
-        CrossTreeBuilder, PART_TREE_HEIGHT, PartHashes, SLIVERS_PER_PART, TILES_PER_PAUSE,
+        CrossTreeBuilder, PART_TREE_HEIGHT, SLIVERS_PER_PART, SYMBOL_TILES_PER_YIELD,
+        SliverBatchHashes,
     },
     trees::{Node, Trees},
 };
@@ -64,8 +65,8 @@ pub(crate) struct Wide<L: Lanes> {
     /// not in memory: then they are kept beside it.
     recovery: [OnceLock<Vec<u8>>; ROW_STEPS],
     /// What became of the first rows, and of columns below them.
-    bands: [OnceLock<PartHashes<L>>; BANDS],
-    parts: [OnceLock<PartHashes<L>>; PARTS],
+    bands: [OnceLock<SliverBatchHashes<L>>; BANDS],
+    parts: [OnceLock<SliverBatchHashes<L>>; PARTS],
     taken: AtomicUsize,
     done: AtomicUsize,
 }
@@ -241,7 +242,7 @@ impl<L: Lanes> Wide<L> {
     /// What all steps together have found.
     fn roots(&self, pause: &mut dyn FnMut()) -> Roots {
         let below = (0..(CODE - HASHED) / L::N).flat_map(|at| {
-            if at % TILES_PER_PAUSE == 0 {
+            if at % SYMBOL_TILES_PER_YIELD == 0 {
                 pause();
             }
             let mut nodes: Vec<Node<L>> =
@@ -249,14 +250,17 @@ impl<L: Lanes> Wide<L> {
             let root = self.trees.root(PART_TREE_HEIGHT, &mut nodes);
             self.trees.digests(root)
         });
-        let roots =
-            |parts| finished(parts).flat_map(|part: &PartHashes<L>| part.roots.iter().copied());
+        let roots = |parts| {
+            finished(parts).flat_map(|part: &SliverBatchHashes<L>| part.roots.iter().copied())
+        };
         (roots(&self.bands[..]).chain(below).collect(), roots(&self.parts[..]).collect())
     }
 }
 
 /// What became of steps that are taken.
-fn finished<L: Lanes>(parts: &[OnceLock<PartHashes<L>>]) -> impl Iterator<Item = &PartHashes<L>> {
+fn finished<L: Lanes>(
+    parts: &[OnceLock<SliverBatchHashes<L>>],
+) -> impl Iterator<Item = &SliverBatchHashes<L>> {
     parts.iter().map(|part| part.get().expect("steps are taken in their order"))
 }
 

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use wcdn_encoding::{
     Encoding, Rope, SliverHashes,
-    recovery::{Row, TooFewRows, extend, recover},
+    recovery::{Row, TooFewRows, compute_recovery_rows, recover},
 };
 
 /// The blob's own rows.
@@ -34,7 +34,7 @@ fn a_blob_is_recovered_from_any_rows_that_are_enough() {
         let bytes = (0_u64..).map(|n| (n * 2_654_435_761).to_be_bytes()[4]);
         let blob: Bytes = bytes.take(length).collect();
         let own = own(encoding, &blob);
-        let extended = extend(encoding, std::slice::from_ref(&blob)).unwrap();
+        let extended = compute_recovery_rows(encoding, std::slice::from_ref(&blob)).unwrap();
         assert_eq!(extended.len(), usize::from(shards - encoding.rows()));
         let lost = |row: &Row| row.0.is_multiple_of(3);
         let mut rows: Vec<_> = own.iter().filter(|row| !lost(row)).cloned().collect();
@@ -52,7 +52,7 @@ fn what_extends_a_blob_is_proved_as_its_own_rows_are() {
     let encoding = Encoding::PUBLIC;
     let blob = Bytes::from(vec![7; 20_000]);
     let hashes = SliverHashes::compute(encoding, std::slice::from_ref(&blob)).unwrap();
-    let extended = extend(encoding, &[blob]).unwrap();
+    let extended = compute_recovery_rows(encoding, &[blob]).unwrap();
     for (row, bytes) in [extended[0].clone(), extended[665].clone()] {
         assert!(hashes.is_row(row, &bytes));
         assert!(!hashes.is_row(row - 1, &bytes));

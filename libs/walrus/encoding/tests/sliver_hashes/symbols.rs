@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use wcdn_encoding::{
     Encoding, SliverHashes,
-    symbols::{Symbol, Symbols, row},
+    symbols::{Symbol, Symbols, decode_source_row},
 };
 
 #[test]
@@ -19,11 +19,14 @@ fn a_row_follows_from_any_symbols_that_are_enough_and_each_is_proved() {
             let every = (0..shards).map(|column| all.get(number, column).unwrap());
             let mut some: Vec<_> = every.filter(|it| !it.column.is_multiple_of(3)).collect();
             some.extend(all.get(number, 0));
-            assert!(some.iter().all(|symbol| hashes.is_symbol(symbol)), "{shards} {number}");
+            assert!(some.iter().all(|symbol| hashes.verify_symbol(symbol)), "{shards} {number}");
             let needed = usize::from(encoding.columns());
             let some: Vec<_> = some.into_iter().map(|it| (it.column, it.bytes)).collect();
-            assert!(row(encoding, &some[..needed - 1]).is_err(), "one is lacking");
-            assert!(hashes.is_row(number, &row(encoding, &some).unwrap()), "{shards} {number}");
+            assert!(decode_source_row(encoding, &some[..needed - 1]).is_err(), "one is lacking");
+            assert!(
+                hashes.is_row(number, &decode_source_row(encoding, &some).unwrap()),
+                "{shards} {number}"
+            );
         }
     }
 }
@@ -33,7 +36,7 @@ fn a_symbol_of_another_place_is_not_believed() {
     let (encoding, blob) = (Encoding::new(10).unwrap(), Bytes::from_static(b"some walrus"));
     let hashes = SliverHashes::compute(encoding, std::slice::from_ref(&blob)).unwrap();
     let right = Symbols::new(encoding, &[blob]).unwrap().get(0, 1).unwrap();
-    assert!(hashes.is_symbol(&right));
+    assert!(hashes.verify_symbol(&right));
     let changes: [fn(&mut Symbol); 9] = [
         |it| it.row = 1,
         |it| it.column = 2,
@@ -48,6 +51,6 @@ fn a_symbol_of_another_place_is_not_believed() {
     for change in changes {
         let mut wrong = right.clone();
         change(&mut wrong);
-        assert!(!hashes.is_symbol(&wrong), "{wrong:?}");
+        assert!(!hashes.verify_symbol(&wrong), "{wrong:?}");
     }
 }

@@ -166,7 +166,7 @@ async fn one_rejection_disables_a_working_route_only_briefly() {
     .await;
     aggregator.byte_range(&ID, 2..=4, 10).await.unwrap();
     aggregator.byte_range(&ID, 1..=9, 10).await.unwrap_err();
-    let retry_at = aggregator.ranges.lock_route().unusable_until.unwrap();
+    let retry_at = aggregator.ranges.lock_byte_range_route_state().unusable_until.unwrap();
     assert!(retry_at <= Instant::now() + REJECTION_RETRY_DELAY);
 }
 

@@ -23,7 +23,7 @@ use super::{
 use crate::{
     cache::fill::{Obtained, Ready, Want},
     entry::{Key, Part},
-    event_log::Follows,
+    event_log::LogFollowMode,
 };
 
 /// Gets the blob as a request does, to the end; its version. `begun` is called in the very step in
@@ -92,7 +92,7 @@ async fn sweep(want: Want, redis: Option<&str>, checks: bool) {
     let enough = if redis.is_some() { 30 } else { 10 };
     while begun < enough {
         let origin = Origin::start(&tasks).await;
-        let (follows, url) = (Follows::None, &origin.url);
+        let (follows, url) = (LogFollowMode::None, &origin.url);
         let parts = Parts { follows, origin: url, redis, disk: None, checks };
         let scene = Scene::of(&parts).await;
         begun += u32::from(purge_after(turns, &scene, &origin, want).await);
@@ -176,7 +176,7 @@ async fn redis_brings_nothing_back_that_was_purged_while_it_was_written() {
 async fn redis_keeps_what_was_fetched_after_the_purge_however_late_the_removal_comes() {
     let (server, tasks) = (Server::start().await, TaskTracker::new());
     let origin = Origin::start(&tasks).await;
-    let (follows, redis) = (Follows::None, Some(server.url.as_str()));
+    let (follows, redis) = (LogFollowMode::None, Some(server.url.as_str()));
     let parts = Parts { follows, origin: &origin.url, redis, disk: None, checks: false };
     let scene = Scene::of(&parts).await;
     request(&scene, Want::Whole, || {}).await;
@@ -212,7 +212,7 @@ async fn a_purge_of_everything_tells_what_was_looked_for_and_claims_no_more() {
         (told.memory_removed, told.redis(), told.read_back())
     };
     let parts = Parts {
-        follows: Follows::None,
+        follows: LogFollowMode::None,
         origin: "http://127.0.0.1:9",
         redis: Some(&url),
         disk: None,

@@ -31,7 +31,7 @@ use crate::{
     config::{Config, Mode, OriginSpec},
     content::{etag, media_type::MediaType},
     entry::{Entry, Key, Level, Part, Record, cost},
-    event_log::{Follows, Lease},
+    event_log::{Lease, LogFollowMode},
     events::outcome::Outcomes,
     metrics::Metrics,
     origin::Pool,
@@ -130,7 +130,7 @@ pub(super) struct Scene {
 
 /// What a scene is made of.
 pub(super) struct Parts<'a> {
-    pub(super) follows: Follows,
+    pub(super) follows: LogFollowMode,
     pub(super) origin: &'a str,
     pub(super) redis: Option<&'a str>,
     pub(super) disk: Option<&'a Path>,
@@ -146,15 +146,15 @@ const NOWHERE: &str = "http://127.0.0.1:9";
 
 impl Scene {
     pub(super) async fn new() -> Self {
-        Self::following(Follows::None).await
+        Self::following(LogFollowMode::None).await
     }
 
-    pub(super) async fn following(follows: Follows) -> Self {
+    pub(super) async fn following(follows: LogFollowMode) -> Self {
         Self::of(&Parts { follows, origin: NOWHERE, redis: None, disk: None, checks: false }).await
     }
 
     pub(super) async fn with_disk(dir: &Path) -> Self {
-        let follows = Follows::Log(LEASE);
+        let follows = LogFollowMode::Log(LEASE);
         Self::of(&Parts { follows, origin: NOWHERE, redis: None, disk: Some(dir), checks: false })
             .await
     }

@@ -10,7 +10,7 @@ fn awaited(tracker: &Tracker, id: &str) -> Vec<String> {
     tracker.receipt(id).unwrap().0.nodes.into_iter().map(|line| line.node).collect()
 }
 
-fn stored(who: NodeRegistration, departure: Option<Departure>) -> Vec<PersistedNode> {
+fn stored(who: NodeRegistration, departure: Option<NodeDepartureKind>) -> Vec<PersistedNode> {
     vec![PersistedNode {
         registration: who,
         applied: at(0),
@@ -61,7 +61,7 @@ async fn an_old_process_that_stops_does_not_remove_its_successor() {
     tracker.registered(NodeRegistration { incarnation: 2, ..who("b", true) }, at(0), 3, clock.0);
     assert!(!tracker.record_stopped(&name("b"), 2, clock.0));
     tracker.unsaved(clock.0);
-    tracker.learn(stored(who("b", true), Some(Departure::Stopped)), clock.0);
+    tracker.learn(stored(who("b", true), Some(NodeDepartureKind::Stopped)), clock.0);
     assert_eq!(listed(&tracker, clock.0), ["a", "b"]);
     assert_eq!(tracker.unsaved(clock.0).registered.len(), 1, "the store is corrected");
 }
@@ -69,10 +69,10 @@ async fn an_old_process_that_stops_does_not_remove_its_successor() {
 #[tokio::test]
 async fn departures_and_returns_at_other_control_planes_are_learned_from_the_store() {
     let (mut tracker, mut clock) = two();
-    tracker.learn(stored(who("b", true), Some(Departure::Stopped)), clock.pass(100));
+    tracker.learn(stored(who("b", true), Some(NodeDepartureKind::Stopped)), clock.pass(100));
     assert_eq!(listed(&tracker, clock.0), ["a"]);
     assert_eq!(tracker.stopped_nodes(clock.0).len(), 1);
-    tracker.learn(stored(who("b", true), Some(Departure::Forgotten)), clock.pass(100));
+    tracker.learn(stored(who("b", true), Some(NodeDepartureKind::Forgotten)), clock.pass(100));
     assert!(tracker.stopped_nodes(clock.0).is_empty());
     tracker.committed([change("one", 1, 1)], at(1), clock.0, clock.0);
     tracker.learn(stored(who("b", true), None), clock.pass(100));
@@ -86,7 +86,7 @@ async fn a_departure_survives_until_it_is_stored() {
     let failed = tracker.unsaved(clock.0);
     tracker.put_back(&failed);
     tracker.learn(stored(who("b", true), None), clock.0);
-    assert_eq!(tracker.unsaved(clock.0).departed, [(who("b", true), Departure::Stopped)]);
+    assert_eq!(tracker.unsaved(clock.0).departed, [(who("b", true), NodeDepartureKind::Stopped)]);
 }
 
 #[tokio::test]

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use http::StatusCode;
 use tokio::time::Instant;
-use wcdn_proto::{ContentId, link::Covers, pb::edge::v1::Ask};
-use wcdn_site::{HEADERS, REDIRECTS, Rules, Search, Step};
+use wcdn_proto::{ContentId, link::SignedUrlScope, pb::edge::v1::Ask};
+use wcdn_site::{HEADERS, PathResolution, REDIRECTS, Rules, Step};
 use wcdn_store::vaults::model::VaultId;
 
 use super::{ResolveError, UrlParts, UrlResolver, percent_decode_utf8, split_query};
@@ -27,7 +27,7 @@ impl UrlResolver<'_> {
         &mut self,
         vault: &VaultId,
         url: &UrlParts,
-        covers: Option<Covers>,
+        covers: Option<SignedUrlScope>,
     ) -> Result<Option<ContentId>, ResolveError> {
         let rules = match self.rules.take() {
             Some((cached_vault, rules)) if cached_vault == *vault => rules,
@@ -43,15 +43,16 @@ impl UrlResolver<'_> {
         vault: &VaultId,
         rules: &Rules,
         url: &UrlParts,
-        covers: Option<Covers>,
+        covers: Option<SignedUrlScope>,
     ) -> Result<Option<ContentId>, ResolveError> {
         let (mut path, mut query) = (url.name.clone(), url.query.clone());
         // A signed folder URL serves nothing outside its folder.
-        let depth = if let Some(Covers::Folder(depth)) = covers { depth } else { 0 };
+        let depth = if let Some(SignedUrlScope::Folder(depth)) = covers { depth } else { 0 };
         let folder: String =
             url.name.split('/').take(depth.into()).flat_map(|part| [part, "/"]).collect();
         for _ in 0..=MAX_REDIRECTS {
-            let (mut search, mut found) = (Search::new(rules, &path, query.as_deref()), None);
+            let (mut search, mut found) =
+                (PathResolution::new(rules, &path, query.as_deref()), None);
             let to = loop {
                 match search.next(found.is_some()) {
                     Step::Look(name) => {
@@ -63,7 +64,9 @@ impl UrlResolver<'_> {
                     }
                     Step::Serve(StatusCode::OK) => {
                         let name = found.unwrap_or_default();
-                        return Ok(self.find_file_content(vault, &name, url.version()).await?);
+                        return Ok(self
+                            .find_file_content(vault, &name, url.requested_file_version())
+                            .await?);
                     }
                     Step::Serve(_) | Step::Nothing => return Ok(None),
                     Step::Redirect { to, .. } => break to,
