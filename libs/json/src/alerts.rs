@@ -148,6 +148,7 @@ pub struct AlertRules {
 
 /// A metric that alert rules can watch.
 #[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Figure)]
 pub struct MetricInfo {
     name: String,
     /// Unit of the metric, such as "%" or "ms". Empty for a count.

@@ -105,6 +105,7 @@ pub struct ImportFilesRequest {
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[schema(as = ListedFile)]
 struct FileToImport {
     #[schema(example = "2026/cat.jpg")]
     name: String,
@@ -127,6 +128,7 @@ pub struct ImportFilesResults {
 
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
+#[schema(as = ListedResult)]
 struct ImportedFileResult {
     name: String,
     /// ID of the added file. Null in a dry run, or if the file was not added.

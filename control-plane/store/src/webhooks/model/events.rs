@@ -4,7 +4,7 @@ use std::{fmt, str::FromStr};
 
 use wcdn_proto::Scope;
 
-use crate::audit::model::AuditAction;
+use crate::audit::model::action::AuditAction;
 
 /// The event types that each audit action can produce. Unlisted actions produce no events.
 const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
