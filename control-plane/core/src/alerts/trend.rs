@@ -82,7 +82,7 @@ mod tests {
     fn trend(values: impl IntoIterator<Item = f64>) -> Trend {
         let mut trend = Trend::default();
         for (minute, value) in (1_u64..).zip(values) {
-            // Whoever notes more often changes nothing.
+            // Extra samples within the same minute have no effect.
             trend.record(value, minute * 60_000);
             trend.record(0.0, minute * 60_000 + 10_000);
         }

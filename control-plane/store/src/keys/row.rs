@@ -6,8 +6,8 @@ use wcdn_proto::{KeyId, Scopes};
 use super::model::{Key, Rotation, Settings};
 use crate::{StoreError, Tx, db::row::from_row, number};
 
-/// What stands among the vaults of a key that touches only what is shared with it. It is none, so that the version before, which
-/// knows nothing of members, lets the key touch nothing, and not everything.
+/// Marker in the vault list of a key that can access shared vaults only. It matches no vault, so an older version, which has no
+/// members, denies the key everything instead of treating it as unrestricted.
 const MEMBER_ONLY_SENTINEL: &str = "(members only)";
 
 from_row! {
@@ -37,7 +37,7 @@ from_row! {
     }
 }
 
-/// What makes a [`Row`] of a key `k`.
+/// Builds the query for a [`Row`]. The keys table has the alias `k`.
 macro_rules! select {
     ($and:literal) => {
         concat!(
@@ -102,7 +102,7 @@ impl Row {
     }
 }
 
-/// What a key is bound to, as it is stored.
+/// Encodes a key's vault restrictions for the `vaults` column.
 pub(super) fn encode_vault_binding(settings: &Settings) -> String {
     let mark = settings.member_only.then_some(MEMBER_ONLY_SENTINEL);
     mark.into_iter()
@@ -111,7 +111,7 @@ pub(super) fn encode_vault_binding(settings: &Settings) -> String {
         .join("\n")
 }
 
-/// A key as it is in a transaction.
+/// Reads a key within a transaction.
 pub(crate) async fn load_key(tx: &mut Tx, id: &KeyId) -> Result<Option<Key>, StoreError> {
     let row: Option<Row> = sqlx::query_as(select!("WHERE k.id = $1"))
         .bind(id.as_str())
@@ -120,7 +120,7 @@ pub(crate) async fn load_key(tx: &mut Tx, id: &KeyId) -> Result<Option<Key>, Sto
     row.map(Row::into_key).transpose()
 }
 
-/// As they are stored.
+/// Encodes allowed networks for the `networks` column.
 pub(crate) fn encode_networks(networks: &[IpNet]) -> String {
     networks.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
 }
