@@ -6,6 +6,7 @@ const FILES: &[&str] = &[
     "wcdn/event/v1/event.proto",
     "wcdn/gossip/v1/gossip.proto",
     "wcdn/edge/v1/edge.proto",
+    "wcdn/edge/v1/hosting.proto",
     "wcdn/edge/v1/self_test.proto",
     "wcdn/admin/v1/admin.proto",
     "wcdn/admin/v1/doctor.proto",
@@ -19,6 +20,8 @@ const FILES: &[&str] = &[
     "wcdn/admin/v1/analytics.proto",
     "wcdn/admin/v1/webhooks.proto",
     "wcdn/admin/v1/alerts.proto",
+    "wcdn/admin/v1/sites.proto",
+    "wcdn/admin/v1/domains.proto",
 ];
 
 fn main() {

@@ -7,6 +7,7 @@ const PROTO_FILES: &[&str] = &[
     "wcdn/event/v1/event.proto",
     "wcdn/gossip/v1/gossip.proto",
     "wcdn/edge/v1/edge.proto",
+    "wcdn/edge/v1/hosting.proto",
     "wcdn/edge/v1/self_test.proto",
 ];
 

@@ -247,6 +247,7 @@ impl BackgroundTasks {
             self.log_failure("prune_changes", changes);
             let entries = self.prune_audit_log(cutoff(audit.retention), fence).await;
             self.log_failure("prune_audit", entries);
+            self.log_failure("prune_deploys", self.prune_deploys(now_ms, fence).await);
             let notification = self.records.store.notify_expiring_keys(now_ms, fence);
             self.log_failure("ends_of_keys", self.records.store.in_time(notification).await);
         }
@@ -265,6 +266,13 @@ impl BackgroundTasks {
                 count => self.metrics.pruned_frames.inc_by(count),
             };
         }
+    }
+
+    /// Removes deleted and abandoned deploys in small batches.
+    async fn prune_deploys(&self, now_ms: u64, fence: FencingToken) -> Result<(), StoreError> {
+        let Records { store, log, .. } = &self.records;
+        while log.paced(async { store.in_time(store.prune_deploys(now_ms, fence)).await }).await? {}
+        Ok(())
     }
 
     /// Prunes the audit log in small batches, and by whole days, because each pruning adds an entry.

@@ -25,6 +25,8 @@
 //! - `publishing`: storing uploads on Walrus, and renewing them
 //! - `tusky_proxy`: filtering of proxied Tusky requests
 //! - `imports`: imports from Tusky and from lists of IDs
+//! - `sites`: host names, routes and manifests of sites
+//! - `domains`: verification of custom domains, and their certificates
 //! - `auth`: authentication, and the table of operations with their scopes
 //! - `background`: periodic cleanup
 //! - `files`, `members`, `purge`, `signed_urls`, `vaults`: features that consist of operations only
@@ -44,6 +46,7 @@ pub mod auth;
 pub mod background;
 pub mod committee;
 pub mod doctor;
+pub mod domains;
 pub mod files;
 pub mod fleet;
 pub mod imports;
@@ -63,6 +66,7 @@ pub mod refusal;
 pub mod secrets;
 pub mod services;
 pub mod signed_urls;
+pub mod sites;
 pub mod tusky_proxy;
 pub mod uploads;
 pub mod vaults;

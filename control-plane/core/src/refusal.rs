@@ -192,6 +192,26 @@ refusals! {
     NoVersion { number: u32 } => NotFound, "VERSION_UNKNOWN",
     /// No file is as those should be whose content is to be removed.
     NoFiles => NotFound, "NO_FILES_MATCH",
+    /// The site does not exist, or the caller cannot access it.
+    NoSite { site: String } => NotFound, "SITE_UNKNOWN",
+    /// The site name is in use, or reserved for another owner.
+    SiteNameTaken { name: String } => AlreadyExists, "SITE_NAME_TAKEN",
+    /// The site has no such deploy.
+    NoDeploy { deploy: String } => NotFound, "DEPLOY_UNKNOWN",
+    /// Not all files of the deploy are on Walrus yet.
+    DeployNotReady { deploy: String, missing: u32, storing: u32, failed: u32 } => FailedPrecondition, "DEPLOY_NOT_READY",
+    /// Files of the deploy have expired or were deleted.
+    DeployExpired { deploy: String } => FailedPrecondition, "DEPLOY_EXPIRED",
+    /// Another deploy went live first.
+    DeployConflict { live: String } => Aborted, "DEPLOY_CONFLICT",
+    /// The live deploy cannot be deleted.
+    DeployLive { deploy: String } => FailedPrecondition, "DEPLOY_LIVE",
+    /// The deploy that the live one replaced is not retained, or there was none.
+    NoEarlierDeploy { site: String } => FailedPrecondition, "NO_EARLIER_DEPLOY",
+    /// The site has no such domain.
+    NoDomain { host: String } => NotFound, "DOMAIN_UNKNOWN",
+    /// Ownership of the domain is not proved yet.
+    DomainNotVerified { host: String } => FailedPrecondition, "DOMAIN_NOT_VERIFIED",
     /// There is no such import, or it is forgotten.
     NoImport { id: String } => NotFound, "IMPORT_UNKNOWN",
     /// Walrus has nothing under this id.

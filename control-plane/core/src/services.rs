@@ -11,6 +11,7 @@ use crate::{
     auth::AccessControl,
     committee::CommitteeTracker,
     doctor::Doctor,
+    domains::DomainManager,
     files::ops::FileView,
     fleet::{Nodes, healing::Cordons},
     imports::Importer,
@@ -20,6 +21,7 @@ use crate::{
     origins::Monitor,
     publishing::TuskyEndpoints,
     records::Records,
+    sites::SiteHosting,
     uploads::UploadPipeline,
     webhooks::WebhookSender,
 };
@@ -50,6 +52,8 @@ pub struct Services {
     /// Renders files for API responses.
     pub file_view: Arc<FileView>,
     pub intake: UploadPipeline,
+    pub sites: SiteHosting,
+    pub domains: DomainManager,
     pub importer: Importer,
     /// Webhook delivery and outbound HTTP.
     pub webhook_sender: WebhookSender,

@@ -1,5 +1,6 @@
 //! `wcdn.edge.v1`: each call, and where it is done.
 
+mod hosting;
 mod session;
 mod snapshot;
 

@@ -21,13 +21,16 @@ use wcdn_proto::pb::{
     admin::v1::{
         admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
         analytics_service_server::AnalyticsServiceServer, audit_service_server::AuditServiceServer,
-        doctor_service_server::DoctorServiceServer, file_service_server::FileServiceServer,
-        hook_service_server::HookServiceServer, import_service_server::ImportServiceServer,
-        key_service_server::KeyServiceServer, link_service_server::LinkServiceServer,
-        member_service_server::MemberServiceServer, vault_service_server::VaultServiceServer,
+        doctor_service_server::DoctorServiceServer, domain_service_server::DomainServiceServer,
+        file_service_server::FileServiceServer, hook_service_server::HookServiceServer,
+        import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
+        link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
+        site_service_server::SiteServiceServer, vault_service_server::VaultServiceServer,
         webhook_service_server::WebhookServiceServer,
     },
-    edge::v1::edge_service_server::EdgeServiceServer,
+    edge::v1::{
+        edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
+    },
 };
 
 pub use self::operator_api::OperatorApi;
@@ -68,6 +71,7 @@ pub async fn serve(
     let limits = &services.limits;
     let most = usize::try_from(limits.max_message.bytes()).unwrap_or(usize::MAX);
     let edge = EdgeServiceServer::new(GrpcHandlers(Arc::clone(&services)));
+    let hosting = HostingServiceServer::new(GrpcHandlers(Arc::clone(&services)));
     let (health, health_service) = tonic_health::server::health_reporter();
     let v1 = reflection().build_v1().expect("the descriptors are those of this build");
     let v1alpha = reflection().build_v1alpha().expect("they are the same");
@@ -83,6 +87,7 @@ pub async fn serve(
     let router = server
         .add_routes(operator_routes(&services))
         .add_service(edge.max_decoding_message_size(MAX_EDGE).max_encoding_message_size(most))
+        .add_service(hosting.max_decoding_message_size(MAX_EDGE))
         .add_service(health_service.accept_compressed(Gzip))
         .add_service(v1.accept_compressed(Gzip))
         .add_service(v1alpha.accept_compressed(Gzip));
@@ -124,7 +129,12 @@ fn operator_routes(services: &Arc<Services>) -> Routes {
     let members = MemberServiceServer::new(GrpcHandlers(Arc::clone(services)));
     let files = FileServiceServer::new(GrpcHandlers(Arc::clone(services)));
     let files = files.accept_compressed(Gzip).send_compressed(Gzip);
+    let sites = SiteServiceServer::new(GrpcHandlers(Arc::clone(services)));
+    let sites = sites.accept_compressed(Gzip).send_compressed(Gzip);
+    let domains = DomainServiceServer::new(GrpcHandlers(Arc::clone(services)));
     Routes::default()
+        .add_service(sites.max_decoding_message_size(most))
+        .add_service(domains.accept_compressed(Gzip))
         .add_service(admin.max_decoding_message_size(most).max_encoding_message_size(most))
         .add_service(keys.accept_compressed(Gzip))
         .add_service(links.accept_compressed(Gzip))

@@ -72,6 +72,7 @@ from_row! {
         access: i64,
         max_age_s: i64,
         site: i64,
+        compress: i64,
     }
 }
 
@@ -80,7 +81,7 @@ macro_rules! select {
         concat!(
             "SELECT v.id, v.name, v.owner, v.tags, v.epochs, v.renews, v.batches, v.max_bytes, \
              v.created_at_ms, v.created_by, v.revision, v.files, v.bytes, v.backend, \
-             v.encrypted, v.access, v.max_age_s, v.site FROM vaults v ",
+             v.encrypted, v.access, v.max_age_s, v.site, v.compress FROM vaults v ",
             $rest
         )
     };
@@ -105,6 +106,7 @@ impl Row {
                     .unwrap_or(VaultAccessPolicy::Private),
                 max_age_s: u32::try_from(self.max_age_s).unwrap_or(0),
                 is_site: self.site != 0,
+                compresses: self.compress != 0,
             },
             created_at_ms: number(self.created_at_ms),
             created_by: self.created_by,
@@ -154,10 +156,13 @@ pub(crate) async fn load_and_lock(tx: &mut Tx, id: &VaultId) -> Result<Option<Va
         .bind(id.as_str())
         .execute(&mut **tx)
         .await?;
-    let row: Option<Row> = sqlx::query_as(select!("WHERE v.id = $1"))
-        .bind(id.as_str())
-        .fetch_optional(&mut **tx)
-        .await?;
+    load(tx, id.as_str()).await
+}
+
+/// Reads a vault by ID.
+pub(crate) async fn load(tx: &mut Tx, id: &str) -> Result<Option<Vault>, StoreError> {
+    let row: Option<Row> =
+        sqlx::query_as(select!("WHERE v.id = $1")).bind(id).fetch_optional(&mut **tx).await?;
     row.map(Row::into_vault).transpose()
 }
 
@@ -226,12 +231,13 @@ pub(crate) async fn insert_vault(
         access,
         max_age_s,
         is_site,
+        compresses,
     } = &vault.settings;
     let inserted = sqlx::query(
         "INSERT INTO vaults (id, name, folded, owner, tags, epochs, renews, batches, max_bytes, \
          created_at_ms, created_by, revision, files, bytes, backend, encrypted, access, max_age_s, \
-         site) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16) \
+         site, compress) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 1, 0, 0, $12, $13, $14, $15, $16, $17) \
          ON CONFLICT DO NOTHING",
     )
     .bind(vault.id.as_str())
@@ -250,6 +256,7 @@ pub(crate) async fn insert_vault(
     .bind(access.to_number())
     .bind(i64::from(*max_age_s))
     .bind(i64::from(*is_site))
+    .bind(i64::from(*compresses))
     .execute(&mut **tx)
     .await?;
     if inserted.rows_affected() == 0 {
@@ -351,6 +358,7 @@ fn audit_detail(settings: &VaultSettings) -> Value {
         access,
         max_age_s,
         is_site,
+        compresses,
     } = settings;
     json!({
         "owner": owner,
@@ -364,6 +372,7 @@ fn audit_detail(settings: &VaultSettings) -> Value {
         "access": access.as_str(),
         "maxAge": max_age_s,
         "site": is_site,
+        "compress": compresses,
     })
 }
 

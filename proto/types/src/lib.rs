@@ -8,6 +8,7 @@
 //! - [`Scope`], [`KeyState`]: what API keys may do, and what nodes know of them
 //! - [`audit`]: who did what, as a chain
 //! - [`Name`], [`link`]: what names in vaults lead to, and who may follow them
+//! - [`site`]: the names under which edges look up sites
 //! - [`VaultUrl`]: a named or signed URL, before a control plane resolves it
 //! - [`Denylist`]: lists of what is not to be served
 //! - [`removal_slot`]: where an id stands in the table of removals
@@ -41,6 +42,7 @@ pub mod pb;
 mod position;
 mod removable;
 mod scope;
+pub mod site;
 mod size;
 mod slot;
 mod span;

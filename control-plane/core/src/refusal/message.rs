@@ -149,6 +149,38 @@ impl Refusal {
             Self::NoNodes { region: None, .. } => {
                 "no node is connected to this control plane".into()
             }
+            Self::NoSite { site } => {
+                format!("site {site:?} does not exist, or this API key cannot access it; `wcdn sites` lists your sites")
+            }
+            Self::SiteNameTaken { name } => {
+                format!("the site name {name:?} is in use or reserved for another owner; choose another name")
+            }
+            Self::NoDeploy { deploy } => {
+                format!("deploy {deploy:?} does not exist; `wcdn deployments SITE` lists the retained deploys")
+            }
+            Self::DeployNotReady { deploy, missing, storing, failed } => format!(
+                "deploy {deploy} is not ready: {missing} files are missing, {storing} are being stored and {failed} \
+                 have failed; upload the missing files and wait until the deploy is ready"
+            ),
+            Self::DeployExpired { deploy } => format!(
+                "files of deploy {deploy} have expired on Walrus or were deleted; choose another deploy, or deploy \
+                 that build again"
+            ),
+            Self::DeployConflict { live } => format!(
+                "deploy {live} went live in the meantime, so the site was not switched; repeat the command to replace it"
+            ),
+            Self::DeployLive { deploy } => {
+                format!("deploy {deploy} is live; deploy or roll back first, or delete the site")
+            }
+            Self::NoEarlierDeploy { site } => format!(
+                "site {site:?} has no previous deploy to roll back to; name one from `wcdn deployments {site}`"
+            ),
+            Self::NoDomain { host } => {
+                format!("the site has no domain {host:?}; `wcdn domains` lists your domains")
+            }
+            Self::DomainNotVerified { host } => format!(
+                "ownership of {host} is not verified yet; create the TXT record that `wcdn domains` shows"
+            ),
             Self::NoVault { vault } => {
                 format!(
                     "vault {vault:?} does not exist, or this API key cannot access it; `wcdn vaults` lists \

@@ -7,6 +7,7 @@ use wcdn_store::{
     files::FileRefused,
     keys::KeyRefused,
     log::LogRequestRefused,
+    sites::model::SiteRefused,
     vaults::{VaultRefused, model::TUSKY_SETTINGS_CONFLICT},
 };
 
@@ -64,6 +65,19 @@ impl From<VaultRefused> for Refusal {
             VaultRefused::RevisionMismatch { revision } => Self::VaultChanged { revision },
             VaultRefused::NotEmpty { files } => Self::VaultNotEmpty { files },
             VaultRefused::UnsupportedByBackend => Self::invalid("backend", TUSKY_SETTINGS_CONFLICT),
+        }
+    }
+}
+
+impl From<SiteRefused> for Refusal {
+    fn from(refused: SiteRefused) -> Self {
+        match refused {
+            SiteRefused::NameTaken(name) => Self::SiteNameTaken { name },
+            SiteRefused::Vault(refused) => refused.into(),
+            SiteRefused::NoSite(site) => Self::NoSite { site },
+            SiteRefused::NoDeploy(deploy) => Self::NoDeploy { deploy },
+            SiteRefused::Conflict { live } => Self::DeployConflict { live },
+            SiteRefused::Live(deploy) => Self::DeployLive { deploy },
         }
     }
 }

@@ -81,6 +81,7 @@ pub async fn create(
         access,
         max_age_s: parse_max_age(request.max_age_s)?,
         is_site: request.site,
+        compresses: request.compress,
     };
     if settings.conflicts_with_tusky() {
         return Err(Refusal::invalid("backend", TUSKY_SETTINGS_CONFLICT));
@@ -168,6 +169,7 @@ pub async fn update(
         access: request.access.map(parse_access).transpose()?,
         max_age_s: request.max_age_s.map(parse_max_age).transpose()?,
         is_site: request.site,
+        compresses: request.compress,
     };
     let author = caller.author();
     let update = records.store.update_vault(&before.id, request.revision, change, &author);
@@ -286,7 +288,7 @@ fn parse_max_age(seconds: u32) -> Result<u32, Refusal> {
 }
 
 /// Determines the owner of a new vault.
-fn resolve_owner(caller: &Caller, requested: String) -> Result<String, Refusal> {
+pub(crate) fn resolve_owner(caller: &Caller, requested: String) -> Result<String, Refusal> {
     let settings = &caller.key.settings;
     match (settings.is_bound(), requested.is_empty()) {
         (false, true) => Ok(caller.key.name.clone()),

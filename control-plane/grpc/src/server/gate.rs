@@ -18,13 +18,16 @@ use wcdn_proto::pb::{
     admin::v1::{
         admin_service_server::AdminServiceServer, alert_service_server::AlertServiceServer,
         analytics_service_server::AnalyticsServiceServer, audit_service_server::AuditServiceServer,
-        doctor_service_server::DoctorServiceServer, file_service_server::FileServiceServer,
-        hook_service_server::HookServiceServer, import_service_server::ImportServiceServer,
-        key_service_server::KeyServiceServer, link_service_server::LinkServiceServer,
-        member_service_server::MemberServiceServer, vault_service_server::VaultServiceServer,
+        doctor_service_server::DoctorServiceServer, domain_service_server::DomainServiceServer,
+        file_service_server::FileServiceServer, hook_service_server::HookServiceServer,
+        import_service_server::ImportServiceServer, key_service_server::KeyServiceServer,
+        link_service_server::LinkServiceServer, member_service_server::MemberServiceServer,
+        site_service_server::SiteServiceServer, vault_service_server::VaultServiceServer,
         webhook_service_server::WebhookServiceServer,
     },
-    edge::v1::edge_service_server::EdgeServiceServer,
+    edge::v1::{
+        edge_service_server::EdgeServiceServer, hosting_service_server::HostingServiceServer,
+    },
 };
 
 use super::{admit, handlers::GrpcHandlers, response::refusal_to_status};
@@ -101,6 +104,8 @@ fn is_of_operators(service: &str) -> bool {
         VaultServiceServer::<GrpcHandlers>::NAME,
         MemberServiceServer::<GrpcHandlers>::NAME,
         FileServiceServer::<GrpcHandlers>::NAME,
+        SiteServiceServer::<GrpcHandlers>::NAME,
+        DomainServiceServer::<GrpcHandlers>::NAME,
     ];
     services.contains(&service)
 }
@@ -111,7 +116,9 @@ async fn pass(services: &Services, head: &mut Parts) -> Result<(), Refusal> {
     if is_of_operators(service) {
         let operator = admit::recognise_operator(services, head).await?;
         head.extensions.insert(operator);
-    } else if service == EdgeServiceServer::<GrpcHandlers>::NAME {
+    } else if service == EdgeServiceServer::<GrpcHandlers>::NAME
+        || service == HostingServiceServer::<GrpcHandlers>::NAME
+    {
         let member = admit::recognise_edge(&services.access, head)?;
         head.extensions.insert(member);
     } else {

@@ -45,6 +45,8 @@ const MIGRATION_FILES: &[(&str, &str)] = &files! {
     "0029_tenants"
     "0030_bulk_jobs"
     "0031_expiry"
+    "0032_sites"
+    "0033_domains"
 };
 
 /// Returns all migrations, with the version and description parsed from each file name.

@@ -23,7 +23,7 @@ use crate::{
     keys,
     publishing::{aliases, certify},
     purge::{blocks, bulk},
-    sql,
+    sites, sql,
     webhooks::model::AffectedFile,
 };
 
@@ -200,6 +200,9 @@ impl Batch {
                     names::name_event_without_target(vault, name.as_bytes())
                 };
                 effect.names = deleted.names.iter().map(unresolved).collect();
+                let paths = deleted.names.into_iter().map(|(vault, name)| (vault, name.into()));
+                let paths: Vec<_> = paths.collect();
+                effect.names.extend(sites::invalidate::for_changed_files(tx, &paths).await?);
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
             }

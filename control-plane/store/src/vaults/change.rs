@@ -12,7 +12,7 @@ use crate::{
     Store, StoreError, Tx, audit,
     audit::{author::Author, model::AuditAction},
     files::{names, tags},
-    members, sql,
+    members, sites, sql,
 };
 
 /// A partial update of a vault. Fields that are `None` stay unchanged.
@@ -29,6 +29,7 @@ pub struct VaultChange {
     pub access: Option<VaultAccessPolicy>,
     pub max_age_s: Option<u32>,
     pub is_site: Option<bool>,
+    pub compresses: Option<bool>,
 }
 
 impl VaultChange {
@@ -46,6 +47,7 @@ impl VaultChange {
             access: self.access.unwrap_or(old.access),
             max_age_s: self.max_age_s.unwrap_or(old.max_age_s),
             is_site: self.is_site.unwrap_or(old.is_site),
+            compresses: self.compresses.unwrap_or(old.compresses),
         }
     }
 }
@@ -148,6 +150,7 @@ impl Store {
         reserved::reserve_old_name(&mut tx, &vault, operator_limit).await?;
         tags::replace_tags(&mut tx, id.as_str(), &[]).await?;
         members::delete_for_vault(&mut tx, id).await?;
+        sites::delete_for_vault(&mut tx, &vault, author).await?;
         sqlx::query("DELETE FROM vaults WHERE id = $1").bind(id.as_str()).execute(&mut *tx).await?;
         names::enqueue_vault(&mut tx, &[id.as_str(), &vault.name]).await?;
         let mut detail = json!({"name": vault.name, "owner": vault.settings.owner});
@@ -172,11 +175,12 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
         access,
         max_age_s,
         is_site,
+        compresses,
     } = &vault.settings;
     sqlx::query(
         "UPDATE vaults SET name = $1, folded = $2, owner = $3, tags = $4, epochs = $5, renews = $6, \
          batches = $7, max_bytes = $8, backend = $9, access = $10, max_age_s = $11, site = $12, \
-         revision = revision + 1 WHERE id = $13",
+         compress = $13, revision = revision + 1 WHERE id = $14",
     )
     .bind(&vault.name)
     .bind(fold_for_search(&vault.name))
@@ -190,6 +194,7 @@ async fn write_vault(tx: &mut Tx, vault: &Vault) -> Result<(), sqlx::Error> {
     .bind(access.to_number())
     .bind(i64::from(*max_age_s))
     .bind(i64::from(*is_site))
+    .bind(i64::from(*compresses))
     .bind(vault.id.as_str())
     .execute(&mut **tx)
     .await

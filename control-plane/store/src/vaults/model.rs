@@ -94,6 +94,8 @@ pub struct VaultSettings {
     pub max_age_s: u32,
     /// Whether the vault is served as a website, with index pages and site rules.
     pub is_site: bool,
+    /// Whether edges compress responses to named URLs.
+    pub compresses: bool,
 }
 
 /// Access policy for named URLs. Blob URLs are always public, because Walrus is public.
@@ -207,6 +209,7 @@ impl Vault {
             access,
             max_age_s,
             is_site,
+            compresses,
         } = self.settings.clone();
         admin::Vault {
             id: self.id.to_string(),
@@ -227,14 +230,15 @@ impl Vault {
             access: VaultAccess::from(access).into(),
             max_age_s,
             site: is_site,
+            compress: compresses,
         }
     }
 
     /// Whether a field that edges use differs from `before`: the name, owner, access policy or serving options.
     pub fn needs_edge_update(&self, before: &Self) -> bool {
         let serving_options = |vault: &Self| {
-            let VaultSettings { access, max_age_s, is_site, .. } = vault.settings;
-            (access, max_age_s, is_site)
+            let VaultSettings { access, max_age_s, is_site, compresses, .. } = vault.settings;
+            (access, max_age_s, is_site, compresses)
         };
         serving_options(self) != serving_options(before)
             || self.name != before.name

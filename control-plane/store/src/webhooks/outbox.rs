@@ -124,7 +124,8 @@ async fn events_for_audit_entry(
             let count = if file.is_certified() { kinds.len() } else { 1 };
             kinds.iter().take(count).map(|kind| file.to_event(kind, draft)).collect()
         }
-        ("vault", _) => vec![vault_event(tx, kind, draft).await?],
+        (_, AuditAction::DOMAIN_CERTIFICATE) if draft.detail["deleted"] == true => Vec::new(),
+        ("vault" | "site" | "domain", _) => vec![vault_event(tx, kind, draft).await?],
         ("key", _) => vec![key_event(tx, kind, &draft.target, draft).await?],
         ("webhook", _) => {
             let creator = draft.detail["madeBy"].as_str().unwrap_or_default();

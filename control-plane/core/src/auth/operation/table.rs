@@ -139,6 +139,27 @@ operations! {
     DeleteFiles         [FilesWrite]                 Owner       FILE_DELETE          [deleteFiles, deleteFile(404, 412)];
     WatchFile           [FilesRead]                  Viewer      -                    [];
 
+    // Sites
+    CreateSite          [FilesWrite]                 Owner       SITE_CREATE          [createSite(409)];
+    GetSite             [FilesRead]                  Viewer      -                    [getSite(404)];
+    ListSites           [FilesRead]                  Viewer      -                    [listSites];
+    DeleteSite          [FilesWrite]                 Owner       SITE_DELETE          [deleteSite(404, 409)];
+    CreateDeploy        [FilesWrite]                 Contributor -                    [createDeploy(404, 409)];
+    GetDeploy           [FilesRead]                  Viewer      -                    [getDeploy(404)];
+    ListDeploys         [FilesRead]                  Viewer      -                    [listDeploys(404)];
+    // A preview is recorded as `SITE_PREVIEW`.
+    PublishDeploy       [FilesWrite]                 Contributor SITE_DEPLOY          [publishDeploy(404, 409)];
+    RollBackSite        [FilesWrite]                 Contributor SITE_ROLLBACK        [rollBackSite(404, 409)];
+    DeleteDeploy        [FilesWrite]                 Owner       SITE_DEPLOY_DELETE   [deleteDeploy(404, 409)];
+
+    // Domains
+    AddDomain           [FilesWrite]                 Owner       DOMAIN_ADD           [addDomain(404, 409)];
+    ListDomains         [FilesRead]                  Viewer      -                    [listDomains(404)];
+    CheckDomain         [FilesWrite]                 Owner       -                    [checkDomain(404, 409)];
+    SetDomainCertificate [FilesWrite]                 Owner       DOMAIN_CERTIFICATE   [setDomainCertificate(404, 409),
+                                                                                       deleteDomainCertificate(404, 409)];
+    RemoveDomain        [FilesWrite]                 Owner       DOMAIN_REMOVE        [removeDomain(404)];
+
     // Imports
     BeginImport         [FilesWrite]                 -           IMPORT_BEGIN         [beginImport];
     GetImport           [FilesRead]                  -           -                    [getImport(404)];

@@ -18,6 +18,7 @@ use crate::{
     auth::{Caller, Operation},
     records::Records,
     refusal::Refusal,
+    sites,
 };
 
 /// Maximum number of paths in one lookup.
@@ -63,6 +64,10 @@ pub async fn lookup_names(
     let store = &records.store;
     // Take the position before reading the database, so that no later event is older than the response.
     let position = Some(records.log.state().read().position().into());
+    if let Some(host) = vault.strip_prefix('/').filter(|host| !host.contains('\0')) {
+        let vault = store.in_time(sites::edges::resolve_host(store, host)).await?;
+        return Ok(edge::FindNamesResponse { position, vault, ..Default::default() });
+    }
     let found = match vault.contains('\0') {
         // Stored text never contains NUL.
         true => None,
@@ -119,6 +124,8 @@ fn vault_to_edge_wire(vault: &Vault, link_keys: &[UrlSigningKey]) -> edge::Named
         max_age_s: vault.settings.max_age_s,
         site: vault.settings.is_site,
         link_keys: link_keys.iter().map(link_key).collect(),
+        compress: vault.settings.compresses,
+        route: None,
     }
 }
 

@@ -14,6 +14,10 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
     (AuditAction::CERTIFY, &["file.certified"]),
     (AuditAction::CONTROL_PLANE_START, &["system.control_plane_started"]),
     (AuditAction::CONTROL_PLANE_STOP, &["system.control_plane_stopped"]),
+    (AuditAction::DOMAIN_CERTIFICATE, &["domain.certificate_issued"]),
+    (AuditAction::DOMAIN_FAIL, &["domain.failing"]),
+    (AuditAction::DOMAIN_REMOVE, &["domain.removed"]),
+    (AuditAction::DOMAIN_VERIFY, &["domain.verified"]),
     (AuditAction::FILE_DELAY, &["file.delayed"]),
     (AuditAction::FILE_DELETE, &["file.deleted"]),
     (AuditAction::FILE_FAIL, &["file.failed"]),
@@ -45,6 +49,11 @@ const EVENTS_BY_ACTION: &[(AuditAction, &[&str])] = &[
     (AuditAction::PURGE, &["cache.purged"]),
     (AuditAction::REGION_SCALE, &["system.region_scaled"]),
     (AuditAction::REPORT_DAILY, &["report.daily"]),
+    (AuditAction::SITE_CREATE, &["site.created"]),
+    (AuditAction::SITE_DELETE, &["site.deleted"]),
+    (AuditAction::SITE_DEPLOY, &["site.deployed"]),
+    (AuditAction::SITE_PREVIEW, &["site.previewed"]),
+    (AuditAction::SITE_ROLLBACK, &["site.rolled_back"]),
     (AuditAction::UNBLOCK, &["cache.unblocked"]),
     (AuditAction::UNPIN, &["cache.unpinned"]),
     (AuditAction::VAULT_CREATE, &["vault.created"]),
@@ -103,7 +112,7 @@ pub fn custom_event_type(name: &str) -> Option<String> {
 /// Returns the scope that an API key needs to receive an event type or class.
 pub fn required_scope(kind: &str) -> Option<Scope> {
     match kind.split('.').next().unwrap_or_default() {
-        "file" | "vault" => Some(Scope::FilesRead),
+        "file" | "vault" | "site" | "domain" => Some(Scope::FilesRead),
         "cache" => Some(Scope::CacheRead),
         "key" => Some(Scope::KeysAdmin),
         "report" => Some(Scope::AnalyticsRead),

@@ -1,0 +1,73 @@
+//! Sites: the URLs of their host names, and what edges look up to serve them.
+
+pub mod edges;
+pub mod ops;
+
+use std::{sync::Arc, time::Duration};
+
+use moka::sync::Cache;
+use tokio::{
+    sync::OnceCell,
+    time::{Instant, timeout},
+};
+use wcdn_config as config;
+use wcdn_proto::pb::edge::v1::GetManifestResponse;
+
+use crate::{
+    committee::CommitteeTracker,
+    fleet::{Nodes, tracker::State},
+};
+
+/// The longest wait for edges to confirm an announcement. A deploy then goes live anyway, and its receipt names the missing edges.
+const ANNOUNCEMENT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a loaded manifest is kept. All edges request it shortly after a deploy.
+const MANIFEST_CACHE_TTL: Duration = Duration::from_secs(10);
+
+const MAX_CACHED_MANIFESTS: u64 = 8;
+
+/// A manifest, as the messages that carry it.
+type ManifestPages = Arc<[GetManifestResponse]>;
+
+/// State that the operations on sites share.
+#[derive(Debug)]
+pub struct SiteHosting {
+    config: config::Sites,
+    nodes: Arc<Nodes>,
+    committees: CommitteeTracker,
+    manifests: Cache<String, Arc<OnceCell<ManifestPages>>>,
+}
+
+impl SiteHosting {
+    pub fn new(config: config::Sites, nodes: Arc<Nodes>, committees: CommitteeTracker) -> Self {
+        let manifests = Cache::builder()
+            .max_capacity(MAX_CACHED_MANIFESTS)
+            .eviction_policy(moka::policy::EvictionPolicy::lru())
+            .time_to_live(MANIFEST_CACHE_TTL);
+        Self { config, nodes, committees, manifests: manifests.build() }
+    }
+
+    /// Returns the URL of a subdomain of the sites domain; empty if there is no such domain.
+    fn url(&self, label: &str) -> String {
+        let config::Sites { domain, url_scheme, url_port, .. } = &self.config;
+        match (domain.is_empty(), url_port) {
+            (true, _) => String::new(),
+            (false, 0) => format!("{url_scheme}://{label}.{domain}/"),
+            (false, port) => format!("{url_scheme}://{label}.{domain}:{port}/"),
+        }
+    }
+
+    fn has_live_edges(&self) -> bool {
+        self.nodes.tracker.lock().nodes(Instant::now()).iter().any(|node| node.state == State::Live)
+    }
+
+    /// Waits until the receipt of a change is settled, or until the timeout.
+    async fn wait_for_edges(&self, change: &str) {
+        let Some(mut updates) = self.nodes.tracker.lock().updates(change) else { return };
+        let is_settled = || self.nodes.tracker.lock().is_settled(change);
+        let settled = async { while !is_settled() && updates.changed().await.is_ok() {} };
+        if timeout(ANNOUNCEMENT_TIMEOUT, settled).await.is_err() {
+            tracing::warn!(change, "an edge has not confirmed the next deploy; switching anyway");
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Site operations: create, get, list and delete.
+
+pub mod deploys;
+mod manifest;
+
+use wcdn_proto::pb::admin::v1 as admin;
+use wcdn_store::{
+    base32, now_ms,
+    sites::model::{Site, SiteRefused},
+    vaults::{
+        VaultRefused,
+        model::{Vault, VaultAccessPolicy, VaultId, VaultSettings},
+    },
+};
+
+use super::SiteHosting;
+use crate::{
+    auth::Caller,
+    ops::page::PageBuilder,
+    records::Records,
+    refusal::Refusal,
+    vaults::{self, ops::try_notify_edges},
+};
+
+/// Maximum length of a site name. With a deploy ID and `--` it must fit one DNS label.
+const MAX_NAME_LENGTH: usize = 48;
+
+/// Finds a site that the caller can access.
+///
+/// # Errors
+/// [`Refusal::NoSite`], both for a missing site and for another tenant's; [`Refusal::RoleMissing`] if the caller is a member whose
+/// role is too low.
+pub async fn find(records: &Records, caller: &Caller, name: &str) -> Result<Site, Refusal> {
+    let not_found = || Refusal::NoSite { site: name.chars().take(100).collect() };
+    if check_name(name).is_err() {
+        return Err(not_found());
+    }
+    let site = records.store.in_time(records.store.site(name)).await?.ok_or_else(not_found)?;
+    if caller.can_access(&records.store, &site.vault).await? { Ok(site) } else { Err(not_found()) }
+}
+
+pub async fn create(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::CreateSiteRequest,
+) -> Result<admin::CreateSiteResponse, Refusal> {
+    let (name, now, author) = (request.name, now_ms(), caller.author());
+    check_name(&name)?;
+    let mut vault = Vault {
+        id: VaultId::new(now),
+        name: format!("site-{name}"),
+        settings: VaultSettings {
+            owner: vaults::ops::resolve_owner(caller, request.owner)?,
+            renews: true,
+            batches: true,
+            // Uploads of unpublished deploys must not be reachable by name.
+            access: VaultAccessPolicy::Private,
+            ..VaultSettings::default()
+        },
+        created_at_ms: now,
+        created_by: caller.key.name.clone(),
+        revision: 1,
+        files: 0,
+        bytes: 0,
+    };
+    let store = &records.store;
+    let mut added = store.in_time(store.add_site(&name, &vault, &author)).await?;
+    if let Err(SiteRefused::Vault(VaultRefused::NameTaken(_) | VaultRefused::NameReserved(_))) =
+        added
+    {
+        vault.name = format!("site-{name}-{}", base32::encode(&rand::random::<[u8; 5]>()));
+        added = store.in_time(store.add_site(&name, &vault, &author)).await?;
+    }
+    Ok(admin::CreateSiteResponse { site: Some(to_wire(sites, &added?)) })
+}
+
+pub async fn get(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::GetSiteRequest,
+) -> Result<admin::GetSiteResponse, Refusal> {
+    let site = find(records, caller, &request.site).await?;
+    Ok(admin::GetSiteResponse { site: Some(to_wire(sites, &site)) })
+}
+
+pub async fn list(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::ListSitesRequest,
+) -> Result<admin::ListSitesResponse, Refusal> {
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    let scope = caller.accessible_vaults(&records.store).await?;
+    while let Some(rows) = page.next_batch_size() {
+        let after = page.text_cursor()?;
+        let batch = records.store.in_time(records.store.list_sites(&scope, &after, rows)).await?;
+        page.extend(
+            batch.iter().map(|site| (site.name.clone().into_bytes(), to_wire(sites, site))),
+        );
+    }
+    let (sites, next_page_token) = page.finish();
+    Ok(admin::ListSitesResponse { sites, next_page_token })
+}
+
+pub async fn delete(
+    records: &Records,
+    _sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::DeleteSiteRequest,
+) -> Result<admin::DeleteSiteResponse, Refusal> {
+    let site = find(records, caller, &request.site).await?;
+    records.store.in_time(records.store.remove_site(&site, &caller.author())).await??;
+    // The takedown has its own receipt, which does not wait for a large vault to be emptied.
+    let change = try_notify_edges(records, caller).await;
+    let vault = admin::DeleteVaultRequest { vault: site.vault.id.to_string(), files: true };
+    vaults::ops::delete(records, caller, vault).await?;
+    Ok(admin::DeleteSiteResponse { change })
+}
+
+fn to_wire(sites: &SiteHosting, site: &Site) -> admin::Site {
+    admin::Site {
+        name: site.name.clone(),
+        owner: site.vault.settings.owner.clone(),
+        vault_id: site.vault.id.to_string(),
+        url: sites.url(&site.name),
+        live_deploy: site.live.clone(),
+        created_at_ms: site.created_at_ms,
+        deployed_at_ms: site.deployed_at_ms,
+    }
+}
+
+/// Checks that a name is a DNS label without `--`, which separates a deploy ID from the name.
+fn check_name(name: &str) -> Result<(), Refusal> {
+    let is_word = |word: &str| {
+        !word.is_empty() && word.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit())
+    };
+    if name.len() <= MAX_NAME_LENGTH && name.split('-').all(is_word) {
+        return Ok(());
+    }
+    let name: String = name.chars().take(80).collect();
+    let problem = format!(
+        "is {name:?}, which cannot be a site's DNS label; use 1 to {MAX_NAME_LENGTH} lowercase letters, digits \
+         and single hyphens, with no hyphen at either end"
+    );
+    Err(Refusal::invalid("name", problem))
+}

@@ -1,0 +1,230 @@
+//! Deploy operations: create, get, list, publish, roll back and delete.
+
+use wcdn_proto::pb::admin::v1::{self as admin, DeployState};
+use wcdn_store::sites::model::{Deploy, DeployProgress, Site};
+
+use super::{find as find_site, manifest};
+use crate::{
+    auth::Caller,
+    files::ops::names::notify_edges,
+    ops::page::{PageBuilder, invalid_page_token_error},
+    records::Records,
+    refusal::Refusal,
+    sites::SiteHosting,
+    vaults::ops::try_notify_edges,
+};
+
+pub async fn create(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::CreateDeployRequest,
+) -> Result<admin::CreateDeployResponse, Refusal> {
+    let (site, store) = (find_site(records, caller, &request.site).await?, &records.store);
+    let new = manifest::parse(request)?;
+    let deploy = store.in_time(store.add_deploy(&site, &new, &caller.author())).await??;
+    let missing = store.in_time(store.missing_deploy_files(&site, &deploy.id)).await?;
+    let progress = progress(records, &site, &deploy).await?;
+    Ok(admin::CreateDeployResponse {
+        deploy: Some(to_wire(sites, &site, deploy, progress)),
+        missing,
+    })
+}
+
+pub async fn get(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::GetDeployRequest,
+) -> Result<admin::GetDeployResponse, Refusal> {
+    let site = find_site(records, caller, &request.site).await?;
+    let deploy = find(records, &site, &request.deploy).await?;
+    let progress = progress(records, &site, &deploy).await?;
+    Ok(admin::GetDeployResponse { deploy: Some(to_wire(sites, &site, deploy, progress)) })
+}
+
+pub async fn list(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::ListDeploysRequest,
+) -> Result<admin::ListDeploysResponse, Refusal> {
+    let site = find_site(records, caller, &request.site).await?;
+    let mut page = PageBuilder::new(request.page_size, &request.page_token)?;
+    while let Some(rows) = page.next_batch_size() {
+        let before = match page.cursor() {
+            [] => u64::MAX,
+            bytes => u64::from_be_bytes(bytes.try_into().map_err(|_| invalid_page_token_error())?),
+        };
+        let mut batch = Vec::new();
+        for deploy in records.store.in_time(records.store.list_deploys(&site, before, rows)).await?
+        {
+            let progress = progress(records, &site, &deploy).await?;
+            batch.push((
+                deploy.number.to_be_bytes().to_vec(),
+                to_wire(sites, &site, deploy, progress),
+            ));
+        }
+        page.extend(batch.into_iter());
+    }
+    let (deploys, next_page_token) = page.finish();
+    Ok(admin::ListDeploysResponse { deploys, next_page_token })
+}
+
+pub async fn publish(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::PublishDeployRequest,
+) -> Result<admin::PublishDeployResponse, Refusal> {
+    let mut site = find_site(records, caller, &request.site).await?;
+    let mut deploy = find(records, &site, &request.deploy).await?;
+    let progress = progress(records, &site, &deploy).await?;
+    if !deploy.is_published {
+        if !is_stored(sites, &progress) {
+            let DeployProgress { missing, storing, failed, .. } = progress;
+            return Err(Refusal::DeployNotReady { deploy: deploy.id, missing, storing, failed });
+        }
+        let replaces = (!deploy.is_preview).then_some(deploy.base.as_str());
+        (site, deploy) = switch(records, sites, caller, &site, &deploy, replaces).await?;
+    }
+    let change = try_notify_edges(records, caller).await;
+    Ok(admin::PublishDeployResponse {
+        deploy: Some(to_wire(sites, &site, deploy, progress)),
+        change,
+    })
+}
+
+pub async fn roll_back(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::RollBackSiteRequest,
+) -> Result<admin::RollBackSiteResponse, Refusal> {
+    let site = find_site(records, caller, &request.site).await?;
+    let deploy = match request.deploy.as_str() {
+        "" => find_replaced(records, &site).await?,
+        id => find(records, &site, id).await?,
+    };
+    if !deploy.is_published {
+        return Err(Refusal::invalid(
+            "deploy",
+            format!("is {:?}, which was never published", deploy.id),
+        ));
+    }
+    let progress = progress(records, &site, &deploy).await?;
+    if !is_stored(sites, &progress) {
+        return Err(Refusal::DeployExpired { deploy: deploy.id });
+    }
+    let (site, deploy) = switch(records, sites, caller, &site, &deploy, Some(&site.live)).await?;
+    let change = try_notify_edges(records, caller).await;
+    Ok(admin::RollBackSiteResponse {
+        deploy: Some(to_wire(sites, &site, deploy, progress)),
+        change,
+    })
+}
+
+pub async fn delete(
+    records: &Records,
+    _sites: &SiteHosting,
+    caller: &Caller,
+    request: admin::DeleteDeployRequest,
+) -> Result<admin::DeleteDeployResponse, Refusal> {
+    let site = find_site(records, caller, &request.site).await?;
+    let deploy = find(records, &site, &request.deploy).await?;
+    records
+        .store
+        .in_time(records.store.remove_deploy(&site, &deploy.id, &caller.author()))
+        .await??;
+    Ok(admin::DeleteDeployResponse { change: try_notify_edges(records, caller).await })
+}
+
+/// Publishes a deploy in place of `replaces`, or as a preview. The caller notifies the edges.
+///
+/// Every edge first confirms that it serves the deploy's assets, so that a new page from one edge finds them at any other.
+async fn switch(
+    records: &Records,
+    sites: &SiteHosting,
+    caller: &Caller,
+    site: &Site,
+    deploy: &Deploy,
+    replaces: Option<&str>,
+) -> Result<(Site, Deploy), Refusal> {
+    let (store, author) = (&records.store, caller.author());
+    if let Some(live) = replaces.filter(|live| !live.is_empty() && *live != deploy.id) {
+        store.in_time(store.announce_deploy(site, &deploy.id, live)).await??;
+        sites.wait_for_edges(&notify_edges(records, caller).await?.id).await;
+    }
+    let retained = sites.config.retained_deploys;
+    Ok(store.in_time(store.publish_deploy(site, deploy, replaces, retained, &author)).await??)
+}
+
+async fn find(records: &Records, site: &Site, id: &str) -> Result<Deploy, Refusal> {
+    let found = match id.contains('\0') {
+        true => None,
+        false => records.store.in_time(records.store.deploy(site, id)).await?,
+    };
+    found.ok_or_else(|| Refusal::NoDeploy { deploy: id.chars().take(80).collect() })
+}
+
+/// Finds the deploy that the live one replaced. A deploy that was itself rolled back is never chosen this way.
+async fn find_replaced(records: &Records, site: &Site) -> Result<Deploy, Refusal> {
+    let store = &records.store;
+    let live = store.in_time(store.deploy(site, &site.live)).await?;
+    let base = live.map(|live| live.base).unwrap_or_default();
+    let replaced = store.in_time(store.deploy(site, &base)).await?;
+    replaced.ok_or_else(|| Refusal::NoEarlierDeploy { site: site.name.clone() })
+}
+
+async fn progress(
+    records: &Records,
+    site: &Site,
+    deploy: &Deploy,
+) -> Result<DeployProgress, Refusal> {
+    Ok(records.store.in_time(records.store.deploy_progress(site, &deploy.id)).await?)
+}
+
+/// Returns whether Walrus has every file. The epoch is checked too, because files are marked as expired with a delay.
+fn is_stored(sites: &SiteHosting, progress: &DeployProgress) -> bool {
+    let has_ended = |epoch| (1..=epoch).contains(&progress.end_epoch);
+    progress.missing + progress.storing + progress.failed == 0
+        && !sites.committees.epoch().is_some_and(has_ended)
+}
+
+fn to_wire(
+    sites: &SiteHosting,
+    site: &Site,
+    deploy: Deploy,
+    progress: DeployProgress,
+) -> admin::Deploy {
+    let is_warming = !deploy.is_published && progress.warming > 0 && sites.has_live_edges();
+    let storing = progress.storing + if is_warming { progress.warming } else { 0 };
+    let state = match deploy.is_published {
+        true if site.live == deploy.id => DeployState::Live,
+        true if !is_stored(sites, &progress) => DeployState::Expired,
+        true if deploy.is_preview => DeployState::Preview,
+        true => DeployState::Superseded,
+        false if progress.failed > 0 => DeployState::Failed,
+        false if progress.missing + storing > 0 => DeployState::Uploading,
+        false => DeployState::Ready,
+    };
+    let end_epoch = Some(progress.end_epoch).filter(|epoch| *epoch > 0);
+    admin::Deploy {
+        url: sites.url(&format!("{}--{}", deploy.id, site.name)),
+        id: deploy.id,
+        site: site.name.clone(),
+        state: state.into(),
+        message: deploy.message,
+        files: deploy.files,
+        bytes: deploy.bytes,
+        created_at_ms: deploy.created_at_ms,
+        created_by: deploy.created_by,
+        cost_frost: deploy.cost_frost,
+        expires_at_ms: end_epoch
+            .and_then(|epoch| sites.committees.epoch_start_ms(epoch))
+            .unwrap_or(0),
+        missing_files: progress.missing,
+        storing_files: storing,
+        problem: progress.problem,
+    }
+}

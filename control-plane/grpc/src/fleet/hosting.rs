@@ -1,0 +1,66 @@
+//! The service through which edges load sites, custom domains and certificates.
+
+use futures_util::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
+use tonic::{Request, Status};
+use wcdn_core::{domains, sites};
+use wcdn_proto::pb::edge::v1::{self as edge, hosting_service_server::HostingService};
+
+use crate::server::{
+    admit,
+    handlers::GrpcHandlers,
+    response::{GrpcResult, to_grpc_response},
+};
+
+#[tonic::async_trait]
+impl HostingService for GrpcHandlers {
+    type GetManifestStream = BoxStream<'static, Result<edge::GetManifestResponse, Status>>;
+
+    async fn list_hosts(
+        &self,
+        request: Request<edge::ListHostsRequest>,
+    ) -> GrpcResult<edge::ListHostsResponse> {
+        admit::edge(&request)?;
+        let found =
+            domains::edges::list_hosts(&self.0.records, &self.0.domains, request.into_inner());
+        to_grpc_response(&self.0.metrics, found.await)
+    }
+
+    async fn get_certificates(
+        &self,
+        request: Request<edge::GetCertificatesRequest>,
+    ) -> GrpcResult<edge::GetCertificatesResponse> {
+        admit::edge(&request)?;
+        let found = domains::edges::get_certificates(
+            &self.0.records,
+            &self.0.domains,
+            request.into_inner(),
+        );
+        to_grpc_response(&self.0.metrics, found.await)
+    }
+
+    async fn find_challenge(
+        &self,
+        request: Request<edge::FindChallengeRequest>,
+    ) -> GrpcResult<edge::FindChallengeResponse> {
+        admit::edge(&request)?;
+        let found =
+            domains::edges::find_challenge(&self.0.records, &self.0.domains, request.into_inner());
+        to_grpc_response(&self.0.metrics, found.await)
+    }
+
+    async fn get_manifest(
+        &self,
+        request: Request<edge::GetManifestRequest>,
+    ) -> GrpcResult<Self::GetManifestStream> {
+        admit::edge(&request)?;
+        let found =
+            sites::edges::get_manifest(&self.0.records, &self.0.sites, request.into_inner());
+        let pages = found.await.map(|pages| {
+            stream::iter(0..pages.len()).map(move |index| Ok(pages[index].clone())).boxed()
+        });
+        to_grpc_response(&self.0.metrics, pages)
+    }
+}

@@ -1,0 +1,208 @@
+//! Storage of sites. Every change locks the site's vault first, which serializes it with uploads and other deploys.
+//!
+//! - `deploys`: creating, listing and deleting deploys
+//! - `content`: which files of the vault a deploy uses, and their state
+//! - `publish`: switching the live deploy
+//! - `manifests`: what edges load
+//! - `invalidate`: telling edges to load it again
+//! - `retention`: removing old deploys and their content
+
+mod content;
+mod deploys;
+pub(crate) mod invalidate;
+pub mod manifests;
+pub mod model;
+mod publish;
+mod retention;
+
+use serde_json::{Value, json};
+use sqlx::AnyConnection;
+use wcdn_proto::site::lookup_name;
+
+use self::model::{Site, SiteRefused};
+use crate::{
+    Store, StoreError, Tx, audit,
+    audit::{
+        author::Author,
+        model::{AuditAction, AuditCategory, AuditDraft},
+    },
+    db::{row::from_row, statement::Statement, transaction::retry_deadlocks},
+    domains,
+    files::names,
+    number, sql, vaults,
+    vaults::model::{Vault, VaultScope},
+};
+
+/// The outcome of a change to a site.
+type SiteResult<T> = Result<Result<T, SiteRefused>, StoreError>;
+
+/// The value of `deploys.remove_at_ms` for a deleted deploy.
+const DELETED: i64 = 1;
+
+from_row! {
+    struct Row {
+        name: String,
+        vault: String,
+        live: String,
+        content_tag: String,
+        fallback_tag: String,
+        created_at_ms: i64,
+        deployed_at_ms: i64,
+    }
+}
+
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            "SELECT s.name, s.vault, s.live, s.content_tag, s.fallback_tag, s.created_at_ms, \
+             s.deployed_at_ms FROM sites s JOIN vaults v ON v.id = s.vault ",
+            $rest
+        )
+    };
+}
+
+impl Row {
+    fn into_site(self, vault: Vault) -> Site {
+        Site {
+            name: self.name,
+            vault,
+            live: self.live,
+            content_tag: self.content_tag,
+            fallback_tag: self.fallback_tag,
+            created_at_ms: number(self.created_at_ms),
+            deployed_at_ms: number(self.deployed_at_ms),
+        }
+    }
+}
+
+impl Store {
+    /// Finds a site by name.
+    pub async fn site(&self, name: &str) -> Result<Option<Site>, StoreError> {
+        let select = sqlx::query_as(select!("WHERE s.name = $1")).bind(name);
+        let Some(row): Option<Row> = select.fetch_optional(&self.readers).await? else {
+            return Ok(None);
+        };
+        Ok(self.vault(&row.vault).await?.map(|vault| row.into_site(vault)))
+    }
+
+    /// Lists the sites whose names sort after `after`, in name order.
+    pub async fn list_sites(
+        &self,
+        scope: &VaultScope,
+        after: &str,
+        limit: u32,
+    ) -> Result<Vec<Site>, StoreError> {
+        let mut tx = self.read_at_once().await?;
+        let mut list = Statement::new(&tx, select!("WHERE s.name > "));
+        list.bind(after.to_owned());
+        vaults::restrict_to_scope(&mut list, scope);
+        list.push(" ORDER BY s.name LIMIT ").bind(i64::from(limit));
+        let rows: Vec<Row> = list.build_as().fetch_all(&mut *tx).await?;
+        let mut sites = Vec::with_capacity(rows.len());
+        for row in rows {
+            sites.extend(vaults::load(&mut tx, &row.vault).await?.map(|it| row.into_site(it)));
+        }
+        Ok(sites)
+    }
+
+    /// Creates a site together with its vault.
+    pub async fn add_site(&self, name: &str, vault: &Vault, author: &Author) -> SiteResult<Site> {
+        self.reserve_freed_names().await?;
+        retry_deadlocks(|| async {
+            let mut tx = self.write().await?;
+            let claimed = sqlx::query(
+                "INSERT INTO sites (name, vault, owner, live, content_tag, fallback_tag, deploys, \
+                 created_at_ms, deployed_at_ms) VALUES ($1, $2, $3, '', $4, $4, 0, $5, 0) \
+                 ON CONFLICT (name) DO UPDATE SET vault = $2, live = '', created_at_ms = $5, \
+                 deployed_at_ms = 0 WHERE sites.owner = $3 AND sites.vault = ''",
+            )
+            .bind(name)
+            .bind(vault.id.as_str())
+            .bind(&vault.settings.owner)
+            .bind(invalidate::new_tag())
+            .bind(sql(vault.created_at_ms))
+            .execute(&mut *tx)
+            .await?;
+            if claimed.rows_affected() == 0 {
+                return Ok(Err(SiteRefused::NameTaken(name.to_owned())));
+            }
+            let vault = match vaults::insert_vault(&mut tx, vault, author).await? {
+                Ok(vault) => vault,
+                Err(refused) => return Ok(Err(SiteRefused::Vault(refused))),
+            };
+            let site = load(&mut tx, vault).await?.ok_or(StoreError::Damaged { what: "site" })?;
+            record(&mut tx, AuditAction::SITE_CREATE, &site, json!({}), author).await?;
+            tx.commit().await?;
+            Ok(Ok(site))
+        })
+        .await
+    }
+
+    /// Deletes a site with its deploys and domains. Its vault remains.
+    pub async fn remove_site(&self, site: &Site, author: &Author) -> SiteResult<()> {
+        retry_deadlocks(|| async {
+            let mut tx = self.write().await?;
+            let Some(site) = lock(&mut tx, site).await? else {
+                return Ok(Err(SiteRefused::NoSite(site.name.clone())));
+            };
+            delete_for_vault(&mut tx, &site.vault, author).await?;
+            tx.commit().await?;
+            Ok(Ok(()))
+        })
+        .await
+    }
+}
+
+/// Deletes the site of a locked vault, if it has one.
+pub(crate) async fn delete_for_vault(
+    tx: &mut Tx,
+    vault: &Vault,
+    author: &Author,
+) -> Result<(), StoreError> {
+    let Some(site) = load(tx, vault.clone()).await? else { return Ok(()) };
+    sqlx::query("UPDATE sites SET vault = '', owner = $1 WHERE name = $2")
+        .bind(&vault.settings.owner)
+        .bind(&site.name)
+        .execute(&mut **tx)
+        .await?;
+    sqlx::query("UPDATE deploys SET remove_at_ms = $1, fallback_until_ms = 0 WHERE vault = $2")
+        .bind(DELETED)
+        .bind(vault.id.as_str())
+        .execute(&mut **tx)
+        .await?;
+    domains::delete_for_vault(tx, vault.id.as_str()).await?;
+    names::enqueue_vault(tx, &[vault.id.as_str(), &lookup_name(&site.name)]).await?;
+    record(tx, AuditAction::SITE_DELETE, &site, json!({}), author).await
+}
+
+async fn load(conn: &mut AnyConnection, vault: Vault) -> Result<Option<Site>, StoreError> {
+    let select = sqlx::query_as(select!("WHERE s.vault = $1")).bind(vault.id.as_str());
+    let row: Option<Row> = select.fetch_optional(conn).await?;
+    Ok(row.map(|row| row.into_site(vault)))
+}
+
+/// Locks a site until the transaction ends, and returns its current state.
+async fn lock(tx: &mut Tx, site: &Site) -> Result<Option<Site>, StoreError> {
+    match vaults::load_and_lock(tx, &site.vault.id).await? {
+        Some(vault) => load(tx, vault).await,
+        None => Ok(None),
+    }
+}
+
+/// Appends an audit entry, from which webhook events follow.
+async fn record(
+    tx: &mut Tx,
+    action: AuditAction,
+    site: &Site,
+    mut detail: Value,
+    author: &Author,
+) -> Result<(), StoreError> {
+    detail["site"] = json!(site.name);
+    detail["owner"] = json!(site.vault.settings.owner);
+    let draft = AuditDraft::new_successful(AuditCategory::Operation, action, author.clone());
+    audit::append(tx, &[AuditDraft { target: site.vault.id.to_string(), detail, ..draft }]).await?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,173 @@
+//! The files of a site's vault that a deploy uses, and their storage state.
+//!
+//! Content is matched only within the site's own vault, and by the digest that the control plane computed at upload. A hash alone
+//! therefore neither reveals nor grants another tenant's content.
+
+use std::collections::{HashMap, HashSet};
+
+use data_encoding::HEXLOWER;
+use wcdn_proto::pb::admin::v1::MissingFile;
+
+use super::model::{DeployProgress, NewDeployFile, Site};
+use crate::{Store, StoreError, db::row::from_row, files::model::FileName, now_ms, number, sql};
+
+/// How long after certification a deploy waits for the regions to fetch a file.
+const MAX_WARMING_MS: u64 = 15_000;
+
+/// Joins the manifest entries `d` of the deploy `$1` to their file `f` in the vault `$2`, its version `r` and the blob `b`.
+macro_rules! from_deploy_content {
+    () => {
+        " FROM deploy_files d \
+         LEFT JOIN files f ON f.vault = $2 AND f.name = d.name AND f.trashed_at_ms = 0 \
+         LEFT JOIN versions r ON r.file = f.id AND r.number = (SELECT MAX(s.number) FROM versions s \
+         CROSS JOIN blobs c WHERE s.file = f.id AND c.id = s.blob AND c.digest = d.digest) \
+         LEFT JOIN blobs b ON b.id = r.blob WHERE d.deploy = $1"
+    };
+}
+
+pub(super) use from_deploy_content;
+
+from_row! {
+    struct ProgressRow {
+        missing: i64,
+        storing: i64,
+        warming: i64,
+        failed: i64,
+        problem: String,
+        end_epoch: i64,
+    }
+}
+
+impl Store {
+    /// Chooses the vault file for each manifest entry: an existing one with the same content and extension, or else a new name.
+    pub(super) async fn choose_file_names(
+        &self,
+        site: &Site,
+        files: &[NewDeployFile],
+    ) -> Result<Vec<String>, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let existing: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(
+            "SELECT f.name, b.digest FROM files f CROSS JOIN versions r CROSS JOIN blobs b \
+             WHERE f.vault = $1 AND f.trashed_at_ms = 0 AND r.file = f.id AND r.number = f.current \
+             AND b.id = r.blob",
+        )
+        .bind(site.vault.id.as_str())
+        .fetch_all(&mut *tx)
+        .await?;
+        tx.rollback().await?;
+        let mut names = HashMap::new();
+        for (name, digest) in existing {
+            let name = String::from_utf8_lossy(&name).into_owned();
+            // Files that a user put into the vault are never adopted, because retention would trash them.
+            if digest.first_chunk().is_some_and(|digest| name.starts_with(&name_prefix(digest))) {
+                names.insert((digest, extension(&name)), name);
+            }
+        }
+        let choose = |file: &NewDeployFile| {
+            let key = (file.digest.to_vec(), extension(file.path.as_str()));
+            names.entry(key).or_insert_with(|| new_file_name(file)).clone()
+        };
+        Ok(files.iter().map(choose).collect())
+    }
+
+    /// Lists the content that must be uploaded for a deploy, each once.
+    pub async fn missing_deploy_files(
+        &self,
+        site: &Site,
+        deploy: &str,
+    ) -> Result<Vec<MissingFile>, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        // Only a file's current version is renewed, so an older one must be uploaded again.
+        let rows: Vec<(Vec<u8>, Vec<u8>)> = sqlx::query_as(concat!(
+            "SELECT d.path, d.name",
+            from_deploy_content!(),
+            " AND (b.id IS NULL OR b.state > 3 OR r.number <> f.current) ORDER BY d.path"
+        ))
+        .bind(deploy)
+        .bind(site.vault.id.as_str())
+        .fetch_all(&mut *tx)
+        .await?;
+        tx.rollback().await?;
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        let mut listed = HashSet::new();
+        let unique = rows.iter().filter(|(_, name)| listed.insert(name));
+        Ok(unique
+            .map(|(path, name)| MissingFile { path: text(path), upload_name: text(name) })
+            .collect())
+    }
+
+    /// Counts a deploy's files by storage state.
+    pub async fn deploy_progress(
+        &self,
+        site: &Site,
+        deploy: &str,
+    ) -> Result<DeployProgress, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let row: ProgressRow = sqlx::query_as(concat!(
+            "SELECT COUNT(CASE WHEN b.id IS NULL OR b.state = 5 THEN 1 END) AS missing, \
+             COUNT(CASE WHEN b.state < 3 THEN 1 END) AS storing, \
+             COUNT(CASE WHEN b.state = 3 AND r.served_at_ms = 0 AND b.certified_at_ms > $3 THEN 1 END) AS warming, \
+             COUNT(CASE WHEN b.state = 4 THEN 1 END) AS failed, \
+             COALESCE(MAX(CASE WHEN b.state IN (1, 2, 4) THEN b.problem END), '') AS problem, \
+             COALESCE(MIN(CASE WHEN b.state = 3 AND b.end_epoch > 0 THEN b.end_epoch END), 0) AS end_epoch",
+            from_deploy_content!()
+        ))
+        .bind(deploy)
+        .bind(site.vault.id.as_str())
+        .bind(sql(now_ms().saturating_sub(MAX_WARMING_MS)))
+        .fetch_one(&mut *tx)
+        .await?;
+        tx.rollback().await?;
+        let small = |value: i64| u32::try_from(value).unwrap_or(u32::MAX);
+        Ok(DeployProgress {
+            missing: small(row.missing),
+            storing: small(row.storing),
+            warming: small(row.warming),
+            failed: small(row.failed),
+            problem: row.problem,
+            end_epoch: small(row.end_epoch),
+        })
+    }
+
+    /// Returns the cost in FROST of the deploy's content that was uploaded since `since_ms`.
+    pub(super) async fn deploy_cost(
+        &self,
+        site: &Site,
+        deploy: &str,
+        since_ms: u64,
+    ) -> Result<u64, StoreError> {
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let cost: i64 = sqlx::query_scalar(concat!(
+            "SELECT CAST(COALESCE(SUM(cost_frost), 0) AS BIGINT) FROM (SELECT DISTINCT b.id, b.cost_frost",
+            from_deploy_content!(),
+            " AND b.received_at_ms + 0 >= $3) uploaded"
+        ))
+        .bind(deploy)
+        .bind(site.vault.id.as_str())
+        .bind(sql(since_ms))
+        .fetch_one(&mut *tx)
+        .await?;
+        tx.rollback().await?;
+        Ok(number(cost))
+    }
+}
+
+/// Returns the extension, which decides the media type.
+fn extension(path: &str) -> String {
+    let name = path.rsplit('/').next().unwrap_or_default();
+    name.rsplit_once('.').map_or_else(String::new, |(_, extension)| extension.to_lowercase())
+}
+
+fn name_prefix(digest: &[u8; 8]) -> String {
+    format!("{}/", HEXLOWER.encode(digest))
+}
+
+/// Names content by its hash and its first path, so that analytics and audit entries are readable.
+fn new_file_name(file: &NewDeployFile) -> String {
+    let prefix = name_prefix(file.digest.first_chunk().expect("a digest has 32 bytes"));
+    let (path, whole) = (file.path.as_str(), format!("{prefix}{}", file.path));
+    match FileName::parse(&whole) {
+        Ok(_) => whole,
+        Err(_) => format!("{prefix}{}", path.rsplit('/').next().unwrap_or(path)),
+    }
+}

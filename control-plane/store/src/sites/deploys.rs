@@ -1,0 +1,213 @@
+//! Creating, finding and deleting deploys.
+
+use serde_json::json;
+use sqlx::AnyConnection;
+use wcdn_proto::site::is_asset_path;
+
+use super::{
+    DELETED, SiteResult, invalidate, lock,
+    model::{Deploy, NewDeploy, Site, SiteRefused},
+    record, retention,
+};
+use crate::{
+    ROWS, Store, StoreError, Tx,
+    audit::{author::Author, model::AuditAction},
+    base32,
+    db::{row::from_row, statement::Statement, transaction::retry_deadlocks},
+    files::names,
+    now_ms, number, sql,
+};
+
+/// How long a deploy that is never published is kept.
+const UNPUBLISHED_LIFETIME_MS: u64 = 24 * 3_600_000;
+
+/// Length of a deploy ID. With `--` and a site name it must fit one DNS label.
+const ID_LENGTH: usize = 12;
+
+from_row! {
+    struct Row {
+        id: String,
+        number: i64,
+        base: String,
+        preview: i64,
+        message: String,
+        files: i64,
+        bytes: i64,
+        cost_frost: i64,
+        created_at_ms: i64,
+        created_by: String,
+        published_at_ms: i64,
+    }
+}
+
+/// Selects the deploys of the vault `$1` that are not deleted.
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            "SELECT id, number, base, preview, message, files, bytes, cost_frost, created_at_ms, \
+             created_by, published_at_ms FROM deploys WHERE vault = $1 AND remove_at_ms <> 1 ",
+            $rest
+        )
+    };
+}
+
+impl From<Row> for Deploy {
+    fn from(row: Row) -> Self {
+        Self {
+            id: row.id,
+            number: number(row.number),
+            base: row.base,
+            is_preview: row.preview != 0,
+            is_published: row.published_at_ms > 0,
+            message: row.message,
+            files: u32::try_from(row.files).unwrap_or(u32::MAX),
+            bytes: number(row.bytes),
+            cost_frost: number(row.cost_frost),
+            created_at_ms: number(row.created_at_ms),
+            created_by: row.created_by,
+        }
+    }
+}
+
+impl Store {
+    /// Finds a deploy of a site.
+    pub async fn deploy(&self, site: &Site, id: &str) -> Result<Option<Deploy>, StoreError> {
+        load(&mut *self.readers.acquire().await?, site, id).await
+    }
+
+    /// Lists a site's deploys with a number below `before`, newest first.
+    pub async fn list_deploys(
+        &self,
+        site: &Site,
+        before: u64,
+        limit: u32,
+    ) -> Result<Vec<Deploy>, StoreError> {
+        let rows: Vec<Row> =
+            sqlx::query_as(select!("AND number < $2 ORDER BY number DESC LIMIT $3"))
+                .bind(site.vault.id.as_str())
+                .bind(sql(before))
+                .bind(i64::from(limit))
+                .fetch_all(&self.readers)
+                .await?;
+        Ok(rows.into_iter().map(Deploy::from).collect())
+    }
+
+    /// Stores the manifest of a new deploy. Edges are not affected.
+    pub async fn add_deploy(
+        &self,
+        site: &Site,
+        new: &NewDeploy,
+        author: &Author,
+    ) -> SiteResult<Deploy> {
+        let names = self.choose_file_names(site, &new.files).await?;
+        retry_deadlocks(|| self.try_add_deploy(site, new, &names, author)).await
+    }
+
+    async fn try_add_deploy(
+        &self,
+        site: &Site,
+        new: &NewDeploy,
+        names: &[String],
+        author: &Author,
+    ) -> SiteResult<Deploy> {
+        let mut id = base32::encode(&rand::random::<[u8; 10]>());
+        id.truncate(ID_LENGTH);
+        let mut tx = self.write().await?;
+        let Some(site) = lock(&mut tx, site).await? else {
+            return Ok(Err(SiteRefused::NoSite(site.name.clone())));
+        };
+        let count = "UPDATE sites SET deploys = deploys + 1 WHERE name = $1 RETURNING deploys";
+        let count: i64 = sqlx::query_scalar(count).bind(&site.name).fetch_one(&mut *tx).await?;
+        let (now, bytes) =
+            (now_ms(), new.files.iter().map(|it| it.size).fold(0, u64::saturating_add));
+        sqlx::query(
+            "INSERT INTO deploys (id, vault, number, base, preview, message, redirects, headers, files, \
+             bytes, cost_frost, created_at_ms, created_by, published_at_ms, fallback_until_ms, remove_at_ms) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $12, 0, 0, $13)",
+        )
+        .bind(&id)
+        .bind(site.vault.id.as_str())
+        .bind(count)
+        .bind(&site.live)
+        .bind(i64::from(new.is_preview))
+        .bind(&new.message)
+        .bind(&new.redirects[..])
+        .bind(&new.headers[..])
+        .bind(sql(new.files.len() as u64))
+        .bind(sql(bytes))
+        .bind(sql(now))
+        .bind(&author.name)
+        .bind(sql(now + UNPUBLISHED_LIFETIME_MS))
+        .execute(&mut *tx)
+        .await?;
+        let entries: Vec<_> = new.files.iter().zip(names).collect();
+        for entries in entries.chunks(ROWS) {
+            let insert = "INSERT INTO deploy_files (deploy, path, name, digest, is_asset) VALUES ";
+            let mut insert = Statement::new(&tx, insert);
+            insert.rows(entries, |row, (file, name)| {
+                row.bind(id.clone())
+                    .bind(file.path.as_str().as_bytes().to_vec())
+                    .bind(name.as_bytes().to_vec())
+                    .bind(file.digest.to_vec())
+                    .bind(i64::from(is_asset_path(file.path.as_str())));
+            });
+            insert.build().execute(&mut *tx).await?;
+        }
+        retention::limit_unpublished(&mut tx, &site).await?;
+        let deploy =
+            load(&mut tx, &site, &id).await?.ok_or(StoreError::Damaged { what: "deploy" })?;
+        tx.commit().await?;
+        Ok(Ok(deploy))
+    }
+
+    /// Deletes a deploy that is not live.
+    pub async fn remove_deploy(&self, site: &Site, id: &str, author: &Author) -> SiteResult<()> {
+        retry_deadlocks(|| async {
+            let mut tx = self.write().await?;
+            let (site, deploy) = match lock_with_deploy(&mut tx, site, id).await? {
+                Ok(locked) => locked,
+                Err(refused) => return Ok(Err(refused)),
+            };
+            if site.live == deploy.id {
+                return Ok(Err(SiteRefused::Live(deploy.id)));
+            }
+            sqlx::query(
+                "UPDATE deploys SET remove_at_ms = $1, fallback_until_ms = 0 WHERE id = $2",
+            )
+            .bind(DELETED)
+            .bind(id)
+            .execute(&mut *tx)
+            .await?;
+            invalidate::replace_fallback_tag(&mut tx, site.vault.id.as_str()).await?;
+            names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
+            let detail = json!({"deploy": id});
+            record(&mut tx, AuditAction::SITE_DEPLOY_DELETE, &site, detail, author).await?;
+            tx.commit().await?;
+            Ok(Ok(()))
+        })
+        .await
+    }
+}
+
+/// Locks a site, and returns its current state and that of one of its deploys.
+pub(super) async fn lock_with_deploy(
+    tx: &mut Tx,
+    site: &Site,
+    id: &str,
+) -> SiteResult<(Site, Deploy)> {
+    let Some(site) = lock(tx, site).await? else {
+        return Ok(Err(SiteRefused::NoSite(site.name.clone())));
+    };
+    let deploy = load(tx, &site, id).await?;
+    Ok(deploy.map(|deploy| (site, deploy)).ok_or_else(|| SiteRefused::NoDeploy(id.to_owned())))
+}
+
+async fn load(
+    conn: &mut AnyConnection,
+    site: &Site,
+    id: &str,
+) -> Result<Option<Deploy>, StoreError> {
+    let select = sqlx::query_as(select!("AND id = $2")).bind(site.vault.id.as_str()).bind(id);
+    let row: Option<Row> = select.fetch_optional(conn).await?;
+    Ok(row.map(Deploy::from))
+}

@@ -1,0 +1,56 @@
+//! Invalidation of the routes and manifests that edges have cached.
+//!
+//! An event for the site's vault ID makes edges look up the routes of all its host names again. A route names its manifests by tags,
+//! so edges reload a manifest only if its tag was replaced.
+
+use std::collections::BTreeSet;
+
+use wcdn_proto::{Name, NameKey, NameTarget};
+
+use crate::{ROWS, StoreError, Tx, base32, db::statement::Statement};
+
+pub(super) fn new_tag() -> String {
+    base32::encode(&rand::random::<[u8; 10]>())
+}
+
+/// Makes edges reload the assets that a site serves from other deploys, once they are notified of the vault.
+pub(super) async fn replace_fallback_tag(tx: &mut Tx, vault: &str) -> Result<(), StoreError> {
+    let update = sqlx::query("UPDATE sites SET fallback_tag = $1 WHERE vault = $2");
+    update.bind(new_tag()).bind(vault).execute(&mut **tx).await?;
+    Ok(())
+}
+
+/// Invalidates the manifests that contain any of these changed files, given by vault ID and name. Returns the events to publish.
+pub(crate) async fn for_changed_files(
+    tx: &mut Tx,
+    files: &[(String, Vec<u8>)],
+) -> Result<Vec<Name>, StoreError> {
+    let mut changed = BTreeSet::new();
+    for files in files.chunks(ROWS) {
+        let mut select = Statement::new(tx, "SELECT vault FROM sites WHERE vault IN ");
+        select.list(files.iter().map(|(vault, _)| vault.clone()).collect::<BTreeSet<_>>());
+        for vault in select.build_scalar::<String>().fetch_all(&mut **tx).await? {
+            let mut select = Statement::new(
+                tx,
+                "SELECT p.id FROM deploy_files d CROSS JOIN deploys p WHERE p.id = d.deploy \
+                 AND p.published_at_ms + p.fallback_until_ms > 0 AND p.vault = ",
+            );
+            select.bind(vault.clone()).push(" AND d.name IN ");
+            select.list(files.iter().filter(|it| it.0 == vault).map(|it| it.1.clone()));
+            select.push(" LIMIT 1");
+            if select.build_scalar::<String>().fetch_optional(&mut **tx).await?.is_some() {
+                changed.insert(vault);
+            }
+        }
+    }
+    for vault in &changed {
+        let update =
+            sqlx::query("UPDATE sites SET content_tag = $1, fallback_tag = $1 WHERE vault = $2");
+        update.bind(new_tag()).bind(vault).execute(&mut **tx).await?;
+    }
+    let event = |vault: &String| Name {
+        key: NameKey::of_vault(vault),
+        leads_to: Some(NameTarget::ChangedVault),
+    };
+    Ok(changed.iter().map(event).collect())
+}

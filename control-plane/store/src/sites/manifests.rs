@@ -1,0 +1,141 @@
+//! The manifests that edges load, and their IDs.
+
+use std::collections::BTreeMap;
+
+use wcdn_proto::pb::{
+    edge::v1::{ManifestFile, SiteRoute},
+    event::v1::NamedFile,
+};
+
+use super::{
+    content::from_deploy_content,
+    model::{MAX_DEPLOY_FILES, Site},
+};
+use crate::{Store, StoreError, Tx, db::row::from_row, files::media_type};
+
+/// Maximum number of other deploys whose assets a site serves.
+const MAX_FALLBACK_DEPLOYS: i64 = 10;
+
+/// The end of a fallback manifest's ID.
+const FALLBACK_SUFFIX: &str = "-fallback";
+
+/// The files and rules of a deploy, or the assets that other deploys add to it.
+#[derive(Debug, Default)]
+pub struct Manifest {
+    pub redirects: Vec<u8>,
+    pub headers: Vec<u8>,
+    pub files: Vec<ManifestFile>,
+}
+
+from_row! {
+    struct Row {
+        path: Vec<u8>,
+        file: String,
+        number: i64,
+        media_type: String,
+        content: Vec<u8>,
+    }
+}
+
+/// Selects the stored files of the deploy `$1` in the vault `$2`.
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            "SELECT d.path, f.id AS file, r.number, r.media_type, b.content",
+            from_deploy_content!(),
+            " AND COALESCE(b.state, 0) = 3",
+            $rest
+        )
+    };
+}
+
+impl From<Row> for ManifestFile {
+    fn from(row: Row) -> Self {
+        let path = String::from_utf8_lossy(&row.path).into_owned();
+        let file = NamedFile {
+            content: row.content.into(),
+            file: row.file,
+            version: u32::try_from(row.number).unwrap_or(u32::MAX),
+            media_type: media_type::for_name(&row.media_type, &path),
+        };
+        Self { path, file: Some(file) }
+    }
+}
+
+impl Site {
+    /// Returns the route of the site's own host names, if it has a live deploy.
+    pub fn live_route(&self) -> Option<SiteRoute> {
+        (!self.live.is_empty()).then(|| SiteRoute {
+            fallback_manifest: format!("{}-{}{FALLBACK_SUFFIX}", self.live, self.fallback_tag),
+            noindex: false,
+            ..self.deploy_route(&self.live)
+        })
+    }
+
+    /// Returns the route of one deploy's host name.
+    pub fn deploy_route(&self, deploy: &str) -> SiteRoute {
+        let manifest = format!("{deploy}-{}", self.content_tag);
+        SiteRoute { manifest, fallback_manifest: String::new(), noindex: true }
+    }
+}
+
+impl Store {
+    /// Loads a manifest in its current state, which is at least as new as the tag in its ID. Returns `None` if its deploy was deleted.
+    pub async fn manifest(&self, id: &str) -> Result<Option<Manifest>, StoreError> {
+        let deploy = id.split('-').next().unwrap_or_default();
+        let mut tx = self.begin_index_scan_snapshot().await?;
+        let found: Option<(String, Vec<u8>, Vec<u8>)> = sqlx::query_as(
+            "SELECT vault, redirects, headers FROM deploys WHERE id = $1 AND remove_at_ms = 0",
+        )
+        .bind(deploy)
+        .fetch_optional(&mut *tx)
+        .await?;
+        let Some((vault, redirects, headers)) = found else { return Ok(None) };
+        let manifest = if id.ends_with(FALLBACK_SUFFIX) {
+            Manifest {
+                files: fallback_files(&mut tx, &vault, deploy).await?,
+                ..Manifest::default()
+            }
+        } else {
+            let select = sqlx::query_as(select!("")).bind(deploy).bind(&vault);
+            let rows: Vec<Row> = select.fetch_all(&mut *tx).await?;
+            Manifest { redirects, headers, files: rows.into_iter().map(Into::into).collect() }
+        };
+        tx.rollback().await?;
+        Ok(Some(manifest))
+    }
+}
+
+/// Returns the assets that `base` lacks. The live deploy is a source too, because an edge may not have switched to it yet.
+async fn fallback_files(
+    tx: &mut Tx,
+    vault: &str,
+    base: &str,
+) -> Result<Vec<ManifestFile>, StoreError> {
+    let sources: Vec<String> = sqlx::query_scalar(
+        "SELECT p.id FROM sites s CROSS JOIN deploys p WHERE s.vault = $1 AND p.vault = $1 \
+         AND p.id <> $2 AND (p.id = s.live OR p.fallback_until_ms > 0) \
+         ORDER BY CASE WHEN p.id IN (s.live, s.announced) THEN 0 ELSE 1 END, p.fallback_until_ms DESC LIMIT $3",
+    )
+    .bind(vault)
+    .bind(base)
+    .bind(MAX_FALLBACK_DEPLOYS)
+    .fetch_all(&mut **tx)
+    .await?;
+    let mut files = BTreeMap::new();
+    for source in sources {
+        let rows: Vec<Row> = sqlx::query_as(select!(
+            " AND d.is_asset = 1 \
+             AND NOT EXISTS (SELECT 1 FROM deploy_files e WHERE e.deploy = $3 AND e.path = d.path)"
+        ))
+        .bind(source)
+        .bind(vault)
+        .bind(base)
+        .fetch_all(&mut **tx)
+        .await?;
+        for row in rows.into_iter().take(MAX_DEPLOY_FILES - files.len()) {
+            files.entry(row.path.clone()).or_insert(row);
+        }
+    }
+    Ok(files.into_values().map(Into::into).collect())
+}

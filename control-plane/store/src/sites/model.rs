@@ -1,0 +1,97 @@
+//! Sites and their deploys.
+
+use crate::{
+    files::model::FileName,
+    vaults::{VaultRefused, model::Vault},
+};
+
+/// Maximum number of files in a deploy.
+pub const MAX_DEPLOY_FILES: usize = 50_000;
+
+/// A website with its own host name.
+#[derive(Debug, Clone)]
+pub struct Site {
+    /// The first label of its host name.
+    pub name: String,
+    /// The vault that stores its content and decides who may access it.
+    pub vault: Vault,
+    /// ID of the live deploy; empty before the first one.
+    pub live: String,
+    /// Changes whenever a file that a published deploy uses changes.
+    pub content_tag: String,
+    /// Changes whenever the assets of other deploys that the site serves change.
+    pub fallback_tag: String,
+    pub created_at_ms: u64,
+    pub deployed_at_ms: u64,
+}
+
+/// An immutable version of a site.
+#[derive(Debug, Clone)]
+pub struct Deploy {
+    pub id: String,
+    /// Position among the site's deploys, from 1.
+    pub number: u64,
+    /// ID of the deploy that it replaces when it first goes live.
+    pub base: String,
+    /// Whether it was created as a preview and has never been live.
+    pub is_preview: bool,
+    pub is_published: bool,
+    pub message: String,
+    pub files: u32,
+    pub bytes: u64,
+    /// 0 until it is published.
+    pub cost_frost: u64,
+    pub created_at_ms: u64,
+    pub created_by: String,
+}
+
+/// A validated request for a deploy.
+#[derive(Debug)]
+pub struct NewDeploy {
+    pub files: Vec<NewDeployFile>,
+    pub redirects: Vec<u8>,
+    pub headers: Vec<u8>,
+    pub message: String,
+    pub is_preview: bool,
+}
+
+/// One entry of a manifest.
+#[derive(Debug)]
+pub struct NewDeployFile {
+    pub path: FileName,
+    pub digest: [u8; 32],
+    pub size: u64,
+}
+
+/// The storage state of a deploy's files.
+#[derive(Debug, Clone, Default)]
+pub struct DeployProgress {
+    /// Files that are not uploaded, were deleted or have expired.
+    pub missing: u32,
+    /// Files on their way to Walrus.
+    pub storing: u32,
+    /// Files that were just stored, and that a region has not fetched yet.
+    pub warming: u32,
+    pub failed: u32,
+    /// Why one of the files is delayed or has failed.
+    pub problem: String,
+    /// The earliest end epoch of the stored files; 0 if unknown.
+    pub end_epoch: u32,
+}
+
+/// The reason why a change to a site is rejected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SiteRefused {
+    /// The name is in use, or reserved for another owner.
+    NameTaken(String),
+    /// The site's vault cannot be created.
+    Vault(VaultRefused),
+    /// The site with this name was deleted.
+    NoSite(String),
+    /// The deploy with this ID was deleted.
+    NoDeploy(String),
+    /// The live deploy is not the expected one.
+    Conflict { live: String },
+    /// The deploy with this ID is live.
+    Live(String),
+}

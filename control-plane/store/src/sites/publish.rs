@@ -1,0 +1,160 @@
+//! Switching a site to another deploy.
+//!
+//! Edges switch at slightly different times, and browsers keep old pages open. A site therefore also serves the assets of the deploy
+//! that is about to go live, and of those that were live recently.
+
+use serde_json::json;
+use wcdn_proto::site::lookup_name;
+
+use super::{
+    SiteResult,
+    deploys::lock_with_deploy,
+    invalidate,
+    model::{Deploy, Site, SiteRefused},
+    record, retention,
+};
+use crate::{
+    Store, StoreError, Tx,
+    audit::{author::Author, model::AuditAction},
+    db::transaction::retry_deadlocks,
+    files::names,
+    now_ms, sql,
+};
+
+/// How long the assets of an announced deploy are served if it does not go live.
+const ANNOUNCEMENT_MS: u64 = 60_000;
+
+/// How long the assets of a replaced deploy are served.
+const REPLACED_ASSETS_MS: u64 = 7 * 86_400_000;
+
+impl Store {
+    /// Makes the site serve the assets of a deploy that is about to replace `expected_live`.
+    pub async fn announce_deploy(
+        &self,
+        site: &Site,
+        id: &str,
+        expected_live: &str,
+    ) -> SiteResult<()> {
+        retry_deadlocks(|| async {
+            let mut tx = self.write().await?;
+            let site = match lock_with_deploy(&mut tx, site, id).await? {
+                Ok((site, _)) if site.live == expected_live || site.live == id => site,
+                Ok((site, _)) => return Ok(Err(SiteRefused::Conflict { live: site.live })),
+                Err(refused) => return Ok(Err(refused)),
+            };
+            // The manifest takes the latest times first, so the announced deploy must not lose to many replaced ones.
+            sqlx::query("UPDATE sites SET announced = $1 WHERE name = $2")
+                .bind(id)
+                .bind(&site.name)
+                .execute(&mut *tx)
+                .await?;
+            serve_assets_until(&mut tx, &site, id, now_ms() + ANNOUNCEMENT_MS).await?;
+            names::enqueue_vault(&mut tx, &[site.vault.id.as_str()]).await?;
+            tx.commit().await?;
+            Ok(Ok(()))
+        })
+        .await
+    }
+
+    /// Publishes a deploy. It goes live in place of `replaces`, or is only served as a preview if that is `None`.
+    ///
+    /// At most `retained` deploys that were live, and as many previews, are kept.
+    pub async fn publish_deploy(
+        &self,
+        site: &Site,
+        deploy: &Deploy,
+        replaces: Option<&str>,
+        retained: u32,
+        author: &Author,
+    ) -> SiteResult<(Site, Deploy)> {
+        let cost_frost = match deploy.is_published {
+            true => deploy.cost_frost,
+            false => self.deploy_cost(site, &deploy.id, deploy.created_at_ms).await?,
+        };
+        retry_deadlocks(|| async {
+            let mut tx = self.write().await?;
+            let (mut site, mut deploy) = match lock_with_deploy(&mut tx, site, &deploy.id).await? {
+                Ok(locked) => locked,
+                Err(refused) => return Ok(Err(refused)),
+            };
+            let action = match replaces {
+                // A concurrent call did the same.
+                _ if site.live == deploy.id => return Ok(Ok((site, deploy))),
+                None if deploy.is_published => return Ok(Ok((site, deploy))),
+                None => AuditAction::SITE_PREVIEW,
+                Some(live) if live != site.live => {
+                    return Ok(Err(SiteRefused::Conflict { live: site.live }));
+                }
+                Some(_) if deploy.is_published && !deploy.is_preview => AuditAction::SITE_ROLLBACK,
+                Some(_) => AuditAction::SITE_DEPLOY,
+            };
+            let (now, previous) = (now_ms(), site.live.clone());
+            if action == AuditAction::SITE_DEPLOY {
+                (deploy.base, deploy.is_preview) = (previous.clone(), false);
+            }
+            (deploy.is_published, deploy.cost_frost) = (true, cost_frost);
+            sqlx::query(
+                "UPDATE deploys SET published_at_ms = $1, cost_frost = $2, base = $3, preview = $4, \
+                 remove_at_ms = 0, fallback_until_ms = 0 WHERE id = $5",
+            )
+            .bind(sql(now))
+            .bind(sql(cost_frost))
+            .bind(&deploy.base)
+            .bind(i64::from(deploy.is_preview))
+            .bind(&deploy.id)
+            .execute(&mut *tx)
+            .await?;
+            if replaces.is_some() {
+                sqlx::query("UPDATE sites SET live = $1, deployed_at_ms = $2 WHERE name = $3")
+                    .bind(&deploy.id)
+                    .bind(sql(now))
+                    .bind(&site.name)
+                    .execute(&mut *tx)
+                    .await?;
+                serve_assets_until(&mut tx, &site, &previous, now + REPLACED_ASSETS_MS).await?;
+                (site.live, site.deployed_at_ms) = (deploy.id.clone(), now);
+            }
+            retention::limit_published(&mut tx, &site, &deploy, retained).await?;
+            // Edges may have cached that a host name has no site, which the vault's ID does not invalidate.
+            let mut hosts = vec![site.name.clone(), format!("{}--{}", deploy.id, site.name)];
+            if previous.is_empty() {
+                hosts.extend(custom_hosts(&mut tx, &site).await?);
+            }
+            let hosts: Vec<String> = hosts.iter().map(|host| lookup_name(host)).collect();
+            let changed = hosts.iter().map(String::as_str).chain([site.vault.id.as_str()]);
+            names::enqueue_vault(&mut tx, &changed.collect::<Vec<_>>()).await?;
+            let detail = json!({
+                "deploy": deploy.id,
+                "previous": previous,
+                "message": deploy.message,
+                "files": deploy.files,
+            });
+            record(&mut tx, action, &site, detail, author).await?;
+            tx.commit().await?;
+            Ok(Ok((site, deploy)))
+        })
+        .await
+    }
+}
+
+/// Extends the time for which a site serves the assets of a deploy.
+async fn serve_assets_until(
+    tx: &mut Tx,
+    site: &Site,
+    deploy: &str,
+    until_ms: u64,
+) -> Result<(), StoreError> {
+    sqlx::query(
+        "UPDATE deploys SET fallback_until_ms = $1 WHERE id = $2 AND fallback_until_ms < $1",
+    )
+    .bind(sql(until_ms))
+    .bind(deploy)
+    .execute(&mut **tx)
+    .await?;
+    invalidate::replace_fallback_tag(tx, site.vault.id.as_str()).await
+}
+
+async fn custom_hosts(tx: &mut Tx, site: &Site) -> Result<Vec<String>, StoreError> {
+    let select = sqlx::query_scalar("SELECT host FROM domains WHERE vault = $1");
+    Ok(select.bind(site.vault.id.as_str()).fetch_all(&mut **tx).await?)
+}

@@ -1,0 +1,181 @@
+use std::{sync::Arc, time::Duration};
+
+use wcdn_gossip::frame::SigningKey;
+
+use super::{
+    model::{Deploy, NewDeploy, NewDeployFile},
+    *,
+};
+use crate::{
+    files::{
+        log_change::FileDeletion,
+        model::{FileName, NewVersion, ReceivedBlob},
+    },
+    fixtures::upload,
+    log::{
+        Most,
+        model::{Action, Request},
+    },
+    now_ms,
+    testing::{Backend, StoreExt as _, TestStore, on_both},
+    uploads::tests::whole,
+    vaults::model::VaultId,
+};
+
+on_both!(
+    edges_get_the_assets_of_the_next_and_previous_deploy,
+    retention_trashes_only_content_that_no_deploy_uses,
+    deleting_a_file_invalidates_the_manifest,
+);
+
+struct Scene {
+    _fresh: TestStore,
+    store: Store,
+    template: NewVersion,
+}
+
+fn author() -> Author {
+    Author::internal("test")
+}
+
+impl Scene {
+    async fn new(on: Backend) -> Self {
+        let (fresh, store) = on.store().await;
+        let template = whole(&store, &upload("one")).await;
+        let other = store.vault(template.vault.as_str()).await.unwrap().unwrap();
+        let vault = Vault { id: VaultId::new(1), name: "site-www".to_owned(), ..other };
+        store.add_site("www", &vault, &author()).await.unwrap().unwrap();
+        Self { _fresh: fresh, store, template: NewVersion { vault: vault.id, ..template } }
+    }
+
+    async fn site(&self) -> Site {
+        self.store.site("www").await.unwrap().unwrap()
+    }
+
+    /// Creates a deploy and stores its missing files. Returns it with the number of uploads.
+    async fn upload(&self, files: &[(&str, u8)]) -> (Deploy, usize) {
+        let file = |&(path, byte): &(&str, u8)| NewDeployFile {
+            path: FileName::parse(path).unwrap(),
+            digest: [byte; 32],
+            size: 1,
+        };
+        let new = NewDeploy {
+            files: files.iter().map(file).collect(),
+            redirects: Vec::new(),
+            headers: Vec::new(),
+            message: String::new(),
+            is_preview: false,
+        };
+        let site = self.site().await;
+        let deploy = self.store.add_deploy(&site, &new, &author()).await.unwrap().unwrap();
+        let missing = self.store.missing_deploy_files(&site, &deploy.id).await.unwrap();
+        for file in &missing {
+            let byte = files.iter().find(|it| it.0 == file.path).unwrap().1;
+            let blob = ReceivedBlob {
+                id: wcdn_proto::BlobId::from_bytes([byte; 32]),
+                digest: [byte; 32],
+                spool: format!("place-{byte}"),
+                ..self.template.blob.clone()
+            };
+            let name = FileName::parse(&file.upload_name).unwrap();
+            let version = NewVersion { name, blob, ..self.template.clone() };
+            self.store.add_version(&version).await.unwrap().unwrap();
+        }
+        let certify = "UPDATE blobs SET state = 3, content = id, spool = '', end_epoch = 9, \
+            cost_frost = 5 WHERE state = 1";
+        self.store.run(certify).await;
+        let progress = self.store.deploy_progress(&site, &deploy.id).await.unwrap();
+        assert_eq!((progress.missing, progress.storing, progress.end_epoch), (0, 0, 9));
+        (deploy, missing.len())
+    }
+
+    async fn publish(&self, deploy: &Deploy) -> Deploy {
+        let (site, author) = (self.site().await, author());
+        let published = self.store.publish_deploy(&site, deploy, Some(&site.live), 2, &author);
+        published.await.unwrap().unwrap().1
+    }
+
+    /// Returns the paths in the live manifest and in the fallback manifest.
+    async fn served(&self) -> [Vec<String>; 2] {
+        let route = self.site().await.live_route().unwrap();
+        let paths = async |id: &str| {
+            let files = self.store.manifest(id).await.unwrap().unwrap().files;
+            let mut paths: Vec<String> = files.into_iter().map(|file| file.path).collect();
+            paths.sort();
+            paths
+        };
+        [paths(&route.manifest).await, paths(&route.fallback_manifest).await]
+    }
+
+    async fn prune(&self, days_ahead: u64) {
+        let fence = self.store.take_job("prune", "test", Duration::ZERO).await.unwrap().unwrap();
+        let now = now_ms() + days_ahead * 86_400_000;
+        while self.store.prune_deploys(now, fence).await.unwrap() {}
+    }
+
+    /// Returns the IDs and original paths of the vault's files outside the trash.
+    async fn files(&self) -> Vec<(String, String)> {
+        let select =
+            "SELECT id, SUBSTR(folded, 18) FROM files WHERE trashed_at_ms = 0 ORDER BY name";
+        sqlx::query_as(select).fetch_all(&self.store.readers).await.unwrap()
+    }
+}
+
+async fn edges_get_the_assets_of_the_next_and_previous_deploy(on: Backend) {
+    let scene = Scene::new(on).await;
+    let (first, uploads) =
+        scene.upload(&[("index.html", 1), ("old.html", 1), ("a.js", 2), ("a.pdf", 3)]).await;
+    assert_eq!((uploads, scene.publish(&first).await.cost_frost), (3, 15));
+    let old = vec!["a.js", "a.pdf", "index.html", "old.html"];
+    let (second, uploads) = scene.upload(&[("index.html", 1), ("b.js", 4)]).await;
+    assert_eq!(uploads, 1);
+    assert_eq!(scene.served().await, [old.clone(), vec![]]);
+
+    let site = scene.site().await;
+    scene.store.announce_deploy(&site, &second.id, &first.id).await.unwrap().unwrap();
+    assert_eq!(scene.served().await, [old, vec!["b.js"]]);
+    scene.publish(&second).await;
+    assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec!["a.js"]]);
+    let lagging = scene.store.manifest(&site.live_route().unwrap().fallback_manifest).await;
+    assert_eq!(lagging.unwrap().unwrap().files[0].path, "b.js");
+
+    let before = scene.site().await.live_route();
+    scene.prune(6).await;
+    assert_eq!(scene.site().await.live_route(), before);
+    scene.prune(8).await;
+    assert_ne!(scene.site().await.live_route(), before);
+    assert_eq!(scene.served().await, [vec!["b.js", "index.html"], vec![]]);
+}
+
+async fn retention_trashes_only_content_that_no_deploy_uses(on: Backend) {
+    let scene = Scene::new(on).await;
+    for (name, byte) in [("a.js", 2), ("b.js", 3), ("c.js", 4)] {
+        scene.publish(&scene.upload(&[("index.html", 1), (name, byte)]).await.0).await;
+    }
+    scene.upload(&[("index.html", 1), ("abandoned.js", 5)]).await;
+    let paths = async || scene.files().await.into_iter().map(|file| file.1).collect::<Vec<_>>();
+    scene.prune(0).await;
+    assert_eq!(paths().await, ["index.html", "b.js", "c.js", "abandoned.js"]);
+    scene.prune(2).await;
+    assert_eq!(paths().await, ["index.html", "b.js", "c.js"]);
+    let site = scene.site().await;
+    assert_eq!(scene.store.list_deploys(&site, u64::MAX, 9).await.unwrap().len(), 2);
+
+    scene.store.remove_site(&site, &author()).await.unwrap().unwrap();
+    assert!(scene.store.manifest(&site.live).await.unwrap().is_none());
+    scene.prune(0).await;
+    assert!(paths().await.is_empty());
+}
+
+async fn deleting_a_file_invalidates_the_manifest(on: Backend) {
+    let scene = Scene::new(on).await;
+    scene.publish(&scene.upload(&[("index.html", 1), ("a.js", 2)]).await.0).await;
+    let before = scene.site().await.live_route().unwrap();
+    let deletion = FileDeletion::Files(vec![scene.files().await[1].0.parse().unwrap()]);
+    let request = Request { action: Action::DeleteFiles(deletion), by: author(), token: None };
+    let (key, most) =
+        (Arc::new(SigningKey::from_seed(&[7; 32])), Most { blocks: 1, pins: 1, keys: 1 });
+    scene.store.append(&key, most, &[request]).await.unwrap();
+    assert_ne!(scene.site().await.live_route().unwrap().manifest, before.manifest);
+    assert_eq!(scene.served().await, [vec!["index.html"], vec![]]);
+}
