@@ -1,5 +1,6 @@
 //! Content metadata: media type, `ETag` and source.
 
+pub(crate) mod coding;
 pub mod etag;
 pub mod owner_headers;
 

@@ -3,11 +3,12 @@
 pub mod budget;
 pub mod quilt_index;
 pub(crate) mod sendfile;
+mod variants;
 
 use std::{
     fs::File,
     ops::Range,
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::{Duration, SystemTime},
 };
 
@@ -16,8 +17,9 @@ use http::HeaderValue;
 use wcdn_types::{BlobId, Position};
 
 use self::{
-    budget::Reservation,
+    budget::{Budget, Reservation},
     sendfile::{Charges, SendFile},
+    variants::Variants,
 };
 use crate::{
     content::{
@@ -137,6 +139,8 @@ pub struct Entry {
     held: Arc<Reservation>,
     /// Where it is counted how often it is sent.
     tally: EntryTrafficCounters,
+    /// Compressed variants, each with its own reservation.
+    variants: OnceLock<Box<Variants>>,
 }
 
 /// How long bytes that were not checked are served, here and by caches downstream.
@@ -173,6 +177,7 @@ impl Entry {
             sendfile,
             held: Arc::new(held),
             tally: EntryTrafficCounters::default(),
+            variants: OnceLock::new(),
         }
     }
 
@@ -194,6 +199,7 @@ impl Entry {
             sendfile: SendFile::of(self.record.length),
             held: Arc::clone(&self.held),
             tally: EntryTrafficCounters::default(),
+            variants: OnceLock::new(),
         }
     }
 
@@ -209,6 +215,7 @@ impl Entry {
             sendfile: None,
             held: Arc::new(held),
             tally: EntryTrafficCounters::default(),
+            variants: OnceLock::new(),
         }
     }
 
@@ -223,6 +230,7 @@ impl Entry {
             sendfile: None,
             held: Arc::clone(&self.held),
             tally: EntryTrafficCounters::default(),
+            variants: OnceLock::new(),
         }
     }
 
@@ -297,7 +305,12 @@ impl Entry {
         Arc::strong_count(self) == 1 && Arc::strong_count(&self.held) == 1
     }
 
-    /// What the entry weighs in memory, but for its file.
+    /// Returns whether the entry's memory is charged to `budget`.
+    pub(crate) fn is_charged_to(&self, budget: &Budget) -> bool {
+        self.held.is_from(budget)
+    }
+
+    /// What the entry weighs in memory, but for its file and its variants.
     pub fn weight(&self) -> u64 {
         self.held.bytes()
     }

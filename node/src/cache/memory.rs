@@ -69,7 +69,7 @@ impl Memory {
 
     /// Whether evicting entries would give back so many bytes.
     pub fn can_free(&self, bytes: u64) -> bool {
-        self.entries.may_lose(bytes, Entry::is_idle)
+        self.entries.may_lose(bytes, Entry::evictable_bytes)
     }
 
     /// The entries, one after the other; those that come or go meanwhile may be among them.

@@ -181,12 +181,12 @@ impl<K: Copy + Eq + Hash, V: Clone> S3Fifo<K, V> {
         None
     }
 
-    /// Whether those that `may_go` weigh so much. It looks at no more of them than it takes to know.
-    pub(crate) fn may_lose(&self, weight: u64, may_go: impl Fn(&V) -> bool) -> bool {
+    /// Returns whether the values' `evictable` weights add up to `weight`. Stops as soon as they do.
+    pub(crate) fn may_lose(&self, weight: u64, evictable: impl Fn(&V) -> u64) -> bool {
         let mut lacking = weight;
         self.shards.iter().any(|shard| {
-            shard.0.read().iter().filter(|place| may_go(&place.value)).any(|place| {
-                lacking = lacking.saturating_sub((self.weigh)(&place.value));
+            shard.0.read().iter().any(|place| {
+                lacking = lacking.saturating_sub(evictable(&place.value));
                 lacking == 0
             })
         })

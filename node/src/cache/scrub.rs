@@ -53,13 +53,13 @@ fn note(cache: &Cache, metrics: &CacheMetrics, key: &Key, sound: bool) {
     }
 }
 
-/// Whether an entry is sound. If so, its file is written anew.
+/// Returns whether an entry and its variants are intact. If so, their files are rewritten.
 fn look_at(entry: &Entry) -> bool {
     let is_sound = is_sound(entry);
     if is_sound {
         entry.renew_file();
     }
-    is_sound
+    is_sound && entry.variants().all(|variant| look_at(&variant))
 }
 
 /// Whether the bytes are still those that were admitted.

@@ -19,6 +19,8 @@ pub struct Cache {
     /// Entries held for longer than this have their bytes checked again, one by one, each time
     /// this has passed; 0 means never.
     pub scrub_after: Span,
+    /// Whether responses to `/cdn/{id}` URLs are compressed with Brotli or gzip.
+    pub compress_by_id: bool,
 }
 
 impl Default for Cache {
@@ -28,6 +30,7 @@ impl Default for Cache {
             pinned_memory: ByteSize::mib(64),
             negative_ttl: Span::secs(2),
             scrub_after: Span::secs(6 * 3600),
+            compress_by_id: false,
         }
     }
 }

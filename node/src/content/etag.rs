@@ -1,9 +1,11 @@
-//! Strong `ETag` validators (RFC 9110 §8.8.3).
+//! `ETag` validators (RFC 9110 §8.8.3).
 
 use std::fmt::{Display, Write as _};
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use http::HeaderValue;
+
+use super::coding::Coding;
 
 /// Returns the strong `ETag` for a content ID: the ID in quotes. This is sufficient because the content of an ID never
 /// changes.
@@ -31,6 +33,15 @@ pub fn with_metadata_suffix(etag: &HeaderValue, mark: u32) -> HeaderValue {
     }
     let text = etag.to_str().unwrap_or_default().trim_matches('"');
     self::etag(&format_args!("{text}.{mark:08x}"))
+}
+
+/// Returns the `ETag` of a compressed variant, such as `W/"id.br"`, given that of the uncompressed body.
+///
+/// It is weak because compression levels and encoder versions produce different bytes.
+pub(crate) fn variant_etag(etag: &HeaderValue, coding: Coding) -> HeaderValue {
+    let Some(unclosed) = etag.as_bytes().strip_suffix(b"\"") else { return NONE };
+    let text = [b"W/", unclosed, b".", coding.as_str().as_bytes(), b"\""].concat();
+    HeaderValue::from_maybe_shared(Bytes::from(text)).expect("the suffix is visible ASCII")
 }
 
 #[doc(hidden)]

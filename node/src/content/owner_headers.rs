@@ -8,7 +8,7 @@ use http::{
     header::{CONTENT_DISPOSITION, CONTENT_ENCODING, CONTENT_LANGUAGE},
 };
 
-use super::media_type::content_coding;
+use super::{coding::Coding, media_type::content_coding};
 
 /// Headers that are stored with content.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -70,6 +70,11 @@ impl OwnerHeaders {
     #[deprecated(note = "renamed to `with_identifier`")]
     pub fn named(self, identifier: Option<HeaderValue>) -> Self {
         self.with_identifier(identifier)
+    }
+
+    /// Sets the content encoding, for a variant that the edge compressed.
+    pub(crate) fn with_coding(self, coding: Coding) -> Self {
+        Self { encoding: Some(HeaderValue::from_static(coding.as_str())), ..self }
     }
 
     /// Returns whether the bytes are compressed.

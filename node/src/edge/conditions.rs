@@ -39,15 +39,22 @@ enum Weak {
     DoesNotCount,
 }
 
+impl Weak {
+    /// Removes the `W/` prefix if the comparison ignores it.
+    fn opaque_tag(self, etag: &[u8]) -> &[u8] {
+        etag.strip_prefix(b"W/").filter(|_| self == Self::Counts).unwrap_or(etag)
+    }
+}
+
 fn listed(headers: &HeaderMap, name: &HeaderName, etag: Option<&HeaderValue>, weak: Weak) -> Match {
+    let etag = etag.map(|etag| weak.opaque_tag(etag.as_bytes()));
     for line in headers.get_all(name) {
         for one in line.as_bytes().split(|byte| *byte == b',').map(<[u8]>::trim_ascii) {
             if one == b"*" {
                 return Match::Any;
             }
-            let strong = one.strip_prefix(b"W/").filter(|_| weak == Weak::Counts).unwrap_or(one);
             // Ids have no commas, so splitting at each one loses nothing that could match.
-            if etag.is_some_and(|etag| etag.as_bytes() == strong) {
+            if etag == Some(weak.opaque_tag(one)) {
                 return Match::Listed;
             }
         }

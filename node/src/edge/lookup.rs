@@ -9,6 +9,7 @@ use super::{
     Edge,
     body::Body,
     conditions::{self, Match},
+    encoding,
     error::ServeError,
     ipfs::copies,
     range::{self, Resolved},
@@ -38,8 +39,12 @@ pub(super) fn known(
     content: ContentId,
 ) -> Option<Result<Reply, ServeError>> {
     let found = edge.cache.lookup(&key(&content));
-    match has_already(asked, &found, || etag::etag(&content)) {
-        Some(etag) => Some(Reply::about(edge, content, unchanged(is_checked(&found), etag))),
+    let varies_by_encoding = encoding::is_enabled_by_id(edge, asked);
+    match revalidated_etag(asked, &found, varies_by_encoding, || etag::etag(&content)) {
+        Some(etag) => {
+            let reply = Reply::about(edge, content, unchanged(is_checked(&found), etag));
+            Some(reply.map(|reply| Reply { varies_by_encoding, ..reply }))
+        }
         None => answered(edge, asked, found, content),
     }
 }
@@ -73,6 +78,16 @@ pub(super) fn has_already(
     found: &Lookup,
     validator: impl FnOnce() -> HeaderValue,
 ) -> Option<HeaderValue> {
+    revalidated_etag(asked, found, false, validator)
+}
+
+/// Like [`has_already`], but also matches the `ETag` of a compressed variant if `allows_compression`.
+pub(super) fn revalidated_etag(
+    asked: &Asked,
+    found: &Lookup,
+    allows_compression: bool,
+    validator: impl FnOnce() -> HeaderValue,
+) -> Option<HeaderValue> {
     let headers = &asked.headers;
     if !asked.has_conditions
         || !headers.contains_key(header::IF_NONE_MATCH)
@@ -82,6 +97,11 @@ pub(super) fn has_already(
         return None;
     }
     let etag = Some(validator()).filter(|etag| !etag.is_empty())?;
+    if allows_compression
+        && let Some(etag) = encoding::revalidated_variant(asked, encoding::accepted(asked), &etag)
+    {
+        return Some(etag);
+    }
     (conditions::if_none_match(headers, Some(&etag)) == Match::Listed).then_some(etag)
 }
 

@@ -4,7 +4,7 @@ use std::{collections::VecDeque, ops::Range, sync::Arc};
 
 use http::{
     HeaderMap, HeaderValue, Response, StatusCode,
-    header::{ACCEPT_RANGES, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE},
+    header::{ACCEPT_RANGES, CONTENT_RANGE, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG},
 };
 use parking_lot::Mutex;
 use wcdn_types::{BlobId, ContentId};
@@ -13,6 +13,7 @@ use super::{
     Edge,
     body::Body,
     conditions::{self, Match},
+    encoding,
     error::{Code, ServeError},
     multipart,
     named::{NamedHeaders, ResolvedFile},
@@ -30,6 +31,7 @@ use crate::{
     clients::Account,
     content::{
         Source,
+        coding::AcceptedCodings,
         owner_headers::{self, OwnerHeaders},
     },
     entry::Entry,
@@ -49,6 +51,8 @@ pub(super) struct Reply {
     pub(super) guard: Option<BlocklistGuard>,
     /// The vault and the file that the URL names. The response is counted for them.
     pub(super) file: Option<(Arc<VaultSettings>, Arc<FileVersion>)>,
+    /// Whether the response depends on `Accept-Encoding`.
+    pub(super) varies_by_encoding: bool,
 }
 
 impl Reply {
@@ -73,7 +77,15 @@ impl Reply {
 
 impl From<Response<Body>> for Reply {
     fn from(response: Response<Body>) -> Self {
-        Self { response, hit: None, source: Source::Edge, result: None, guard: None, file: None }
+        Self {
+            response,
+            hit: None,
+            source: Source::Edge,
+            result: None,
+            guard: None,
+            file: None,
+            varies_by_encoding: false,
+        }
     }
 }
 
@@ -151,17 +163,21 @@ enum Window {
 ///
 /// # Errors
 /// Ids that are withheld by now, conditions that fail, and ranges that cannot be satisfied.
-pub(super) fn respond(edge: &Edge, asked: &Asked, found: Found) -> Result<Reply, ServeError> {
+pub(super) fn respond(edge: &Edge, asked: &Asked, mut found: Found) -> Result<Reply, ServeError> {
     let guard = BlocklistGuard::new(&edge.log, found.content)?;
     let (source, result) = (found.facts.source, Some(found.facts.result));
+    let varies_by_encoding = encoding::is_eligible(edge, asked, &found);
+    let accepted =
+        if varies_by_encoding { encoding::accepted(asked) } else { AcceptedCodings::NONE };
     let reply = |(hit, response)| {
         let (guard, file) = (Some(guard), None);
-        Reply { response, hit, source, result, guard, file }
+        Reply { response, hit, source, result, guard, file, varies_by_encoding }
     };
     // A page that says that there is none is sent as a whole, whatever was wanted of the one that is not there.
     if let Some(status) = found.facts.terms.as_ref().map(NamedHeaders::status)
         && status != StatusCode::OK
     {
+        encoding::select_variant(edge, accepted, &mut found);
         return Ok(reply(send(edge, found, status, Window::All)));
     }
     let etag = found.facts.validator();
@@ -172,12 +188,21 @@ pub(super) fn respond(edge: &Edge, asked: &Asked, found: Found) -> Result<Reply,
                 "the If-Match header does not match the current ETag",
             ));
         }
-        match conditions::if_none_match(&asked.headers, etag) {
-            Match::Listed | Match::Any => {
-                return Reply::about(edge, found.content, not_modified(edge, &found.facts));
+        let variant_etag =
+            etag.and_then(|etag| encoding::revalidated_variant(asked, accepted, etag));
+        if variant_etag.is_some() || conditions::if_none_match(&asked.headers, etag) != Match::No {
+            let mut response = not_modified(edge, &found.facts);
+            if let Some(etag) = variant_etag {
+                response.headers_mut().insert(ETAG, etag);
             }
-            Match::No => {}
+            return Ok(Reply {
+                varies_by_encoding,
+                ..Reply::about(edge, found.content, response)?
+            });
         }
+    }
+    if varies_by_encoding {
+        encoding::select_variant(edge, accepted, &mut found);
     }
     let (status, window) = match &asked.byte_range {
         Some(range) => (StatusCode::OK, Window::One(explicit(range, found.length)?)),

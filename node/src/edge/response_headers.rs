@@ -7,13 +7,14 @@ use http::{
     HeaderMap, HeaderName, HeaderValue,
     header::{
         ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG,
-        REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
+        REFERRER_POLICY, VARY, X_CONTENT_TYPE_OPTIONS,
     },
 };
 use wcdn_types::NodeId;
 
 use super::{
     cors::Cors,
+    encoding::ACCEPT_ENCODING,
     named::NamedHeaders,
     outgoing::{SERVER_TIMING, X_REQUEST_ID, line, number_line},
     response::{About, CacheResult, Facts, validators},
@@ -53,6 +54,8 @@ pub(super) struct Hit {
     level: Level,
     log: LogFreshness,
     terms: Option<NamedHeaders>,
+    /// Whether the response has `Vary: accept-encoding`.
+    pub(super) varies_by_encoding: bool,
 }
 
 impl ResponseHeaders {
@@ -104,9 +107,10 @@ impl ResponseHeaders {
                 source: Source::Memory,
                 name_is_immutable: true,
                 terms,
-            } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => {
-                (Some(Hit { entry, level, log, terms }), HeaderMap::new())
-            }
+            } if terms.as_ref().is_none_or(NamedHeaders::has_no_overrides) => (
+                Some(Hit { entry, level, log, terms, varies_by_encoding: false }),
+                HeaderMap::new(),
+            ),
             facts => (None, self.fields(&facts, log)),
         }
     }
@@ -126,6 +130,9 @@ impl ResponseHeaders {
         let mut headers = self.template(hit).fields.clone();
         let about = About::Entry(Arc::clone(&hit.entry));
         individual(&mut headers, &about, hit.terms.as_ref());
+        if hit.varies_by_encoding {
+            headers.insert(VARY, HeaderValue::from_static(ACCEPT_ENCODING));
+        }
         headers
     }
 
@@ -133,7 +140,7 @@ impl ResponseHeaders {
     pub(super) fn write(&self, hit: &Hit, now: SystemTime, to: &mut Vec<u8>) {
         let Template { lines, before_last, .. } = self.template(hit);
         let (mut etag, mut media, mut sandbox) =
-            (hit.entry.etag(), &hit.entry.record().media, SANDBOX);
+            (hit.entry.etag(), &hit.entry.record().media, Some(SANDBOX));
         let mut age = hit.entry.age_at(now).as_secs();
         match &hit.terms {
             None => to.extend_from_slice(lines),
@@ -151,7 +158,7 @@ impl ResponseHeaders {
             line(to, &ETAG, etag.as_bytes());
         }
         line(to, &CONTENT_TYPE, media.as_bytes());
-        if media.is_active() {
+        if let Some(sandbox) = sandbox.filter(|_| media.is_active()) {
             line(to, &CONTENT_SECURITY_POLICY, sandbox.as_bytes());
         }
         for (name, value) in
@@ -160,6 +167,9 @@ impl ResponseHeaders {
             if is_told(&name, hit.terms.as_ref()) {
                 line(to, &name, value.as_bytes());
             }
+        }
+        if hit.varies_by_encoding {
+            line(to, &VARY, ACCEPT_ENCODING.as_bytes());
         }
         number_line(to, &AGE, age);
     }
@@ -204,7 +214,7 @@ fn common(
 /// What is said of one body. Where a name leads to it, that it does so is the news, so the age is that of this answer.
 fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&NamedHeaders>) {
     let (mut etag, mut media, mut sandbox, mut age) =
-        (about.etag(), about.media(), SANDBOX, about.age());
+        (about.etag(), about.media(), Some(SANDBOX), about.age());
     if let Some(terms) = terms {
         headers.insert(CACHE_CONTROL, terms.cache_control().clone());
         headers.extend(terms.referrer_policy().map(|policy| (REFERRER_POLICY, policy)));
@@ -217,7 +227,7 @@ fn individual(headers: &mut HeaderMap, about: &About, terms: Option<&NamedHeader
     };
     if let Some(media) = media {
         headers.insert(CONTENT_TYPE, media.header_value());
-        if media.is_active() {
+        if let Some(sandbox) = sandbox.filter(|_| media.is_active()) {
             headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(sandbox));
         }
     }

@@ -73,6 +73,11 @@ impl Reservation {
         self.shared.used.fetch_sub(surplus, Relaxed);
     }
 
+    /// Returns whether the bytes were taken from `budget`.
+    pub(super) fn is_from(&self, budget: &Budget) -> bool {
+        Arc::ptr_eq(&self.shared, &budget.shared)
+    }
+
     /// Bytes taken.
     pub fn bytes(&self) -> u64 {
         self.bytes

@@ -1,0 +1,151 @@
+//! Threads that run compression jobs within the cache's memory budget.
+
+use std::{
+    io,
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::{
+        Arc, Weak,
+        mpsc::{SyncSender, sync_channel},
+    },
+    thread,
+};
+
+use tokio::time::Instant;
+
+use super::{
+    encoder::Encoder,
+    metrics::{CompressionMetrics, JobResult},
+};
+use crate::{
+    cache::Cache,
+    entry::{Entry, budget::Budget, cost},
+};
+
+/// A request to compute one variant.
+#[derive(Debug)]
+pub(super) struct Job {
+    /// Weak, so that a queued job does not keep an entry from being evicted.
+    pub(super) entry: Weak<Entry>,
+    pub(super) encoder: Encoder,
+}
+
+/// Scheduling of one worker thread.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ThreadSettings {
+    name: &'static str,
+    niceness: i32,
+    /// After each job, the thread pauses for this multiple of the job's duration.
+    pause_factor: u32,
+}
+
+/// The thread that computes first variants.
+pub(super) const FAST: ThreadSettings =
+    ThreadSettings { name: "compress", niceness: 10, pause_factor: 0 };
+
+/// The thread that recompresses hot entries, with at most a quarter of one CPU.
+pub(super) const BEST: ThreadSettings =
+    ThreadSettings { name: "recompress", niceness: 10, pause_factor: 3 };
+
+/// Maximum queued jobs per thread.
+const QUEUE_LENGTH: usize = 1_024;
+
+/// Maximum body length for Brotli's best level, which takes seconds per MiB.
+const MAX_BEST_LENGTH: u64 = 4 << 20;
+
+/// A job's working memory is at most the cache's memory divided by this.
+const WORKING_MEMORY_DIVISOR: u64 = 4;
+
+/// Variants of pinned entries cannot be evicted, so together they take at most the cache's memory divided by this.
+const PINNED_DIVISOR: u64 = 8;
+
+/// State shared by the worker threads.
+#[derive(Debug, Clone)]
+pub(super) struct Worker {
+    cache: Weak<Cache>,
+    pub(super) pinned_share: Budget,
+    metrics: Arc<CompressionMetrics>,
+}
+
+impl Worker {
+    pub(super) fn new(cache: &Arc<Cache>, metrics: &Arc<CompressionMetrics>) -> Self {
+        let pinned_share = Budget::new(cache.budget().limit() / PINNED_DIVISOR);
+        Self { cache: Arc::downgrade(cache), pinned_share, metrics: Arc::clone(metrics) }
+    }
+
+    /// Starts a thread that runs jobs until the returned queue is dropped.
+    pub(super) fn spawn(self, settings: ThreadSettings) -> io::Result<SyncSender<Job>> {
+        let (queue, jobs) = sync_channel(QUEUE_LENGTH);
+        thread::Builder::new().name(settings.name.to_owned()).spawn(move || {
+            if let Err(error) = rustix::process::nice(settings.niceness) {
+                tracing::warn!(%error, "cannot lower the priority of a compression thread");
+            }
+            for job in jobs {
+                let started = Instant::now();
+                self.run(&job);
+                thread::park_timeout(started.elapsed() * settings.pause_factor);
+            }
+        })?;
+        Ok(queue)
+    }
+
+    /// Runs a job whose slot is claimed, and releases the slot.
+    pub(super) fn run(&self, job: &Job) {
+        let (Some(cache), Some(entry)) = (self.cache.upgrade(), job.entry.upgrade()) else {
+            return;
+        };
+        let compress = AssertUnwindSafe(|| self.compress(&cache, &entry, job.encoder));
+        let result = match catch_unwind(compress).unwrap_or(Err(io::Error::other("panic"))) {
+            Ok(result) => result,
+            Err(error) => {
+                let (etag, encoder) = (entry.etag(), job.encoder);
+                tracing::error!(%error, ?etag, ?encoder, "cannot compress a cached file");
+                JobResult::Failed
+            }
+        };
+        let is_final = match result {
+            JobResult::Stored => {
+                job.encoder != Encoder::BrotliFast || entry.record().length > MAX_BEST_LENGTH
+            }
+            JobResult::NoMemory | JobResult::QueueFull => false,
+            JobResult::Incompressible | JobResult::TooLarge | JobResult::Failed => true,
+        };
+        entry.variant_slot(job.encoder.coding()).release(is_final);
+        drop(entry);
+        self.metrics.count_job(job.encoder, result);
+    }
+
+    fn compress(&self, cache: &Cache, entry: &Entry, encoder: Encoder) -> io::Result<JobResult> {
+        let (length, slot) = (entry.record().length, entry.variant_slot(encoder.coding()));
+        let working_memory = encoder.working_memory(length);
+        if working_memory > cache.budget().limit() / WORKING_MEMORY_DIVISOR {
+            return Ok(JobResult::TooLarge);
+        }
+        // A first variant must save a tenth, and a replacement must be smaller.
+        let limit = slot.get().map_or(length * 9 / 10, |current| current.record().length - 1);
+        // Reserve for the largest result first, so that no finished work is discarded for lack of memory.
+        let mut pinned_share = None;
+        if entry.is_charged_to(cache.pinned().budget()) {
+            let Some(share) = self.pinned_share.reserve(cost(limit)) else {
+                return Ok(JobResult::NoMemory);
+            };
+            pinned_share = Some(share);
+        }
+        let Some(_working_memory) = cache.reserve(working_memory) else {
+            return Ok(JobResult::NoMemory);
+        };
+        let Some(memory) = cache.reserve(cost(limit)) else { return Ok(JobResult::NoMemory) };
+        let limit = usize::try_from(limit).map_err(io::Error::other)?;
+        let Some(body) = encoder.compress(entry.slices(), limit)? else {
+            return Ok(JobResult::Incompressible);
+        };
+        if encoder.decompressed_digest(&body, length + 1)? != entry.record().digest {
+            return Err(io::Error::other("the output does not decompress to the original"));
+        }
+        let variant = entry.new_variant(encoder.coding(), &body, memory);
+        if let Some(share) = &mut pinned_share {
+            share.shrink_to(variant.weight());
+        }
+        slot.store(variant, pinned_share);
+        Ok(JobResult::Stored)
+    }
+}

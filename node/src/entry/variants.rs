@@ -1,0 +1,113 @@
+//! Compressed variants of a cache entry.
+//!
+//! The entry owns its variants, so whatever removes it (eviction, a purge, a block) removes them too.
+
+use std::sync::{
+    Arc,
+    atomic::{
+        AtomicU8, AtomicU32,
+        Ordering::{Acquire, Relaxed, Release},
+    },
+};
+
+use arc_swap::ArcSwapOption;
+use bytes::Bytes;
+use parking_lot::Mutex;
+
+use super::{Entry, Record, SLICE, budget::Reservation};
+use crate::content::{coding::Coding, etag};
+
+/// One slot for each [`Coding`].
+pub(super) type Variants = [VariantSlot; Coding::ALL.len()];
+
+/// The variant of one entry in one coding, and the state of the job that computes it.
+#[derive(Debug, Default)]
+pub(crate) struct VariantSlot {
+    variant: ArcSwapOption<Entry>,
+    state: AtomicU8,
+    /// Responses since the last job ended. Counted only while a better variant is possible.
+    responses: AtomicU32,
+    /// The variant's part of the limit for variants that cannot be evicted.
+    pinned_share: Mutex<Option<Reservation>>,
+}
+
+/// A job may be queued.
+const IDLE: u8 = 0;
+/// A job is queued or running.
+const BUSY: u8 = 1;
+/// No further job would give a better result.
+const FINAL: u8 = 2;
+
+impl VariantSlot {
+    /// Returns the variant, if it is ready.
+    pub(crate) fn get(&self) -> Option<Arc<Entry>> {
+        self.variant.load_full()
+    }
+
+    /// Returns whether no further job will run.
+    pub(crate) fn is_final(&self) -> bool {
+        self.state.load(Acquire) == FINAL
+    }
+
+    /// Counts a response, and returns whether there were at least `threshold` since the last job.
+    pub(crate) fn count_response(&self, threshold: u32) -> bool {
+        self.state.load(Relaxed) == IDLE && self.responses.fetch_add(1, Relaxed) >= threshold - 1
+    }
+
+    /// Claims the slot for a job. Only one caller succeeds until [`Self::release`].
+    pub(crate) fn claim(&self) -> bool {
+        self.state.load(Relaxed) == IDLE
+            && self.state.compare_exchange(IDLE, BUSY, Acquire, Relaxed).is_ok()
+    }
+
+    /// Ends a job. Unless `is_final`, a later request can start another.
+    pub(crate) fn release(&self, is_final: bool) {
+        self.responses.store(0, Relaxed);
+        self.state.store(if is_final { FINAL } else { IDLE }, Release);
+    }
+
+    /// Sets or replaces the variant.
+    pub(crate) fn store(&self, variant: Entry, pinned_share: Option<Reservation>) {
+        self.variant.store(Some(Arc::new(variant)));
+        *self.pinned_share.lock() = pinned_share;
+    }
+}
+
+impl Entry {
+    /// Returns the slot for a coding. Slots are allocated on first use.
+    pub(crate) fn variant_slot(&self, coding: Coding) -> &VariantSlot {
+        &self.variants.get_or_init(Box::default)[coding as usize]
+    }
+
+    /// Iterates over the variants that are ready.
+    pub(crate) fn variants(&self) -> impl Iterator<Item = Arc<Self>> {
+        self.variant_slots().filter_map(VariantSlot::get)
+    }
+
+    /// Returns the bytes that evicting this entry would free now, including its variants that are not being sent.
+    pub(crate) fn evictable_bytes(self: &Arc<Self>) -> u64 {
+        if !self.is_idle() {
+            return 0;
+        }
+        let idle_weight = |slot: &VariantSlot| {
+            slot.variant.load().as_ref().filter(|it| it.is_idle()).map(|it| it.weight())
+        };
+        self.weight() + self.variant_slots().filter_map(idle_weight).sum::<u64>()
+    }
+
+    /// Builds a variant from this entry's body compressed with `coding`. It has its own `ETag` and a `Content-Encoding`,
+    /// and is served like any other entry.
+    pub(crate) fn new_variant(&self, coding: Coding, body: &[u8], memory: Reservation) -> Self {
+        let length = body.len() as u64;
+        let record =
+            Record { length, total: length, digest: blake3::hash(body), ..self.record.clone() };
+        let slices = body.chunks(SLICE).map(Bytes::copy_from_slice).collect();
+        let headers = self.owner_headers.as_deref().cloned().unwrap_or_default();
+        Self::new(record, etag::variant_etag(&self.etag, coding), slices, memory)
+            .with(headers.with_coding(coding))
+    }
+
+    fn variant_slots(&self) -> impl Iterator<Item = &VariantSlot> {
+        self.variants.get().into_iter().flat_map(|slots| slots.iter())
+    }
+}
