@@ -126,6 +126,8 @@ enum Scenario {
     Scale,
     /// Hits by named URL and signed URL compared with blob URL, and memory for one million file names.
     Names,
+    /// Hits by site host, compressed hits compared with nginx and Caddy, redeploys and rollbacks.
+    Sites,
     /// Ingestion of a day of analytics from 100 edges and one million blobs, on SQLite and PostgreSQL.
     Traffic,
 }
@@ -158,6 +160,7 @@ impl Scenario {
             Self::Uploads => claims::uploads::measure,
             Self::Files => claims::files::measure,
             Self::Names => claims::names::measure,
+            Self::Sites => claims::sites::measure,
             Self::Traffic => claims::traffic::measure,
         })
     }

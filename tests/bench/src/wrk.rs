@@ -19,6 +19,20 @@ pub(crate) fn run(url: &str, connections: u32, seconds: u32) -> anyhow::Result<L
     run_on(1, url, connections, seconds)
 }
 
+/// Runs wrk on processor 1 with extra request headers. To replace wrk's own, spell `Host` with a capital.
+pub(crate) fn run_with_headers(
+    url: &str,
+    headers: &[(&str, &str)],
+    connections: u32,
+    seconds: u32,
+) -> anyhow::Result<Load> {
+    let mut command = command(1, connections, seconds);
+    for (name, value) in headers {
+        command.arg("-H").arg(format!("{name}: {value}"));
+    }
+    read(&mut command, url)
+}
+
 /// The same on another processor.
 pub(crate) fn run_on(
     processor: usize,

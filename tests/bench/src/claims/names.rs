@@ -40,11 +40,11 @@ const OF_NAME: f64 = 500.0;
 const MIB: f64 = 1_048_576.0;
 
 /// What requests cost an edge.
-struct Cost {
+pub(super) struct Cost {
     /// Milliseconds of its processor time for a thousand.
-    millis: f64,
+    pub(super) millis: f64,
     /// Cores that something else used of its processor meanwhile.
-    foreign: f64,
+    pub(super) foreign: f64,
 }
 
 pub(crate) fn measure(is_quick: bool) -> anyhow::Result<Vec<Figures>> {
@@ -72,7 +72,7 @@ fn hits(is_quick: bool) -> anyhow::Result<Figures> {
     let mut costs = [Vec::new(), Vec::new(), Vec::new()];
     for _ in 0..rounds {
         for (path, costs) in paths.iter().zip(&mut costs) {
-            let measure = || Cost::of(pid, &format!("{}{path}", edge.url), seconds);
+            let measure = || Cost::of(pid, &format!("{}{path}", edge.url), &[], seconds);
             costs.push(cpu::undisturbed(|cost: &Cost| cost.foreign, measure)?.millis);
         }
     }
@@ -117,7 +117,7 @@ async fn ask(
 }
 
 /// Keeps a process on processor 0, with all its threads.
-fn pin(pid: u32) -> anyhow::Result<()> {
+pub(super) fn pin(pid: u32) -> anyhow::Result<()> {
     let pinned = Command::new("taskset").args(["-a", "-c", "-p", "0", &pid.to_string()]).output();
     let pinned = pinned.context("cannot run taskset")?;
     ensure!(pinned.status.success(), "{}", String::from_utf8_lossy(&pinned.stderr));
@@ -125,9 +125,14 @@ fn pin(pid: u32) -> anyhow::Result<()> {
 }
 
 impl Cost {
-    fn of(pid: u32, url: &str, seconds: u32) -> anyhow::Result<Self> {
+    pub(super) fn of(
+        pid: u32,
+        url: &str,
+        headers: &[(&str, &str)],
+        seconds: u32,
+    ) -> anyhow::Result<Self> {
         let (edge, busy) = (cpu::of_tree(pid), cpu::busy(0)?);
-        let load = wrk::run(url, CONNECTIONS, seconds)?;
+        let load = wrk::run_with_headers(url, headers, CONNECTIONS, seconds)?;
         let edge = cpu::of_tree(pid) - edge;
         let foreign = (cpu::busy(0)? - busy - edge).max(0.0) / f64::from(seconds);
         Ok(Self { millis: edge * 1e6 / load.requests.max(1) as f64, foreign })

@@ -1,0 +1,63 @@
+//! CPU time of a hit by site host, compared with a hit by ID, while the edge has many sites loaded.
+
+use std::path::Path;
+
+use anyhow::ensure;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, sqlite::SqliteConnectOptions};
+
+use super::{Hosting, Workload};
+use crate::figures::{Figures, Unit};
+
+pub(super) fn measure(hosting: &Hosting<'_>, sites: u32) -> anyhow::Result<Figures> {
+    let page = format!("{:<1024}", "<!doctype html><h1>Welcome</h1>");
+    hosting.deploy("first", &[("index.html", &page)]);
+    let (site_url, host) = (format!("{}/", hosting.edge_url), [("Host", "first.localhost")]);
+    let id_url = hosting.runtime.block_on(async {
+        copy_site(&hosting.data.path().join("control-plane/control-plane.db"), sites - 1).await?;
+        let load = async |n: u32| {
+            let host = format!("site-{n:012}.localhost");
+            hosting.get(&site_url, &[("host", &host)]).await.map(drop)
+        };
+        stream::iter(1..sites).map(load).buffer_unordered(16).try_collect::<()>().await?;
+        let reply = hosting.get(&site_url, &host).await?;
+        let id_url = format!("{site_url}cdn/{}", reply.header("etag").trim_matches('"'));
+        for reply in [reply, hosting.get(&id_url, &[]).await?] {
+            ensure!(reply.header("x-cache") == "HIT" && reply.body == page, "not a hit: {reply:?}");
+        }
+        Ok(id_url)
+    })?;
+    let pid = hosting.edge_pid;
+    let [by_id, by_host] = hosting.cpu_millis([
+        Workload { pid, url: &id_url, headers: &[] },
+        Workload { pid, url: &site_url, headers: &host },
+    ])?;
+    let title = format!("sites: CPU time per 1000 cache hits of 1 KiB, {sites} sites loaded");
+    let mut figures = Figures::new(title);
+    figures.note("ID URL", by_id, Unit::Millis);
+    figures.at_most("site host, relative to ID URL", by_host / by_id, 1.15, Unit::Times);
+    Ok(figures)
+}
+
+/// Copies the only site in the control plane's database. Each copy has its own name, deploy and manifest, and shares
+/// the original's vault, which saves an upload for each.
+async fn copy_site(database: &Path, copies: u32) -> anyhow::Result<()> {
+    let mut connection = SqliteConnectOptions::new().filename(database).connect().await?;
+    let tables = [
+        ("deploys", "id = suffix"),
+        ("deploy_files", "deploy = suffix"),
+        ("sites", "name = 'site-' || suffix, live = suffix, announced = ''"),
+    ];
+    let statements = tables.map(|(table, changes)| {
+        format!(
+            "CREATE TEMP TABLE copies AS \
+             WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < {copies}) \
+             SELECT {table}.*, printf('%012d', n) AS suffix FROM {table}, numbers; \
+             UPDATE copies SET {changes}; ALTER TABLE copies DROP COLUMN suffix; \
+             INSERT INTO {table} SELECT * FROM copies; DROP TABLE copies;"
+        )
+    });
+    let script = format!("BEGIN IMMEDIATE; {} COMMIT;", statements.concat());
+    sqlx::raw_sql(AssertSqlSafe(script)).execute(&mut connection).await?;
+    Ok(connection.close().await?)
+}
