@@ -35,7 +35,7 @@ pub(super) fn measure(hosting: &Hosting<'_>) -> anyhow::Result<[Figures; 2]> {
 fn sizes(hosting: &Hosting<'_>, root: &Path) -> anyhow::Result<Figures> {
     let (_caddy, caddy_url) = start_caddy(root)?;
     let mut figures = Figures::new("sites: bytes sent to a browser for hot Bootstrap files");
-    for (name, kind, target) in [("a.css", "CSS", Some(0.75)), ("a.js", "JavaScript", None)] {
+    for (name, kind) in [("a.css", "CSS"), ("a.js", "JavaScript")] {
         let url = format!("{}/{name}", hosting.edge_url);
         let first = encoded(hosting, &url, BROWSER, "br")?.len();
         let mut hot = first;
@@ -47,10 +47,7 @@ fn sizes(hosting: &Hosting<'_>, root: &Path) -> anyhow::Result<Figures> {
         figures.note(format!("{kind}: Caddy"), caddy, Unit::Count);
         figures.note(format!("{kind}: edge, before the file is hot"), first as f64, Unit::Count);
         let (what, ratio) = (format!("{kind}: edge, relative to Caddy"), hot as f64 / caddy);
-        match target {
-            Some(target) => figures.at_most(what, ratio, target, Unit::Times),
-            None => figures.note(what, ratio, Unit::Times),
-        }
+        figures.at_most(what, ratio, 0.75, Unit::Times);
     }
     Ok(figures)
 }
