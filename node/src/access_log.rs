@@ -85,6 +85,9 @@ pub struct Record {
     pub method: String,
     /// Path and query, as far as is logged: a link is not.
     pub path: String,
+    /// For a request to a site's host name: its custom domain, or its label in front of the sites domain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
     /// Such as `HTTP/1.1`.
     pub protocol: String,
     /// The status of the response.
@@ -176,6 +179,11 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
+    /// Records the site that the request is for.
+    pub(crate) fn set_site(&mut self, site: &str) {
+        self.record.site = Some(site.to_owned());
+    }
+
     /// Begins a record, if anything is logged.
     pub(crate) fn begin(
         log: &AccessLog,
@@ -189,6 +197,7 @@ impl Pending {
         }
         let path = head.uri.path_and_query().map_or("", |path| path.as_str());
         let record = Record {
+            site: None,
             time: SystemTime::now(),
             client,
             method: line::bounded(head.method.as_str(), 32),

@@ -13,6 +13,7 @@ mod names;
 mod peer;
 mod place;
 mod redis;
+mod sites;
 mod tls;
 mod traffic;
 mod verify;
@@ -37,6 +38,7 @@ pub use self::{
     peer::Peer,
     place::{Identity, Listen},
     redis::{Cluster, Redis},
+    sites::Sites,
     tls::{Acme, Hsts, Tls},
     traffic::Traffic,
     verify::{Mode, Verify},
@@ -76,6 +78,8 @@ pub struct Config {
     pub content: Content,
     /// How much is known of names in vaults.
     pub names: Names,
+    /// Sites on their own host names.
+    pub sites: Sites,
     /// What control planes are told of viewers beyond sums.
     pub traffic: Traffic,
     /// How the nodes of a region read through each other.
@@ -102,7 +106,7 @@ impl Config {
     pub fn check(&self) -> Result<(), Problems> {
         let mut problems = Problems::default();
         self.listen.check(&mut problems);
-        self.tls.check(&self.node, &self.listen, &mut problems);
+        self.tls.check(&self.node, &self.listen, &self.control, &mut problems);
         self.cors.check(&mut problems);
         self.proxy.check(&mut problems);
         self.walrus.check(&mut problems);
@@ -113,6 +117,7 @@ impl Config {
         self.control.check(&self.cluster, &mut problems);
         self.content.check(&self.control, &mut problems);
         self.names.check(&mut problems);
+        self.sites.check(&mut problems);
         self.traffic.check(&self.proxy, &mut problems);
         self.gossip.check(&self.control, &self.cluster, &mut problems);
         self.peer.check(&self.listen, &self.gossip, &mut problems);

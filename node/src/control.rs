@@ -9,6 +9,7 @@
 //! - [`committee`]: which storage nodes are asked, of those that they name
 //! - [`open_sessions`]: a connection to any of them
 //! - [`catchup`]: what was missed of the log, read again from one of them
+//! - `hosting`: calls for the host names, certificates and manifests of sites
 //! - [`inspect`]: what this node holds of an id
 //! - [`origin_report`]: what is told of origins
 //! - `traffic`: what is told of viewers
@@ -19,6 +20,7 @@
 pub mod catchup;
 pub mod committee;
 pub mod endpoint;
+pub(crate) mod hosting;
 pub mod inspect;
 mod join_failure;
 pub(crate) mod join_status;
@@ -41,4 +43,7 @@ pub use self::old_names::*;
 pub use self::{catchup::ControlCatchup, open_sessions::OpenSessions, sessions::Sessions};
 
 /// A client of a control plane's service for edges.
-pub type Client = EdgeServiceClient<InterceptedService<Channel, Token>>;
+pub type Client = EdgeServiceClient<Transport>;
+
+/// An authenticated connection to a control plane, shared by the clients of all its services.
+type Transport = InterceptedService<Channel, Token>;

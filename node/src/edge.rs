@@ -14,6 +14,7 @@ mod connection;
 mod cordon;
 mod cors;
 mod download;
+mod encoding;
 pub mod error;
 pub mod http1;
 mod http2;
@@ -71,8 +72,10 @@ use crate::{
     acme::challenges::Challenges,
     cache::{Cache, fill::Fills},
     clients::Clients,
+    compression::Compressor,
     config::{self, Config},
     event_log::Log,
+    hosting::Hosting,
     ipfs::IpfsClient,
     names::NameCache,
     object::Objects,
@@ -85,6 +88,8 @@ use crate::{
 #[derive(Debug)]
 pub struct Edge {
     pub(crate) cache: Arc<Cache>,
+    /// Brotli and gzip variants of cached entries.
+    pub(crate) compressor: Compressor,
     pub(crate) fills: Fills,
     /// By whose hashes blobs are proved.
     pub(crate) membership: Arc<Membership>,
@@ -96,6 +101,8 @@ pub struct Edge {
     pub(crate) names: Arc<NameCache>,
     /// The rules of vaults that are websites.
     pub(crate) sites: SiteRulesCache,
+    /// Sites on their own host names.
+    pub(crate) hosting: Arc<Hosting>,
     pub(crate) metrics: Arc<EdgeMetrics>,
     /// What is removed or withheld.
     pub(crate) log: Arc<Log>,
@@ -107,6 +114,8 @@ pub struct Edge {
     pub(crate) response_headers: ResponseHeaders,
     /// What browsers are told over TLS.
     pub(crate) hsts: Option<HeaderValue>,
+    /// The same header for custom domains.
+    pub(crate) custom_domain_hsts: Option<HeaderValue>,
     /// What an authority is answered that looks whose the name is.
     pub(crate) challenges: Challenges,
     /// Whose pages may read responses.

@@ -19,6 +19,7 @@
 //! - `traffic`: what viewers ask for, counted for control planes
 //! - `clients`: viewers told apart, and what each may take
 //! - [`names`]: what names in vaults lead to
+//! - `hosting`: host names, certificates and manifests of sites
 //! - [`entry`]: a blob, or a part of it, as it is kept in memory
 //! - [`storage_nodes`]: what blobs are proved by
 //! - [`verify`]: whether bytes are the blob they claim to be
@@ -27,6 +28,7 @@
 //! - `ipfs`: content of IPFS from gateways, proved block by block
 //! - [`peer`]: reading through the node of the region that owns a blob
 //! - [`cache`]: memory under a byte budget, the region's Redis, and fills that many readers share
+//! - `compression`: Brotli and gzip variants of cached entries, computed on background threads
 //! - [`quilt`], [`object`]: names that lead to a blob
 //! - [`pins`], [`preload`]: what is pinned is kept ready, and what is to be asked for soon is fetched
 //! - [`events`]: what the log says becomes true in caches
@@ -43,6 +45,7 @@ pub mod access_log;
 pub mod acme;
 pub mod cache;
 mod clients;
+mod compression;
 pub mod config;
 pub mod content;
 pub mod control;
@@ -51,6 +54,7 @@ pub mod entry;
 pub mod event_log;
 pub mod events;
 pub mod histogram;
+mod hosting;
 mod ipfs;
 mod listeners;
 mod machine;

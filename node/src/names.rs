@@ -41,7 +41,8 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use wcdn_types::{KeyId, Name, NameKey, NameTarget, Position};
+use tokio::sync::Notify;
+use wcdn_types::{KeyId, Name, NameKey, NameTarget, Position, site::HOSTS_LOOKUP_NAME};
 
 use self::{
     clock::SyncedClock, files::FileNameCache, lookups::PendingLookups, metrics::NameMetrics,
@@ -74,6 +75,7 @@ pub struct NameCache {
     clock: SyncedClock,
     /// Whether a lookup added entries that are not saved to disk yet.
     is_dirty: AtomicBool,
+    site_hosts_changed: Notify,
     metrics: Arc<NameMetrics>,
 }
 
@@ -127,8 +129,21 @@ impl NameCache {
             reachability: ControlPlaneReachability::default(),
             clock: SyncedClock::default(),
             is_dirty: AtomicBool::new(false),
+            site_hosts_changed: Notify::new(),
             metrics,
         }
+    }
+
+    /// Adds capacity for the routes of sites, which are cached as vaults.
+    pub(crate) fn with_site_routes(mut self, config: &config::Sites) -> Self {
+        self.vaults
+            .grow(usize::try_from(config.route_bytes() / BYTES_PER_VAULT).unwrap_or(usize::MAX));
+        self
+    }
+
+    /// Returns a signal that is notified whenever the list of site hosts may have changed. It has one listener.
+    pub(crate) fn site_hosts_changed(&self) -> &Notify {
+        &self.site_hosts_changed
     }
 
     /// Applies the name changes of an event. Must be called before the event is marked as applied.
@@ -147,6 +162,9 @@ impl NameCache {
             self.files.apply_event(*key, NameEntry { at, leads_to });
         }
         if !changed.is_empty() {
+            if changed.contains(&NameKey::of_vault(HOSTS_LOOKUP_NAME)) {
+                self.site_hosts_changed.notify_one();
+            }
             // The watermarks are already set, so no lookup can reinsert a vault that is removed here.
             self.vaults.remove_if(|_, cached| {
                 cached.at < at && cached.keys.iter().any(|key| changed.contains(key))
@@ -165,6 +183,7 @@ impl NameCache {
         self.min_fresh_position.store(Arc::new(at.max(self.fresh_from())));
         // The control plane that sent the update is reachable for lookups too.
         self.reachability.record_response();
+        self.site_hosts_changed.notify_one();
     }
 
     #[doc(hidden)]
@@ -177,6 +196,7 @@ impl NameCache {
     pub(crate) fn on_session_start(&self, now_ms: u64) {
         self.clock.sync(now_ms);
         self.reachability.record_response();
+        self.site_hosts_changed.notify_one();
     }
 
     /// Returns whether a control plane is configured to resolve names.

@@ -5,6 +5,7 @@ mod gossip;
 mod peering;
 mod reload;
 mod startup;
+mod tls;
 
 use std::{array, io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -24,14 +25,16 @@ use crate::{
         redis::{self, Redis, record::Attestor, rewarm},
         scrub,
     },
+    compression::Compressor,
     config::{Config, Mode},
     edge::{
         self, Cors, Edge, OwnContent, ResponseHeaders, SiteRulesCache, Transport, Viewers, response,
     },
     event_log::{self, Log},
+    hosting::Hosting,
     ipfs::IpfsClient,
     listeners::Listeners,
-    metrics::{self, Metrics},
+    metrics::Metrics,
     names,
     object::Objects,
     origin::{self, Pool},
@@ -51,7 +54,8 @@ pub struct Node {
     admin: SocketAddr,
     health: Health,
     serving: Arc<Edge>,
-    certificates: Option<Certificates>,
+    /// The certificates that are reloaded from files.
+    certificates: Vec<Certificates>,
     /// What it was started with.
     config: Config,
     /// What lets connections in.
@@ -92,12 +96,6 @@ pub enum StartError {
 /// that a request rarely meets a connection that is just being closed.
 const POOL_IDLE: Duration = Duration::from_secs(15);
 
-/// How often the files of the certificate are looked at.
-const CERTIFICATES_EVERY: Duration = Duration::from_secs(10);
-
-/// What viewers are offered over TLS, the preferred one first.
-const ALPN: [&[u8]; 2] = [b"h2", b"http/1.1"];
-
 /// Starts an edge on bound sockets; it runs until `shutdown`, then drains.
 ///
 /// # Errors
@@ -116,7 +114,6 @@ pub fn start(
         tls.map_err(system("the TLS port"))?,
         listeners.admin.local_addr().map_err(system("the admin port"))?,
     );
-    let certificates = secrets.certificates.clone();
     let [work, accepting, connections, services] = array::from_fn(|_| TaskTracker::new());
     let (cut, close) = (CancellationToken::new(), CancellationToken::new());
     let (metrics, mut registry) =
@@ -135,6 +132,8 @@ pub fn start(
     let edge = assemble(&config, &secrets, context, work.clone(), cut.clone())
         .map_err(system("the verification threads"))?;
     let edge = Arc::new(edge);
+    let tls_transport = listeners.tls.as_ref().map(|_| tls::transport(&edge, &secrets));
+    let tls_transport = tls_transport.transpose().map_err(system("the TLS port"))?;
     let following =
         follow::start(&config, &secrets, (&edge, &metrics), kept, addresses.0, (&services, &close))
             .map_err(system("the control plane session"))?;
@@ -146,6 +145,7 @@ pub fn start(
         }
     }
     cache::metrics::register_cache(&mut registry, &edge.cache);
+    edge.compressor.register_metrics(&mut registry);
     event_log::metrics::register_log(&mut registry, &log);
     names::metrics::register_name_cache_gauges(&mut registry, &edge.names);
     if let Some(following) = &following {
@@ -153,11 +153,10 @@ pub fn start(
     }
     origin::metrics::register_pool(&mut registry, edge.fills.pool());
     let (challenges, ends) = (&edge.challenges, (&services, &shutdown));
-    let (shown, roots) = (certificates.as_ref(), secrets.acme_roots.as_ref());
+    let (shown, roots) = (secrets.certificates.as_ref(), secrets.acme_roots.as_ref());
     let acme = acme::start(&config, shown, roots, challenges, &mut registry, ends);
-    if let Some(certificates) = &certificates {
-        metrics::certificate::register_certificate(&mut registry, certificates);
-    }
+    let certificates =
+        tls::watch_certificates(&config, &secrets, &mut registry, (&services, &close));
     let (health, pool) = (Health::new(), edge.fills.pool().clone());
     let cordon = edge.viewers.cordon.clone();
     let admin = admin::Admin::new(registry, health.clone())
@@ -175,18 +174,14 @@ pub fn start(
         accepting.spawn(health.needs("a viewer listener", letting_in));
     };
     accept(listeners.edge, Transport::Plain);
-    if let (Some(listener), Some(certificates)) = (listeners.tls, &certificates) {
-        accept(listener, Transport::Tls(certificates.server_config(&ALPN, None).into()));
-        if config.tls.acme.is_none() {
-            services.spawn(certificates.clone().keep_fresh(CERTIFICATES_EVERY, close.clone()));
-        }
+    if let Some((listener, transport)) = listeners.tls.zip(tls_transport) {
+        accept(listener, transport);
     }
     peering.serve(&config, &edge, listeners.peer, &connections, &refuse, &accepting);
     let (starting, redis) = (health.clone(), edge.fills.redis().cloned());
-    let knowing = startup::wait_for_event_log_catch_up(
-        Arc::clone(&log),
-        config.control.start_grace.duration(),
-    );
+    let grace = config.control.start_grace.duration();
+    let knowing =
+        startup::wait_for_control_plane(Arc::clone(&log), Arc::clone(&edge.hosting), grace);
     services.spawn(close.clone().run_until_cancelled_owned(async move {
         if let Some(redis) = redis {
             redis.settled().await;
@@ -288,6 +283,8 @@ fn assemble(
         ipfs: IpfsClient::new(config, &http, Arc::clone(log), &metrics.ipfs),
         names: follow::names(config, log, metrics),
         sites: SiteRulesCache::new(&config.names),
+        hosting: Arc::new(Hosting::new(config, secrets)),
+        compressor: Compressor::start(&config.cache, &cache)?,
         cache,
         fills,
         membership: Arc::new(membership),
@@ -299,6 +296,7 @@ fn assemble(
         response_headers: ResponseHeaders::new(&config.node.id, &Cors::new(&config.cors)),
         challenges: Challenges::default(),
         hsts: config.tls.hsts.as_ref().map(response::hsts),
+        custom_domain_hsts: config.tls.hsts.as_ref().map(|it| response::hsts(&it.max_age_only())),
         cors: Cors::new(&config.cors),
         patience: config.fetch.first_byte_timeout.duration(),
         viewers: Viewers::new(config),

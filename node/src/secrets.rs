@@ -5,10 +5,8 @@ use std::{
     sync::Arc,
 };
 
-use rustls::{
-    RootCertStore,
-    pki_types::{CertificateDer, pem::PemObject as _},
-};
+use rustls::RootCertStore;
+use wcdn_acme::http::load_roots;
 use wcdn_daemon::{
     config::Problems,
     secret::{Key, Secret},
@@ -36,6 +34,8 @@ pub struct Secrets {
     pub(crate) acme_roots: Option<Arc<RootCertStore>>,
     /// What viewers are shown over TLS; awaited, if this node orders it.
     pub(crate) certificates: Option<Certificates>,
+    /// The wildcard certificate for the sites domain.
+    pub(crate) sites_certificates: Option<Certificates>,
 }
 
 impl Secrets {
@@ -69,8 +69,14 @@ impl Secrets {
             Certificates::awaited(path, path)
         });
         let certificates = certificates.flatten().or(ordered);
+        let key = &config.tls.sites_key;
+        let sites_certificates =
+            each(&mut problems, "tls.sites_certificate", &config.tls.sites_certificate, |path| {
+                key.as_deref().map(|key| Certificates::load(path, key)).transpose()
+            })
+            .flatten();
         let ca = config.tls.acme.as_ref().and_then(|acme| acme.ca_file.clone());
-        let acme_roots = each(&mut problems, "tls.acme.ca_file", &ca, roots).map(Arc::new);
+        let acme_roots = each(&mut problems, "tls.acme.ca_file", &ca, load_roots).map(Arc::new);
         problems.into_result()?;
         Ok(Self {
             cluster_key,
@@ -81,6 +87,7 @@ impl Secrets {
             control_identity,
             acme_roots,
             certificates,
+            sites_certificates,
         })
     }
 }
@@ -100,18 +107,6 @@ fn each<T, E: std::error::Error>(
             None
         }
     }
-}
-
-fn roots(path: &Path) -> std::io::Result<RootCertStore> {
-    let (pem, mut roots) = (authorities(path)?, RootCertStore::empty());
-    for certificate in CertificateDer::pem_slice_iter(&pem) {
-        let added = certificate.map(|it| roots.add(it).is_ok());
-        if !added.unwrap_or(false) {
-            let problem = format!("{} contains an invalid certificate", path.display());
-            return Err(std::io::Error::other(problem));
-        }
-    }
-    Ok(roots)
 }
 
 #[cfg(test)]

@@ -27,6 +27,8 @@ mod ours;
 mod restarts;
 #[path = "following/sessions.rs"]
 mod sessions;
+#[path = "following/sites.rs"]
+mod sites;
 #[path = "following/traffic.rs"]
 mod traffic;
 #[path = "following/viewer.rs"]

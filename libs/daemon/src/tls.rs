@@ -30,6 +30,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use clients::ClientAuthorities;
 pub use expiry::Validity;
+pub use pair::covers_name;
 use pair::{Files, Pair};
 
 /// Authorities are a few KiB; a file that is not is the wrong one.
@@ -146,17 +147,13 @@ impl Certificates {
         alpn: &[&'static [u8]],
         clients: Option<&ClientAuthorities>,
     ) -> Arc<ServerConfig> {
-        let builder = ServerConfig::builder_with_provider(Arc::clone(&self.shared.provider))
-            .with_protocol_versions(&[&TLS13, &TLS12])
-            .expect("the provider has cipher suites for both versions");
-        let builder = match clients {
-            Some(clients) => builder.with_client_cert_verifier(clients.verifier()),
-            None => builder.with_no_client_auth(),
-        };
-        let mut config = builder.with_cert_resolver(Arc::new(Resolver(self.clone())));
-        config.alpn_protocols = alpn.iter().map(|&protocol| protocol.to_owned()).collect();
-        config.ticketer = Arc::clone(&self.shared.tickets);
-        Arc::new(config)
+        let resolver = Arc::new(Resolver(self.clone()));
+        build_server_config(resolver, Arc::clone(&self.shared.tickets), alpn, clients)
+    }
+
+    /// Returns the current certificate and its key, or `None` while one is awaited.
+    pub fn current(&self) -> Option<Arc<CertifiedKey>> {
+        Some(Arc::clone(&self.shared.current.load().as_ref()?.certified))
     }
 
     /// Reads the files again. New handshakes see a changed certificate at once; connections that
@@ -183,7 +180,7 @@ impl Certificates {
     /// Whether the current certificate is one for this name.
     pub fn is_for(&self, name: &str) -> bool {
         let current = self.shared.current.load();
-        current.as_ref().is_some_and(|pair| pair.is_for(name))
+        current.as_ref().is_some_and(|pair| covers_name(&pair.certified, name))
     }
 
     /// Reloads when the files have changed, until `shutdown`. It compares what they hold, not
@@ -222,6 +219,47 @@ impl Certificates {
     }
 }
 
+/// Builds a configuration like [`Certificates::server_config`], in which `resolver` selects the certificate for each
+/// handshake.
+///
+/// # Errors
+/// [`TlsError::Tickets`].
+pub fn server_config_with_resolver(
+    resolver: Arc<dyn ResolvesServerCert>,
+    alpn: &[&'static [u8]],
+) -> Result<Arc<ServerConfig>, TlsError> {
+    let tickets = aws_lc_rs::Ticketer::new().map_err(TlsError::Tickets)?;
+    Ok(build_server_config(resolver, tickets, alpn, None))
+}
+
+fn build_server_config(
+    resolver: Arc<dyn ResolvesServerCert>,
+    tickets: Arc<dyn ProducesTickets>,
+    alpn: &[&'static [u8]],
+    clients: Option<&ClientAuthorities>,
+) -> Arc<ServerConfig> {
+    let builder = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
+        .with_protocol_versions(&[&TLS13, &TLS12])
+        .expect("the provider has cipher suites for both versions");
+    let builder = match clients {
+        Some(clients) => builder.with_client_cert_verifier(clients.verifier()),
+        None => builder.with_no_client_auth(),
+    };
+    let mut config = builder.with_cert_resolver(resolver);
+    config.alpn_protocols = alpn.iter().map(|&protocol| protocol.to_owned()).collect();
+    config.ticketer = tickets;
+    Arc::new(config)
+}
+
+/// Parses a certificate chain and its private key from PEM text.
+///
+/// # Errors
+/// [`TlsError`] if either is invalid, or if they do not match. It never quotes the key.
+pub fn parse_certified_key(certificate: &str, key: &str) -> Result<Arc<CertifiedKey>, TlsError> {
+    let provider = Arc::new(aws_lc_rs::default_provider());
+    Ok(Pair::parse(&Files::from_text(certificate, key), &provider)?.certified)
+}
+
 impl fmt::Debug for Certificates {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Certificates")
@@ -237,7 +275,7 @@ struct Resolver(Certificates);
 
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(Arc::clone(&self.0.shared.current.load().as_ref()?.certified))
+        self.0.current()
     }
 }
 

@@ -89,6 +89,13 @@ impl Rules {
         self.headers.for_path(path)
     }
 
+    /// Returns whether a forced rule applies to a path, even if it has a file. The arguments are those of a
+    /// [`PathResolution`].
+    pub fn is_forced(&self, path: &str, query: Option<&str>) -> bool {
+        self.redirects.has_forced
+            && self.redirects.first_match(path, query).is_some_and(|(_, is_forced)| is_forced)
+    }
+
     /// Whether any path has a `Content-Encoding`.
     pub fn has_encodings(&self) -> bool {
         self.headers.has_encodings

@@ -12,7 +12,11 @@ use super::{
 
 /// Rules in file order.
 #[derive(Debug, Default)]
-pub(super) struct Redirects(RuleTable<Redirect>);
+pub(super) struct Redirects {
+    rules: RuleTable<Redirect>,
+    /// Whether any rule is forced.
+    pub(super) has_forced: bool,
+}
 
 /// A rule's target and status. With a non-redirect status, the rule rewrites to a file on the site.
 #[derive(Debug)]
@@ -52,12 +56,13 @@ impl Redirects {
                 Err(reason) => ignored.push(Ignored { line: Some(number), reason }),
             }
         }
-        (Self(rules), ignored)
+        let has_forced = rules.iter().any(|(_, redirect)| redirect.is_forced);
+        (Self { rules, has_forced }, ignored)
     }
 
     /// Returns the number of rules.
     pub(super) fn len(&self) -> usize {
-        self.0.len()
+        self.rules.len()
     }
 
     /// Returns the result of the first rule that matches a path, and whether that rule is forced.
@@ -66,7 +71,7 @@ impl Redirects {
         path: &str,
         query: Option<&str>,
     ) -> Option<(RuleAction, bool)> {
-        self.0.matching(path).find_map(|(from, redirect)| {
+        self.rules.matching(path).find_map(|(from, redirect)| {
             Some((redirect.action_for(&from.captures(path), path, query)?, redirect.is_forced))
         })
     }

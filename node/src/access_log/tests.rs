@@ -4,6 +4,7 @@ use super::*;
 
 fn record(path: &str, user_agent: &str, status: u16) -> Record {
     Record {
+        site: None,
         time: SystemTime::UNIX_EPOCH + Duration::from_micros(1_795_521_600_123_456),
         client: [127, 0, 0, 1].into(),
         method: "GET".into(),

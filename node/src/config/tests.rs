@@ -263,3 +263,20 @@ fn names_need_room_and_somebody_who_tells_them() {
          names.memory is 1 MiB; the minimum is 4 MiB"
     );
 }
+
+#[test]
+fn tls_may_use_only_site_certificates_but_never_half_a_pair() {
+    let check = |tls: &str| {
+        let text = format!("[listen]\ntls = \"127.0.0.1:1\"\n[tls]\n{tls}");
+        toml::from_str::<Config>(&text).unwrap().check().map_err(|problems| problems.to_string())
+    };
+    let pair = "sites_certificate = \"c\"\nsites_key = \"k\"\n";
+    assert_eq!(check(pair), Ok(()));
+    for (tls, problem) in [
+        ("", "tls.certificate is missing"),
+        ("sites_certificate = \"c\"", "tls.sites_key is missing"),
+        (&format!("{pair}certificate = \"c\""), "tls.key is missing"),
+    ] {
+        assert!(check(tls).unwrap_err().starts_with(problem), "{tls}");
+    }
+}

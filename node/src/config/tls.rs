@@ -10,7 +10,7 @@ use wcdn_types::Span;
 
 pub use self::acme::Acme;
 pub(crate) use self::acme::MAX_CERTIFICATE_NAMES;
-use super::{Identity, Listen};
+use super::{Control, Identity, Listen};
 
 /// Files of the certificate, which are read again when they change, or the authority that it is ordered from.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -22,6 +22,12 @@ pub struct Tls {
     /// Its private key, PEM.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
+    /// PEM file with the wildcard certificate chain for the sites domain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sites_certificate: Option<PathBuf>,
+    /// PEM file with the private key of `sites_certificate`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sites_key: Option<PathBuf>,
     /// The authority that the node orders its certificate from, in the place of files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub acme: Option<Acme>,
@@ -52,17 +58,35 @@ impl Default for Hsts {
 const YEAR: Span = Span::secs(365 * 24 * 60 * 60);
 
 impl Tls {
-    pub(super) fn check(&self, node: &Identity, listen: &Listen, problems: &mut Problems) {
+    pub(super) fn check(
+        &self,
+        node: &Identity,
+        listen: &Listen,
+        control: &Control,
+        problems: &mut Problems,
+    ) {
+        // A control plane supplies the certificates of custom domains.
+        let has_site_certificates = self.sites_certificate.is_some() || control.is_given();
+        let needs_pair = !has_site_certificates || self.certificate.is_some() || self.key.is_some();
         for (key, path) in [("tls.certificate", &self.certificate), ("tls.key", &self.key)] {
             match (path, &self.acme) {
                 (Some(_), Some(_)) => {
                     problems.push(key, "cannot be combined with tls.acme; remove one of them")
                 }
-                (None, None) if listen.tls.is_some() => {
+                (None, None) if listen.tls.is_some() && needs_pair => {
                     problems.push(key, "is missing; listen.tls requires it unless tls.acme is set");
                 }
                 _ => {}
             }
+        }
+        match (&self.sites_certificate, &self.sites_key) {
+            (Some(_), None) => {
+                problems.push("tls.sites_key", "is missing; tls.sites_certificate requires it")
+            }
+            (None, Some(_)) => {
+                problems.push("tls.sites_certificate", "is missing; tls.sites_key requires it")
+            }
+            _ => {}
         }
         if let Some(acme) = &self.acme {
             acme.check(node, listen, problems);
@@ -84,6 +108,11 @@ impl Hsts {
             header.push_str("; preload");
         }
         header
+    }
+
+    /// Returns the policy for custom domains, whose subdomains and preload status are not the operator's to decide.
+    pub(crate) fn max_age_only(&self) -> Self {
+        Self { include_subdomains: false, preload: false, ..*self }
     }
 
     fn check(&self, listen: &Listen, problems: &mut Problems) {

@@ -17,7 +17,7 @@ use wcdn_walrus::{Resolver, Unresolved};
 
 use wcdn_types::pb::EDGE_TOKEN_CONTEXT;
 
-use super::Client;
+use super::Transport;
 use crate::{config, secrets::Secrets};
 
 /// The token that all nodes of a cluster show, derived from the cluster's key.
@@ -144,12 +144,12 @@ impl Endpoint {
     ///
     /// # Errors
     /// When nobody answers.
-    pub(super) async fn connect(&self, route: Route) -> Result<Client, transport::Error> {
+    pub(super) async fn connect(&self, route: Route) -> Result<Transport, transport::Error> {
         let channel = match route {
             Route::Listed => self.named.connect().await?,
             Route::Address(address) => self.at(address)?.connect().await?,
         };
-        Ok(Client::new(InterceptedService::new(channel, self.token.clone())))
+        Ok(InterceptedService::new(channel, self.token.clone()))
     }
 
     /// The same at one address of its name; its certificate is that of the name all the same.

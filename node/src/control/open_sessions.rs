@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use prometheus_client::metrics::gauge::Gauge;
 use tokio::{sync::watch, time::timeout};
 
-use super::Client;
+use super::{Client, Transport};
 
 /// The connections of open sessions, the preferred one first. Sessions write it; whoever reads the log
 /// takes one, and says which was of use.
@@ -21,7 +21,7 @@ struct Open {
     number: u64,
     /// Which start of which control plane it is with; 0 if that does not say.
     instance: u64,
-    client: Client,
+    transport: Transport,
 }
 
 /// A session's place in the [`OpenSessions`], counted; dropped, it is over.
@@ -40,9 +40,15 @@ impl OpenSessions {
     /// A client of each open session with its number, the preferred one first, once there is any; none
     /// if there is none for some seconds.
     pub async fn clients(&self) -> Vec<(u64, Client)> {
+        let transports = self.transports().await.into_iter();
+        transports.map(|(number, transport)| (number, Client::new(transport))).collect()
+    }
+
+    /// Returns the connections behind [`Self::clients`], for calls to other services.
+    pub(super) async fn transports(&self) -> Vec<(u64, Transport)> {
         let mut open = self.open.subscribe();
         match timeout(PATIENCE, open.wait_for(|open| !open.is_empty())).await {
-            Ok(Ok(open)) => open.iter().map(|open| (open.number, open.client.clone())).collect(),
+            Ok(Ok(open)) => open.iter().map(|open| (open.number, open.transport.clone())).collect(),
             Ok(Err(_)) | Err(_) => Vec::new(),
         }
     }
@@ -72,15 +78,15 @@ impl OpenSessions {
         let mut open = self.open.subscribe();
         let open = open.wait_for(|open| open.iter().any(|open| is_other(&open))).await.ok()?;
         let newest = open.iter().filter(is_other).max_by_key(|open| open.number)?;
-        Some((newest.number, newest.client.clone()))
+        Some((newest.number, Client::new(newest.transport.clone())))
     }
 
     /// A session is open, and counts.
-    pub(super) fn open(&self, client: Client, instance: u64, count: Gauge) -> Place {
+    pub(super) fn open(&self, transport: Transport, instance: u64, count: Gauge) -> Place {
         let mut number = 0;
         self.open.send_modify(|open| {
             number = open.iter().map(|open| open.number).max().unwrap_or_default() + 1;
-            open.push(Open { number, instance, client });
+            open.push(Open { number, instance, transport });
         });
         count.inc();
         Place { open_sessions: self.clone(), number, count }
@@ -120,9 +126,9 @@ mod tests {
     use super::*;
     use crate::control::endpoint::Token;
 
-    fn client() -> Client {
+    fn client() -> Transport {
         let channel = Endpoint::from_static("http://127.0.0.1:9").connect_lazy();
-        Client::new(InterceptedService::new(channel, Token::new(&[1; 32])))
+        InterceptedService::new(channel, Token::new(&[1; 32]))
     }
 
     async fn numbers(open_sessions: &OpenSessions) -> Vec<u64> {

@@ -26,7 +26,7 @@ use wcdn_types::{
 #[doc(hidden)]
 pub use self::Context as Means;
 use super::{
-    Client, OpenSessions,
+    Client, OpenSessions, Transport,
     committee::CommitteeUpdater,
     endpoint::{Endpoint, Route},
     inspect::Inspector,
@@ -139,7 +139,7 @@ impl Ended {
 
 /// Both directions of a session.
 struct Opened {
-    client: Client,
+    transport: Transport,
     welcome: Welcome,
     down: Streaming<SessionResponse>,
     answers: mpsc::Sender<SessionRequest>,
@@ -233,7 +233,7 @@ impl Session {
         let (began, welcome) = (Instant::now(), &opened.welcome);
         names.on_session_start(welcome.now_ms);
         let count = sources.log.metrics.sessions(self.endpoint.url());
-        let _place = open_sessions.open(opened.client.clone(), welcome.instance, count);
+        let _place = open_sessions.open(opened.transport.clone(), welcome.instance, count);
         self.instance = welcome.instance;
         // The session is kept even so: receipts then name this node as one that is behind.
         let key = &welcome.issuer_key;
@@ -258,7 +258,8 @@ impl Session {
 
     async fn open(&self) -> Result<Opened, Ended> {
         let Context { register, gossip, sources, .. } = &*self.context;
-        let mut client = self.endpoint.connect(self.route).await?;
+        let transport = self.endpoint.connect(self.route).await?;
+        let mut client = Client::new(transport.clone());
         let applied = Some(sources.log.positions.applied().into());
         let proof = gossip.get().and_then(EdgePlane::newest).unwrap_or_default();
         let register = Register { applied, proof, ..register.clone() };
@@ -267,7 +268,9 @@ impl Session {
             (mpsc::channel(MAX_WAITING), mpsc::channel(1));
         let mut down = client.session(requests(register, answered, reported)).await?.into_inner();
         match down.message().await?.and_then(|first| first.kind) {
-            Some(Down::Welcome(welcome)) => Ok(Opened { client, welcome, down, answers, reports }),
+            Some(Down::Welcome(welcome)) => {
+                Ok(Opened { transport, welcome, down, answers, reports })
+            }
             _ => Err(Ended::Closed),
         }
     }

@@ -10,7 +10,7 @@ use super::{
     connection::Connection,
     cors,
     error::{Code, ServeError},
-    path::{self, Target},
+    path::{self, PathError, Target},
     respond::Reply,
     serve::Asked,
 };
@@ -79,6 +79,9 @@ pub(super) fn pass(
         Method::OPTIONS => return Err(Box::new(Ok(preflight(edge, &asked.headers).into()))),
         _ => return Err(refusal(method_not_allowed(&head.method))),
     }
+    if asked.site.is_some() {
+        return route_to_site(edge, asked, head).map_err(refusal);
+    }
     let target = path::parse(head.uri.path()).map_err(|error| refusal(error.into()))?;
     if let Target::Named | Target::Ipfs = target {
         asked.path = head.uri.path_and_query().cloned();
@@ -91,6 +94,24 @@ pub(super) fn pass(
         asked.byte_range = Some(range.map_err(invalid)?);
     }
     Ok(target)
+}
+
+/// Returns the request's host. An authority in the URI takes precedence over `Host` (RFC 9112 §3.2.2).
+pub(super) fn host<'a>(head: &'a Parts, headers: &'a HeaderMap) -> Option<&'a [u8]> {
+    head.uri.host().map(str::as_bytes).or_else(|| Some(headers.get(header::HOST)?.as_bytes()))
+}
+
+/// Routes any path on a site's host name to the site.
+fn route_to_site(edge: &Edge, asked: &mut Asked, head: &Parts) -> Result<Target, ServeError> {
+    let Connection { is_encrypted, is_proxy, server_name, .. } = &*asked.connection;
+    let is_covered = |host| edge.hosting.connection_covers(server_name.as_deref(), host);
+    if *is_encrypted && !*is_proxy && !host(head, &asked.headers).is_some_and(is_covered) {
+        let message = "the certificate of this TLS connection does not cover the requested host; open a new \
+            connection with that host name in SNI";
+        return Err(ServeError::new(Code::Misdirected, message));
+    }
+    asked.path = Some(head.uri.path_and_query().ok_or(PathError::Unknown)?.clone());
+    Ok(Target::Named)
 }
 
 /// What HTTP/1.1 demands of every request (RFC 9112 §3.2), and what HTTP/2 has instead: an

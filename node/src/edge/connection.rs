@@ -51,6 +51,8 @@ pub(super) struct Connection {
     pub(super) is_proxy: bool,
     /// Whether it came to the port for TLS.
     pub(super) is_encrypted: bool,
+    /// The host name from the TLS handshake (SNI).
+    pub(super) server_name: Option<Box<str>>,
     pub(super) ids: RequestIds,
     pub(super) progress: Arc<Progress>,
     /// Where requests are counted that run beside each other: over HTTP/2.
@@ -127,6 +129,7 @@ struct Viewer {
     account: Account,
     is_proxy: bool,
     is_encrypted: bool,
+    server_name: Option<Box<str>>,
     log: Arc<Log>,
     metrics: Arc<EdgeMetrics>,
     reset: ResetFlag,
@@ -162,7 +165,8 @@ async fn converse(
     };
     let (log, metrics, reset) = (Arc::clone(&edge.log), Arc::clone(&edge.metrics), reset.clone());
     let is_encrypted = matches!(transport, Transport::Tls(_));
-    let viewer = Viewer { address, account, is_proxy, is_encrypted, log, metrics, reset };
+    let viewer =
+        Viewer { address, account, is_proxy, is_encrypted, server_name: None, log, metrics, reset };
     let opened = match transport {
         Transport::Plain => sniffed(edge, viewer, peeked, &limits, shutdown).await,
         Transport::Tls(acceptor) => {
@@ -188,13 +192,14 @@ async fn announced(
 
 async fn encrypted(
     edge: &Arc<Edge>,
-    viewer: Viewer,
+    mut viewer: Viewer,
     acceptor: TlsAcceptor,
     peeked: Peeked<Socket>,
     limits: &Limits,
     shutdown: CancellationToken,
 ) -> std::io::Result<()> {
     let stream = timeout(limits.handshake_timeout.duration(), acceptor.accept(peeked)).await??;
+    viewer.server_name = stream.get_ref().1.server_name().map(Box::from);
     let agreed = match stream.get_ref().1.alpn_protocol() {
         Some(b"h2") => Protocol::Http2,
         Some(_) => Protocol::Http1,
@@ -250,13 +255,23 @@ impl Viewer {
     }
 
     fn connection(self, streams: Option<Arc<Streams>>) -> Connection {
-        let Self { address: peer, account, is_proxy, is_encrypted, log, metrics, reset } = self;
+        let Self {
+            address: peer,
+            account,
+            is_proxy,
+            is_encrypted,
+            server_name,
+            log,
+            metrics,
+            reset,
+        } = self;
         let (ids, progress, sending) = (RequestIds::new(), Arc::default(), Mutex::default());
         Connection {
             peer,
             account,
             is_proxy,
             is_encrypted,
+            server_name,
             ids,
             progress,
             streams,

@@ -81,6 +81,10 @@ codes! {
     NotAQuilt = NOT_FOUND, "NOT_A_QUILT", "NOT_FOUND";
     /// No such vault, or no such file in it.
     NameNotFound = NOT_FOUND, "NAME_NOT_FOUND", "NOT_FOUND";
+    /// No site has this host name, or the site has no live deploy.
+    SiteNotFound = NOT_FOUND, "SITE_NOT_FOUND", "NOT_FOUND";
+    /// The TLS connection's certificate does not cover the site's host name.
+    Misdirected = MISDIRECTED_REQUEST, "MISDIRECTED_REQUEST", "FAILED_PRECONDITION";
     /// The vault is not for everybody, and nothing is shown that could admit.
     Unauthenticated = UNAUTHORIZED, "UNAUTHENTICATED", "UNAUTHENTICATED";
     /// What is shown does not admit to the vault.
@@ -164,6 +168,23 @@ impl ServeError {
     /// There is no such vault, or no such file in it.
     pub fn nameless() -> Self {
         Self::new(Code::NameNotFound, "the vault or file does not exist")
+    }
+
+    /// No site is served at the request's host name.
+    pub(super) fn site_not_found() -> Self {
+        let message = "no site is deployed at this host name; check the address, or publish a site with `wcdn deploy`";
+        Self::new(Code::SiteNotFound, message)
+    }
+
+    /// A site has no file, rule or 404 page for the path.
+    pub(super) fn site_file_not_found() -> Self {
+        Self::new(Code::NameNotFound, "this site has no file at this path")
+    }
+
+    /// A site's manifest cannot be loaded.
+    pub(super) fn manifest_unavailable() -> Self {
+        let message = "the edge cannot load this site's list of files from its control plane; try again later";
+        Self::new(Code::NameUnresolved, message)
     }
 
     /// There is nobody who could tell what names lead to.

@@ -1,8 +1,10 @@
-//! Serves files by named URL, `/cdn/n/{vault}/{name}`, and by signed URL, `/cdn/l/{link}/{vault}/{name}`.
+//! Serves files by named URL, `/cdn/n/{vault}/{name}`, by signed URL, `/cdn/l/{link}/{vault}/{name}`, and by a path on
+//! a site's host name.
 //!
 //! - `path`: URL parsing
 //! - `access`: authorization
 //! - `site`: vaults that are websites
+//! - `hosted`: sites on their own host names
 //! - `overrides`: headers that depend on the stored bytes or on the query
 //! - `headers`: headers that a named response adds to the content's own
 //!
@@ -12,6 +14,8 @@
 
 mod access;
 mod headers;
+mod hit;
+mod hosted;
 mod overrides;
 mod path;
 mod site;
@@ -31,7 +35,8 @@ pub(super) use self::{
     headers::{NamedHeaders, ResolvedFile},
 };
 use self::{
-    access::ResponseAudience, headers::HeaderOverrides, path::NamedUrlPath, site::RuleFileIds,
+    access::ResponseAudience, headers::HeaderOverrides, hit::respond_from_memory,
+    path::NamedUrlPath, site::RuleFileIds,
 };
 use super::{
     Edge, api_key,
@@ -43,8 +48,6 @@ use super::{
     serve::Asked,
 };
 use crate::{
-    cache::Lookup,
-    content::etag,
     names::{FileVersion, NameCacheView, NameResolution, VaultSettings},
     site::Rules,
 };
@@ -55,6 +58,8 @@ enum ResolutionStep {
     Lookup(FindNamesRequest),
     /// Load the website's rules first.
     LoadRules(RuleFileIds),
+    /// Load the manifest with this ID first.
+    LoadManifest(String),
     /// Serve a file.
     Serve(ResolvedFile),
     /// Redirect the client.
@@ -69,6 +74,8 @@ struct NamedUrlRequest<'a> {
     view: NameCacheView<'a>,
     /// Website rules that this request loaded, kept here in case the cache evicts them.
     rules: Option<(RuleFileIds, Arc<Rules>)>,
+    /// Results of the manifest loads of this request, by manifest ID.
+    manifests: Vec<(String, hosted::LoadedManifest)>,
 }
 
 /// A request that is authorized to read a vault.
@@ -94,7 +101,11 @@ pub(super) fn try_respond_from_cache(
         Ok(ResolutionStep::Redirect { to, status, cache_control }) => {
             Some(Ok(redirect_response(to, status, cache_control).into()))
         }
-        Ok(ResolutionStep::Lookup(_) | ResolutionStep::LoadRules(_)) => None,
+        Ok(
+            ResolutionStep::Lookup(_)
+            | ResolutionStep::LoadRules(_)
+            | ResolutionStep::LoadManifest(_),
+        ) => None,
         Err(error) => Some(Err(error)),
     }
 }
@@ -103,6 +114,7 @@ pub(super) fn try_respond_from_cache(
 pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Reply, ServeError> {
     let (mut named_request, mut failure, mut fetched) =
         (NamedUrlRequest::new(edge, request)?, None, None::<Found>);
+    let charge = || edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error));
     for _ in 0..MAX_RESOLUTION_STEPS {
         match named_request.next_step()? {
             ResolutionStep::Lookup(names_query) => {
@@ -110,9 +122,6 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                 {
                     return Err(failure);
                 }
-                let charge = || {
-                    edge.fills.charge(request.account()).map_err(|error| ServeError::from(&error))
-                };
                 match edge.names.lookup(names_query, charge).await {
                     Ok(response) => named_request.view.add_response(response),
                     // While no control plane responds, stale entries may be used.
@@ -124,6 +133,10 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
                 let rules = site::load_rules(edge, request, files).await;
                 named_request.rules =
                     Some((files, rules.map_err(ServeError::without_origin_details)?));
+            }
+            ResolutionStep::LoadManifest(id) => {
+                let loaded = edge.hosting.load_manifest(&id, charge).await?;
+                named_request.manifests.push((id, loaded));
             }
             ResolutionStep::Redirect { to, status, cache_control } => {
                 return Ok(redirect_response(to, status, cache_control).into());
@@ -152,16 +165,26 @@ pub(super) async fn fetch_and_respond(edge: &Edge, request: &Asked) -> Result<Re
 impl<'a> NamedUrlRequest<'a> {
     /// Parses the request's path, without any lookups.
     fn new(edge: &'a Edge, request: &'a Asked) -> Result<Self, ServeError> {
-        let path = NamedUrlPath::parse(path_and_query(request).path())?;
-        Ok(Self { edge, request, path, view: NameCacheView::new(&edge.names), rules: None })
+        let path = path_and_query(request).path();
+        let path = match &request.site {
+            Some(site) => NamedUrlPath::on_site_host(site.lookup_name(), path)?,
+            None => NamedUrlPath::parse(path)?,
+        };
+        let view = NameCacheView::new(&edge.names);
+        Ok(Self { edge, request, path, view, rules: None, manifests: Vec::new() })
     }
 
     fn next_step(&self) -> Result<ResolutionStep, ServeError> {
         if !self.edge.names.has_control_plane() {
             return Err(ServeError::untold());
         }
+        let is_hosted = self.request.site.is_some();
         let vault = match self.view.find_vault(&self.path.vault) {
             NameResolution::Found(vault) => vault,
+            NameResolution::NotFound if is_hosted => return Err(ServeError::site_not_found()),
+            NameResolution::Unknown if is_hosted => {
+                return Ok(ResolutionStep::Lookup(self.base_lookup()));
+            }
             NameResolution::NotFound => return Err(ServeError::nameless()),
             NameResolution::Unknown => return Ok(ResolutionStep::Lookup(self.initial_lookup())),
         };
@@ -174,7 +197,9 @@ impl<'a> NamedUrlRequest<'a> {
             }
         };
         let authorized = AuthorizedRequest { named_request: self, vault, audience };
-        if authorized.vault.is_site() {
+        if is_hosted {
+            hosted::route_hosted_request(authorized)
+        } else if authorized.vault.is_site() {
             site::route_site_request(authorized)
         } else {
             authorized.route_file_request()
@@ -257,9 +282,10 @@ impl AuthorizedRequest<'_> {
         overrides: Option<Box<HeaderOverrides>>,
     ) -> Result<ResolutionStep, ServeError> {
         let Self { named_request, vault, audience } = self;
+        // On a site's host name, the query belongs to the site's own pages.
+        let query = named_request.query_string().filter(|_| named_request.request.site.is_none());
         // A signed URL serves only the current version: older ones may have been replaced for a reason.
-        let version = path::version_from_query(named_request.query_string())
-            .filter(|_| named_request.path.link.is_none());
+        let version = path::version_from_query(query).filter(|_| named_request.path.link.is_none());
         let file = match version.filter(|number| *number != file.version) {
             None => file,
             Some(version) => match named_request.view.find_version(&file, version) {
@@ -279,7 +305,7 @@ impl AuthorizedRequest<'_> {
         let overrides = overrides::with_content_disposition(
             overrides,
             named_request.path.name(),
-            named_request.query_string(),
+            query,
             status,
         );
         let is_signed_url = named_request.path.link.is_some();
@@ -305,34 +331,6 @@ impl AuthorizedRequest<'_> {
             HeaderValue::try_from(format!("{base}{to}")).map_err(|_| ServeError::nameless())?;
         let cache_control = self.audience.cache_control(&self.vault, &edge.names, true);
         Ok(ResolutionStep::Redirect { to, status, cache_control })
-    }
-}
-
-/// Responds if the file is in memory or the viewer's copy is current.
-fn respond_from_memory(
-    edge: &Edge,
-    request: &Asked,
-    resolved: ResolvedFile,
-) -> Option<Result<Reply, ServeError>> {
-    let content = resolved.file.content;
-    let found = edge.cache.lookup(&lookup::key(&content));
-    let validator = || resolved.response_etag(&edge.names, &etag::etag(&content));
-    if resolved.status == StatusCode::OK
-        && let Some(etag) = lookup::has_already(request, &found, validator)
-    {
-        let is_verified = lookup::is_checked(&found);
-        let mut response = lookup::unchanged(is_verified, etag);
-        let cache_control = resolved.cache_control(&edge.names, is_verified);
-        response.headers_mut().insert(CACHE_CONTROL, cache_control);
-        return Some(Reply::about(edge, content, response));
-    }
-    match found {
-        Lookup::Hit(entry) => {
-            let found = Found::hit(content, entry).led_by(edge, resolved);
-            Some(respond(edge, request, found))
-        }
-        Lookup::Refused(absence) => Some(Err(absence.into())),
-        Lookup::Miss => None,
     }
 }
 

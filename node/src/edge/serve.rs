@@ -18,6 +18,7 @@ use super::{
     blocked::{is_confirmed, may_ask},
     body::{Body, End, Sent},
     connection::Connection,
+    encoding,
     error::{Code, ServeError},
     http2::streams::Stream,
     ipfs, lookup, named,
@@ -35,6 +36,7 @@ use crate::{
     edge::trace,
     entry::quilt_index::CachedQuiltIndex,
     event_log::{Log, guard::BlocklistGuard},
+    hosting::SiteHost,
     traffic::ViewerInfo,
 };
 
@@ -48,9 +50,11 @@ pub(super) struct Asked {
     pub(super) byte_range: Option<Range<u64>>,
     /// The path and the query, if a name or something of IPFS is asked for.
     pub(super) path: Option<PathAndQuery>,
+    /// The site, if the request is for a site's host name.
+    pub(super) site: Option<SiteHost>,
     /// Who asks, as a trusted proxy says or by the connection.
     pub(super) client: IpAddr,
-    family: Family,
+    pub(super) family: Family,
     id: RequestId,
     pub(super) began: Instant,
     pub(super) connection: Arc<Connection>,
@@ -109,6 +113,7 @@ impl Asked {
             is_head: head.method == Method::HEAD,
             byte_range: None,
             path: None,
+            site: None,
             client: connection.peer,
             family: Family::of(head.uri.path()),
             id: connection.ids.of(&head.headers),
@@ -129,6 +134,10 @@ fn begin(edge: &Arc<Edge>, connection: &Arc<Connection>, mut head: Parts) -> Ans
     (asked.client, asked.instead, asked.key) = (client, instead, key);
     asked.log = Pending::begin(&edge.access_log, client, &head, asked.id.as_str(), asked.began);
     asked.headers = std::mem::take(&mut head.headers);
+    if let Some(site) = edge.hosting.find_site(|| admission::host(&head, &asked.headers)) {
+        asked.log.iter_mut().for_each(|log| log.set_site(site.name()));
+        (asked.site, asked.family) = (Some(site), Family::Cdn);
+    }
     if let Some(response) = acme_challenge::answer(edge, &head) {
         return Answer::Ready(finish(edge, asked, Ok(response.into())));
     }
@@ -163,6 +172,7 @@ fn quickly(edge: &Edge, asked: &Asked, target: &Target) -> Option<Result<Reply, 
     }
     match target {
         Target::Status => None,
+        Target::Named if acme_challenge::custom_domain_challenge(asked).is_some() => None,
         Target::Named => named::try_respond_from_cache(edge, asked),
         Target::Blob(id) => lookup::known(edge, asked, ContentId::Blob(*id)),
         Target::ByteRange(id) => lookup::held(edge, asked, ContentId::Blob(*id)),
@@ -230,7 +240,10 @@ async fn fetched(edge: &Edge, asked: &Asked, target: Target) -> Result<Reply, Se
             let guard = BlocklistGuard::new(&edge.log, ContentId::Blob(quilt))?;
             Ok(Reply { guard: Some(guard), ..listing(&list).into() })
         }
-        Target::Named => Box::pin(named::fetch_and_respond(edge, asked)).await,
+        Target::Named => match acme_challenge::respond_for_custom_domain(edge, asked).await? {
+            Some(response) => Ok(response.into()),
+            None => Box::pin(named::fetch_and_respond(edge, asked)).await,
+        },
         Target::Ipfs => Box::pin(ipfs::handle(edge, asked)).await,
         Target::Status => Ok(status().into()),
     }
@@ -260,7 +273,7 @@ fn listing(indexed: &Arc<CachedQuiltIndex>) -> Response<Body> {
 
 /// Makes an error a response, adds what every response has, and notes that it began.
 fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgoing {
-    let Reply { mut response, hit, source, result, guard, file } =
+    let Reply { mut response, mut hit, source, result, guard, file, varies_by_encoding } =
         result.unwrap_or_else(|error| failure(&asked, &error).into());
     let (elapsed, status) = (asked.began.elapsed(), response.status());
     let (client, headers) = (asked.client, &asked.headers);
@@ -271,7 +284,12 @@ fn finish(edge: &Edge, asked: Asked, result: Result<Reply, ServeError>) -> Outgo
     if hit.is_none() || edge.cors.depends_on_origin() {
         edge.cors.allow(response.headers_mut(), &asked.headers);
     }
-    if let Some(hsts) = edge.hsts.as_ref().filter(|_| asked.connection.is_encrypted) {
+    if varies_by_encoding {
+        encoding::add_vary(response.headers_mut(), hit.as_mut());
+    }
+    let is_custom_domain = asked.site.as_ref().is_some_and(SiteHost::is_custom_domain);
+    let hsts = if is_custom_domain { &edge.custom_domain_hsts } else { &edge.hsts };
+    if let Some(hsts) = hsts.as_ref().filter(|_| asked.connection.is_encrypted) {
         response.headers_mut().insert(header::STRICT_TRANSPORT_SECURITY, hsts.clone());
     }
     let has_none = [StatusCode::NOT_MODIFIED, StatusCode::NO_CONTENT].contains(&status);

@@ -3,7 +3,7 @@
 use http::HeaderValue;
 use wcdn_types::{
     link::LinkSecret,
-    pb::edge::v1::{Access, NamedVault},
+    pb::edge::v1::{Access, NamedVault, SiteRoute},
 };
 
 /// A vault's settings, as received from a control plane.
@@ -47,6 +47,16 @@ impl VaultSettings {
     /// Returns whether the vault is a website, with index pages and rules.
     pub(crate) fn is_site(&self) -> bool {
         self.settings.site
+    }
+
+    /// Returns whether responses are compressed for clients that accept it.
+    pub(crate) fn compresses(&self) -> bool {
+        self.settings.compress
+    }
+
+    /// Returns the manifests to serve, if this is a site on its own host name.
+    pub(crate) fn route(&self) -> Option<&SiteRoute> {
+        self.settings.route.as_ref()
     }
 
     /// Returns the secret for URLs signed with key `number`, if that key is valid at `now_ms` (Unix milliseconds).

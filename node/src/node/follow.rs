@@ -23,7 +23,7 @@ use crate::{
     control::{
         Client, ControlCatchup, OpenSessions, Sessions,
         committee::CommitteeUpdater,
-        endpoint,
+        endpoint, hosting,
         inspect::Inspector,
         join_status::JoinStatus,
         origins::PoolSelection,
@@ -99,7 +99,10 @@ pub(super) fn log(config: &Config, kept: Option<&Kept>, metrics: &Metrics) -> Ar
 /// What is known of names at the start.
 pub(super) fn names(config: &Config, log: &Arc<Log>, metrics: &Metrics) -> Arc<NameCache> {
     let (is_told, log) = (config.control.is_given(), Arc::clone(log));
-    Arc::new(NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names)))
+    Arc::new(
+        NameCache::new(&config.names, is_told, log, Arc::clone(&metrics.names))
+            .with_site_routes(&config.sites),
+    )
 }
 
 /// Begins to follow, if there is a control plane.
@@ -138,6 +141,7 @@ pub(super) fn start(
     let sink = Arc::new(sink.with_names(Arc::clone(&edge.names)));
     let open_sessions = OpenSessions::default();
     tell_names(Arc::clone(&edge.names), open_sessions.clone(), tasks, shutdown);
+    hosting::start(edge, open_sessions.clone(), tasks, shutdown);
     tell_copies(edge.ipfs.clone(), open_sessions.clone(), tasks, shutdown);
     let catchup = ControlCatchup::new(open_sessions.clone(), Arc::clone(&sink), Arc::clone(&log));
     let catchup = Arc::new(catchup);

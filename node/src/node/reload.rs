@@ -25,9 +25,9 @@ impl Node {
     /// [`Problems`]; then nothing has changed.
     pub fn reload(&self, config: &Config) -> Result<Reloaded, Problems> {
         config.check()?;
-        // One that the node orders itself is its own to look after, and may be yet to come.
-        let files = self.certificates.as_ref().filter(|_| self.config.tls.acme.is_none());
-        if let Some(Err(error)) = files.map(Certificates::reload) {
+        if let Some(error) =
+            self.certificates.iter().map(Certificates::reload).find_map(Result::err)
+        {
             let mut problems = Problems::default();
             problems.push("tls", format!("cannot be reloaded: {error}"));
             problems.into_result()?;

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::time::{sleep, timeout};
 
-use crate::event_log::Log;
+use crate::{event_log::Log, hosting::Hosting};
 
 /// The longest wait of an edge that has saved state. It is short because such an edge must also start
 /// while no control plane is available.
@@ -12,14 +12,27 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
+/// Waits until the edge has caught up with the event log and has the host names of sites, for at most `grace`.
+pub(super) async fn wait_for_control_plane(log: Arc<Log>, hosting: Arc<Hosting>, grace: Duration) {
+    let limit = wait_limit(&log, grace);
+    let hosts = timeout(limit, hosting.wait_for_hosts());
+    if tokio::join!(hosts, wait_for_event_log_catch_up(log, grace)).0.is_err() {
+        tracing::warn!(waited = ?limit, "no control plane has sent the host names of sites; serving only the sites that are saved on this edge");
+    }
+}
+
+fn wait_limit(log: &Log, grace: Duration) -> Duration {
+    if log.has_started_serving() { grace.min(CATCH_UP_TIMEOUT) } else { grace }
+}
+
 /// Waits until the edge knows the current purges and blocks, for at most `grace`.
 ///
 /// Receipts omit an edge that stopped cleanly, so it should receive no traffic until it has caught up.
-pub(super) async fn wait_for_event_log_catch_up(log: Arc<Log>, grace: Duration) {
+async fn wait_for_event_log_catch_up(log: Arc<Log>, grace: Duration) {
     let has_state = log.has_started_serving();
     let is_current =
         || if has_state { log.positions.has_caught_up() } else { log.has_started_serving() };
-    let limit = if has_state { grace.min(CATCH_UP_TIMEOUT) } else { grace };
+    let limit = wait_limit(&log, grace);
     let waiting = async {
         while !is_current() {
             sleep(POLL_INTERVAL).await;

@@ -26,6 +26,7 @@ use wcdn_types::{
             ReportTrafficResponse, SessionRequest, SessionResponse, SnapshotHead, Traffic, Welcome,
             edge_service_server::{EdgeService, EdgeServiceServer},
             get_snapshot_response::Part,
+            hosting_service_server::HostingServiceServer,
             session_request::Kind as Up,
             session_response::Kind as Down,
         },
@@ -69,6 +70,7 @@ pub struct Said {
     pub issuer_key: String,
     /// Whether replay requests get no response.
     pub replay_hangs: bool,
+    pub sites: super::sites::Sites,
     down: Option<mpsc::Sender<Result<SessionResponse, Status>>>,
 }
 
@@ -83,6 +85,7 @@ impl Said {
     fn find_names(&self, asked: &FindNamesRequest) -> FindNamesResponse {
         let is_asked_for = |vault: &&NamedVault| [VAULT, &vault.id].contains(&asked.vault.as_str());
         let vault = self.vault.as_ref().filter(is_asked_for);
+        let vault = vault.or(self.sites.routes.get(&asked.vault));
         let mut keys = Vec::new();
         if let Some(vault) = vault {
             keys.extend(asked.paths.iter().map(|path| NameKey::of_file(&vault.id, path)));
@@ -154,6 +157,7 @@ impl ControlPlane {
     fn serve(self, mut server: Server, listener: TcpListener) -> Self {
         let serving = server
             .add_service(EdgeServiceServer::new(self.clone()))
+            .add_service(HostingServiceServer::new(self.clone()))
             .serve_with_incoming(TcpListenerStream::new(listener));
         let shutdown = self.shutdown.clone();
         TaskTracker::new().spawn(shutdown.run_until_cancelled_owned(serving));

@@ -43,7 +43,7 @@ impl Scene {
     fn has_vault(&self, access: Access, names: Vec<Name>) {
         let link_keys = vec![LinkKey { number: 1, until_ms: 0 }];
         let (id, access) = (VAULT_ID.to_owned(), access.into());
-        let vault = NamedVault { id, access, max_age_s: 300, link_keys, site: false };
+        let vault = NamedVault { id, access, max_age_s: 300, link_keys, ..NamedVault::default() };
         self.control_plane.said(|said| (said.vault, said.names) = (Some(vault), names));
     }
 

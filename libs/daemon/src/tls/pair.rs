@@ -48,6 +48,16 @@ impl<'a> Files<'a> {
         Ok(Self { certificate: Contents::read(certificate)?, key: Contents::read(key)? })
     }
 
+    /// Wraps PEM text that was not read from files.
+    pub(super) fn from_text(certificate: &str, key: &str) -> Self {
+        let contents =
+            |name: &'static str, text: &str| Contents { path: Path::new(name), bytes: text.into() };
+        Self {
+            certificate: contents("the certificate PEM", certificate),
+            key: contents("the key PEM", key),
+        }
+    }
+
     /// Tells files apart without keeping the key's text in memory.
     pub(super) fn digest(&self) -> blake3::Hash {
         let mut hasher = blake3::Hasher::new();
@@ -104,12 +114,13 @@ impl Pair {
         let validity = validity.ok_or_else(|| files.certificate.unusable(NOT_X509))?;
         Ok(Self { certified: Arc::new(certified), validity, digest: files.digest() })
     }
+}
 
-    pub(super) fn is_for(&self, name: &str) -> bool {
-        let own = self.certified.cert.first().map(ParsedCertificate::try_from);
-        let (Some(Ok(own)), Ok(name)) = (own, ServerName::try_from(name)) else { return false };
-        verify_server_name(&own, &name).is_ok()
-    }
+/// Returns whether a certificate is valid for a host name. Expiry and trust are not checked.
+pub fn covers_name(certified: &CertifiedKey, name: &str) -> bool {
+    let own = certified.cert.first().map(ParsedCertificate::try_from);
+    let (Some(Ok(own)), Ok(name)) = (own, ServerName::try_from(name)) else { return false };
+    verify_server_name(&own, &name).is_ok()
 }
 
 const NOT_X509: &str = "starts with a certificate that is not valid X.509; inspect it with openssl x509 -noout -text -in FILE";

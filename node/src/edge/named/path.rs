@@ -55,6 +55,16 @@ impl<'a> NamedUrlPath<'a> {
         Ok(Self { link, vault, name, base })
     }
 
+    /// Parses a path on a site's host name. `lookup_name` is the vault name that resolves to the site.
+    ///
+    /// # Errors
+    /// As for [`Self::parse`].
+    pub(super) fn on_site_host(lookup_name: &'a str, path: &'a str) -> Result<Self, PathError> {
+        let name = percent_decode_segment(path.strip_prefix('/').ok_or(PathError::Unknown)?)?;
+        validate_name(&name)?;
+        Ok(Self { link: None, vault: lookup_name.into(), name: Some(name), base: "" })
+    }
+
     /// Returns the name used for signatures and website rules.
     pub(super) fn name(&self) -> &str {
         self.name.as_deref().unwrap_or_default()
@@ -173,6 +183,18 @@ mod tests {
             let path = format!("/cdn/n/v/{name}");
             let read = NamedUrlPath::parse(&path).unwrap();
             assert_eq!(has_empty_segment(read.name()), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn only_a_site_host_reaches_a_site_lookup_name() {
+        for path in ["/cdn/n//blog/a", "/cdn/n/%2Fblog/a", "/cdn/n/%2f", "/cdn/l/x/%2Fblog/a"] {
+            assert_eq!(NamedUrlPath::parse(path), Err(PathError::Unknown), "{path}");
+        }
+        let read = NamedUrlPath::on_site_host("/blog", "/cdn/l/x/a%20b").unwrap();
+        assert_eq!((&read.link, &*read.vault, read.name()), (&None, "/blog", "cdn/l/x/a b"));
+        for path in ["*", "/a/%2e%2e/b"] {
+            assert!(NamedUrlPath::on_site_host("/blog", path).is_err(), "{path}");
         }
     }
 

@@ -16,7 +16,7 @@ use crate::{
     config,
     edge::{Edge, error::ServeError, lookup, serve::Asked},
     entry::Entry,
-    names::{FileVersion, NameResolution},
+    names::{FileVersion, NameResolution, VaultSettings},
     quilt,
     site::{HEADERS, MAX_FILE, PathResolution, REDIRECTS, Rules, Step},
 };
@@ -101,21 +101,27 @@ pub(super) fn route_site_request(
             }
             Step::Serve(status) => {
                 let (file, name) = last.ok_or_else(ServeError::nameless)?;
-                let overrides = HeaderOverrides::for_path(&rules, path);
                 let overrides =
-                    with_content_encoding(overrides, &rules, path, &name, search.is_fallback());
-                let overrides = match search.is_fallback() {
-                    true => {
-                        overrides.map(|overrides| overrides.for_fallback_page(&authorized.vault))
-                    }
-                    false => overrides,
-                };
+                    header_overrides(&rules, &authorized.vault, path, &name, search.is_fallback());
                 return authorized.serve(file, status, overrides);
             }
             Step::Redirect { to, status } => return authorized.redirect(&to, status),
             Step::Nothing => return Err(ServeError::nameless()),
         }
     }
+}
+
+/// Returns the headers that the rules set when the file `name` is served for `path`.
+pub(super) fn header_overrides(
+    rules: &Rules,
+    vault: &VaultSettings,
+    path: &str,
+    name: &str,
+    is_fallback: bool,
+) -> Option<Box<HeaderOverrides>> {
+    let overrides = HeaderOverrides::for_path(rules, path);
+    let overrides = with_content_encoding(overrides, rules, path, name, is_fallback)?;
+    Some(if is_fallback { overrides.for_fallback_page(vault) } else { overrides })
 }
 
 fn is_servable_file_name(name: &str) -> bool {

@@ -1,0 +1,197 @@
+//! Sites on their own host names: selects the file for a path from the manifests of the site's route.
+
+use std::sync::Arc;
+
+use http::{HeaderName, HeaderValue, StatusCode};
+use wcdn_types::{pb::edge::v1::SiteRoute, site::is_asset_path};
+
+use super::{AuthorizedRequest, ResolutionStep, is_file_name, site::header_overrides};
+use crate::{
+    edge::{Edge, error::ServeError},
+    hosting::{Manifest, ManifestError},
+    names::FileVersion,
+    site::{PathResolution, Step},
+};
+
+const X_ROBOTS_TAG: HeaderName = HeaderName::from_static("x-robots-tag");
+
+/// The result of loading a manifest.
+pub(super) type LoadedManifest = Result<Arc<Manifest>, ManifestError>;
+
+/// The outcome for a path in one deploy.
+#[derive(Debug, PartialEq)]
+enum Selection {
+    /// Serve a file. `name` is its path in the manifest, if that matters and differs from the requested path.
+    File {
+        file: Arc<FileVersion>,
+        name: Option<String>,
+        status: StatusCode,
+        is_substitute: bool,
+    },
+    Redirect {
+        to: String,
+        status: StatusCode,
+    },
+    NotFound,
+}
+
+/// Routes a request to a site's host name.
+pub(super) fn route_hosted_request(
+    authorized: AuthorizedRequest<'_>,
+) -> Result<ResolutionStep, ServeError> {
+    let request = authorized.named_request;
+    let (path, query) = (request.path.name(), request.query_string());
+    let route = authorized.vault.route().filter(|route| !route.manifest.is_empty());
+    let SiteRoute { manifest, fallback_manifest, noindex } =
+        route.ok_or_else(ServeError::site_not_found)?;
+    let find = |id: &str| find_manifest(request.edge, &request.manifests, id);
+    let Some(loaded) = find(manifest) else {
+        return Ok(ResolutionStep::LoadManifest(manifest.clone()));
+    };
+    let manifest = loaded.map_err(|_| ServeError::manifest_unavailable())?;
+    let mut selection = select_own_file(&manifest, path, query);
+    if selection.is_none()
+        && !fallback_manifest.is_empty()
+        && is_missing_asset(&manifest, path, query)
+    {
+        selection = match find(fallback_manifest) {
+            None => return Ok(ResolutionStep::LoadManifest(fallback_manifest.clone())),
+            Some(Ok(fallback)) => fallback.file(path).map(Selection::own_file),
+            // The site's own rules and 404 page must keep working during an outage.
+            Some(Err(ManifestError::NotConnected)) => None,
+            Some(Err(ManifestError::Failed)) if request.edge.names.is_control_plane_down() => None,
+            // The asset may exist, and a page in its place would break the client's application.
+            Some(Err(ManifestError::Failed)) => return Err(ServeError::manifest_unavailable()),
+        };
+    }
+    match selection.unwrap_or_else(|| select_by_rules(&manifest, path, query)) {
+        Selection::File { file, name, status, is_substitute } => {
+            let (rules, name) = (manifest.rules(), name.as_deref().unwrap_or(path));
+            let mut overrides =
+                header_overrides(rules, &authorized.vault, path, name, is_substitute);
+            if *noindex {
+                let headers = &mut overrides.get_or_insert_default().headers;
+                headers.insert(X_ROBOTS_TAG, HeaderValue::from_static("noindex"));
+            }
+            authorized.serve(file, status, overrides)
+        }
+        Selection::Redirect { to, status } => authorized.redirect(&to, status),
+        Selection::NotFound => Err(ServeError::site_file_not_found()),
+    }
+}
+
+/// Returns a manifest from the cache or from this request's own loads, or `None` if it must be loaded first.
+fn find_manifest(
+    edge: &Edge,
+    loaded: &[(String, LoadedManifest)],
+    id: &str,
+) -> Option<LoadedManifest> {
+    let own = || loaded.iter().find(|(loaded_id, _)| loaded_id == id).map(|(_, it)| it.clone());
+    edge.hosting.cached_manifest(id).map(Ok).or_else(own)
+}
+
+impl Selection {
+    fn own_file(file: &Arc<FileVersion>) -> Self {
+        let file = Arc::clone(file);
+        Self::File { file, name: None, status: StatusCode::OK, is_substitute: false }
+    }
+}
+
+/// Selects the path's own file or folder index without allocating, where [`select_by_rules`] would select the same.
+fn select_own_file(manifest: &Manifest, path: &str, query: Option<&str>) -> Option<Selection> {
+    let (file, rules) = (manifest.file(path)?, manifest.rules());
+    // An encoding can be set for the name of the index file, which only the full search builds.
+    let needs_name = rules.has_encodings() && !is_file_name(path);
+    (!needs_name && !rules.is_forced(path, query)).then(|| Selection::own_file(file))
+}
+
+/// Returns whether another deploy may supply the path: it names an asset, and neither a file nor a forced rule applies.
+fn is_missing_asset(manifest: &Manifest, path: &str, query: Option<&str>) -> bool {
+    let is_missing = |suffix: &str| manifest.file(&format!("{path}{suffix}")).is_none();
+    is_asset_path(path)
+        && ["", ".html", "/"].into_iter().all(is_missing)
+        && !manifest.rules().is_forced(path, query)
+}
+
+fn select_by_rules(manifest: &Manifest, path: &str, query: Option<&str>) -> Selection {
+    let mut search = PathResolution::new(manifest.rules(), path, query);
+    let mut last: Option<(&Arc<FileVersion>, String)> = None;
+    loop {
+        match search.next(last.is_some()) {
+            Step::Look(name) => last = manifest.file(&name).map(|file| (file, name)),
+            Step::Serve(status) => {
+                return last.map_or(Selection::NotFound, |(file, name)| Selection::File {
+                    file: Arc::clone(file),
+                    name: Some(name),
+                    status,
+                    is_substitute: search.is_fallback(),
+                });
+            }
+            Step::Redirect { to, status } => return Selection::Redirect { to, status },
+            Step::Nothing => return Selection::NotFound,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FILES: [&str; 7] = [
+        "index.html",
+        "app.js",
+        "old.js",
+        "v1.2.html",
+        "v2.0/index.html",
+        "docs/index.html",
+        "myindex.html",
+    ];
+
+    const REDIRECTS: &str = "/old.js /app.js 301!\n/gone.js /app.js 302!\n/* /index.html 200";
+
+    fn describe(selection: Selection) -> String {
+        match selection {
+            Selection::File { file, status, .. } => format!("{} {}", status.as_u16(), file.id),
+            Selection::Redirect { to, status } => format!("{} {to}", status.as_u16()),
+            Selection::NotFound => "not found".to_owned(),
+        }
+    }
+
+    #[test]
+    fn the_fast_path_agrees_with_the_full_search() {
+        let manifest = Manifest::for_test(&FILES, REDIRECTS);
+        for (path, is_fast, expected) in [
+            ("", true, "200 index.html"),
+            ("app.js", true, "200 app.js"),
+            ("docs/", true, "200 docs/index.html"),
+            ("docs", false, "307 /docs/"),
+            ("old.js", false, "301 /app.js"),
+            ("v1.2", false, "200 v1.2.html"),
+            ("my", false, "200 index.html"),
+            ("cdn/n/vault/file", false, "200 index.html"),
+        ] {
+            assert_eq!(describe(select_by_rules(&manifest, path, None)), expected, "{path}");
+            let fast = select_own_file(&manifest, path, None).map(describe);
+            assert_eq!(fast.as_deref(), is_fast.then_some(expected), "{path}");
+        }
+    }
+
+    #[test]
+    fn other_deploys_supply_only_assets_without_a_file_or_forced_rule() {
+        let manifest = Manifest::for_test(&FILES, REDIRECTS);
+        assert!(is_missing_asset(&manifest, "assets/chunk-1.js", None));
+        for path in ["app.js", "gone.js", "v1.2", "v2.0", "about", "about.html"] {
+            assert!(!is_missing_asset(&manifest, path, None), "{path}");
+        }
+    }
+
+    #[test]
+    fn a_request_path_cannot_redirect_to_another_host() {
+        let manifest = Manifest::for_test(&["index.html"], "/go/* /:splat 302");
+        for path in ["go//other.test", "go/\\other.test", "/other.test"] {
+            if let Selection::Redirect { to, .. } = select_by_rules(&manifest, path, None) {
+                assert!(!to.starts_with("//") && !to.contains('\\'), "{path}: {to}");
+            }
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! State for sites that are served on their own host names.
+//!
+//! - `api`: the control plane calls that load this state
+//! - `store`: copies on disk, for a restart without a control plane
+//! - `hosts`: the table of host names that belong to sites
+//! - `refresh`: updates of that table
+//! - `tls`: certificate selection by SNI
+//! - `manifest`, `manifests`: the files and rules of a deploy, and their cache
+//!
+//! The route from a host name to its manifests is cached in [`names`](crate::names), where events invalidate it.
+
+mod api;
+mod hosts;
+mod manifest;
+mod manifests;
+mod refresh;
+mod store;
+#[cfg(test)]
+mod tests;
+mod tls;
+
+use std::sync::{Arc, OnceLock};
+
+use arc_swap::ArcSwap;
+use tokio::sync::watch;
+use wcdn_daemon::tls::Certificates;
+use wcdn_types::pb::edge::v1::FindChallengeRequest;
+
+pub(crate) use self::{
+    api::{CallError, CallFuture, HostingApi},
+    hosts::SiteHost,
+    manifest::Manifest,
+    manifests::ManifestError,
+};
+use self::{hosts::HostTable, manifests::ManifestCache, store::Store};
+use crate::{clients::Charge, config::Config, secrets::Secrets};
+
+/// The host names, certificates and manifests of sites.
+#[derive(Debug)]
+pub(crate) struct Hosting {
+    hosts: ArcSwap<HostTable>,
+    /// Whether a control plane has sent the host list since this node started.
+    is_synced: watch::Sender<bool>,
+    manifests: Arc<ManifestCache>,
+    store: Store,
+    /// The wildcard certificate for the sites domain.
+    wildcard_certificate: Option<Certificates>,
+    /// The certificate for all other host names.
+    default_certificate: Option<Certificates>,
+    api: OnceLock<Box<dyn HostingApi>>,
+}
+
+impl Hosting {
+    /// Restores the host names and certificates that the previous run saved. Blocks on disk I/O.
+    pub(crate) fn new(config: &Config, secrets: &Secrets) -> Self {
+        let has_control_plane = config.control.is_given();
+        let store = Store::new(config.node.state_dir.as_deref().filter(|_| has_control_plane));
+        Self {
+            hosts: ArcSwap::from_pointee(refresh::restore(&store)),
+            is_synced: watch::Sender::new(!has_control_plane),
+            manifests: Arc::new(ManifestCache::new(config.sites.manifest_bytes(), store.clone())),
+            store,
+            wildcard_certificate: secrets.sites_certificates.clone(),
+            default_certificate: secrets.certificates.clone(),
+            api: OnceLock::new(),
+        }
+    }
+
+    /// Sets the client for control planes. Later calls have no effect.
+    pub(crate) fn connect(&self, api: impl HostingApi + 'static) {
+        self.api.get_or_init(|| Box::new(api));
+    }
+
+    /// Returns the site that a request is for. `host` returns the request's host, and is called only if sites exist.
+    pub(crate) fn find_site<'a>(
+        &self,
+        host: impl FnOnce() -> Option<&'a [u8]>,
+    ) -> Option<SiteHost> {
+        let hosts = self.hosts.load();
+        if hosts.is_empty() { None } else { hosts.find(host()?) }
+    }
+
+    /// Waits until a control plane has sent the host list. Returns at once if none is configured.
+    pub(crate) async fn wait_for_hosts(&self) {
+        drop(self.is_synced.subscribe().wait_for(|is_synced| *is_synced).await);
+    }
+
+    /// Returns a manifest if it is in memory.
+    pub(crate) fn cached_manifest(&self, id: &str) -> Option<Arc<Manifest>> {
+        self.manifests.find(id)
+    }
+
+    /// Loads a manifest from disk or from a control plane. Concurrent calls share one load, and only that one calls
+    /// `pay`.
+    ///
+    /// # Errors
+    /// The outer error is that of `pay`.
+    pub(crate) async fn load_manifest<E>(
+        &self,
+        id: &str,
+        pay: impl FnOnce() -> Result<Charge, E>,
+    ) -> Result<Result<Arc<Manifest>, ManifestError>, E> {
+        self.manifests.load(id, self.api(), pay).await
+    }
+
+    /// Returns the response to a custom domain's ACME challenge, if a control plane reports that it is pending.
+    pub(crate) async fn find_challenge(&self, host: &str, token: &str) -> Option<String> {
+        let request = FindChallengeRequest { host: host.to_owned(), token: token.to_owned() };
+        match self.api().ok()?.find_challenge(request).await {
+            Ok(response) => Some(response.key_authorization).filter(|body| !body.is_empty()),
+            Err(error) => {
+                tracing::debug!(host, %error, "cannot look up an ACME challenge");
+                None
+            }
+        }
+    }
+
+    fn api(&self) -> Result<&dyn HostingApi, CallError> {
+        self.api.get().map(Box::as_ref).ok_or(CallError::NotConnected)
+    }
+}

@@ -1,0 +1,137 @@
+//! The table of host names that belong to sites.
+
+use std::{collections::HashMap, sync::Arc};
+
+use bytes::Bytes;
+use rustls::sign::CertifiedKey;
+use wcdn_types::site::lookup_name;
+
+/// Maximum length of a DNS name in bytes, without the final dot.
+const MAX_HOST_BYTES: usize = 253;
+
+/// A snapshot of the sites domain and all custom domains.
+#[derive(Debug, Default)]
+pub(super) struct HostTable {
+    /// The control plane's version of the list. Empty if the table may be incomplete.
+    pub(super) version: Bytes,
+    /// The domain whose direct subdomains are sites. Empty if there is none.
+    pub(super) sites_domain: String,
+    pub(super) custom_domains:
+        HashMap<String, Option<DomainCertificate>, foldhash::fast::RandomState>,
+}
+
+/// The certificate of a custom domain.
+#[derive(Debug, Clone)]
+pub(super) struct DomainCertificate {
+    pub(super) id: Arc<str>,
+    pub(super) key: Arc<CertifiedKey>,
+}
+
+/// The site that a request's host name selects. It may not exist.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SiteHost {
+    lookup_name: String,
+    is_custom_domain: bool,
+}
+
+impl SiteHost {
+    /// Returns the vault name that resolves to the site's route.
+    pub(crate) fn lookup_name(&self) -> &str {
+        &self.lookup_name
+    }
+
+    /// Returns the custom domain, or the label in front of the sites domain.
+    pub(crate) fn name(&self) -> &str {
+        self.lookup_name.trim_start_matches('/')
+    }
+
+    /// Returns whether the host name is a custom domain.
+    pub(crate) fn is_custom_domain(&self) -> bool {
+        self.is_custom_domain
+    }
+}
+
+impl HostTable {
+    /// Returns whether no host name belongs to a site.
+    pub(super) fn is_empty(&self) -> bool {
+        self.sites_domain.is_empty() && self.custom_domains.is_empty()
+    }
+
+    /// Returns the site for a `Host` header. Allocates only if there is one.
+    pub(super) fn find(&self, host: &[u8]) -> Option<SiteHost> {
+        with_normalized(host, |host| {
+            let is_custom_domain = self.custom_domains.contains_key(host);
+            let name = if is_custom_domain { host } else { self.site_label(host)? };
+            Some(SiteHost { lookup_name: lookup_name(name), is_custom_domain })
+        })
+    }
+
+    /// Returns the first label of a normalized host name, if the rest is the sites domain.
+    pub(super) fn site_label<'a>(&self, host: &'a str) -> Option<&'a str> {
+        let label = host.strip_suffix(&self.sites_domain)?.strip_suffix('.')?;
+        let is_label = !label.is_empty()
+            && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+        (is_label && !self.sites_domain.is_empty()).then_some(label)
+    }
+
+    /// Returns the certificate of a custom domain.
+    pub(super) fn certificate(&self, host: &str) -> Option<&DomainCertificate> {
+        self.custom_domains.get(host)?.as_ref()
+    }
+}
+
+/// Calls `f` with a host name in lowercase, without its port and final dot. Returns `None` if it is too long or not UTF-8.
+pub(super) fn with_normalized<T>(host: &[u8], f: impl FnOnce(&str) -> Option<T>) -> Option<T> {
+    let host = host.split(|byte| *byte == b':').next()?;
+    let host = host.strip_suffix(b".").unwrap_or(host);
+    let mut buffer = [0; MAX_HOST_BYTES];
+    let lowercase = buffer.get_mut(..host.len())?;
+    lowercase.copy_from_slice(host);
+    lowercase.make_ascii_lowercase();
+    f(std::str::from_utf8(lowercase).ok()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn table(sites_domain: &str) -> HostTable {
+        let custom_domains = [("www.shop.test".to_owned(), None)].into_iter().collect();
+        HostTable { sites_domain: sites_domain.to_owned(), custom_domains, ..HostTable::default() }
+    }
+
+    #[test]
+    fn matching_ignores_case_port_and_final_dot() {
+        for (host, name, is_custom_domain) in [
+            ("blog.sites.test", "/blog", false),
+            ("Blog.SITES.test.:8443", "/blog", false),
+            ("d1--blog.sites.test:", "/d1--blog", false),
+            ("WWW.shop.test.:80", "/www.shop.test", true),
+        ] {
+            let expected = SiteHost { lookup_name: name.to_owned(), is_custom_domain };
+            assert_eq!(table("sites.test").find(host.as_bytes()), Some(expected), "{host}");
+        }
+    }
+
+    #[test]
+    fn other_hosts_are_not_sites() {
+        let too_long = format!("{}.sites.test", "a".repeat(250));
+        for host in [
+            "",
+            "sites.test",
+            ".sites.test",
+            "blogsites.test",
+            "www.shop.test.sites.test",
+            "a/b.sites.test",
+            "blog.sites.test..",
+            "blog.sites.test.example",
+            "shop.test",
+            "[::1]:80",
+            &too_long,
+        ] {
+            assert_eq!(table("sites.test").find(host.as_bytes()), None, "{host}");
+        }
+        assert_eq!(table("sites.test").find(b"\xff.sites.test"), None);
+        assert_eq!(table("").find(b"blog.."), None);
+    }
+}

@@ -1,0 +1,64 @@
+//! The parsed files and rules of one deploy.
+
+use std::{collections::HashMap, sync::Arc};
+
+use wcdn_site::Rules;
+use wcdn_types::{ContentId, NamedFile, pb::edge::v1::GetManifestResponse};
+
+use crate::names::FileVersion;
+
+/// Estimated bytes per file in addition to its path: the map entry, the version, its strings and its traffic counters.
+const FILE_OVERHEAD_BYTES: usize = 420;
+
+/// Estimated bytes for a manifest without files, including its cache entry.
+const MANIFEST_OVERHEAD_BYTES: usize = 512;
+
+/// An immutable manifest.
+#[derive(Debug)]
+pub(crate) struct Manifest {
+    /// Files by path. Each `index.html` is also listed under its folder, so that a lookup never builds a string.
+    files: HashMap<Box<str>, Arc<FileVersion>, foldhash::fast::RandomState>,
+    rules: Rules,
+    size: u64,
+}
+
+impl Manifest {
+    /// Parses a whole manifest. Returns `None` if a file has no valid content ID.
+    pub(super) fn parse(wire: &GetManifestResponse) -> Option<Self> {
+        let rules = Rules::parse(&wire.redirects, &wire.headers);
+        let mut files = HashMap::with_capacity_and_hasher(wire.files.len(), Default::default());
+        for entry in &wire.files {
+            let file = entry.file.as_ref()?;
+            let file = Arc::new(FileVersion::from(&NamedFile {
+                content: ContentId::try_from(&file.content[..]).ok()?,
+                file: file.file.as_str().into(),
+                version: file.version,
+                media_type: file.media_type.as_str().into(),
+            }));
+            if let Some(folder) = entry.path.strip_suffix("index.html")
+                && (folder.is_empty() || folder.ends_with('/'))
+            {
+                files.insert(Box::<str>::from(folder), Arc::clone(&file));
+            }
+            files.insert(entry.path.as_str().into(), file);
+        }
+        let file_bytes: usize = files.keys().map(|path| path.len() + FILE_OVERHEAD_BYTES).sum();
+        let size = (MANIFEST_OVERHEAD_BYTES + rules.size() + file_bytes) as u64;
+        Some(Self { files, rules, size })
+    }
+
+    /// Returns the file at a path. A path that is empty or ends with a slash selects the folder's `index.html`.
+    pub(crate) fn file(&self, path: &str) -> Option<&Arc<FileVersion>> {
+        self.files.get(path)
+    }
+
+    /// Returns the rules of the `_redirects` and `_headers` files.
+    pub(crate) fn rules(&self) -> &Rules {
+        &self.rules
+    }
+
+    /// Returns the estimated memory usage in bytes.
+    pub(super) fn size(&self) -> u64 {
+        self.size
+    }
+}

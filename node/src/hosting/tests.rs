@@ -1,0 +1,260 @@
+use std::{convert::Infallible, fs, path::Path, time::Duration};
+
+use parking_lot::Mutex;
+use tokio::{sync::Notify, time::timeout};
+use wcdn_daemon::tls::covers_name;
+use wcdn_types::{
+    BlobId, ContentId,
+    pb::{
+        edge::v1::{
+            CustomHost, FindChallengeResponse, GetCertificatesRequest, GetCertificatesResponse,
+            GetManifestRequest, GetManifestResponse, HostCertificate, ListHostsRequest,
+            ListHostsResponse, ManifestFile,
+        },
+        event::v1::NamedFile,
+    },
+};
+
+use super::{store::Kind, *};
+use crate::clients::Clients;
+
+/// Builds a manifest in which each file's ID is its path.
+fn wire_manifest(paths: &[&str], redirects: &str) -> GetManifestResponse {
+    let content = ContentId::Blob(BlobId::from_bytes([1; 32])).to_vec();
+    let entry = |path: &&str| ManifestFile {
+        path: path.to_string(),
+        file: Some(NamedFile {
+            content: content.clone().into(),
+            file: path.to_string(),
+            ..NamedFile::default()
+        }),
+    };
+    GetManifestResponse {
+        redirects: redirects.to_owned().into(),
+        files: paths.iter().map(entry).collect(),
+        ..GetManifestResponse::default()
+    }
+}
+
+impl Manifest {
+    pub(crate) fn for_test(paths: &[&str], redirects: &str) -> Self {
+        Self::parse(&wire_manifest(paths, redirects)).unwrap()
+    }
+}
+
+#[derive(Debug, Default)]
+struct FakeState {
+    certificates: Vec<HostCertificate>,
+    /// The method that fails, and its error.
+    failing: Option<(&'static str, CallError)>,
+    calls: Vec<&'static str>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct FakeControlPlane(Arc<Mutex<FakeState>>);
+
+impl FakeControlPlane {
+    fn respond<T: Send + 'static>(&self, method: &'static str, response: T) -> CallFuture<'_, T> {
+        let mut state = self.0.lock();
+        state.calls.push(method);
+        let failure = state.failing.clone().filter(|(failing, _)| *failing == method);
+        Box::pin(async move { failure.map_or(Ok(response), |(_, error)| Err(error)) })
+    }
+
+    fn take_calls(&self) -> Vec<&'static str> {
+        std::mem::take(&mut self.0.lock().calls)
+    }
+}
+
+impl HostingApi for FakeControlPlane {
+    fn list_hosts(&self, _: ListHostsRequest) -> CallFuture<'_, ListHostsResponse> {
+        let custom = |it: &HostCertificate| CustomHost {
+            host: it.host.clone(),
+            certificate_id: it.certificate_id.clone(),
+        };
+        let hosts: Vec<_> = self.0.lock().certificates.iter().map(custom).collect();
+        let version = format!("{hosts:?}").into();
+        self.respond(
+            "list",
+            ListHostsResponse { version, sites_domain: "sites.test".into(), hosts },
+        )
+    }
+
+    fn get_certificates(
+        &self,
+        _: GetCertificatesRequest,
+    ) -> CallFuture<'_, GetCertificatesResponse> {
+        let certificates = self.0.lock().certificates.clone();
+        self.respond("certificates", GetCertificatesResponse { certificates })
+    }
+
+    fn find_challenge(&self, _: FindChallengeRequest) -> CallFuture<'_, FindChallengeResponse> {
+        self.respond("challenge", FindChallengeResponse::default())
+    }
+
+    fn get_manifest(&self, _: GetManifestRequest) -> CallFuture<'_, GetManifestResponse> {
+        self.respond("manifest", wire_manifest(&["index.html"], ""))
+    }
+}
+
+/// Issues a certificate for `host` that also covers the name `ID.id.test`, by which tests recognize it.
+fn issue(host: &str, id: &str) -> HostCertificate {
+    let names = [host.to_owned(), format!("{id}.id.test")];
+    let issued = rcgen::generate_simple_self_signed(names).unwrap();
+    HostCertificate {
+        host: host.to_owned(),
+        certificate_id: id.to_owned(),
+        certificate_pem: issued.cert.pem(),
+        key_pem: issued.signing_key.serialize_pem(),
+    }
+}
+
+fn start(dir: &Path, api: Option<&FakeControlPlane>) -> Hosting {
+    let write_pair = |host, id| {
+        let (issued, path) = (issue(host, id), dir.join(id));
+        fs::write(&path, issued.certificate_pem + &issued.key_pem).unwrap();
+        (Some(path.clone()), Some(path))
+    };
+    let mut config = Config::default();
+    config.control.endpoints = vec!["http://control.test".to_owned()];
+    config.node.state_dir = Some(dir.to_owned());
+    (config.tls.certificate, config.tls.key) = write_pair("cdn.test", "main");
+    (config.tls.sites_certificate, config.tls.sites_key) = write_pair("*.sites.test", "wildcard");
+    let hosting = Hosting::new(&config, &Secrets::read(&config).unwrap());
+    api.into_iter().for_each(|api| hosting.connect(api.clone()));
+    hosting
+}
+
+fn selects(hosting: &Hosting, server_name: &str, id: &str) -> bool {
+    covers_name(&hosting.select_certificate(Some(server_name)).unwrap(), &format!("{id}.id.test"))
+}
+
+async fn load(
+    cache: &Arc<ManifestCache>,
+    id: &str,
+    api: &FakeControlPlane,
+) -> Result<(), ManifestError> {
+    let clients = Clients::new(&Config::default().limits);
+    let pay = || Ok::<_, Infallible>(clients.own_account().charge().unwrap());
+    cache.load(id, Ok(api), pay).await.unwrap().map(drop)
+}
+
+#[tokio::test]
+async fn certificates_are_selected_by_sni_and_survive_a_restart() {
+    let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
+    api.0.lock().certificates = vec![issue("shop.test", "one")];
+    start(dir.path(), Some(&api)).refresh_hosts().await.unwrap();
+
+    let hosting = start(dir.path(), None);
+    assert!(hosting.find_site(|| Some(b"shop.test")).unwrap().is_custom_domain());
+    for (name, id) in
+        [("Shop.test", "one"), ("a.sites.test", "wildcard"), ("a.b.sites.test", "main")]
+    {
+        assert!(selects(&hosting, name, id), "{name}");
+    }
+    for (server_name, host, expected) in [
+        (Some("shop.test"), "SHOP.test:443", true),
+        (Some("a.sites.test"), "b.sites.test", true),
+        (Some("shop.test"), "a.sites.test", false),
+        (Some("a.sites.test"), "shop.test", false),
+        (Some("cdn.test"), "a.sites.test", false),
+        (None, "shop.test", false),
+    ] {
+        assert_eq!(
+            hosting.connection_covers(server_name, host.as_bytes()),
+            expected,
+            "{server_name:?} {host}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_certificate_is_kept_until_it_is_replaced_or_its_domain_is_removed() {
+    let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
+    let hosting = start(dir.path(), Some(&api));
+    api.0.lock().certificates = vec![issue("shop.test", "one")];
+    hosting.refresh_hosts().await.unwrap();
+    hosting.refresh_hosts().await.unwrap();
+    assert_eq!(api.take_calls(), ["list", "certificates", "list"]);
+
+    api.0.lock().certificates = vec![issue("shop.test", "two"), issue("new.test", "three")];
+    api.0.lock().failing = Some(("certificates", CallError::Failed("timeout".into())));
+    hosting.refresh_hosts().await.unwrap_err();
+    assert!(
+        selects(&hosting, "shop.test", "one") && hosting.find_site(|| Some(b"new.test")).is_some()
+    );
+    api.0.lock().failing = None;
+    hosting.refresh_hosts().await.unwrap();
+    assert!(selects(&hosting, "shop.test", "two"));
+
+    api.0.lock().certificates =
+        vec![HostCertificate { key_pem: String::new(), ..issue("shop.test", "bad") }];
+    hosting.refresh_hosts().await.unwrap();
+    assert!(selects(&hosting, "shop.test", "two") && selects(&hosting, "new.test", "main"));
+
+    api.0.lock().certificates.clear();
+    hosting.refresh_hosts().await.unwrap();
+    assert_eq!(hosting.store.size(Kind::Certificates), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn errors_are_retried_with_backoff_and_an_old_control_plane_is_tolerated() {
+    let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
+    let (hosting, changed) = (start(dir.path(), Some(&api)), Notify::new());
+    api.0.lock().failing = Some(("list", CallError::Failed("timeout".into())));
+    changed.notify_one();
+    let check = async {
+        timeout(Duration::from_secs(10), hosting.wait_for_hosts()).await.unwrap_err();
+        assert!((6..=7).contains(&api.take_calls().len()));
+        api.0.lock().failing = Some(("list", CallError::Unimplemented));
+        timeout(Duration::from_secs(60), hosting.wait_for_hosts()).await.unwrap();
+    };
+    tokio::select! {
+        () = hosting.keep_hosts_fresh(&changed) => unreachable!(),
+        () = check => {}
+    }
+}
+
+#[tokio::test]
+async fn a_manifest_is_fetched_once_and_survives_a_restart() {
+    let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
+    let cache = start(dir.path(), None).manifests;
+    assert_eq!(tokio::join!(load(&cache, "m1", &api), load(&cache, "m1", &api)), (Ok(()), Ok(())));
+    assert_eq!(api.take_calls(), ["manifest"]);
+
+    api.0.lock().failing = Some(("manifest", CallError::NotConnected));
+    let cache = start(dir.path(), None).manifests;
+    assert_eq!(load(&cache, "m1", &api).await, Ok(()));
+    assert_eq!(load(&cache, "m2", &api).await, Err(ManifestError::NotConnected));
+}
+
+#[tokio::test]
+async fn eviction_keeps_recently_used_manifests_and_always_the_newest() {
+    let (dir, api) = (tempfile::tempdir().unwrap(), FakeControlPlane::default());
+    let size = Manifest::for_test(&["index.html"], "").size();
+    let cache = Arc::new(ManifestCache::new(3 * size, Store::new(None)));
+    for id in ["hot", "a", "b", "hot", "c"] {
+        load(&cache, id, &api).await.unwrap();
+    }
+    assert_eq!(["hot", "a", "c"].map(|id| cache.find(id).is_some()), [true, false, true]);
+
+    let store = Store::new(Some(dir.path()));
+    let tiny = Arc::new(ManifestCache::new(1, store.clone()));
+    for id in ["a", "b"] {
+        load(&tiny, id, &api).await.unwrap();
+    }
+    let is_stored = |id| store.read::<GetManifestResponse>(Kind::Manifests, id).is_some();
+    assert_eq!(
+        ["a", "b"].map(|id| (tiny.find(id).is_some(), is_stored(id))),
+        [(false, false), (true, true)]
+    );
+}
+
+#[test]
+fn the_minimum_memory_holds_two_manifests_of_the_maximum_length() {
+    let paths: Vec<_> =
+        (0..50_000).map(|n| format!("assets/images/products/{n:032}.webp")).collect();
+    let manifest = Manifest::for_test(&paths.iter().map(String::as_str).collect::<Vec<_>>(), "");
+    let config = crate::config::Sites { memory: wcdn_types::ByteSize::mib(64) };
+    assert!(2 * manifest.size() < config.manifest_bytes());
+}

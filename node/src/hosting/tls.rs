@@ -1,0 +1,47 @@
+//! Certificate selection by SNI.
+
+use std::sync::Arc;
+
+use rustls::{
+    server::{ClientHello, ResolvesServerCert},
+    sign::CertifiedKey,
+};
+use wcdn_daemon::tls::{Certificates, covers_name};
+
+use super::{Hosting, hosts::with_normalized};
+
+impl Hosting {
+    /// Returns the certificate for an SNI name: the custom domain's, the wildcard for the sites domain, or the default.
+    pub(super) fn select_certificate(
+        &self,
+        server_name: Option<&str>,
+    ) -> Option<Arc<CertifiedKey>> {
+        let hosts = self.hosts.load();
+        let of_site = |name: &str| match hosts.certificate(name) {
+            Some(custom) => Some(Arc::clone(&custom.key)),
+            None => hosts.site_label(name).and(self.wildcard_certificate.as_ref())?.current(),
+        };
+        server_name
+            .and_then(|name| with_normalized(name.as_bytes(), of_site))
+            .or_else(|| self.default_certificate.as_ref().and_then(Certificates::current))
+    }
+
+    /// Returns whether a TLS connection that was opened for `server_name` may carry requests for `host`.
+    ///
+    /// Equal names always pass, because a new connection would get the same certificate.
+    pub(crate) fn connection_covers(&self, server_name: Option<&str>, host: &[u8]) -> bool {
+        let covers = |host: &str| {
+            let is_same = server_name.is_some_and(|name| name.eq_ignore_ascii_case(host));
+            let is_in_certificate =
+                || self.select_certificate(server_name).is_some_and(|key| covers_name(&key, host));
+            Some(is_same || is_in_certificate())
+        };
+        with_normalized(host, covers).unwrap_or(false)
+    }
+}
+
+impl ResolvesServerCert for Hosting {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        self.select_certificate(hello.server_name())
+    }
+}
