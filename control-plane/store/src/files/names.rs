@@ -19,7 +19,8 @@ use super::{
 use crate::{
     ROWS, Store, StoreError, Tx, base32,
     db::{row::from_row, statement::Statement},
-    number, sites,
+    number,
+    sites::invalidate,
     vaults::model::VaultId,
 };
 
@@ -208,7 +209,7 @@ pub(crate) async fn resolve_name_targets(
 ) -> Result<Vec<Name>, StoreError> {
     let files = Vec::from_iter(BTreeSet::from_iter(files));
     let mut found = find_name_targets(tx, &files).await?;
-    let mut names = sites::invalidate::for_changed_files(tx, &files).await?;
+    let mut names = invalidate::for_changed_files(tx, &files).await?;
     for key in files {
         let target = found.remove(&key);
         names.push(Name { leads_to: target, ..name_event_without_target(&key.0, &key.1) });

@@ -23,7 +23,8 @@ use crate::{
     keys,
     publishing::{aliases, certify},
     purge::{blocks, bulk},
-    sites, sql,
+    sites::invalidate,
+    sql,
     webhooks::model::AffectedFile,
 };
 
@@ -202,7 +203,7 @@ impl Batch {
                 effect.names = deleted.names.iter().map(unresolved).collect();
                 let paths = deleted.names.into_iter().map(|(vault, name)| (vault, name.into()));
                 let paths: Vec<_> = paths.collect();
-                effect.names.extend(sites::invalidate::for_changed_files(tx, &paths).await?);
+                effect.names.extend(invalidate::for_changed_files(tx, &paths).await?);
                 (effect.removed, effect.files) = (deleted.blobs, deleted.files);
                 effect.released = deleted.released;
             }
